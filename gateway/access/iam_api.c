@@ -14,14 +14,12 @@
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/mentions.h"
-#include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
-#include "store/identity/person.h"
 #include "store/identity/session.h"
 #include "store/store.h"
 
@@ -325,31 +323,6 @@ static bool find_target(struct iam_call *c)
     return iam_call_row(c, c->kind, field, c->name, c->row);
 }
 
-static bool authorize(struct iam_call *c)
-{
-    char action[64], arn[ACCESS_ARN_MAX];
-
-    if (c->r->session != NULL) {
-        return iam_call_refuse(c, S3_AccessDenied,
-                               "Cannot call %s with session credentials",
-                               c->action->name);
-    }
-    if (person_is(c->r->user)) { /* whose sessions cannot call it either */
-        return iam_call_refuse(c, S3_AccessDenied,
-                               "Cannot call %s with the access key of a user "
-                               "from an identity provider",
-                               c->action->name);
-    }
-    if (!text_starts(c->action->name, "Get") &&
-        !text_starts(c->action->name, "List") && !s3_require_full_key(c->r)) {
-        return false;
-    }
-    snprintf(action, sizeof action, "iam:%s", c->action->name);
-    access_arn(c->of_aws ? "aws" : c->r->user->account, c->kind->type,
-               c->record.path[0] != '\0' ? c->record.path : "/", c->name, arn);
-    return s3_require_service(c->r, action, arn);
-}
-
 /* An account itself has no record; of root there is no row. */
 static bool is_account(const struct iam_call *c)
 {
@@ -380,10 +353,9 @@ static bool read_user(struct iam_call *c)
                              &err);
     }
     if (rc == ERR_NOT_FOUND) {
-        reply_error(c->r, S3_NoSuchEntity,
-                    "The %s with name %s cannot be found.", c->kind->type,
-                    c->name);
-        return false;
+        err_set(&err, rc, "The %s with name %s cannot be found.", c->kind->type,
+                c->name);
+        return iam_call_refuse(c, S3_NoSuchEntity, "%s", err.text);
     }
     if (rc != 0) {
         reply_err(c->r, rc, &err);
@@ -456,7 +428,8 @@ static int run_call(struct iam_call *c)
 static int try_call(struct iam_call *c)
 {
     struct buf *b;
-    int rc = read_user(c) && authorize(c) ? run_call(c) : ERR_DENIED;
+    int rc =
+        read_user(c) && iam_call_authorize(c, NULL) ? run_call(c) : ERR_DENIED;
 
     if (rc == 0) {
         b = sts_begin(c->r, c->action->name);

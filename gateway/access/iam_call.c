@@ -7,10 +7,12 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_group.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/identity/person.h"
 #include "store/store.h"
 
 #define PAGE 100
@@ -87,9 +89,42 @@ const char *iam_call_arg(const struct iam_call *c, const char *name)
     return value != NULL ? value : "";
 }
 
+bool iam_call_authorize(struct iam_call *c, const char *resource)
+{
+    char action[64], arn[ACCESS_ARN_MAX];
+
+    if (c->r->session != NULL) {
+        return iam_call_refuse(c, S3_AccessDenied,
+                               "Cannot call %s with session credentials",
+                               c->action->name);
+    }
+    if (person_is(c->r->user)) { /* whose sessions cannot call it either */
+        return iam_call_refuse(c, S3_AccessDenied,
+                               "Cannot call %s with the access key of a user "
+                               "from an identity provider",
+                               c->action->name);
+    }
+    if (!text_starts(c->action->name, "Get") &&
+        !text_starts(c->action->name, "List") && !s3_require_full_key(c->r)) {
+        return false;
+    }
+    snprintf(action, sizeof action, "iam:%s", c->action->name);
+    access_arn(c->of_aws ? "aws" : c->r->user->account, c->kind->type,
+               c->record.path[0] != '\0' ? c->record.path : "/", c->name, arn);
+    c->authorized =
+        s3_require_service(c->r, action, resource != NULL ? resource : arn);
+    return c->authorized;
+}
+
 bool iam_call_refuse(struct iam_call *c, enum s3_error e, const char *fmt,
                      const char *what)
 {
+    if (e == S3_NoSuchEntity && !c->authorized &&
+        !iam_call_authorize(c, c->kind == &iam_policies
+                                   ? query_form_value(&c->form, "PolicyArn")
+                                   : NULL)) {
+        return false;
+    }
     reply_error(c->r, e, fmt, what);
     return false;
 }

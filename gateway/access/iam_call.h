@@ -68,6 +68,7 @@ struct iam_call {
     struct query_form form;
     const char *name;            /* that it is about; "": none */
     bool of_aws;                 /* a policy that no account made */
+    bool authorized;             /* the caller may do the action */
     uint64_t attachments;        /* of a policy */
     char row[META_USER_MAX + 1]; /* its name in the catalogue */
     struct meta_user found;      /* as read; only if the action wants one */
@@ -100,7 +101,11 @@ const struct iam_sort *iam_call_sort(const char *action);
 
 /* The value of a field; "" when it is missing. */
 const char *iam_call_arg(const struct iam_call *c, const char *name);
-/* Reply an error; gives false. */
+/* Checks that the caller may do the action on @resource, or with NULL on the
+ * entity that the call names. Returns false if an error reply was sent. */
+bool iam_call_authorize(struct iam_call *c, const char *resource);
+/* Sends an error reply, and returns false. A caller who may not do the action
+ * gets AccessDenied instead of NoSuchEntity. */
 bool iam_call_refuse(struct iam_call *c, enum s3_error e, const char *fmt,
                      const char *what);
 bool iam_call_refuse_value(struct iam_call *c, const char *field,

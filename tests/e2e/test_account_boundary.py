@@ -267,6 +267,19 @@ def test_not_principal_exempts_only_the_users_that_it_names(store, root):
     assert [who.reads("only-one") for who in (root, named, other)] == [True, True, False]
 
 
+def test_iam_tells_what_is_missing_only_to_those_who_may_ask(store, root):
+    policies = f"arn:aws:iam::{root.identity()['Account']}:policy/"
+    user = made(store, "user", "add", "curious", "--account", "root", "--policy", policy_file(
+        store, statement("Allow", "iam:GetPolicy", policies + "team/*")))
+    for action, fields in [("get_user", {"UserName": "nobody"}),
+                           ("delete_role", {"RoleName": "nobody"}),
+                           ("get_policy", {"PolicyArn": policies + "nobody"}),
+                           ("get_access_key_last_used", {"AccessKeyId": "NOBODYSACCESSKEY"})]:
+        assert code(getattr(root.iam, action), **fields) == "NoSuchEntity"
+        assert code(getattr(user.iam, action), **fields) == "AccessDenied"
+    assert code(user.iam.get_policy, PolicyArn=policies + "team/nobody") == "NoSuchEntity"
+
+
 def test_a_misspelt_role_is_refused_and_a_placeholder_is_not(store, root):
     tenant = made(store, "account", "add", "speller")
     for account in root, tenant:
