@@ -21,6 +21,7 @@ import edge_gateway
 import seal_reference
 import test_18_edge
 import util
+from edge_agent import enroll
 
 EDGE = test_18_edge.EDGE
 KIB = 1024
@@ -32,12 +33,6 @@ def gateway(tmp_path):
     g = edge_gateway.Gateway(tmp_path)
     yield g
     g.stop()
-
-
-def enroll(data, url, code, *flags):
-    return subprocess.run(
-        [EDGE, "enroll", "--data", str(data), "--gateway", url, "--code", code,
-         *flags], capture_output=True, text=True, timeout=60)
 
 
 # ---- delivery ----

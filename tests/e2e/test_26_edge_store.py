@@ -13,23 +13,13 @@ import pytest
 
 import edge_device
 import seal_reference
-import test_18_edge
 import util
-from test_25_edge_sync import enroll
+from edge_agent import Device, enroll, versioned_bucket
 
-GODWIT = os.environ["GODWIT"]
-EDGE = test_18_edge.EDGE
 KIB = 1024
 MIB = 1 << 20
 SOAK = os.path.join(os.path.dirname(__file__), "../soak/edge_kills.py")
 SIZES = [0, 1, 300, 4096, 65536, 65537, 200 * KIB, 256 * KIB, 3 * MIB + 17]
-
-
-def versioned_bucket(store):
-    client = store.boto = store.client()
-    client.create_bucket(Bucket="sensors")
-    client.put_bucket_versioning(
-        Bucket="sensors", VersioningConfiguration={"Status": "Enabled"})
 
 
 @pytest.fixture(scope="module")
@@ -37,83 +27,6 @@ def store():
     with edge_device.tls_server() as s:
         versioned_bucket(s)
         yield s
-
-
-class Device(test_18_edge.Agent):
-    """An agent that is enrolled at a real store."""
-
-    count = 0
-
-    def __init__(self, folder, store, *flags, seal="end-to-end",
-                 rights=()):
-        self.seal = seal
-        self.rights = rights
-        Device.count += 1
-        self.store = store
-        self.name = f"dev{Device.count}"
-        self.owner = os.path.join(str(folder), "owner.key")
-        self.identity = self.owner
-        out = subprocess.run([GODWIT, "identity", "create", "--output",
-                              self.owner], check=True, capture_output=True,
-                             text=True).stdout
-        self.recipient = re.search("age1[a-z0-9]+", out).group()
-        with open(self.owner, encoding="ascii") as f:
-            secret = re.search("AGE-SECRET-KEY-1[A-Z0-9]+", f.read()).group()
-        self.own = seal_reference.bech32_bytes(secret)
-        self.url = f"https://127.0.0.1:{store.port}"
-        out = enroll(os.path.join(str(folder), "data"), self.url, self.code())
-        assert out.returncode == 0, out.stderr
-        assert out.stdout == f"enrolled as {self.name}\n"
-        super().__init__(folder, *flags)
-
-    def code(self):
-        to = [] if self.seal == "cluster" else ["--recipient", self.recipient]
-        return edge_device.enrolment_code(self.store, self.name, "sensors",
-                                          "--seal", self.seal, *to,
-                                          *self.rights)
-
-    def arguments(self):
-        return [EDGE, "run", "--data", self.data, "--listen", "127.0.0.1:0",
-                *self.flags]
-
-    def key(self, name):
-        return f"{self.name}/{name}"
-
-    def give(self, name, body, **fields):
-        self.put("sensors/" + self.key(name), body, **fields)
-
-    def flush(self, seconds=120):
-        """Until it is done: either side may have been killed meanwhile."""
-        end = time.monotonic() + seconds
-        while True:
-            out = self.command("flush")
-            if out.returncode == 0:
-                return
-            assert time.monotonic() < end, out.stderr + self.text()
-            time.sleep(0.05)
-
-    def versions(self, below=""):
-        """Name -> count of versions and delete markers."""
-        out = {}
-        pages = self.store.boto.get_paginator("list_object_versions").paginate(
-            Bucket="sensors", Prefix=f"{self.name}/{below}")
-        for page in pages:
-            for v in page.get("Versions", []) + page.get("DeleteMarkers", []):
-                name = v["Key"].removeprefix(self.name + "/")
-                out[name] = out.get(name, 0) + 1
-        return out
-
-    def read(self, name):
-        o = self.store.boto.get_object(Bucket="sensors", Key=self.key(name))
-        flags, body = seal_reference.open_envelope(self.own, o["Body"].read())
-        assert flags == 0
-        return body, o
-
-    def proper(self, sent):
-        assert self.status()["objects"] == 0
-        assert self.versions() == dict.fromkeys(sent, 1)
-        for name, body in sent.items():
-            assert self.read(name)[0] == body, name
 
 
 @pytest.fixture

@@ -15,12 +15,9 @@ import time
 import pytest
 
 import edge_device
-import seal_reference
-import test_18_edge
 import util
+from edge_agent import EDGE, GODWIT, S3Agent
 
-EDGE = test_18_edge.EDGE
-GODWIT = os.environ["GODWIT"]
 KIB = 1024
 MIB = 1 << 20
 
@@ -30,29 +27,6 @@ def store():
     with edge_device.tls_server() as s:
         s.boto = s.client()
         yield s
-
-
-class Agent(test_18_edge.Agent):
-    def __init__(self, folder, endpoint, bucket, keys, *flags):
-        self.bucket = bucket
-        self.keys_file = os.path.join(str(folder), "keys")
-        with open(self.keys_file, "w", encoding="ascii") as f:
-            f.write("\n".join(keys) + "\n")
-        super().__init__(folder, "--s3-endpoint", endpoint, "--bucket", bucket,
-                         "--access-key-file", self.keys_file, *flags)
-        with open(self.identity, encoding="ascii") as f:
-            secret = re.search("AGE-SECRET-KEY-1[A-Z0-9]+", f.read()).group()
-        self.own = seal_reference.bech32_bytes(secret)
-
-    def give(self, key, body, **fields):
-        self.put(f"{self.bucket}/{key}", body, **fields)
-
-    def flush(self):
-        out = self.command("flush")
-        assert out.returncode == 0, out.stderr + self.text()
-
-    def opened(self, raw):
-        return seal_reference.open_envelope(self.own, raw)[1]
 
 
 @pytest.fixture
@@ -66,7 +40,7 @@ def make(tmp_path, store, request):
         if versions:
             store.boto.put_bucket_versioning(
                 Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
-        agents.append(Agent(tmp_path, f"https://127.0.0.1:{store.port}", bucket,
+        agents.append(S3Agent(tmp_path, f"https://127.0.0.1:{store.port}", bucket,
                             keys or store.credentials, "--s3-ca", store.tls_ca,
                             *flags))
         return agents[-1]
@@ -258,7 +232,7 @@ def odd():
 
 def test_what_fails_is_kept_and_what_is_refused_twice_is_given_up(tmp_path,
                                                                   odd):
-    agent = Agent(tmp_path, odd, "box", ("A", "S"))
+    agent = S3Agent(tmp_path, odd, "box", ("A", "S"))
     Odd.script = [500, 503, 403, 404, 400, 400]
     agent.give("bad", b"1")
     end = time.monotonic() + 60
@@ -275,7 +249,7 @@ def test_what_fails_is_kept_and_what_is_refused_twice_is_given_up(tmp_path,
 
 def test_what_is_not_there_is_deleted(tmp_path, odd):
     """Some stores say so by an error, and a delete goes before all else."""
-    agent = Agent(tmp_path, odd, "box", ("A", "S"))
+    agent = S3Agent(tmp_path, odd, "box", ("A", "S"))
     Odd.script = [(404, "NoSuchBucket"), (404, "NoSuchKey"), (404, "NoSuchKey")]
     assert agent.ask("DELETE", "/box/gone")[0] == 204
     util.eventually(lambda: "404 NoSuchBucket" in agent.text())
@@ -291,7 +265,7 @@ def test_what_is_not_there_is_deleted(tmp_path, odd):
 
 
 def test_a_store_that_takes_no_tars_gets_one_put_each(tmp_path, odd):
-    agent = Agent(tmp_path, odd, "box", ("A", "S"), "--snowball")
+    agent = S3Agent(tmp_path, odd, "box", ("A", "S"), "--snowball")
     agent.stop()
     agent.flags += ["--hours", util.distant_hours()]
     agent.start()

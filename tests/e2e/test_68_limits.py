@@ -11,7 +11,7 @@ import s3http
 import util
 from recount import counts, recount
 from server import Server
-from test_26_edge_store import Device, versioned_bucket
+from edge_agent import Device, versioned_bucket
 from util import eventually, refused
 
 KIB = 1024

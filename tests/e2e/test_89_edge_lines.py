@@ -18,6 +18,7 @@ import pytest
 import edge_device
 import test_26_edge_store
 import util
+from edge_agent import EDGE
 from edge_device import AGE
 
 CLOCK = "noon"  # for tests/run.py: the data budget begins anew at midnight
@@ -289,7 +290,7 @@ def test_lines_are_redacted_one_by_one(make_device, tmp_path):
     (("--syslog", "udp://192.0.2.1:0"), "--syslog-remote"),
 ])
 def test_wrong_sources_are_refused(tmp_path, flags, reason):
-    out = subprocess.run([test_26_edge_store.EDGE, "run", "--data", tmp_path,
+    out = subprocess.run([EDGE, "run", "--data", tmp_path,
                           "--recipient", AGE, *flags],
                          capture_output=True, text=True, timeout=60)
     assert out.returncode == 2 and reason in out.stderr

@@ -18,7 +18,7 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
 sys.path.insert(0, str(ROOT / "tests/e2e"))
-from test_18_edge import Agent  # noqa: E402
+from edge_agent import Agent  # noqa: E402
 
 READINGS = 100_000
 

@@ -32,8 +32,7 @@ os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 import edge_device  # noqa: E402
 import util  # noqa: E402
-from test_18_edge import Unix  # noqa: E402
-from test_26_edge_store import Device, versioned_bucket  # noqa: E402
+from edge_agent import Device, Unix, versioned_bucket  # noqa: E402
 from test_39_edge_policy import give  # noqa: E402
 from test_46_edge_mqtt import Broker  # noqa: E402
 

@@ -23,7 +23,7 @@ os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
 sys.path.insert(0, str(ROOT / "tests/e2e"))
 import edge_device  # noqa: E402
 import util  # noqa: E402
-from test_26_edge_store import Device, versioned_bucket  # noqa: E402
+from edge_agent import Device, versioned_bucket  # noqa: E402
 
 RATE = 100
 
