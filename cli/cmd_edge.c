@@ -282,17 +282,26 @@ static void print_row(const char *d, uint64_t now_ms)
     free(version);
 }
 
-/* Names of "settings.recipients", a line each. */
+/* A device keeps the recipients of its enrolment, so its report is the better
+ * source. Agents of release 0.2.0 and older report none. */
 static void print_recipients(const char *d)
 {
-    size_t count = json_count(d, "settings.recipients");
+    bool reported = json_count(d, "report.recipients") > 0;
+    const char *list = reported ? "report.recipients" : "settings.recipients";
+    size_t count = json_count(d, list);
 
     for (size_t i = 0; i < count; i++) {
-        char *path = mem_printf("settings.recipients.%zu", i);
-        char *text = json_text(d, path);
-        printf("seals to      %s\n", text);
+        char *path = mem_printf("%s.%zu", list, i);
+        print_reported("seals to      ", d, path);
+        printf("\n");
         free(path);
-        free(text);
+    }
+    if (!reported) {
+        printf("note          the device has not reported its recipients\n");
+    } else if (json_u64(d, "report.settings_ignored") > 0) {
+        printf("note          the settings have changed");
+        print_reported(", but ", d, "report.settings_error");
+        printf("\n");
     }
 }
 

@@ -73,6 +73,7 @@ async function one(name, signal) {
     { signal });
   const r = d.report ?? {};
   const rules = d.settings.policy;
+  const recipients = Array.isArray(r.recipients) ? r.recipients.map(String) : d.settings.recipients;
 
   return { title: name, content: [
     crumbs(["Devices", "#/devices"], [name]),
@@ -103,8 +104,9 @@ async function one(name, signal) {
         ["Updates", r.update_error ?? (r.update ? "Enabled" : "Off")]])),
       card("Permissions", facts([
         ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
-        ["Encrypts for", d.settings.recipients.length > 0
-          ? d.settings.recipients.map((k) => h("code", {}, k)) : "The cluster only"],
+        ["Encrypts for", recipients.length > 0
+          ? recipients.map((k) => h("code", {}, k)) : "The cluster only"],
+        r.settings_error && ["Changed settings ignored", r.settings_error],
         ["Policy", rules ? `Version ${rules.version}; the device has version ${r.policy_version ?? 0}`
           : "None"],
         r.policy_error && ["Policy refused", r.policy_error]]))),

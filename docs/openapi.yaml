@@ -2124,6 +2124,9 @@ components:
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}
         unredacted: {$ref: "#/components/schemas/Count"}
+        recipients: {type: array, items: {type: string}, description: "The public keys that the device seals to"}
+        settings_ignored: {type: integer, description: "1 if the settings differ from those of the device's enrolment"}
+        settings_error: {type: string}
         sources_down: {$ref: "#/components/schemas/Count"}
         source_error: {type: string, description: "Which sources are down, and why"}
         data_day: {$ref: "#/components/schemas/Count"}

@@ -232,6 +232,7 @@ static int read_flags(struct agent *a, struct err *err)
     r->intake.budget_path = a->budget_path;
     r->intake.zstd = c->zstd;
     r->intake.local_read = c->local_read;
+    r->intake.never_metadata = &c->redact_metadata;
     r->sync.rate = c->rate;
     r->sync.budget = (struct edge_data_budget){
         c->data_day, c->data_month, EDGE_DATA_RESERVED, EDGE_CLASSES - 1};
@@ -400,6 +401,16 @@ static struct outages find_outages(const struct agent *a)
     return o;
 }
 
+static void put_recipients(const struct agent *a, struct buf *out)
+{
+    buf_str(out, ",\"recipients\":[");
+    for (size_t i = 0; i < a->c.recipient.count; i++) {
+        buf_str(out, i > 0 ? "," : "");
+        put_json_text(out, a->c.recipient.items[i]);
+    }
+    buf_char(out, ']');
+}
+
 static void on_status(void *arg, struct buf *out)
 {
     struct agent *a = arg;
@@ -416,6 +427,7 @@ static void on_status(void *arg, struct buf *out)
     } else {
         buf_str(out, ",\"link\":\"off\"");
     }
+    put_recipients(a, out);
     intake_status(a->intake, out);
     if (a->fetch != NULL) {
         fetch_status(a->fetch, out);
@@ -499,8 +511,8 @@ static void on_forget(void *arg, void *done_arg)
     sync_forget(a->sync, done_arg);
 }
 
-/* What the cluster says counts where nothing was given. A device may put only
- * below its bucket and prefix, so those count in any case. */
+/* The enrolment's settings count where no option was given. A device may put
+ * only below its bucket and prefix, so those count in any case. */
 static int use_settings(struct agent *a, struct err *err)
 {
     struct agent_config *c = &a->c;
@@ -595,6 +607,7 @@ static void on_report(void *arg, struct buf *out)
                (unsigned long long)watched.waiting);
     outages_put(&outages, out);
     outages_tell(&a->outages_told, &outages, clock_elapsed_ms());
+    put_recipients(a, out);
     intake_status(a->intake, out);
     orders_report(a->orders, out);
 }

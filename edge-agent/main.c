@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/agent.h"
+#include "edge-agent/link/device_id.h"
 #include "edge-agent/link/proxy.h"
 #include "edge-agent/local/ask.h"
 #include "edge-agent/spool/spool.h"
@@ -136,6 +137,28 @@ static int cmd_run(const struct agent_config *c, char **args, int count,
     return code == 0 ? agent_run(c, err) : code;
 }
 
+/* The server chose them, so the owner should compare them with the real keys.
+ * They go to the standard error, because scripts read the standard output. */
+static int print_recipients(const char *data, struct err *err)
+{
+    struct device_id id = {0};
+    struct device_id_settings s = {0};
+    int code = device_id_load(data, &id, err);
+
+    if (code == 0) {
+        code = device_id_settings_read(&id.settings, &s, err);
+    }
+    for (size_t i = 0; i < s.recipients.count; i++) {
+        fprintf(stderr, "seals to %s\n", s.recipients.items[i]);
+    }
+    if (s.format != NULL && strcmp(s.format, "cluster") == 0) {
+        fprintf(stderr, "the cluster can read this device's objects\n");
+    }
+    device_id_settings_free(&s);
+    device_id_free(&id);
+    return code;
+}
+
 static int cmd_enroll(const struct agent_config *c, char **args, int count,
                       struct err *err)
 {
@@ -169,6 +192,8 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
     }
     if (code == 0) {
         printf("enrolled as %s\n", (char *)name.data);
+        fflush(stdout);
+        code = print_recipients(c->data, err);
     }
     buf_free(&name);
     return code;

@@ -54,6 +54,9 @@ const struct config_row agent_table[] = {
     {"recipient", CONFIG_LIST, AT(recipient), NULL, 0, 0, "age1...",
      "Encrypt (seal) objects for this public key before writing them to the "
      "disk."},
+    {"redact-metadata", CONFIG_LIST, AT(redact_metadata), NULL, 0, 0, "NAME",
+     "Remove this metadata field from every object, whatever the cluster's "
+     "policy says. Metadata is not sealed."},
     {"cipher", CONFIG_STRING, AT(cipher), "auto", 0, 0, "aes|chacha|auto",
      "Cipher for sealing. auto chooses chacha, which is faster."},
     {"format", CONFIG_STRING, AT(format), "godwit", 0, 0, "godwit|age",

@@ -65,6 +65,8 @@ struct intake_rules {
     /* Left out before sealing: metadata (in small letters), and members of JSON
      * objects. Kept until the next; may be NULL. */
     const struct config_list *drop_metadata, *drop_json;
+    /* More metadata to leave out, which no policy can bring back; or NULL. */
+    const struct config_list *never_metadata;
     enum redact_unreadable unreadable; /* with drop_json */
     /* Rules for gathering readings, and the "BUCKET/PREFIX" that their prefixes
      * follow. Kept until the next. */

@@ -80,7 +80,7 @@ static int put_pair(struct buf *b, const char *name, const char *value,
     return 0;
 }
 
-static bool is_dropped(const struct config_list *names, const char *name)
+static bool is_listed(const struct config_list *names, const char *name)
 {
     for (size_t i = 0; names != NULL && i < names->count; i++) {
         if (text_ieq(names->items[i], name)) {
@@ -88,6 +88,12 @@ static bool is_dropped(const struct config_list *names, const char *name)
         }
     }
     return false;
+}
+
+static bool is_dropped(const struct intake_rules *r, const char *name)
+{
+    return is_listed(r->drop_metadata, name) ||
+           is_listed(r->never_metadata, name);
 }
 
 static int put_header(struct buf *b, const char *name, const char *value,
@@ -108,7 +114,7 @@ static int put_header(struct buf *b, const char *name, const char *value,
 }
 
 static int put_meta(struct buf *b, const struct intake_what *what,
-                    const struct config_list *drop, struct err *err)
+                    const struct intake_rules *rules, struct err *err)
 {
     size_t bytes = 0, count = 0;
     int code = 0;
@@ -124,14 +130,14 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     }
     put_text(b, what->content_type);
     for (size_t i = 0; i < what->meta_count; i++) {
-        count += is_dropped(drop, what->meta[2 * i]) ? 0 : 1;
+        count += is_dropped(rules, what->meta[2 * i]) ? 0 : 1;
     }
     for (size_t i = 0; i < what->header_count; i++) {
-        count += is_dropped(drop, what->headers[2 * i]) ? 0 : 1;
+        count += is_dropped(rules, what->headers[2 * i]) ? 0 : 1;
     }
     put_u16(b, (uint16_t)count);
     for (size_t i = 0; code == 0 && i < what->header_count; i++) {
-        if (!is_dropped(drop, what->headers[2 * i])) {
+        if (!is_dropped(rules, what->headers[2 * i])) {
             code = put_header(b, what->headers[2 * i], what->headers[2 * i + 1],
                               err);
         }
@@ -139,7 +145,7 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     for (size_t i = 0; code == 0 && i < what->meta_count; i++) {
         const char *name = what->meta[2 * i];
         const char *value = what->meta[2 * i + 1];
-        if (is_dropped(drop, name)) {
+        if (is_dropped(rules, name)) {
             continue;
         }
         bytes += strlen(name) + strlen(value);
@@ -197,7 +203,7 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
         return code;
     }
     p = mem_alloc(sizeof *p);
-    code = put_meta(&p->meta, what, in->rules.drop_metadata, err);
+    code = put_meta(&p->meta, what, &in->rules, err);
     if (code != 0) {
         buf_free(&p->meta);
         free(p);

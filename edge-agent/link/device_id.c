@@ -238,12 +238,6 @@ int device_id_save_cert(const char *data, const struct buf *cert,
     return write_file(data, "identity", "cert.pem", cert, 0644, err);
 }
 
-int device_id_save_settings(const char *data, const struct buf *settings,
-                            struct err *err)
-{
-    return write_file(data, "identity", "settings.json", settings, 0644, err);
-}
-
 /* ---- settings ---- */
 
 /* NULL for what is not said. */
@@ -306,6 +300,27 @@ void device_id_settings_free(struct device_id_settings *s)
     }
     free(s->recipients.items);
     *s = (struct device_id_settings){0};
+}
+
+static bool is_same(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+const char *device_id_settings_differ(const struct device_id_settings *a,
+                                      const struct device_id_settings *b)
+{
+    bool same = a->recipients.count == b->recipients.count;
+
+    for (size_t i = 0; same && i < a->recipients.count; i++) {
+        same = is_same(a->recipients.items[i], b->recipients.items[i]);
+    }
+    return !is_same(a->format, b->format)   ? "seal mode"
+           : !same                          ? "recipients"
+           : a->names != b->names           ? "names setting"
+           : !is_same(a->bucket, b->bucket) ? "bucket"
+           : !is_same(a->prefix, b->prefix) ? "prefix"
+                                            : NULL;
 }
 
 int device_id_open_prefix(const struct device_id *id,

@@ -3,7 +3,7 @@
  *     key.pem        its key (mode 0600); never leaves the device
  *     cert.pem       its certificate, renewed at 2/3 of its life
  *     ca.pem         the cluster's CA: the only authority it believes
- *     settings.json  what the cluster said it is for
+ *     settings.json  the settings of its enrolment; only a new one changes them
  *     device.json    {"gateway":URL,"device":NAME,"number":N}, and "moved_from"
  *                    and "moved_to" after enroll --backlog move
  *
@@ -55,8 +55,6 @@ int device_id_save(const char *data, const struct device_id *id,
                    struct err *err);
 int device_id_save_cert(const char *data, const struct buf *cert,
                         struct err *err);
-int device_id_save_settings(const char *data, const struct buf *settings,
-                            struct err *err);
 
 /* What settings.json says; what it does not say is NULL or empty. */
 struct device_id_settings {
@@ -68,6 +66,10 @@ struct device_id_settings {
 int device_id_settings_read(const struct buf *json,
                             struct device_id_settings *out, struct err *err);
 void device_id_settings_free(struct device_id_settings *s);
+/* Names the first setting that differs, such as "recipients", or returns NULL.
+ */
+const char *device_id_settings_differ(const struct device_id_settings *a,
+                                      const struct device_id_settings *b);
 /* If the settings have sealed names, this replaces their prefix by the plain
  * one and fills *@names. ERR_BAD_INPUT: the device has no key for them. */
 int device_id_open_prefix(const struct device_id *id,

@@ -12,6 +12,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/seal_key.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/device_id.h"
@@ -239,11 +240,24 @@ static int read_answer(struct enrolment *e, struct err *err)
     if (code == 0) {
         code = device_id_settings_read(&e->id.settings, &settings, err);
     }
+    for (size_t i = 0; code == 0 && i < settings.recipients.count; i++) {
+        struct seal_recipient key; /* other text could deceive on a terminal */
+        if (seal_recipient_parse(settings.recipients.items[i], &key, NULL) !=
+            0) {
+            code = err_set(err, ERR_DENIED,
+                           "recipients: the server sent an invalid public key");
+        }
+    }
     if (code == 0 && settings.names && e->id.names.len == 0) {
         code = err_set(err, ERR_BAD_INPUT,
                        "this device must encrypt object names, but the "
                        "enrolment code lacks the encryption key; make sure "
                        "that you copied the whole code");
+    }
+    if (code == 0 && !settings.names && e->id.names.len > 0) {
+        code = err_set(err, ERR_DENIED,
+                       "the enrolment code has a key for sealing object names, "
+                       "but the server asks for plain names");
     }
     device_id_settings_free(&settings);
     return code;

@@ -22,6 +22,8 @@ struct orders {
     struct edge_policy policy;
     uint64_t version; /* of it; 0: none came */
     char refused[ERR_TEXT_SIZE];
+    struct device_id_settings enrolled;
+    const char *ignored; /* the setting that the server has changed, or NULL */
 };
 
 /* As it travels and stands in the file. */
@@ -129,6 +131,23 @@ static bool take(struct orders *o, const char *json, bool keep)
     return ok;
 }
 
+static void note_ignored(struct orders *o, const struct buf *json)
+{
+    struct device_id_settings now = {0};
+    const char *before = o->ignored;
+
+    if (device_id_settings_read(json, &now, NULL) == 0) {
+        o->ignored = device_id_settings_differ(&o->enrolled, &now);
+        device_id_settings_free(&now);
+    }
+    if (o->ignored != NULL && o->ignored != before) {
+        log_line(LOG_WARN,
+                 "ignored a setting that the server has changed; only a new "
+                 "enrolment changes it",
+                 "setting", o->ignored, NULL);
+    }
+}
+
 bool orders_take(struct orders *o, const struct buf *settings)
 {
     size_t len = 0;
@@ -136,6 +155,7 @@ bool orders_take(struct orders *o, const struct buf *settings)
     bool changed = false;
     char *json;
 
+    note_ignored(o, settings);
     if (raw == NULL) {
         return false;
     }
@@ -172,6 +192,7 @@ struct orders *orders_new(const char *data, const struct device_id *id)
     o->number = id->number;
     buf_append(&o->ca, id->ca.data, id->ca.len);
     edge_policy_init(&o->policy);
+    (void)device_id_settings_read(&id->settings, &o->enrolled, NULL);
     load(o);
     (void)orders_take(o, &id->settings);
     return o;
@@ -181,6 +202,7 @@ void orders_free(struct orders *o)
 {
     if (o != NULL) {
         edge_policy_free(&o->policy);
+        device_id_settings_free(&o->enrolled);
         buf_free(&o->ca);
         free(o->path);
         free(o->device);
@@ -199,5 +221,11 @@ void orders_report(const struct orders *o, struct buf *out)
     if (o->refused[0] != '\0') {
         buf_str(out, ",\"policy_error\":");
         put_json_text(out, o->refused);
+    }
+    if (o->ignored != NULL) {
+        buf_printf(out,
+                   ",\"settings_ignored\":1,\"settings_error\":\"the device "
+                   "keeps the %s of its enrolment\"",
+                   o->ignored);
     }
 }

@@ -12,6 +12,9 @@
  * is the one that counts; it is checked again at each start. Of another number
  * of the device it is of no account.
  *
+ * The policy is all that a device takes from later settings. It keeps the
+ * recipients, seal mode, names setting, bucket and prefix of its enrolment.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_ORDERS_H
@@ -39,7 +42,8 @@ bool orders_take(struct orders *o, const struct buf *settings);
 const struct edge_policy *orders_policy(const struct orders *o);
 
 /* Append "policy_version" and, when the newest was refused, "policy_error", as
- * members that each begin with a comma. */
+ * members that each begin with a comma. "settings_ignored" and "settings_error"
+ * follow if the server's settings differ from those of the enrolment. */
 void orders_report(const struct orders *o, struct buf *out);
 
 #endif

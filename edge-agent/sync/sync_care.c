@@ -147,15 +147,8 @@ static void take_settings(struct sync *s, const struct uplink_answer *a)
         buf_free(&json);
         return;
     }
-    if (device_id_save_settings(s->data, &json, &err) == 0) {
-        log_line(LOG_WARN,
-                 "received new settings; policy changes apply now, and other "
-                 "changes at the next start",
-                 NULL);
-    } else {
-        log_line(LOG_ERROR, "could not save the settings", "err", err.text,
-                 NULL);
-    }
+    /* This copy only shows what is new. It is never saved, because the server
+     * must not choose the recipients of the next start. */
     buf_free(&s->id.settings);
     s->id.settings = json;
     s->reports.sent = false; /* the owner is to see which policy counts */

@@ -25,6 +25,12 @@ static const struct trouble {
      {"device-source-down", "A device reports that one of its sources is down.",
       "Run godwit edge ls and godwit edge show DEVICE. Repair the source, or "
       "remove it from the agent's options."}},
+    {"settings_ignored",
+     "settings_error",
+     {"device-settings-ignored",
+      "A device ignores settings that were changed after its enrolment.",
+      "Enrol the device with the new code, or repeat godwit edge enroll with "
+      "its old settings. If nobody changed them, check the audit log."}},
 };
 
 #define TROUBLES (sizeof troubles / sizeof troubles[0])

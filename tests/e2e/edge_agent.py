@@ -240,6 +240,55 @@ class Device(Agent):
             assert self.read(name)[0] == body, name
 
 
+class FakeDevice(Agent):
+    """An agent that is enrolled at an edge_gateway.Gateway."""
+
+    def __init__(self, folder, gateway, *flags):
+        self.gateway = gateway
+        self.identity = os.path.join(str(folder), "owner.key")
+        out = subprocess.run(
+            [GODWIT, "identity", "create", "--output",
+             self.identity], check=True, capture_output=True, text=True).stdout
+        gateway.settings["recipients"] = [re.search("age1[a-z0-9]+",
+                                                    out).group()]
+        out = enroll(os.path.join(str(folder), "data"), gateway.url,
+                     gateway.code())
+        assert out.returncode == 0, out.stderr
+        with open(self.identity, encoding="ascii") as f:
+            secret = re.search("AGE-SECRET-KEY-1[A-Z0-9]+", f.read()).group()
+        self.own = seal_reference.bech32_bytes(secret)
+        super().__init__(folder, *flags)
+
+    def arguments(self):
+        return [EDGE, "run", "--data", self.data, "--listen", "127.0.0.1:0",
+                *self.flags]
+
+    def flush(self):
+        out = self.command("flush")
+        assert out.returncode == 0, out.stderr + self.text()
+
+    def wait(self, what, seconds=60):
+        end = time.monotonic() + seconds
+        while not what():
+            assert time.monotonic() < end, self.text()
+            time.sleep(0.02)
+
+    def open(self, envelope):
+        flags, text = seal_reference.open_envelope(self.own, envelope)
+        assert flags == 0
+        return text
+
+    def holds(self):
+        return self.status()["objects"]
+
+    def proper(self, sent):
+        """All that was sent is at the gateway, once, byte for byte."""
+        assert self.holds() == 0
+        stored = {k: [self.open(v[1]) for v in versions]
+                  for k, versions in self.gateway.objects.items()}
+        assert stored == {k: [body] for k, body in sent.items()}
+
+
 class S3Agent(Agent):
     """An agent that delivers to any S3 store."""
 

@@ -11,17 +11,15 @@ import random
 import re
 import shutil
 import socket
-import subprocess
 import threading
 import time
 
 import pytest
 
 import edge_gateway
-import seal_reference
 import test_18_edge
 import util
-from edge_agent import enroll
+from edge_agent import FakeDevice as Device, enroll
 
 EDGE = test_18_edge.EDGE
 KIB = 1024
@@ -36,55 +34,6 @@ def gateway(tmp_path):
 
 
 # ---- delivery ----
-
-class Device(test_18_edge.Agent):
-    """An agent that is enrolled: no recipient is given."""
-
-    def __init__(self, folder, gateway, *flags):
-        self.gateway = gateway
-        self.identity = os.path.join(str(folder), "owner.key")
-        out = subprocess.run(
-            [test_18_edge.GODWIT, "identity", "create", "--output",
-             self.identity], check=True, capture_output=True, text=True).stdout
-        gateway.settings["recipients"] = [re.search("age1[a-z0-9]+",
-                                                    out).group()]
-        out = enroll(os.path.join(str(folder), "data"), gateway.url,
-                     gateway.code())
-        assert out.returncode == 0, out.stderr
-        with open(self.identity, encoding="ascii") as f:
-            secret = re.search("AGE-SECRET-KEY-1[A-Z0-9]+", f.read()).group()
-        self.own = seal_reference.bech32_bytes(secret)
-        super().__init__(folder, *flags)
-
-    def arguments(self):
-        return [EDGE, "run", "--data", self.data, "--listen", "127.0.0.1:0",
-                *self.flags]
-
-    def flush(self):
-        out = self.command("flush")
-        assert out.returncode == 0, out.stderr + self.text()
-
-    def wait(self, what, seconds=60):
-        end = time.monotonic() + seconds
-        while not what():
-            assert time.monotonic() < end, self.text()
-            time.sleep(0.02)
-
-    def open(self, envelope):
-        flags, text = seal_reference.open_envelope(self.own, envelope)
-        assert flags == 0
-        return text
-
-    def holds(self):
-        return self.status()["objects"]
-
-    def proper(self, sent):
-        """All that was sent is at the gateway, once, byte for byte."""
-        assert self.holds() == 0
-        stored = {k: [self.open(v[1]) for v in versions]
-                  for k, versions in self.gateway.objects.items()}
-        assert stored == {k: [body] for k, body in sent.items()}
-
 
 @pytest.fixture
 def make_device(tmp_path, gateway):
@@ -782,17 +731,6 @@ def test_requests_are_as_small_as_the_rate_is(make_device, gateway):
     d.start()
     d.flush()
     d.proper(sent)
-
-
-def test_new_settings_are_kept_for_the_next_start(make_device, gateway):
-    d = make_device()
-    gateway.settings["prefix"] = "new/"
-    d.stop()
-    d.start()
-    d.wait(lambda: "new settings" in d.text())
-    d.stop()
-    d.start()
-    assert d.status()["below"] == "inbox/new/"
 
 
 def test_another_spool_is_not_taken_for_the_one_before(make_device, gateway):
