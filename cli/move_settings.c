@@ -4,27 +4,40 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
+#include "policy/json_tree.h"
+#include "store/identity/minio_policy.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
 /* Gets the old store's document @sub, or "" if it has none. The caller frees
- * it, even after a failure. */
-static int read_setting(const struct move_bucket *b, const char *sub,
-                        char **out, struct err *err)
+ * it, even after a failure. *@of_minio is true for a policy from MinIO. */
+static int read_document(const struct move_bucket *b, const char *sub,
+                         char **out, bool *of_minio, struct err *err)
 {
     const char *const pairs[] = {"remote",  b->remote, "bucket", b->name,
                                  "setting", sub,       NULL};
     struct buf json = {0};
     int rc =
         s3_client_ask(b->client, "GET", "/-/moves/source", pairs, &json, err);
+    const char *answer = json.len > 0 ? (char *)json.data : "{}";
 
-    *out = json_text(json.len > 0 ? (char *)json.data : "{}", "document");
+    *out = json_text(answer, "document");
+    *of_minio = json_true(answer, "minio");
     buf_free(&json);
     return rc;
+}
+
+static int read_setting(const struct move_bucket *b, const char *sub,
+                        char **out, struct err *err)
+{
+    bool of_minio;
+
+    return read_document(b, sub, out, &of_minio, err);
 }
 
 static int put_setting(const struct move_bucket *b, const char *sub,
@@ -75,6 +88,35 @@ int move_bucket(const struct move_bucket *b, struct err *err)
 
 /* ---- the rest ---- */
 
+/* MinIO has neither ACLs nor owners of objects. With them, the policy would not
+ * cover what users upload, and an anonymous upload could make itself public. */
+static int put_minio_policy(const struct move_bucket *b, const char *document,
+                            struct err *err)
+{
+    static const char no_acls[] =
+        "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced"
+        "</ObjectOwnership></Rule></OwnershipControls>";
+    struct json_tree *tree = NULL;
+    struct buf policy = {0};
+    int rc = json_tree_read(document, strlen(document), &tree, err);
+
+    if (rc == 0) {
+        rc =
+            minio_policy_of_bucket(json_tree_root(tree), b->name, &policy, err);
+        json_tree_free(tree);
+    }
+    if (rc == 0 && policy.len == 0) {
+        printf(
+            "%s: the policy is left out, because it has no effect in MinIO\n",
+            b->name);
+    } else if (rc == 0 &&
+               (rc = put_setting(b, "ownershipControls", no_acls, err)) == 0) {
+        rc = put_setting(b, "policy", (char *)policy.data, err);
+    }
+    buf_free(&policy);
+    return rc;
+}
+
 bool move_settings(const struct move_bucket *b)
 {
     /* Those with a @mark name things that only the old store has. */
@@ -95,8 +137,11 @@ bool move_settings(const struct move_bucket *b)
     for (size_t i = 0; i < COUNT(rows); i++) {
         struct err err = {{0}};
         char *document;
-        int rc = read_setting(b, rows[i].sub, &document, &err);
-        if (rc == 0 && rows[i].mark == NULL && document[0] != '\0') {
+        bool of_minio;
+        int rc = read_document(b, rows[i].sub, &document, &of_minio, &err);
+        if (rc == 0 && of_minio) {
+            rc = put_minio_policy(b, document, &err);
+        } else if (rc == 0 && rows[i].mark == NULL && document[0] != '\0') {
             rc = put_setting(b, rows[i].sub, document, &err);
         } else if (rc == 0 && rows[i].mark != NULL &&
                    strstr(document, rows[i].mark) != NULL) {

@@ -851,6 +851,7 @@ paths:
                 properties:
                   buckets: {type: array, items: {type: object, properties: {name: {type: string}}}}
                   document: {type: string, description: "As S3 gives it; empty if there is none"}
+                  minio: {type: boolean, description: "Present and true if the document is a policy from MinIO"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
   /-/classes:

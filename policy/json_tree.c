@@ -430,3 +430,14 @@ const struct json_node *json_tree_member(const struct json_node *n,
     }
     return NULL;
 }
+
+const struct json_node *json_tree_first(const struct json_node *list)
+{
+    return list != NULL && list->kind == JSON_ARRAY ? list->first : list;
+}
+
+const struct json_node *json_tree_next(const struct json_node *list,
+                                       const struct json_node *item)
+{
+    return list->kind == JSON_ARRAY ? item->next : NULL;
+}

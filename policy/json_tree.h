@@ -55,4 +55,10 @@ const struct json_node *json_tree_root(const struct json_tree *t);
 const struct json_node *json_tree_member(const struct json_node *n,
                                          const char *name);
 
+/* These walk over the items of an array. Any other value stands for an array of
+ * one item, and NULL for an empty one. */
+const struct json_node *json_tree_first(const struct json_node *list);
+const struct json_node *json_tree_next(const struct json_node *list,
+                                       const struct json_node *item);
+
 #endif

@@ -46,6 +46,16 @@ static struct decision judge_arn(struct request *r, enum decision_kind kind,
     return s3_judge(r, &q);
 }
 
+/* Returns true if the request has an ACL that grants nothing to anybody but the
+ * owners of the object and the bucket. */
+static bool has_private_acl(const struct request *r)
+{
+    const char *canned = request_header(r, "x-amz-acl");
+
+    return canned != NULL && (strcmp(canned, "private") == 0 ||
+                              text_starts(canned, "bucket-owner-"));
+}
+
 /* May a header of the upload of @key, or of a new bucket, do @action? */
 static bool may_with_upload(struct request *r, const struct access_bucket *b,
                             const char *action, const char *key)
@@ -55,6 +65,9 @@ static bool may_with_upload(struct request *r, const struct access_bucket *b,
     bool good;
 
     q.action.with_upload = true;
+    q.incidental =
+        strcmp(action, "s3:PutObjectTagging") == 0 ||
+        (strcmp(action, "s3:PutObjectAcl") == 0 && has_private_acl(r));
     good = s3_judge(r, &q).allow;
     r->rule = good ? rule : r->rule;
     return good;
@@ -224,7 +237,7 @@ bool s3_require_read(struct request *r, bool version, struct s3_reading *a)
 
 /* An ACL or tags that cannot be read allow nothing. */
 static bool judge_object(struct request *r, const struct s3_reading *a,
-                         const struct meta_object *o)
+                         const struct meta_object *o, bool incidental)
 {
     struct access_question q = about(a->from, a->action, a->bucket, a->key);
     char *text =
@@ -234,6 +247,7 @@ static bool judge_object(struct request *r, const struct s3_reading *a,
     bool good = s3_tags_query(text, S3_TAGS_OBJECT_MAX, &tags, NULL) == S3_OK;
 
     q.action.opens = a->permit.opens;
+    q.incidental = incidental;
     s3_caller(r, &q);
     good = good || !access_needs_tags(&q);
     if (s3_attrs_has_acl(o->attrs, o->attrs_len)) {
@@ -254,7 +268,7 @@ bool s3_object_allowed(struct request *r, const struct s3_reading *a,
 {
     bool good = a->permit.by_tags || (a->permit.by_acl &&
                                       s3_attrs_has_acl(o->attrs, o->attrs_len))
-                    ? judge_object(r, a, o)
+                    ? judge_object(r, a, o, false)
                     : a->permit.allow;
 
     if (!good) {
@@ -268,8 +282,8 @@ bool s3_listed_allowed(struct request *r, const char *action, const char *key,
 {
     struct s3_reading a = {.action = action, .bucket = r->bucket, .key = key};
     enum audit_rule rule = r->rule; /* that of the operation itself */
-    bool good =
-        find_bucket(r, r->bucket, &a.from, NULL) == 0 && judge_object(r, &a, o);
+    bool good = find_bucket(r, r->bucket, &a.from, NULL) == 0 &&
+                judge_object(r, &a, o, false);
 
     access_bucket_free(a.from);
     r->rule = rule;
@@ -286,7 +300,7 @@ bool s3_tags_allowed(struct request *r, const struct s3_reading *source,
     a.action = strcmp(source->action, "s3:GetObject") == 0
                    ? "s3:GetObjectTagging"
                    : "s3:GetObjectVersionTagging";
-    if (!judge_object(r, &a, o)) {
+    if (!judge_object(r, &a, o, true)) {
         return deny_s3(r, a.action, a.bucket, a.key);
     }
     r->rule = rule;
@@ -305,20 +319,33 @@ bool s3_target_allowed(struct request *r, const struct meta_object *o)
     return s3_object_allowed(r, &a, o) && pace_request(r);
 }
 
-/* A device lists nothing, but of what it may read it knows whether it is there:
- * below its prefix nobody else is to be hidden. */
-static bool is_devices_own(struct request *r, const char *bucket)
+/* A device lists nothing, but it may know which of the objects that it can read
+ * exist. A policy can give the same right to others. */
+static bool sees_missing(struct request *r, const char *bucket)
 {
-    return r->user != NULL && r->user->device != 0 && r->key != NULL &&
-           strcmp(bucket, r->bucket) == 0 &&
-           s3_may(r, "s3:GetObject", bucket, r->key);
+    struct access_question q = about(NULL, "s3:ListBucket", bucket, NULL);
+    struct access_bucket *b = NULL;
+    bool good = r->user != NULL && r->user->device != 0;
+
+    if (!good && find_bucket(r, bucket, &b, NULL) == 0) {
+        q.bucket = b;
+        q.incidental = true;
+        good = s3_judge(r, &q).allow;
+    }
+    access_bucket_free(b);
+    return good;
 }
 
-bool s3_may_be_told(struct request *r, const char *bucket)
+bool s3_may_be_told(struct request *r, const char *bucket, const char *key)
 {
-    bool good =
-        s3_may(r, "s3:ListBucket", bucket, NULL) || is_devices_own(r, bucket);
+    bool good = s3_may(r, "s3:ListBucket", bucket, NULL);
+    enum audit_rule rule = r->rule;
 
+    if (!good) {
+        good =
+            sees_missing(r, bucket) && s3_may(r, "s3:GetObject", bucket, key);
+        r->rule = good ? r->rule : rule;
+    }
     if (!good) {
         reply_error(r, S3_AccessDenied, NULL);
     }

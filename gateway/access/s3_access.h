@@ -89,7 +89,7 @@ bool s3_listed_allowed(struct request *r, const char *action, const char *key,
                        const struct meta_object *o);
 /* There is no such key, or version, in @bucket: may that be told? False: a
  * reply was made. */
-bool s3_may_be_told(struct request *r, const char *bucket);
+bool s3_may_be_told(struct request *r, const char *bucket, const char *key);
 /* May it set the ACL of the bucket or object that it makes? Whoever lets it be
  * made may be silent on that; a policy of the asker's own must not. False: a
  * reply was made. */

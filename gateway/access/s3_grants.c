@@ -153,8 +153,11 @@ static bool judge_list(struct request *r, const struct place *p,
     bool good = !p->enforced;
 
     if (!good && canned != NULL) {
-        good = strcmp(canned, FULL_CONTROL_OF_OWNER) == 0 ||
-               (strcmp(canned, "private") == 0 && s3_is_owner(r, bucket_owner));
+        /* Whoever is allowed by their own policy has the owner's rights. */
+        good =
+            strcmp(canned, FULL_CONTROL_OF_OWNER) == 0 ||
+            (strcmp(canned, "private") == 0 &&
+             (s3_is_owner(r, bucket_owner) || r->rule == AUDIT_BY_USER_POLICY));
     } else if (!good) {
         good = !acl_grants_others(acl, bucket_owner);
     }

@@ -128,6 +128,7 @@ static void make_context(const struct store *store,
                     text_iso8601(q->time_ms, c->now));
     access_keys_add(c->keys, "aws:epochtime", c->epoch);
     access_keys_add(c->keys, "aws:requestedregion", store->region);
+    access_keys_add(c->keys, ACCESS_INCIDENTAL, q->incidental ? "true" : NULL);
     if (q->bucket != NULL) {
         access_keys_add(c->keys, "s3:resourceaccount", q->bucket->account);
         access_keys_add(c->keys, "aws:resourceaccount", q->bucket->account);

@@ -16,6 +16,7 @@ struct web_token;
 /* Enough for every header and tag that a request can have, and for what
  * access_judge adds. */
 #define ACCESS_KEYS_MAX 640
+#define ACCESS_INCIDENTAL "godwit:incidental"
 
 /* Condition keys. They refer to the caller's strings. */
 struct access_keys {
@@ -32,6 +33,10 @@ struct access_question {
     const struct session *session;  /* NULL unless the user has one */
     const struct web_token *web;    /* NULL unless a token asks for a role */
     struct decision_action action;
+    /* The action is checked only for the tags or the private ACL that an upload
+     * or a copy carries along, or to tell a reader that an object is missing.
+     * Policies see this as the condition key ACCESS_INCIDENTAL. */
+    bool incidental;
     enum decision_kind kind;
     /* DECISION_S3. @bucket is NULL if this server does not know the bucket. */
     const struct access_bucket *bucket;

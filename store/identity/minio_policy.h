@@ -1,17 +1,14 @@
-/* minio_policy.h: rewrites MinIO's policies so that they have the same meaning
- * in Godwit.
+/* minio_policy.h: translates MinIO's policies, so that they have the same
+ * meaning in Godwit.
  *
- * MinIO uses the policy language of AWS IAM, but interprets some of it
- * differently:
+ * MinIO uses the policy language of AWS IAM, but checks other actions
+ * (minio_actions.h) on other resources, and with other condition keys
+ * (minio_conditions.h). A translation is an ordinary policy. Where it cannot be
+ * exact, it allows less. docs/MINIO.md states the rules.
  *
- *   - s3:GetObject, s3:DeleteObject and s3:ListBucket also cover versions.
- *   - "*" means all S3 actions, but no administrative actions.
- *   - Actions that begin with admin:, kms: or sts: are MinIO's own. They are
- *     left out, except as minio_policy_rewrite says.
- *   - The condition keys aws:groups and aws:userid have different values.
- *
- * A policy that uses aws:groups, aws:userid or NotAction is refused, because it
- * might allow more in Godwit than in MinIO.
+ * The result does not depend on the order of statements or of lists. Each
+ * function appends it to @out, or returns ERR_BAD_INPUT with the reason why the
+ * policy cannot be translated.
  *
  * Pure functions. Threads: any.
  */
@@ -24,18 +21,19 @@ struct buf;
 struct err;
 struct json_node;
 
-/* Rewrites the policies named in the comma-separated list @names, merges them
- * into one document, and appends that document to @out. @policies maps names to
- * policies. An empty list gives a document that allows nothing. Lists within a
- * policy are sorted, so their original order does not affect the result. Sets
- * *@dropped if an allowed action was left out. Returns ERR_BAD_INPUT, with the
- * policy's name and the reason, if a policy cannot be rewritten. */
+/* Translates the policies named in the comma-separated list @names into one
+ * document. @policies maps names to policies. An empty list gives a document
+ * that allows nothing. Actions of administration are only denied; if an allowed
+ * one is left out, *@dropped is set. */
 int minio_policy_join(const struct json_node *policies, const char *names,
                       struct buf *out, bool *dropped, struct err *err);
-/* Rewrites one MinIO @policy and appends it to @out. It fails like
- * minio_policy_join. Unlike that function, it keeps "admin:" actions, because
- * they control access to Godwit's implementation of MinIO's admin API. */
+/* Translates the @policy of a user, group or key. It keeps "admin:" actions,
+ * which control access to Godwit's implementation of MinIO's admin API. */
 int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
                          struct err *err);
+/* Translates the @policy of @bucket, which MinIO applies only to anonymous
+ * requests. Appends nothing if it has no effect on these. */
+int minio_policy_of_bucket(const struct json_node *policy, const char *bucket,
+                           struct buf *out, struct err *err);
 
 #endif

@@ -11,6 +11,7 @@
 #include "meta/read/meta_link.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
+#include "store/links/link_remote.h"
 #include "store/moves/move_erased.h"
 #include "store/moves/move_job.h"
 #include "store/store.h"
@@ -98,13 +99,21 @@ static int put_buckets(struct s3_client *client, struct buf *out,
 static int put_setting(struct s3_client *client, const char *bucket,
                        const char *setting, struct buf *out, struct err *err)
 {
+    struct remote_bucket there = {.kind = REMOTE_PLAIN};
     char *document = NULL;
     int rc = s3_client_get_document(client, bucket, setting, &document, err);
 
-    if (rc != 0 && rc != ERR_NOT_FOUND && rc != ERR_UNSUPPORTED) {
+    if (rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED) {
+        rc = 0;
+    } else if (rc == 0 && strcmp(setting, "policy") == 0) {
+        rc = remote_ask_bucket(client, bucket, &there, err);
+        rc = rc == ERR_UNSUPPORTED ? 0 : rc; /* MinIO has versioning */
+    }
+    if (rc != 0) {
+        free(document);
         return rc;
     }
-    buf_char(out, '{');
+    buf_str(out, there.kind == REMOTE_MINIO ? "{\"minio\":true," : "{");
     put_json_member(out, "document", document != NULL ? document : "", true);
     buf_str(out, "}\n");
     free(document);

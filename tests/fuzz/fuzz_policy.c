@@ -1,20 +1,42 @@
-/* fuzz_policy.c: no policy makes the reader or the judge crash, leak or pass
- * their bounds, and what is refused says why.
+/* fuzz_policy.c: no policy makes the reader, the judge or the translation from
+ * MinIO crash, leak or pass their bounds, and what is refused says why.
  *
  * The first byte chooses the kind and who asks; the rest is the policy.
  */
 #include <stdint.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "policy/iam.h"
+#include "policy/json_tree.h"
+#include "store/identity/minio_policy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const char *const name[] = {"ann"};
 static const char *const ip[] = {"10.1.2.3"};
 static const char *const two[] = {"a", "b*"};
+
+static void translate(enum iam_kind kind, const uint8_t *text, size_t len)
+{
+    struct json_tree *tree;
+    struct buf out = {0};
+    struct err err = {{0}};
+    int rc;
+
+    if (json_tree_read(text, len, &tree, NULL) != 0) {
+        return;
+    }
+    rc = kind == IAM_RESOURCE
+             ? minio_policy_of_bucket(json_tree_root(tree), "b", &out, &err)
+             : minio_policy_rewrite(json_tree_root(tree), &out, &err);
+    CHECK(rc == 0 ||
+          (rc == ERR_BAD_INPUT && out.len == 0 && err.text[0] != '\0'));
+    buf_free(&out);
+    json_tree_free(tree);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -39,6 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     kind = data[0] % 2 == 0 ? IAM_IDENTITY : IAM_RESOURCE;
+    translate(kind, data + 1, size - 1);
     if (data[0] % 4 < 2) {
         q.principal = "arn:aws:iam::111122223333:user/ann";
         q.account = "111122223333";
