@@ -268,27 +268,27 @@ def whole(d):
     return "MISSING" not in text.upper() and "SILENT" not in text.upper()
 
 
-def put_locked(d, name, duration):
+def put_locked(d, name, lock):
     """Returns the version's id."""
     (d.folder / name).write_text("2026: 42\n")
-    until = datetime.datetime.now(datetime.timezone.utc) + duration
     return json.loads(d.run(
         f"{d.aws} s3api put-object --bucket books --key {name} --body {name} "
-        "--server-side-encryption AES256 --object-lock-mode COMPLIANCE "
-        f"--object-lock-retain-until-date {until:%Y-%m-%dT%H:%M:%SZ}"))["VersionId"]
+        f"--server-side-encryption AES256 {lock}"))["VersionId"]
 
 
 def retention(d):
     d.chapter("An object that nobody may delete, root neither")
     d.run(f"{d.aws} s3api create-bucket --bucket books "
           "--object-lock-enabled-for-bucket", quiet=True)
-    version = put_locked(d, "contract", datetime.timedelta(days=365))
+    until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=365)
+    version = put_locked(d, "contract", "--object-lock-mode COMPLIANCE "
+                         f"--object-lock-retain-until-date {until:%Y-%m-%dT%H:%M:%SZ}")
     refused = d.run(f"{d.aws} s3api delete-object --bucket books --key contract "
                     f"--version-id {version} --bypass-governance-retention", ok=False)
     d.expect("AccessDenied" in refused, "the deletion is refused")
     d.say("Not by root's keys, not by a clock that jumps: the time of retention "
           "is voted on. An order to erase a locked object waits:")
-    put_locked(d, "ledger", datetime.timedelta(seconds=25))
+    put_locked(d, "ledger", "--object-lock-legal-hold-status ON")
     d.run("godwit erase s3://books/ledger --reason 'Art. 17 GDPR'")
     d.run("godwit erase ls")
 
@@ -314,7 +314,9 @@ def erasure(d):
 
 def at_last(d):
     d.chapter("What waited goes on by itself")
-    d.until("the retention of the ledger has ended and it is erased",
+    d.run(f"{d.aws} s3api put-object-legal-hold --bucket books --key ledger "
+          "--legal-hold Status=OFF")
+    d.until("the ledger is erased, as its legal hold has ended",
             lambda: not any(
                 e["state"] != "done" for e in
                 json.loads(d.ask("godwit erase ls --json"))["erasures"]))
