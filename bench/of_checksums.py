@@ -6,7 +6,8 @@ compared. A second server of the release shows how much noise is left. That nois
 exceed the effect, so `perf` also samples the present server alone, and counts the
 samples whose stack has a function that exists only for the checksums. The release
 also has no witness, whose threads note the catalogue's progress on the drives. So the
-comparison is given with and without those threads.
+comparison is given with and without those threads. The requests are those of a user
+with a policy, so the comparison covers the access decision and the secret keys too.
 """
 from __future__ import annotations
 
@@ -27,12 +28,15 @@ OBJECTS = 20000  # far more than the readers' caches hold
 LOADS = (("put", "1KiB"), ("put", "4KiB"), ("get", "1KiB"), ("get", "4KiB"))
 WITNESS = ("witness", "drive-writer")
 ADDED = re.compile(r"page_sum_|meta_wal_(page_of|verify|plan)|wal_copied_")
+USER = ("GWBENCHUSER", "secret-of-the-bench-user")
 
 
 class Program(Server):
     def __init__(self, program: str, flags: list[str]) -> None:
         self.program = program
         super().__init__(flags=flags)
+        self.cli("user", "add", "bench", "--policy", "readwrite",
+                 "--access-key", USER[0], "--secret-key", USER[1])
 
     def command(self, *more: str) -> list[str]:
         return [self.program, *super().command(*more)[1:]]
@@ -46,7 +50,7 @@ class Cost(NamedTuple):
 
 def cost(server: Server, what: str, size: str, *more: str) -> Cost:
     watch = Watch([server.pid])
-    done = bench(server.endpoint, server.credentials, what, "--size", size,
+    done = bench(server.endpoint, USER, what, "--size", size,
                  "--bucket", f"{what}-{size.lower()}", *more)
     used = watch.used()
     own = {name: times for name, times in used.items() if name not in WITNESS}
@@ -73,7 +77,7 @@ def compare(programs: list[str], flags: list[str], what: str, size: str,
 
 def share(flags: list[str], what: str, size: str, seconds: float) -> float:
     """The percentage of the server's processor time that is for checksums."""
-    with closing(Server(flags=flags)) as server, \
+    with closing(Program(GODWIT, flags)) as server, \
             tempfile.TemporaryDirectory() as folder:
         more = warm_up(server, what, size, seconds)
         with subprocess.Popen(["perf", "record", "-qg", "-e", "cpu-clock", "-p",
