@@ -19,6 +19,7 @@ struct options {
     char *url;
     char *secret_file;
     char *password_file;
+    char *users;
     uint64_t room;
 };
 
@@ -36,6 +37,11 @@ static const struct config_row table[] = {
             "target add: the secret that signs messages (16 to 256 bytes). By "
             "default a new target gets a random secret, which the command "
             "prints. An existing target keeps its secret."),
+    CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "LIST",
+            "target add: the accounts and users (ACCOUNT/NAME, or /NAME in "
+            "root's account) who may send events to the target, separated by "
+            "commas, or *. Administrators always may. An existing target keeps "
+            "its users."),
     CLI_ROW(struct options, "room", UINT, room, "100000", 1, 10000000, "N",
             "target add: the maximum number of events queued for the target. "
             "The limit applies to each partition of the catalogue. Further "
@@ -49,6 +55,7 @@ static const struct config_row table[] = {
 static const char *state_of(const char *item, char *trouble)
 {
     return trouble[0] != '\0'              ? trouble
+           : json_u64(item, "held") > 0    ? "paused for some buckets"
            : json_u64(item, "waiting") > 0 ? "sending"
                                            : "";
 }
@@ -109,6 +116,9 @@ static int add(const struct options *o, const char *name, struct err *err)
         if (password.len > 0) {
             put_json_member(&body, "password", (const char *)password.data,
                             false);
+        }
+        if (o->users != NULL) {
+            put_json_member(&body, "users", o->users, false);
         }
         put_json_u64(&body, "room", o->room, true);
         buf_char(&body, '}');

@@ -53,6 +53,7 @@ static void show(const char *item)
     char *target = json_text(item, "target");
     char *existing = json_text(item, "existing");
     char *trouble = json_text(item, "trouble");
+    char *forbidden = json_text(item, "forbidden");
     char *to = mem_printf("%s/%s", remote, target);
     char size[24], age[24] = "-";
 
@@ -64,7 +65,10 @@ static void show(const char *item)
            (unsigned long long)json_u64(item, "owed"),
            cli_size(json_u64(item, "owed_bytes"), true, size), age,
            (unsigned long long)json_u64(item, "failed"), existing,
-           json_true(item, "paused") ? "outside its hours" : trouble);
+           forbidden[0] != '\0'        ? forbidden
+           : json_true(item, "paused") ? "outside its hours"
+                                       : trouble);
+    free(forbidden);
     free(bucket);
     free(remote);
     free(target);

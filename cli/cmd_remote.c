@@ -35,8 +35,9 @@ static const struct config_row table[] = {
             "add: the file with the secret key for --access-key. By default "
             "the command prompts for it."),
     CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
-            "add: the users whose buckets may be replicated to this remote, "
-            "separated by commas, or *. Default: root."),
+            "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
+            "account) who may replicate to this remote, separated by commas, "
+            "or *. Administrators always may."),
     CLI_ROW(
         struct options, "accept", STRING, accept, "", 0, 0, "LIST",
         "add: the object properties that replicas are allowed to lose. Stores "

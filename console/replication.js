@@ -10,7 +10,8 @@ import { moves } from "./moves.js";
 /**
  * @typedef {Record<string, string>} Remote
  * @typedef {{bucket: string, remote: string, target: string, existing: string, trouble: string,
- *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean}} Link
+ *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean,
+ *   forbidden?: string}} Link
  */
 
 /** @param {Remote} r */
@@ -43,6 +44,7 @@ const remove = (name) => sure("Remove", name,
 
 /** @param {Link} l */
 function state(l) {
+  if (l.forbidden) return [badge("bad", "paused"), h("small", {}, ` ${l.forbidden}`)];
   if (l.failed > 0) {
     return [badge("bad", "failing"), h("small", {}, ` ${some(l.failed, "change")}: ${l.trouble}`)];
   }

@@ -587,6 +587,7 @@ paths:
                 url: {type: string, maxLength: 1024, description: "An HTTP endpoint or a message broker: docs/EVENTS.md"}
                 secret: {type: string, minLength: 16, maxLength: 256, description: "Signs the messages; without it one that is there keeps its own"}
                 password: {type: string, maxLength: 1024, description: "For a broker. If omitted, it is kept while scheme, user and hosts stay the same; an empty one removes it"}
+                users: {type: string, maxLength: 4096, description: "Who may send events to it (docs/ACCESS.md), separated by commas, or *. If omitted, an existing target keeps its users"}
                 room: {type: integer, minimum: 1, maximum: 10000000, default: 100000}
       responses:
         "200":
@@ -738,7 +739,7 @@ paths:
                 region: {type: string, maxLength: 63}
                 access_key: {type: string, maxLength: 128}
                 secret: {type: string, maxLength: 128}
-                users: {type: string, maxLength: 4096, description: "Whose buckets may be linked to it, parted by commas; *: everybody's"}
+                users: {type: string, maxLength: 4096, description: "Who may replicate to it (docs/ACCESS.md), separated by commas, or *"}
                 accept: {type: string, description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
       responses:
         "200":
@@ -1891,6 +1892,8 @@ components:
         created_ms: {$ref: "#/components/schemas/Ms"}
         room: {$ref: "#/components/schemas/Count"}
         waiting: {$ref: "#/components/schemas/Count"}
+        held: {type: integer, description: "The waiting events whose bucket's notifications are paused"}
+        users: {type: string, description: "Who may send events to it; absent if an older release made the target"}
         sent: {$ref: "#/components/schemas/Count"}
         lost: {$ref: "#/components/schemas/Count"}
         sent_ms: {$ref: "#/components/schemas/Ms"}
@@ -1955,6 +1958,7 @@ components:
         oldest_ms: {$ref: "#/components/schemas/Ms"}
         failed: {$ref: "#/components/schemas/Count"}
         trouble: {type: string, description: "Why one of those failed"}
+        forbidden: {type: string, description: "The right that its author lacks, so that it sends nothing; or empty"}
         both: {type: boolean, description: "It goes both ways, and ends on both sides"}
         rate: {type: integer, description: "Bytes a second; 0: no limit"}
         paused: {type: boolean, description: "It is outside its hours"}

@@ -13,6 +13,7 @@
 #include "store/identity/accounts.h"
 #include "store/objects/bucket_rules.h"
 #include "store/store.h"
+#include "store/tasks/grantees.h"
 
 #define BUCKETS_AT_ONCE 256
 #define TRIES 16 /* when other requests change the same policy */
@@ -211,6 +212,9 @@ int mentions_follow(struct request *r, const struct mentioned *from,
     f.arns[0] = (struct iam_rename){f.from[0], to != NULL ? f.to : NULL};
     f.arns[1] = (struct iam_rename){f.from[1], NULL};
     f.count = f.from[1][0] != '\0' && to == NULL ? 2 : 1;
+    if (rc == 0) {
+        rc = grantees_follow(r->store, from->row, f.name.to, err);
+    }
     if (rc == 0) {
         rc = follow_in_buckets(&f, err);
     }

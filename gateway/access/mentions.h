@@ -1,7 +1,8 @@
 /* mentions.h: makes the documents that name a user or role follow it.
  *
- * Bucket policies, trust policies and may_open lists know a principal by its
- * name. When it is removed, they must not serve the next holder of that name.
+ * Bucket policies, trust policies, may_open lists, remotes and event targets
+ * know a principal by its name. When it is removed, they must not serve the
+ * next holder of that name.
  *
  * Threads: a worker that has the request.
  */

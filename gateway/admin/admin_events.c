@@ -11,6 +11,7 @@
 #include "events/broker_url.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_task.h"
 #include "meta/read/meta_event.h"
 #include "policy/json_tree.h"
 #include "store/events/event_password.h"
@@ -29,7 +30,11 @@ static void show(struct buf *b, const struct meta_event_target *t)
     put_json_member(b, "url", t->url, false);
     put_json_u64(b, "created_ms", t->created_ms, false);
     put_json_u64(b, "room", t->room, false);
-    put_json_u64(b, "waiting", t->waiting, false);
+    put_json_u64(b, "waiting", t->waiting + t->held, false);
+    put_json_u64(b, "held", t->held, false);
+    if (t->users != NULL) {
+        put_json_member(b, "users", t->users, false);
+    }
     put_json_u64(b, "sent", t->sent, false);
     put_json_u64(b, "lost", t->lost, false);
     put_json_u64(b, "sent_ms", t->sent_ms, false);
@@ -88,6 +93,7 @@ struct asked {
     const char *name, *url;
     const char *secret;   /* NULL: none is said */
     const char *password; /* NULL if none is given */
+    const char *users;    /* NULL if none are given */
     uint64_t room;
     bool is_broker;
     struct broker_url broker; /* the parsed URL of a broker; owned */
@@ -180,8 +186,26 @@ static bool check_room(struct request *r, const char *text, uint64_t *out)
     return true;
 }
 
-/* The body: {"name", "url", "secret", "password", "room"}. Returns false if an
- * error reply was sent. */
+static bool check_users(struct request *r, const char *users)
+{
+    if (strlen(users) > META_TARGET_USERS_MAX || strchr(users, ' ') != NULL) {
+        reply_error(
+            r, S3_InvalidArgument,
+            "users: must be names that are separated by commas, without "
+            "spaces, of at most %d bytes in all",
+            META_TARGET_USERS_MAX);
+        return false;
+    }
+    if (meta_format(r->store->meta) < META_FORMAT_TASKS) {
+        reply_error(r, S3_PreconditionFailed,
+                    "users: upgrade all servers of the cluster first");
+        return false;
+    }
+    return true;
+}
+
+/* The body: {"name", "url", "secret", "password", "users", "room"}. Returns
+ * false if an error reply was sent. */
 static bool read_asked(struct request *r, struct asked *a)
 {
     const struct json_node *root;
@@ -199,7 +223,8 @@ static bool read_asked(struct request *r, struct asked *a)
     return check_name(r, a->name) &&
            read_optional(r, root, "secret", &a->secret) &&
            read_optional(r, root, "password", &a->password) &&
-           check_url(r, a) &&
+           read_optional(r, root, "users", &a->users) &&
+           (a->users == NULL || check_users(r, a->users)) && check_url(r, a) &&
            (a->secret == NULL || check_secret(r, a->secret)) &&
            check_room(r, text_of(root, "room"), &a->room);
 }
@@ -286,6 +311,13 @@ static int store_target(struct request *r, const struct asked *a, char *drawn,
     }
     rc = a->is_broker ? put_broker(r, a, old, err)
                       : put_endpoint(r, a, old, drawn, err);
+    if (rc == 0 && (a->users != NULL || old == NULL) &&
+        meta_format(r->store->meta) >= META_FORMAT_TASKS) {
+        buf_wipe(&r->command);
+        command_target_users(&r->command, a->name,
+                             a->users != NULL ? a->users : "");
+        rc = request_propose_wait(r, NULL, err);
+    }
     meta_event_targets_free(list, count);
     return rc;
 }

@@ -16,6 +16,7 @@
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
 #include "store/store.h"
+#include "store/tasks/task.h"
 
 #define LOSES "ids,times"
 
@@ -198,6 +199,7 @@ void admin_remote_remove(struct request *r)
 struct row {
     struct meta_queue sum;
     bool walking;
+    struct err forbidden; /* why the link is paused, or "" */
 };
 
 static void add_up(struct row *row, const struct meta_queue *l, uint64_t walk)
@@ -230,6 +232,7 @@ static void show_link(struct buf *b, const char *bucket, const struct row *row,
     put_json_u64(b, "oldest_ms", l->oldest_ms, false);
     put_json_u64(b, "failed", l->failed, false);
     put_json_member(b, "trouble", l->trouble != NULL ? l->trouble : "", false);
+    put_json_member(b, "forbidden", row->forbidden.text, false);
     put_json_bool(b, "both", rules->options.both, false);
     put_json_u64(b, "rate", rules->options.rate, false);
     put_json_bool(b, "paused",
@@ -275,6 +278,9 @@ static int add_link(struct request *r, const char *name, bool first,
         for (unsigned i = 0; i < meta_partitions(r->store->meta) && rc == 0;
              i++) {
             rc = add_partition(r, i, name, &rules, &row, err);
+        }
+        if (task_check_link(r->store, name, &row.forbidden) != ERR_DENIED) {
+            row.forbidden.text[0] = '\0';
         }
         buf_str(&r->reply_body, first ? "" : ",");
         show_link(&r->reply_body, name, &row, &rules);

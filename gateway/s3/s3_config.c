@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_class.h"
 #include "gateway/s3/s3_link.h"
@@ -134,7 +135,9 @@ void s3_get_bucket_config(struct request *r)
             reply_header(r, SMALLEST, SMALLEST_ALL);
         }
         b = reply_document(r, 200);
-        buf_append(b, value->value + begin, value->len - begin);
+        buf_append(
+            b, value->value + begin,
+            config_document_len(value->value + begin, value->len - begin));
     } else if (c->absent != S3_OK) {
         reply_error(r, c->absent, NULL);
     } else {
@@ -199,18 +202,29 @@ static bool ownership_fits(struct request *r, const struct buf *value)
     return good;
 }
 
+/* An empty @value removes the task. Returns false if an error reply was sent.
+ */
+static bool task_fits(struct request *r, enum task_kind kind, struct buf *value)
+{
+    return value->len == 0 ||
+           (s3_task_allowed(r, kind, value) && s3_task_sign(r, value));
+}
+
 /* Does @value fit the bucket, and what it names? False: a reply was made. */
 static bool fits(struct request *r, const struct config *c, struct buf *value)
 {
     switch (c->kind) {
         case META_CONFIG_LOGGING:
-            return logging_target_exists(r, value);
+            return logging_target_exists(r, value) &&
+                   task_fits(r, TASK_LOG, value);
+        case META_CONFIG_NOTIFICATION:
+            return task_fits(r, TASK_EVENTS, value);
         case META_CONFIG_LIFECYCLE:
             return s3_class_rules_fit(r, value);
         case META_CONFIG_OWNERSHIP:
             return ownership_fits(r, value);
         case META_CONFIG_REPLICATION:
-            return s3_link_fits(r, value);
+            return s3_link_fits(r, value) && s3_task_sign(r, value);
         default:
             return true;
     }

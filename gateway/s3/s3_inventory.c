@@ -1,4 +1,4 @@
-/* Inventory configurations. store/jobs/inventory.h writes the reports.
+/* Inventory configurations. store/jobs/inventory.c writes the reports.
  *
  * Source: AWS S3 API Reference, PutBucketInventoryConfiguration, its Get and
  * Delete, and ListBucketInventoryConfigurations.
@@ -10,11 +10,12 @@
 #include <string.h>
 
 #include "gateway/access/s3_access.h"
+#include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_token.h"
 #include "meta/meta_record.h"
+#include "store/documents/config_judge.h"
 #include "store/documents/s3_xml.h"
-#include "store/jobs/inventory.h"
 #include "store/store.h"
 
 #define LIST_ROOT "ListInventoryConfigurationsResult"
@@ -56,7 +57,8 @@ void s3_get_inventory(struct request *r)
         return;
     }
     if (s3_inventory_find(&record, id, &e)) {
-        buf_append(reply_document(r, 200), e.document, e.len);
+        buf_append(reply_document(r, 200), e.document,
+                   config_document_len(e.document, e.len));
     } else {
         reply_error(r, S3_NoSuchConfiguration, NULL);
     }
@@ -75,7 +77,7 @@ static void put_page(const struct buf *record, const char *first,
     wire_init(&reader, record->data, record->len);
     while ((more = s3_inventory_next(&reader, &e)) && count < PAGE) {
         if (strcmp(e.id, first) >= 0) {
-            buf_append(out, e.document, e.len);
+            buf_append(out, e.document, config_document_len(e.document, e.len));
             count++;
         }
     }
@@ -159,33 +161,6 @@ static void change(struct request *r, const char *id,
     }
 }
 
-/* Both the caller and the bucket's owner must be allowed to write to the
- * destination. Returns false if an error reply was sent. */
-static bool destination_fits(struct request *r, const struct s3_inventory *c)
-{
-    char *key = inventory_key(r->bucket, c, "data/");
-    struct err err = {{0}};
-    int rc = meta_barrier(r->store->meta, &err);
-
-    if (rc == 0) {
-        rc = inventory_may_write(r->store, r->bucket, c, key, &err);
-    }
-    if (rc == 0 && !s3_may(r, "s3:PutObject", c->bucket, key)) {
-        rc = err_set(&err, ERR_DENIED, "you may not write to the bucket %s",
-                     c->bucket);
-    }
-    if (rc == ERR_NO_BUCKET) {
-        reply_error(r, S3_InvalidArgument, "Destination: there is no bucket %s",
-                    c->bucket);
-    } else if (rc == ERR_DENIED) {
-        reply_error(r, S3_AccessDenied, "Destination: %s", err.text);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    }
-    free(key);
-    return rc == 0;
-}
-
 void s3_put_inventory(struct request *r)
 {
     const char *id = id_of(r);
@@ -205,7 +180,8 @@ void s3_put_inventory(struct request *r)
         reply_error(r, S3_InvalidArgument,
                     "Id: the value in the XML body must match the query "
                     "parameter \"id\"");
-    } else if (destination_fits(r, &c)) {
+    } else if (s3_task_allowed(r, TASK_INVENTORY, &document) &&
+               s3_task_sign(r, &document)) {
         change(r, id, &document);
     }
     buf_free(&document);

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_link.h"
 #include "policy/store_policy.h"
@@ -20,6 +21,8 @@
 #include "store/objects/link_status.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
+#include "store/tasks/author.h"
+#include "store/tasks/grantees.h"
 
 #define STATUS "x-amz-replication-status"
 #define BACK "back-to-" /* and a site, in the place of a remote's name */
@@ -31,30 +34,12 @@
 
 /* ---- linking ---- */
 
-/* Is @owner among the remote's users? Root always is. */
-static bool may_use(const struct store *store, const struct meta_remote *remote,
-                    const char *owner)
-{
-    size_t len = strlen(owner);
-
-    if (access_is_root(store, owner) || strcmp(remote->users, "*") == 0) {
-        return true;
-    }
-    for (const char *p = remote->users; *p != '\0';) {
-        size_t word = strcspn(p, ",");
-        if (word == len && memcmp(p, owner, len) == 0) {
-            return true;
-        }
-        p += word + (p[word] == ',');
-    }
-    return false;
-}
-
 /* A request to link a bucket. Functions that take it return false if an error
  * reply was sent. */
 struct linking {
     struct request *request;
     struct buf *value;
+    struct author author;
     struct meta_bucket bucket;
     struct s3_replication rules;  /* of @value */
     struct s3_replication before; /* zeroed if it is not linked */
@@ -67,6 +52,20 @@ static bool refuse(struct linking *l, const char *why)
 {
     reply_error(l->request, S3_InvalidRequest, "%s", why);
     return false;
+}
+
+/* The remote must be open to the author, and to the bucket's owner if the
+ * author is of another account. It is always open to root. */
+static bool may_use(const struct linking *l, const struct meta_remote *remote)
+{
+    struct store *store = l->request->store;
+    const struct access_user *u = l->author.user;
+    const char *owner = l->bucket.owner;
+
+    return task_may_use_remote(store, &l->author, remote) &&
+           (access_is_root(store, owner) ||
+            (u != NULL && owner_same_account(u->owner, owner)) ||
+            grantees_cover_account(remote->users, owner));
 }
 
 static bool has_residency(const struct linking *l)
@@ -140,7 +139,7 @@ static bool find_way_back(struct linking *l)
     for (size_t i = 0; i < count && !found; i++) {
         struct remote_bucket there;
         struct err err = {{0}};
-        found = may_use(store, &list[i], l->bucket.owner) &&
+        found = may_use(l, &list[i]) &&
                 remote_try_bucket(store, &list[i], l->rules.bucket, &there,
                                   &err) == 0 &&
                 there.site == l->back;
@@ -153,7 +152,8 @@ static bool find_way_back(struct linking *l)
         return refuse(
             l,
             "the destination store has no remote that points to this bucket's "
-            "store; run `godwit remote add` on the destination store");
+            "store and that the access key may use; run `godwit remote add` on "
+            "the destination store");
     }
     return l->before.count == 0 || is_same_target(l) ||
            refuse(l,
@@ -161,11 +161,32 @@ static bool find_way_back(struct linking *l)
                   "bucket");
 }
 
+/* A remote can lead back to this store, where the author's own rights count. */
+static bool judge_loop(struct linking *l, uint64_t site)
+{
+    struct request *r = l->request;
+    struct meta_bucket here = {0};
+    struct err err = {{0}};
+    int rc = meta_bucket_get(r->store->meta, l->rules.bucket, &here, &err);
+
+    if (rc == 0 && replica_site(r->store->cluster_id, &here) == site) {
+        rc = task_may_change(r->store, &l->author, &l->rules, l->rules.bucket,
+                             &err);
+    }
+    meta_bucket_free(&here);
+    if (rc == ERR_DENIED) {
+        reply_error(r, S3_AccessDenied, "%s", err.text);
+    } else if (rc != 0 && rc != ERR_NO_BUCKET) {
+        reply_err(r, rc, &err);
+    }
+    return rc == 0 || rc == ERR_NO_BUCKET;
+}
+
 static bool judge_remote(struct linking *l)
 {
     struct request *r = l->request;
     const struct s3_replication *rules = &l->rules;
-    struct remote_bucket there;
+    struct remote_bucket there = {.site = 0};
     struct err err = {{0}};
     int rc = meta_remote_get(r->store->meta, rules->remote, &l->remote, &err);
 
@@ -173,11 +194,13 @@ static bool judge_remote(struct linking *l)
         reply_error(r, S3_InvalidArgument, "%s", err.text);
     } else if (rc != 0) {
         reply_err(r, rc, &err);
-    } else if (!may_use(r->store, &l->remote, l->bucket.owner)) {
-        reply_error(
-            r, S3_AccessDenied,
-            "this bucket's owner is not allowed to replicate to the remote %s",
-            rules->remote);
+    } else if (!may_use(l, &l->remote)) {
+        reply_error(r, S3_AccessDenied,
+                    "you or this bucket's owner are not allowed to replicate "
+                    "to the remote %s (godwit remote add --users)",
+                    rules->remote);
+        rc = ERR_DENIED;
+    } else if (!s3_task_allowed(r, TASK_LINK, l->value)) {
         rc = ERR_DENIED;
     } else {
         rc = remote_try_bucket(r->store, &l->remote, rules->bucket, &there,
@@ -193,7 +216,7 @@ static bool judge_remote(struct linking *l)
                         rules->bucket, err.text);
         }
     }
-    return rc == 0;
+    return rc == 0 && judge_loop(l, there.site);
 }
 
 /* Gives the remote bucket the same rules, with this bucket as destination. */
@@ -252,7 +275,12 @@ bool s3_link_fits(struct request *r, struct buf *value)
     bool good;
     int rc = meta_bucket_get(r->store->meta, r->bucket, &l.bucket, &err);
 
+    if (rc == 0) {
+        rc = s3_task_caller(r, &l.author, &err);
+    }
     if (rc != 0) {
+        author_free(&l.author);
+        meta_bucket_free(&l.bucket);
         reply_err(r, rc, &err);
         return false;
     }
@@ -260,6 +288,7 @@ bool s3_link_fits(struct request *r, struct buf *value)
     s3_replication_read(c->value, c->len, &l.before);
     CHECK(s3_replication_read(value->data, value->len, &l.rules));
     good = prepare_link(&l);
+    author_free(&l.author);
     s3_replication_free(&l.before);
     s3_replication_free(&l.rules);
     meta_remote_free(&l.remote);

@@ -131,6 +131,7 @@ static bool is_change(const struct command *c)
         case COMMAND_AUDIT_APPEND:
         case COMMAND_AUDIT_CHECKPOINT:
         case COMMAND_EVENT_SENT:
+        case COMMAND_EVENT_HOLD:
         case COMMAND_OWED_TOLD:
         case COMMAND_OWED_WALK:
         case COMMAND_MOVE_WATCH:

@@ -36,20 +36,25 @@ static int record(struct step *s, const struct command_bytes *target,
 {
     struct buf content = {0};
     sqlite3_stmt *q;
-    bool room;
-    int rc = take_room(s, target, &room);
+    bool held, room = false;
+    int rc;
 
-    if (rc != 0 || !room) {
-        return rc;
-    }
     event_put(&content, e);
-    q = meta_db_stmt(s->db, STMT_EVENT_INSERT);
-    bind_text(q, 1, target->p, target->len);
-    bind_u64(q, 2, version_number(s, s->events));
-    bind_bytes(q, 3, content.data, content.len);
-    rc = step_run(s, STMT_EVENT_INSERT, q);
+    rc = task_hold_event(s, target, &e->bucket,
+                         &(struct command_bytes){content.data, content.len},
+                         &held);
+    if (rc == 0 && !held) {
+        rc = take_room(s, target, &room);
+    }
+    if (rc == 0 && room) {
+        q = meta_db_stmt(s->db, STMT_EVENT_INSERT);
+        bind_text(q, 1, target->p, target->len);
+        bind_u64(q, 2, version_number(s, s->events));
+        bind_bytes(q, 3, content.data, content.len);
+        rc = step_run(s, STMT_EVENT_INSERT, q);
+        s->a->events++;
+    }
     buf_free(&content);
-    s->a->events++;
     return rc;
 }
 
@@ -317,6 +322,9 @@ int apply_event_target_remove(struct step *s)
         return rc;
     }
     rc = remove_events(s, INT64_MAX, &count);
+    if (rc == 0) {
+        rc = task_forget_target(s);
+    }
     if (rc != 0) {
         return rc;
     }

@@ -407,4 +407,14 @@ int device_delivered(struct step *s);
 void erase_link(uint8_t digest[32], const struct command_item *item,
                 uint64_t size_bytes, const void *etag, size_t etag_len);
 
+/* ---- apply_task.c ---- */
+
+/* If @bucket has a hold for @target, this adds the encoded event @content to
+ * the hold, or counts it as lost, and sets *@held. */
+int task_hold_event(struct step *s, const struct command_bytes *target,
+                    const struct command_bytes *bucket,
+                    const struct command_bytes *content, bool *held);
+/* Removes the users and holds of the target that the command names. */
+int task_forget_target(struct step *s);
+
 #endif

@@ -153,6 +153,7 @@ void decode_site(struct decoder *d, struct command *c);
 /* ---- command_timeline.c, command_doubt.c ---- */
 
 void decode_timeline(struct decoder *d, struct command *c);
+void decode_task(struct decoder *d, struct command *c);
 void decode_account_terms(struct decoder *d, struct command *c);
 void decode_doubt(struct decoder *d, struct command *c);
 

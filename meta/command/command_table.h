@@ -109,6 +109,9 @@
     X(PURGE_TELL, 162, 9, purge, purge_tell)                  \
     X(BACKUP_MADE, 163, 9, backup, backup_made)               \
     X(ACCOUNT_TERMS, 155, 9, account_terms, account_terms)    \
+    X(TARGET_USERS, 170, 9, task, target_users)               \
+    X(USERS_FOLLOW, 171, 9, task, users_follow)               \
+    X(EVENT_HOLD, 172, 9, task, event_hold)                   \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \

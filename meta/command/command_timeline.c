@@ -43,6 +43,7 @@ bool command_is_change(int type)
         case COMMAND_DUE_TIMES:
         case COMMAND_BUCKET_SHADOW:
         case COMMAND_EVENT_SENT:
+        case COMMAND_EVENT_HOLD:
         case COMMAND_OWED_TOLD:
         case COMMAND_USAGE_COUNT:
         case COMMAND_ALLOWANCE_LOWER:

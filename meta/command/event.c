@@ -138,6 +138,23 @@ bool event_rules_next(struct event_rules *rules, struct event_rule *out)
     return true;
 }
 
+bool event_rules_name(const void *p, size_t len, const char *target)
+{
+    struct event_rules rules;
+    struct event_rule rule;
+
+    if (len == 0 || !event_rules_open(p, len, &rules)) {
+        return false;
+    }
+    while (event_rules_next(&rules, &rule)) {
+        if (rule.target.len == strlen(target) &&
+            memcmp(rule.target.p, target, rule.target.len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool event_rule_fits(const struct event_rule *rule, enum event_type type,
                      const struct command_bytes *key)
 {

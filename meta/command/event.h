@@ -91,6 +91,9 @@ bool event_rules_next(struct event_rules *r, struct event_rule *out);
  * they are malformed. */
 size_t event_rules_end(const void *p, size_t len);
 
+/* Returns true if one of the encoded rules at @p sends to @target. */
+bool event_rules_name(const void *p, size_t len, const char *target);
+
 /* Returns true if @rule matches the event. EVENT_TEST matches every rule. */
 bool event_rule_fits(const struct event_rule *rule, enum event_type type,
                      const struct command_bytes *key);

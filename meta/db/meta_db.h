@@ -333,6 +333,7 @@ struct err;
     X(FLEET)                  \
     X(EVENT_TARGET_LIST)      \
     X(EVENT_TARGET_GET)       \
+    X(EVENT_HOLD_ROOM)        \
     X(EVENT_TARGET_COUNT)     \
     X(EVENT_TARGET_PUT)       \
     X(EVENT_TARGET_SET)       \

@@ -455,6 +455,19 @@ static const char *const account_terms =
     " name TEXT PRIMARY KEY, kind INTEGER NOT NULL,"
     " epoch INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
 
+/* Format 13. meta/command/command_task.h. */
+static const char *const tasks =
+    "CREATE TABLE event_users ("
+    " target TEXT PRIMARY KEY, users TEXT NOT NULL) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE event_hold ("
+    " target TEXT NOT NULL, bucket TEXT NOT NULL, waiting INTEGER NOT NULL,"
+    " releasing INTEGER NOT NULL, PRIMARY KEY (target, bucket))"
+    " STRICT, WITHOUT ROWID;"
+    "CREATE TABLE event_held ("
+    " target TEXT NOT NULL, bucket TEXT NOT NULL, number INTEGER NOT NULL,"
+    " content BLOB NOT NULL, PRIMARY KEY (target, bucket, number))"
+    " STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -469,7 +482,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines, &backups, &purges, &account_terms}};
+    {&timelines, &backups, &purges, &account_terms, &tasks}};
 
 const char *meta_sql_step(int format, int n)
 {

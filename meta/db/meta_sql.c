@@ -710,7 +710,13 @@ const char *const meta_sql[STMT_COUNT] = {
 
     [STMT_EVENT_TARGET_LIST] =
         "SELECT name, url, secret, created, room, waiting, sent, lost,"
-        " sent_at, trouble, trouble_since FROM event_target ORDER BY name",
+        " sent_at, trouble, trouble_since,"
+        " (SELECT users FROM event_users WHERE target = name),"
+        " (SELECT sum(waiting) FROM event_hold WHERE target = name)"
+        " FROM event_target ORDER BY name",
+    [STMT_EVENT_HOLD_ROOM] =
+        "SELECT event_hold.waiting < room FROM event_hold, event_target"
+        " WHERE target = ?1 AND bucket = ?2 AND name = ?1",
     [STMT_EVENT_TARGET_GET] = "SELECT 1 FROM event_target WHERE name = ?1",
     [STMT_EVENT_TARGET_COUNT] = "SELECT count(*) FROM event_target",
     [STMT_EVENT_TARGET_PUT] =

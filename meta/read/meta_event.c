@@ -1,9 +1,12 @@
 #include "meta/read/meta_event.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
+#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -23,6 +26,10 @@ static void target_row(sqlite3_stmt *s, void *row)
         .sent_ms = column_u64(s, 8),
         .trouble = meta_column_text(s, 9),
         .trouble_ms = column_u64(s, 10),
+        .users = sqlite3_column_type(s, 11) != SQLITE_NULL
+                     ? meta_column_text(s, 11)
+                     : NULL,
+        .held = column_u64(s, 12),
     };
     memcpy(t->name, sqlite3_column_text(s, 0),
            len < sizeof t->name ? len : sizeof t->name - 1);
@@ -35,6 +42,7 @@ static void target_drop(void *row)
     mem_wipe(t->secret, strlen(t->secret));
     free(t->secret);
     free(t->url);
+    free(t->users);
     free(t->trouble);
 }
 
@@ -90,6 +98,7 @@ static void add_up(struct meta_event_target *t,
                    const struct meta_event_target *other)
 {
     t->waiting += other->waiting;
+    t->held += other->held;
     t->sent += other->sent;
     t->lost += other->lost;
     t->sent_ms = other->sent_ms > t->sent_ms ? other->sent_ms : t->sent_ms;
@@ -145,6 +154,39 @@ int meta_events(struct meta *m, const char *target, size_t max,
     }
     *out = rows;
     return rc;
+}
+
+int meta_event_holds(struct meta *m, const char *target,
+                     struct meta_event_hold **out, size_t *count,
+                     struct err *err)
+{
+    struct buf rows = {0};
+    struct meta_db *db;
+    struct query q;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    q = query_open(db, err,
+                   "SELECT bucket, releasing FROM event_hold WHERE target = ?1"
+                   " ORDER BY bucket");
+    bind_text(q.row, 1, target, strlen(target));
+    while (query_next(&q)) {
+        struct meta_event_hold h = {.releasing = column_u64(q.row, 1) != 0};
+        snprintf(h.bucket, sizeof h.bucket, "%s",
+                 (const char *)sqlite3_column_text(q.row, 0));
+        buf_append(&rows, &h, sizeof h);
+    }
+    rc = query_close(&q);
+    meta_read_end(m, db);
+    if (rc != 0) {
+        buf_free(&rows);
+        return rc;
+    }
+    *out = (void *)rows.data;
+    *count = rows.len / sizeof **out;
+    return 0;
 }
 
 void meta_on_events(struct meta *m, void (*fn)(void *arg), void *arg)

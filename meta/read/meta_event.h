@@ -24,6 +24,10 @@ struct meta_event_target {
     uint64_t sent_ms;       /* time of the last delivery; 0: never */
     char *trouble;       /* why the last attempt failed; "" if it succeeded */
     uint64_t trouble_ms; /* when the failures began */
+    /* Who may use the target. Only the first partition has this. It is NULL if
+     * an older release made the target. */
+    char *users;
+    uint64_t held; /* events in holds, which @waiting does not count */
 };
 /* Lists all event targets in name order. If @m is the whole catalogue, the
  * counts are summed over all partitions. If @m is one partition, they cover
@@ -45,6 +49,16 @@ struct meta_event {
 int meta_events(struct meta *m, const char *target, size_t max,
                 struct meta_event **out, size_t *count, struct err *err);
 void meta_events_free(struct meta_event *list, size_t count);
+
+struct meta_event_hold { /* meta/command/command_task.h */
+    char bucket[META_BUCKET_MAX + 1];
+    bool releasing; /* some of its events are back in the target's queue */
+};
+/* Lists the holds of @target in the single partition @m, ordered by bucket. The
+ * caller frees the list. */
+int meta_event_holds(struct meta *m, const char *target,
+                     struct meta_event_hold **out, size_t *count,
+                     struct err *err);
 
 /* Registers @fn to be called whenever an event target changes, and whenever
  * this server records events. @fn runs on the apply thread and must be quick.

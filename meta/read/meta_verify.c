@@ -324,6 +324,9 @@ static const char *const dumps[] = {
     "SELECT 'site_item', * FROM site_item ORDER BY name",
     "SELECT 'event_target', * FROM event_target ORDER BY name",
     "SELECT 'event', * FROM event ORDER BY target, number",
+    "SELECT 'event_users', * FROM event_users ORDER BY target",
+    "SELECT 'event_hold', * FROM event_hold ORDER BY target, bucket",
+    "SELECT 'event_held', * FROM event_held ORDER BY target, bucket, number",
     "SELECT 'remote', * FROM remote ORDER BY name",
     "SELECT 'link', * FROM link ORDER BY bucket",
     "SELECT 'owed', * FROM owed ORDER BY bucket, key, version",
@@ -681,6 +684,10 @@ static const struct {
     {"wrong count of queued events:",
      "SELECT name FROM event_target t WHERE waiting <>"
      " (SELECT count(*) FROM event WHERE target = t.name)"},
+    {"wrong count of held events:",
+     "SELECT target, bucket FROM (SELECT target, bucket, -waiting AS n"
+     " FROM event_hold UNION ALL SELECT target, bucket, 1 FROM event_held)"
+     " GROUP BY 1, 2 HAVING sum(n) <> 0"},
     {"event without a target:",
      "SELECT target FROM event WHERE target NOT IN"
      " (SELECT name FROM event_target)"},

@@ -14,6 +14,19 @@ enum s3_error s3_config_malformed(struct err *err)
     return S3_MalformedXML;
 }
 
+size_t config_document_len(const void *p, size_t len)
+{
+    return len > 0 ? strnlen(p, len) : 0;
+}
+
+struct command_bytes config_author(const void *p, size_t len)
+{
+    size_t at = config_document_len(p, len) + 1;
+
+    return at < len ? (struct command_bytes){(const uint8_t *)p + at, len - at}
+                    : (struct command_bytes){(const uint8_t *)"", 0};
+}
+
 enum s3_error s3_tagging_judge(const void *p, size_t len, struct buf *out,
                                struct err *err)
 {

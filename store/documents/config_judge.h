@@ -25,6 +25,12 @@ struct err;
 typedef enum s3_error s3_config_judge(const void *p, size_t len,
                                       struct buf *out, struct err *err);
 
+/* The stored document of a task (store/tasks/task.h) may be followed by a NUL
+ * and its author. These return the author, which is empty if there is none, and
+ * the length of the document alone. */
+struct command_bytes config_author(const void *p, size_t len);
+size_t config_document_len(const void *p, size_t len);
+
 s3_config_judge s3_tagging_judge;      /* <Tagging> */
 s3_config_judge s3_cors_judge;         /* <CORSConfiguration> */
 s3_config_judge s3_lifecycle_judge;    /* <LifecycleConfiguration> */
@@ -60,9 +66,11 @@ struct s3_logging {
      * date in such a key is always the date on which the log was delivered,
      * never the date of the logged request. */
     bool partitioned;
+    size_t len; /* of the stored value that was parsed, which follows */
+    uint8_t value[];
 };
-/* Parses a <BucketLoggingStatus>. Returns NULL if logging is off. The caller
- * frees the result. */
+/* Parses a stored <BucketLoggingStatus>. Returns NULL if logging is off. The
+ * caller frees the result. */
 struct s3_logging *s3_logging_read(const void *p, size_t len);
 
 #endif

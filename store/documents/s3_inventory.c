@@ -6,7 +6,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "store/documents/config_judge.h"
 #include "store/documents/s3_tree.h"
 
 #define ARN "arn:aws:s3:::"
@@ -221,7 +223,8 @@ enum s3_error s3_inventory_read(const void *p, size_t len,
                                 struct err *err)
 {
     struct s3_node *root;
-    int rc = s3_tree_read(p, len, "InventoryConfiguration", &root, err);
+    int rc = s3_tree_read(p, stored != NULL ? len : config_document_len(p, len),
+                          "InventoryConfiguration", &root, err);
 
     if (rc != 0) {
         return S3_MalformedXML;
@@ -236,6 +239,16 @@ enum s3_error s3_inventory_read(const void *p, size_t len,
            : rc == ERR_RANGE       ? S3_InvalidArgument
            : rc == ERR_UNSUPPORTED ? S3_NotImplemented
                                    : S3_MalformedXML;
+}
+
+char *s3_inventory_key(const char *bucket, const struct s3_inventory *c,
+                       const char *name)
+{
+    size_t len = strlen(c->prefix);
+
+    return mem_printf("%s%s%s/%s/%s", c->prefix,
+                      len > 0 && c->prefix[len - 1] != '/' ? "/" : "", bucket,
+                      c->id, name);
 }
 
 uint64_t s3_inventory_next_ms(bool weekly, uint64_t now_ms)

@@ -63,11 +63,16 @@ struct s3_inventory {
 };
 
 /* Parses an <InventoryConfiguration> into @out. If @stored is not NULL, the
- * function also appends the document's stored form to @stored. Returns S3_OK,
+ * function also appends the document's stored form to @stored. Otherwise @p is
+ * a stored form, which may have an author (config_judge.h). Returns S3_OK,
  * or an S3 error with its message in @err. */
 enum s3_error s3_inventory_read(const void *p, size_t len,
                                 struct s3_inventory *out, struct buf *stored,
                                 struct err *err);
+
+/* Returns the key PREFIX/BUCKET/ID/@name, which the caller frees. */
+char *s3_inventory_key(const char *bucket, const struct s3_inventory *c,
+                       const char *name);
 
 /* Returns the start of the next day in UTC, or with @weekly the start of the
  * next Sunday. */
@@ -76,8 +81,8 @@ uint64_t s3_inventory_next_ms(bool weekly, uint64_t now_ms);
 /* One inventory configuration, as stored in the bucket's record. */
 struct s3_inventory_entry {
     char id[S3_INVENTORY_ID_MAX + 1];
-    uint64_t due_ms; /* when the next inventory report is due */
-    const uint8_t *document;
+    uint64_t due_ms;         /* when the next inventory report is due */
+    const uint8_t *document; /* with its author */
     size_t len;
 };
 /* Reads the next entry from @r, a reader of the record. Returns false at the

@@ -376,6 +376,7 @@ void s3_replication_free(struct s3_replication *r)
         s3_tags_free(&r->rules[i].tags);
     }
     free(r->rules);
+    free(r->author);
     *r = (struct s3_replication){.count = 0};
 }
 
@@ -414,12 +415,19 @@ bool s3_replication_read(const void *value, size_t len,
 {
     struct command_bytes remote;
     size_t begin = command_link_remote(value, len, &remote);
+    struct command_bytes author;
+    const uint8_t *document;
     struct s3_node *root;
     bool good;
 
     *out = (struct s3_replication){.count = 0};
-    if (begin == 0 || s3_tree_read((const uint8_t *)value + begin, len - begin,
-                                   ROOT, &root, NULL) != 0) {
+    if (begin == 0) {
+        return false;
+    }
+    document = (const uint8_t *)value + begin;
+    author = config_author(document, len - begin);
+    len = begin + config_document_len(document, len - begin);
+    if (s3_tree_read(document, len - begin, ROOT, &root, NULL) != 0) {
         return false;
     }
     good = take_rules(root, out, NULL) == S3_OK;
@@ -427,6 +435,10 @@ bool s3_replication_read(const void *value, size_t len,
     if (!good) {
         s3_replication_free(out);
         return false;
+    }
+    if (author.len > 0) {
+        out->author = memcpy(mem_alloc(author.len), author.p, author.len);
+        out->author_len = author.len;
     }
     out->ordered = command_link_is_ordered(value, len);
     out->since_ms = command_link_since(value);

@@ -91,6 +91,8 @@ struct s3_replication {
     struct s3_link_options options;
     struct s3_replication_rule *rules;
     size_t count;
+    uint8_t *author; /* config_author; NULL if there is none */
+    size_t author_len;
 };
 
 /* Validates a <ReplicationConfiguration>, and converts it to the form that is

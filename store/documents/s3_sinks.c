@@ -142,7 +142,8 @@ struct s3_logging *s3_logging_read(const void *p, size_t len)
     struct s3_logging *out = NULL;
     struct s3_node *root;
 
-    if (s3_tree_read(p, len, "BucketLoggingStatus", &root, NULL) != 0) {
+    if (s3_tree_read(p, config_document_len(p, len), "BucketLoggingStatus",
+                     &root, NULL) != 0) {
         return NULL;
     }
     enabled = s3_node_child(root, "LoggingEnabled");
@@ -150,7 +151,9 @@ struct s3_logging *s3_logging_read(const void *p, size_t len)
     if (target != NULL) {
         prefix = s3_node_child(enabled, "TargetPrefix");
         format = s3_node_child(enabled, "TargetObjectKeyFormat");
-        out = mem_alloc(sizeof *out);
+        out = mem_alloc(sizeof *out + len);
+        out->len = len;
+        memcpy(out->value, p, len);
         snprintf(out->target, sizeof out->target, "%s", target->text);
         snprintf(out->prefix, sizeof out->prefix, "%s",
                  prefix != NULL ? prefix->text : "");

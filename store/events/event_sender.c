@@ -20,11 +20,14 @@
 #include "events/protocol.h"
 #include "meta/meta.h"
 #include "meta/read/meta_event.h"
+#include "meta/read/meta_user.h"
+#include "store/events/event_holds.h"
 #include "store/events/event_process.h"
 #include "store/events/event_record.h"
 #include "store/identity/access.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
+#include "store/tasks/task.h"
 
 /* Threads of one target, which its partitions share. */
 #define SENDERS_MAX 4
@@ -33,6 +36,7 @@
 #define CONNECT_MS 5000 /* ... and the next are the target's */
 #define ANSWER_MS 10000
 #define CLOSE_POLL_MS 5
+#define SETTLE_TRIES 3
 #define AGAIN_MIN_MS 250
 #define AGAIN_MAX_MS 60000
 /* An idle lane gives up its threads, and its sender program is ended before a
@@ -58,6 +62,8 @@ struct lane {
     bool busy;        /* under the mutex */
     unsigned fails;   /* in a row */
     uint64_t next_ms; /* not before */
+    /* The revision and the time for which the holds are settled. */
+    uint64_t settled, settled_until_ms;
 };
 
 struct event_sender {
@@ -352,6 +358,56 @@ static int check_target(const struct lane *l, bool *same, struct err *err)
     return rc;
 }
 
+static bool leads(const struct event_sender *s, struct meta *part)
+{
+    struct meta_stats stats;
+
+    if (s->store->cluster == NULL) {
+        return true;
+    }
+    meta_stats(part, &stats);
+    return stats.leader;
+}
+
+static bool is_settled(const struct lane *l)
+{
+    return l->settled == meta_access_revision(l->sender->store->meta) &&
+           clock_mono_ms() < l->settled_until_ms;
+}
+
+static int settle(struct lane *l, struct err *err)
+{
+    struct store *store = l->sender->store;
+    bool again;
+    int rc;
+
+    l->settled = meta_access_revision(store->meta);
+    rc = event_holds_settle(store, l->part, l->name, &again, err);
+    l->settled_until_ms =
+        rc == 0 && !again ? clock_mono_ms() + TASK_CHECK_MS : 0;
+    return rc;
+}
+
+/* Reads the first events that may be sent. If the rights keep changing, it
+ * takes those of the last check, so that no load can stop the events. */
+static int read_events(struct lane *l, struct meta_event **list, size_t *count,
+                       struct err *err)
+{
+    for (int tries = 1;; tries++) {
+        int rc = is_settled(l) ? 0 : settle(l, err);
+        if (rc == 0) {
+            rc = meta_events(l->part, l->name, BATCH_MAX, list, count, err);
+        }
+        if (rc != 0 || tries == SETTLE_TRIES ||
+            l->settled == meta_access_revision(l->sender->store->meta)) {
+            return rc;
+        }
+        meta_events_free(*list, *count);
+        *list = NULL;
+        *count = 0;
+    }
+}
+
 /* Sends one message, and sets *@more if others may wait. The target is read
  * after the events, so no event goes to a URL that was replaced before it. */
 static int send_some(struct lane *l, bool *more)
@@ -359,7 +415,7 @@ static int send_some(struct lane *l, bool *more)
     struct meta_event *list = NULL;
     struct err err = {{0}};
     size_t count = 0, taken = 0;
-    int rc = meta_events(l->part, l->name, BATCH_MAX, &list, &count, &err);
+    int rc = read_events(l, &list, &count, &err);
 
     *more = false;
     if (rc == 0 && count > 0) {
@@ -369,7 +425,8 @@ static int send_some(struct lane *l, bool *more)
         int sent = broker_url_is_broker(l->url)
                        ? send_to_broker(l, list, count, &taken, &err)
                        : send_by_http(l, list, count, &taken, &err);
-        if (taken > 0) {
+        /* A new leader may have released events with lower numbers. */
+        if (taken > 0 && leads(l->sender, l->part)) {
             rc = tell(l, list[taken - 1].number, "", NULL);
             metric_add(l->sender->sent, rc == 0 ? taken : 0);
         }
@@ -380,17 +437,6 @@ static int send_some(struct lane *l, bool *more)
     }
     meta_events_free(list, count);
     return rc;
-}
-
-static bool leads(const struct event_sender *s, struct meta *part)
-{
-    struct meta_stats stats;
-
-    if (s->store->cluster == NULL) {
-        return true;
-    }
-    meta_stats(part, &stats);
-    return stats.leader;
 }
 
 /* After each message the lane goes to the back of the queue, so that the
@@ -479,7 +525,7 @@ static void clear_lane(struct lane *l)
     l->secret = l->url = l->trouble = NULL;
     l->name[0] = '\0';
     l->fails = 0;
-    l->next_ms = 0;
+    l->next_ms = l->settled_until_ms = 0;
 }
 
 static bool is_busy(struct event_sender *s, const struct lane *l)
@@ -542,6 +588,11 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
     return LOOK_MS;
 }
 
+static bool has_work(const struct lane *l, const struct meta_event_target *t)
+{
+    return t->waiting > 0 || (t->held > 0 && !(serves(l, t) && is_settled(l)));
+}
+
 /* What was seen in all partitions that are led here. */
 struct seen {
     uint64_t again_ms; /* when to look again */
@@ -562,13 +613,13 @@ static void look_at(struct event_sender *s, struct lane *lanes,
     }
     for (size_t i = 0; i < count; i++) {
         struct lane *l = lane_of(s, lanes, list, count, list[i].name);
-        seen->waiting += list[i].waiting;
+        seen->waiting += list[i].waiting + list[i].held;
         seen->lost += list[i].lost;
         failing += list[i].trouble[0] != '\0';
         if (l != NULL && strcmp(l->name, list[i].name) == 0) {
             l->listed = true;
         }
-        if (l != NULL && list[i].waiting > 0 && !is_busy(s, l)) {
+        if (l != NULL && !is_busy(s, l) && has_work(l, &list[i])) {
             uint64_t wait = start_lane(s, l, &list[i]);
             seen->again_ms = wait < seen->again_ms ? wait : seen->again_ms;
         }

@@ -14,8 +14,7 @@
 
 #define DEVICES_AT_ONCE 1000
 
-/* The condition keys whose values a caller can choose. */
-static const char *const of_request[] = {
+const char *const access_review_request_keys[] = {
     "s3:",         "aws:sourceip",  "aws:securetransport",
     "aws:referer", "aws:useragent", "aws:tokenissuetime",
     "jwt:",        "ldap:",         NULL};
@@ -35,7 +34,7 @@ struct review {
 static struct decision judge_open(const struct store *store,
                                   struct access_question q, bool hopeful)
 {
-    q.open_keys = of_request;
+    q.open_keys = access_review_request_keys;
     q.hopeful = hopeful;
     return access_judge(store, &q);
 }

@@ -37,4 +37,7 @@ int access_review(struct store *store, const struct access_question *place,
 bool access_review_is_conditional(const struct store *store,
                                   const struct access_question *q);
 
+/* The condition keys whose values a caller can choose, as open_keys. */
+extern const char *const access_review_request_keys[];
+
 #endif

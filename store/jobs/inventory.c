@@ -1,5 +1,17 @@
-#include "store/jobs/inventory.h"
-
+/* inventory.c: the job that writes the inventory reports of buckets.
+ *
+ * The leader writes a report as soon as a configuration is stored, and then
+ * every day or every Sunday, in UTC. A report that fails is tried again after
+ * an hour. One that lacks a right (store/tasks/task.h) stays due.
+ * A report consists of these objects; the checksum is written last:
+ *
+ *     PREFIX/BUCKET/ID/data/RANDOM.csv.gz
+ *     PREFIX/BUCKET/ID/hive/dt=YYYY-MM-DD-HH-MM/symlink.txt
+ *     PREFIX/BUCKET/ID/YYYY-MM-DDTHH-MMZ/manifest.json
+ *     PREFIX/BUCKET/ID/YYYY-MM-DDTHH-MMZ/manifest.checksum
+ *
+ * Source: AWS S3 User Guide, "Locating your inventory list".
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +38,7 @@
 #include "store/objects/sse.h"
 #include "store/objects/store_write.h"
 #include "store/store.h"
+#include "store/tasks/task.h"
 
 #define LOOK_MS 500
 #define READ_MS 60000 /* between two reads of records that did not change */
@@ -44,6 +57,7 @@ struct inventory {
 struct report {
     struct store *store;
     const char *bucket;
+    const struct task *task;
     const struct s3_inventory *config;
     struct access_bucket *source;
     uint64_t began_ms;
@@ -54,96 +68,18 @@ struct report {
 
 /* ---- the destination ---- */
 
-char *inventory_key(const char *bucket, const struct s3_inventory *c,
-                    const char *name)
-{
-    size_t len = strlen(c->prefix);
-
-    return mem_printf("%s%s%s/%s/%s", c->prefix,
-                      len > 0 && c->prefix[len - 1] != '/' ? "/" : "", bucket,
-                      c->id, name);
-}
-
-/* Returns what the destination's policy says about the account of @owner. */
-static enum iam_effect judge_policy(const struct access_bucket *to,
-                                    const char *owner, const char *bucket,
-                                    const struct s3_inventory *c,
-                                    const char *key)
-{
-    char account[13], principal[ACCESS_ARN_MAX];
-    char *source = mem_printf("arn:aws:s3:::%s", bucket);
-    char *resource = mem_printf("arn:aws:s3:::%s/%s", c->bucket, key);
-    const char *values[] = {
-        source, account, "true",
-        c->encryption.kind == SSE_KMS ? "aws:kms" : "AES256"};
-    const struct iam_key keys[] = {
-        {"aws:sourcearn", &values[0], 1},
-        {"aws:sourceaccount", &values[1], 1},
-        {"aws:securetransport", &values[2], 1},
-        {"s3:x-amz-server-side-encryption", &values[3], 1}};
-    const struct iam_request q = {
-        .principal = principal,
-        .account = account,
-        .action = "s3:putobject",
-        .resource = resource,
-        .keys = keys,
-        .key_count = c->encryption.kind == SSE_NONE ? 3 : 4};
-    enum iam_effect effect;
-
-    access_account(owner, account);
-    snprintf(principal, sizeof principal, "arn:aws:iam::%s:root", account);
-    effect = to->policy != NULL ? iam_judge(to->policy, &q) : IAM_NOTHING;
-    free(source);
-    free(resource);
-    if (effect == IAM_ALLOW && to->policy_public &&
-        (to->block & ACCESS_RESTRICT) != 0) {
-        effect = IAM_NOTHING;
-    }
-    return to->unreadable ? IAM_DENY : effect;
-}
-
-int inventory_may_write(struct store *store, const char *bucket,
-                        const struct s3_inventory *c, const char *key,
-                        struct err *err)
-{
-    struct access_bucket *from = NULL, *to = NULL;
-    int rc = access_bucket(store, bucket, &from, err);
-
-    if (rc == 0) {
-        rc = access_bucket(store, c->bucket, &to, err);
-    }
-    if (rc == 0) {
-        enum iam_effect effect = judge_policy(to, from->owner, bucket, c, key);
-        bool own = strcmp(from->owner, to->owner) == 0 ||
-                   access_is_root(store, from->owner);
-        char account[13];
-        access_account(to->owner, account);
-        if (effect == IAM_DENY || (effect != IAM_ALLOW && !own)) {
-            rc = err_set(err, ERR_DENIED,
-                         "the owner of %s may not write to the bucket %s",
-                         bucket, c->bucket);
-        } else if (c->account[0] != '\0' && strcmp(c->account, account) != 0) {
-            rc = err_set(err, ERR_DENIED, "the account %s does not own %s",
-                         c->account, c->bucket);
-        }
-    }
-    access_bucket_free(from);
-    access_bucket_free(to);
-    return rc;
-}
-
 static int write_object(struct report *r, const char *name, const char *type,
                         const struct buf *bytes, struct err *err)
 {
     const struct s3_inventory *c = r->config;
-    char *key = inventory_key(r->bucket, c, name);
+    char *key = s3_inventory_key(r->bucket, c, name);
     struct sse_how sse = {.kind = c->encryption.kind};
     const struct store_write w = {.bucket = c->bucket,
                                   .key = key,
                                   .content_type = type,
                                   .sse = sse.kind != SSE_NONE ? &sse : NULL,
                                   .bytes = bytes};
-    int rc = inventory_may_write(r->store, r->bucket, c, key, err);
+    int rc = task_check(r->store, r->task, err);
 
     strcpy(sse.name, sse.kind == SSE_KMS ? c->encryption.name : MASTER_S3);
     if (rc == 0) {
@@ -174,7 +110,7 @@ static int write_file(struct report *r, struct err *err)
     gzip_append(&packed, r->csv.data, r->csv.len);
     buf_clear(&r->csv);
     rc = write_object(r, name, "application/gzip", &packed, err);
-    key = inventory_key(r->bucket, r->config, name);
+    key = s3_inventory_key(r->bucket, r->config, name);
     buf_str(&r->files, r->files.len > 0 ? ",{" : "{");
     put_json_member(&r->files, "key", key, false);
     put_json_u64(&r->files, "size", packed.len, false);
@@ -287,18 +223,23 @@ static int write_manifest(struct report *r, struct err *err)
     return rc;
 }
 
-static int write_report(struct inventory *v, const char *bucket,
+static int write_report(struct inventory *v, const struct task *t,
                         const struct s3_inventory *c, struct err *err)
 {
+    const char *bucket = t->bucket;
     struct report r = {.store = v->store,
                        .bucket = bucket,
+                       .task = t,
                        .config = c,
                        .began_ms = store_date_ms(v->store)};
     char task[JOB_TASK_MAX];
-    int rc = access_bucket(v->store, bucket, &r.source, err);
+    int rc = task_check(v->store, t, err);
 
     snprintf(task, sizeof task, "listing %s", bucket);
     job_begin(v->job, task, 0);
+    if (rc == 0) {
+        rc = access_bucket(v->store, bucket, &r.source, err);
+    }
     if (rc == 0) {
         rc = write_files(&r, v->job, err);
     }
@@ -341,6 +282,10 @@ static void report_if_due(struct inventory *v, const char *bucket,
                           const struct s3_inventory_entry *e)
 {
     uint64_t now_ms = store_date_ms(v->store);
+    const struct task t = {.kind = TASK_INVENTORY,
+                           .bucket = bucket,
+                           .value = e->document,
+                           .len = e->len};
     struct postponed p = {.entry = e};
     const struct meta_record_change change = {.bucket = bucket,
                                               .kind = META_RECORD_INVENTORY,
@@ -356,8 +301,12 @@ static void report_if_due(struct inventory *v, const char *bucket,
         !c.enabled) {
         return;
     }
-    rc = write_report(v, bucket, &c, &err);
+    rc = write_report(v, &t, &c, &err);
     if (!job_goes_on(v->job)) {
+        return;
+    }
+    metric_add(v->failures, rc == ERR_DENIED);
+    if (rc == ERR_DENIED) { /* the job "tasks" raises an alarm */
         return;
     }
     if (rc != 0) {

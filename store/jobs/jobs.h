@@ -35,6 +35,7 @@ struct jobs;
     X(sites)      \
     X(links)      \
     X(inventory)  \
+    X(tasks)      \
     X(usage)      \
     X(move_names) \
     X(move_bytes) \

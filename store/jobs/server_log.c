@@ -20,6 +20,7 @@
 #include "store/jobs/jobs.h"
 #include "store/objects/store_write.h"
 #include "store/store.h"
+#include "store/tasks/task.h"
 
 #define LINE_MAX_BYTES ((size_t)40 << 10) /* the longest: URI and headers */
 #define LOOK_MS 200
@@ -28,10 +29,11 @@
 struct open_log {
     char bucket[META_BUCKET_MAX + 1];
     char owner[META_ACCESS_KEY_MAX + 1];
-    struct s3_logging to;
+    struct s3_logging *to;
     struct buf lines;
     uint64_t since_ms; /* the first of them */
     bool busy;         /* is being delivered */
+    bool paused;       /* its author lacked a right at the last attempt */
 };
 
 struct server_logs {
@@ -62,6 +64,7 @@ struct server_logs *server_logs_new(struct store *store)
 static void open_log_free(struct open_log *o)
 {
     buf_free(&o->lines);
+    free(o->to);
     free(o);
 }
 
@@ -78,6 +81,33 @@ void server_logs_free(struct server_logs *l)
 
 /* ---- gathering ---- */
 
+static bool is_same_place(const struct s3_logging *a,
+                          const struct s3_logging *b)
+{
+    return strcmp(a->target, b->target) == 0 &&
+           strcmp(a->prefix, b->prefix) == 0 &&
+           a->partitioned == b->partitioned;
+}
+
+/* Under the mutex. Paused logs must not take the room of the others, so this
+ * gives one up, unless it is of @bucket. Returns false if there is none. */
+static bool drop_paused(struct server_logs *l, const char *bucket)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        struct open_log *o = l->open[i];
+        if (o->paused && !o->busy && strcmp(o->bucket, bucket) != 0) {
+            for (size_t at = 0; at < o->lines.len; at++) {
+                metric_add(l->dropped, o->lines.data[at] == '\n');
+            }
+            l->open[i] = l->open[--l->count];
+            l->bytes -= o->lines.len;
+            open_log_free(o);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Under the mutex. NULL: there are too many. */
 static struct open_log *log_of(struct server_logs *l, const char *bucket,
                                const char *owner, const struct s3_logging *to)
@@ -88,19 +118,17 @@ static struct open_log *log_of(struct server_logs *l, const char *bucket,
         o = l->open[i];
         if (!o->busy && o->lines.len < SERVER_LOG_BYTES &&
             strcmp(o->bucket, bucket) == 0 && strcmp(o->owner, owner) == 0 &&
-            strcmp(o->to.target, to->target) == 0 &&
-            strcmp(o->to.prefix, to->prefix) == 0 &&
-            o->to.partitioned == to->partitioned) {
+            is_same_place(o->to, to)) {
             return o;
         }
     }
-    if (l->count == SERVER_LOGS_MAX) {
+    if (l->count == SERVER_LOGS_MAX && !drop_paused(l, bucket)) {
         return NULL;
     }
     o = mem_alloc(sizeof *o);
     snprintf(o->bucket, sizeof o->bucket, "%s", bucket);
     snprintf(o->owner, sizeof o->owner, "%s", owner);
-    o->to = *to;
+    o->to = memcpy(mem_alloc(sizeof *to + to->len), to, sizeof *to + to->len);
     o->since_ms = clock_mono_ms();
     l->open[l->count++] = o;
     return o;
@@ -113,6 +141,8 @@ void server_logs_add(struct server_logs *l, const char *bucket,
     struct open_log *o = NULL;
 
     pthread_mutex_lock(&l->mutex);
+    while (l->bytes + len > SERVER_LOG_ROOM_BYTES && drop_paused(l, bucket)) {
+    }
     if (len <= LINE_MAX_BYTES && l->bytes + len <= SERVER_LOG_ROOM_BYTES) {
         o = log_of(l, bucket, owner, to);
     }
@@ -137,17 +167,17 @@ static char *name_of(const struct store *store, const struct open_log *o,
     struct tm tm;
 
     gmtime_r(&s, &tm);
-    if (o->to.partitioned) {
+    if (o->to->partitioned) {
         char day[16];
         owner_id(o->owner, owner);
         strftime(day, sizeof day, "%Y/%m/%d", &tm);
         snprintf(path, sizeof path, "%s/%.32s/", owner, store->region);
         strftime(date, sizeof date, "%Y-%m-%d-%H-%M-%S", &tm);
-        return mem_printf("%s%s%s/%s/%s-%016llX", o->to.prefix, path, o->bucket,
-                          day, date, (unsigned long long)rng_u64());
+        return mem_printf("%s%s%s/%s/%s-%016llX", o->to->prefix, path,
+                          o->bucket, day, date, (unsigned long long)rng_u64());
     }
     strftime(date, sizeof date, "%Y-%m-%d-%H-%M-%S", &tm);
-    return mem_printf("%s%s-%016llX", o->to.prefix, date,
+    return mem_printf("%s%s-%016llX", o->to->prefix, date,
                       (unsigned long long)rng_u64());
 }
 
@@ -156,7 +186,7 @@ static int check_owner(struct store *store, const struct open_log *o,
                        struct err *err)
 {
     struct access_bucket *b = NULL;
-    int rc = access_bucket(store, o->to.target, &b, err);
+    int rc = access_bucket(store, o->to->target, &b, err);
 
     if (rc == 0 && strcmp(b->owner, o->owner) != 0) {
         rc =
@@ -166,16 +196,41 @@ static int check_owner(struct store *store, const struct open_log *o,
     return rc;
 }
 
+/* The bucket's present configuration decides, if it names the same place. Only
+ * then are the lines still owed after a refusal, and *@paused is set. */
+static int check_author(struct store *store, const struct open_log *o,
+                        bool *paused, struct err *err)
+{
+    struct task t = {.kind = TASK_LOG, .bucket = o->bucket};
+    const struct s3_logging *to = o->to;
+    struct access_bucket *b = NULL;
+    int rc;
+
+    if (access_bucket(store, o->bucket, &b, err) == 0 && b->logging != NULL &&
+        strcmp(b->owner, o->owner) == 0 && is_same_place(b->logging, to)) {
+        to = b->logging;
+    }
+    t.value = to->value;
+    t.len = to->len;
+    rc = task_check(store, &t, err);
+    *paused = rc == ERR_DENIED && to != o->to;
+    access_bucket_free(b);
+    return rc;
+}
+
 static int deliver(struct server_logs *l, const struct open_log *o,
-                   struct err *err)
+                   bool *paused, struct err *err)
 {
     char *key = name_of(l->store, o, clock_real_ms());
-    const struct store_write w = {.bucket = o->to.target,
+    const struct store_write w = {.bucket = o->to->target,
                                   .key = key,
                                   .content_type = "text/plain",
                                   .bytes = &o->lines};
     int rc = check_owner(l->store, o, err);
 
+    if (rc == 0) {
+        rc = check_author(l->store, o, paused, err);
+    }
     if (rc == 0) {
         rc = store_write(l->store, &w, err);
     }
@@ -192,7 +247,7 @@ static struct open_log *take(struct server_logs *l, bool all)
     pthread_mutex_lock(&l->mutex);
     for (size_t i = 0; i < l->count && found == NULL; i++) {
         struct open_log *o = l->open[i];
-        if (all || o->lines.len >= SERVER_LOG_BYTES ||
+        if (all || (o->lines.len >= SERVER_LOG_BYTES && !o->paused) ||
             now - o->since_ms >= l->store->options->log_interval_ms) {
             found = o;
             found->busy = true;
@@ -203,9 +258,11 @@ static struct open_log *take(struct server_logs *l, bool all)
 }
 
 /* @again: keep it, and try later. */
-static void give_back(struct server_logs *l, struct open_log *o, bool again)
+static void give_back(struct server_logs *l, struct open_log *o, bool again,
+                      bool paused)
 {
     pthread_mutex_lock(&l->mutex);
+    o->paused = paused;
     o->busy = false;
     o->since_ms = clock_mono_ms();
     for (size_t i = 0; i < l->count && !again; i++) {
@@ -226,22 +283,22 @@ static bool deliver_one(struct server_logs *l, bool all)
 {
     struct open_log *o = take(l, all);
     struct err err = {{0}};
-    bool again;
+    bool again, paused = false;
     int rc;
 
     if (o == NULL) {
         return false;
     }
-    rc = deliver(l, o, &err);
+    rc = deliver(l, o, &paused, &err);
     again = rc != 0 && rc != ERR_UNKNOWN && rc != ERR_NO_BUCKET &&
-            rc != ERR_DENIED && !all;
+            (rc != ERR_DENIED || paused) && !all;
     if (rc == 0) {
         metric_add(l->objects, 1);
-    } else {
+    } else if (!again || !o->paused) {
         log_line(LOG_WARN, "could not deliver an access log", "bucket",
-                 o->bucket, "target", o->to.target, "reason", err.text, NULL);
+                 o->bucket, "target", o->to->target, "reason", err.text, NULL);
     }
-    give_back(l, o, again);
+    give_back(l, o, again, paused);
     return !again;
 }
 

@@ -44,6 +44,7 @@
 #include "store/links/link_transfer.h"
 #include "store/links/link_walk.h"
 #include "store/store.h"
+#include "store/tasks/task.h"
 
 /* Threads for each kind of queue, so that a site that hangs takes none from
  * the other site. */
@@ -87,6 +88,10 @@ struct lane {
     uint64_t revision;    /* of the catalogue when that was read */
     uint64_t term, begun; /* others may have sent what is older */
     struct link_shared shared;
+
+    /* The looker's. */
+    bool allowed;                       /* by task_check_link */
+    uint64_t checked, checked_until_ms; /* @checked: the revision */
 
     /* Under the mutex. */
     struct meta_owed *rows;
@@ -551,6 +556,24 @@ static bool is_among(const uint64_t numbers[TRANSFERS], uint64_t number)
     return false;
 }
 
+/* A link whose author lacks a right sends nothing, and keeps what it owes. */
+static bool is_allowed(struct lane *l)
+{
+    struct store *store = l->sender->store;
+    uint64_t revision = meta_access_revision(store->meta);
+    struct err err = {{0}};
+
+    if (revision != l->checked || clock_mono_ms() >= l->checked_until_ms) {
+        int rc = task_check_link(store, l->bucket, &err);
+        l->allowed = rc == 0 || rc == ERR_NO_BUCKET;
+        l->checked = revision;
+        l->checked_until_ms = l->allowed || rc == ERR_DENIED
+                                  ? clock_mono_ms() + TASK_CHECK_MS
+                                  : 0;
+    }
+    return l->allowed;
+}
+
 /* All rows that were read are taken: read others. Those that are with workers
  * now may be done, and still be in what is read. */
 static void read_rows(struct lane *l)
@@ -560,6 +583,7 @@ static void read_rows(struct lane *l)
     struct meta_owed *list = NULL;
     uint64_t flying[TRANSFERS];
     size_t count = 0, kept = 0;
+    bool allowed;
 
     pthread_mutex_lock(&s->mutex);
     memcpy(flying, l->flying, sizeof flying);
@@ -568,10 +592,11 @@ static void read_rows(struct lane *l)
                   ROWS_MAX, &list, &count, NULL) != 0) {
         return;
     }
+    allowed = count == 0 || is_allowed(l); /* as of the rows, or later */
     pthread_mutex_lock(&s->mutex);
     drop_rows(l);
     for (size_t i = 0; i < count; i++) {
-        if (is_among(flying, flight_of(&list[i]))) {
+        if (!allowed || is_among(flying, flight_of(&list[i]))) {
             free(list[i].key);
         } else {
             list[kept++] = list[i];
@@ -667,7 +692,7 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
         log_errf(LOG_WARN, "the scan of existing objects is stuck", "%s: %s",
                  l->bucket, err.text);
     }
-    if (is_empty(l)) {
+    if (is_empty(l) || !is_allowed(l)) {
         read_rows(l);
     }
     start_workers(l);

@@ -13,6 +13,7 @@
 #include "store/links/link_internal.h"
 #include "store/links/link_remote.h"
 #include "store/store.h"
+#include "store/tasks/task.h"
 
 void link_shared_init(struct link_shared *s)
 {
@@ -141,7 +142,11 @@ static int send_version(const struct link_transfer *t,
     if (rule == NULL || (o->is_marker && !rule->markers)) {
         return 0;
     }
-    rc = find_site(t, &site, err);
+    rc = of_one_key(task_check_replica(t->store, t->bucket, t->rules,
+                                       t->owed->key, o, err));
+    if (rc == 0) {
+        rc = find_site(t, &site, err);
+    }
     if (rc != 0) {
         return rc;
     }

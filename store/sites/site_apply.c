@@ -17,6 +17,7 @@
 #include "store/keys/remote.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
+#include "store/tasks/grantees.h"
 
 #define BATCH_BYTES                                           \
     (512 << 10) /* of items in one command, and one more item \
@@ -108,6 +109,10 @@ static int apply_user(struct change *c)
         command_user_put(&c->command, c->name.at[0], !c->present, c->bytes,
                          c->len, c->now_ms);
     } else {
+        int rc = grantees_follow(c->store, c->name.at[0], NULL, c->err);
+        if (rc != 0) {
+            return rc;
+        }
         command_user_remove(&c->command, c->name.at[0]);
     }
     return run(c);

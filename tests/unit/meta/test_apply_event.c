@@ -15,9 +15,13 @@
 
 #include <cmocka.h>
 
+#include "base/fs.h"
+#include "meta/command/command_decode.h"
+#include "meta/command/command_task.h"
 #include "meta/command/event.h"
 #include "tests/lib/apply_base.h"
 
+#define GOLDEN "tests/golden/commands-task-v9.bin"
 #define SECRET "0123456789abcdef"
 #define BYTES(text) \
     ((struct command_bytes){(const uint8_t *)(text), strlen(text)})
@@ -200,6 +204,95 @@ static void a_target_is_there_while_it_is_named(void **state)
     base_close(&b);
 }
 
+static void hold(struct base *b, const char *bucket, enum command_hold mode)
+{
+    command_event_hold(&b->command, "t", bucket, mode);
+    assert_int_equal(go(b), 0);
+}
+
+static void held_events_have_their_own_room_and_keep_their_order(void **state)
+{
+    struct base b;
+
+    (void)state;
+    init(&b);
+    assert_int_equal(target(&b, "t", SECRET, 4), 0);
+    assert_int_equal(rule(&b, "t", ~0u >> 16, ""), 0);
+    put(&b, "k");
+    hold(&b, "bb", HOLD_BEGIN);
+    assert_string_equal(waiting(&b), "la");
+    hold(&b, "b", HOLD_BEGIN);
+    del(&b, "k", META_VERSION_CURRENT);
+    put(&b, "k");
+    put(&b, "no room");
+    assert_string_equal(waiting(&b), "");
+    assert_int_equal(number(&b, "SELECT lost FROM event_target"), 1);
+    hold(&b, "b", HOLD_RELEASE);
+    assert_string_equal(waiting(&b), "la");
+    hold(&b, "b", HOLD_BEGIN);
+    hold(&b, "b", HOLD_RELEASE);
+    hold(&b, "b", HOLD_RELEASE);
+    assert_string_equal(waiting(&b), "lae");
+    hold(&b, "b", HOLD_RELEASE);
+    assert_string_equal(waiting(&b), "laea");
+    assert_int_equal(number(&b, "SELECT count(*) FROM event_hold"), 1);
+    hold(&b, "b", HOLD_BEGIN);
+    hold(&b, "b", HOLD_DROP);
+    assert_int_equal(number(&b, "SELECT lost FROM event_target"), 5);
+    put(&b, "k");
+    assert_string_equal(waiting(&b), "a");
+    command_event_hold(&b.command, "none", "b", HOLD_BEGIN);
+    assert_int_equal(go(&b), ERR_NOT_FOUND);
+    base_close(&b);
+}
+
+static void users_follow_whole_names_and_go_with_their_target(void **state)
+{
+    struct base b;
+
+    (void)state;
+    init(&b);
+    command_target_users(&b.command, "t", "a,a,ab,b/a,c,a");
+    assert_int_equal(go(&b), 0);
+    command_users_follow(&b.command, "a", "");
+    assert_int_equal(go(&b), 0);
+    command_users_follow(&b.command, "b/a", "b/d");
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, "SELECT users = 'ab,b/d,c' FROM event_users"),
+                     1);
+    command_event_target_remove(&b.command, "t");
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(number(&b, "SELECT count(*) FROM event_users"), 0);
+    base_close(&b);
+}
+
+static void the_commands_of_tasks_keep_their_encoding(void **state)
+{
+    struct buf all = {0}, have = {0}, bad = {0};
+    struct command c;
+
+    (void)state;
+    command_target_users(&all, "t", "ann,/bob");
+    command_users_follow(&all, "/bob", "/rob");
+    command_event_hold(&all, "t", "b", HOLD_RELEASE);
+    if (getenv("GOLDEN_WRITE") != NULL) {
+        assert_int_equal(fs_write(GOLDEN, all.data, all.len, 0644, NULL), 0);
+    }
+    assert_int_equal(fs_read(GOLDEN, 1 << 20, &have, NULL), 0);
+    assert_int_equal(have.len, all.len);
+    assert_memory_equal(have.data, all.data, all.len);
+    command_users_follow(&bad, "/bob", "/bob,ann");
+    assert_int_equal(command_decode(bad.data, bad.len, &c, NULL),
+                     ERR_BAD_INPUT);
+    buf_clear(&bad);
+    command_event_hold(&bad, "t", "b", HOLD_MODES);
+    assert_int_equal(command_decode(bad.data, bad.len, &c, NULL),
+                     ERR_BAD_INPUT);
+    buf_free(&all);
+    buf_free(&have);
+    buf_free(&bad);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +300,9 @@ int main(void)
         cmocka_unit_test(what_was_taken_goes),
         cmocka_unit_test(without_room_the_new_is_lost_and_counted),
         cmocka_unit_test(a_target_is_there_while_it_is_named),
+        cmocka_unit_test(held_events_have_their_own_room_and_keep_their_order),
+        cmocka_unit_test(users_follow_whole_names_and_go_with_their_target),
+        cmocka_unit_test(the_commands_of_tasks_keep_their_encoding),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

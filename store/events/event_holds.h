@@ -1,0 +1,21 @@
+/* event_holds.h: keeps the events of paused tasks (store/tasks/task.h) from
+ * their target, so that they neither reach it nor use up its room.
+ *
+ * Threads: the one that sends the target's events of the partition.
+ */
+#ifndef GODWIT_STORE_EVENT_HOLDS_H
+#define GODWIT_STORE_EVENT_HOLDS_H
+
+#include <stdbool.h>
+
+struct err;
+struct meta;
+struct store;
+
+/* Begins and ends the holds (meta/command/command_task.h) of @target in the
+ * partition @part, as the present rights demand. Sets *@again if events may
+ * remain to be released. */
+int event_holds_settle(struct store *store, struct meta *part,
+                       const char *target, bool *again, struct err *err);
+
+#endif

@@ -1,0 +1,63 @@
+/* author.h: the principal who configured a task, and what it may do now.
+ *
+ * An author is stored with its configuration (config_author in
+ * store/documents/config_judge.h), in the form that docs/DISK.md gives. It has
+ * the present rights of its user, role or account. The policy of its session,
+ * and the address and protocol of its request, still count.
+ *
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_AUTHOR_H
+#define GODWIT_STORE_AUTHOR_H
+
+#include <stdbool.h>
+
+#include "meta/command/command.h"
+#include "store/identity/iam_record.h"
+
+struct access_user;
+struct err;
+struct meta_object;
+struct session;
+struct store;
+
+/* Appends the stored form of a request's caller to @out. @user is NULL for an
+ * anonymous caller. @keys has the names and values of the request's condition
+ * keys, and ends with NULL; a value may be NULL. */
+void author_put(struct buf *out, const struct access_user *user,
+                const struct session *session, const char *access_key,
+                const char *const *keys);
+
+struct author {
+    struct access_user *user; /* NULL: anonymous */
+    struct session *session;  /* or NULL */
+    struct iam_list keys;
+    /* No request of @user is known. Conditions are decided in its favour. */
+    bool supposed;
+};
+
+/* Returns ERR_DENIED if the author was removed or disabled, or cannot be read.
+ * Call author_free in any case. */
+int author_load(struct store *store, struct command_bytes stored,
+                struct author *out, struct err *err);
+void author_free(struct author *a);
+const char *author_name(const struct author *a);
+
+struct author_deed {
+    const char *action, *bucket;
+    const char *key; /* NULL for the bucket */
+    /* With @all_keys, @key is a prefix. What depends on single objects is then
+     * left to a later question with @object. */
+    bool all_keys;
+    const struct meta_object *object; /* or NULL */
+    const char *const *keys;          /* as for author_put; or NULL */
+};
+/* Returns ERR_DENIED, with a message that names author and deed, or
+ * ERR_NO_BUCKET. */
+int author_may(struct store *store, const struct author *a,
+               const struct author_deed *deed, struct err *err);
+/* @action is one of the admin API, such as "godwit:AdminRemotePut". */
+bool author_may_administer(struct store *store, const struct author *a,
+                           const char *action);
+
+#endif
