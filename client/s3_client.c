@@ -24,6 +24,7 @@
 #define WAIT_MAX_MS 5000
 #define SIGN_BODY_MAX ((uint64_t)1 << 20) /* plain HTTP: SHA-256 up to here */
 #define PIECE ((size_t)256 << 10)
+#define MESSAGE_MAX 240 /* of an error document */
 #define UNSIGNED "UNSIGNED-PAYLOAD"
 #define JOIN_MAX ((uint64_t)32 << 10) /* sent from memory, with the head */
 #define EMPTY_SHA256 \
@@ -137,6 +138,7 @@ int s3_client_error(const char *code, int status)
             return ERR_RANGE;
         case 501:
             return ERR_UNSUPPORTED;
+        case 429:
         case 503:
             return ERR_BUSY;
         case 507:
@@ -146,21 +148,12 @@ int s3_client_error(const char *code, int status)
     }
 }
 
-struct error_text {
-    char code[64];
-    char message[240];
-};
-
-static int take_error(void *arg, const char *path, const char *text,
-                      struct err *err)
+static int take_message(void *arg, const char *path, const char *text,
+                        struct err *err)
 {
-    struct error_text *e = arg;
-
     (void)err;
-    if (text != NULL && strcmp(path, "Error/Code") == 0) {
-        snprintf(e->code, sizeof e->code, "%s", text);
-    } else if (text != NULL && strcmp(path, "Error/Message") == 0) {
-        snprintf(e->message, sizeof e->message, "%s", text);
+    if (text != NULL && strcmp(path, "Error/Message") == 0) {
+        snprintf(arg, MESSAGE_MAX, "%s", text);
     }
     return 0;
 }
@@ -178,24 +171,40 @@ static const char *hint(const char *code, const char *secret)
                : "";
 }
 
-/* What an answer that is no 2xx says. Also a 200 with an <Error> document, as
- * CompleteMultipartUpload and CopyObject may give. */
-static int refused(const struct http_response *r, const char *secret,
-                   struct err *err)
+static const char *header_of(const void *response, const char *name)
 {
-    struct error_text e = {{0}, {0}};
+    return http_response_header(response, name);
+}
+
+/* Returns 0 if @r shows that @k was done, and otherwise the error. */
+static int read_answer(const struct s3_client *c, struct s3_call *k,
+                       const struct http_response *r, struct err *err)
+{
+    const struct s3_answer a = {r->status, r->body.data, r->body.len, header_of,
+                                r};
+    struct s3_outcome o = s3_answer_classify(&a, &k->expected);
+    char message[MESSAGE_MAX] = "";
     int rc;
 
-    if (r->body.len > 0) {
-        xml_walk(r->body.data, r->body.len, take_error, &e, NULL);
+    k->status = r->status;
+    k->verdict = o.verdict;
+    if (o.verdict == S3_VERDICT_DONE) {
+        return 0;
     }
-    rc = s3_client_error(e.code, r->status);
-    if (e.code[0] == '\0') {
+    rc = s3_client_error(o.code, r->status);
+    if (rc == ERR_BAD_INPUT && o.verdict == S3_VERDICT_RETRY) {
+        rc = ERR_IO; /* callers take ERR_BAD_INPUT for a final refusal */
+    }
+    if (o.flaw != NULL) {
+        return err_set(err, rc, "the server answered %d %s", r->status, o.flaw);
+    }
+    if (o.code[0] == '\0') {
         return err_set(err, rc, "the server answered %d (%s)", r->status,
                        err_text(rc));
     }
-    return err_set(err, rc, "%s: %s%s", e.code, e.message,
-                   hint(e.code, secret));
+    xml_walk(r->body.data, r->body.len, take_message, message, NULL);
+    return err_set(err, rc, "%s: %s%s", o.code, message,
+                   hint(o.code, c->secret_key));
 }
 
 /* ---- a call ---- */
@@ -465,37 +474,25 @@ static int attempt(struct s3_client *c, const struct s3_call *k,
     return rc;
 }
 
-bool s3_again(struct s3_client *c, const struct s3_call *k, int rc, int status,
+bool s3_again(struct s3_client *c, const struct s3_call *k, int rc,
               unsigned tried)
 {
     bool again;
 
-    if (tried + 1 >= c->attempts_max) {
-        return false;
-    }
-    if (k->conditional) {
+    if (k->status == 429 && tried + 1 < ATTEMPTS) {
+        again = true; /* it was certainly not executed */
+    } else if (tried + 1 >= c->attempts_max) {
+        again = false;
+    } else if (k->conditional) {
         again = rc == ERR_UNAVAILABLE;
     } else {
-        again = rc == ERR_UNAVAILABLE || rc == ERR_CLOSED || status == 500 ||
-                status == 502 || status == 503 || status == 504;
+        again = rc == ERR_UNAVAILABLE || rc == ERR_CLOSED ||
+                k->verdict == S3_VERDICT_RETRY;
     }
     if (again) {
         clock_sleep_ms(rng_pause_ms(tried, WAIT_FIRST_MS, WAIT_MAX_MS));
     }
     return again;
-}
-
-/* True for a 200 whose document's root is <Error>. */
-static bool has_error(const struct http_response *r)
-{
-    const char *p = r->body.len > 0 ? (const char *)r->body.data : "";
-
-    p += strspn(p, " \t\r\n");
-    if (text_starts(p, "<?xml")) {
-        p = strstr(p, "?>");
-        p = p != NULL ? p + 2 + strspn(p + 2, " \t\r\n") : "";
-    }
-    return text_starts(p, "<Error>") || text_starts(p, "<Error ");
 }
 
 int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
@@ -505,31 +502,29 @@ int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
     struct s3_body held = {0};
     int rc = hold_small(k, &held, err);
     struct outgoing o = {.body = k->body};
-    int status;
 
     strcpy(h.sha256, EMPTY_SHA256);
     if (rc == 0 && k->body != NULL) {
         rc = digest_body(c, k, &h, err);
+        k->expected.crc64nvme = h.crc;
     }
     for (unsigned tried = 0; rc == 0; tried++) {
-        status = 0;
+        k->status = 0;
+        k->verdict = S3_VERDICT_DONE;
         rc = attempt(c, k, &h, &o, r, err);
-        if (rc == 0) {
-            status = r->status;
-            if (status >= 300 || has_error(r)) {
-                rc = refused(r, c->secret_key, err);
-                http_response_free(r);
-            }
+        if (rc == 0 && (rc = read_answer(c, k, r, err)) != 0) {
+            http_response_free(r);
         }
         if (rc == 0) {
             break;
         }
         take_back(&o);
-        if (k->once || !s3_again(c, k, rc, status, tried)) {
+        if (k->once || !s3_again(c, k, rc, tried)) {
             break;
         }
         rc = 0;
     }
+    k->expected.crc64nvme = NULL;
     free((void *)held.data);
     buf_free(&k->query);
     return rc;

@@ -6,10 +6,11 @@
  * the SHA-256 of a small body. All other bodies are sent as UNSIGNED-PAYLOAD.
  *
  * The client retries a request in three cases: the request never reached the
- * server; the answer was 500, 502, 503 or 504; or the request is idempotent and
- * got no answer. The client makes up to attempts_max attempts, and the pauses
- * between them have jitter. A conditional write is retried only if it certainly
- * was not executed. An interrupted read resumes with If-Match.
+ * server; the answer asks for a retry, or is a 200 that does not show success
+ * (base/s3_answer.h); or the request is idempotent and got no answer. The
+ * client makes up to attempts_max attempts, and the pauses between them have
+ * jitter. A conditional write is retried only if it certainly was not executed.
+ * An interrupted read resumes with If-Match.
  *
  * An S3 error becomes an ERR_* code (s3_client_error) and a message such as
  * "NoSuchKey: The specified key does not exist."
@@ -46,7 +47,7 @@ struct s3_client_options {
     bool insecure;
     bool direct; /* ignore the proxy variables */
     /* The maximum number of attempts per request; 0 means 4. If it is 1, no
-     * write is ever sent twice. */
+     * write is ever executed twice. An answer of 429 always allows 4. */
     unsigned attempts_max;
     /* These two time limits are passed to the HTTP client. 0 selects the
      * default that http_client.h gives. */

@@ -6,6 +6,7 @@
 #define GODWIT_CLIENT_S3_INTERNAL_H
 
 #include "base/buf.h"
+#include "base/s3_answer.h"
 #include "client/http_client.h"
 #include "client/s3_client.h"
 
@@ -28,6 +29,11 @@ struct s3_call {
                 size_t len, struct err *err);
     void *sink_arg;
     bool once; /* the caller tries again by itself */
+    /* What shows success. s3_call adds the checksum of the body. */
+    struct s3_expected expected;
+    /* s3_call sets these by the last answer; both are 0 if there was none. */
+    int status;
+    enum s3_verdict verdict;
 };
 
 /* Append "name=value" (value may be NULL: just "name"), encoded. */
@@ -37,17 +43,17 @@ void s3_call_header(struct s3_call *k, const char *name, const char *value);
 /* The headers that the object gets. */
 void s3_call_about(struct s3_call *k, const struct s3_put *p);
 
-/* Do it; only a 2xx is a success. Frees k->query. @r must be freed after
- * success. */
+/* Do it; only a 2xx with what k->expected names is a success. Frees k->query.
+ * @r must be freed after success. */
 int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
             struct err *err);
 
 /* As s3_call when nothing of the answer matters. */
 int s3_call_plain(struct s3_client *c, struct s3_call *k, struct err *err);
 
-/* True when the attempt that gave @rc may be made again; then waits. @attempt
- * counts from 0. */
-bool s3_again(struct s3_client *c, const struct s3_call *k, int rc, int status,
+/* True when the attempt at @k that gave @rc may be made again; then waits.
+ * @attempt counts from 0. */
+bool s3_again(struct s3_client *c, const struct s3_call *k, int rc,
               unsigned attempt);
 
 /* A copy of a header, or of "" (free()). */

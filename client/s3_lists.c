@@ -556,8 +556,11 @@ int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
                           unsigned number, const struct s3_body *body,
                           char **etag, struct err *err)
 {
-    struct s3_call k = {
-        .method = "PUT", .bucket = u->bucket, .key = u->key, .body = body};
+    struct s3_call k = {.method = "PUT",
+                        .bucket = u->bucket,
+                        .key = u->key,
+                        .body = body,
+                        .expected.stored = true};
     struct http_response r = {0};
     int rc;
 
@@ -682,7 +685,8 @@ static int complete(struct s3_client *c, const struct s3_client_upload *u,
                         .key = u->key,
                         .body = &body,
                         .no_crc = true,
-                        .conditional = true};
+                        .conditional = u->no_clobber,
+                        .expected.result = "CompleteMultipartUploadResult"};
     int rc;
 
     buf_str(&doc, "<CompleteMultipartUpload>");

@@ -67,8 +67,11 @@ void s3_call_about(struct s3_call *k, const struct s3_put *p)
 int s3_client_put_object(struct s3_client *c, const struct s3_put *p,
                          char **etag, struct err *err)
 {
-    struct s3_call k = {
-        .method = "PUT", .bucket = p->bucket, .key = p->key, .body = &p->body};
+    struct s3_call k = {.method = "PUT",
+                        .bucket = p->bucket,
+                        .key = p->key,
+                        .body = &p->body,
+                        .expected.stored = true};
     struct http_response r = {0};
     int rc;
 
@@ -299,9 +302,9 @@ static int on_bytes(void *arg, const struct http_response *r, const void *p,
     return rc;
 }
 
-/* One request for what is missing. */
-static int read_some(struct s3_client *c, struct reading *d, int *status,
-                     struct err *err)
+/* One request for what is missing. @outcome receives its status and verdict. */
+static int read_some(struct s3_client *c, struct reading *d,
+                     struct s3_call *outcome, struct err *err)
 {
     const struct s3_get *g = d->g;
     struct answer a = {.d = d};
@@ -316,7 +319,6 @@ static int read_some(struct s3_client *c, struct reading *d, int *status,
     char range[64];
     int rc;
 
-    *status = 0;
     if (g->version != NULL) {
         s3_query(&k, "versionId", g->version);
     }
@@ -339,15 +341,14 @@ static int read_some(struct s3_client *c, struct reading *d, int *status,
         s3_call_header(&k, "if-match", g->if_match);
     }
     rc = s3_call(c, &k, &r, err);
+    outcome->status = k.status;
+    outcome->verdict = k.verdict;
     if (rc == 0) {
-        *status = r.status;
         rc = a.begun ? 0 : begin_reading(d, &r, err); /* an empty object */
         http_response_free(&r);
         if (rc == 0 && d->got != d->due) {
             rc = err_set(err, ERR_CLOSED, "the response ended early");
         }
-    } else if (rc == ERR_BUSY || rc == ERR_IO) {
-        *status = 503;
     }
     return rc;
 }
@@ -360,15 +361,14 @@ int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
     uint8_t sum[DIGEST_MAX];
     char text[TEXT_BASE64_MAX(DIGEST_MAX)];
     unsigned tried = 0;
-    int status = 0;
     int rc;
 
     for (;;) {
         uint64_t before = d.got;
-        rc = read_some(c, &d, &status, err);
+        rc = read_some(c, &d, &k, err);
         tried = d.got > before ? 0 : tried; /* it gets on */
-        if (rc == 0 || !s3_again(c, &k, rc == ERR_TIMEOUT ? ERR_CLOSED : rc,
-                                 status, tried++)) {
+        if (rc == 0 ||
+            !s3_again(c, &k, rc == ERR_TIMEOUT ? ERR_CLOSED : rc, tried++)) {
             break;
         }
     }
@@ -397,7 +397,10 @@ int s3_client_delete_version(struct s3_client *c, const char *bucket,
                              const char *key, const char *version,
                              struct err *err)
 {
-    struct s3_call k = {.method = "DELETE", .bucket = bucket, .key = key};
+    struct s3_call k = {.method = "DELETE",
+                        .bucket = bucket,
+                        .key = key,
+                        .expected.deleted = true};
 
     if (version != NULL) {
         s3_query(&k, "versionId", version);
@@ -460,8 +463,11 @@ int s3_client_delete_objects(struct s3_client *c, const char *bucket,
 {
     struct buf doc = {0};
     struct s3_body body = {0};
-    struct s3_call k = {
-        .method = "POST", .bucket = bucket, .body = &body, .md5 = true};
+    struct s3_call k = {.method = "POST",
+                        .bucket = bucket,
+                        .body = &body,
+                        .md5 = true,
+                        .expected.result = "DeleteResult"};
     struct delete_reply d = {.failed = failed, .arg = arg};
     struct http_response r = {0};
     int rc;
@@ -496,7 +502,10 @@ int s3_client_copy_object(struct s3_client *c, const char *from_bucket,
                           const char *from_key, const char *bucket,
                           const char *key, bool no_clobber, struct err *err)
 {
-    struct s3_call k = {.method = "PUT", .bucket = bucket, .key = key};
+    struct s3_call k = {.method = "PUT",
+                        .bucket = bucket,
+                        .key = key,
+                        .expected.result = "CopyObjectResult"};
     struct buf source = {0};
     int rc;
 

@@ -190,9 +190,14 @@ void sync_forget(struct sync *s, const void *arg)
 
 static void note_failure(struct sync *s, const char *text)
 {
-    char pause[24];
+    char pause[24], times[24];
     uint64_t ms;
+    bool news;
 
+    /* An error that repeats is logged the 1st, 2nd, 4th, 8th... time. */
+    s->repeats = strcmp(s->error, text) == 0 ? s->repeats + 1 : 1;
+    news = (s->repeats & (s->repeats - 1)) == 0;
+    snprintf(times, sizeof times, "%u", s->repeats);
     snprintf(s->error, sizeof s->error, "%s", text);
     s->failed_kind = s->landed_kind;
     if (s->other_gateway) {
@@ -201,8 +206,9 @@ static void note_failure(struct sync *s, const char *text)
         return;
     }
     if (s->landed_kind == FLIGHT_CARE) {
-        log_line(LOG_WARN, "could not send a report or renew the certificate",
-                 "err", s->error, NULL);
+        log_line(news ? LOG_WARN : LOG_DEBUG,
+                 "could not send a report or renew the certificate", "err",
+                 s->error, "times", times, NULL);
         return;
     }
     ms = sync_backoff_ms(++s->failures, rng_u64());
@@ -211,8 +217,8 @@ static void note_failure(struct sync *s, const char *text)
     }
     s->pause_until_ms = clock_mono_ms() + ms;
     snprintf(pause, sizeof pause, "%llu", (unsigned long long)ms);
-    log_line(LOG_WARN, "delivery failed", "err", s->error, "retry_ms", pause,
-             NULL);
+    log_line(news ? LOG_WARN : LOG_DEBUG, "delivery failed", "err", s->error,
+             "retry_ms", pause, "times", times, NULL);
 }
 
 void sync_failed(struct sync *s, const char *fmt, ...)

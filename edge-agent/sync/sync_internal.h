@@ -5,6 +5,8 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/loop.h"
+#include "base/s3_answer.h"
+#include "crypto/prim.h"
 #include "crypto/seal_name.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/intake/tally.h"
@@ -37,8 +39,10 @@ struct flight {
     uint64_t number; /* of the exchange, from 1 */
     size_t gateway;
     uint64_t begun_ms;
-    uint64_t sent_before; /* bytes of its uplink */
-    size_t bytes;         /* of its body */
+    uint64_t sent_before;                       /* bytes of its uplink */
+    size_t bytes;                               /* of its body */
+    enum { S3_PUT, S3_TAR, S3_DELETE } request; /* to a store */
+    uint8_t md5[PRIM_MD5]; /* of its body, if that is an upload to S3 */
 };
 
 struct large; /* sync_large.c */
@@ -115,6 +119,7 @@ struct sync {
     uint64_t landed;    /* number of the one that is judged; or UINT64_MAX */
     enum flight_kind landed_kind, failed_kind;
     unsigned failures; /* one after the other */
+    unsigned repeats;  /* of the last error */
     uint64_t pause_until_ms;
     char error[SYNC_ERROR_MAX]; /* of the last exchange; "" */
     struct report_plan reports;
@@ -128,6 +133,7 @@ struct sync {
     uint64_t heard_at_ms, heard_ms;
     uint64_t memory_saved_ms;
     uint64_t batches, repeated;
+    uint64_t untarred; /* ids up to this go into no tar: one was refused */
 };
 
 /* The cluster's time, as well as it is known. */
@@ -200,6 +206,13 @@ int sync_read_envelope(struct sync *s, uint64_t id, struct buf *out,
 
 /* sync_s3.c: instead of sync_batch_start, where a store is. */
 bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large);
+/* Classifies the answer to an S3 request, whether a store or the cluster gave
+ * it. */
+struct s3_outcome sync_s3_classify(const struct uplink_answer *a,
+                                   const struct s3_expected *e);
+/* Notes the failure, as "the store answered 403 AccessDenied". */
+void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
+                    const struct s3_outcome *o);
 /* Sign the request; its fields are then those in f->fields. */
 void sync_s3_sign(struct flight *f, struct uplink_request *r);
 

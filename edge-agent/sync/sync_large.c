@@ -32,6 +32,7 @@
 #include "policy/metadata.h"
 
 #define UPLOAD_ID_MAX 1024
+#define ETAG_MAX 128 /* AWS's have 34 bytes */
 #define PARTS_PAGE 1000
 #define SKIPS_AT_ONCE 4 /* parts read to be compared, between other work */
 #define PARTS_MAX 10000 /* of S3 */
@@ -42,7 +43,7 @@
 enum step { ASK, CREATE, LIST, PART, COMPLETE, ABORT };
 
 struct part {
-    uint8_t etag[PRIM_MD5];
+    char *etag; /* without its quotes */
     uint32_t size;
 };
 
@@ -62,7 +63,8 @@ struct large {
     uint64_t size;
     struct buf bytes;   /* the part, and what was read beyond it */
     struct part *parts; /* 1, 2, ... */
-    size_t done;        /* parts that the cluster has, from the first */
+    size_t part_count;
+    size_t done; /* parts that the cluster has, from the first */
     uint64_t done_bytes;
     size_t listed; /* it said so of these */
     size_t want;   /* bytes of the part at hand */
@@ -145,6 +147,9 @@ void sync_large_free(struct sync *s)
     if (l != NULL) {
         intake_envelope_close(l->envelope);
         buf_free(&l->bytes);
+        for (size_t i = 0; i < l->part_count; i++) {
+            free(l->parts[i].etag);
+        }
         free(l->parts);
         free(l->upload);
         free(l->path);
@@ -222,47 +227,30 @@ static void begin_anew(struct sync *s)
 
 /* ---- XML ---- */
 
-/* The text of the first <@tag> in [@from, @end); NULL. */
-static const char *element(const char *from, const char *end, const char *tag,
-                           size_t *len)
-{
-    char open_tag[40], close_tag[40];
-    const char *at, *to;
-
-    snprintf(open_tag, sizeof open_tag, "<%s>", tag);
-    snprintf(close_tag, sizeof close_tag, "</%s>", tag);
-    at = memmem(from, (size_t)(end - from), open_tag, strlen(open_tag));
-    if (at == NULL) {
-        return NULL;
-    }
-    at += strlen(open_tag);
-    to = memmem(at, (size_t)(end - at), close_tag, strlen(close_tag));
-    *len = to != NULL ? (size_t)(to - at) : 0;
-    return to != NULL ? at : NULL;
-}
-
 static bool number_in(const char *from, const char *end, const char *tag,
                       uint64_t *out)
 {
     size_t len;
-    const char *at = element(from, end, tag, &len);
+    const char *at = s3_answer_element(from, end, tag, &len);
 
     return at != NULL && text_u64_n(at, len, out);
 }
 
-/* Hex between quotes, plain or escaped. */
-static bool read_etag(const char *at, size_t len, uint8_t out[PRIM_MD5])
+/* Returns an ETag without its quotes, which may be escaped; free(). Returns
+ * NULL if it cannot be sent back in XML. */
+static char *read_etag(const char *at, size_t len)
 {
-    static const char quote[] = "&quot;";
+    size_t quote = len > 12 && memcmp(at, "&quot;", 6) == 0 ? 6
+                   : len > 10 && memcmp(at, "&#34;", 5) == 0
+                       ? 5
+                       : len > 2 && *at == '"';
+    char *etag = mem_strndup(at + quote, len - 2 * quote);
 
-    if (len > 12 && memcmp(at, quote, 6) == 0) {
-        at += 6;
-        len -= 12;
-    } else if (len > 2 && *at == '"') {
-        at++;
-        len -= 2;
+    if (len == 0 || len > ETAG_MAX || strpbrk(etag, "<&") != NULL) {
+        free(etag);
+        return NULL;
     }
-    return len == 2 * PRIM_MD5 && text_unhex(at, len, out, PRIM_MD5);
+    return etag;
 }
 
 static bool says(const struct uplink_answer *a, const char *text)
@@ -285,50 +273,51 @@ static void give_up(struct sync *s, bool denied, const char *why)
     }
 }
 
-static void judge_refusal(struct sync *s, const struct uplink_answer *a)
+static void judge_refusal(struct sync *s, const struct uplink_answer *a,
+                          const struct s3_outcome *o)
 {
     struct large *l = s->large;
 
     if (s->store == NULL && sync_conflict(a) != 0) {
         sync_copied(s, l->id);
-    } else if (a->status == 404 && says(a, "NoSuchUpload")) {
+    } else if (strcmp(o->code, "NoSuchUpload") == 0) {
         begin_anew(s);
         sync_failed(
             s,
             "the store has lost the upload of a large object; starting again");
-    } else if (a->status == 400 && says(a, "<Code>InvalidPart")) {
+    } else if (text_starts(o->code, "InvalidPart")) {
         uint64_t id = l->id;
         abandon(s);
         sync_plan_end(&s->plan, id, true);
         sync_failed(
             s, "the store has lost parts of a large object; starting again");
-    } else if (a->status == 403 && says(a, "<Code>AccessDenied</Code>")) {
+    } else if (s->store == NULL && strcmp(o->code, "AccessDenied") == 0) {
         sync_failed(s, "the cluster denied access for a large object");
         give_up(s, true, "");
     } else {
-        sync_failed_answer(s, a);
-        if ((a->status == 400 || a->status == 413) &&
-            ++l->strikes >= STRIKES_MAX) {
+        sync_s3_failed(s, a, o);
+        if (o->verdict == S3_VERDICT_INVALID && ++l->strikes >= STRIKES_MAX) {
             give_up(s, false, s->error);
         }
     }
 }
 
-/* True when the answer is one to be read. */
+/* True when the answer shows what was @expected. */
 static bool landed(struct flight *f, int code, const struct uplink_answer *a,
-                   const char *why)
+                   const char *why, struct s3_expected expected)
 {
     struct sync *s = f->sync;
+    struct s3_outcome o;
 
     s->large->flying = false;
     if (!sync_landed(f, code, a, why)) {
         return false;
     }
-    if (a->status != 200) {
-        judge_refusal(s, a);
-        return false;
+    o = sync_s3_classify(a, &expected);
+    if (o.verdict != S3_VERDICT_DONE) {
+        judge_refusal(s, a, &o);
     }
-    return true;
+    return o.verdict == S3_VERDICT_DONE;
 }
 
 /* ---- create ---- */
@@ -376,9 +365,10 @@ static void on_created(void *arg, int code, const struct uplink_answer *a,
     const char *id;
     size_t len = 0;
 
-    if (landed(f, code, a, why)) {
-        id = element((const char *)a->body, (const char *)a->body + a->body_len,
-                     "UploadId", &len);
+    if (landed(f, code, a, why, (struct s3_expected){0})) {
+        id = s3_answer_element((const char *)a->body,
+                               (const char *)a->body + a->body_len, "UploadId",
+                               &len);
         if (id == NULL || len == 0 || len > UPLOAD_ID_MAX ||
             memchr(id, '&', len) != NULL) {
             sync_failed(s, "the gateway's answer has no valid upload id");
@@ -419,42 +409,38 @@ static char *upload_path(const struct large *l, const char *more)
 
 /* ---- what the cluster has ---- */
 
-static void set_part(struct large *l, size_t i, const struct part *p)
+/* Takes @etag. */
+static void set_part(struct large *l, size_t i, char *etag, uint64_t size)
 {
-    if (i % PARTS_PAGE == 0) {
+    if (i < l->part_count) {
+        free(l->parts[i].etag);
+    } else if (l->part_count++ % PARTS_PAGE == 0) {
         l->parts = mem_realloc(l->parts, (i + PARTS_PAGE) * sizeof l->parts[0]);
     }
-    l->parts[i] = *p;
+    l->parts[i] = (struct part){etag, (uint32_t)size};
 }
 
-/* Parts listed one after the other from the first. False: no such list. */
-static bool read_list(struct large *l, const struct uplink_answer *a,
-                      bool *more)
+/* Takes the parts that are listed one after the other from the first. */
+static void read_list(struct large *l, const struct uplink_answer *a)
 {
     const char *at = (const char *)a->body;
     const char *end = at + a->body_len;
     const char *part, *etag;
     size_t len = 0, etag_len = 0;
 
-    if (!says(a, "</ListPartsResult>")) {
-        return false;
-    }
-    while ((part = element(at, end, "Part", &len)) != NULL) {
-        struct part p = {{0}, 0};
+    while ((part = s3_answer_element(at, end, "Part", &len)) != NULL) {
         uint64_t number = 0, size = 0;
+        char *text;
         at = part + len;
-        etag = element(part, at, "ETag", &etag_len);
-        if (!number_in(part, at, "PartNumber", &number) ||
-            !number_in(part, at, "Size", &size) || size > l->part_max ||
-            etag == NULL || !read_etag(etag, etag_len, p.etag) || size == 0 ||
-            number != l->listed + 1 || number > PARTS_MAX) {
-            continue; /* it is sent again */
+        etag = s3_answer_element(part, at, "ETag", &etag_len);
+        if (number_in(part, at, "PartNumber", &number) &&
+            number_in(part, at, "Size", &size) && size > 0 &&
+            size <= l->part_max && number == l->listed + 1 &&
+            number <= PARTS_MAX && etag != NULL &&
+            (text = read_etag(etag, etag_len)) != NULL) {
+            set_part(l, l->listed++, text, size); /* others are sent again */
         }
-        p.size = (uint32_t)size;
-        set_part(l, l->listed++, &p);
     }
-    *more = says(a, "<IsTruncated>true</IsTruncated>");
-    return true;
 }
 
 static void on_listed(void *arg, int code, const struct uplink_answer *a,
@@ -463,16 +449,14 @@ static void on_listed(void *arg, int code, const struct uplink_answer *a,
     struct flight *f = arg;
     struct sync *s = f->sync;
 
-    if (landed(f, code, a, why)) {
+    if (landed(f, code, a, why,
+               (struct s3_expected){.result = "ListPartsResult"})) {
         size_t before = s->large->listed;
-        bool more = false;
-        if (!read_list(s->large, a, &more)) {
-            sync_failed(s, "the gateway's list of parts is invalid");
-        } else {
-            sync_succeeded(s);
-            if (!more || s->large->listed == before) {
-                s->large->step = PART;
-            }
+        read_list(s->large, a);
+        sync_succeeded(s);
+        if (!says(a, "<IsTruncated>true</IsTruncated>") ||
+            s->large->listed == before) {
+            s->large->step = PART;
         }
     }
     sync_pump(s);
@@ -537,17 +521,10 @@ static int fill(struct sync *s, struct err *err)
     return code;
 }
 
-static void next_part(struct large *l, const uint8_t etag[PRIM_MD5])
+static void next_part(struct large *l)
 {
     size_t size = l->want;
-    struct part p = {.size = (uint32_t)size};
 
-    memcpy(p.etag, etag, PRIM_MD5);
-    if (l->done < l->listed) {
-        l->parts[l->done] = p;
-    } else {
-        set_part(l, l->done, &p);
-    }
     memmove(l->bytes.data, l->bytes.data + size, l->bytes.len - size);
     l->bytes.len -= size;
     l->done++;
@@ -563,28 +540,30 @@ static void on_part(void *arg, int code, const struct uplink_answer *a,
     struct flight *f = arg;
     struct sync *s = f->sync;
 
-    if (landed(f, code, a, why)) {
+    if (landed(f, code, a, why,
+               (struct s3_expected){.stored = true, .md5 = f->md5})) {
         const char *text = http_field(a->head, "ETag");
-        uint8_t etag[PRIM_MD5];
-        if (text == NULL || !read_etag(text, strlen(text), etag)) {
-            sync_failed(s, "the gateway's answer to a part has no ETag");
+        char *etag = read_etag(text, strlen(text));
+        if (etag == NULL) {
+            sync_failed(s, "the answer to a part has an invalid ETag");
         } else {
             sync_succeeded(s);
             s->large->strikes = 0;
-            next_part(s->large, etag);
+            set_part(s->large, s->large->done, etag, s->large->want);
+            next_part(s->large);
         }
     }
     sync_pump(s);
 }
 
-static void send_part(struct flight *f, const uint8_t md5[PRIM_MD5])
+static void send_part(struct flight *f)
 {
     struct large *l = f->sync->large;
     char text[TEXT_BASE64_MAX(PRIM_MD5)];
     char *more = mem_printf("partNumber=%zu&", l->done + 1);
     char *path = upload_path(l, more);
     char *fields =
-        mem_printf("Content-MD5: %s\r\n", text_base64(md5, PRIM_MD5, text));
+        mem_printf("Content-MD5: %s\r\n", text_base64(f->md5, PRIM_MD5, text));
     struct uplink_request r = {.method = "PUT",
                                .path = path,
                                .fields = fields,
@@ -605,19 +584,20 @@ static bool go_on(struct flight *f, struct err *err, int *code)
     struct large *l = s->large;
 
     for (int i = 0; i < SKIPS_AT_ONCE; i++) {
-        uint8_t md5[PRIM_MD5];
+        char hex[2 * PRIM_MD5 + 1];
         l->want = part_size(s);
         *code = fill(s, err);
         if (*code != 0) {
             return false;
         }
-        prim_md5(l->bytes.data, l->want, md5);
+        prim_md5(l->bytes.data, l->want, f->md5);
         if (l->done >= l->listed ||
-            memcmp(l->parts[l->done].etag, md5, sizeof md5) != 0) {
-            send_part(f, md5);
+            !text_ieq(l->parts[l->done].etag,
+                      text_hex(f->md5, PRIM_MD5, hex))) {
+            send_part(f);
             return true;
         }
-        next_part(l, md5);
+        next_part(l);
         if (l->step == COMPLETE) {
             break;
         }
@@ -641,15 +621,14 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
 {
     struct flight *f = arg;
     struct sync *s = f->sync;
+    bool again = code == 0 && s->store == NULL && is_repeat(a);
+    const struct s3_expected expected = {
+        .result = again ? NULL : "CompleteMultipartUploadResult"};
 
-    if (landed(f, code, a, why)) {
-        bool again = is_repeat(a);
+    if (landed(f, code, a, why, expected)) {
         /* One that was shed meanwhile may be called repeated, as in a batch. */
         bool held = spool_index_get(spool_held(s->spool), s->large->id) != NULL;
-        if (!again && !says(a, "</CompleteMultipartUploadResult>")) {
-            sync_failed(s, "the gateway did not complete an upload");
-        } else if (again && held &&
-                   (s->overtaken || (s->large->fresh && !a->again))) {
+        if (again && held && (s->overtaken || (s->large->fresh && !a->again))) {
             sync_copied(s, s->large->id);
         } else {
             uint64_t id = s->large->id;
@@ -704,10 +683,9 @@ static void send_complete(struct flight *f)
     buf_clear(&f->body);
     buf_str(&f->body, "<CompleteMultipartUpload>");
     for (size_t i = 0; i < l->done; i++) {
-        char hex[2 * PRIM_MD5 + 1];
         buf_printf(&f->body,
                    "<Part><PartNumber>%zu</PartNumber><ETag>%s</ETag></Part>",
-                   i + 1, text_hex(l->parts[i].etag, PRIM_MD5, hex));
+                   i + 1, l->parts[i].etag);
     }
     buf_str(&f->body, "</CompleteMultipartUpload>");
     r.body = f->body.data;

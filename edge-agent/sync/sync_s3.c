@@ -23,7 +23,6 @@
 
 /* Stored bytes; larger ones go by themselves. */
 #define SMALL_MAX (256U * 1024)
-#define CODE_MAX 64
 
 void sync_s3_sign(struct flight *f, struct uplink_request *r)
 {
@@ -52,44 +51,61 @@ static void all_again(struct flight *f)
     f->count = 0;
 }
 
-/* "the store answered 403 AccessDenied". */
-static void failed(struct sync *s, const struct uplink_answer *a)
+static const char *header_of(const void *head, const char *name)
 {
-    const char *body = (const char *)a->body;
-    const char *from = strstr(body, "<Code>");
-    const char *to = from != NULL ? strstr(from, "</Code>") : NULL;
-    int len = 0;
+    return http_field(head, name);
+}
 
-    if (to != NULL && to - from - 6 <= CODE_MAX) {
-        from += 6;
-        len = (int)(to - from);
+struct s3_outcome sync_s3_classify(const struct uplink_answer *a,
+                                   const struct s3_expected *e)
+{
+    const struct s3_answer answer = {a->status, a->body, a->body_len, header_of,
+                                     a->head};
+
+    return s3_answer_classify(&answer, e);
+}
+
+void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
+                    const struct s3_outcome *o)
+{
+    const char *detail = o->flaw != NULL ? o->flaw : o->code;
+
+    sync_failed(s, "the store answered %d%s%s", a->status,
+                *detail != '\0' ? " " : "", detail);
+}
+
+/* The fault may be that of one member, so they all go by themselves next. */
+static void judge_tar(struct flight *f, int status, const struct s3_outcome *o)
+{
+    struct sync *s = f->sync;
+
+    if (o->verdict == S3_VERDICT_RETRY && o->flaw == NULL) {
+        return;
     }
-    sync_failed(s, "the store answered %d %.*s", a->status, len,
-                len > 0 ? from : "");
-}
-
-/* Statuses that say that the request is wrong as it is. */
-static bool is_refusal(int status)
-{
-    return status == 400 || status == 411 || status == 413 || status == 414 ||
-           status == 415 || status == 422 || status == 501;
-}
-
-/* What was to be deleted is not there: some stores call that an error. */
-static bool is_gone(const struct flight *f, const struct uplink_answer *a)
-{
-    const struct index_entry *e =
-        spool_index_get(spool_held(f->sync->spool), f->ids[0]);
-
-    return a->status == 404 && e != NULL && e->kind == SPOOL_DELETE &&
-           strstr((const char *)a->body, "<Code>NoSuchKey</Code>") != NULL;
+    for (size_t i = 0; i < f->count; i++) {
+        s->untarred = f->ids[i] > s->untarred ? f->ids[i] : s->untarred;
+    }
+    if (s->store->snowball &&
+        (status == 400 || status == 501 || o->verdict == S3_VERDICT_INVALID)) {
+        log_line(LOG_WARN,
+                 "the store refuses tar archives; sending each object by "
+                 "itself from now on",
+                 "err", s->error, NULL);
+        s->store_is.snowball = false;
+    }
 }
 
 static void judge(struct flight *f, const struct uplink_answer *a)
 {
     struct sync *s = f->sync;
+    const struct s3_expected expected = {.stored = f->request != S3_DELETE,
+                                         .md5 = f->md5,
+                                         .deleted = f->request == S3_DELETE};
+    struct s3_outcome o = sync_s3_classify(a, &expected);
 
-    if (a->status == 200 || a->status == 204 || is_gone(f, a)) {
+    /* Some stores call it an error if there is nothing to delete. */
+    if (o.verdict == S3_VERDICT_DONE ||
+        (expected.deleted && strcmp(o.code, "NoSuchKey") == 0)) {
         s->batches++;
         sync_succeeded(s);
         for (size_t i = 0; i < f->count; i++) {
@@ -98,16 +114,12 @@ static void judge(struct flight *f, const struct uplink_answer *a)
         f->count = 0;
         return;
     }
-    failed(s, a);
-    if (is_refusal(a->status) && f->count == 1) {
+    sync_s3_failed(s, a, &o);
+    if (f->request == S3_TAR) {
+        judge_tar(f, a->status, &o);
+    } else if (o.verdict == S3_VERDICT_INVALID) {
         sync_denied(s, f->ids[0]); /* twice, and it is given up */
         f->count = 0;
-    } else if (is_refusal(a->status) && s->store->snowball) {
-        log_line(LOG_WARN,
-                 "the store refuses tar archives; sending each object by "
-                 "itself from now on",
-                 "err", s->error, NULL);
-        s->store_is.snowball = false;
     }
     all_again(f);
 }
@@ -147,13 +159,13 @@ static void send_one(struct flight *f, const struct spool_object *o)
     char *path = path_of(o);
     struct uplink_request r = {.method = "DELETE", .path = path};
 
+    f->request = o->kind == SPOOL_OBJECT ? S3_PUT : S3_DELETE;
     if (o->kind == SPOOL_OBJECT) {
         char text[TEXT_BASE64_MAX(PRIM_MD5)];
-        uint8_t md5[PRIM_MD5];
-        prim_md5(f->body.data, f->body.len, md5);
+        prim_md5(f->body.data, f->body.len, f->md5);
         sync_put_meta(f->sync, o, &fields);
         buf_printf(&fields, "Content-MD5: %s\r\n",
-                   text_base64(md5, sizeof md5, text));
+                   text_base64(f->md5, sizeof f->md5, text));
         r.method = "PUT";
         r.fields = (char *)fields.data;
         r.body = f->body.data;
@@ -191,7 +203,8 @@ static bool add_member(struct flight *f, uint64_t id, char **bucket)
     struct buf text = {0}, envelope = {0};
     struct spool_object o;
     char *key = NULL, *slash = NULL;
-    bool fits = spool_get(s->spool, id, &o, &text, NULL) == 0;
+    bool fits =
+        id > s->untarred && spool_get(s->spool, id, &o, &text, NULL) == 0;
 
     if (fits) {
         key = mem_strndup(o.key, o.key_len);
@@ -229,6 +242,8 @@ static void send_tar(struct flight *f, const char *bucket)
     struct uplink_request r = {.method = "PUT", .path = path, .fields = fields};
 
     tar_end(&f->body);
+    prim_md5(f->body.data, f->body.len, f->md5);
+    f->request = S3_TAR;
     r.body = f->body.data;
     r.body_len = f->body.len;
     sync_send(f, FLIGHT_BATCH, &r, on_done);

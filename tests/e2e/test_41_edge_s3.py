@@ -212,6 +212,7 @@ class Odd(http.server.BaseHTTPRequestHandler):
         answer = b"" if status == 200 else \
             f"<Error><Code>{code}</Code></Error>".encode()
         self.send_response(status)
+        self.send_header("ETag", util.etag(body))
         self.send_header("Content-Length", str(len(answer)))
         self.end_headers()
         self.wfile.write(answer)
@@ -233,12 +234,12 @@ def odd():
 def test_what_fails_is_kept_and_what_is_refused_twice_is_given_up(tmp_path,
                                                                   odd):
     agent = S3Agent(tmp_path, odd, "box", ("A", "S"))
-    Odd.script = [500, 503, 403, 404, 400, 400]
+    Odd.script = [500, 503, 403, 404, 413, 413]
     agent.give("bad", b"1")
     end = time.monotonic() + 60
     while agent.status()["objects"] and time.monotonic() < end:
         agent.command("flush")
-    assert [s for _, _, _, s in Odd.seen][:6] == [500, 503, 403, 404, 400, 400]
+    assert [s for _, _, _, s in Odd.seen][:6] == [500, 503, 403, 404, 413, 413]
     assert agent.status()["refused_objects"] == 1
     agent.give("good", b"2")
     agent.flush()

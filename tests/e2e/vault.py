@@ -1,4 +1,5 @@
 """A small S3 store in memory that misbehaves as it is told."""
+import hashlib
 import http.server
 import re
 import threading
@@ -77,7 +78,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif self.command == "PUT":
             last = bytes([body[-1] ^ vault.corrupt])
             vault.objects[key] = body[:-1] + last
-            self.answer(200)
+            self.answer(200, ETag=f'"{hashlib.md5(body).hexdigest()}"')
         elif self.command == "DELETE":
             vault.objects.pop(key, None)
             self.answer(204)

@@ -49,10 +49,7 @@
     {                                                          \
         .text = "HTTP/1.1 500 No\r\nContent-Length: 0\r\n\r\n" \
     }
-#define OK                                                     \
-    {                                                          \
-        .text = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n" \
-    }
+#define OK PART("e")
 
 static char *folder;
 static char *path;

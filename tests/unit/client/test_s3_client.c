@@ -31,7 +31,7 @@
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 #define NOW_MS ((uint64_t)1795395723000)
 #define SECRET "very secret"
-#define EMPTY "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
+#define EMPTY "HTTP/1.1 200 OK\r\nETag: \"e\"\r\nContent-Length: 0\r\n\r\n"
 #define CLOSING "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
 
 static uint64_t slept_ms;
@@ -244,6 +244,65 @@ static void a_conditional_put_is_not_repeated_when_in_doubt(void **state)
     canned_stop(s);
 }
 
+#define BUSY "HTTP/1.1 429 Busy\r\nContent-Length: 0\r\n\r\n"
+
+static void a_request_that_was_turned_away_is_repeated(void **state)
+{
+    const struct canned_reply replies[] = {
+        {.text = BUSY},
+        {.text = "HTTP/1.1 400 No\r\nConnection: close\r\n\r\n"
+                 "<Error><Code>RequestTimeout</Code></Error>",
+         .close = true},
+        {.text = EMPTY},
+        {.text = BUSY},
+        {.text = EMPTY}};
+    struct canned_server *s = canned_start(replies, COUNT(replies));
+    struct s3_client *c = client_of(s);
+    struct s3_put p = {
+        .bucket = "b", .key = "k", .body = {.data = "x", .size = 1}};
+
+    (void)state;
+    assert_int_equal(s3_client_put_object(c, &p, NULL, NULL), 0);
+    p.if_none_match = "*";
+    assert_int_equal(s3_client_put_object(c, &p, NULL, NULL), 0);
+    assert_int_equal(canned_requests(s), 5);
+    s3_client_free(c);
+    canned_stop(s);
+}
+
+static void a_200_without_evidence_is_repeated_and_fails(void **state)
+{
+    struct canned_reply replies[6 * 4];
+    const struct s3_put p = {
+        .bucket = "b", .key = "k", .body = {.data = "x", .size = 1}};
+    const struct s3_client_upload u = {.bucket = "b", .key = "k", .id = "i"};
+    struct canned_server *s;
+    struct s3_client *c;
+    size_t failures;
+    char *etag;
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(replies); i++) {
+        replies[i] =
+            (struct canned_reply){.text = CLOSING "<html/>", .close = true};
+    }
+    s = canned_start(replies, COUNT(replies));
+    c = client_of(s);
+    assert_int_equal(s3_client_put_object(c, &p, NULL, NULL), ERR_IO);
+    assert_int_equal(s3_client_upload_part(c, &u, 1, &p.body, &etag, NULL),
+                     ERR_IO);
+    assert_int_equal(s3_client_complete_upload(c, &u, NULL, 0, NULL), ERR_IO);
+    assert_int_equal(s3_client_copy_object(c, "b", "k", "b", "l", false, NULL),
+                     ERR_IO);
+    assert_int_equal(s3_client_delete_object(c, "b", "k", NULL), ERR_IO);
+    assert_int_equal(s3_client_delete_objects(c, "b", &p.key, 1, NULL, NULL,
+                                              &failures, NULL),
+                     ERR_IO);
+    assert_int_equal(canned_requests(s), COUNT(replies));
+    s3_client_free(c);
+    canned_stop(s);
+}
+
 static void attempts_are_bounded(void **state)
 {
     struct canned_reply replies[8];
@@ -288,6 +347,7 @@ static void s3_codes_become_ours(void **state)
         {"", 404, ERR_NOT_FOUND},
         {"", 401, ERR_DENIED},
         {"", 502, ERR_IO},
+        {"", 429, ERR_BUSY},
         {"", 503, ERR_BUSY},
         {"", 302, ERR_BAD_INPUT},
     };
@@ -306,7 +366,7 @@ static void a_refusal_is_told_in_the_servers_words(void **state)
                  "<?xml version=\"1.0\"?><Error><Code>NoSuchBucket</Code>"
                  "<Message>It is &lt;gone&gt;</Message><R>x</R></Error>  "},
         {.text = "HTTP/1.1 403 No\r\nContent-Length: 8\r\n\r\nnot XML!"},
-        {.text = CLOSING "<?xml version=\"1.0\"?>\n<Error><Code>InternalThing"
+        {.text = CLOSING "<?xml version=\"1.0\"?>\n<Error><Code>AccessDenied"
                          "</Code><Message>late</Message></Error>",
          .close = true},
     };
@@ -322,7 +382,7 @@ static void a_refusal_is_told_in_the_servers_words(void **state)
     /* A 200 that is a failure, as CopyObject may give. */
     assert_int_not_equal(
         s3_client_copy_object(c, "b", "k", "b", "l", false, &err), 0);
-    assert_string_equal(err.text, "InternalThing: late");
+    assert_string_equal(err.text, "AccessDenied: late");
     assert_non_null(
         strstr(canned_request(s, 2), "x-amz-copy-source: /b/k\r\n"));
     s3_client_free(c);
@@ -799,6 +859,8 @@ int main(void)
         cmocka_unit_test_setup(a_file_goes_in_ranges_and_again_after_a_refusal,
                                forget_sleep),
         cmocka_unit_test(a_conditional_put_is_not_repeated_when_in_doubt),
+        cmocka_unit_test(a_request_that_was_turned_away_is_repeated),
+        cmocka_unit_test(a_200_without_evidence_is_repeated_and_fails),
         cmocka_unit_test(attempts_are_bounded),
         cmocka_unit_test(s3_codes_become_ours),
         cmocka_unit_test(a_refusal_is_told_in_the_servers_words),
