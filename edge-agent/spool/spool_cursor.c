@@ -4,25 +4,19 @@
 #include "base/err.h"
 #include "edge-agent/spool/spool_state.h"
 
-/* All below the oldest that is held, durable or not, is done. */
-static uint64_t done_now(struct spool *s)
+/* Objects that wait for their commit are not in the index yet. The cursor must
+ * leave out their ids, too, or a start could not count them if they are lost.
+ */
+static uint64_t durable_end(const struct spool *s)
 {
-    const struct index_entry *oldest = spool_index_after(s->index, 0);
-
-    if (oldest != NULL) {
-        return oldest->id - 1;
-    }
-    return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
+    return s->pending_count > 0 ? s->pending[0].id : s->next_id;
 }
 
-static uint64_t class_done_now(struct spool *s, uint8_t class_id)
+/* All below the oldest that is held, durable or not, is done. */
+static uint64_t done_before(const struct spool *s,
+                            const struct index_entry *oldest)
 {
-    const struct index_entry *oldest = spool_index_oldest(s->index, class_id);
-
-    if (oldest != NULL) {
-        return oldest->id - 1;
-    }
-    return (s->pending_count > 0 ? s->pending[0].id : s->next_id) - 1;
+    return (oldest != NULL ? oldest->id : durable_end(s)) - 1;
 }
 
 bool spool_moved(const struct spool *s)
@@ -67,12 +61,12 @@ int spool_save(struct spool *s, struct err *err)
     code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
     c = s->cursor;
     c.generation++;
-    c.done = done_now(s);
-    c.next_id = s->next_id;
+    c.done = done_before(s, spool_index_after(s->index, 0));
+    c.next_id = durable_end(s);
     c.flash_bytes += SPOOL_BLOCK;
     c.held = spool_index_count(s->index) - s->replaced;
     for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {
-        c.class_done[i] = class_done_now(s, i);
+        c.class_done[i] = done_before(s, spool_index_oldest(s->index, i));
     }
     spool_cursor_write(&c, block);
     if (code == 0) {

@@ -234,6 +234,29 @@ static void a_stream_follows_an_object_that_moves(void **state)
     world_free(w);
 }
 
+/* The cursor is saved on a timer, so an object may be waiting for its commit.
+ */
+static void an_object_that_waited_for_its_commit_is_missed(void **state)
+{
+    struct world *w = world_new(1, SPOOL_REFUSE, 8);
+
+    (void)state;
+    world_open(w);
+    for (int n = 0; n < 40; n++) { /* 15, 15 and 10 */
+        assert_int_equal(put_reading(w, 5, 64000, n != 20), 0);
+        if (n == 20) {
+            assert_int_equal(spool_save(w->spool, NULL), 0);
+            assert_int_equal(spool_commit(w->spool, NULL), 0);
+        }
+    }
+    spool_close(w->spool);
+    w->sim->files[1].exists = false;
+    world_open(w);
+    assert_int_equal(status_of(w).objects, 25);
+    assert_int_equal(status_of(w).counters.damaged_objects, 15);
+    world_free(w);
+}
+
 static void a_lost_segment_is_counted(void **state)
 {
     (void)state;
@@ -305,6 +328,7 @@ int main(void)
         cmocka_unit_test(a_stream_follows_an_object_that_moves),
         cmocka_unit_test(a_read_only_disk_is_read_and_nothing_is_shed),
         cmocka_unit_test(a_lost_segment_is_counted),
+        cmocka_unit_test(an_object_that_waited_for_its_commit_is_missed),
     };
 
     log_set_level(LOG_ERROR);
