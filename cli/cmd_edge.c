@@ -276,6 +276,7 @@ static void print_row(const char *d, uint64_t now_ms)
            (unsigned long long)json_u64(d, "report.damaged"));
     fputs(print_update("  ", d) ? "" : "  -", stdout);
     print_reported("  source down: ", d, "report.source_error");
+    print_reported("  set aside: ", d, "report.set_aside_reason");
     printf("\n");
     free(name);
     free(state);
@@ -385,6 +386,12 @@ static void print_device(const char *d, uint64_t now_ms)
         printf("sources down  %llu",
                (unsigned long long)json_u64(d, "report.sources_down"));
         print_reported(": ", d, "report.source_error");
+        printf("\n");
+    }
+    if (json_u64(d, "report.set_aside_objects") > 0) {
+        printf("set aside     %llu",
+               (unsigned long long)json_u64(d, "report.set_aside_objects"));
+        print_reported(": ", d, "report.set_aside_reason");
         printf("\n");
     }
     print_report(d);

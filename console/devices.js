@@ -92,6 +92,8 @@ async function one(name, signal) {
         ["Refused by the cluster", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)],
         ["Lost to damage", count(r.damaged ?? 0)],
         ["Encrypted without redaction", count(r.unredacted ?? 0)]], "counts"),
+      r.set_aside_objects > 0 && facts([["Refused and set aside",
+        `${count(r.set_aside_objects)}: ${r.set_aside_reason}`]]),
       r.source_error && facts([["Sources that are down", r.source_error]])),
       card("Device", facts([
         ["Last seen", `${ago(d.seen_ms, now)}`], ["Enrolled", time(d.enrolled_ms)],

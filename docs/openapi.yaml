@@ -2130,6 +2130,8 @@ components:
         damaged: {$ref: "#/components/schemas/Count"}
         unredacted: {$ref: "#/components/schemas/Count"}
         recipients: {type: array, items: {type: string}, description: "The public keys that the device seals to"}
+        set_aside_objects: {$ref: "#/components/schemas/Count"}
+        set_aside_reason: {type: string, description: "Why the store last refused an object that the device still holds"}
         settings_ignored: {type: integer, description: "1 if the settings differ from those of the device's enrolment"}
         settings_error: {type: string}
         sources_down: {$ref: "#/components/schemas/Count"}

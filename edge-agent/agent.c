@@ -504,6 +504,14 @@ static void on_flush(void *arg, void (*done)(void *, int, const char *),
     sync_flush(a->sync, done, done_arg);
 }
 
+static int on_drop_refused(void *arg, uint64_t id, uint64_t *count,
+                           struct err *err)
+{
+    struct agent *a = arg;
+
+    return sync_drop_refused(a->sync, id, count, err);
+}
+
 static void on_forget(void *arg, void *done_arg)
 {
     struct agent *a = arg;
@@ -738,6 +746,7 @@ static int start(struct agent *a, const struct agent_config *given,
     if (a->sync != NULL) {
         options.flush = on_flush;
         options.forget = on_forget;
+        options.drop_refused = on_drop_refused;
     }
     a->s3 = local_s3_new(a->intake, &options);
     local_s3_handler(a->s3, &handler);

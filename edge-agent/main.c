@@ -369,6 +369,132 @@ static int cmd_flush(const struct agent_config *c, char **args, int count,
     return ask_path(c, &a, "/-/flush", NULL, NULL, err);
 }
 
+/* ---- refused objects ---- */
+
+static void print_refused(const char *o)
+{
+    char *key = json_text(o, "key"), *reason = json_text(o, "reason");
+    char time[TEXT_TIME_MAX];
+
+    for (char *p = key; *p != '\0'; p++) {
+        *p = (unsigned char)*p < ' ' ? '?' : *p;
+    }
+    printf("%llu %s %12llu %s%s (%s)\n", (unsigned long long)json_u64(o, "id"),
+           text_iso8601(json_u64(o, "time_ms"), time),
+           (unsigned long long)json_u64(o, "size"),
+           json_true(o, "delete") ? "deletion of " : "", key, reason);
+    free(key);
+    free(reason);
+}
+
+/* The file is synced, because the owner may drop the object next. */
+static int download(const struct agent_config *c, const char *path,
+                    const char *file, struct err *err)
+{
+    struct ask a = {.method = "GET", .body_fd = -1};
+    FILE *to = fopen(file, "wb");
+    int code;
+
+    if (to == NULL) {
+        return err_errno(err, "open %s", file);
+    }
+    code = ask_path(c, &a, path, NULL, to, err);
+    if (code == 0 && (fflush(to) != 0 || fsync(fileno(to)) != 0)) {
+        code = err_errno(err, "write %s", file);
+    }
+    fclose(to);
+    return code;
+}
+
+/* Writes FOLDER/ID, and then its description @o as FOLDER/ID.json. */
+static int export_refused(const struct agent_config *c, const char *o,
+                          size_t len, const char *folder, struct err *err)
+{
+    unsigned long long id = json_u64(o, "id");
+    char *path = mem_printf("/-/refused/%llu", id);
+    char *file = mem_printf("%s/%llu", folder, id);
+    char *about = mem_printf("%s.json", file);
+    int code = json_true(o, "delete") ? 0 : download(c, path, file, err);
+
+    if (code == 0) {
+        code = fs_write(about, o, len, 0600, err);
+    }
+    free(path);
+    free(file);
+    free(about);
+    return code;
+}
+
+/* Lists the refused objects, and exports them if @folder is not NULL. */
+static int walk_refused(const struct agent_config *c, const char *folder,
+                        struct err *err)
+{
+    uint64_t after = 0, before = UINT64_MAX;
+    int code = folder != NULL ? fs_mkdirs(folder, err) : 0;
+
+    while (code == 0 && after != before) {
+        struct ask a = {.method = "GET", .body_fd = -1};
+        char *path =
+            mem_printf("/-/refused?after=%llu", (unsigned long long)after);
+        struct buf body = {0};
+        before = after;
+        code = ask_path(c, &a, path, &body, NULL, err);
+        buf_char(&body, '\0');
+        for (const char *o = json_item((char *)body.data, "objects", 0);
+             code == 0 && o != NULL; o = json_next(o)) {
+            size_t len = 0;
+            after = json_u64(o, "id");
+            print_refused(o);
+            if (folder != NULL && json_find(o, "", &len) != NULL) {
+                code = export_refused(c, o, len, folder, err);
+            }
+        }
+        buf_free(&body);
+        free(path);
+    }
+    return code;
+}
+
+static int drop_refused(const struct agent_config *c, const char *which,
+                        struct err *err)
+{
+    struct ask a = {.method = "DELETE", .body_fd = -1};
+    char *path = mem_printf("/-/refused/%s", which);
+    struct buf body = {0};
+    int code = ask_path(c, &a, path, &body, NULL, err);
+
+    if (code == 0) {
+        buf_char(&body, '\0');
+        printf("objects dropped: %llu\n",
+               (unsigned long long)json_u64((char *)body.data, "dropped"));
+    }
+    buf_free(&body);
+    free(path);
+    return code;
+}
+
+static int cmd_refused(const struct agent_config *c, char **args, int count,
+                       struct err *err)
+{
+    uint64_t id;
+
+    if (strcmp(args[0], count == 1 ? "ls" : "export") == 0) {
+        return walk_refused(c, count == 1 ? NULL : args[1], err);
+    }
+    if (count == 1 && strcmp(args[0], "retry") == 0) {
+        return cmd_flush(c, NULL, 0, err);
+    }
+    if (count == 2 && strcmp(args[0], "drop") == 0 &&
+        (strcmp(args[1], "all") == 0 || text_u64(args[1], &id))) {
+        return drop_refused(c, args[1], err);
+    }
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "refused: expected ls, retry, export DIR, drop ID or drop all");
+}
+
+/* ---- the spool of a stopped agent ---- */
+
 static int cmd_verify(const struct agent_config *c, char **args, int count,
                       struct err *err)
 {
@@ -435,6 +561,9 @@ static const struct command commands[] = {
      "show the backlog, the connection state and the counters", 0, 1,
      cmd_status},
     {"flush", "", "deliver now", 0, 0, cmd_flush},
+    {"refused", "ACTION",
+     "handle refused objects: ls, retry, export DIR, drop ID|all", 1, 2,
+     cmd_refused},
     {"verify", "",
      "check every byte of a stopped agent's spool (its queue on disk)", 0, 0,
      cmd_verify},

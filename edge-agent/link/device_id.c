@@ -71,6 +71,9 @@ static int load_device(const char *data, struct device_id *id, struct err *err)
             id->moved_from = json_text((char *)json.data, "moved_from");
             id->moved_to = json_text((char *)json.data, "moved_to");
         }
+        if (json_find((char *)json.data, "drop_outside", &len) != NULL) {
+            id->drop_outside = json_text((char *)json.data, "drop_outside");
+        }
         if (*id->gateway == '\0' || id->number == 0) {
             code = err_set(err, ERR_CORRUPT, "device.json names no gateway");
         }
@@ -127,6 +130,7 @@ void device_id_free(struct device_id *id)
     free(id->device);
     free(id->moved_from);
     free(id->moved_to);
+    free(id->drop_outside);
     *id = (struct device_id){0};
 }
 
@@ -207,6 +211,10 @@ int device_id_save(const char *data, const struct device_id *id,
         buf_char(&device, ',');
         put_json_member(&device, "moved_from", id->moved_from, false);
         put_json_member(&device, "moved_to", id->moved_to, true);
+    }
+    if (id->drop_outside != NULL) {
+        buf_char(&device, ',');
+        put_json_member(&device, "drop_outside", id->drop_outside, true);
     }
     buf_printf(&device, ",\"number\":%llu}\n", (unsigned long long)id->number);
     if (code == 0) {

@@ -5,7 +5,8 @@
  *     ca.pem         the cluster's CA: the only authority it believes
  *     settings.json  the settings of its enrolment; only a new one changes them
  *     device.json    {"gateway":URL,"device":NAME,"number":N}, and "moved_from"
- *                    and "moved_to" after enroll --backlog move
+ *                    and "moved_to" after enroll --backlog move, or
+ *                    "drop_outside" after --backlog drop
  *
  * The folder comes whole or not at all: it is made as identity.new and renamed.
  * identity.new/key.pem stays when an enrolment fails half-way, so that the next
@@ -41,6 +42,8 @@ struct device_id {
     char *device; /* its name */
     uint64_t number;
     char *moved_from, *moved_to; /* edge-agent/sync/backlog.h; or both NULL */
+    /* Refused objects outside this "BUCKET/PREFIX" are dropped. May be NULL. */
+    char *drop_outside;
 };
 
 /* ERR_NOT_FOUND: the device is not enrolled. ERR_CORRUPT: a file is none of

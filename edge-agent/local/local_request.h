@@ -1,5 +1,5 @@
 /* local_request.h: a request to the local S3 interface, shared by local_s3.c,
- * local_put.c and local_parts.c. */
+ * local_put.c, local_parts.c and local_refused.c. */
 #ifndef GODWIT_EDGE_LOCAL_REQUEST_H
 #define GODWIT_EDGE_LOCAL_REQUEST_H
 
@@ -29,6 +29,7 @@ struct request {
     struct intake_put *put;
     struct parts_request *parts; /* NULL: it is not of a multipart upload */
     struct intake_read *read;
+    struct intake_envelope *envelope; /* of a refused object */
     struct cache_read *cached;
     uint8_t md5[PRIM_MD5];
     bool waiting; /* the intake will call back */
@@ -50,6 +51,9 @@ void local_fail(struct request *r, int code, const char *why);
 /* Returns the decoded value of @name in the query, or "". Sets *@bad if it is
  * malformed. The caller frees it. */
 char *local_parameter(const char *query, const char *name, bool *bad);
+
+/* local_refused.c: answers a request for /-/refused, followed by @rest. */
+void local_refused(struct request *r, const char *rest);
 
 /* local_put.c */
 /* ERR_UNSUPPORTED: a header asks for something that an agent cannot do. */

@@ -16,6 +16,7 @@
 #include "edge-agent/local/http.h"
 #include "edge-agent/local/local_list.h"
 #include "edge-agent/local/local_request.h"
+#include "edge-agent/spool/spool_refused.h"
 
 #define BUCKET_MIN 3 /* AWS "Bucket naming rules" */
 #define BUCKET_MAX 63
@@ -262,7 +263,7 @@ struct figure {
     uint64_t value;
 };
 
-#define FIGURES 21
+#define FIGURES 22
 
 static size_t figures(struct local_s3 *s, struct figure *out)
 {
@@ -291,6 +292,7 @@ static size_t figures(struct local_s3 *s, struct figure *out)
         {"expired_objects", st.expired},
         {"rejected_objects", c->rejected_objects},
         {"unredacted_objects", c->unredacted_objects},
+        {"set_aside_objects", spool_refused_count(intake_spool(s->intake))},
         {"damaged_objects", c->damaged_objects},
         {"flash_bytes", c->flash_bytes},
         {"delivered_through", c->done},
@@ -365,6 +367,8 @@ static void own_path(struct request *r)
     } else if (strcmp(h->method, "POST") == 0 &&
                strcmp(h->path, "/-/flush") == 0) {
         flush(r);
+    } else if (text_starts(h->path, "/-/refused")) {
+        local_refused(r, h->path + strlen("/-/refused"));
     } else {
         local_error(r, 404, "NoSuchKey", "the agent's API has no such path");
     }
@@ -578,6 +582,7 @@ static void on_done(void *arg, struct http_exchange *x)
     checksum_free(r->checksum);
     intake_put_abort(r->put);
     intake_read_close(r->read);
+    intake_envelope_close(r->envelope);
     cache_read_close(r->cached);
     buf_free(&r->name);
     free(r);

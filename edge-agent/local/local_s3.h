@@ -5,6 +5,7 @@
  *     GET /BUCKET?list-type=2[&prefix][&delimiter][&max-keys]
  *                [&start-after][&continuation-token]
  *     GET /-/status, GET /-/metrics, POST /-/flush, GET /-/ready
+ *     GET /-/refused[?after=ID], GET /-/refused/ID, DELETE /-/refused/ID|all
  *
  * One sees what is buffered, and with a cache gets what the cluster has. Bodies
  * come plain: aws-chunked ones are refused, as is whatever else would be stored
@@ -20,8 +21,10 @@
 #define GODWIT_EDGE_LOCAL_S3_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 struct buf;
+struct err;
 struct fetch;
 struct http_handler;
 struct intake;
@@ -42,6 +45,9 @@ struct local_s3_options {
                   void (*done)(void *done_arg, int code, const char *why),
                   void *done_arg);
     void (*forget)(void *arg, void *done_arg); /* @done will not come */
+    /* As sync_drop_refused. It is NULL if @flush is. */
+    int (*drop_refused)(void *arg, uint64_t id, uint64_t *count,
+                        struct err *err);
     struct fetch *fetch; /* what is not held comes from there; or NULL. Kept */
     /* Keys below "BUCKET/PREFIX" alone; NULL: all. Kept. */
     const char *below;

@@ -71,6 +71,7 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
     } else if (fate == SPOOL_DELIVERED) {
         s->cursor.delivered_objects++;
     }
+    s->refused[e->class_id].count -= e->refusal != 0;
     spool_lane_count(s, e, -1);
     s->gave_up = s->gave_up || fate == SPOOL_SHED;
     spool_index_remove(s->index, id);

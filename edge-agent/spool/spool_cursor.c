@@ -84,6 +84,7 @@ int spool_save(struct spool *s, struct err *err)
     }
     s->cursor = c;
     s->cursor_moved = s->counted = s->gave_up = false;
+    spool_list_save(s);
     return 0;
 }
 

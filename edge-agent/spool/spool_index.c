@@ -318,6 +318,19 @@ struct index_entry *spool_index_find(struct spool_index *x, uint32_t hash,
     return NULL;
 }
 
+void spool_index_rest(struct spool_index *x, uint32_t hash, uint64_t id)
+{
+    uint32_t p = *bucket_of(x, hash);
+    uint32_t window = x->next - x->first;
+
+    while (p - x->first < window && entry_at(x, p)->id > id) {
+        struct index_entry *e = entry_at(x, p);
+        e->resting = e->resting || e->hash == hash;
+        window = p - x->first;
+        p = e->older;
+    }
+}
+
 struct index_entry *spool_index_oldest(struct spool_index *x, uint8_t class_id)
 {
     CHECK(class_id < SPOOL_CLASSES);

@@ -28,9 +28,13 @@ struct index_entry {
     uint8_t kind;
     uint8_t class_id;
     uint8_t lane;
-    bool withheld; /* it may be replaced yet, so it must not be delivered */
-    bool parts;
-    bool live; /* the index's */
+    uint8_t refusal;   /* 0, or the number of a reason (spool_refused.h) */
+    bool withheld : 1; /* it may be replaced yet, so it must not be delivered */
+    /* It is not sent for now, because it was refused or follows a refused
+     * object of its key. */
+    bool resting : 1;
+    bool parts : 1;
+    bool live : 1; /* the index's */
 };
 
 struct spool_index *spool_index_new(void);
@@ -57,6 +61,8 @@ struct index_entry *spool_index_before(struct spool_index *x, uint64_t id);
 /* The newest of @hash with an id below @below. */
 struct index_entry *spool_index_find(struct spool_index *x, uint32_t hash,
                                      uint64_t below);
+/* Lets all entries of @hash rest whose ids are above @id. */
+void spool_index_rest(struct spool_index *x, uint32_t hash, uint64_t id);
 /* The oldest of a class. */
 struct index_entry *spool_index_oldest(struct spool_index *x, uint8_t class_id);
 void spool_index_remove(struct spool_index *x, uint64_t id);

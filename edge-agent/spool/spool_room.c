@@ -127,15 +127,17 @@ static bool gives_way(const struct spool *s, const struct order *o, uint8_t c)
            o->bytes[c] > reserved_bytes(s, c);
 }
 
-/* Returns the next object to shed, or NULL if none gives way. */
-static const struct index_entry *order_first(const struct spool *s,
-                                             const struct order *o)
+/* Returns the one of @oldest, an object or NULL for each class, that is shed
+ * first; NULL if none gives way. */
+static const struct index_entry *choose(const struct spool *s,
+                                        const struct order *o,
+                                        const struct index_entry *const *oldest)
 {
     const uint8_t *priority = s->rules.priority;
     const struct index_entry *first = NULL;
 
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
-        const struct index_entry *e = gives_way(s, o, c) ? o->oldest[c] : NULL;
+        const struct index_entry *e = gives_way(s, o, c) ? oldest[c] : NULL;
         if (e != NULL && (first == NULL ||
                           (s->rules.when_full == SPOOL_OLDEST
                                ? e->id < first->id
@@ -144,6 +146,26 @@ static const struct index_entry *order_first(const struct spool *s,
         }
     }
     return first;
+}
+
+/* Returns the next object to shed, or NULL if none gives way. */
+static const struct index_entry *order_first(const struct spool *s,
+                                             const struct order *o)
+{
+    return choose(s, o, o->oldest);
+}
+
+/* Refused objects go before all that may still be delivered. */
+static const struct index_entry *find_victim(struct spool *s,
+                                             const struct order *o)
+{
+    const struct index_entry *refused[SPOOL_CLASSES], *e;
+
+    for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
+        refused[c] = spool_refused_oldest(s, c);
+    }
+    e = choose(s, o, refused);
+    return e != NULL ? e : order_first(s, o);
 }
 
 /* Rehearses shedding @e, the first of the order, on a copy of the slots. */
@@ -172,7 +194,7 @@ bool spool_shed_one(struct spool *s, uint8_t class_id)
 
     if (e == NULL && !s->unsized) {
         order_init(s, class_id, &order);
-        e = order_first(s, &order);
+        e = find_victim(s, &order);
     }
     if (e == NULL) {
         return false;

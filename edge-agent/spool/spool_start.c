@@ -505,6 +505,9 @@ int spool_start(struct spool *s, struct err *err)
     if (code == 0 && scan.disorder) {
         spool_index_sort(s->index, prefer, s);
     }
+    if (code == 0) {
+        spool_list_load(s);
+    }
     if (code == 0 && s->cursor.more) {
         count_missing(s, &scan);
     }

@@ -33,6 +33,15 @@ struct spool_age {
     uint64_t id, time_ms;
 };
 
+/* The refused objects of a class (spool_refused.h). */
+struct spool_refused {
+    size_t count;
+    uint64_t after; /* all have higher ids */
+};
+
+#define SPOOL_REASONS 8      /* a store has few reasons to refuse objects */
+#define SPOOL_REASON_SIZE 96 /* enough for a status and an S3 error code */
+
 #define SPOOL_READ_WINDOW (32U * 1024)
 
 struct spool_part {
@@ -93,6 +102,9 @@ struct spool {
     bool released;     /* see spool_lane_released */
     uint32_t replaced; /* pieces that the cursor being saved gives up */
 
+    struct spool_refused refused[SPOOL_CLASSES];
+    char reasons[SPOOL_REASONS][SPOOL_REASON_SIZE];
+
     uint64_t next_id;
     struct spool_cursor cursor;
     bool cursor_moved;
@@ -135,6 +147,16 @@ void spool_lanes_recover(struct spool *s);
 bool spool_lane_adopt(struct spool *s, const struct index_entry *e);
 /* Adds @change to the number of pieces in the lane of @e, if it is a piece. */
 void spool_lane_count(struct spool *s, const struct index_entry *e, int change);
+
+/* spool_refused.c */
+/* Returns the oldest refused object of a class, or NULL. */
+const struct index_entry *spool_refused_oldest(struct spool *s,
+                                               uint8_t class_id);
+/* Saves the list of held ids, if it is needed and the disk takes it. Call it
+ * after the cursor was saved. */
+void spool_list_save(struct spool *s);
+/* For a start: removes from the sorted index what the lists show to be done. */
+void spool_list_load(struct spool *s);
 
 /* spool_move.c */
 /* Returns true if the objects are undamaged and fit into a new segment. */

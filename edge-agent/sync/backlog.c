@@ -26,6 +26,11 @@ static bool is_below(const char *place, const char *key, size_t len)
     return n > 0 && len > n && memcmp(key, place, n) == 0;
 }
 
+bool backlog_is_outside(const char *place, const char *key, size_t len)
+{
+    return place != NULL && !is_below(place, key, len);
+}
+
 bool backlog_rename(const char *from, const char *to, const char *key,
                     size_t len, struct buf *out)
 {
@@ -141,6 +146,9 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     if (fate != BACKLOG_DROP && *to != '\0') {
         code = count_strays(data, &strays, err);
         code = code == 0 ? decide(&strays, fate, err) : code;
+    }
+    if (fate == BACKLOG_DROP && *to != '\0') {
+        next->drop_outside = mem_strdup(to);
     }
     if (code == 0 && strays.count > 0) {
         /* An earlier move to the same place may not be finished. */

@@ -25,9 +25,13 @@ enum backlog_fate { BACKLOG_ASK, BACKLOG_MOVE, BACKLOG_DROP };
 bool backlog_rename(const char *from, const char *to, const char *key,
                     size_t len, struct buf *out);
 
+/* Returns true if @place is not NULL, and @key is not below it. */
+bool backlog_is_outside(const char *place, const char *key, size_t len);
+
 /* Looks at the spool in @data before the identity @next replaces the present
- * one, and notes a move in @next. Returns ERR_PRECONDITION if objects need a
- * decision that @fate does not make, or if a moved key would be too long. */
+ * one, and notes a move or a drop in @next. Returns ERR_PRECONDITION if objects
+ * need a decision that @fate does not make, or if a moved key would be too
+ * long. */
 int backlog_judge(const char *data, enum backlog_fate fate,
                   struct device_id *next, struct err *err);
 

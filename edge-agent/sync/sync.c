@@ -134,20 +134,42 @@ static bool settle_all(struct sync *s, int code, const char *why)
     return later;
 }
 
+/* Settles @w once all of its objects are delivered or resting. */
+static void judge_waiter(struct sync *s, struct flush_waiter *w)
+{
+    struct spool_index *held = spool_held(s->spool);
+    uint64_t oldest = spool_next(s->spool, 0);
+    const struct index_entry *e;
+    char why[SYNC_ERROR_MAX];
+
+    while ((e = spool_index_after(held, w->rested)) != NULL &&
+           e->id <= w->through) {
+        if (!e->resting) {
+            return;
+        }
+        w->rested = e->id;
+    }
+    if (oldest != 0 && oldest <= w->through) {
+        snprintf(why, sizeof why,
+                 "%.120s; the refused objects stay on the device (godwit-edge "
+                 "refused ls), and all other keys are delivered",
+                 s->aside.why);
+        settle(w, ERR_DENIED, why);
+    }
+    settle(w, s->memory.refused > w->refused ? ERR_DENIED : 0,
+           "the cluster refused some objects (see the log); all others are "
+           "delivered");
+}
+
 /* Call back those that have what they waited for. */
 static void tell_waiters(struct sync *s)
 {
-    uint64_t oldest = spool_next(s->spool, 0);
     struct list_node told;
 
     list_init(&told);
     LIST_EACH_SAFE (node, &s->waiters) {
         struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
-        if (oldest == 0 || oldest > w->through) {
-            settle(w, s->memory.refused > w->refused ? ERR_DENIED : 0,
-                   "the cluster refused some objects (see the log); all others "
-                   "are delivered");
-        }
+        judge_waiter(s, w);
         if (w->settled) {
             list_remove(node);
             list_push(&told, node);
@@ -171,6 +193,7 @@ void sync_flush(struct sync *s, sync_done done, void *arg)
     w->done = done;
     w->arg = arg;
     list_push(&s->waiters, &w->node);
+    sync_retry_refused(s);
     s->pause_until_ms = 0;
     loop_timer_set(s->loop, &s->wake, 0);
 }
@@ -256,19 +279,6 @@ void sync_succeeded(struct sync *s)
 
 /* ---- fates ---- */
 
-static bool denied_before(struct sync *s, uint64_t id, bool forget)
-{
-    for (size_t i = 0; i < s->denied_count; i++) {
-        if (s->denied[i] == id) {
-            if (forget) {
-                s->denied[i] = s->denied[--s->denied_count];
-            }
-            return true;
-        }
-    }
-    return false;
-}
-
 void sync_delivered(struct sync *s, uint64_t id)
 {
     const struct index_entry *e = spool_index_get(spool_held(s->spool), id);
@@ -276,37 +286,11 @@ void sync_delivered(struct sync *s, uint64_t id)
 
     /* What the cluster was not asked to store is never dropped as stored. */
     CHECK(under_way);
-    (void)denied_before(s, id, true);
+    if (e != NULL && e->refusal != 0 && s->aside.probing) {
+        sync_retry_refused(s);
+    }
     s->unsaved_bytes += e != NULL ? e->stored_size : 0;
     spool_drop(s->spool, id, SPOOL_DELIVERED);
-}
-
-void sync_refused(struct sync *s, uint64_t id, const char *why)
-{
-    struct spool_object o;
-    struct buf text = {0};
-
-    (void)denied_before(s, id, true);
-    if (spool_get(s->spool, id, &o, &text, NULL) == 0) {
-        s->memory.refused++;
-        tally_add(&s->refusals, o.key, o.key_len, why);
-    }
-    spool_drop(s->spool, id, SPOOL_SHED);
-    sync_plan_end(&s->plan, id, false);
-    buf_free(&text);
-}
-
-void sync_denied(struct sync *s, uint64_t id)
-{
-    if (denied_before(s, id, false)) {
-        sync_refused(s, id, "access denied");
-        return;
-    }
-    /* It may be us that the cluster refuses: the next exchange tells. */
-    if (s->denied_count < SYNC_DENIED_MAX) {
-        s->denied[s->denied_count++] = id;
-    }
-    sync_plan_end(&s->plan, id, true);
 }
 
 void sync_copied(struct sync *s, uint64_t id)
@@ -583,6 +567,9 @@ static void set_wake(struct sync *s, uint64_t now)
     if (s->metered.path != NULL && now + METERED_MS < due) {
         due = now + METERED_MS;
     }
+    if (s->aside.due_ms != 0 && s->aside.due_ms < due) {
+        due = s->aside.due_ms;
+    }
     if (s->save_ms != 0 && s->save_ms < due) {
         due = s->save_ms;
     }
@@ -628,6 +615,7 @@ void sync_pump(struct sync *s)
     s->landed_kind = FLIGHT_NONE;
     s->other_gateway = false;
     change_trust(s);
+    sync_probe_refused(s);
     if (s->copied) {
         settle_all(s, ERR_DENIED, s->error);
     }
@@ -836,6 +824,7 @@ void sync_status(struct sync *s, struct buf *out)
         s->plan.busy_count, (unsigned long long)s->memory.refused,
         (unsigned long long)s->repeated, (unsigned long long)s->batches,
         (unsigned long long)sent, (long long)s->memory.skew_ms);
+    sync_refused_put(s, out);
     sync_traffic_put(s, out);
     sync_update_put(s, out);
 }

@@ -12,12 +12,9 @@
  * id, and is told below which id nothing comes any more, so what is sent again
  * after a cut link, a kill or a power cut is stored once.
  *
- * If the cluster permanently refuses an object, the agent logs, counts and
- * drops the object. That happens if the object is malformed, or was denied
- * twice (ERR_DENIED). A single denial might mean that the device was just
- * revoked, so the agent tries again. If the cluster then refuses the device
- * itself, that does not count as a denial of the object. A device that the
- * cluster refuses keeps all its objects.
+ * An object that the cluster denies or calls invalid is set aside: it stays in
+ * the spool, lets other keys pass, and is tried again now and then
+ * (sync_refused.c). If the cluster refuses the device itself, all objects wait.
  *
  * Threads: the agent's loop.
  */
@@ -98,8 +95,14 @@ void sync_set_rules(struct sync *s, const struct sync_rules *r);
 /* Objects became durable. */
 void sync_kick(struct sync *s);
 
-/* Deliver all that is held now, at any hour and without waiting longer. @done
- * comes once, with 0 or why not, after this has returned. */
+/* Drops the refused object @id, or all if @id is 0, and sets *@count to their
+ * number. Returns ERR_NOT_FOUND, or the error of the spool's disk. */
+int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
+                      struct err *err);
+
+/* Deliver all that is held now, even what was refused, at any hour and without
+ * waiting longer. @done comes once, with 0 or why not, after this has returned.
+ */
 typedef void (*sync_done)(void *arg, int code, const char *why);
 void sync_flush(struct sync *s, sync_done done, void *arg);
 void sync_forget(struct sync *s, const void *arg); /* @done will not come */

@@ -121,7 +121,7 @@ static bool settle(struct sync *s, uint64_t id, enum batch_status status)
             sync_delivered(s, id);
             break;
         case BATCH_DENIED:
-            sync_denied(s, id);
+            sync_refused(s, id, "the cluster denied access");
             break;
         case BATCH_BAD:
             sync_refused(s, id, "the cluster rejected the object as invalid");

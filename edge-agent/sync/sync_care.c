@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_update.h"
 
@@ -32,7 +33,7 @@ static uint64_t count_events(struct sync *s)
 
     spool_status(s->spool, &st);
     return c->accepted_objects + c->delivered_objects + c->shed_objects +
-           c->damaged_objects + c->rejected_objects;
+           c->damaged_objects + c->rejected_objects + s->aside.events;
 }
 
 static void put_report(struct sync *s, struct buf *b)
@@ -60,6 +61,8 @@ static void put_report(struct sync *s, struct buf *b)
     buf_printf(b, "\"skew_ms\":%lld,\"time_ms\":%llu",
                (long long)s->memory.skew_ms,
                (unsigned long long)clock_real_ms());
+    buf_printf(b, ",\"set_aside_objects\":%zu", spool_refused_count(s->spool));
+    sync_refused_put(s, b);
     sync_traffic_put(s, b);
     sync_update_put(s, b);
     if (s->on_report != NULL) {

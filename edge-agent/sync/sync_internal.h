@@ -22,7 +22,6 @@
 struct edge_tls_trust;
 
 #define SYNC_BATCH_OBJECTS 1000
-#define SYNC_DENIED_MAX 256 /* denied once */
 #define SYNC_ERROR_MAX 256
 
 enum flight_kind { FLIGHT_NONE, FLIGHT_BATCH, FLIGHT_LARGE, FLIGHT_CARE };
@@ -50,6 +49,7 @@ struct large; /* sync_large.c */
 struct flush_waiter {
     struct list_node node;
     uint64_t through; /* all ids up to this */
+    uint64_t rested;  /* the held ids up to this were seen resting */
     uint64_t after;   /* what an earlier exchange says does not count */
     uint64_t refused; /* by then */
     sync_done done;
@@ -57,6 +57,15 @@ struct flush_waiter {
     bool settled;
     int code;
     char why[SYNC_ERROR_MAX];
+};
+
+/* The probes of refused objects (sync_refused.c). */
+struct sync_aside {
+    uint64_t due_ms, pause_ms; /* of the next probe; 0 while nothing rests */
+    uint64_t probed;           /* the last id that a probe took */
+    bool probing;              /* a probe has begun since all were tried */
+    uint64_t events;          /* objects that were refused, each counted once */
+    char why[SYNC_ERROR_MAX]; /* of the last refusal */
 };
 
 struct sync {
@@ -98,8 +107,7 @@ struct sync {
     struct loop_timer wake;
     struct list_node waiters;
 
-    uint64_t denied[SYNC_DENIED_MAX]; /* ids */
-    size_t denied_count;
+    struct sync_aside aside;
     struct tally refusals, damages;
     uint64_t first_id;        /* that this process took */
     uint64_t sent, completed; /* highest id of a batch; of a large one */
@@ -168,11 +176,8 @@ void sync_succeeded(struct sync *s);
 /* Go on: see what each free flight may do. */
 void sync_pump(struct sync *s);
 
-/* The object is stored, or is given up. */
+/* The object is stored. */
 void sync_delivered(struct sync *s, uint64_t id);
-void sync_refused(struct sync *s, uint64_t id, const char *why);
-/* It is denied: give it up if that was so before. */
-void sync_denied(struct sync *s, uint64_t id);
 /* The cluster has had @id before, though this spool never sent it:
  * DATA is a copy of one that did. Nothing goes out any more, now and after a
  * start, until the device is enrolled anew. */
@@ -181,6 +186,15 @@ void sync_copied(struct sync *s, uint64_t id);
 uint64_t sync_conflict(const struct uplink_answer *a);
 /* It cannot be read here any more. */
 void sync_damaged(struct sync *s, uint64_t id, const struct err *why);
+
+/* sync_refused.c: sets an object aside. @why is reported to the cluster, so it
+ * must not name the object. */
+void sync_refused(struct sync *s, uint64_t id, const char *why);
+/* Lets all refused objects be sent again; or a few, if that is due. */
+void sync_retry_refused(struct sync *s);
+void sync_probe_refused(struct sync *s);
+/* Appends JSON members that each begin with a comma. */
+void sync_refused_put(const struct sync *s, struct buf *out);
 
 /* sync_gateway.c: point @l at the gateway in use, and return its number. */
 size_t sync_gateway_aim(struct sync *s, struct uplink *l);
@@ -213,6 +227,11 @@ struct s3_outcome sync_s3_classify(const struct uplink_answer *a,
 /* Notes the failure, as "the store answered 403 AccessDenied". */
 void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
                     const struct s3_outcome *o);
+/* Sets @id aside and returns true if the refusal may concern only this object.
+ */
+bool sync_s3_set_aside(struct sync *s, uint64_t id,
+                       const struct uplink_answer *a,
+                       const struct s3_outcome *o);
 /* Sign the request; its fields are then those in f->fields. */
 void sync_s3_sign(struct flight *f, struct uplink_request *r);
 

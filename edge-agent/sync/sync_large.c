@@ -36,7 +36,7 @@
 #define PARTS_PAGE 1000
 #define SKIPS_AT_ONCE 4 /* parts read to be compared, between other work */
 #define PARTS_MAX 10000 /* of S3 */
-#define STRIKES_MAX 3   /* "bad request" so often, and it is given up */
+#define STRIKES_MAX 3   /* an abort is given up after so many refusals */
 
 #define NO_UPLOAD "00000000000000000000000000000000"
 
@@ -260,19 +260,6 @@ static bool says(const struct uplink_answer *a, const char *text)
 
 /* ---- answers that are none ---- */
 
-/* The upload is over by a refusal. */
-static void give_up(struct sync *s, bool denied, const char *why)
-{
-    uint64_t id = s->large->id;
-
-    abandon(s);
-    if (denied) {
-        sync_denied(s, id);
-    } else {
-        sync_refused(s, id, why);
-    }
-}
-
 static void judge_refusal(struct sync *s, const struct uplink_answer *a,
                           const struct s3_outcome *o)
 {
@@ -291,14 +278,10 @@ static void judge_refusal(struct sync *s, const struct uplink_answer *a,
         sync_plan_end(&s->plan, id, true);
         sync_failed(
             s, "the store has lost parts of a large object; starting again");
-    } else if (s->store == NULL && strcmp(o->code, "AccessDenied") == 0) {
-        sync_failed(s, "the cluster denied access for a large object");
-        give_up(s, true, "");
+    } else if (sync_s3_set_aside(s, l->id, a, o)) {
+        abandon(s);
     } else {
         sync_s3_failed(s, a, o);
-        if (o->verdict == S3_VERDICT_INVALID && ++l->strikes >= STRIKES_MAX) {
-            give_up(s, false, s->error);
-        }
     }
 }
 
@@ -548,7 +531,6 @@ static void on_part(void *arg, int code, const struct uplink_answer *a,
             sync_failed(s, "the answer to a part has an invalid ETag");
         } else {
             sync_succeeded(s);
-            s->large->strikes = 0;
             set_part(s->large, s->large->done, etag, s->large->want);
             next_part(s->large);
         }

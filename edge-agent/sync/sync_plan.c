@@ -136,10 +136,12 @@ static const struct index_entry *step(const struct sync_plan *p,
     return e;
 }
 
+/* The search ends early at a resting object, behind which @e must wait. */
 static const struct index_entry *oldest_of_key(struct spool_index *x,
                                                const struct index_entry *e)
 {
     for (const struct index_entry *older;
+         !e->resting &&
          (older = spool_index_find(x, e->hash, e->id)) != NULL;) {
         e = older;
     }
@@ -157,13 +159,18 @@ static const struct index_entry *next_of(struct sync_plan *p,
         const struct index_entry *first = e;
         /* One class from its oldest on, none left out: nothing is older. */
         bool in_order = !p->order.newest_first[c] && !p->skipped[c] &&
+                        !p->some_rest &&
                         spool_index_class_count(x, c) == spool_index_count(x);
-        if (e->withheld) {
+        if (e->withheld || e->resting) {
             p->at[c] = e->id;
             continue;
         }
         if (!hash_busy(p, e->hash)) {
             first = in_order ? e : oldest_of_key(x, e);
+            if (first->resting) {
+                spool_index_rest(x, e->hash, first->id);
+                continue;
+            }
             if (first->stored_size <= size_max && !first->withheld) {
                 if (first != e) {
                     p->skipped[c] = true; /* it comes after the older ones */
@@ -188,7 +195,7 @@ static const struct index_entry *or_oldest(struct sync_plan *p,
     const struct index_entry *oldest = spool_index_after(x, 0);
 
     if (e->id - oldest->id < SYNC_WINDOW || hash_busy(p, oldest->hash) ||
-        oldest->stored_size > size_max || oldest->withheld) {
+        oldest->stored_size > size_max || oldest->withheld || oldest->resting) {
         return e;
     }
     p->skipped[e->class_id] = true; /* it comes later */

@@ -9,7 +9,8 @@
  *      the newest;
  *   3. none is so far ahead of the oldest held that the cluster would have to
  *      remember more than SYNC_WINDOW deliveries: then the oldest goes first.
- * Withheld objects are passed over until sync_plan_anew.
+ * Withheld and resting objects are passed over until sync_plan_anew. An object
+ * that follows a resting one of its key is made to rest, too.
  * Keys are told apart by their 32-bit hash: two that share one wait for each
  * other, no more.
  *
@@ -50,7 +51,8 @@ struct sync_plan {
     uint8_t classes[SPOOL_CLASSES]; /* in the order of their priorities */
     uint64_t at[SPOOL_CLASSES];     /* last one looked at */
     bool skipped[SPOOL_CLASSES];    /* since it began anew */
-    size_t skips;                   /* in this batch */
+    bool some_rest; /* the caller sets this while objects may be resting */
+    size_t skips;   /* in this batch */
     struct sync_busy busy[SYNC_BUSY_MAX];
     size_t busy_count;
     uint16_t filter[SYNC_FILTER]; /* busy ones by their hash */

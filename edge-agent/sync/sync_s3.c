@@ -74,6 +74,28 @@ void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
                 *detail != '\0' ? " " : "", detail);
 }
 
+bool sync_s3_set_aside(struct sync *s, uint64_t id,
+                       const struct uplink_answer *a,
+                       const struct s3_outcome *o)
+{
+    /* The settings may be at fault, but so may the object's key or headers. */
+    static const char *const codes[] = {"AccessDenied", "InvalidArgument",
+                                        "InvalidRequest", "NotImplemented"};
+    bool own = o->verdict == S3_VERDICT_INVALID;
+    char why[SYNC_ERROR_MAX];
+
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
+        own = own || strcmp(o->code, codes[i]) == 0;
+    }
+    if (own) {
+        snprintf(why, sizeof why, "the store answered %d%s%s", a->status,
+                 o->code[0] != '\0' ? " " : "", o->code);
+        sync_succeeded(s); /* the link works, so others need not wait */
+        sync_refused(s, id, why);
+    }
+    return own;
+}
+
 /* The fault may be that of one member, so they all go by themselves next. */
 static void judge_tar(struct flight *f, int status, const struct s3_outcome *o)
 {
@@ -114,12 +136,13 @@ static void judge(struct flight *f, const struct uplink_answer *a)
         f->count = 0;
         return;
     }
+    if (f->request != S3_TAR && sync_s3_set_aside(s, f->ids[0], a, &o)) {
+        f->count = 0;
+        return;
+    }
     sync_s3_failed(s, a, &o);
     if (f->request == S3_TAR) {
         judge_tar(f, a->status, &o);
-    } else if (o.verdict == S3_VERDICT_INVALID) {
-        sync_denied(s, f->ids[0]); /* twice, and it is given up */
-        f->count = 0;
     }
     all_again(f);
 }

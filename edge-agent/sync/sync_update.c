@@ -118,13 +118,14 @@ static bool is_link_free(const struct sync *s)
            sync_hours_open(&s->hours, sync_now(s, &known));
 }
 
-/* Readings that are still being gathered do not count. */
+/* Readings that are still being gathered, and objects that are set aside, do
+ * not count. */
 static bool has_deliverable(const struct sync *s)
 {
     struct spool_index *held = spool_held(s->spool);
     const struct index_entry *e = spool_index_after(held, 0);
 
-    while (e != NULL && e->withheld) {
+    while (e != NULL && (e->withheld || e->resting)) {
         e = spool_index_after(held, e->id);
     }
     return e != NULL;

@@ -25,6 +25,12 @@ static const struct trouble {
      {"device-source-down", "A device reports that one of its sources is down.",
       "Run godwit edge ls and godwit edge show DEVICE. Repair the source, or "
       "remove it from the agent's options."}},
+    {"set_aside_objects",
+     "set_aside_reason",
+     {"device-objects-refused",
+      "A device holds objects that the store has refused.",
+      "Correct the policy or setting that refuses them. On the device, "
+      "godwit-edge refused lists, retries, exports or drops them."}},
     {"settings_ignored",
      "settings_error",
      {"device-settings-ignored",

@@ -398,20 +398,22 @@ def test_a_copy_of_data_gives_up_nothing(make_device, gateway, size):
               "inbox/two": util.blob(size, 2)})
 
 
-def test_what_is_refused_is_given_up_alone(make_device, gateway):
+def test_what_is_refused_is_set_aside_alone(make_device, gateway):
     d = make_device()
     J = edge_gateway
     verdict = {"inbox/r/00003": J.DENIED, "inbox/r/00005": J.BAD}
     gateway.judge = lambda o: verdict.get(o["key"])
     sent = fill(d, 10)
-    d.wait(lambda: d.holds() == 0)
+    d.wait(lambda: d.holds() == 2 == d.status()["set_aside_objects"])
+    assert d.command("flush").returncode == 1
     st = d.status()
-    assert st["refused_objects"] == 2 and st["shed_objects"] == 2
+    assert st["refused_objects"] == 0 and st["shed_objects"] == 0
     assert d.text().count("the cluster refused an object") == 2
-    for key in verdict:
-        del sent[key]
+    assert set(gateway.objects) == set(sent) - set(verdict)
+    verdict.clear()
+    d.flush()
     d.proper(sent)
-    # Denied once is not refused: it may be that the device itself was.
+    # It is tried again without a flush, too.
     seen = []
 
     def once(o):

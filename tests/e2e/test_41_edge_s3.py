@@ -231,16 +231,15 @@ def odd():
     server.server_close()
 
 
-def test_what_fails_is_kept_and_what_is_refused_twice_is_given_up(tmp_path,
-                                                                  odd):
+def test_what_fails_or_is_refused_is_kept(tmp_path, odd):
     agent = S3Agent(tmp_path, odd, "box", ("A", "S"))
     Odd.script = [500, 503, 403, 404, 413, 413]
     agent.give("bad", b"1")
     end = time.monotonic() + 60
     while agent.status()["objects"] and time.monotonic() < end:
         agent.command("flush")
-    assert [s for _, _, _, s in Odd.seen][:6] == [500, 503, 403, 404, 413, 413]
-    assert agent.status()["refused_objects"] == 1
+    assert [s for _, _, _, s in Odd.seen] == [500, 503, 403, 404, 413, 413, 200]
+    assert agent.status()["refused_objects"] == 0
     agent.give("good", b"2")
     agent.flush()
     assert Odd.seen[-1][0] == "/box/good" and Odd.seen[-1][3] == 200

@@ -1,0 +1,31 @@
+/* spool_refused.h: objects that the store has refused.
+ *
+ * They stay in the spool under their ids, so a later delivery still happens
+ * exactly once. Only memory knows of the refusal: after a start, they are sent
+ * like any other object.
+ *
+ * The cursor cannot pass an object that stays, so a start would hold again all
+ * that was delivered after it. To prevent that, the list of held ids is saved
+ * after the cursor while any object is refused (docs/DISK.md). A lost list only
+ * causes repeated deliveries.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_SPOOL_REFUSED_H
+#define GODWIT_EDGE_SPOOL_REFUSED_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct index_entry;
+struct spool;
+
+/* Sets the held object @id aside: it is refused and resting (spool_index.h). */
+void spool_refuse(struct spool *s, uint64_t id, const char *why);
+size_t spool_refused_count(const struct spool *s);
+/* Returns the first refused object after @id, or NULL. It is borrowed. */
+struct index_entry *spool_refused_after(struct spool *s, uint64_t id);
+/* Returns why @e was refused. The text lasts until the next spool_refuse. */
+const char *spool_refusal(const struct spool *s, const struct index_entry *e);
+
+#endif

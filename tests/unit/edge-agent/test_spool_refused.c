@@ -1,0 +1,170 @@
+/* test_spool_refused.c: objects that the store has refused.
+ *
+ * Goal: they outlive any power cut, do not bring back what was delivered after
+ * them, and give way first where the rule for a full spool drops objects.
+ * Method: a disk in memory (tests/lib/spool_world.h).
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/log.h"
+#include "edge-agent/spool/spool_refused.h"
+#include "tests/lib/spool_world.h"
+
+static struct world *world_new(uint64_t seed, enum spool_full when_full,
+                               uint64_t max_objects)
+{
+    struct world *w = mem_alloc(sizeof *w);
+
+    world_init(w, seed);
+    w->options.when_full = when_full;
+    w->options.max_objects = max_objects;
+    world_open(w);
+    return w;
+}
+
+static void world_free(struct world *w)
+{
+    world_close(w);
+    free(w);
+}
+
+static int put_small(struct world *w, uint8_t class_id)
+{
+    struct spool_object o = {
+        .kind = SPOOL_OBJECT, .class_id = class_id, .key = "b/k", .key_len = 3};
+    uint64_t id;
+    uint8_t *p;
+    int code = spool_begin(w->spool, 3, 0, 0, class_id, &p, NULL);
+
+    if (code == 0) {
+        spool_end(w->spool, &o, &id);
+    }
+    return code;
+}
+
+static bool holds(struct world *w, uint64_t id)
+{
+    return spool_index_get(spool_held(w->spool), id) != NULL;
+}
+
+/* Refuses every seventh object, and delivers the others. */
+static void answer_all(struct world *w)
+{
+    for (uint32_t i = 0; i < w->next; i++) {
+        if (w->fates[i] == ACKED && i % 7 == 3) {
+            spool_refuse(w->spool, w->ids[i], "no");
+        } else if (w->fates[i] == ACKED || w->fates[i] == DROPPED) {
+            spool_drop(w->spool, w->ids[i], SPOOL_DELIVERED);
+            w->fates[i] = DROPPED;
+        }
+    }
+    if (spool_save(w->spool, NULL) == 0 && !w->sim->cut) {
+        for (uint32_t i = 0; i < w->next; i++) {
+            w->fates[i] = w->fates[i] == DROPPED ? SAVED : w->fates[i];
+        }
+    }
+}
+
+static void they_alone_outlive_a_power_cut(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        struct world *w = world_new(seed, SPOOL_REFUSE, 100000);
+        for (int cycle = 0; cycle < 6; cycle++) {
+            struct spool_status st;
+            w->sim->cut_at = w->sim->calls + (long)(draw(w->sim) % 60);
+            while (!w->sim->cut) {
+                for (int i = 0; i < 9; i++) {
+                    (void)put(w, w->next++, NULL);
+                }
+                (void)spool_commit(w->spool, NULL);
+                answer_all(w);
+            }
+            restart(w); /* fails for a lost object, and for a saved one */
+            spool_status(w->spool, &st);
+            assert_int_equal(st.counters.damaged_objects, 0);
+        }
+        world_free(w);
+    }
+}
+
+/* More runs than a list has room for; then a damaged list. */
+static void a_list_never_loses_an_object(void **state)
+{
+    struct world *w = world_new(1, SPOOL_REFUSE, 100000);
+    struct sim_file *cursor = &w->sim->files[FILES - 1];
+
+    (void)state;
+    for (int i = 0; i < 10000; i++) {
+        assert_int_equal(put_small(w, 5), 0);
+    }
+    assert_int_equal(spool_commit(w->spool, NULL), 0);
+    for (uint64_t id = 1; id < 10000; id += 2) {
+        spool_refuse(w->spool, id, "no");
+        spool_drop(w->spool, id + 1, SPOOL_DELIVERED);
+    }
+    assert_int_equal(spool_save(w->spool, NULL), 0);
+    for (int damaged = 0; damaged < 2; damaged++) {
+        spool_close(w->spool);
+        world_open(w);
+        for (uint64_t id = 1; id <= 10000; id++) {
+            assert_int_equal(holds(w, id), id % 2 == 1 || id > 8184 || damaged);
+        }
+        cursor->now[8192 + 40] ^= 1;
+        cursor->now[8192 + 32768 + 40] ^= 1;
+    }
+    world_free(w);
+}
+
+static void they_give_way_first_and_only_by_the_rule(void **state)
+{
+    static const uint8_t classes[] = {1, 9, 5, 5};
+    static const struct {
+        enum spool_full rule;
+        uint8_t coming;
+        uint64_t shed[3];
+    } rows[] = {{SPOOL_REFUSE, 9, {0, 0, 0}},
+                {SPOOL_OLDEST, 5, {2, 4, 1}},
+                {SPOOL_LOWEST, 9, {4, 2, 1}},
+                {SPOOL_LOWEST, 5, {4, 1, 3}}};
+
+    (void)state;
+    for (size_t r = 0; r < sizeof rows / sizeof rows[0]; r++) {
+        struct world *w = world_new(1, rows[r].rule, 4);
+        for (size_t i = 0; i < 4; i++) {
+            assert_int_equal(put_small(w, classes[i]), 0);
+        }
+        assert_int_equal(spool_commit(w->spool, NULL), 0);
+        spool_refuse(w->spool, 4, "no");
+        spool_refuse(w->spool, 2, "never");
+        assert_string_equal(
+            spool_refusal(w->spool, spool_refused_after(w->spool, 2)), "no");
+        for (size_t i = 0; i < 3; i++) {
+            uint64_t id = rows[r].shed[i];
+            assert_int_equal(put_small(w, rows[r].coming), id ? 0 : ERR_FULL);
+            assert_false(holds(w, id));
+            assert_int_equal(w->sheds, id ? i + 1 : 0);
+        }
+        assert_int_equal(spool_refused_count(w->spool),
+                         holds(w, 2) + holds(w, 4));
+        world_free(w);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(they_alone_outlive_a_power_cut),
+        cmocka_unit_test(a_list_never_loses_an_object),
+        cmocka_unit_test(they_give_way_first_and_only_by_the_rule),
+    };
+
+    log_set_level(LOG_ERROR);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
