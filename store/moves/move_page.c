@@ -9,6 +9,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
+#include "store/links/link_remote.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -25,6 +26,7 @@ struct item {
     const char *name;
     const struct s3_version *there;
     size_t count;
+    bool ask; /* the listing may have skipped it, so ask for its versions */
 };
 
 struct batch {
@@ -59,11 +61,9 @@ struct result {
     struct err err;
 };
 
-static int visit_item(void *arg, size_t i, struct move_tally *t,
-                      struct err *err)
+static int visit_key(const struct batch *b, const struct item *item,
+                     struct move_tally *t, struct err *err)
 {
-    const struct batch *b = arg;
-    const struct item *item = &b->items[i];
     struct move_key key;
     int rc =
         move_key_pair(b->page, item->name, item->there, item->count, &key, err);
@@ -81,6 +81,24 @@ static int visit_item(void *arg, size_t i, struct move_tally *t,
                              move_state_lacks_headers(b->page->state);
     move_key_free(&key);
     job_did(b->page->job->job, item->count);
+    return rc;
+}
+
+static int visit_item(void *arg, size_t i, struct move_tally *t,
+                      struct err *err)
+{
+    const struct batch *b = arg;
+    const struct item *item = &b->items[i];
+    struct s3_versions asked = {0};
+    int rc = item->ask
+                 ? move_source_key(&b->page->source, item->name, &asked, err)
+                 : 0;
+    const struct item found = {item->name, asked.items, asked.count, false};
+
+    if (rc == 0) {
+        rc = visit_key(b, item->ask ? &found : item, t, err);
+    }
+    s3_versions_free(&asked);
     if (rc == 0) {
         return 0;
     }
@@ -110,7 +128,7 @@ static void group(const struct s3_versions *v, struct batch *out)
     for (size_t i = 0; i < v->count; i++) {
         if (i == 0 || strcmp(v->items[i].key, v->items[i - 1].key) != 0) {
             out->items[out->count++] =
-                (struct item){v->items[i].key, &v->items[i], 0};
+                (struct item){v->items[i].key, &v->items[i], 0, false};
         }
         out->items[out->count - 1].count++;
     }
@@ -127,7 +145,9 @@ static int visit_unlisted(const struct batch *listed, const struct meta_list *l,
     int rc;
 
     for (size_t i = 0; i < l->count; i++) {
-        const struct item item = {.name = l->entries[i].name};
+        const struct item item = {
+            .name = l->entries[i].name,
+            .ask = l->entries[i].is_replica && b.page->source.may_skip};
         if ((l->entries[i].is_replica || b.page->others == MOVE_ALL_OTHERS) &&
             (!r->more || strcmp(item.name, r->reached) <= 0) &&
             strcmp(item.name, last) != 0 &&
@@ -167,6 +187,111 @@ static int visit_others(const struct batch *listed, struct result *r)
     }
     return rc;
 }
+
+/* ---- the second listing ---- */
+
+static bool has_copy(const struct move_page *p, const struct s3_object *o)
+{
+    struct move_key k;
+    bool has = false;
+    int rc = move_key_pair(p, o->key, NULL, 0, &k, NULL);
+
+    for (size_t i = 0; rc == 0 && i < k.here.count && !has; i++) {
+        const struct meta_list_entry *e = &k.here.entries[i];
+        has = e->is_replica && !e->is_marker && e->size_bytes == o->size &&
+              e->modified_ms / 1000 >= o->time_ms / 1000 && o->etag != NULL &&
+              strstr(o->etag, e->etag) != NULL;
+    }
+    move_key_free(&k);
+    return has;
+}
+
+static int visit_lacking(struct move_page *p, const struct s3_page *objects,
+                         struct result *r)
+{
+    struct batch b = {
+        .page = p,
+        .items = mem_calloc(objects->object_count + 1, sizeof *b.items)};
+    int rc;
+
+    for (size_t i = 0; i < objects->object_count; i++) {
+        const struct s3_object *o = &objects->objects[i];
+        if (!has_copy(p, o)) {
+            b.items[b.count++] = (struct item){.name = o->key, .ask = true};
+        }
+    }
+    rc = visit_all(&b, r);
+    free(b.items);
+    return rc;
+}
+
+/* Visits each object that ListObjectsV2 shows and that has no copy here. It
+ * follows the store's own tokens, and assumes no order of keys. */
+static int visit_objects(struct move_page *p, struct result *r)
+{
+    char *token = NULL;
+    int rc;
+
+    do {
+        const struct s3_list l = {.bucket = p->bucket, .token = token};
+        struct s3_page objects = {0};
+        rc = move_job_goes_on(p->job)
+                 ? s3_client_list_objects(p->source.client, &l, &objects,
+                                          &r->err)
+                 : err_set(&r->err, ERR_CLOSED, "the job was stopped");
+        if (rc == 0 && token != NULL && objects.next != NULL &&
+            strcmp(token, objects.next) == 0) {
+            rc = err_set(&r->err, ERR_CORRUPT, "it makes no progress");
+        }
+        if (rc == 0) {
+            rc = visit_lacking(p, &objects, r);
+        }
+        free(token);
+        token =
+            rc == 0 && objects.next != NULL ? mem_strdup(objects.next) : NULL;
+        s3_page_free(&objects);
+    } while (token != NULL);
+    return rc == 0 || rc == ERR_UNSUPPORTED
+               ? 0
+               : err_wrap(&r->err, rc, "%s: the listing of objects",
+                          p->state->remote);
+}
+
+static bool has_problems(const struct move_tally *t)
+{
+    return t->count[MOVE_MISSING] + t->count[MOVE_DIFFERENT] +
+               t->count[MOVE_FAILED] >
+           0;
+}
+
+/* Looks for keys that the walk's listing has skipped. The walk has counted some
+ * of the keys that this visits, so problems count only if it has found none. */
+static int visit_skipped(struct move_page *p, struct result *r)
+{
+    struct result second = {.page = p};
+    const uint64_t *found = second.tally.count;
+    struct move_tally more = {.count = {0}};
+    struct move_state now;
+    int rc = visit_objects(p, &second);
+
+    rc = rc == 0 ? move_get(p->store, p->bucket, &now, &second.err) : rc;
+    if (rc != 0) {
+        return err_set(&r->err, rc, "%s", second.err.text);
+    }
+    more.count[MOVE_TAKEN] = found[MOVE_TAKEN];
+    more.count[MOVE_VERSIONS] = found[MOVE_TAKEN];
+    if (!has_problems(&r->tally) &&
+        !has_problems(p->is_proof ? &now.proof.tally : &now.pass.tally)) {
+        more.count[MOVE_MISSING] = found[MOVE_MISSING];
+        more.count[MOVE_DIFFERENT] = found[MOVE_DIFFERENT];
+        more.count[MOVE_FAILED] = found[MOVE_FAILED];
+        strcpy(more.problems, second.tally.problems);
+    }
+    move_tally_add(&r->tally, &more);
+    return 0;
+}
+
+/* ---- pages ---- */
 
 static void *list_page(void *arg)
 {
@@ -208,9 +333,11 @@ static int visit_listed(struct batch *b, struct result *r, bool *again)
 {
     struct move_page *p = b->page;
     struct move_erasures later = {.list = NULL};
-    int rc = move_erasures_read(p->store->meta, p->bucket,
-                                p->state->first_erasure, &p->erasures, &r->err);
+    int rc;
 
+    move_erasures_free(&p->erasures);
+    rc = move_erasures_read(p->store->meta, p->bucket, p->state->first_erasure,
+                            &p->erasures, &r->err);
     r->tally = (struct move_tally){.count = {0}};
     atomic_store(&p->silence, 0);
     if (rc == 0) {
@@ -222,7 +349,6 @@ static int visit_listed(struct batch *b, struct result *r, bool *again)
     }
     *again = later.next > p->erasures.next;
     move_erasures_free(&later);
-    move_erasures_free(&p->erasures);
     return rc;
 }
 
@@ -246,10 +372,14 @@ static int visit_page(struct move_page *p, struct listing *l, bool ahead,
     if (rc == 0 && p->others != MOVE_NO_OTHERS) {
         rc = visit_others(&b, r);
     }
+    if (rc == 0 && !r->more && p->source.may_skip) {
+        rc = visit_skipped(p, r);
+    }
     if (rc == 0 && !r->more) {
         rc = move_away(p->store, p->bucket, &away, &r->err);
         r->away = away.bytes;
     }
+    move_erasures_free(&p->erasures);
     free(b.items);
     s3_versions_free(&versions);
     return rc;
@@ -275,6 +405,16 @@ static int judge_link(const struct move_page *p, const struct meta_bucket *b,
                : 0;
 }
 
+/* Godwit and MinIO make both listings from the same walk over their keys. */
+static bool may_skip(const struct move_page *p)
+{
+    struct remote_bucket there;
+    struct err err = {{0}};
+
+    return remote_ask_bucket(p->job->client, p->bucket, &there, &err) != 0 ||
+           there.kind == REMOTE_PLAIN;
+}
+
 static int open_source(struct move_page *p, struct err *err)
 {
     struct meta_bucket bucket = {0};
@@ -291,7 +431,8 @@ static int open_source(struct move_page *p, struct err *err)
     p->source = (struct move_source){
         .client = p->job->client,
         .bucket = p->bucket,
-        .locked = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0};
+        .locked = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0,
+        .may_skip = rc == 0 && may_skip(p)};
     meta_bucket_free(&bucket);
     return rc;
 }

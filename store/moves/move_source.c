@@ -27,34 +27,38 @@ static char *unquoted(const char *etag)
                                       : mem_strdup(len > 0 ? etag : "");
 }
 
-/* A listing of objects would hide the older versions of a versioned bucket. */
-static int refuse_versioned(const struct move_source *s, struct err *err)
+static int read_versioning(const struct move_source *s, bool *versioned,
+                           struct err *err)
 {
     char *document = NULL;
     int rc = s3_client_get_document(s->client, s->bucket, "versioning",
                                     &document, err);
 
-    if (rc == 0 && (strstr(document, ">Enabled<") != NULL ||
-                    strstr(document, ">Suspended<") != NULL)) {
-        rc = err_set(err, ERR_UNAVAILABLE,
-                     "the bucket has versioning, but the old store cannot list "
-                     "its versions");
-    }
+    *versioned = rc == 0 && (strstr(document, ">Enabled<") != NULL ||
+                             strstr(document, ">Suspended<") != NULL);
     free(document);
     return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
 }
 
+/* A listing of objects would hide the older versions of a versioned bucket. */
+static int refuse_versioned(const struct move_source *s, struct err *err)
+{
+    bool versioned;
+    int rc = read_versioning(s, &versioned, err);
+
+    return versioned ? err_set(err, ERR_UNAVAILABLE,
+                               "the bucket has versioning, but the old store "
+                               "cannot list its versions")
+                     : rc;
+}
+
 /* For stores without ListObjectVersions. */
-static int list_objects(const struct move_source *s, const char *after,
+static int list_objects(const struct move_source *s, const struct s3_list *l,
                         struct s3_versions *out, bool *more, struct err *err)
 {
-    const struct s3_list l = {.bucket = s->bucket, .after = after};
     struct s3_page page;
-    int rc = refuse_versioned(s, err);
+    int rc = s3_client_list_objects(s->client, l, &page, err);
 
-    if (rc == 0) {
-        rc = s3_client_list_objects(s->client, &l, &page, err);
-    }
     if (rc != 0) {
         return rc;
     }
@@ -75,10 +79,11 @@ static int list_objects(const struct move_source *s, const char *after,
 }
 
 /* Appends the next answer to @all, whose markers say where it begins. */
-static int list_more(const struct move_source *s, struct s3_versions *all,
-                     struct err *err)
+static int list_more(const struct move_source *s, const char *prefix,
+                     struct s3_versions *all, struct err *err)
 {
     struct s3_list_versions l = {.bucket = s->bucket,
+                                 .prefix = prefix,
                                  .after_key = all->next_key,
                                  .after_version = all->next_version,
                                  .with_metadata = true};
@@ -136,15 +141,16 @@ static void drop_last_key(struct s3_versions *v)
     v->count = kept;
 }
 
-static int list_versions(const struct move_source *s, const char *after,
-                         struct s3_versions *out, bool *more, struct err *err)
+static int list_versions(const struct move_source *s, const char *prefix,
+                         const char *after, struct s3_versions *out, bool *more,
+                         struct err *err)
 {
     unsigned answers = 0;
     int rc;
 
     out->next_key = after != NULL ? mem_strdup(after) : NULL;
     do {
-        rc = list_more(s, out, err);
+        rc = list_more(s, prefix, out, err);
         if (rc == 0 && ++answers > KEY_VERSIONS_MAX / 1000) {
             rc = err_set(err, ERR_LIMIT, "a key has over %d versions",
                          KEY_VERSIONS_MAX);
@@ -162,11 +168,13 @@ int move_source_page(const struct move_source *s, const char *after,
 {
     const char *marker = after[0] != '\0' ? after : NULL;
     struct s3_versions page = {0};
-    int rc = list_versions(s, marker, &page, more, err);
+    int rc = list_versions(s, NULL, marker, &page, more, err);
 
     if (rc == ERR_UNSUPPORTED) {
+        const struct s3_list l = {.bucket = s->bucket, .after = marker};
         s3_versions_free(&page);
-        rc = list_objects(s, marker, &page, more, err);
+        rc = refuse_versioned(s, err);
+        rc = rc == 0 ? list_objects(s, &l, &page, more, err) : rc;
     }
     if (rc == 0 && *more &&
         (page.count == 0 ||
@@ -180,6 +188,57 @@ int move_source_page(const struct move_source *s, const char *after,
         return rc;
     }
     *out = page;
+    return 0;
+}
+
+/* Frees the entries of other keys, and the markers. */
+static void keep_key(struct s3_versions *v, const char *key)
+{
+    struct s3_versions kept = {.items =
+                                   mem_calloc(v->count + 1, sizeof *v->items)};
+    size_t others = 0;
+
+    for (size_t i = 0; i < v->count; i++) {
+        if (strcmp(v->items[i].key, key) == 0) {
+            kept.items[kept.count++] = v->items[i];
+        } else {
+            v->items[others++] = v->items[i];
+        }
+    }
+    v->count = others;
+    s3_versions_free(v);
+    *v = kept;
+}
+
+/* A key is the first of those that begin with it. */
+int move_source_key(const struct move_source *s, const char *key,
+                    struct s3_versions *out, struct err *err)
+{
+    const struct s3_list l = {.bucket = s->bucket, .prefix = key};
+    struct s3_versions found = {0};
+    bool more, versioned = false;
+    int rc = list_versions(s, key, NULL, &found, &more, err);
+
+    keep_key(&found, key);
+    if (rc == ERR_UNSUPPORTED || (rc == 0 && found.count == 0)) {
+        s3_versions_free(&found);
+        found = (struct s3_versions){0};
+        rc = list_objects(s, &l, &found, &more, err);
+        keep_key(&found, key);
+        if (rc == 0 && found.count > 0) {
+            rc = read_versioning(s, &versioned, err);
+        }
+    }
+    if (versioned) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the old store lists this object, but none of its "
+                     "versions");
+    }
+    if (rc != 0) {
+        s3_versions_free(&found);
+        return rc;
+    }
+    *out = found;
     return 0;
 }
 

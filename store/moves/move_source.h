@@ -14,6 +14,8 @@ struct move_source {
     const char *bucket;
     bool locked;        /* the bucket has Object Lock */
     bool doubts_rights; /* see move_source_try_rights */
+    /* Its listing of versions may skip keys, as that of SeaweedFS does. */
+    bool may_skip;
 };
 
 /* Lists the keys after @after, each with all its versions, the newest first.
@@ -22,6 +24,12 @@ struct move_source {
  * each the id "". Free @out with s3_versions_free. */
 int move_source_page(const struct move_source *s, const char *after,
                      struct s3_versions *out, bool *more, struct err *err);
+
+/* Lists the versions of @key alone, like move_source_page. If the store has the
+ * object but lists no version of it, the result is the object, or
+ * ERR_BAD_INPUT if the bucket has versioning. */
+int move_source_key(const struct move_source *s, const char *key,
+                    struct s3_versions *out, struct err *err);
 
 /* Stores omit locks and tags from their answers, without an error, if the key
  * may not read them. This asks for those of one version of @page. If that

@@ -42,6 +42,7 @@ class OldStore:
     denied: what its key may not read, of "tagging", "retention" and "legal-hold"
     ahead_ms: by how much its clock is wrong
     page: the most entries in a listing
+    skipped: the keys that a listing of versions omits, unless it has a prefix
     like: "minio" lists metadata and tags if asked, "s3" does not, "moto" also lists delete
           markers last, and "garage" cannot list versions
     """
@@ -50,7 +51,7 @@ class OldStore:
 
     def __init__(self, versioned=True, like="minio", locked=False):
         self.versioned, self.like, self.locked, self.denied = versioned, like, locked, set()
-        self.versions, self.asked, self.ranges = {}, [], []
+        self.versions, self.asked, self.ranges, self.skipped = {}, [], [], set()
         self.before = lambda method, key, query: None
         self.ahead_ms, self.last_ms, self.page = -86_400_000, 0, 1000
         self.lock = threading.RLock()
@@ -98,16 +99,22 @@ class OldStore:
         return f"<{kind}>{text}</{kind}>"
 
     def listing(self, query):
-        after = query.get("key-marker", query.get("start-after", ""))
+        after = query.get("key-marker", query.get("continuation-token", query.get("start-after", "")))
         rows = [v for key in sorted(self.versions) for v in reversed(self.versions[key])
                 if v.listed and key >= after and key.startswith(query.get("prefix", ""))]
+        if "list-type" in query:
+            rows = [v for v in rows if v is self.versions[v.key][-1] and v.body is not None]
+        elif not query.get("prefix"):
+            rows = [v for v in rows if v.key not in self.skipped]
         if "version-id-marker" in query:
             rows = rows[[v.id for v in rows].index(query["version-id-marker"]) + 1:]
         else:
             rows = [v for v in rows if v.key != after]
         page, more = rows[:self.page], len(rows) > self.page
         text = f"<EncodingType>url</EncodingType><IsTruncated>{str(more).lower()}</IsTruncated>"
-        if more:
+        if more and "list-type" in query:
+            text += f"<NextContinuationToken>{escape(page[-1].key)}</NextContinuationToken>"
+        elif more:
             text += (f"<NextKeyMarker>{quote(page[-1].key)}</NextKeyMarker>"
                      f"<NextVersionIdMarker>{page[-1].id}</NextVersionIdMarker>")
         if self.like == "moto":
