@@ -69,7 +69,16 @@ struct fetch {
     struct away_get *g;
     struct s3_get get;
     uint64_t object_bytes; /* the size that the remote's object must have */
+    const char *etag;      /* ... and its ETag, without quotes, or NULL */
 };
+
+static bool has_etag(const struct s3_info *info, const char *etag)
+{
+    const char *sent = info->etag != NULL ? info->etag : "";
+
+    sent += sent[0] == '"';
+    return strcspn(sent, "\"") == strlen(etag) && text_starts(sent, etag);
+}
 
 static int check_head(void *arg, const struct s3_info *info, struct err *err)
 {
@@ -82,6 +91,10 @@ static int check_head(void *arg, const struct s3_info *info, struct err *err)
                        "the remote's copy has %llu bytes instead of %llu",
                        (unsigned long long)info->size,
                        (unsigned long long)f->object_bytes);
+    }
+    if (f->etag != NULL && !has_etag(info, f->etag)) {
+        return err_set(err, ERR_MISMATCH,
+                       "the remote's copy no longer has the ETag %s", f->etag);
     }
     snprintf(wanted, sizeof wanted, "bytes %llu-",
              (unsigned long long)f->get.offset);
@@ -144,19 +157,18 @@ static int fetch(struct fetch *f, struct err *err)
 static int fill_plain(struct away_get *g, size_t room, struct err *err)
 {
     const struct meta_away *a = &g->a;
-    char *etag = a->etag[0] != '\0' ? mem_printf("\"%s\"", a->etag) : NULL;
+    /* No If-Match: some stores compare it with the newest version's ETag. */
     struct fetch f = {
         .g = g,
         .get = {.key = a->key,
                 .version = a->version[0] != '\0' ? a->version : NULL,
-                .if_match = etag,
                 .offset = a->offset + g->at,
                 .length = g->left < room ? g->left : room},
-        .object_bytes = a->object_bytes};
+        .object_bytes = a->object_bytes,
+        .etag = a->etag[0] != '\0' ? a->etag : NULL};
     uint8_t sum[DIGEST_MAX];
     int rc = fetch(&f, err);
 
-    free(etag);
     if (rc != 0 || !g->hashing) {
         return rc;
     }

@@ -157,6 +157,8 @@ class OldStore:
             about["x-amz-tagging-count"] = len(v.tags)
         if "partNumber" in query:  # only HEAD asks so
             return 206, {"x-amz-mp-parts-count": v.parts}, v.body[:len(v.body) // v.parts]
+        if headers.get("If-Match", "").strip('"') not in ("", self.versions[key][-1].etag):
+            return 412, {}, ""  # as SeaweedFS does, even if an older version is asked for
         if "Range" not in headers:
             return 200, about, v.body
         first, last = map(int, headers["Range"].removeprefix("bytes=").split("-"))

@@ -61,3 +61,15 @@ def test_an_object_without_listed_versions_is_a_failure(from_fake):
     last = move.look()
     assert last["failed"] == 1 and "a: the old store lists this object, but" in last["problems"]
     assert move.prove(ok=False) == {"failed": 1}
+
+
+def test_older_versions_are_fetched_without_if_match(from_fake):
+    """SeaweedFS compares If-Match with the newest version, whichever is asked for."""
+    old, move = from_fake()
+    made = [old.put("a", body) for body in (b"1", b"2")]
+    changed = old.put("b", b"3", parts=1)  # whose ETag says nothing about its bytes
+    move.hold_bytes()
+    move.look()
+    assert [read(move, "a", VersionId=v.id) for v in made] == [b"1", b"2"]
+    changed.body, changed.etag = b"4", "0" * 32 + "-1"
+    assert move.new.raw().get("photos", "b").status >= 500
