@@ -157,6 +157,11 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
         return here ? 0 : take(k, pair, NULL, t, err);
     }
     rc = move_source_describe(&k->page->source, pair->there, listed, &v, err);
+    /* SeaweedFS lists some objects with another ETag than HEAD gives. */
+    if (rc == 0 && pair->standing == MOVE_IS_STALE) {
+        here = !pair->here->is_marker && move_is_described(&v, pair->here) &&
+               pair->here->modified_ms >= v.modified_ms;
+    }
     if (rc == 0 && here) {
         rc = refresh(k, pair, &v, listed, t, err);
     } else if (rc == 0) {

@@ -86,10 +86,7 @@ int move_key_pair(const struct move_page *p, const char *name,
                   const struct s3_version *there, size_t count,
                   struct move_key *out, struct err *err);
 void move_key_free(struct move_key *k);
-/* Returns true if both have the same kind, size and ETag. */
-bool move_is_alike(const struct s3_version *there,
-                   const struct meta_list_entry *here);
-/* The same, for what the old store has answered since it was listed. */
+/* Returns true if both have the same size and ETag. */
 bool move_is_described(const struct move_version *there,
                        const struct meta_list_entry *here);
 /* Sets *@erased if an erasure covers the version of @pair, which is not here.

@@ -59,8 +59,8 @@ static void name_pair(struct move_pair *pair)
     version_id_parse(pair->id, &pair->name, &why);
 }
 
-bool move_is_alike(const struct s3_version *there,
-                   const struct meta_list_entry *here)
+static bool is_alike(const struct s3_version *there,
+                     const struct meta_list_entry *here)
 {
     return there->is_marker == here->is_marker &&
            (there->is_marker || (there->size == here->size_bytes &&
@@ -78,7 +78,7 @@ bool move_is_described(const struct move_version *there,
 static bool is_copy(const struct move_pair *pair,
                     const struct meta_list_entry *e)
 {
-    return e->is_replica && move_is_alike(pair->there, e) &&
+    return e->is_replica && is_alike(pair->there, e) &&
            e->modified_ms >= pair->there->time_ms;
 }
 
@@ -112,7 +112,7 @@ static void pair_by_name(struct move_key *k, struct move_pair *pair, size_t *at)
                          : e->is_replica && replaced ? MOVE_IS_STALE
                                                      : MOVE_IS_CHANGED;
     } else if (e->is_replica ||
-               (move_is_alike(pair->there, e) &&
+               (is_alike(pair->there, e) &&
                 e->modified_ms / 1000 == pair->time_ms / 1000)) {
         pair->standing = MOVE_IS_HERE;
     } else {

@@ -171,7 +171,7 @@ static int judge_object(const struct move_key *k, const struct move_pair *pair,
         rc = compare_bytes(k, pair, &o, &same, err);
     }
     if (rc == 0 && !move_is_described(&there, pair->here)) {
-        out->why = "its size or ETag differs"; /* though not in the listing */
+        out->why = "its size or ETag differs";
     } else if (rc == 0 && !same) {
         out->why = "its bytes differ";
     } else if (rc == 0 && there.facts.encrypted && !is_encrypted(&o)) {
@@ -190,7 +190,10 @@ static const char *judge_entry(const struct move_pair *pair,
 {
     uint64_t second = pair->here->modified_ms / 1000;
 
-    if (!move_is_alike(pair->there, pair->here)) {
+    /* The ETag that counts is that of HEAD, which a listing may contradict. */
+    if (pair->there->is_marker != pair->here->is_marker ||
+        (!pair->here->is_marker &&
+         pair->there->size != pair->here->size_bytes)) {
         return "its size or ETag differs";
     }
     if (second != pair->time_ms / 1000 &&

@@ -396,7 +396,12 @@ static int ask_for(const struct move_source *s, const struct s3_version *v,
     if (rc != 0) {
         return rc;
     }
-    rc = take_etag(info.etag, out, err);
+    /* MinIO does not decrypt the ETag of an encrypted folder object here. */
+    rc = take_etag(info.size == 0 && v->size == 0 && info.etag != NULL &&
+                           strlen(info.etag) > META_ETAG_MAX + 2
+                       ? v->etag
+                       : info.etag,
+                   out, err);
     out->size_bytes = info.size;
     /* A listing has the more exact time, if it is of the same object. */
     if (strcmp(out->etag, v->etag) != 0 && info.time_ms > v->time_ms) {

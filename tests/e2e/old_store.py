@@ -31,6 +31,7 @@ class Version:
     headers: dict = field(default_factory=dict)
     tags: dict = field(default_factory=dict)
     listed: bool = True
+    listed_etag: str = ""  # if listings have another one
     parts: int = 0  # of one size
 
 
@@ -85,7 +86,7 @@ class OldStore:
                 f"<IsLatest>{str(v is self.versions[v.key][-1]).lower()}</IsLatest>"
                 f"<LastModified>{when}.{v.ms % 1000:03}Z</LastModified>")
         if v.body is not None:
-            text += f'<ETag>"{v.etag}"</ETag><Size>{len(v.body)}</Size>'
+            text += f'<ETag>"{v.listed_etag or v.etag}"</ETag><Size>{len(v.body)}</Size>'
         if v.body is not None and self.like == "minio" and "metadata" in query:
             names = {"content-type": "binary/octet-stream", **v.headers}
             text += "<UserMetadata>" + "".join(

@@ -73,3 +73,26 @@ def test_older_versions_are_fetched_without_if_match(from_fake):
     assert [read(move, "a", VersionId=v.id) for v in made] == [b"1", b"2"]
     changed.body, changed.etag = b"4", "0" * 32 + "-1"
     assert move.new.raw().get("photos", "b").status >= 500
+
+
+@pytest.mark.parametrize("versioned", [True, False])
+def test_a_listed_etag_that_differs_from_that_of_head_is_no_change(from_fake, versioned):
+    old, move = from_fake(versioned=versioned)
+    old.put("a", b"1", listed_etag="5" * 32 + "-3")
+    assert [move.look()["taken"] for _ in range(2)] == [1, 0]
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": 1}
+    old.put("a", b"2", listed_etag="5" * 32 + "-3")
+    move.look()
+    assert read(move, "a") == b"2"
+
+
+def test_an_encrypted_folder_of_minio_is_moved(from_fake):
+    """HEAD gives its ETag in encrypted form."""
+    old, move = from_fake(like="minio")
+    folder = old.put("folder/", b"")
+    folder.listed_etag, folder.etag = folder.etag, "ab" * 48
+    move.look()
+    move("switch")
+    assert move.prove() == {"equal": 1}
+    assert move.s3.head_object(Bucket="photos", Key="folder/")["ETag"] == f'"{folder.listed_etag}"'
