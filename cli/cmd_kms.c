@@ -77,6 +77,28 @@ static int change(const struct options *o, const char *what, const char *name,
     return rc;
 }
 
+/* A server of an earlier release says nothing about them. */
+static void show_secrets(const char *all)
+{
+    unsigned long long plain = json_u64(all, "secrets.plaintext");
+    char *aside = json_text(all, "secrets.aside");
+
+    if (!json_true(all, "secrets.encrypting")) {
+        puts(
+            "Secret keys: in plaintext until all servers are upgraded and "
+            "have a root key");
+    } else if (plain > 0) {
+        printf("Secret keys: being encrypted, %llu are left\n", plain);
+    } else {
+        printf("Secret keys: encrypted%s%s\n",
+               json_true(all, "secrets.clean") ? ""
+               : aside[0] != '\0' ? "; plaintext may remain until you remove "
+                                  : "; their plaintext is being overwritten",
+               aside);
+    }
+    free(aside);
+}
+
 /* What wraps them all. */
 static int show_root(const struct options *o, struct err *err)
 {
@@ -102,6 +124,7 @@ static int show_root(const struct options *o, struct err *err)
                                                 : "being overwritten",
                    aside);
         }
+        show_secrets(all);
         if (mark[0] != '\0' && strcmp(from, "--master-key none") == 0) {
             puts(
                 "The key is in master.key in each server's data folder. Keep "

@@ -176,6 +176,8 @@ int cluster_share_root_keys(struct cluster *c, const uint8_t *keys,
  * error, which names its server. */
 /* Sets *@holder to a server that has the current root key, or to 0. */
 int cluster_find_root_key(struct cluster *c, uint32_t *holder, struct err *err);
+/* Returns true if each of them says that it has the current root key. */
+bool cluster_all_have_root_key(struct cluster *c);
 /* Puts another server's root keys into @out, which the caller must wipe. */
 int cluster_fetch_root_keys(struct cluster *c, struct buf *out,
                             struct err *err);

@@ -165,6 +165,22 @@ int cluster_find_root_key(struct cluster *c, uint32_t *holder, struct err *err)
     return rc;
 }
 
+bool cluster_all_have_root_key(struct cluster *c)
+{
+    struct meta_registry r = {0};
+    bool all = meta_registry_get(c->meta, &r, NULL) == 0;
+
+    for (size_t i = 0; i < r.server_count && all; i++) {
+        struct buf answer = {0};
+        all = !is_asked(c, &r.servers[i]) ||
+              (ask(c, r.servers[i].id, HAS, &answer, NULL) == 0 &&
+               answer.len == 1 && answer.data[0] != 0);
+        buf_free(&answer);
+    }
+    meta_registry_free(&r);
+    return all;
+}
+
 int cluster_fetch_root_keys(struct cluster *c, struct buf *out, struct err *err)
 {
     uint32_t giver;

@@ -49,6 +49,7 @@ async function rotate(key, query) {
 
 /** @param {Key} key */
 const termsOf = ({ state, key_policy, expires_ms }) => [state === "disabled" && "Disabled",
+  state === "unreadable" && "Secret cannot be decrypted",
   expires_ms > 0 && `${state === "expired" ? "Expired" : "Expires"} ${time(expires_ms)}`,
   key_policy && "Own policy"].filter(Boolean).join(", ") || "None";
 

@@ -461,7 +461,7 @@ paths:
                       properties:
                         access_key: {type: string}
                         user: {type: string, description: "\"/\" is root"}
-                        state: {enum: [active, disabled, expired]}
+                        state: {enum: [active, disabled, expired, unreadable], description: "unreadable: this server cannot decrypt the secret"}
                         key_policy: {type: string, description: "\"\": none"}
                         expires_ms: {type: integer, description: "0: never"}
                         used_ms: {type: integer, description: "Up to ten minutes before the last use; 0: none is recorded"}
@@ -527,6 +527,17 @@ paths:
                       changed_ms: {$ref: "#/components/schemas/Ms"}
                       clean: {type: boolean}
                       unclean: {type: array, items: {type: integer}, description: "Servers with traces of the one before"}
+                      aside: {type: string, description: "As of an erasure"}
+                  secrets:
+                    type: object
+                    description: The secrets of access keys, event targets and site groups
+                    required: [encrypting, plaintext, unreadable, clean, unclean, aside]
+                    properties:
+                      encrypting: {type: boolean, description: "New secrets are stored encrypted"}
+                      plaintext: {type: integer, description: "Rows that are not encrypted yet"}
+                      unreadable: {type: integer, description: "Rows that this server cannot decrypt"}
+                      clean: {type: boolean, description: "No server's catalogue has a plaintext in any file"}
+                      unclean: {type: array, items: {type: integer}, description: "Servers that still overwrite plaintext"}
                       aside: {type: string, description: "As of an erasure"}
                   keys: {type: array, items: {$ref: "#/components/schemas/MasterKey"}}
     post:

@@ -6,6 +6,7 @@
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
 #include "meta/command/command_link.h"
+#include "meta/command/command_secret.h"
 #include "meta/command/event.h"
 #include "meta/read/meta_cluster.h"
 
@@ -85,6 +86,9 @@ uint32_t format_of_options(const struct command *c)
     }
     if (c->replica.name != 0) {
         format = META_FORMAT_IDS;
+    }
+    if (command_secret_is_encrypted(c->secret.p, c->secret.len)) {
+        format = META_FORMAT_SECRETS;
     }
     return format;
 }

@@ -432,8 +432,8 @@ static int fill_from_backup(struct meta_rebuild *r, struct making *m,
                             struct err *err)
 {
     struct meta_backup_info info;
-    int rc =
-        meta_backup_extract(r->from, partition, path, r->roots, &info, err);
+    int rc = meta_backup_extract(r->from, partition, path, r->keys.roots, &info,
+                                 err);
     unsigned has;
 
     if (rc != 0 && rc != ERR_DENIED) {
@@ -559,7 +559,7 @@ static int complete(const struct meta_rebuild *r, const struct making *m,
 
 static int build(struct meta_rebuild *r, struct making *m, struct err *err)
 {
-    struct survey s = {.made = m->dir, .used = m->used};
+    struct survey s = {.made = m->dir, .keys = r->keys, .used = m->used};
     int rc = fill(r, m, err);
 
     s.partitions = r->partitions;

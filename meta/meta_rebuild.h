@@ -17,10 +17,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "meta/command/command_secret.h"
 #include "meta/meta_backup.h"
 
 struct err;
+struct meta_master_key;
 struct meta_point;
+
+/* What decrypts secret keys, so that a key is not taken as changed because it
+ * was encrypted. @read returns false unless it can do so with @master. */
+struct meta_rebuild_keys {
+    const struct root_keys *roots; /* NULL if there are none */
+    bool (*read)(const struct root_keys *roots,
+                 const struct meta_master_key *master, const char *access_key,
+                 const char *stored, char out[META_STORED_SECRET_MAX + 1]);
+};
 
 struct meta_rebuild {
     const char *dir; /* DATA/meta */
@@ -32,7 +43,7 @@ struct meta_rebuild {
     bool member;
     /* The path of a backup, or NULL to rebuild from the catalogue in @dir. */
     const char *from;
-    const struct root_keys *roots; /* keys to decrypt the backup, or NULL */
+    struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
     /* Allows an existing catalogue in @dir to be renamed and replaced. */
     bool replace;
     /* The number of partitions in @dir, or 0 to use the number in the

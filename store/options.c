@@ -112,8 +112,8 @@ const struct config_row server_table[] = {
         "X-Forwarded-Proto are trusted."),
     ROW("master-key", STRING, master_key, NULL, 0, 0, "FILE|none",
         "File with the root key (64 hex digits); default DIR/master.key. "
-        "If the key is lost, so are all encrypted objects. With `none`, only "
-        "unencrypted objects are served."),
+        "If the key is lost, so are all encrypted objects and users' secret "
+        "keys. With `none`, the server can use neither."),
     ROW("master-key-passphrase", STRING, master_key_passphrase, NULL, 0, 0,
         "FILE",
         "Derive the root key from the passphrase in FILE. All servers need the "

@@ -74,7 +74,7 @@ bool iam_create_key(struct iam_call *c)
     xml_text(b, "UserName", c->name);
     xml_text(b, "AccessKeyId", key.row.access_key);
     xml_text(b, "Status", "Active");
-    xml_text(b, "SecretAccessKey", key.row.secret_key);
+    xml_text(b, "SecretAccessKey", key.secret_key);
     xml_time(b, "CreateDate", c->r->time_ms);
     xml_close(b, "AccessKey");
     sts_end(c->r, c->action->name);

@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "client/credentials.h"
 #include "gateway/access/identities.h"
 #include "gateway/access/own_keys.h"
 #include "gateway/gateway_internal.h"
@@ -15,6 +14,7 @@
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"
 #include "store/identity/session.h"
+#include "store/keys/secret.h"
 
 const char *user_keys_caller(const struct request *r,
                              char out[META_USER_MAX + 1])
@@ -97,19 +97,6 @@ int user_keys_check(struct request *r, const char *access_key,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static bool is_configured(const struct request *r, const char *access_key)
-{
-    struct credentials keys[ACCESS_ROOT_KEYS];
-    size_t count = access_root_keys(r->store->access, keys);
-    bool found = false;
-
-    for (size_t i = 0; i < count; i++) {
-        found = found || strcmp(keys[i].access_key, access_key) == 0;
-        credentials_free(&keys[i]);
-    }
-    return found;
-}
-
 static int check_owner(const struct request *r, const char *user,
                        struct err *err)
 {
@@ -187,6 +174,8 @@ static int parse(const struct request *r, struct user_key *key,
 
     snprintf(key->shown, sizeof key->shown, "%s",
              person != NULL ? person : key->row.user);
+    key->unreadable = !key->terms.configured &&
+                      !secret_is_readable(r->store, key->row.stored_secret);
     key->user_disabled = iam_record_is_disabled(record);
     key->inactive =
         key->terms.disabled || is_suspended(r, key->row.user) ||
@@ -204,7 +193,7 @@ int user_keys_get(struct request *r, const char *access_key,
     rc = meta_key_get(r->store->meta, access_key, &out->row, err);
     if (rc == ERR_NOT_FOUND) {
         return err_set(err, rc,
-                       is_configured(r, access_key)
+                       access_is_configured(r->store, access_key)
                            ? "%.128s: this access key belongs to root and is "
                              "configured on the server, in the file "
                              "DATA/credentials or in environment variables"
@@ -227,7 +216,7 @@ int user_keys_get_any(struct request *r, const char *access_key,
     struct meta_key *row = &out->row;
     int rc = user_keys_get(r, access_key, out, err);
 
-    if (rc != ERR_NOT_FOUND || !is_configured(r, access_key)) {
+    if (rc != ERR_NOT_FOUND || !access_is_configured(r->store, access_key)) {
         return rc;
     }
     if (meta_format(r->store->meta) < KEY_CONFIGURED_FORMAT) {
@@ -242,7 +231,7 @@ int user_keys_get_any(struct request *r, const char *access_key,
             "file DATA/credentials or in the server's environment variables",
             access_key);
     }
-    credentials_draw(row->access_key, row->secret_key); /* nobody learns it */
+    credentials_draw(row->access_key, out->secret_key); /* nobody learns it */
     snprintf(row->access_key, sizeof row->access_key, "%s", access_key);
     strcpy(row->user, META_ROOT_USER);
     out->terms.configured = out->unstored = true;
@@ -252,6 +241,7 @@ int user_keys_get_any(struct request *r, const char *access_key,
 void user_key_free(struct user_key *key)
 {
     meta_key_free(&key->row);
+    mem_wipe(key->secret_key, sizeof key->secret_key);
     key_terms_free(&key->terms);
 }
 
@@ -327,6 +317,30 @@ static int prepare_person(struct request *r, const char *user, struct err *err)
     return rc == 0 ? person_keys_begin(r->store, &r->session->claims, err) : rc;
 }
 
+/* Proposes the new @key. */
+static int create(struct request *r, const struct user_key *key,
+                  const struct buf *terms, struct err *err)
+{
+    const char *user = key->row.user, *id = key->row.access_key;
+    struct secret stored;
+    int rc = secret_store(r->store, META_SECRET_OF_KEY, id, key->secret_key,
+                          &stored, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (terms->len == 0 && !person_keys_is_row(user) &&
+        strcmp(user, META_ROOT_USER) != 0) {
+        command_key_put(&r->command, user, id, stored.text,
+                        r->time_ms); /* which every version knows */
+    } else {
+        command_key_create(&r->command, user, id, stored.text, terms,
+                           r->time_ms);
+    }
+    mem_wipe(&stored, sizeof stored);
+    return identities_propose(r, err);
+}
+
 int user_keys_add(struct request *r, const char *user, const char *access_key,
                   const char *secret_key, struct user_key *key, struct err *err)
 {
@@ -349,19 +363,12 @@ int user_keys_add(struct request *r, const char *user, const char *access_key,
              of_person ? r->user->name : user);
     snprintf(row->user, sizeof row->user, "%s", user);
     snprintf(row->access_key, sizeof row->access_key, "%s", access_key);
-    snprintf(row->secret_key, sizeof row->secret_key, "%s", secret_key);
+    snprintf(key->secret_key, sizeof key->secret_key, "%s", secret_key);
     if (access_key[0] == '\0') {
-        credentials_draw(row->access_key, row->secret_key);
+        credentials_draw(row->access_key, key->secret_key);
     }
-    if (terms.len == 0 && !of_person && strcmp(user, META_ROOT_USER) != 0) {
-        command_key_put(&r->command, user, row->access_key, row->secret_key,
-                        r->time_ms); /* which every version knows */
-    } else {
-        command_key_create(&r->command, user, row->access_key, row->secret_key,
-                           &terms, r->time_ms);
-    }
+    rc = create(r, key, &terms, err);
     buf_free(&terms);
-    rc = identities_propose(r, err);
     return rc == ERR_EXISTS ? err_set(err, rc, "access key: is taken")
            : rc == ERR_NOT_FOUND
                ? err_set(err, rc, "%s: there is no such user", user)
@@ -372,6 +379,7 @@ int user_keys_change(struct request *r, const struct user_key *key,
                      const char *secret_key, struct err *err)
 {
     const struct meta_key *row = &key->row;
+    struct secret stored = {""};
     struct buf terms = {0};
     int rc = check_terms(r, row->user, &key->terms, &terms, err);
 
@@ -381,16 +389,18 @@ int user_keys_change(struct request *r, const struct user_key *key,
     if (rc == 0 && secret_key[0] != '\0' && person_keys_is_row(row->user)) {
         rc = check_person(r, row->user, err);
     }
-    if (rc == 0 && key->unstored) {
-        command_key_create(&r->command, row->user, row->access_key,
-                           row->secret_key, &terms, r->time_ms);
-    } else if (rc == 0) {
-        command_key_change(&r->command, row->user, row->access_key, secret_key,
-                           &terms, row->terms, r->time_ms);
+    if (rc == 0 && secret_key[0] != '\0') {
+        rc = secret_store(r->store, META_SECRET_OF_KEY, row->access_key,
+                          secret_key, &stored, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && key->unstored) {
+        rc = create(r, key, &terms, err);
+    } else if (rc == 0) {
+        command_key_change(&r->command, row->user, row->access_key, stored.text,
+                           &terms, row->terms, r->time_ms);
         rc = identities_propose(r, err);
     }
+    mem_wipe(&stored, sizeof stored);
     buf_free(&terms);
     return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND || rc == ERR_EXISTS
                ? err_set(
@@ -428,7 +438,7 @@ int user_keys_remove(struct request *r, const struct user_key *key,
     int rc = check_owner(r, key->row.user, err);
 
     if (rc == 0 && strcmp(key->row.user, META_ROOT_USER) == 0 &&
-        is_configured(r, key->row.access_key)) {
+        access_is_configured(r->store, key->row.access_key)) {
         rc = err_set(
             err, ERR_PRECONDITION,
             "%s: this access key stays valid while it is configured on any "

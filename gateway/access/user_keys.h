@@ -20,6 +20,8 @@ struct request;
 /* A key with its parsed terms. */
 struct user_key {
     struct meta_key row;
+    /* Only a key that is being created has its secret here. */
+    char secret_key[META_SECRET_KEY_MAX + 1];
     struct key_terms terms;
     /* What to call row.user: itself, or the name of a person. */
     char shown[META_USER_MAX + 1];
@@ -27,6 +29,7 @@ struct user_key {
      * no rights. */
     bool inactive;
     bool user_disabled; /* so that the key does not work either */
+    bool unreadable;    /* this server cannot decrypt its secret */
     bool unstored;      /* see user_keys_get_any */
 };
 

@@ -17,6 +17,7 @@
 #include "store/events/event_password.h"
 #include "store/events/event_process.h"
 #include "store/events/event_sender.h"
+#include "store/keys/secret.h"
 #include "store/store.h"
 
 #define ROOM 100000 /* events that may wait, when nothing is said */
@@ -244,16 +245,23 @@ static int put_endpoint(struct request *r, const struct asked *a,
                         const struct meta_event_target *old, char *drawn,
                         struct err *err)
 {
+    const char *secret = a->secret;
     uint8_t random[SECRET_BYTES];
+    struct secret stored;
+    int rc;
 
-    if (a->secret != NULL) {
-        return propose(r, a, a->secret, err);
-    }
-    if (old != NULL && !broker_url_is_broker(old->url)) {
+    if (secret == NULL && old != NULL && !broker_url_is_broker(old->url)) {
         return propose(r, a, old->secret, err);
     }
-    rng_bytes(random, sizeof random);
-    return propose(r, a, text_hex(random, sizeof random, drawn), err);
+    if (secret == NULL) {
+        rng_bytes(random, sizeof random);
+        secret = text_hex(random, sizeof random, drawn);
+    }
+    rc = secret_store(r->store, META_SECRET_OF_TARGET, a->name, secret, &stored,
+                      err);
+    rc = rc == 0 ? propose(r, a, stored.text, err) : rc;
+    mem_wipe(&stored, sizeof stored);
+    return rc;
 }
 
 /* Returns true if @old has a password, for the same scheme, user and hosts. */

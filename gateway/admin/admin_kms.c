@@ -16,6 +16,7 @@
 #include "store/keys/master_keys.h"
 #include "store/keys/root_change.h"
 #include "store/keys/root_source.h"
+#include "store/secrets/secrets.h"
 #include "store/store.h"
 
 /* Rows of one name stand together, the newest last. */
@@ -72,7 +73,8 @@ static int show_root(struct request *r, struct buf *b, struct err *err)
         put_json_member(b, "source", source, false);
         put_json_u64(b, "changed_ms", changed.changed_ms, false);
         cleanness_json(b, &c, changed.entry, NULL, true);
-        buf_char(b, '}');
+        buf_str(b, "},");
+        rc = secrets_json(store, b, err);
     }
     cleanness_free(&c);
     free(source);

@@ -15,6 +15,7 @@
 #include "store/documents/s3_names.h"
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
+#include "store/keys/secret.h"
 #include "store/moves/move.h"
 #include "store/store.h"
 
@@ -131,9 +132,12 @@ static bool works_here(struct request *r, const char *access_key,
     size_t count = access_root_keys(r->store->access, roots);
     struct user_key key = {.inactive = false};
     int rc = user_keys_get(r, access_key, &key, &(struct err){{0}});
+    struct secret here;
     bool works = rc == 0 && !key.inactive &&
                  !key_has_expired(key.terms.expires_ms, r->time_ms) &&
-                 strcmp(key.row.secret_key, secret) == 0;
+                 secret_read(r->store, META_SECRET_OF_KEY, access_key,
+                             key.row.stored_secret, &here, NULL) == 0 &&
+                 strcmp(here.text, secret) == 0;
 
     for (size_t i = 0; i < count; i++) {
         works = works || (rc == ERR_NOT_FOUND &&
@@ -141,6 +145,7 @@ static bool works_here(struct request *r, const char *access_key,
                           strcmp(roots[i].secret_key, secret) == 0);
         credentials_free(&roots[i]);
     }
+    mem_wipe(&here, sizeof here);
     user_key_free(&key);
     return works;
 }

@@ -137,6 +137,7 @@ static void put_key(const struct request *r, const struct user_key *k,
     put_json_member(b, "state",
                     key_has_expired(t->expires_ms, r->time_ms) ? "expired"
                     : k->inactive || k->user_disabled          ? "disabled"
+                    : k->unreadable                            ? "unreadable"
                                                                : "active",
                     false);
     put_json_member(b, "key_policy", t->policy != NULL ? t->policy : "", false);
@@ -230,7 +231,7 @@ static void reply_new_key(struct request *r, const struct user_key *key,
         put_json_u64(b, "old_expires_ms", old->terms.expires_ms, false);
     }
     put_json_member(b, "access_key", key->row.access_key, false);
-    put_json_member(b, "secret_key", key->row.secret_key, true);
+    put_json_member(b, "secret_key", key->secret_key, true);
     buf_str(b, "}\n");
 }
 

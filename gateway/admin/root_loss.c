@@ -10,6 +10,7 @@
 #include "store/events/event_password.h"
 #include "store/identity/provider.h"
 #include "store/objects/sse.h"
+#include "store/secrets/secrets.h"
 #include "store/store.h"
 
 static int count_away(struct store *store, uint64_t *count, struct err *err)
@@ -19,6 +20,26 @@ static int count_away(struct store *store, uint64_t *count, struct err *err)
 
     *count = away.runs;
     return rc;
+}
+
+static int count_stored(struct store *store, enum meta_secret_kind kind,
+                        uint64_t *count, struct err *err)
+{
+    struct secrets_census census = {.plaintext = 0};
+    int rc = secrets_count(store, &census, err);
+
+    *count = census.unreadable_of[kind];
+    return rc;
+}
+
+static int count_keys(struct store *store, uint64_t *count, struct err *err)
+{
+    return count_stored(store, META_SECRET_OF_KEY, count, err);
+}
+
+static int count_hooks(struct store *store, uint64_t *count, struct err *err)
+{
+    return count_stored(store, META_SECRET_OF_TARGET, count, err);
 }
 
 static int count_remotes(struct store *store, uint64_t *count, struct err *err)
@@ -76,6 +97,8 @@ static const struct {
 } users[] = {
     {sse_count_wrapped, "encrypted objects"},
     {count_away, "objects in remote stores"},
+    {count_keys, "secrets of access keys"},
+    {count_hooks, "secrets of event targets"},
     {count_remotes, "secrets of remotes"},
     {count_targets, "passwords of event targets"},
     {count_providers, "secrets of identity providers"},

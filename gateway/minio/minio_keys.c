@@ -236,7 +236,7 @@ int minio_add_key(struct minio_call *c, struct err *err)
     if (rc == 0) {
         buf_str(&c->out, "{\"credentials\":{");
         minio_put_text(&c->out, "accessKey", key.row.access_key);
-        minio_put_text(&c->out, "secretKey", key.row.secret_key);
+        minio_put_text(&c->out, "secretKey", key.secret_key);
         minio_put_time(&c->out, "expiration", key.terms.expires_ms);
         buf_str(&c->out, "}}");
     }

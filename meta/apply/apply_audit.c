@@ -115,6 +115,7 @@ static bool is_change(const struct command *c)
         case COMMAND_BUNDLE_REWRITE:
         case COMMAND_BUNDLE_HOLE:
         case COMMAND_BACKUP_MADE:
+        case COMMAND_SECRETS_REPLACE:
         case COMMAND_AWAY_BEGIN:
         case COMMAND_AWAY_CHANGE:
         case COMMAND_VERSION_PLACE:

@@ -48,10 +48,10 @@ void decode_event(struct decoder *d, struct command *c)
     if (c->type == COMMAND_EVENT_TARGET) {
         c->address = decode_text(d, "url", 1, META_EVENT_URL_MAX, false);
         c->secret =
-            decode_text(d, "secret", META_EVENT_SECRET_MIN,
-                        event_target_is_broker(c) ? EVENT_SEALED_MAX
-                                                  : META_EVENT_SECRET_MAX,
-                        true);
+            decode_secret(d, "secret", META_EVENT_SECRET_MIN,
+                          event_target_is_broker(c) ? EVENT_SEALED_MAX
+                                                    : META_EVENT_SECRET_MAX,
+                          true);
     }
     decode_note(d, "number");
     c->revision = get_u64(&d->r);

@@ -76,6 +76,13 @@ void decode_bundle(struct decoder *d, struct command *c);
 
 void decode_purge(struct decoder *d, struct command *c);
 
+/* ---- command_secret.c ---- */
+
+void decode_secrets(struct decoder *d, struct command *c);
+/* Like decode_text, but an encrypted secret may be longer than @max. */
+struct command_bytes decode_secret(struct decoder *d, const char *field,
+                                   size_t min, size_t max, bool null_ok);
+
 /* ---- command_user.c ---- */
 
 /* The fields of a command of users and keys. */

@@ -112,6 +112,7 @@
     X(TARGET_USERS, 170, 9, task, target_users)               \
     X(USERS_FOLLOW, 171, 9, task, users_follow)               \
     X(EVENT_HOLD, 172, 9, task, event_hold)                   \
+    X(SECRETS_REPLACE, 180, 9, secrets, secrets_replace)      \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \

@@ -177,8 +177,8 @@ void decode_user(struct decoder *d, struct command *c)
             break;
         case COMMAND_KEY_PUT:
             take_access_key(d, c);
-            c->secret = decode_text(d, "secret key", META_SECRET_KEY_MIN,
-                                    META_SECRET_KEY_MAX, false);
+            c->secret = decode_secret(d, "secret key", META_SECRET_KEY_MIN,
+                                      META_SECRET_KEY_MAX, false);
             decode_time(d, c);
             break;
         case COMMAND_KEY_REMOVE:
@@ -205,7 +205,7 @@ void decode_key(struct decoder *d, struct command *c)
     c->name = decode_text(d, "user", 1, META_USER_MAX, false);
     decode_note(d, "create");
     c->force = get_u8(&d->r) != 0;
-    c->secret = decode_text(d, "secret key", 0, META_SECRET_KEY_MAX, false);
+    c->secret = decode_secret(d, "secret key", 0, META_SECRET_KEY_MAX, false);
     if ((c->force || c->secret.len > 0) &&
         c->secret.len < META_SECRET_KEY_MIN) {
         wire_fail(&d->r);

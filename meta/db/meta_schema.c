@@ -468,6 +468,12 @@ static const char *const tasks =
     " content BLOB NOT NULL, PRIMARY KEY (target, bucket, number))"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 13. A row once secrets are encrypted, with the last entry of the log
+ * that replaced one (meta/command/command_secret.h). */
+static const char *const secrets =
+    "CREATE TABLE secrets ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), entry INTEGER NOT NULL) STRICT;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -482,7 +488,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines, &backups, &purges, &account_terms, &tasks}};
+    {&timelines, &backups, &purges, &account_terms, &tasks, &secrets}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -546,7 +546,8 @@ const char *const meta_sql[STMT_COUNT] = {
         " entry = ?11 WHERE id = ?1",
     [STMT_ERASURE_LAST] =
         "SELECT ifnull(max(entry), 0) FROM"
-        " (SELECT entry FROM erasure UNION ALL SELECT entry FROM root_key)",
+        " (SELECT entry FROM erasure UNION ALL SELECT entry FROM root_key"
+        " UNION ALL SELECT entry FROM secrets)",
     [STMT_ERASED_INSERT] =
         "INSERT INTO erased VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
     [STMT_ERASED_LIST] =

@@ -78,6 +78,8 @@ int meta_read_rows(struct meta_db *db, enum meta_statement name,
 char *meta_column_text(sqlite3_stmt *s, int at);
 /* Name, created and policy: a struct meta_user. */
 void meta_user_row(sqlite3_stmt *s, void *row);
+/* Fills a struct meta_master_key from a row of its table. */
+void meta_master_key_row(sqlite3_stmt *s, void *row);
 uint8_t *meta_column_bytes(sqlite3_stmt *s, int at, size_t *len);
 /* An etag into its array. */
 void meta_column_etag(sqlite3_stmt *s, int at, char out[META_ETAG_MAX + 1]);

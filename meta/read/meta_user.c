@@ -36,7 +36,7 @@ static void key_row(sqlite3_stmt *s, void *row)
     *k = (struct meta_key){.created_ms = column_u64(s, 3)};
     column_text(s, 0, k->access_key, META_ACCESS_KEY_MAX);
     column_text(s, 1, k->user, META_USER_MAX);
-    column_text(s, 2, k->secret_key, META_SECRET_KEY_MAX);
+    column_text(s, 2, k->stored_secret, META_STORED_SECRET_MAX);
     if (sqlite3_column_bytes(s, 4) > 0) {
         k->terms = meta_column_text(s, 4);
     }
@@ -234,7 +234,7 @@ int meta_root_account_local(struct meta *m, char name[META_USER_MAX + 1],
     return rc;
 }
 
-static void master_key_row(sqlite3_stmt *s, void *row)
+void meta_master_key_row(sqlite3_stmt *s, void *row)
 {
     struct meta_master_key *k = row;
     size_t len = (size_t)sqlite3_column_bytes(s, 4);
@@ -263,7 +263,7 @@ int meta_master_keys(struct meta *m, bool local, struct meta_master_key **out,
     }
     rc = meta_read_rows(db, STMT_MASTER_KEY_LIST,
                         meta_db_stmt(db, STMT_MASTER_KEY_LIST), sizeof **out,
-                        master_key_row, NULL, &rows, count, err);
+                        meta_master_key_row, NULL, &rows, count, err);
     meta_read_end(m, db);
     if (rc == 0) {
         *out = rows;

@@ -1,9 +1,9 @@
 /* meta_user.h: reads users, access keys and other data for access control.
  *
  * A user is identified by name. A bucket's owner is the name of a user or of
- * the root account. Secret keys are stored in plaintext, because checking a
- * signature needs them, and anyone who can read the catalogue's disk can read
- * the objects' disks too. Deleted rows are overwritten (secure_delete).
+ * the root account. A secret key is read in its stored form, which is usually
+ * encrypted (meta/command/command_secret.h). Deleted rows are overwritten
+ * (secure_delete).
  *
  * Threads: any. The *_local functions read the local, possibly stale copy and
  * do not wait for other servers.
@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "meta/command/command.h"
+#include "meta/command/command_secret.h"
 #include "meta/command/command_user.h"
 #include "meta/command/values.h"
 #include "meta/meta.h"
@@ -31,7 +32,7 @@ struct meta_user {
 };
 struct meta_key {
     char access_key[META_ACCESS_KEY_MAX + 1];
-    char secret_key[META_SECRET_KEY_MAX + 1];
+    char stored_secret[META_STORED_SECRET_MAX + 1];
     char user[META_USER_MAX + 1]; /* or META_ROOT_USER */
     uint64_t created_ms;
     char *terms;      /* NULL: none */

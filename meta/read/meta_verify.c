@@ -300,6 +300,7 @@ static const char *const dumps[] = {
     "SELECT 'key_terms', * FROM key_terms ORDER BY id",
     "SELECT 'master_key', * FROM master_key ORDER BY name, number",
     "SELECT 'root_key', * FROM root_key",
+    "SELECT 'secrets', * FROM secrets",
     "SELECT 'device', * FROM device ORDER BY name",
     "SELECT 'device_floor', * FROM device_floor ORDER BY number",
     "SELECT 'device_report', * FROM device_report ORDER BY number",

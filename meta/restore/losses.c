@@ -1,6 +1,13 @@
 #include "meta/restore/losses.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "base/err.h"
+#include "base/mem.h"
+#include "meta/command/values.h"
+#include "meta/db/query.h"
+#include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
 
 #define NAMES_MAX 20
@@ -24,6 +31,8 @@ struct loss_kind {
 #define NO_VERSION(where) \
     NONE("(" VERSIONS("1", SAME_VERSION " AND " where) ")")
 #define KEY_WITH_TERMS "access_key k LEFT JOIN key_terms t ON t.id = k.id"
+/* A key without terms gets an empty row at its first use. */
+#define TERMS "hex(terms)"
 /* The kinds from 100 on, and 16, record the progress of jobs. */
 #define SETTINGS                                                         \
     "(SELECT group_concat(kind || ':' || hex(value)) FROM bucket_config" \
@@ -33,8 +42,9 @@ static const struct loss_kind kinds[] = {
     {"removed users that come back", OF_BACKUP, false,
      "SELECT name, name FROM user", NONE("user WHERE name = ?1")},
     {"removed or changed access keys that work as before", OF_BACKUP, false,
-     "SELECT k.id, k.id, secret, terms FROM " KEY_WITH_TERMS,
-     NONE(KEY_WITH_TERMS " WHERE k.id = ?1 AND secret = ?2 AND terms IS ?3")},
+     "SELECT k.id, k.id, secret, " TERMS " FROM " KEY_WITH_TERMS,
+     NONE(KEY_WITH_TERMS " WHERE k.id = ?1 AND secret = ?2 AND " TERMS
+                         " = ?3")},
     {"users that get their old policy back", OF_BACKUP, false,
      "SELECT name, name, policy FROM user",
      "SELECT 1 FROM user WHERE name = ?1 AND policy <> ?2"},
@@ -72,9 +82,13 @@ static const struct loss_kind kinds[] = {
 
 _Static_assert(sizeof kinds / sizeof kinds[0] == LOSS_KINDS, "a sum for each");
 
+#define KEYS_KIND 1 /* its row above */
+
 struct sum {
     uint64_t *count;
     struct buf *names;
+    const struct meta_rebuild_keys *keys;
+    struct meta_db *newer, *backup;
 };
 
 static bool add_row(void *arg, sqlite3_stmt *row)
@@ -97,6 +111,53 @@ static bool add_row(void *arg, sqlite3_stmt *row)
     return true;
 }
 
+/* The root keys may open the master key in only one of the catalogues. */
+static bool read_secret(const struct sum *s, const char *access_key,
+                        const char *stored,
+                        char out[META_STORED_SECRET_MAX + 1])
+{
+    bool read = !command_secret_is_encrypted(stored, strlen(stored));
+
+    snprintf(out, META_STORED_SECRET_MAX + 1, "%s", stored);
+    for (int i = 0; i < 2 && !read && s->keys->roots != NULL; i++) {
+        struct query q =
+            query_open(i == 0 ? s->backup : s->newer, NULL,
+                       "SELECT * FROM master_key WHERE name = 's3'");
+        struct meta_master_key master;
+        while (!read && query_next(&q)) {
+            meta_master_key_row(q.row, &master);
+            read =
+                s->keys->read(s->keys->roots, &master, access_key, stored, out);
+        }
+        query_close(&q);
+    }
+    return read;
+}
+
+/* Counts a key unless only the stored form of its secret differs. */
+static bool add_key(void *arg, sqlite3_stmt *row)
+{
+    const struct sum *s = arg;
+    const char *id = (const char *)sqlite3_column_text(row, 0);
+    char then[META_STORED_SECRET_MAX + 1], now[META_STORED_SECRET_MAX + 1];
+    struct query q = query_open(s->newer, NULL,
+                                "SELECT secret FROM " KEY_WITH_TERMS
+                                " WHERE k.id = ?1 AND " TERMS " = ?2");
+    bool same;
+
+    bind_text(q.row, 1, id, strlen(id));
+    sqlite3_bind_value(q.row, 2, sqlite3_column_value(row, 3));
+    same =
+        query_next(&q) &&
+        read_secret(s, id, (const char *)sqlite3_column_text(row, 2), then) &&
+        read_secret(s, id, (const char *)sqlite3_column_text(q.row, 0), now) &&
+        strcmp(then, now) == 0;
+    query_close(&q);
+    mem_wipe(then, sizeof then);
+    mem_wipe(now, sizeof now);
+    return same || add_row(arg, row);
+}
+
 int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
                struct meta_db *backup, struct err *err)
 {
@@ -104,12 +165,13 @@ int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
 
     for (size_t i = 0; i < LOSS_KINDS; i++) {
         const struct loss_kind *k = &kinds[i];
-        struct sum sum = {&l->count[i], &l->names[i]};
+        struct sum sum = {&l->count[i], &l->names[i], &l->keys, newer, backup};
         int rc = 0;
         if (partition == 0 || k->everywhere) {
             rc = survivor_join(k->rows == OF_NEWER ? newer : backup, k->select,
                                k->rows == OF_NEWER ? backup : newer, k->probe,
-                               add_row, &sum, first == 0 ? err : NULL);
+                               i == KEYS_KIND ? add_key : add_row, &sum,
+                               first == 0 ? err : NULL);
         }
         first = first != 0 ? first : rc;
     }

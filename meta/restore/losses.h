@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "meta/meta_rebuild.h"
 
 struct err;
 struct meta_db;
@@ -17,6 +18,7 @@ struct meta_db;
 
 /* The sums over all partitions. They start zeroed. */
 struct losses {
+    struct meta_rebuild_keys keys; /* the caller's input */
     uint64_t count[LOSS_KINDS];
     struct buf names[LOSS_KINDS]; /* the first few */
 };

@@ -5,7 +5,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/meta_groups.h"
-#include "meta/restore/losses.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
 
@@ -137,7 +136,8 @@ static void report(struct survey *s, const struct visit *v)
 
 void survey_add(struct survey *s, const char *dir)
 {
-    struct visit v = {.dir = dir, .first_erasure = s->erasures.count};
+    struct visit v = {
+        .dir = dir, .first_erasure = s->erasures.count, .losses.keys = s->keys};
 
     for (unsigned i = 0; i < s->partitions && !v.foreign; i++) {
         visit_partition(s, &v, i);

@@ -7,6 +7,7 @@
 #define GODWIT_META_SURVEY_H
 
 #include "base/buf.h"
+#include "meta/restore/losses.h"
 #include "meta/restore/lost_erasures.h"
 #include "meta/restore/new_era.h"
 
@@ -15,6 +16,7 @@ struct survey {
      * there is none, as when a server rejoins. */
     const char *made;
     unsigned partitions;
+    struct meta_rebuild_keys keys;
     /* The results, which start zeroed: */
     struct era_used *used; /* the caller's, one for each partition */
     struct lost_erasures erasures;

@@ -26,6 +26,7 @@
 #include "store/events/event_record.h"
 #include "store/identity/access.h"
 #include "store/jobs/jobs.h"
+#include "store/keys/secret.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 
@@ -204,11 +205,17 @@ static int post(struct lane *l, const struct buf *body, struct err *err)
     };
     const char *path;
     char *endpoint, *target;
-    int rc;
+    struct secret secret;
+    int rc = secret_read(l->sender->store, META_SECRET_OF_TARGET, l->name,
+                         l->secret, &secret, err);
 
+    if (rc != 0) {
+        return rc;
+    }
     http_url_split(l->url, &endpoint, &path);
     target = mem_printf("%s%s", path[0] == '/' ? "" : "/", path);
-    sign(l->secret, body, signature);
+    sign(secret.text, body, signature);
+    mem_wipe(&secret, sizeof secret);
     rc = open_client(l, endpoint, err);
     if (rc == 0) {
         rc = http_client_request(l->client,

@@ -24,6 +24,7 @@
 #include "store/identity/key_terms.h"
 #include "store/identity/person_keys.h"
 #include "store/identity/user_policy.h"
+#include "store/keys/secret.h"
 #include "store/store.h"
 
 _Static_assert(META_ACCESS_KEY_MAX <= ACL_NAME_MAX, "whoever asks can own");
@@ -394,12 +395,18 @@ struct access_user *access_root(const struct store *store)
     return find_root(store, NULL);
 }
 
-bool access_is_root(const struct store *store, const char *text)
+bool access_is_configured(const struct store *store, const char *access_key)
 {
-    struct access_user *u = find_root(store, text);
+    struct access_user *u = find_root(store, access_key);
 
     access_user_free(u);
-    return u != NULL || strcmp(access_root_name(store), text) == 0;
+    return u != NULL;
+}
+
+bool access_is_root(const struct store *store, const char *text)
+{
+    return access_is_configured(store, text) ||
+           strcmp(access_root_name(store), text) == 0;
 }
 
 void access_keep_root(const struct store *store)
@@ -549,6 +556,21 @@ static int take_terms(const struct meta_key *key, bool configured,
     return rc;
 }
 
+static int take_secret(struct store *store, const struct meta_key *key,
+                       struct access_user *u, struct err *err)
+{
+    struct secret secret;
+    int rc = secret_read(store, META_SECRET_OF_KEY, key->access_key,
+                         key->stored_secret, &secret, err);
+
+    if (rc == 0) {
+        free(u->secret_key);
+        u->secret_key = mem_strdup(secret.text);
+    }
+    mem_wipe(&secret, sizeof secret);
+    return rc;
+}
+
 /* @configured is root, if this server's configuration has the key; or NULL. */
 static int user_of_key(struct store *store, const struct meta_key *key,
                        const struct meta_user *row,
@@ -559,24 +581,25 @@ static int user_of_key(struct store *store, const struct meta_key *key,
     int rc = 0;
 
     if (strcmp(key->user, META_ROOT_USER) == 0) {
-        u = root_new(access_root_name(store), configured != NULL
-                                                  ? configured->secret_key
-                                                  : key->secret_key);
+        u = root_new(access_root_name(store),
+                     configured != NULL ? configured->secret_key : "");
     } else if (person_keys_is_row(key->user)) {
         rc = person_keys_user(store, key->user, &u, err);
         if (rc != 0) {
             return rc;
         }
-        free(u->secret_key);
-        u->secret_key = mem_strdup(key->secret_key);
     } else {
-        u = user_new(row->name, key->secret_key, false);
+        u = user_new(row->name, "", false);
         rc = strchr(row->name, '/') != NULL
                  ? take_member(store, row, key->access_key, u, err)
                  : take_account(store, row, u, err);
     }
     if (rc == 0) {
         rc = take_terms(key, configured != NULL, u, err);
+    }
+    if (rc == 0 && configured == NULL && take_secret(store, key, u, err) != 0) {
+        access_user_free(u); /* the job "secrets" raises an alarm */
+        return ERR_UNAVAILABLE;
     }
     if (rc == 0) {
         *out = &u->counted;

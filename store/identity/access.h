@@ -146,6 +146,8 @@ struct access_user *access_root(const struct store *store);
 const char *access_root_name(const struct store *store);
 /* Returns true if @text is root's name or one of its access keys. */
 bool access_is_root(const struct store *store, const char *text);
+/* Returns true if this server's configuration gives @access_key to root. */
+bool access_is_configured(const struct store *store, const char *access_key);
 /* Stores the name of root's account in the catalogue, unless it is already
  * there. May wait for other servers. */
 void access_keep_root(const struct store *store);

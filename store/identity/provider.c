@@ -9,18 +9,14 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/rng.h"
 #include "base/text.h"
-#include "base/wire.h"
-#include "crypto/aead.h"
 #include "policy/json_tree.h"
 #include "store/identity/web_token.h"
-#include "store/keys/master_keys.h"
+#include "store/keys/secret.h"
 #include "store/store.h"
 
 #define SECRET_INFO "godwit provider secret 1"
-#define SECRET_HEAD (4 + AEAD_NONCE) /* the master key's version, the nonce */
-#define SEALED_MAX (SECRET_HEAD + PROVIDER_SECRET_MAX + AEAD_TAG)
+#define SEALED_MAX SECRET_SEALED(PROVIDER_SECRET_MAX)
 #define GITHUB "token.actions.githubusercontent.com"
 #define GOOGLE "accounts.google.com"
 
@@ -107,28 +103,21 @@ int provider_find(const struct store *store, const char *which,
 int provider_seal_secret(struct store *store, struct record_row *p,
                          const char *secret, struct err *err)
 {
-    uint8_t key[MASTER_KEY], sealed[SEALED_MAX];
+    struct buf sealed = {0};
     char text[TEXT_BASE64_MAX(SEALED_MAX)];
-    const char *url = provider_url(p);
     size_t len = strlen(secret);
-    uint32_t number = 0;
     int rc;
 
     if (len == 0 || len > PROVIDER_SECRET_MAX) {
         return err_set(err, ERR_BAD_INPUT, "a secret must have 1 to %d bytes",
                        PROVIDER_SECRET_MAX);
     }
-    rc = master_keys_derive(store, MASTER_S3, &number, true, SECRET_INFO, key,
-                            err);
+    rc = secret_seal(store, SECRET_INFO, provider_url(p), secret, &sealed, err);
     if (rc != 0) {
         return rc;
     }
-    store_u32(sealed, number);
-    rng_bytes(sealed + sizeof number, AEAD_NONCE);
-    aead_seal(key, sealed + sizeof number, url, strlen(url), secret, len,
-              sealed + SECRET_HEAD);
-    mem_wipe(key, sizeof key);
-    text_base64(sealed, SECRET_HEAD + len + AEAD_TAG, text);
+    text_base64(sealed.data, sealed.len, text);
+    buf_free(&sealed);
     return record_row_set(p, PROVIDER_SECRET, text)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
@@ -139,9 +128,7 @@ int provider_open_secret(struct store *store, const struct record_row *p,
                          char out[PROVIDER_SECRET_MAX + 1], struct err *err)
 {
     const char *text = record_row_text(p, PROVIDER_SECRET);
-    const char *url = provider_url(p);
-    uint8_t key[MASTER_KEY], sealed[SEALED_MAX + 2];
-    uint32_t number;
+    uint8_t sealed[SEALED_MAX + 2];
     size_t len = 0;
     int rc;
 
@@ -150,19 +137,11 @@ int provider_open_secret(struct store *store, const struct record_row *p,
         return 0;
     }
     if (strlen(text) >= TEXT_BASE64_MAX(SEALED_MAX) ||
-        !text_unbase64(text, strlen(text), sealed, &len) ||
-        len <= SECRET_HEAD + AEAD_TAG || len > SEALED_MAX) {
+        !text_unbase64(text, strlen(text), sealed, &len)) {
         return err_set(err, ERR_UNAVAILABLE, "its stored secret is damaged");
     }
-    number = load_u32(sealed);
-    rc = master_keys_derive(store, MASTER_S3, &number, true, SECRET_INFO, key,
-                            err);
-    if (rc == 0) {
-        rc = aead_open(key, sealed + sizeof number, url, strlen(url),
-                       sealed + SECRET_HEAD, len - SECRET_HEAD, out, err);
-        out[len - SECRET_HEAD - AEAD_TAG] = '\0';
-        mem_wipe(key, sizeof key);
-    }
+    rc = secret_open(store, SECRET_INFO, provider_url(p), sealed, len, out,
+                     PROVIDER_SECRET_MAX, err);
     return rc == 0 ? 0
                    : err_wrap(err, ERR_UNAVAILABLE,
                               "its stored secret cannot be decrypted");

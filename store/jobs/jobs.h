@@ -45,6 +45,7 @@ struct jobs;
     X(access_log) \
     X(audit)      \
     X(root_key)   \
+    X(secrets)    \
     X(timekeeper)
 
 #define X(name) extern const struct job_kind name##_job;

@@ -176,8 +176,7 @@ static size_t bind_to(const char *label, const char *name, uint32_t number,
     return label_len + name_len + 4;
 }
 
-/* By the root key @which. */
-static bool open_row(const struct master_keys *k, size_t which,
+static bool open_row(const uint8_t root[ROOT_KEY],
                      const struct meta_master_key *row, uint8_t key[MASTER_KEY])
 {
     uint8_t ad[AD_MAX];
@@ -190,7 +189,7 @@ static bool open_row(const struct master_keys *k, size_t which,
     } else if (row->wrapped_len != ROW_SEALED) {
         return false;
     }
-    return aead_open(k->roots.key[which], sealed, ad, len, sealed + AEAD_NONCE,
+    return aead_open(root, sealed, ad, len, sealed + AEAD_NONCE,
                      MASTER_KEY + AEAD_TAG, key, NULL) == 0;
 }
 
@@ -232,18 +231,18 @@ static int fetch(const struct store *store, bool local, struct rows *out,
 }
 
 /* Returns the index of the root key that opens @row, or the number of keys. */
-static size_t open_by_any(const struct master_keys *k,
+static size_t open_by_any(const struct root_keys *roots,
                           const struct meta_master_key *row, struct opened *o)
 {
     size_t root = 0;
 
-    while (root < k->roots.count && !open_row(k, root, row, o->key)) {
+    while (root < roots->count && !open_row(roots->key[root], row, o->key)) {
         root++;
     }
     memcpy(o->name, row->name, sizeof o->name);
     o->number = row->number;
     o->disabled = row->disabled;
-    o->good = root < k->roots.count;
+    o->good = root < roots->count;
     return root;
 }
 
@@ -258,7 +257,7 @@ static void install(struct master_keys *k, const struct rows *rows)
     k->in_use = rows->count == 0;
     for (size_t i = 0; i < rows->count; i++) {
         struct opened *o = &k->list[k->count++];
-        size_t root = open_by_any(k, &rows->items[i], o);
+        size_t root = open_by_any(&k->roots, &rows->items[i], o);
         bool is_s3 = strcmp(o->name, MASTER_S3) == 0;
         current = is_s3 || !has_s3 ? root : current;
         has_s3 = has_s3 || is_s3;
@@ -399,9 +398,10 @@ bool master_keys_is_readable(struct store *store, const char *name,
     return found;
 }
 
-/* A copy of one; wipe it. Waits for others only when it @may. */
-static int find(struct store *store, const char *name, uint32_t number,
-                bool may, struct opened *out, struct err *err)
+/* A copy of one, even if it is disabled; wipe it. Waits for others only when it
+ * @may. */
+static int find_any(struct store *store, const char *name, uint32_t number,
+                    bool may, struct opened *out, struct err *err)
 {
     bool found = false;
     int rc = find_here(store, name, number, &found, out, err);
@@ -415,16 +415,26 @@ static int find(struct store *store, const char *name, uint32_t number,
     if (!found) {
         return err_set(err, ERR_NOT_FOUND, "there is no key %s", name);
     }
+    if (out->good) {
+        return 0;
+    }
+    return !master_keys_has_root(store)
+               ? no_root(err)
+               : err_set(err, ERR_UNAVAILABLE,
+                         "version %u of the key %s was encrypted with a root "
+                         "key that this server does not have",
+                         out->number, name);
+}
+
+static int find(struct store *store, const char *name, uint32_t number,
+                bool may, struct opened *out, struct err *err)
+{
+    int rc;
+
+    out->disabled = false;
+    rc = find_any(store, name, number, may, out, err);
     if (out->disabled) {
         rc = err_set(err, ERR_DENIED, "the key %s is disabled", name);
-    } else if (!master_keys_has_root(store)) {
-        rc = no_root(err);
-    } else if (!out->good) {
-        rc = err_set(
-            err, ERR_UNAVAILABLE,
-            "version %u of the key %s was encrypted with a root key that this "
-            "server does not have",
-            out->number, name);
     }
     if (rc != 0) {
         mem_wipe(out, sizeof *out);
@@ -495,6 +505,18 @@ int master_keys_open(struct store *store, const char *name, uint32_t number,
     return rc;
 }
 
+/* Wipes @o, and returns its version. */
+static uint32_t derive_for(struct opened *o, const char *info,
+                           uint8_t out[MASTER_KEY])
+{
+    uint32_t number = o->number;
+
+    prim_hkdf_extract(NULL, 0, o->key, MASTER_KEY, out);
+    prim_hkdf_expand(out, info, strlen(info), out, MASTER_KEY);
+    mem_wipe(o, sizeof *o);
+    return number;
+}
+
 int master_keys_derive(struct store *store, const char *name, uint32_t *number,
                        bool wait, const char *info, uint8_t out[MASTER_KEY],
                        struct err *err)
@@ -502,14 +524,33 @@ int master_keys_derive(struct store *store, const char *name, uint32_t *number,
     struct opened o;
     int rc = find(store, name, *number, wait, &o, err);
 
-    if (rc != 0) {
-        return rc;
+    if (rc == 0) {
+        *number = derive_for(&o, info, out);
     }
-    prim_hkdf_extract(NULL, 0, o.key, MASTER_KEY, out);
-    prim_hkdf_expand(out, info, strlen(info), out, MASTER_KEY);
-    *number = o.number;
-    mem_wipe(&o, sizeof o);
-    return 0;
+    return rc;
+}
+
+int master_keys_derive_own(struct store *store, uint32_t *number,
+                           const char *info, uint8_t out[MASTER_KEY],
+                           struct err *err)
+{
+    struct opened o;
+    int rc = find_any(store, MASTER_S3, *number, false, &o, err);
+
+    if (rc == 0) {
+        *number = derive_for(&o, info, out);
+    }
+    return rc;
+}
+
+bool master_key_derive_row(const struct root_keys *roots,
+                           const struct meta_master_key *row, const char *info,
+                           uint8_t out[MASTER_KEY])
+{
+    struct opened o;
+
+    return open_by_any(roots, row, &o) < roots->count &&
+           derive_for(&o, info, out) != 0;
 }
 
 /* ---- administration ---- */

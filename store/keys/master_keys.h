@@ -44,6 +44,7 @@ struct buf;
 struct err;
 struct store;
 struct master_keys;
+struct meta_master_key;
 
 #define MASTER_KEY 32
 #define MASTER_ID 16
@@ -117,6 +118,16 @@ int master_keys_open(struct store *store, const char *name, uint32_t number,
 int master_keys_derive(struct store *store, const char *name, uint32_t *number,
                        bool wait, const char *info, uint8_t out[MASTER_KEY],
                        struct err *err);
+/* Like master_keys_derive for "s3", but for what the server itself needs in
+ * order to serve. It also works while that key is disabled, and never waits. */
+int master_keys_derive_own(struct store *store, uint32_t *number,
+                           const char *info, uint8_t out[MASTER_KEY],
+                           struct err *err);
+/* Derives the same key from a stored @row, without a store. Returns false if
+ * none of @roots wraps it. */
+bool master_key_derive_row(const struct root_keys *roots,
+                           const struct meta_master_key *row, const char *info,
+                           uint8_t out[MASTER_KEY]);
 /* Checks that the key exists and is enabled. Errors are those of
  * master_keys_wrap. */
 int master_keys_check(struct store *store, const char *name, bool wait,

@@ -1,11 +1,8 @@
 /* remote.h: the credentials of other S3 stores (*remotes*), which the catalogue
  * holds in encrypted form.
  *
- * A remote's secret key is encrypted with a key derived from the master key
- * "s3" (store/keys/master_keys.h), so neither the catalogue nor its backups
- * reveal it. The stored form consists of the master key's version as a u32, a
- * 12-byte nonce, and the secret. The secret is encrypted by AES-256-GCM, with
- * the remote's name as associated data.
+ * A remote's secret key is sealed (store/keys/secret.h) with the remote's name
+ * as its owner.
  *
  * Threads: any that is allowed to block.
  */

@@ -11,6 +11,7 @@
 #include "meta/meta_rebuild.h"
 #include "object/drives.h"
 #include "store/keys/root_source.h"
+#include "store/keys/secret.h"
 #include "store/open/drive_set.h"
 #include "store/open/marks.h"
 #include "store/open/open.h"
@@ -183,9 +184,9 @@ static int restore(struct stopped *s, struct meta_rebuild *r, struct err *err)
         rc = read_roots(s, &roots, err); /* a passphrase needs the cluster */
     }
     if (rc == 0) {
-        r->roots = &roots;
+        r->keys = (struct meta_rebuild_keys){&roots, secret_read_offline};
         rc = meta_rebuild(r, err);
-        r->roots = NULL;
+        r->keys.roots = NULL;
         s->store->partitions = r->partitions;
     }
     if (rc == 0) {

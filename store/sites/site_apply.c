@@ -15,6 +15,7 @@
 #include "store/identity/access.h"
 #include "store/jobs/lifecycle.h"
 #include "store/keys/remote.h"
+#include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 #include "store/tasks/grantees.h"
@@ -65,15 +66,23 @@ int site_store(struct store *store, const struct site_items *items,
                struct err *err)
 {
     struct buf encoded = {0}, command = {0};
+    size_t first = 0, bytes = 0;
     int rc = 0;
 
     for (size_t i = 0; i < items->count && rc == 0; i++) {
-        site_item_encode(&items->list[i], &encoded);
-        if (encoded.len >= BATCH_BYTES || i + 1 == items->count) {
+        bytes += SITE_NAME_MAX + items->list[i].value.len;
+        if (bytes < BATCH_BYTES && i + 1 < items->count) {
+            continue;
+        }
+        rc = site_secrets_encode(store, items->list + first, i + 1 - first,
+                                 &encoded, err);
+        if (rc == 0) {
             command_site_items(&command, false, &encoded);
             rc = propose(store, &command, err);
-            buf_wipe(&encoded);
         }
+        buf_wipe(&encoded);
+        first = i + 1;
+        bytes = 0;
     }
     return rc;
 }
@@ -155,22 +164,28 @@ static int put_key(struct change *c, const struct site_fields *value)
 {
     const char *id = c->name.at[0], *user = value->at[0];
     struct meta_key old = {.terms = NULL};
+    struct secret secret;
     struct buf terms = {0};
     int rc = c->present ? meta_key_get(c->store->meta, id, &old, c->err) : 0;
     bool changes = c->present && strcmp(old.user, user) == 0;
 
+    if (rc == 0) {
+        rc = secret_store(c->store, META_SECRET_OF_KEY, id, value->at[1],
+                          &secret, c->err);
+    }
     if (rc == 0 && c->present && !changes) {
         rc = move_key(c, user);
     }
     buf_str(&terms, value->at[2]);
     if (rc == 0 && changes) {
-        command_key_change(&c->command, user, id, value->at[1], &terms,
+        command_key_change(&c->command, user, id, secret.text, &terms,
                            old.terms, c->now_ms);
     } else if (rc == 0) {
-        command_key_create(&c->command, user, id, value->at[1], &terms,
+        command_key_create(&c->command, user, id, secret.text, &terms,
                            c->now_ms);
     }
     buf_free(&terms);
+    mem_wipe(&secret, sizeof secret);
     meta_key_free(&old);
     return rc == 0 ? run(c) : rc;
 }
@@ -372,9 +387,15 @@ int site_set_key(struct store *store, const struct site *site, bool valid,
     int rc = meta_key_get(store->meta, id, &key, err);
 
     if (rc == ERR_NOT_FOUND && valid) {
+        struct secret secret;
         buf_str(&terms, "{\"description\":\"a site of the site group\"}");
-        command_key_create(&command, META_ROOT_USER, id, site->secret, &terms,
-                           store_date_ms(store));
+        rc = secret_store(store, META_SECRET_OF_KEY, id, site->secret, &secret,
+                          err);
+        if (rc == 0) {
+            command_key_create(&command, META_ROOT_USER, id, secret.text,
+                               &terms, store_date_ms(store));
+        }
+        mem_wipe(&secret, sizeof secret);
     } else if (rc == 0 && !valid) {
         command_key_remove(&command, id);
     }

@@ -12,6 +12,7 @@
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 
@@ -68,6 +69,9 @@ static int read_fit(struct store *store, struct site_state *s, struct err *err)
     }
     access_keep_root(store);
     rc = site_state_read(store, true, s, err);
+    if (rc == 0 && s->locked) {
+        rc = err_set(err, ERR_PRECONDITION, SITE_LOCKED);
+    }
     if (rc == 0 && s->next == NULL && s->stored.count > 0) {
         rc = err_set(err, ERR_PRECONDITION,
                      "the cluster is still leaving a site group");
@@ -175,13 +179,13 @@ static int store_at_once(struct store *store, const struct site_items *items,
                          struct err *err)
 {
     struct buf encoded = {0}, command = {0};
-    int rc;
+    int rc =
+        site_secrets_encode(store, items->list, items->count, &encoded, err);
 
-    for (size_t i = 0; i < items->count; i++) {
-        site_item_encode(&items->list[i], &encoded);
+    if (rc == 0) {
+        command_site_items(&command, false, &encoded);
+        rc = meta_propose_wait(store->meta, &command, NULL, err);
     }
-    command_site_items(&command, false, &encoded);
-    rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_wipe(&encoded);
     buf_wipe(&command);
     return rc;

@@ -9,6 +9,7 @@
 #include "crypto/digest.h"
 #include "meta/command/command_link.h"
 #include "meta/read/meta_site.h"
+#include "store/sites/site_secret.h"
 #include "store/store.h"
 
 #define SECRET_BYTES 20
@@ -158,11 +159,13 @@ int site_state_read(struct store *store, bool always, struct site_state *out,
 {
     int rc = meta_site_items(store->meta, &out->stored, err);
 
-    read_sites(store, out);
     if (rc == 0 && (always || out->stored.count > 0)) {
         rc = meta_site_present(store->meta, &out->present, err);
-        site_export(store, &out->present);
     }
+    site_secrets_unlock(store, out);
+    read_sites(store, out);
+    site_export(store, &out->present);
+    site_secrets_recognize(store, out);
     return rc;
 }
 
@@ -256,7 +259,8 @@ void site_compare(const struct site_state *s, uint64_t now_ms,
             if (seen != item->seen) {
                 record_change(item->name, present, item->stamp, record);
             }
-        } else if (!was_seen(item->seen, digest)) {
+        } else if (!was_seen(item->seen, digest) &&
+                   !site_secret_is_locked(present)) {
             /* It follows the stored change, even if this clock is slow. */
             record_change(item->name, present,
                           now_ms > item->stamp ? now_ms : item->stamp + 1,
@@ -271,7 +275,8 @@ void site_compare(const struct site_state *s, uint64_t now_ms,
     }
     for (size_t i = 0; i < s->present.count; i++) {
         const struct site_item *present = &s->present.list[i];
-        if (site_find(&s->stored, present->name) == NULL) {
+        if (site_find(&s->stored, present->name) == NULL &&
+            !site_secret_is_locked(present)) {
             record_change(present->name, present, now_ms, record);
         }
     }

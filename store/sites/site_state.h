@@ -116,6 +116,9 @@ struct site_state {
     /* The site before this one in the replication ring. The field is set only
      * if the group has three sites, and is NULL otherwise. */
     const struct site *previous;
+    /* This server cannot decrypt a stored item (site_secret.h), so it must not
+     * compare, apply or send any. */
+    bool locked;
 };
 /* Reads into @out what this cluster knows about its site group. Zero @out
  * before the call, and free it afterwards, even after a failure. If this
@@ -154,7 +157,10 @@ struct site_item *site_copy(const struct site_item *item,
  * - The item was changed in this cluster. It then gets a timestamp of @now_ms
  *   or later.
  * - The item's field @seen, which is used to detect local changes, is out of
- *   date. */
+ *   date.
+ *
+ * A key whose secret cannot be decrypted is never recorded. It gets the group's
+ * value, if there is one. */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 

@@ -13,6 +13,7 @@
 #include "meta/read/meta_link.h"
 #include "store/keys/remote.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 
@@ -81,6 +82,10 @@ static int report_own(struct store *store, const struct site_state *s,
         if (item->trouble != NULL) {
             note_trouble(item, out);
         }
+    }
+    if (s->locked) {
+        snprintf(out->backlog.trouble, sizeof out->backlog.trouble,
+                 SITE_LOCKED);
     }
     site_items_free(&record);
     site_items_free(&wanted);

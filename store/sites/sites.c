@@ -26,6 +26,7 @@
 #include "meta/read/meta_user.h"
 #include "store/jobs/jobs.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 
@@ -100,7 +101,8 @@ static int send_items(struct sites *s, const struct site_state *state,
 {
     struct s3_client *client = NULL;
     struct buf body = {0};
-    int rc = site_client(s->store, to, &client, err);
+    int rc = state->locked ? err_set(err, ERR_UNAVAILABLE, SITE_LOCKED)
+                           : site_client(s->store, to, &client, err);
 
     set_client(s, client);
     for (size_t i = 0; i < state->stored.count && rc == 0; i++) {
@@ -319,7 +321,8 @@ static void look(struct sites *s)
 
     s->member = state.next != NULL;
     if (rc == 0 && s->member) {
-        rc = settle(s, &state, &left, &err);
+        rc = state.locked ? err_set(&err, ERR_UNAVAILABLE, SITE_LOCKED)
+                          : settle(s, &state, &left, &err);
     } else if (rc == 0 && state.stored.count > 0) {
         rc = dissolve(s, &state, &err);
     }

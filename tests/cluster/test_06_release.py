@@ -17,7 +17,9 @@ import cluster as cluster_module
 from cluster import Cluster, Member
 from history import first_write_after, gap, judge
 from release import V0_1, V0_2, Release
+from s3http import S3
 from server import GODWIT
+from traces import catalogue_files_with, stored_secrets
 from upgrading import Balancer, replace, version_of
 from util import blob, eventually
 
@@ -226,6 +228,46 @@ def test_a_receipt_claims_no_wipe_before_the_last_server_is_upgraded(three: Clus
     for member in three.members[1:]:
         run_with(member, GODWIT)
     eventually(lambda: set(erase()) == {"wiped"}, timeout=180)
+
+
+@only(V0_2)
+def test_secrets_are_encrypted_once_every_server_can_decrypt_them(three: Cluster) -> None:
+    first, _, last = three.members
+    secrets = {f"KEY{n}": f"plain-secret-{n}" for n in range(3)}
+
+    def add(member: Member, key: str) -> None:
+        eventually(lambda: member.cli("user", "add", key.lower(), "--access-key", key,
+                                      "--secret-key", secrets[key]).returncode == 0)
+
+    def state() -> Any:
+        return json.loads(first.cli("kms", "root", "--json").stdout or "{}").get("secrets", {})
+
+    def works(member: Member, key: str) -> None:
+        cluster_module.persist(lambda: S3(*member.address, key, secrets[key]).request("GET"))
+
+    add(last, "KEY0")
+    for member in three.members[:2]:
+        run_with(member, GODWIT)
+    add(first, "KEY1")
+    works(last, "KEY1")
+    assert stored_secrets(last.data)["KEY1"] == secrets["KEY1"]
+
+    # This server can check signatures only as long as the secrets are in plaintext.
+    last.more = ["--master-key", "none"]
+    run_with(last, GODWIT)
+    eventually(lambda: any(a["name"] == "secrets-unencrypted" for a in first.status()["alarms"]))
+    works(last, "KEY0")
+    assert eventually(state)["encrypting"] is False
+
+    last.stop()
+    last.more = []
+    last.start()
+    eventually(lambda: state().get("clean"), timeout=120)
+    add(last, "KEY2")
+    for member in three.members:
+        for key in secrets:
+            works(member, key)
+        assert catalogue_files_with(member.data, secrets.values()) == set()
 
 
 @only(V0_1)

@@ -15,6 +15,7 @@ import pytest
 import test_18_edge
 from recount import counts, recount
 from server import GODWIT, Server, environment, run_godwit
+from traces import catalogue_files_with
 from util import eventually, exclusive, md5, need, refused
 
 ARCHIVE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
@@ -179,6 +180,8 @@ def test_users_have_their_rights(store, expect):
     assert len(body(bob, "plain", "size/1")) == 1
     with refused(403, "AccessDenied"):
         body(bob, "plain", "copy")
+    eventually(lambda: "Secret keys: encrypted\n" in local(store, "kms", "root"), timeout=120)
+    assert catalogue_files_with(store.data, [expect["alice"][1], expect["bob"][1]]) == set()
 
 
 def test_the_audit_log_and_receipts_are_proved(store, release, expect):

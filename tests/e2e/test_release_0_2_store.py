@@ -13,6 +13,7 @@ import pytest
 import released
 from receiver import Receiver
 from released import MEMBERS
+from traces import catalogue_files_with, stored_secrets
 from util import eventually, md5
 
 CLOCK = "2026-12-26T19:23:00Z"  # shortly after the archive was made, so nothing has expired
@@ -21,6 +22,8 @@ CLOCK = "2026-12-26T19:23:00Z"  # shortly after the archive was made, so nothing
 @pytest.fixture(scope="module")
 def estate(tmp_path_factory):
     with released.unpacked(tmp_path_factory.mktemp("release")) as e:
+        for name, server in e.servers.items():  # even a reader may change a database's files
+            shutil.copytree(f"{server.data}/meta", e.folder / "before" / name / "meta")
         e.start(*e.servers)
         yield e
 
@@ -65,6 +68,15 @@ def test_the_audit_logs_and_a_receipt_are_proved(estate, expect):
         assert as_recorded(now[:len(then)], then) == then
         estate.cli(name, "audit verify")
     estate.cli("one", f"receipt verify receipt --key {expect['receipt_key']}")
+
+
+@pytest.mark.parametrize("name", ["one", "twin", *MEMBERS])
+def test_the_plain_secrets_leave_every_file_of_the_catalogue(estate, name):
+    before = estate.folder / "before" / name
+    secrets = stored_secrets(before).values()
+    assert catalogue_files_with(before, secrets)
+    eventually(lambda: estate.ask(name, "kms root")["secrets"]["clean"], timeout=120)
+    assert catalogue_files_with(estate[name].data, secrets) == set()
 
 
 def test_each_key_has_its_rights(estate, expect):
@@ -191,11 +203,15 @@ def test_the_stores_are_sound_afterwards(estate):
 def test_the_backup_of_the_catalogue_is_restored(estate, expect):
     """It names the shared chunk that was rewritten since."""
     estate["one"].stop()
+    dry_run = estate.cli("one", "catalogue restore --data one --from backup --dry-run")
+    assert "SPAREKEY0001" not in dry_run, "only the stored form of its secret has changed"
     shutil.rmtree(estate.folder / "one/meta")
     estate.cli("one", "catalogue restore --data one --from backup")
     estate.start("far", "one")
     eventually(lambda: json.loads(estate.attempt("one", "status --json").stdout)
                ["catalogue"]["checksums"])
+    eventually(lambda: estate.ask("one", "kms root")["secrets"]["clean"], timeout=120)
+    assert catalogue_files_with(estate["one"].data, ["secret-of-spare"]) == set()
     buckets = "small", "tiers", "packed", "linked"
     check_contents(estate.contents("one", *buckets), {
         path: facts for path, facts in expect["contents"]["one"].items() if path.startswith(buckets)})

@@ -49,7 +49,10 @@ def keys_in_catalogue(data, tables=("version", "history")):
 
 def files_with(data, secrets):
     """Names of files that hold one of them, as text or as bytes."""
-    wanted = [s for text in secrets for s in (text, base64.b64decode(text))]
+    return files_holding(data, [s for text in secrets for s in (text, base64.b64decode(text))])
+
+
+def files_holding(data, wanted):
     out = set()
     for folder, _, names in os.walk(data):
         for name in names:
@@ -62,3 +65,16 @@ def files_with(data, secrets):
             if any(w in content for w in wanted):
                 out.add(os.path.relpath(path, data))
     return out
+
+
+def stored_secrets(data):
+    """Returns {name: the secret as it is stored} of the access keys and HTTP event targets."""
+    return dict(rows_of(os.path.join(data, "meta/catalogue.db"),
+                        "SELECT id, secret FROM access_key UNION ALL "
+                        "SELECT name, secret FROM event_target WHERE url LIKE 'http%'"))
+
+
+def catalogue_files_with(data, secrets):
+    """Returns the files of the catalogue, including its log, that hold one of the texts."""
+    assert secrets
+    return files_holding(os.path.join(data, "meta"), [text.encode() for text in secrets])

@@ -1,0 +1,91 @@
+/* Replaces secrets by their encrypted form (meta/command/command_secret.h). */
+#include <string.h>
+
+#include "base/wire.h"
+#include "meta/apply/apply_step.h"
+#include "meta/command/command_secret.h"
+#include "meta/db/query.h"
+
+/* The first format of the database whose programs decrypt secrets. */
+#define FORMAT_ENCRYPTED 13
+
+static const struct {
+    const char *get, *set;
+} rows[META_SECRET_KINDS] = {
+    [META_SECRET_OF_KEY] = {"SELECT secret, 0 FROM access_key WHERE id = ?1",
+                            "UPDATE access_key SET secret = ?2 WHERE id = ?1"},
+    [META_SECRET_OF_TARGET] =
+        {"SELECT secret, 0 FROM event_target WHERE name = ?1",
+         "UPDATE event_target SET secret = ?2 WHERE name = ?1"},
+    [META_SECRET_OF_ITEM] =
+        {"SELECT value, seen FROM site_item WHERE name = ?1",
+         "UPDATE site_item SET value = ?2, seen = ?3, number = ?4"
+         " WHERE name = ?1"},
+};
+
+static int is_expected(struct step *s, const struct command_secret *change,
+                       bool *is)
+{
+    struct query q = query_open(s->db, s->err, rows[change->kind].get);
+    uint8_t digest[META_SECRET_DIGEST];
+
+    bind_text(q.row, 1, change->name.p, change->name.len);
+    *is = query_next(&q);
+    if (*is) {
+        const void *value = sqlite3_column_blob(q.row, 0);
+        command_secret_digest(value, (size_t)sqlite3_column_bytes(q.row, 0),
+                              column_u64(q.row, 1), digest);
+        *is = memcmp(digest, change->expected, sizeof digest) == 0;
+    }
+    return query_close(&q);
+}
+
+static int replace(struct step *s, const struct command_secret *change)
+{
+    struct query q = query_open(s->db, s->err, rows[change->kind].set);
+
+    bind_text(q.row, 1, change->name.p, change->name.len);
+    if (change->kind == META_SECRET_OF_ITEM) {
+        bind_bytes(q.row, 2, change->value.p, change->value.len);
+        bind_u64(q.row, 3, change->seen);
+        bind_u64(q.row, 4, s->id);
+    } else {
+        bind_text(q.row, 2, change->value.p, change->value.len);
+    }
+    return query_run(&q);
+}
+
+/* A row that was not as expected has left its plaintext in the log too. */
+static int note_traces(struct step *s)
+{
+    uint64_t entry = s->c->content.len > 0 ? step_entry(s) : 0;
+    struct query q =
+        query_open(s->db, s->err,
+                   "INSERT INTO secrets VALUES (1, ?1)"
+                   " ON CONFLICT DO UPDATE SET entry = max(entry, ?1)");
+
+    bind_u64(q.row, 1, entry);
+    s->a->erased = entry > 0 ? entry : s->a->erased;
+    return query_run(&q);
+}
+
+int apply_secrets_replace(struct step *s)
+{
+    struct wire_reader list;
+    /* An older program would take the ciphertext for the secret. */
+    int rc = meta_db_require_format(s->db, FORMAT_ENCRYPTED, s->err);
+
+    wire_init(&list, s->c->content.p, s->c->content.len);
+    while (rc == 0 && list.left > 0) {
+        struct command_secret change;
+        bool expected;
+        command_secret_get(&list, &change);
+        rc = is_expected(s, &change, &expected);
+        if (rc == 0 && expected) {
+            rc = replace(s, &change);
+        }
+        s->body += !expected;
+    }
+    s->a->access_changes++;
+    return rc == 0 ? note_traces(s) : rc;
+}
