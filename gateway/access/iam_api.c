@@ -455,7 +455,7 @@ void iam_post(struct request *r)
     if (e != S3_OK) {
         reply_error(r, e, "%s", err.text);
     } else if ((c.action = find_action(&c)) != NULL && check_fields(&c) &&
-               find_target(&c)) {
+               iam_call_respell(&c) && find_target(&c)) {
         for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
             rc = try_call(&c);
             iam_record_free(&c.record);

@@ -91,7 +91,7 @@ const char *iam_call_arg(const struct iam_call *c, const char *name)
 
 bool iam_call_authorize(struct iam_call *c, const char *resource)
 {
-    char action[64], arn[ACCESS_ARN_MAX];
+    char action[64], arn[ACCESS_ARN_MAX], shown[ACCESS_ARN_MAX];
 
     if (c->r->session != NULL) {
         return iam_call_refuse(c, S3_AccessDenied,
@@ -111,8 +111,11 @@ bool iam_call_authorize(struct iam_call *c, const char *resource)
     snprintf(action, sizeof action, "iam:%s", c->action->name);
     access_arn(c->of_aws ? "aws" : c->r->user->account, c->kind->type,
                c->record.path[0] != '\0' ? c->record.path : "/", c->name, arn);
-    c->authorized =
-        s3_require_service(c->r, action, resource != NULL ? resource : arn);
+    resource = resource != NULL ? resource : arn;
+    /* The stored spelling would tell that the name exists. */
+    snprintf(shown, sizeof shown, "%.*s%s",
+             (int)(strlen(resource) - strlen(c->asked)), resource, c->asked);
+    c->authorized = s3_require_service_as(c->r, action, resource, shown);
     return c->authorized;
 }
 
@@ -270,6 +273,52 @@ bool iam_call_row(struct iam_call *c, const struct iam_sort *kind,
     return true;
 }
 
+/* Changes @name in place. An invalid name is left for iam_call_row to refuse.
+ */
+static bool respell(struct iam_call *c, const struct iam_sort *kind, char *name)
+{
+    char prefix[META_USER_MAX + 2], row[META_USER_MAX + 1];
+    struct err err = {{0}};
+    int len, rc;
+
+    iam_call_prefix(c->r, prefix);
+    len = snprintf(row, sizeof row, "%s%s%s", prefix, kind->row, name);
+    if (len > META_USER_MAX || !iam_call_is_name(name, kind->name_max)) {
+        return true;
+    }
+    rc = meta_user_spelling(c->r->store->meta, kind == &iam_groups, row, &err);
+    if (rc != 0) {
+        reply_err(c->r, rc, &err);
+        return false;
+    }
+    if (kind == c->kind) {
+        snprintf(c->asked, sizeof c->asked, "%s", name);
+    }
+    strcpy(name, row + len - strlen(name));
+    return true;
+}
+
+bool iam_call_respell(struct iam_call *c)
+{
+    static const struct iam_sort *const kinds[] = {&iam_users, &iam_roles,
+                                                   &iam_groups};
+    bool good = true;
+
+    for (size_t i = 0; i < c->form.count && c->action->on != ON_NEW; i++) {
+        struct query_field *f = &c->form.fields[i];
+        char *slash = strrchr(f->value, '/');
+        for (size_t k = 0; k < sizeof kinds / sizeof *kinds && good; k++) {
+            good = strcmp(f->name, kinds[k]->name_field) != 0 ||
+                   respell(c, kinds[k], f->value);
+        }
+        if (good && strcmp(f->name, "PolicyArn") == 0 && slash != NULL &&
+            !text_starts(f->value, "arn:aws:iam::aws:")) {
+            good = respell(c, &iam_policies, slash + 1);
+        }
+    }
+    return good;
+}
+
 /* ---- showing ---- */
 
 /* A document as IAM gives it back: escaped, by RFC 3986. */
@@ -291,8 +340,8 @@ void iam_call_show_one(struct iam_call *c, struct buf *b,
     const char *description = iam_list_find(&record->about, DESCRIPTION);
     char arn[ACCESS_ARN_MAX];
 
-    if (c->r->user->root && strcmp(c->row, c->r->user->name) == 0) {
-        strcpy(arn, c->r->user->arn); /* it asks for itself */
+    if (!c->r->user->member && strcmp(c->row, c->r->user->name) == 0) {
+        access_arn(c->r->user->account, "root", "", "", arn); /* itself */
     } else {
         access_arn(c->r->user->account, kind->type, record->path, name, arn);
     }

@@ -66,7 +66,9 @@ struct iam_call {
     const struct iam_action *action;
     const struct iam_sort *kind; /* of what it is about */
     struct query_form form;
-    const char *name;            /* that it is about; "": none */
+    const char *name; /* that it is about; "": none */
+    char asked[IAM_POLICY_NAME_MAX +
+               1];               /* @name before iam_call_respell, or "" */
     bool of_aws;                 /* a policy that no account made */
     bool authorized;             /* the caller may do the action */
     uint64_t attachments;        /* of a policy */
@@ -134,6 +136,10 @@ void iam_call_free_rows(struct meta_user *rows, size_t count);
 bool iam_call_row(struct iam_call *c, const struct iam_sort *kind,
                   const char *field, const char *name,
                   char row[META_USER_MAX + 1]);
+/* Gives the names of existing users, roles, groups and managed policies in the
+ * request the case in which they are stored. Policies are thus evaluated for
+ * the real ARN, however the request spells it. */
+bool iam_call_respell(struct iam_call *c);
 
 /* A document as IAM gives it back: escaped, by RFC 3986. */
 void iam_call_show_document(struct buf *b, const char *name, const char *text);

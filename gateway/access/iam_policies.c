@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/http/request.h"
 #include "policy/iam_check.h"
@@ -15,9 +16,24 @@ bool iam_check_document(struct iam_call *c, const char *text)
            iam_call_refuse(c, S3_MalformedPolicyDocument, "%s", err.text);
 }
 
+/* Returns the name of the inline policy that the request means. An exact match
+ * wins over one that differs in case. */
+static const char *policy_name(const struct iam_call *c)
+{
+    const struct iam_list *l = &c->record.policies;
+    const char *name = iam_call_arg(c, "PolicyName");
+
+    for (size_t i = 0; i < l->count; i++) {
+        if (text_ieq(l->entries[i].name, name)) {
+            return iam_list_find(l, name) != NULL ? name : l->entries[i].name;
+        }
+    }
+    return name;
+}
+
 bool iam_put_policy(struct iam_call *c)
 {
-    const char *name = iam_call_arg(c, "PolicyName");
+    const char *name = policy_name(c);
     const char *text = iam_call_arg(c, "PolicyDocument");
 
     if (!iam_call_is_name(name, IAM_POLICY_NAME_MAX)) {
@@ -34,7 +50,7 @@ bool iam_put_policy(struct iam_call *c)
 /* False: a reply was made. */
 bool iam_find_policy(struct iam_call *c)
 {
-    const char *name = iam_call_arg(c, "PolicyName");
+    const char *name = policy_name(c);
 
     if (iam_list_find(&c->record.policies, name) == NULL) {
         reply_error(c->r, S3_NoSuchEntity,
@@ -48,12 +64,12 @@ bool iam_find_policy(struct iam_call *c)
 bool iam_delete_policy(struct iam_call *c)
 {
     return iam_find_policy(c) &&
-           iam_list_remove(&c->record.policies, iam_call_arg(c, "PolicyName"));
+           iam_list_remove(&c->record.policies, policy_name(c));
 }
 
 void iam_show_policy(struct iam_call *c, struct buf *b)
 {
-    const char *name = iam_call_arg(c, "PolicyName");
+    const char *name = policy_name(c);
 
     xml_text(b, c->kind->name_field, c->name);
     xml_text(b, "PolicyName", name);

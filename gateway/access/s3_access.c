@@ -433,11 +433,17 @@ static bool authorize_admin(struct request *r)
            (!gives_rights(r) || s3_require_full_key(r));
 }
 
+bool s3_require_service_as(struct request *r, const char *action,
+                           const char *resource, const char *shown)
+{
+    return judge_arn(r, DECISION_ACCOUNT, action, resource).allow ||
+           deny(r, action, shown);
+}
+
 bool s3_require_service(struct request *r, const char *action,
                         const char *resource)
 {
-    return judge_arn(r, DECISION_ACCOUNT, action, resource).allow ||
-           deny(r, action, resource);
+    return s3_require_service_as(r, action, resource, resource);
 }
 
 bool s3_require_new(struct request *r, const char *action)

@@ -43,6 +43,9 @@ bool s3_authorize_session(struct request *r);
  * Who has no policy of its own may. False: a reply was made. */
 bool s3_require_service(struct request *r, const char *action,
                         const char *resource);
+/* The same, but a refusal names the resource as @shown. */
+bool s3_require_service_as(struct request *r, const char *action,
+                           const char *resource, const char *shown);
 /* Returns true if the caller may do @action, such as "godwit:Status", to the
  * cluster. It sends no reply. */
 bool s3_may_administer(struct request *r, const char *action);

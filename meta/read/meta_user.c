@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -114,6 +115,39 @@ int meta_user_get(struct meta *m, const char *name, struct meta_user *out,
     if (rc == 0) {
         rc = find_user(db, name, out, err);
         meta_read_end(m, db);
+    }
+    return rc;
+}
+
+/* The case of an account's name, which ends at the slash, does count. */
+#define SPELLING(table)                                                    \
+    "SELECT name FROM " table                                              \
+    " WHERE name = ?1 COLLATE NOCASE"                                      \
+    " AND substr(name, 1, instr(?1, '/')) = substr(?1, 1, instr(?1, '/'))" \
+    " LIMIT 2"
+
+int meta_user_spelling(struct meta *m, bool group, char name[META_USER_MAX + 1],
+                       struct err *err)
+{
+    char found[META_USER_MAX + 1];
+    struct meta_db *db;
+    struct query q;
+    bool single = false;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    q = query_open(db, err, group ? SPELLING("user_group") : SPELLING("user"));
+    bind_text(q.row, 1, name, strlen(name));
+    if (query_next(&q)) {
+        column_text(q.row, 0, found, META_USER_MAX);
+        single = !query_next(&q);
+    }
+    rc = query_close(&q);
+    meta_read_end(m, db);
+    if (rc == 0 && single) {
+        strcpy(name, found);
     }
     return rc;
 }

@@ -47,6 +47,11 @@ int meta_users(struct meta *m, struct meta_user **out, size_t *count,
 /* Gets a user by name. Returns ERR_NOT_FOUND if there is no such user. */
 int meta_user_get(struct meta *m, const char *name, struct meta_user *out,
                   struct err *err);
+/* Replaces @name, which is ACCOUNT/NAME, by the name of the user or @group
+ * whose NAME differs from it at most in case. @name stays as it is if there is
+ * none, or if there are several, as release 0.1.0 allowed. */
+int meta_user_spelling(struct meta *m, bool group, char name[META_USER_MAX + 1],
+                       struct err *err);
 void meta_user_free(struct meta_user *u);
 /* Lists all keys of a user. Free them with meta_keys_free. */
 int meta_keys(struct meta *m, const char *user, struct meta_key **out,

@@ -154,6 +154,45 @@ def test_names_do_not_differ_only_by_case(root):
         if p["PolicyName"] == "Heron"))
 
 
+def test_names_are_found_whatever_their_case(store, root, alice):
+    everything = {"PolicyDocument": document(EVERYTHING)}
+    user = root.create_user(UserName="Crane")["User"]
+    group = root.create_group(GroupName="Cranes")["Group"]
+    role = root.create_role(RoleName="Lead", AssumeRolePolicyDocument=trust("*"))["Role"]
+    arn = root.create_policy(PolicyName="Fly", **everything)["Policy"]["Arn"]
+    assert root.get_user(UserName="cRANE")["User"] == user
+    assert root.get_role(RoleName="LEAD")["Role"]["Arn"] == role["Arn"]
+    assert code(alice.get_user, UserName="crane") == "NoSuchEntity"
+    root.add_user_to_group(GroupName="CRANES", UserName="crane")
+    found = root.get_group(GroupName="cranes")
+    assert (found["Group"], found["Users"]) == (group, [user])
+    root.attach_user_policy(UserName="crane", PolicyArn=arn.lower())
+    assert root.list_attached_user_policies(UserName="CRANE")["AttachedPolicies"] == [
+        {"PolicyName": "Fly", "PolicyArn": arn}]
+
+    # Another spelling does not get past a Deny.
+    root.put_user_policy(UserName="crane", PolicyName="Self", **everything)
+    root.put_user_policy(UserName="crane", PolicyName="SELF", PolicyDocument=document(
+        {"Effect": "Deny", "Action": "iam:GetUser", "Resource": user["Arn"]}))
+    assert root.get_user_policy(UserName="crane", PolicyName="self")["PolicyName"] == "Self"
+    keys = key_of(root, "Crane")
+    crane = iam_of(store, *keys)
+    assert code(crane.list_users) == "OK"
+    with pytest.raises(botocore.exceptions.ClientError, match="AccessDenied.* on .*:user/CRANE$"):
+        crane.get_user(UserName="CRANE")
+
+    root.update_user(UserName="crane", NewUserName="crane")
+    assert root.get_user(UserName="Crane")["User"]["UserName"] == "crane"
+    root.delete_access_key(UserName="CRANE", AccessKeyId=keys[0])
+    root.delete_user_policy(UserName="CRANE", PolicyName="self")
+    root.detach_user_policy(UserName="CRANE", PolicyArn=arn.lower())
+    root.remove_user_from_group(GroupName="cranes", UserName="CRANE")
+    root.delete_user(UserName="CRANE")
+    root.delete_group(GroupName="cranes")
+    root.delete_role(RoleName="lead")
+    root.delete_policy(PolicyArn=arn.lower())
+
+
 def test_of_names_that_come_at_once_one_is_taken(store):
     names = ("teal", "Teal", "tEal", "teAl", "teaL", "TEAL")
     clients = [iam_of(store) for _ in names]
@@ -810,6 +849,21 @@ def test_root_has_the_arn_of_its_account(root, store):
                 "Resource": "arn:aws:s3:::not-for-root", **statement}))
             assert code(s3.list_objects_v2,
                         Bucket="not-for-root") == "AccessDenied", statement
+
+
+def test_every_account_has_a_root_arn_and_keeps_its_older_one(store, alice):
+    who = sts_of(store, *KEYS["alice"]).get_caller_identity()
+    arn = alice.get_user()["User"]["Arn"]
+    assert arn == f"arn:aws:iam::{who['Account']}:root"
+    s3, hers = store.client(), store.client(*KEYS["alice"])
+    s3.create_bucket(Bucket="lent")
+    assert code(hers.list_objects_v2, Bucket="lent") == "AccessDenied"
+    for name in arn, f"arn:aws:iam::{who['Account']}:user/alice":
+        s3.put_bucket_policy(Bucket="lent", Policy=document({
+            "Effect": "Allow", "Principal": {"AWS": name}, "Action": "s3:ListBucket",
+            "Resource": "arn:aws:s3:::lent"}))
+        assert code(hers.list_objects_v2, Bucket="lent") == "OK", name
+    s3.delete_bucket(Bucket="lent")
 
 
 def test_an_account_is_summed_up(store):
