@@ -247,14 +247,20 @@ static enum s3_error take_identity(const struct fields *f, struct sts_form *out,
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const char *value = f->values[rows[i].field];
-        if (value != NULL && strlen(value) >= rows[i].size) {
+        size_t len = value != NULL ? strlen(value) : 0;
+        /* Clients send a token file as it is, with its final newline. */
+        while (rows[i].field == TOKEN && len > 0 &&
+               strchr(" \t\r\n", value[len - 1]) != NULL) {
+            len--;
+        }
+        if (len >= rows[i].size) {
             snprintf(why, sizeof why,
                      "Member must have length less than or equal to %zu",
                      rows[i].size - 1);
             return invalid(err, rows[i].field, why);
         }
         if (value != NULL) {
-            strcpy(rows[i].to, value);
+            snprintf(rows[i].to, rows[i].size, "%.*s", (int)len, value);
         }
     }
     return S3_OK;

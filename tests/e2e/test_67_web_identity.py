@@ -158,6 +158,13 @@ def test_a_token_gives_a_session_of_the_role(store, issuer, role, algorithm):
         assume(store, role, issuer.token(), DurationSeconds=7200)
 
 
+def test_a_token_file_may_end_in_a_newline(store, issuer, role):
+    for end in "\n", "\r\n":
+        assert reads(store, assume(store, role, issuer.token() + end)) == ["ann"]
+    with refused(400, "InvalidIdentityToken"):
+        assume(store, role, issuer.token() + "\nmore")
+
+
 def test_sdks_find_the_token_by_the_environment(store, issuer, role, tmp_path):
     file = tmp_path / "token"
     file.write_text(issuer.token())
