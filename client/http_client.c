@@ -51,6 +51,17 @@ static const char *tls_reason(void)
     return reason != NULL ? reason : "there is no certificate";
 }
 
+/* A file may have revocation lists for only some of its authorities. */
+static int allow_without_list(int good, X509_STORE_CTX *context)
+{
+    if (!good &&
+        X509_STORE_CTX_get_error(context) == X509_V_ERR_UNABLE_TO_GET_CRL) {
+        X509_STORE_CTX_set_error(context, X509_V_OK);
+        return 1;
+    }
+    return good;
+}
+
 /* Trust the certificates of a file, and heed its revocation lists. False: there
  * is none, or one is broken. */
 static bool trust_text(X509_STORE *store, const struct buf *text)
@@ -66,6 +77,9 @@ static bool trust_text(X509_STORE *store, const struct buf *text)
         }
         if (one->crl != NULL) {
             X509_STORE_add_crl(store, one->crl);
+            X509_STORE_set_flags(
+                store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
+            X509_STORE_set_verify_cb(store, allow_without_list);
         }
     }
     sk_X509_INFO_pop_free(all, X509_INFO_free);
@@ -115,6 +129,8 @@ static const char *trust_hint(long verdict, bool ca_named)
             return ca_named ? "; it was not issued by the given CA"
                             : "; the system does not trust its CA: pass the "
                               "CA's file with --ca or GODWIT_CA_BUNDLE";
+        case X509_V_ERR_CRL_HAS_EXPIRED:
+            return "; put a newer revocation list into the CA's file";
         default:
             return "";
     }

@@ -192,6 +192,8 @@ int directory_open(struct store *store, const struct record_row *p,
                 .url = provider_url(p),
                 .starttls = record_row_has(p, PROVIDER_STARTTLS),
                 .ca_file = ca.path,
+                .ca_revokes = strstr(record_row_text(p, PROVIDER_CA),
+                                     "-BEGIN X509 CRL-") != NULL,
                 .timeout_ms =
                     timeout_ms > 0 ? timeout_ms : DIRECTORY_TIMEOUT_MS,
                 .stop = stop},

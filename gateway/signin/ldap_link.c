@@ -298,14 +298,26 @@ static int ask_for_tls(struct ldap_link *l, struct err *err)
     return code == LDAP_SUCCESS ? 0 : fail(l, "StartTLS", code, err);
 }
 
+/* A libldap that uses OpenSSL takes the first option, and one that uses GnuTLS
+ * takes only the second. */
+static bool heed_revocations(struct ldap_link *l, const char *ca_file)
+{
+    const int all = LDAP_OPT_X_TLS_CRL_ALL;
+
+    return ldap_set_option(l->ld, LDAP_OPT_X_TLS_CRLCHECK, &all) == 0 ||
+           ldap_set_option(l->ld, LDAP_OPT_X_TLS_CRLFILE, ca_file) == 0;
+}
+
 /* The options are set on the handle, so that no ldap.conf can weaken them. */
-static int start_tls(struct ldap_link *l, const char *ca_file, struct err *err)
+static int start_tls(struct ldap_link *l, const struct ldap_link_options *o,
+                     struct err *err)
 {
     const int demand = LDAP_OPT_X_TLS_HARD, is_server = 0;
 
     if (ldap_set_option(l->ld, LDAP_OPT_X_TLS_REQUIRE_CERT, &demand) != 0 ||
         ldap_set_option(l->ld, LDAP_OPT_X_TLS_CACERTFILE,
-                        ca_file != NULL ? ca_file : SYSTEM_CA) != 0 ||
+                        o->ca_file != NULL ? o->ca_file : SYSTEM_CA) != 0 ||
+        (o->ca_revokes && !heed_revocations(l, o->ca_file)) ||
         ldap_set_option(l->ld, LDAP_OPT_X_TLS_NEWCTX, &is_server) != 0) {
         return err_set(err, ERR_UNAVAILABLE,
                        "TLS: cannot load the certificates to trust");
@@ -318,7 +330,10 @@ static int start_tls(struct ldap_link *l, const char *ca_file, struct err *err)
                : err_set(err, ERR_UNAVAILABLE,
                          "TLS: the handshake failed; the server's certificate "
                          "must name its host, and be trusted by the system or "
-                         "by --ca");
+                         "by --ca%s",
+                         o->ca_revokes ? ", whose revocation lists must be "
+                                         "current and not name it"
+                                       : "");
 }
 
 int ldap_link_open(const struct ldap_link_options *o, struct ldap_link **out,
@@ -345,7 +360,7 @@ int ldap_link_open(const struct ldap_link_options *o, struct ldap_link **out,
         rc = ask_for_tls(l, err);
     }
     if (rc == 0 && (o->starttls || e.tls)) {
-        rc = start_tls(l, o->ca_file, err);
+        rc = start_tls(l, o, err);
     }
     http_endpoint_free(&e);
     if (rc != 0) {

@@ -27,6 +27,7 @@ struct ldap_link_options {
     const char *url; /* ldaps://HOST[:PORT] or ldap://HOST[:PORT] */
     bool starttls;
     const char *ca_file;     /* NULL: trust the system's certificates */
+    bool ca_revokes;         /* @ca_file has revocation lists too */
     uint64_t timeout_ms;     /* for everything until ldap_link_renew */
     const atomic_bool *stop; /* ends all waiting when set; may be NULL */
 };

@@ -19,7 +19,7 @@ from util import eventually
 
 from issuer import Issuer
 from slapd import (ADMIN, BASE, READER, READER_PASSWORD, SIZE_LIMIT, Slapd, group, group_dn,
-                   person, person_dn, write_certificate)
+                   person, person_dn, write_certificate, write_revocations)
 
 WRONG = ("AccessDenied", "The user name or password is wrong.")
 JUERGEN = f"cn=Müller\\, Jürgen (IT),ou=people,{BASE}"
@@ -164,7 +164,11 @@ def test_tls_needs_a_trusted_certificate_for_the_host(store, raw, office, startt
                   "--starttls" if starttls else "--no-starttls")
         return by_password(raw, "ann")
     url = office.url if starttls else office.tls_url
-    for reply in (use(url), use(url, "--ca", write_certificate(str(tmp_path / "other"))),
+    stem, lists = office.ca.removesuffix(".pem"), tmp_path / "lists.pem"
+    assert Session(raw, use(url, "--ca", write_revocations(stem, lists, []))).may() == "get"
+    assert "revocation" in refusal(use(url, "--ca", write_revocations(stem, lists, [office.ca])))[1]
+    for reply in (use(url, "--ca", ""),
+                  use(url, "--ca", write_certificate(str(tmp_path / "other"))),
                   use(url.replace("127.0.0.1", "localhost"), "--ca", office.ca)):
         code, message = refusal(reply)
         assert code == "IDPCommunicationError" and "TLS" in message

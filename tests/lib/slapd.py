@@ -72,6 +72,29 @@ def write_certificate(stem):
     return stem + ".pem"
 
 
+def write_revocations(stem, path, revoked, days_left=1):
+    """Writes the certificate of write_certificate to @path, followed by its authority's
+    revocation list, which names the certificates in the files @revoked."""
+    def read(name):
+        with open(name, "rb") as file:
+            return file.read()
+
+    now = datetime.datetime.now(datetime.timezone.utc)
+    then = now - datetime.timedelta(days=2)
+    authority = read(stem + ".pem")
+    made = x509.CertificateRevocationListBuilder(
+        x509.load_pem_x509_certificate(authority).subject, then,
+        now + datetime.timedelta(days=days_left))
+    for name in revoked:
+        made = made.add_revoked_certificate(x509.RevokedCertificateBuilder(
+            x509.load_pem_x509_certificate(read(name)).serial_number, then).build())
+    key = serialization.load_pem_private_key(read(stem + ".key"), None)
+    with open(path, "wb") as file:
+        file.write(authority + made.sign(key, hashes.SHA256()).public_bytes(
+            serialization.Encoding.PEM))
+    return str(path)
+
+
 def person_dn(name):
     return f"uid={name},ou=people,{BASE}"
 
