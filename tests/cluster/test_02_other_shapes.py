@@ -10,6 +10,7 @@ import netlab
 import wall_clock
 from cluster import SIZES, Cluster, bucket_of, persist
 from history import SEED, first_write_after, judged
+from s3http import checksum
 from util import blob, eventually
 
 pytestmark = pytest.mark.skipif(
@@ -97,6 +98,18 @@ def test_one_clock_far_ahead_does_not_make_the_time(note, tmp_path):
             assert time.monotonic() < end, "it does not go on"
             time.sleep(0.5)
         assert abs(latest() - time.time()) < 120
+
+        # By the second server's own clock, this retention has ended.
+        until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 700))
+        persist(lambda: c.raw(0).request("PUT", "locked", headers=[
+            ("x-amz-bucket-object-lock-enabled", "true")]))
+        version = persist(lambda: c.raw(0).put("locked", "k", b"x", [
+            ("x-amz-checksum-crc32", checksum("crc32", b"x")),
+            ("x-amz-object-lock-mode", "COMPLIANCE"),
+            ("x-amz-object-lock-retain-until-date", until)])).headers["x-amz-version-id"]
+        reply = persist(lambda: c.raw(1).request("DELETE", "locked", "k", {"versionId": version}),
+                        wanted=(204, 403))
+        assert reply.code == "AccessDenied"
 
 
 def test_a_lock_holds_after_all_clocks_were_ahead(tmp_path):
