@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/text.h"
 #include "policy/acl.h"
@@ -75,6 +76,45 @@ static bool is_about_policy(const struct question *q)
     return is_action(q, "s3:GetBucketPolicy") ||
            is_action(q, "s3:PutBucketPolicy") ||
            is_action(q, "s3:DeleteBucketPolicy");
+}
+
+/* Returns what follows @prefix in @action, whatever their case, or NULL. */
+static const char *after(const char *action, const char *prefix)
+{
+    size_t len = strlen(prefix);
+
+    return strncasecmp(action, prefix, len) == 0 ? action + len : NULL;
+}
+
+/* A site learns every secret key and can change every policy. */
+static bool changes_sites(const char *action)
+{
+    const char *rest = after(action, "godwit:AdminSite");
+
+    return rest != NULL && rest[0] != '\0';
+}
+
+bool decision_gives_rights(const char *action)
+{
+    /* Every operation on these counts, except for their listings. A server that
+     * joins with a token gets a copy of the catalogue. */
+    static const char *const nouns[] = {"User",     "Key",    "Group",
+                                        "Provider", "Device", "Token"};
+    const char *op = after(action, "godwit:Admin");
+
+    if (op == NULL) {
+        return after(action, "iam:") != NULL &&
+               after(action, "iam:Get") == NULL &&
+               after(action, "iam:List") == NULL;
+    }
+    for (size_t i = 0; i < sizeof nouns / sizeof nouns[0]; i++) {
+        const char *verb = after(op, nouns[i]);
+        if (verb != NULL) {
+            return !text_ieq(verb, "s") && !text_ieq(verb, "Groups") &&
+                   !text_ieq(verb, "Updates");
+        }
+    }
+    return text_ieq(op, "Catalogue") || changes_sites(action);
 }
 
 /* ---- policies ---- */
@@ -342,11 +382,17 @@ struct decision decide(const struct decision_principal *who,
     if (what->kind == DECISION_SELF) {
         return allow(who->root ? DECISION_BY_ROOT : DECISION_BY_OWNER, NULL);
     }
+    if (who->key != NULL && decision_gives_rights(q.action)) {
+        return refuse(DECISION_BY_KEY_POLICY, NULL);
+    }
     if (what->kind == DECISION_ACCOUNT || who->root) {
         return as_owner(&q);
     }
-    return who->confined ? refuse(DECISION_BY_OTHER_ACCOUNT, NULL)
-                         : by_identity(&q);
+    if (who->confined) {
+        return refuse(DECISION_BY_OTHER_ACCOUNT, NULL);
+    }
+    return changes_sites(q.action) ? refuse(DECISION_BY_NOTHING, NULL)
+                                   : by_identity(&q);
 }
 
 bool decision_needs_context(const struct decision_principal *who,

@@ -110,6 +110,10 @@ struct decision decide(const struct decision_principal *who,
                        const struct decision_resource *what,
                        const struct iam_request *context);
 
+/* Returns true if @action, of IAM or the admin API, gives out credentials or
+ * permissions. An access key with its own policy may never do it. */
+bool decision_gives_rights(const char *action);
+
 /* Returns true if any policy takes part in the decision. */
 bool decision_needs_context(const struct decision_principal *who,
                             const struct decision_resource *what);

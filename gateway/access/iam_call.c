@@ -10,6 +10,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_group.h"
+#include "policy/decision.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/identity/person.h"
@@ -104,11 +105,10 @@ bool iam_call_authorize(struct iam_call *c, const char *resource)
                                "from an identity provider",
                                c->action->name);
     }
-    if (!text_starts(c->action->name, "Get") &&
-        !text_starts(c->action->name, "List") && !s3_require_full_key(c->r)) {
+    snprintf(action, sizeof action, "iam:%s", c->action->name);
+    if (decision_gives_rights(action) && !s3_require_full_key(c->r)) {
         return false;
     }
-    snprintf(action, sizeof action, "iam:%s", c->action->name);
     access_arn(c->of_aws ? "aws" : c->r->user->account, c->kind->type,
                c->record.path[0] != '\0' ? c->record.path : "/", c->name, arn);
     resource = resource != NULL ? resource : arn;

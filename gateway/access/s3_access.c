@@ -388,24 +388,6 @@ bool s3_require_full_key(struct request *r)
     return false;
 }
 
-/* Does this request below /-/ give out credentials or permissions? A copy of
- * the catalogue holds all secret keys, and a server that joins gets one. */
-static bool gives_rights(const struct request *r)
-{
-    static const char *const paths[] = {"/-/users",   "/-/keys",
-                                        "/-/groups",  "/-/providers",
-                                        "/-/devices", "/-/tokens"};
-    bool reads =
-        strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
-
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0] && !reads; i++) {
-        if (text_starts(r->path, paths[i])) {
-            return true;
-        }
-    }
-    return r->op == S3_OP_AdminCatalogue;
-}
-
 bool s3_is_forbidden(struct request *r, const char *action)
 {
     enum audit_rule rule = r->rule;
@@ -429,8 +411,8 @@ static bool authorize_admin(struct request *r)
     if (own_keys_are_asked(r)) {
         return own_keys_authorize(r, action);
     }
-    return (s3_may_administer(r, action) || deny(r, action, "this cluster")) &&
-           (!gives_rights(r) || s3_require_full_key(r));
+    return (!decision_gives_rights(action) || s3_require_full_key(r)) &&
+           (s3_may_administer(r, action) || deny(r, action, "this cluster"));
 }
 
 bool s3_require_service_as(struct request *r, const char *action,

@@ -6,7 +6,6 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/command/command_link.h"
@@ -15,8 +14,8 @@
 #include "store/sites/site_group.h"
 #include "store/store.h"
 
-/* A site learns every secret key and can change every policy, so no policy can
- * grant this. Returns false if an error reply was sent. */
+/* A site learns every secret key, so root's temporary credentials are not
+ * enough. Returns false if an error reply was sent. */
 static bool is_for_root(struct request *r)
 {
     if (!r->user->root || r->session != NULL || r->user->key_expires_ms != 0) {
@@ -25,7 +24,7 @@ static bool is_for_root(struct request *r)
                     "access keys");
         return false;
     }
-    return s3_require_full_key(r) && admin_is_ready(r);
+    return admin_is_ready(r);
 }
 
 /* Returns true, without a reply, if @rc is 0. */

@@ -163,20 +163,26 @@ class World:
     def ask(self):
         """Compares `godwit access can` with the model."""
         caller = self.pick([c for c in self.callers if c.valid and not c.session]
-                           + [m.Caller(role) for role in self.all("role")])
+                           + [m.Caller(who) for who in self.all("role", "user")])
         bucket, key = self.place()
         action = self.pick(OBJECT_ACTIONS * 2 + BUCKET_ACTIONS + [
-            "s3:CreateBucket", "godwit:" + self.pick(calls.ADMIN), "godwit:AdminUserPut"])
+            "s3:CreateBucket", "godwit:" + self.pick(calls.ADMIN), "godwit:AdminUserPut",
+            "iam:GetUser", "iam:DeleteUser"])
         key = key if action in OBJECT_ACTIONS else None
         resource = f"s3://{bucket.name}" + (f"/{key}" if key else "")
         if action.startswith("godwit:"):
             resource, expected = "*", m.on_admin(caller, action)
+        elif action.startswith("iam:"):
+            resource = f"arn:aws:iam::{caller.who.account.id}:user/ann"
+            expected = m.on_account(caller, action, resource)
         elif action == "s3:CreateBucket":
             resource, expected = "s3://spare", m.on_account(caller, action, m.S3 + "spare")
         else:
             expected = m.on_bucket(caller, action, bucket, key)
             if expected and action in ("s3:GetObject", "s3:GetObjectVersion"):
                 expected = m.opens(caller, bucket) and expected
+        if not caller.valid:
+            expected = m.Verdict(False, "inactive user")
         user = caller.key.id if caller.narrow else full_name(caller.who)
         answer = json.loads(self.as_root("GET", "/-/access/can", user=user, action=action,
                                          resource=resource).body)
@@ -390,9 +396,9 @@ class World:
                 self.check(name, self.root, CALLS[name](self))
         self.buckets = others
 
-    def set_policy(self, who=None, policy=None):
+    def set_policy(self, who=None):
         who = who or self.pick(self.all("tenant", "colleague", "user", "role", "group"))
-        policy = policy or self.policy(broad=who.kind in ACCOUNTS)
+        policy = self.policy(broad=who.kind in ACCOUNTS)
         if who.kind == "group" and not who.within:
             self.as_root("POST", "/-/groups", document(policy), name=who.name, update="")
             who.policies["first"] = policy
@@ -406,17 +412,16 @@ class World:
 
     def attach_policy(self):
         who = self.pick([e for e in self.all("user", "role", "group") if e.within])
-        if "managed" in who.policies:
-            if self.iam(f"Detach{who.kind.title()}Policy", who, PolicyArn=who.managed):
-                del who.policies["managed"]
-            return
+        for arn in [name for name in who.policies if name.startswith("arn:")]:
+            if self.iam(f"Detach{who.kind.title()}Policy", who, PolicyArn=arn):
+                del who.policies[arn]
         self.sequence += 1
         managed, policy = m.Entity("policy", f"p{self.sequence}", who.account), self.policy()
-        who.managed = f"{calls.IAM}policy/{managed.name}"
+        arn = f"{calls.IAM}policy/{managed.name}"
         if (self.iam("CreatePolicy", managed, PolicyName=managed.name,
                      PolicyDocument=document(policy))
-                and self.iam(f"Attach{who.kind.title()}Policy", who, PolicyArn=who.managed)):
-            who.policies["managed"] = policy
+                and self.iam(f"Attach{who.kind.title()}Policy", who, PolicyArn=arn)):
+            who.policies[arn] = policy
 
     def set_trust(self):
         for role in self.all("role"):
@@ -459,11 +464,11 @@ class World:
             return
         who.groups = [] if leaves else [group]
 
-    def add_key(self, who=None, name=None):
+    def add_key(self, who=None, name=None, policy=None):
         self.sequence += 1
         who = who or self.pick(self.all(*ACCOUNTS, "user"))
         key = m.Key(who, name or f"FURTHERKEY{self.sequence:08}",
-                    self.policy(broad=True) if self.chance(0.8) else None)
+                    policy or (self.policy(broad=True) if self.chance(0.8) else None))
         self.as_root("POST", "/-/keys", {
             "name": full_name(who), "access_key": key.id, "secret_key": SECRET,
             **({"key_policy": document(key.policy)} if key.policy else {})})
@@ -551,9 +556,12 @@ class World:
 
     def sweep(self):
         """Tries each operation with only its own actions, with all but one of them, and
-        without credentials. Other callers follow until both answers have been seen."""
+        without credentials. Administration is also tried with a narrowed key of root.
+        Other callers follow until both answers have been seen."""
         self.add_account("probe", "colleague")
         caller = self.callers[-1]
+        self.add_key(self.root.who, policy=[{"Effect": "Allow", "Action": "*", "Resource": "*"}])
+        narrow = self.callers[-1]
         self.check("GetSessionToken", self.root, CALLS["GetSessionToken"](self))
         for name, draw in CALLS.items():
             call = draw(self)
@@ -565,6 +573,8 @@ class World:
                                  {"name": "probe", "policy": document(policy)}, update="")
                 self.check(name, caller, call)
             self.check(name, self.anonymous, draw(self))
+            if name.startswith(("Admin", "iam:")):
+                self.check(name, narrow, draw(self))
             for _ in range(30):
                 call, other = draw(self), None
                 for c in self.callers:

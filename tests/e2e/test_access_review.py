@@ -102,6 +102,19 @@ def test_can_knows_the_policy_of_a_key(store):
                      "s3://data/k").stdout.startswith(b"no (key policy)")
 
 
+def test_can_knows_what_no_policy_grants(store):
+    def can(*question):
+        return store.cli("access", "can", *question).stdout.decode()
+
+    key = made(store, "key", "add", "root", "--policy", "consoleAdmin").keys[0]
+    assert can(key, "godwit:AdminUsers", "*").startswith("yes")
+    assert can(key, "godwit:AdminUserPut", "*").startswith("no (key policy)")
+    assert can(key, "iam:CreateUser", "arn:aws:iam::1:user/a").startswith("no (key policy)")
+    made(store, "user", "add", "deputy", "--policy", "consoleAdmin")
+    assert can("deputy", "godwit:AdminSite", "*").startswith("yes")
+    assert can("deputy", "godwit:AdminSiteOffer", "*").startswith("no")
+
+
 @pytest.mark.parametrize("words, field", (
     ("can nobody s3:GetObject s3://data/k", "user:"),
     ("can root s3:GetObjekt s3://data/k", "action:"),
