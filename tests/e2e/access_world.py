@@ -49,8 +49,9 @@ class World:
 
     def __enter__(self):
         with ExitStack() as stack:
-            self.server = stack.enter_context(
-                tls_server(["--minio-admin", "--website-domain", calls.WEBSITES]))
+            self.server = stack.enter_context(tls_server([
+                "--minio-admin", "--website-domain", calls.WEBSITES,
+                "--header-timeout", "1d"]))  # a device's connection may idle for long
             self.raw = self.server.raw()
             self.connection = self.raw.connect()
             stack.callback(self.connection.close)

@@ -115,7 +115,7 @@ class S3:
             try:
                 if body:
                     conn.send(body)
-            except (BrokenPipeError, ConnectionResetError):
+            except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
                 pass  # refused early: the answer may still be there
             response = conn.getresponse()
             data = response.read()
