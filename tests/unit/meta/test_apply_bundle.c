@@ -299,7 +299,6 @@ static uint64_t spoiled_by_deleting_a_kept_chunk(uint64_t made_ms)
     struct base b;
     uint64_t id, spoiled;
 
-    begin(&b);
     put_and_move_two(&b, bodies);
     if (made_ms > 0) {
         command_backup_made(&b.command, 1, made_ms);
