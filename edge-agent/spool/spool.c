@@ -125,8 +125,9 @@ static int prepare_slot(struct spool *s, uint32_t slot, int *out,
         return code;
     }
     code = s->disk.size(s->disk.data, file, &size, err);
-    if (code == 0 && size < s->segment) {
+    if (code == 0 && (size < s->segment || s->name_unsynced)) {
         code = spool_zero(s, file, size, s->segment, err);
+        s->name_unsynced = code != 0;
     }
     if (code != 0) {
         s->disk.close(s->disk.data, file);

@@ -111,7 +111,8 @@ struct spool {
     bool gave_up;    /* something, since the cursor was written */
     bool counted;    /* counters changed that are worth no write of their own */
     bool unwritable; /* the last write failed */
-    int cursor_file; /* -1: not open for writing */
+    bool name_unsynced; /* a new file may be whole, and its name not durable */
+    int cursor_file;    /* -1: not open for writing */
     uint64_t found_damaged; /* by the start */
     uint64_t syncs;
 };
