@@ -397,9 +397,13 @@ static int write_round(struct spool *s, uint32_t tail_len, struct err *err)
         code = s->disk.sync(s->disk.data, s->file, &why);
         s->syncs++;
     }
-    if (code == 0 && s->at == 0) { /* from now on a start would miss it */
+    if (code == 0 && s->at == 0) {
+        /* Only the cursor can tell a start that the newest segment is gone. The
+         * round is durable even if this fails, and the next save tries again.
+         */
         s->cursor.sequence = s->sequence;
         s->cursor_moved = true;
+        (void)spool_save(s, NULL);
     }
     if (code == 0 && tail_len > 0) {
         s->slots[s->active].tails[s->next_tail] = tail;

@@ -15,6 +15,7 @@ struct found {
     bool moved;        /* it begins with moved objects */
     bool tails;
     bool newest;
+    bool cut; /* its file was shorter than it had been made */
 };
 
 /* What the segments read so far have shown. */
@@ -24,6 +25,7 @@ struct scan {
     /* Ids below this were acknowledged. Later ones may be of a torn round. */
     uint64_t whole;
     bool cursor_lost; /* a slot of the cursor that was written is not valid */
+    bool newest_cut;  /* nothing tells what the newest segment's end held */
 };
 
 static void damaged(struct spool *s, uint32_t slot, const char *what)
@@ -142,6 +144,7 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
 {
     struct spool_head head;
     uint64_t size = 0;
+    bool cut = false;
     int file;
     int code = s->disk.open(s->disk.data, slot, false, &file, err);
 
@@ -155,6 +158,7 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
     if (code == 0 && size < s->segment &&
         lengthen(s, slot, file, size, block)) {
         size = s->segment;
+        cut = true;
     }
     if (code == 0 && size < s->segment && slot + 1 == s->slot_count) {
         s->slot_count--; /* the disk was full as it was made: it is none yet */
@@ -169,6 +173,7 @@ static int look(struct spool *s, uint32_t slot, uint8_t *block, struct found *f,
             s->slots[slot].salt = head.salt;
             f->slot = slot;
             f->moved = head.moved;
+            f->cut = cut;
             f->tails = (head.features & SPOOL_FEATURE_TAILS) != 0;
             f->first_at = (uint32_t)spool_head_size(head.header_len);
         }
@@ -395,12 +400,13 @@ static void count_missing(struct spool *s, const struct scan *scan)
     }
     missing = c->held > known ? c->held - known : 0;
     missing += scan->whole > c->next_id ? scan->whole - c->next_id - later : 0;
-    if (c->sequence > s->sequence) {
-        /* The newest segment is gone, with an unknown number of objects. The
-         * cluster may know their ids, and those of one more segment. */
+    if (c->sequence > s->sequence || scan->newest_cut) {
+        /* The newest segment or its end is gone, with an unknown number of
+         * objects. The cluster may know their ids, and those of one more
+         * segment. */
         missing += missing == 0;
         s->next_id += 2 * (SPOOL_SEGMENT / SPOOL_RECORD);
-        s->sequence = c->sequence;
+        s->sequence = c->sequence > s->sequence ? c->sequence : s->sequence;
         c->sequence = 0;
     }
     if (missing > 0) {
@@ -498,6 +504,7 @@ int spool_start(struct spool *s, struct err *err)
         qsort(found, count, sizeof found[0], by_sequence);
         s->sequence = found[count - 1].sequence;
         found[count - 1].newest = true;
+        scan.newest_cut = found[count - 1].cut;
     }
     for (size_t i = 0; i < count && code == 0; i++) {
         code = load(s, &found[i], &scan, err);

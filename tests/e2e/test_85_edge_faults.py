@@ -53,6 +53,27 @@ def test_a_lost_segment_is_noticed_and_the_rest_delivered(make_device, running):
     assert d.versions() == {f"{i:02}": 1 for i in (*range(15), *range(30, 40))}
 
 
+@pytest.mark.parametrize("size", [None, 0, 8192])
+def test_a_lost_newest_segment_is_noticed(make_device, size):
+    d = make_device()
+    d.stop()
+    identity = os.path.join(d.data, "identity")
+    os.rename(identity, identity + ".away")  # so that no timer saves the cursor
+    d.flags = ["--recipient", d.recipient]
+    d.start()
+    for i in range(20):  # 15 fill a segment
+        d.give(f"{i:02}", bytes(64000))
+    d.kill()
+    newest = os.path.join(d.data, "spool", "segment-00001")
+    os.remove(newest) if size is None else os.truncate(newest, size)
+    assert d.command("verify").returncode == 1
+    os.rename(identity + ".away", identity)
+    d.start()
+    d.flush()
+    assert d.status()["damaged_objects"] > 0
+    assert d.versions() == {f"{i:02}": 1 for i in range(15)}
+
+
 def test_a_large_delivery_is_not_repeated_after_a_power_cut(make_device):
     d = make_device()
     offline(d)

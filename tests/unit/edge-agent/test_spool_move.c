@@ -268,6 +268,7 @@ static void a_lost_segment_is_counted(void **state)
         for (int n = 0; n < 600; n++) { /* 254, 254 and 92 */
             assert_int_equal(put_reading(w, 5, READING, true), 0);
             if (n == 520) {
+                spool_count_rejected(w->spool); /* something to save */
                 assert_int_equal(spool_save(w->spool, NULL), 0);
             }
         }
