@@ -55,6 +55,8 @@ void spool_refuse(struct spool *s, uint64_t id, const char *why)
 
     CHECK(e != NULL);
     r = &s->refused[e->class_id];
+    /* Later objects may have been delivered already, and only a list tells. */
+    s->cursor_moved |= spool_refused_count(s) == 0;
     if (e->refusal == 0 && (r->count++ == 0 || id <= r->after)) {
         r->after = id - 1;
     }

@@ -122,6 +122,24 @@ static void a_list_never_loses_an_object(void **state)
     world_free(w);
 }
 
+static void a_delivery_that_overtook_the_refusal_is_not_repeated(void **state)
+{
+    struct world *w = world_new(1, SPOOL_REFUSE, 100);
+
+    (void)state;
+    assert_int_equal(put_small(w, 5), 0);
+    assert_int_equal(put_small(w, 5), 0);
+    assert_int_equal(spool_commit(w->spool, NULL), 0);
+    spool_drop(w->spool, 2, SPOOL_DELIVERED);
+    assert_int_equal(spool_save(w->spool, NULL), 0);
+    spool_refuse(w->spool, 1, "no");
+    assert_int_equal(spool_save(w->spool, NULL), 0);
+    spool_close(w->spool);
+    world_open(w);
+    assert_true(holds(w, 1) && !holds(w, 2));
+    world_free(w);
+}
+
 static void they_give_way_first_and_only_by_the_rule(void **state)
 {
     static const uint8_t classes[] = {1, 9, 5, 5};
@@ -162,6 +180,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(they_alone_outlive_a_power_cut),
         cmocka_unit_test(a_list_never_loses_an_object),
+        cmocka_unit_test(a_delivery_that_overtook_the_refusal_is_not_repeated),
         cmocka_unit_test(they_give_way_first_and_only_by_the_rule),
     };
 
