@@ -355,14 +355,12 @@ static int listen_all(struct agent *a, const struct agent_config *c,
                      ? mem_strdup(c->socket)
                      : agent_path(c->data, "socket");
     int code = http_listen_path(a->http, path, err);
-    uint64_t free_bytes, size;
 
     /* What the spool holds is delivered even if no socket can be made. */
-    if (code != 0 && code != ERR_BAD_INPUT && text_starts(path, c->data) &&
-        fs_space(c->data, &free_bytes, &size, NULL) == ERR_READ_ONLY) {
+    if (err_is_no_room(code) && text_starts(path, c->data)) {
         log_line(LOG_ERROR,
-                 "cannot create the socket file: the disk is read-only", "path",
-                 path, NULL);
+                 "cannot create the socket file: the disk is read-only or full",
+                 "path", path, NULL);
         code = 0;
     }
     for (size_t i = 0; code == 0 && i < c->listen.count; i++) {
@@ -685,6 +683,11 @@ static int open_cache(struct agent *a, struct err *err)
         code =
             cache_open(path, &a->id.key, algorithm, c->cache, &a->cache, err);
         free(path);
+    }
+    if (err_is_no_room(code)) { /* the spool must be delivered all the same */
+        log_line(LOG_ERROR, "running without the cache", "err", err->text,
+                 NULL);
+        return 0;
     }
     return code;
 }

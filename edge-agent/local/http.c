@@ -685,8 +685,8 @@ int http_listen_path(struct http_server *s, const char *path, struct err *err)
                        sizeof a.sun_path - 1);
     }
     strcpy(a.sun_path, path);
-    if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode)) {
-        unlink(path);
+    if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) && unlink(path) != 0) {
+        return err_errno(err, "remove the old socket %s", path);
     }
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) {

@@ -43,6 +43,13 @@ class SmallDisk:
         subprocess.run([*inside, "mount", "-o", f"remount,{how}", self.path],
                        check=True, capture_output=True)
 
+    def wear_out(self):
+        """An error turns it read-only, which newer kernels do not show in its flags."""
+        device = os.path.basename(os.path.realpath(
+            f"/sys/dev/block/7:{os.minor(os.stat(self.path).st_dev)}"))
+        with open(f"/sys/fs/ext4/{device}/trigger_fs_error", "w") as file:
+            file.write("worn out\n")
+
     def close(self):
         eventually(lambda: subprocess.run(
             ["umount", self.path], capture_output=True).returncode == 0)

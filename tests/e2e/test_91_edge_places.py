@@ -16,6 +16,7 @@ import pytest
 import test_26_edge_store
 import test_66_full_disk
 import util
+from server import free_port
 from test_85_edge_faults import offline
 
 store = test_26_edge_store.store
@@ -86,8 +87,15 @@ def test_a_read_only_disk_is_delivered_from(make_disk, make_device):
     d.stop()
     shutil.move(d.data, disk.path)
     os.symlink(os.path.join(disk.path, "data"), d.data)
-    disk.remount("ro")
-    d.flags = []
+    (tmp_path / "in").mkdir()
+    if worn_out:
+        d.start()
+        d.kill()  # which leaves its socket file
+        disk.wear_out()
+    else:
+        disk.remount("ro")
+    d.flags = ["--tail", f"app={tmp_path}/empty", "--watch", str(tmp_path / "in"),
+               "--syslog", "udp://127.0.0.1:" + str(free_port()), "--cache", "1MiB"]
     d.start(wait=False)
     util.eventually(lambda: len(d.versions()) == 2)
     assert {name: d.read(name)[0] for name in sent} == sent
