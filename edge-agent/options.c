@@ -18,7 +18,8 @@ const struct config_row agent_table[] = {
      "Socket file for local requests. Default: DATA/socket."},
     {"watch", CONFIG_LIST, AT(watch), NULL, 0, 0, "DIR",
      "Store the files that appear in this folder, and delete each file once it "
-     "is stored durably."},
+     "is stored durably. With NAME=DIR, their keys begin with NAME/. For each "
+     "folder after the first, NAME is by default the last part of DIR."},
     {"watch-subfolders", CONFIG_BOOL, AT(watch_subfolders), NULL, 0, 0, NULL,
      "Also store files in subfolders. The subfolder's path becomes part of the "
      "object key."},

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
+#include "edge-agent/local/watch_name.h"
 #include "edge-agent/local/watch_tree.h"
 #include "edge-agent/source/outage.h"
 
@@ -48,6 +49,7 @@ struct watch {
     struct intake *intake;
     char *bucket, *prefix;
     struct watch_tree *tree;
+    struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
     struct loop_timer tick;
     struct list_node files;
     size_t count, open;
@@ -303,31 +305,46 @@ static void on_done(void *arg, int code, const char *why)
     soon(w);
 }
 
-/* The file's key: where it is below the watched folder, by its own name. */
+/* The file's key below the prefix: the folder's name, and the file's own path.
+ */
 static char *key_of(const struct watched *f)
 {
-    const struct watch *w = f->watch;
     const char *last = last_of(f->name);
     bool same;
     const char *was = watch_file_was(last, &f->seen, &same);
 
-    return mem_printf("%s/%s%.*s%s", w->bucket, w->prefix,
+    return mem_printf("%s%.*s%s", f->watch->names[f->root].below,
                       (int)(last - f->name), f->name, was != NULL ? was : last);
+}
+
+static int open_object(struct watched *f, struct err *err)
+{
+    struct watch *w = f->watch;
+    char *below = key_of(f);
+    char *key = mem_printf("%s/%s%s", w->bucket, w->prefix, below);
+    const struct intake_what what = {.key = key,
+                                     .key_len = strlen(key),
+                                     .class_id = INTAKE_CLASS,
+                                     .size = (uint64_t)f->seen.st_size};
+    int code =
+        watch_name_owns(w->names, watch_tree_count(w->tree), f->root, below)
+            ? intake_put_open(w->intake, &what, &f->put, err)
+            : err_set(err, ERR_EXISTS,
+                      "its key belongs to another watched folder; give each a "
+                      "name of its own with --watch NAME=DIR");
+
+    free(key);
+    free(below);
+    return code;
 }
 
 /* Begin to read the file, which is open as @fd. */
 static void take(struct watched *f, int fd)
 {
     struct watch *w = f->watch;
-    char *key = key_of(f);
-    struct intake_what what = {.key = key,
-                               .key_len = strlen(key),
-                               .class_id = INTAKE_CLASS,
-                               .size = (uint64_t)f->seen.st_size};
     struct err err;
-    int code = intake_put_open(w->intake, &what, &f->put, &err);
+    int code = open_object(f, &err);
 
-    free(key);
     f->fd = fd;
     f->state = READING;
     w->open++;
@@ -485,9 +502,22 @@ struct watch *watch_new(struct loop *loop, struct intake *in,
     return w;
 }
 
-int watch_add(struct watch *w, const char *dir, struct err *err)
+int watch_add(struct watch *w, const char *text, struct err *err)
 {
-    return watch_tree_add(w->tree, dir, err);
+    unsigned count = watch_tree_count(w->tree);
+    struct watch_name name = {NULL, false};
+    const char *dir;
+    int code = watch_name_parse(text, count == 0, &name, &dir, err);
+
+    if (code == 0) {
+        code = watch_tree_add(w->tree, dir, err);
+    }
+    if (code != 0) {
+        free(name.below);
+        return code;
+    }
+    w->names[count] = name;
+    return 0;
 }
 
 void watch_status(const struct watch *w, struct watch_status *out)
@@ -520,6 +550,9 @@ void watch_free(struct watch *w)
         struct watched *f = LIST_OF(w->files.next, struct watched, node);
         intake_forget(w->intake, f);
         let_go(f);
+    }
+    for (unsigned i = 0; i < watch_tree_count(w->tree); i++) {
+        free(w->names[i].below);
     }
     watch_tree_free(w->tree);
     loop_timer_clear(&w->tick);

@@ -11,8 +11,8 @@
  * room, files wait where they are.
  *
  * Names that begin with '.' or end in ".tmp" or ".part" are left alone, as is
- * all that is no plain file. The key is the prefix and the file's path below
- * the watched folder.
+ * all that is no plain file. The key is the prefix, the folder's name
+ * (watch_name.h) and the file's path below the folder.
  *
  * Threads: the agent's loop.
  */
@@ -43,8 +43,9 @@ struct watch_status {
 struct watch *watch_new(struct loop *loop, struct intake *in,
                         const char *bucket, const char *prefix, bool below);
 void watch_free(struct watch *w);
-/* ERR_NOT_FOUND, ERR_IO: the folder cannot be watched. ERR_LIMIT. */
-int watch_add(struct watch *w, const char *dir, struct err *err);
+/* Adds the folder "[NAME=]DIR". ERR_NOT_FOUND, ERR_IO: it cannot be watched.
+ * ERR_BAD_INPUT, ERR_LIMIT. */
+int watch_add(struct watch *w, const char *text, struct err *err);
 void watch_status(const struct watch *w, struct watch_status *out);
 /* Adds the folders that cannot be read, or in which a file is stuck for another
  * reason than a full spool. */

@@ -229,3 +229,25 @@ def test_the_longest_names(make_agent, tmp_path):
     a = make_agent("--watch", str(folder), "--bucket", "files")
     wait_for(lambda: not list(folder.iterdir()))
     assert a.keys("files") == ["n" * 255]
+
+
+def test_folders_do_not_overwrite_each_other(make_agent, tmp_path):
+    files = ("front/1.jpg", "front/back/1.jpg", "back/1.jpg", "old/back/1.jpg",
+             "side/1.jpg", "a=b/1.jpg", "logs/1.txt")
+    for name in files:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(name)
+    folders = ("{}/front", "{}/back/", "{}/old/back", "left={}/side", "{}/a=b", "={}/logs")
+    a = make_agent("--local-read", "--watch-subfolders",
+                   *(f"--watch={f.format(tmp_path)}" for f in folders))
+    util.eventually(lambda: (a.status()["watch_taken"], a.status()["sources_down"]) == (5, 2))
+    assert {key: a.ask("GET", f"/inbox/{key}")[1].decode() for key in a.keys("inbox")} == {
+        "1.jpg": "front/1.jpg", "back/1.jpg": "back/1.jpg", "left/1.jpg": "side/1.jpg",
+        "a=b/1.jpg": "a=b/1.jpg", "1.txt": "logs/1.txt"}
+    assert (tmp_path / "front/back/1.jpg").exists() and (tmp_path / "old/back/1.jpg").exists()
+    assert "its key belongs to another watched folder" in a.text()
+
+
+def test_a_second_folder_without_a_name_is_refused(make_agent, tmp_path):
+    with pytest.raises(RuntimeError, match="needs a name for its keys"):
+        make_agent("--watch", str(tmp_path), "--watch", f"{tmp_path}/..")
