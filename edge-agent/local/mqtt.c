@@ -36,6 +36,7 @@
 #define PAUSE_MAX_MS (60 * 1000)
 #define LOGIN_MAX 4096
 #define NAME_TAIL 12 /* hex digits of number and CRC */
+#define NAME_CRC 8
 #define PORT 1883u
 #define TLS_PORT 8883u
 #define ERROR_MAX 256
@@ -233,16 +234,18 @@ static bool read_name(const struct mqtt *m, const char *key, size_t len,
     const char *slash = memrchr(key, '/', len);
     uint8_t tail[NAME_TAIL / 2];
     size_t end = slash != NULL ? (size_t)(slash - key) : 0;
+    uint32_t crc;
 
     if (end <= skip || len < end + 2 + NAME_TAIL ||
         key[len - NAME_TAIL - 1] != '-' ||
         !text_unhex(key + len - NAME_TAIL, NAME_TAIL, tail, sizeof tail)) {
         return false;
     }
+    crc = (uint32_t)tail[2] << 24 | (uint32_t)tail[3] << 16 |
+          (uint32_t)tail[4] << 8 | tail[5];
     *mark = mark_of((uint16_t)(tail[0] << 8 | tail[1]),
                     crc32c(0, key + skip, end - skip),
-                    (uint32_t)tail[2] << 24 | (uint32_t)tail[3] << 16 |
-                        (uint32_t)tail[4] << 8 | tail[5]);
+                    crc ^ mqtt_session_mask(&m->session, key, len - NAME_CRC));
     return true;
 }
 
@@ -374,9 +377,13 @@ static void name_it(struct mqtt *m, const struct mqtt_packet *p, uint32_t crc,
             buf_char(out, *c);
         }
     }
-    buf_printf(out, "-%04x%08x", p->id, crc);
-    if (p->qos == 0) { /* they have no number, and may be the same */
-        buf_printf(out, ".%llu", (unsigned long long)m->unnumbered++);
+    buf_printf(out, "-%04x", p->id);
+    if (p->qos == 0) { /* they have no number, and are never repeated */
+        buf_printf(out, "%08x.%llu", (unsigned)rng_u64(),
+                   (unsigned long long)m->unnumbered++);
+    } else {
+        buf_printf(out, "%08x",
+                   crc ^ mqtt_session_mask(&m->session, out->data, out->len));
     }
 }
 

@@ -6,9 +6,11 @@
  * repeat is told by its number and bytes from the messages last taken, whose
  * names or marks (intake.h) tell both, and is not taken twice.
  *
- *     sensors/7/temp ->
- * BUCKET/PREFIXsensors/7/temp/20261218T101500.123Z-00119f3a2b1c time, number (4
- * hex digits, 0 with quality 0) and CRC32C
+ *     sensors/7/temp
+ *     BUCKET/PREFIXsensors/7/temp/20261218T101500.123Z-00119f3a2b1c
+ *
+ * The name ends in the time, the number (4 hex digits, 0 with quality 0) and
+ * the CRC32C, which is masked (mqtt_session.h).
  *
  * Retained messages, which a broker sends again at each subscription, are left
  * alone. What can never be an object is logged, counted and acknowledged; when

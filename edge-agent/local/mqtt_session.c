@@ -10,10 +10,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "crypto/prim.h"
 #include "edge-agent/local/mqtt_wire.h"
 
 #define FILE_MAX \
-    ((size_t)(1 + MQTT_TOPICS_MAX + MQTT_REMOVED_MAX) * (MQTT_TOPIC_MAX + 1))
+    ((size_t)(2 + MQTT_TOPICS_MAX + MQTT_REMOVED_MAX) * (MQTT_TOPIC_MAX + 1))
 
 static char *default_client(bool unique)
 {
@@ -38,6 +39,8 @@ static void decode(struct mqtt_session *s)
 {
     const char *at = (const char *)s->file.data, *end = at + s->file.len;
 
+    memcpy(s->secret, at, MQTT_SECRET);
+    at += MQTT_SECRET;
     s->client = mem_strdup(at);
     while ((at += strlen(at) + 1) < end &&
            s->removed_count < MQTT_REMOVED_MAX) {
@@ -49,6 +52,7 @@ static void decode(struct mqtt_session *s)
 
 static void encode(const struct mqtt_session *s, struct buf *out)
 {
+    buf_append(out, s->secret, MQTT_SECRET);
     buf_append(out, s->client, strlen(s->client) + 1);
     for (size_t i = 0; i < s->topics->count; i++) {
         buf_append(out, s->topics->items[i], strlen(s->topics->items[i]) + 1);
@@ -67,11 +71,13 @@ void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
     bool known;
 
     *s = (struct mqtt_session){.topics = topics};
-    known = fs_read(path, FILE_MAX, &s->file, NULL) == 0 && s->file.len > 1 &&
+    known = fs_read(path, FILE_MAX, &s->file, NULL) == 0 &&
+            s->file.len > MQTT_SECRET + 1 &&
             s->file.data[s->file.len - 1] == '\0';
     if (known) {
         decode(s);
     } else {
+        rng_bytes(s->secret, MQTT_SECRET);
         s->client = default_client(is_new);
     }
     encode(s, &now);
@@ -85,14 +91,26 @@ void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
             s->client = default_client(false);
         }
     }
-    buf_free(&now);
+    buf_wipe(&now);
     free(path);
 }
 
 void mqtt_session_close(struct mqtt_session *s)
 {
     free(s->client);
-    buf_free(&s->file);
+    buf_wipe(&s->file);
+    mem_wipe(s->secret, MQTT_SECRET);
+}
+
+uint32_t mqtt_session_mask(const struct mqtt_session *s, const void *name,
+                           size_t len)
+{
+    uint8_t sum[PRIM_SHA256];
+    uint32_t mask;
+
+    prim_hmac(s->secret, MQTT_SECRET, name, len, sum);
+    memcpy(&mask, sum, sizeof mask);
+    return mask;
 }
 
 bool mqtt_session_unwanted(const struct mqtt_session *s, const char *topic,

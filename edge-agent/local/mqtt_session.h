@@ -2,7 +2,8 @@
  *
  * The broker keeps a session by its client identifier, with every subscription
  * that was ever made. So DATA/mqtt-session has the identifier, and the filters
- * that the agent has used (docs/DISK.md).
+ * that the agent has used (docs/DISK.md). It also has a secret, with which the
+ * names of messages hide their checksums.
  *
  * Threads: the agent's loop.
  */
@@ -11,15 +12,18 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 
 struct config_list;
 
+#define MQTT_SECRET 16
 #define MQTT_REMOVED_MAX 64 /* the latest ones are remembered */
 
 struct mqtt_session {
     const struct config_list *topics;
+    uint8_t secret[MQTT_SECRET];
     char *client; /* the default identifier */
     /* Filters of earlier starts that are no longer among @topics. */
     const char *removed[MQTT_REMOVED_MAX];
@@ -33,6 +37,11 @@ struct mqtt_session {
 void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
                        const struct config_list *topics);
 void mqtt_session_close(struct mqtt_session *s);
+
+/* Returns the number that is XORed with the checksum after @name. A checksum in
+ * the clear would reveal a short message to the store. */
+uint32_t mqtt_session_mask(const struct mqtt_session *s, const void *name,
+                           size_t len);
 
 /* Returns true if a message comes only because of a filter that was removed. */
 bool mqtt_session_unwanted(const struct mqtt_session *s, const char *topic,

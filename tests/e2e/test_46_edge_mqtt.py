@@ -15,6 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 import edge_gateway
+import edge_device
 import test_18_edge
 import util
 from server import free_port
@@ -103,6 +104,15 @@ def test_messages_become_objects(broker, make_agent):
         assert re.fullmatch(r"mqtt/sensors/7/temp/20\d{6}T\d{6}\.\d{3}Z-"
                             "[0-9a-f]{12}", key)
     assert a.status()["mqtt_refused"] == 0
+
+
+@pytest.mark.parametrize("quality", ["0", "1"])
+def test_a_key_tells_nothing_of_its_message(broker, make_agent, quality):
+    a = make_agent(broker.port)
+    broker.publish("sensors/door", ["open"] * 4, "-q", quality)
+    util.eventually(lambda: a.status()["mqtt_taken"] == 4)
+    sums = {key.rpartition("-")[2][4:12] for key in a.keys("inbox")}
+    assert len(sums) == 4 and f"{edge_device.crc32c(b'open'):08x}" not in sums
 
 
 def test_a_removed_topic_is_no_longer_collected(broker, make_agent):
