@@ -327,7 +327,7 @@ static void take_offer(struct sync *s, uint64_t offer, const struct release *r)
     struct err err = {{0}};
     int code = update_judge(&u->o, r, u->version, &err);
 
-    /* The kept update does not run if its file is damaged. */
+    /* The kept update does not run if it is damaged or was given up. */
     if (code == 0 && release_is_newer(kept, r->version)) {
         code = err_set(&err, ERR_DENIED, "the release is older than %s", kept);
     }

@@ -82,7 +82,7 @@ static const struct release *choose(struct launcher *l)
         return &l->state.next;
     }
     if (!release_is_newer(current->version, GODWIT_VERSION) ||
-        l->crashes >= LAUNCHER_STARTS_MAX) {
+        l->state.given_up || l->crashes >= LAUNCHER_STARTS_MAX) {
         return NULL;
     }
     if (check(l, current, &err) != 0) {
@@ -212,19 +212,30 @@ static void roll_back(struct launcher *l, int status)
     update_state_fail(l->o->data, &l->state, why.text);
 }
 
+static void give_up(struct launcher *l)
+{
+    struct update_state *s = &l->state;
+
+    s->given_up = true;
+    if (s->phase != UPDATE_NONE) { /* a later offer, which may be the repair */
+        (void)update_state_save(l->o->data, s, NULL);
+        return;
+    }
+    s->next = s->current;
+    update_state_fail(
+        l->o->data, s,
+        "rolled back: the update passed its trial, but then kept failing");
+}
+
 /* Counts a failure of the kept update. If it keeps failing it could never fetch
- * its own repair, so the installed agent takes over until the next start. */
+ * its own repair, so the installed agent takes over. */
 static void note_crash(struct launcher *l)
 {
     bool soon = clock_mono_ms() - l->started_ms < l->o->trial_ms;
 
     l->crashes = soon ? l->crashes + 1 : 1;
-    /* The state of a later offer must stay, because that may be the repair. */
-    if (l->crashes == LAUNCHER_STARTS_MAX && l->state.phase == UPDATE_NONE) {
-        l->state.next = l->state.current;
-        update_state_fail(
-            l->o->data, &l->state,
-            "rolled back: the update passed its trial, but then kept failing");
+    if (l->crashes == LAUNCHER_STARTS_MAX) {
+        give_up(l);
     }
     clock_sleep_ms(PAUSE_MS);
 }

@@ -14,7 +14,7 @@
  *
  * The launcher restarts a kept update that fails. After LAUNCHER_STARTS_MAX
  * failures in a row, each within the time of a trial, it runs the installed
- * agent, which can fetch a repair.
+ * agent, which can fetch a repair. Only a new trial runs that update again.
  *
  * Threads: call it before any other thread exists.
  */

@@ -138,6 +138,7 @@ static void take_state(const char *json, struct update_state *out)
             out->phase = (enum update_phase)i;
         }
     }
+    out->given_up = json_true(json, "given_up");
     out->offer = json_u64(json, "offer");
     out->starts = json_u64(json, "starts");
     snprintf(out->error, sizeof out->error, "%s", error);
@@ -177,6 +178,7 @@ int update_state_save(const char *data, const struct update_state *s,
 
     buf_char(&b, '{');
     put_release(&b, "current", &s->current);
+    buf_str(&b, s->given_up ? "\"given_up\":true," : "");
     put_release(&b, "next", &s->next);
     put_json_member(&b, "phase", phases[s->phase], false);
     put_json_u64(&b, "offer", s->offer, false);

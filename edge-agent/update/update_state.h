@@ -44,6 +44,7 @@ enum update_phase {
 
 struct update_state {
     struct release current; /* the last update that passed its trial */
+    bool given_up;          /* @current kept failing, and is not run again */
     struct release next;    /* the one that @phase refers to */
     enum update_phase phase;
     uint64_t offer;            /* the cluster's number for its offer of @next */

@@ -427,6 +427,10 @@ def test_a_kept_update_that_keeps_failing_gives_way(gateway, make_device, owner,
     device.start(wait=False)
     assert "kept failing" in error_of(device)
     assert device.text().count("starting an update") == 5
+    kill(device)
+    device.start()
+    assert device.text().count("starting an update") == 5
+    assert state_of(device)["phase"] == "failed"
 
 
 def test_an_agent_with_nothing_to_send_passes_its_trial(gateway, make_device, owner,
