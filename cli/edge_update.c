@@ -135,6 +135,22 @@ static void print_offer(const char *offer)
     free(key);
 }
 
+static void print_unreached(const char *json)
+{
+    uint64_t left = json_u64(json, "unreached");
+
+    for (const char *d = json_item(json, "unreached_devices", 0); d != NULL;
+         d = json_next(d), left--) {
+        char *name = json_text(d, "name"), *reason = json_text(d, "reason");
+        printf("%s cannot take the update: %s\n", name, reason);
+        free(name);
+        free(reason);
+    }
+    if (left > 0) {
+        printf("%llu more devices cannot take it\n", (unsigned long long)left);
+    }
+}
+
 static void print_offers(const struct edge_options *o, const char *json)
 {
     const char *offer = json_item(json, "updates", 0);
@@ -149,6 +165,7 @@ static void print_offers(const struct edge_options *o, const char *json)
         for (; offer != NULL; offer = json_next(offer)) {
             print_offer(offer);
         }
+        print_unreached(json);
     }
 }
 

@@ -2128,6 +2128,11 @@ components:
             type: object
             description: The counts are of devices that take updates for this processor
             required: [arch, version, bucket, key, share, devices, selected, updated, failed]
+        unreached: {type: integer, description: "Devices of the group that no offered release can reach"}
+        unreached_devices:
+          type: array
+          description: The first 20 of them
+          items: {type: object, required: [name, reason]}
     Report:
       type: object
       description: What a device says of itself; each minute while it is busy

@@ -35,7 +35,8 @@ struct err;
 #define RELEASE_PIECE_MAX (128U << 10) /* bytes per download request */
 
 /* The names of the supported processor architectures, followed by NULL. */
-extern const char *const release_archs[];
+#define RELEASE_ARCHS 3
+extern const char *const release_archs[RELEASE_ARCHS + 1];
 
 struct release {
     /* The version of the release, or "" if there is no release. */

@@ -17,27 +17,29 @@
 #include "store/store.h"
 
 #define PAGE 1000
+#define NAMED_MAX 20 /* fill a terminal */
 
 /* ---- showing ---- */
 
 /* Counts of the group's devices that take updates for the offer's processor. */
 struct progress {
-    const char *group;
     struct device_offer offer;
     uint64_t devices, selected, updated, failed;
 };
 
-static void count_device(struct progress *p, const struct meta_device *d)
+struct rollout {
+    const char *group;
+    struct progress offers[RELEASE_ARCHS];
+    size_t offer_count;
+    uint64_t unreached; /* devices that none of the offers can reach */
+    struct buf named;   /* the first of those, as JSON objects */
+};
+
+static void count_progress(struct progress *p, const struct meta_device *d)
 {
     const struct release *release = &p->offer.release;
-    char *version;
+    char *version = json_text(d->report, "version");
 
-    if (d->state != META_DEVICE_ENROLLED ||
-        !json_is(d->settings, "group", p->group) ||
-        !json_is(d->report, "arch", release->arch)) {
-        return;
-    }
-    version = json_text(d->report, "version");
     p->devices++;
     p->selected += release_is_in_share(d->name, p->offer.share);
     p->updated += !release_is_newer(release->version, version) &&
@@ -47,7 +49,39 @@ static void count_device(struct progress *p, const struct meta_device *d)
     free(version);
 }
 
-static int count_devices(struct meta *m, struct progress *p, struct err *err)
+static const char *why_unreached(const struct meta_device *d)
+{
+    size_t len;
+
+    if (d->report == NULL || json_find(d->report, "version", &len) == NULL) {
+        return "it has not reported yet";
+    }
+    return json_find(d->report, "arch", &len) == NULL
+               ? "it runs without --update-key"
+               : "no release is offered for its processor";
+}
+
+static void count_device(struct rollout *all, const struct meta_device *d)
+{
+    if (d->state != META_DEVICE_ENROLLED ||
+        !json_is(d->settings, "group", all->group)) {
+        return;
+    }
+    for (size_t i = 0; i < all->offer_count; i++) {
+        if (json_is(d->report, "arch", all->offers[i].offer.release.arch)) {
+            count_progress(&all->offers[i], d);
+            return;
+        }
+    }
+    if (all->unreached++ < NAMED_MAX) {
+        buf_str(&all->named, all->named.len > 0 ? ",{" : "{");
+        put_json_member(&all->named, "name", d->name, false);
+        put_json_member(&all->named, "reason", why_unreached(d), true);
+        buf_char(&all->named, '}');
+    }
+}
+
+static int count_devices(struct meta *m, struct rollout *all, struct err *err)
 {
     char after[META_DEVICE_MAX + 1] = "";
 
@@ -58,7 +92,7 @@ static int count_devices(struct meta *m, struct progress *p, struct err *err)
             return rc;
         }
         for (size_t i = 0; i < count; i++) {
-            count_device(p, &list[i]);
+            count_device(all, &list[i]);
             memcpy(after, list[i].name, sizeof after);
             meta_device_free(&list[i]);
         }
@@ -69,7 +103,7 @@ static int count_devices(struct meta *m, struct progress *p, struct err *err)
 
 static void put_progress(const struct progress *p, struct buf *b)
 {
-    buf_str(b, b->len > 0 ? ",{" : "{");
+    buf_char(b, '{');
     put_json_member(b, "arch", p->offer.release.arch, false);
     put_json_member(b, "version", p->offer.release.version, false);
     put_json_member(b, "bucket", p->offer.bucket, false);
@@ -82,10 +116,22 @@ static void put_progress(const struct progress *p, struct buf *b)
     buf_char(b, '}');
 }
 
+static void put_rollout(const struct rollout *all, struct buf *b)
+{
+    buf_str(b, "{\"updates\":[");
+    for (size_t i = 0; i < all->offer_count; i++) {
+        buf_str(b, i > 0 ? "," : "");
+        put_progress(&all->offers[i], b);
+    }
+    buf_printf(b, "],\"unreached\":%llu,\"unreached_devices\":[%s]}\n",
+               (unsigned long long)all->unreached,
+               all->named.len > 0 ? (const char *)all->named.data : "");
+}
+
 void admin_device_updates(struct request *r)
 {
     struct meta_device_group group = {.policy = NULL};
-    struct buf rows = {0};
+    struct rollout all = {.group = group.name};
     struct err err = {{0}};
     int rc = 0;
 
@@ -93,20 +139,22 @@ void admin_device_updates(struct request *r)
         !admin_device_group_find(r, request_param(r, "name"), &group)) {
         return;
     }
-    for (size_t i = 0; release_archs[i] != NULL && rc == 0; i++) {
-        struct progress p = {.group = group.name};
-        if (device_offer_read(group.defaults, release_archs[i], &p.offer)) {
-            rc = count_devices(r->store->meta, &p, &err);
-            put_progress(&p, &rows);
-            device_offer_free(&p.offer);
-        }
+    for (size_t i = 0; i < RELEASE_ARCHS; i++) {
+        all.offer_count +=
+            device_offer_read(group.defaults, release_archs[i],
+                              &all.offers[all.offer_count].offer);
+    }
+    if (all.offer_count > 0) {
+        rc = count_devices(r->store->meta, &all, &err);
     }
     if (admin_device_ok(r, rc, &err)) {
         reply_json(r);
-        buf_printf(&r->reply_body, "{\"updates\":[%s]}\n",
-                   rows.len > 0 ? (const char *)rows.data : "");
+        put_rollout(&all, &r->reply_body);
     }
-    buf_free(&rows);
+    for (size_t i = 0; i < all.offer_count; i++) {
+        device_offer_free(&all.offers[i].offer);
+    }
+    buf_free(&all.named);
     meta_device_group_free(&group);
 }
 

@@ -292,6 +292,23 @@ def test_only_the_share_gets_the_release_and_nothing_else(store, owner, tmp_path
         d.close()
 
 
+def test_devices_that_cannot_take_an_update_are_named(store, owner, tmp_path):
+    make_group(store, "mixed")
+    for name, report in (("able", {"version": "1", "arch": ARCH}),
+                         ("foreign", {"version": "1", "arch": FOREIGN}),
+                         ("keyless", {"version": "1"}), ("silent", None)):
+        d = edge_device.Device(store, name, "sensors", "--group", "mixed")
+        if report:
+            d.ask("POST", "report", json.dumps(report))
+        d.close()
+    shown, = offer(store, "mixed", owner.sign(compiled(tmp_path / "any", "return 0;"), "2"))
+    assert shown["devices"] == 1
+    assert edge(store, "update", "--group", "mixed").splitlines()[2:] == [
+        "foreign cannot take the update: no release is offered for its processor",
+        "keyless cannot take the update: it runs without --update-key",
+        "silent cannot take the update: it has not reported yet"]
+
+
 def test_wrong_commands_are_refused(store, owner, tmp_path):
     release = owner.sign(compiled(tmp_path / "any", "return 0;"), "2")
     make_group(store, "wrong")
