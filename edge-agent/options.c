@@ -169,7 +169,9 @@ const struct config_row agent_table[] = {
     {"report", CONFIG_DURATION, AT(report), "1m", EDGE_REPORT_MIN_MS,
      EDGE_REPORT_MAX_MS, "TIME",
      "Time between reports to the cluster while the agent accepts or delivers "
-     "objects."},
+     "objects. Only a few objects wait up to 8 minutes for their report, "
+     "unless "
+     "this is below a minute."},
     {"idle-report", CONFIG_DURATION, AT(idle_report), "6h", EDGE_REPORT_MIN_MS,
      EDGE_REPORT_MAX_MS, "TIME",
      "Time between reports while the agent is idle. An idle device learns of a "

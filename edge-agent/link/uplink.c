@@ -22,6 +22,7 @@
 #include "edge-agent/link/resolve.h"
 
 #define RUN (16U * 1024) /* bytes of one read or write: a TLS record */
+#define SMALL_BODY 1024  /* shares a TLS record and a packet with its head */
 #define PACE_MS 20
 /* Headers of TCP and IP: of a full packet and its acknowledgement, as a share
  * of its bytes; and of the small packets of an exchange and of a connection. */
@@ -744,6 +745,10 @@ void uplink_send(struct uplink *l, const struct uplink_request *r,
     buf_str(&l->head_out, "\r\n");
     l->body_out = r->body;
     l->body_out_len = r->body_len;
+    if (r->body_len > 0 && r->body_len <= SMALL_BODY) {
+        buf_append(&l->head_out, r->body, r->body_len);
+        l->body_out_len = 0;
+    }
     l->out_at = 0;
     l->again = false;
     l->done = done;

@@ -334,11 +334,7 @@ bool sync_batch_start(struct flight *f, uint8_t priority_min, uint64_t *large)
 {
     struct sync *s = f->sync;
     struct batch_writer *w = batch_writer_new();
-    struct uplink_request r = {
-        .method = "POST",
-        .path = "/-/edge/v1/batch",
-        .fields = "Content-Type: application/octet-stream\r\n"};
-
+    struct uplink_request r = {.method = "POST", .path = "/-/edge/v1/batch"};
     struct err err = {{0}};
 
     f->count = 0;

@@ -25,15 +25,27 @@ static const char json_type[] = "Content-Type: application/json\r\n";
 
 /* ---- reports ---- */
 
-/* Grows with everything that is worth a report. */
-static uint64_t count_events(struct sync *s)
+static struct sync_events count_events(struct sync *s)
 {
     struct spool_status st;
     const struct spool_cursor *c = &st.counters;
 
     spool_status(s->spool, &st);
-    return c->accepted_objects + c->delivered_objects + c->shed_objects +
-           c->damaged_objects + c->rejected_objects + s->aside.events;
+    return (struct sync_events){
+        .objects = c->accepted_objects + c->delivered_objects,
+        .troubles = c->shed_objects + c->damaged_objects + c->rejected_objects +
+                    s->aside.events};
+}
+
+static void look_for_news(struct sync *s, uint64_t now)
+{
+    const struct sync_events e = count_events(s);
+
+    report_plan_objects(&s->reports, e.objects - s->reported.objects, now);
+    if (e.troubles != s->reported.troubles ||
+        (s->has_news != NULL && s->has_news(s->arg))) {
+        report_plan_news(&s->reports, now);
+    }
 }
 
 static void put_report(struct sync *s, struct buf *b)
@@ -114,7 +126,7 @@ static void report(struct flight *f)
         .method = "POST", .path = "/-/edge/v1/report", .fields = json_type};
 
     report_plan_sent(&f->sync->reports, clock_elapsed_ms());
-    f->sync->reported_events = count_events(f->sync);
+    f->sync->reported = count_events(f->sync);
     buf_clear(&f->body);
     put_report(f->sync, &f->body);
     r.body = f->body.data;
@@ -310,9 +322,8 @@ bool sync_care_start(struct flight *f, bool busy)
     if (s->renew_ms <= now && renew(f)) {
         return true;
     }
-    if (!s->reports.news && (count_events(s) != s->reported_events ||
-                             (s->has_news != NULL && s->has_news(s->arg)))) {
-        report_plan_news(&s->reports, now);
+    if (!s->reports.news) {
+        look_for_news(s, now);
     }
     if (report_plan_due(&s->reports, busy) <= now) {
         report(f);

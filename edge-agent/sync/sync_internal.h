@@ -68,6 +68,11 @@ struct sync_aside {
     char why[SYNC_ERROR_MAX]; /* of the last refusal */
 };
 
+/* Sums of counters, which grow with everything that is worth a report. */
+struct sync_events {
+    uint64_t objects, troubles;
+};
+
 struct sync {
     struct loop *loop;
     struct intake *intake;
@@ -131,7 +136,7 @@ struct sync {
     uint64_t pause_until_ms;
     char error[SYNC_ERROR_MAX]; /* of the last exchange; "" */
     struct report_plan reports;
-    uint64_t reported_events; /* the sum of the counters in the last report */
+    struct sync_events reported; /* as of the last report */
     bool settings_due;
     uint64_t settings_ms,
         renew_ms; /* last asked; next look. clock_elapsed_ms */

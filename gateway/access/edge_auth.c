@@ -36,6 +36,11 @@ void edge_peer_free(struct edge_peer *p)
     free(p);
 }
 
+bool edge_peer_is_device(const struct edge_peer *p)
+{
+    return p != NULL && p->rc == 0;
+}
+
 /* ---- what a connection showed ---- */
 
 static gnutls_session_t session_of(const struct request *r)

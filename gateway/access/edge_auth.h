@@ -33,6 +33,8 @@ bool edge_authenticate(struct request *r);
  * the body is too long to take. Enrolment needs no device. */
 bool edge_judge(struct request *r);
 void edge_peer_free(struct edge_peer *p); /* NULL is nothing */
+/* Returns true if the connection showed a valid certificate of a device. */
+bool edge_peer_is_device(const struct edge_peer *p);
 
 /* Reads x-godwit-sequence, -floor and -mark of PutObject, DeleteObject and
  * CompleteMultipartUpload into @more, which is unchanged without them. Returns

@@ -403,7 +403,6 @@ static void answer(struct batch *b)
         return;
     }
     reply(r, 200);
-    reply_header(r, "Content-Type", "application/octet-stream");
     edge_reply_floor(r);
     if (conflict != NULL) {
         reply_header(r, EDGE_CONFLICT, "%llu",

@@ -155,6 +155,11 @@ unsigned gate_count(struct gate *g)
     return count;
 }
 
+bool gate_is_crowded(struct gate *g)
+{
+    return gate_count(g) > g->max / 2;
+}
+
 unsigned gate_endings(unsigned loops, unsigned long files)
 {
     unsigned long each = files / FILES_PARTS / FILES_PARTS / loops;

@@ -23,6 +23,8 @@ const char *gate_enter(struct gate *g, const struct sockaddr *peer,
                        unsigned beyond);
 void gate_leave(struct gate *g, const struct sockaddr *peer);
 unsigned gate_count(struct gate *g);
+/* Returns true if more than half of the connections are in use. */
+bool gate_is_crowded(struct gate *g);
 
 /* How many of @want connections a process that may open @files has room for:
  * drives and the catalogue need descriptors, too. */

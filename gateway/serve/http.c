@@ -236,8 +236,11 @@ static void add_headers(struct request *r, add_header add, void *arg)
         p += used;
         left -= used;
     }
-    add(arg, "x-amz-request-id", r->id);
-    add(arg, "Server", "Godwit");
+    /* A device may pay for each byte, and has no use for these. */
+    if (r->op != S3_OP_EdgeBatch || r->status != 200) {
+        add(arg, "x-amz-request-id", r->id);
+        add(arg, "Server", "Godwit");
+    }
     if (r->at == REQUEST_ENDING || atomic_load(&r->store->leaving)) {
         add(arg, "Connection", "close");
     }

@@ -33,6 +33,8 @@
 /* Operators get in when S3 has all connections that there may be. */
 #define ADMIN_BEYOND 16
 #define TELL_EVERY_MS 60000
+/* An agent closes its idle connection before this, after 90 s. */
+#define DEVICE_IDLE_MS 120000
 
 /* ---- accepting ---- */
 
@@ -389,17 +391,29 @@ static bool is_too_slow(const struct http_connection *conn, uint64_t now_us,
     return false;
 }
 
+/* A handshake costs a device six times as much traffic as a reading, so it may
+ * keep its connection, unless others could need the place. */
+static bool may_idle_longer(const struct http_connection *conn,
+                            const struct http *h)
+{
+    return conn->request == NULL && edge_peer_is_device(conn->peer) &&
+           !gate_is_crowded(h->gate);
+}
+
 /* Headers and idle connections have a deadline, bodies a rate. */
 static bool is_overdue(const struct http_connection *conn, uint64_t now_us,
-                       const struct server_options *o)
+                       const struct http *h)
 {
+    const struct server_options *o = h->gateway->store->options;
     const struct request *r = conn->request;
 
     if (r == NULL || r->at == REQUEST_LINE) {
         uint64_t since = r != NULL && r->start_us < conn->since_us
                              ? r->start_us
                              : conn->since_us;
-        return now_us - since > o->header_timeout_ms * 1000;
+        uint64_t waited_ms = (now_us - since) / 1000;
+        return waited_ms > o->header_timeout_ms &&
+               (waited_ms > DEVICE_IDLE_MS || !may_idle_longer(conn, h));
     }
     return (request_is_read(r) || r->at == REQUEST_SENDING) &&
            is_too_slow(conn, now_us, o);
@@ -419,13 +433,12 @@ static void cut(struct http_connection *conn)
 void http_on_tick(struct loop_timer *t)
 {
     struct http_loop *l = LIST_OF(t, struct http_loop, tick);
-    const struct server_options *o = l->http->gateway->store->options;
     uint64_t now = clock_mono_us();
 
     LIST_EACH_SAFE (node, &l->connections) {
         struct http_connection *conn =
             LIST_OF(node, struct http_connection, node);
-        if (is_overdue(conn, now, o) || is_gone(conn)) {
+        if (is_overdue(conn, now, l->http) || is_gone(conn)) {
             cut(conn);
         }
     }

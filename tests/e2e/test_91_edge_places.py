@@ -13,6 +13,7 @@ import threading
 
 import pytest
 
+import edge_device
 import test_26_edge_store
 import test_66_full_disk
 import util
@@ -33,6 +34,7 @@ class Relay(socketserver.BaseRequestHandler):
                 while data := (end := select.select(list(other), [], [])[0][0]
                                ).recv(65536):
                     count += len(data)
+                    self.server.carried += len(data)
                     self.server.answers += end is far and last is not far
                     last = end
                     other[end].sendall(data)
@@ -55,6 +57,7 @@ def relay(store):
         pytest.skip("this machine has no IPv6")
     with server:
         server.to, server.counts, server.answers = store.port, [], 0
+        server.carried = 0
         server.url = f"https://[::1]:{server.server_address[1]}"
         threading.Thread(target=server.serve_forever, args=(0.02,)).start()
         yield server
@@ -77,7 +80,53 @@ def test_an_idle_month_costs_less_than_a_megabyte_over_ipv6(make_device, relay):
     d.proper({"a": b"x"})
 
 
-def test_a_read_only_disk_is_delivered_from(make_disk, make_device):
+def test_a_reading_a_minute_costs_less_than_30_megabytes_a_month(make_device, relay):
+    d = make_device()
+    d.stop()
+    d.flags = ["--gateway", relay.url]
+    d.start()
+    util.eventually(lambda: relay.answers >= 4)  # handshake, report, settings
+
+    def cost(deed):
+        before, answers = relay.carried, relay.answers
+        deed()
+        util.eventually(lambda: relay.answers > answers and d.status()["objects"] == 0)
+        return relay.carried - before
+
+    # The first ones may share the line with the start's last requests.
+    reading = min(cost(lambda: d.give("temp/1", b'{"t":21.5}')) for _ in range(5))
+    report = cost(d.flush)
+    assert report > 0 and 30 * 24 * 60 * (reading + report / 8) < 30_000_000
+
+
+@pytest.mark.parametrize("connections, kept", [("100", True), ("3", False)])
+def test_a_device_keeps_its_idle_connection_unless_room_is_scarce(connections, kept):
+    with edge_device.tls_server(["--header-timeout", "2s"]) as s:
+        s.client().create_bucket(Bucket="sensors")
+        devices = [edge_device.Device(s, name, "sensors") for name in ("a", "b")]
+        s.stop()
+        s.flags += ["--connections", connections]
+        s.start()
+        for d in devices:
+            assert d.ask("GET", "settings")[0] == 200
+        stranger = devices[0].connect(certificate=False)
+        stranger.request("GET", "/-/ready")
+        stranger.getresponse().read()
+        assert stranger.sock.recv(1) == b""  # the server has closed it
+
+        def is_kept(d):
+            try:
+                return d.ask("GET", "settings")[0] == 200
+            except OSError:
+                return False
+
+        assert all([is_kept(d) for d in devices]) == kept
+        for d in devices:
+            d.close()
+
+
+@pytest.mark.parametrize("worn_out", [False, True])
+def test_a_read_only_disk_is_delivered_from(make_disk, make_device, tmp_path, worn_out):
     disk = make_disk(16)
     d = make_device()
     offline(d)

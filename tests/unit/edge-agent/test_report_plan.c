@@ -56,10 +56,49 @@ static void news_wait_for_the_end_of_a_delivery(void **state)
     assert_true(report_plan_due(&p, false) <= 100 * MINUTE);
 }
 
+/* Each object is accepted and delivered. */
+static unsigned reports_of_a_day(uint64_t every_ms, unsigned objects_a_minute)
+{
+    struct report_plan p = {.every_ms = every_ms, .idle_ms = 360 * MINUTE};
+    unsigned count = 0;
+
+    for (uint64_t now = 0; now < 24 * 60 * MINUTE; now += MINUTE) {
+        report_plan_objects(&p, p.events + 2 * objects_a_minute, now);
+        if (report_plan_due(&p, false) <= now) {
+            report_plan_sent(&p, now);
+            count++;
+        }
+    }
+    return count;
+}
+
+static void a_trickle_of_objects_is_told_less_often(void **state)
+{
+    (void)state;
+    assert_int_equal(reports_of_a_day(MINUTE, 1), 24 * 60 / 8);
+    assert_int_equal(reports_of_a_day(MINUTE, 17), 24 * 60);
+    assert_int_equal(reports_of_a_day(1000, 1), 24 * 60);
+    assert_int_equal(reports_of_a_day(60 * MINUTE, 1), 24);
+}
+
+static void the_end_of_a_trickle_is_told_soon(void **state)
+{
+    struct report_plan p = {.every_ms = MINUTE, .idle_ms = 360 * MINUTE};
+
+    (void)state;
+    report_plan_sent(&p, 0);
+    report_plan_objects(&p, 2, 2 * MINUTE);
+    assert_int_equal(report_plan_due(&p, false), 2 * MINUTE + REPORT_LULL_MS);
+    report_plan_news(&p, 2 * MINUTE);
+    assert_int_equal(report_plan_due(&p, false), MINUTE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reports_are_as_frequent_as_news),
+        cmocka_unit_test(a_trickle_of_objects_is_told_less_often),
+        cmocka_unit_test(the_end_of_a_trickle_is_told_soon),
         cmocka_unit_test(news_wait_for_the_end_of_a_delivery),
     };
 
