@@ -38,7 +38,8 @@ static int start_http(struct gateway *g, struct err *err)
 
     if (is_auto(g->store->options)) {
         rc = tls_auto_open(g->store, &g->tls, err);
-    } else if (g->store->options->tls_cert != NULL) {
+    }
+    if (rc == 0 && g->store->options->tls_cert != NULL) {
         rc = tls_files_open(g->store->options, &g->tls_files, err);
     }
     if (rc != 0) {

@@ -166,7 +166,7 @@ static int show(struct tls_auto *t, struct err *err)
     /* The CA goes along: who enrols knows it by its fingerprint only. */
     buf_append(&chain, id->https_cert.data, id->https_cert.len);
     buf_append(&chain, ca->pem.data, ca->pem.len);
-    rc = tls_cert_show(&chain, &id->https_key, err);
+    rc = tls_cert_show(TLS_CLUSTER, &chain, &id->https_key, err);
     buf_free(&chain);
     if (rc == 0) {
         t->from_s = info.not_before_s;
@@ -274,7 +274,7 @@ static uint64_t look(void *arg, bool asked)
                  err.text);
         t->told_ms = now_ms;
     }
-    return tls_cert_is_shown() ? AGAIN_MS : SOON_MS;
+    return tls_cert_is_shown(TLS_CLUSTER) ? AGAIN_MS : SOON_MS;
 }
 
 /* ---- life ---- */
@@ -351,7 +351,7 @@ int tls_auto_open(struct store *store, struct tls_auto **out, struct err *err)
 
 void tls_auto_start(struct tls_auto *t)
 {
-    tls_cert_keep(look, t);
+    tls_cert_keep(TLS_CLUSTER, look, t);
 }
 
 void tls_auto_free(struct tls_auto *t)

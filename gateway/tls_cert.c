@@ -13,9 +13,11 @@
 #include "base/err.h"
 #include "base/latch.h"
 #include "base/mem.h"
+#include "fleet/hello.h"
 
 #define CHAIN_MAX 16
 #define KEY_ID_MAX 64
+#define HOST_SIZE 256
 
 /* Handshakes under way may use a certificate that has been replaced, so all
  * stay until the end: they are few and small. */
@@ -23,19 +25,21 @@ struct shown {
     gnutls_pcert_st chain[CHAIN_MAX];
     unsigned count;
     gnutls_privkey_t key;
+    gnutls_x509_crt_t names; /* the first certificate once more */
     struct shown *older;
 };
 
-static _Atomic(struct shown *) current;
+static _Atomic(struct shown *) current[TLS_SOURCES];
 
-static struct {
+static struct keeper {
     uint64_t (*look)(void *arg, bool asked);
     void *arg;
     pthread_t thread;
     pthread_mutex_t mutex; /* guards all below */
     pthread_cond_t cond;
     bool running, stopping, asked;
-} keeper = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+} keepers[TLS_SOURCES] = {{.mutex = PTHREAD_MUTEX_INITIALIZER},
+                          {.mutex = PTHREAD_MUTEX_INITIALIZER}};
 
 /* ---- what is shown ---- */
 
@@ -46,6 +50,9 @@ static void shown_free(struct shown *s)
     }
     if (s->key != NULL) {
         gnutls_privkey_deinit(s->key);
+    }
+    if (s->names != NULL) {
+        gnutls_x509_crt_deinit(s->names);
     }
     free(s);
 }
@@ -73,6 +80,11 @@ static int import_chain(struct shown *s, const struct buf *pem, struct err *err)
         gnutls_x509_crt_deinit(list[i]);
     }
     gnutls_free(list);
+    if (rc == 0 && s->count > 0) {
+        gnutls_x509_crt_t first;
+        rc = gnutls_pcert_export_x509(&s->chain[0], &first);
+        s->names = rc == 0 ? first : NULL;
+    }
     if (rc < 0) {
         return err_set(err, ERR_BAD_INPUT, "not a certificate in PEM: %s",
                        gnutls_strerror(rc));
@@ -114,8 +126,8 @@ static bool is_pair(const struct shown *s)
     return same;
 }
 
-int tls_cert_show(const struct buf *chain, const struct buf *key,
-                  struct err *err)
+int tls_cert_show(enum tls_source source, const struct buf *chain,
+                  const struct buf *key, struct err *err)
 {
     struct shown *s = mem_alloc(sizeof *s);
     int rc = import_chain(s, chain, err);
@@ -131,14 +143,62 @@ int tls_cert_show(const struct buf *chain, const struct buf *key,
         shown_free(s);
         return rc;
     }
-    s->older = atomic_load(&current);
-    atomic_store(&current, s);
+    s->older = atomic_load(&current[source]);
+    atomic_store(&current[source], s);
     return 0;
 }
 
-bool tls_cert_is_shown(void)
+bool tls_cert_is_shown(enum tls_source source)
 {
-    return atomic_load(&current) != NULL;
+    return atomic_load(&current[source]) != NULL;
+}
+
+/* ---- to whom ---- */
+
+/* The session's choice stands in the pointer for a database of sessions, which
+ * we do not have: libmicrohttpd uses the ordinary one. */
+static char by_name, for_device;
+
+static int on_hello(gnutls_session_t session, unsigned type, unsigned when,
+                    unsigned incoming, const gnutls_datum_t *hello)
+{
+    (void)type;
+    (void)when;
+    (void)incoming;
+    gnutls_db_set_ptr(session, hello_is_agent(hello->data, hello->size)
+                                   ? &for_device
+                                   : &by_name);
+    return 0;
+}
+
+void tls_cert_choose(void *session)
+{
+    gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_CLIENT_HELLO,
+                                       GNUTLS_HOOK_PRE, on_hello);
+}
+
+static bool is_asked_for(gnutls_session_t session, const struct shown *s)
+{
+    char host[HOST_SIZE];
+    size_t len = sizeof host;
+    unsigned type;
+
+    return gnutls_server_name_get(session, host, &len, &type, 0) == 0 &&
+           gnutls_x509_crt_check_hostname(s->names, host) != 0;
+}
+
+static struct shown *choose(gnutls_session_t session)
+{
+    struct shown *own = atomic_load(&current[TLS_OPERATOR]);
+    const void *choice = gnutls_db_get_ptr(session);
+
+    if (own == NULL || choice == &for_device ||
+        (choice == &by_name && !is_asked_for(session, own))) {
+        return atomic_load(&current[TLS_CLUSTER]);
+    }
+    /* A browser is not to ask its user for a device's certificate. */
+    gnutls_certificate_server_set_request(session, GNUTLS_CERT_IGNORE);
+    return own;
 }
 
 static int retrieve(gnutls_session_t session, const gnutls_datum_t *names,
@@ -146,9 +206,8 @@ static int retrieve(gnutls_session_t session, const gnutls_datum_t *names,
                     int algorithm_count, gnutls_pcert_st **chain,
                     unsigned *chain_len, gnutls_privkey_t *key)
 {
-    struct shown *s = atomic_load(&current);
+    struct shown *s = choose(session);
 
-    (void)session;
     (void)names;
     (void)name_count;
     (void)algorithms;
@@ -171,78 +230,86 @@ void *tls_cert_callback(void)
 
 /* Wait until @ms have passed or somebody asks. Returns false if the thread is
  * to end. */
-static bool wait_ms(uint64_t ms, bool *asked)
+static bool wait_ms(struct keeper *k, uint64_t ms, bool *asked)
 {
     bool goes_on;
 
-    pthread_mutex_lock(&keeper.mutex);
-    if (!keeper.stopping && !keeper.asked) {
-        latch_cond_wait(&keeper.cond, &keeper.mutex, ms);
+    pthread_mutex_lock(&k->mutex);
+    if (!k->stopping && !k->asked) {
+        latch_cond_wait(&k->cond, &k->mutex, ms);
     }
-    goes_on = !keeper.stopping;
-    *asked = keeper.asked;
-    keeper.asked = false;
-    pthread_mutex_unlock(&keeper.mutex);
+    goes_on = !k->stopping;
+    *asked = k->asked;
+    k->asked = false;
+    pthread_mutex_unlock(&k->mutex);
     return goes_on;
 }
 
 static void *thread_main(void *arg)
 {
+    struct keeper *k = arg;
     uint64_t pause_ms = 0;
     bool asked;
 
-    (void)arg;
-    while (wait_ms(pause_ms, &asked)) {
-        pause_ms = keeper.look(keeper.arg, asked);
+    while (wait_ms(k, pause_ms, &asked)) {
+        pause_ms = k->look(k->arg, asked);
     }
     return NULL;
 }
 
-void tls_cert_keep(uint64_t (*look)(void *arg, bool asked), void *arg)
+void tls_cert_keep(enum tls_source source,
+                   uint64_t (*look)(void *arg, bool asked), void *arg)
 {
-    CHECK(!keeper.running);
-    latch_cond_init(&keeper.cond);
-    keeper.look = look;
-    keeper.arg = arg;
-    keeper.stopping = keeper.asked = false;
-    keeper.running = true;
-    CHECK(pthread_create(&keeper.thread, NULL, thread_main, NULL) == 0);
-    pthread_setname_np(keeper.thread, "tls");
+    struct keeper *k = &keepers[source];
+
+    CHECK(!k->running);
+    latch_cond_init(&k->cond);
+    k->look = look;
+    k->arg = arg;
+    k->stopping = k->asked = false;
+    k->running = true;
+    CHECK(pthread_create(&k->thread, NULL, thread_main, k) == 0);
+    pthread_setname_np(k->thread, "tls");
 }
 
-static void tell(bool *what)
+static void tell(struct keeper *k, bool *what)
 {
-    pthread_mutex_lock(&keeper.mutex);
-    if (keeper.running) {
+    pthread_mutex_lock(&k->mutex);
+    if (k->running) {
         *what = true;
-        pthread_cond_signal(&keeper.cond);
+        pthread_cond_signal(&k->cond);
     }
-    pthread_mutex_unlock(&keeper.mutex);
+    pthread_mutex_unlock(&k->mutex);
 }
 
 void tls_cert_look_now(void)
 {
-    tell(&keeper.asked);
+    for (struct keeper *k = keepers; k < keepers + TLS_SOURCES; k++) {
+        tell(k, &k->asked);
+    }
 }
 
 void tls_cert_leave(void)
 {
-    if (keeper.running) {
-        tell(&keeper.stopping);
-        pthread_join(keeper.thread, NULL);
-        pthread_cond_destroy(&keeper.cond);
-        keeper.running = false;
+    for (struct keeper *k = keepers; k < keepers + TLS_SOURCES; k++) {
+        if (k->running) {
+            tell(k, &k->stopping);
+            pthread_join(k->thread, NULL);
+            pthread_cond_destroy(&k->cond);
+            k->running = false;
+        }
     }
 }
 
 void tls_cert_close(void)
 {
-    struct shown *s = atomic_exchange(&current, NULL);
-
-    CHECK(!keeper.running);
-    while (s != NULL) {
-        struct shown *older = s->older;
-        shown_free(s);
-        s = older;
+    for (size_t i = 0; i < TLS_SOURCES; i++) {
+        struct shown *s = atomic_exchange(&current[i], NULL);
+        CHECK(!keepers[i].running);
+        while (s != NULL) {
+            struct shown *older = s->older;
+            shown_free(s);
+            s = older;
+        }
     }
 }

@@ -1,10 +1,13 @@
-/* tls_cert.h: the certificate that https shows, and the thread that keeps it
+/* tls_cert.h: the certificates that https shows, and the threads that keep them
  * fresh.
  *
- * There is one for the process, because GnuTLS hands no argument of ours to the
- * callback that asks for it. Certificates come from tls_auto.h, which makes
+ * They belong to the process, because GnuTLS hands no argument of ours to the
+ * callback that asks for one. Certificates come from tls_auto.h, which makes
  * them, or from tls_files.h, which reads them. A new one is shown to whoever
  * connects next; connections stay.
+ *
+ * With both, a client gets the operator's certificate if it asks for one of its
+ * names and is not a device (fleet/hello.h). All others get the cluster's.
  *
  * Threads: keep and close from one; the rest any.
  */
@@ -17,25 +20,31 @@
 struct buf;
 struct err;
 
+enum tls_source { TLS_CLUSTER, TLS_OPERATOR, TLS_SOURCES };
+
 /* Show the certificates of @chain (PEM; the server's, then those that sign it)
  * with their private key. ERR_BAD_INPUT says what is wrong with them, and what
  * was shown before stays. */
-int tls_cert_show(const struct buf *chain, const struct buf *key,
-                  struct err *err);
-/* Is there one to show? Without it no handshake succeeds. */
-bool tls_cert_is_shown(void);
+int tls_cert_show(enum tls_source source, const struct buf *chain,
+                  const struct buf *key, struct err *err);
+/* Is there one to show? Without any, no handshake succeeds. */
+bool tls_cert_is_shown(enum tls_source source);
 /* For MHD_OPTION_HTTPS_CERT_CALLBACK. */
 void *tls_cert_callback(void);
+/* Lets a new gnutls_session_t choose between both sources. Without this call it
+ * gets the only certificate that there is. */
+void tls_cert_choose(void *session);
 
 /* Let a thread call @look at once, and again each time that the milliseconds
  * which it returned have passed or somebody asked for it. @asked tells which.
  */
-void tls_cert_keep(uint64_t (*look)(void *arg, bool asked), void *arg);
-/* Have @look called now. Nothing happens when no thread keeps a certificate. */
+void tls_cert_keep(enum tls_source source,
+                   uint64_t (*look)(void *arg, bool asked), void *arg);
+/* Have each @look called now. */
 void tls_cert_look_now(void);
-/* End the thread. */
+/* End the threads. */
 void tls_cert_leave(void);
-/* Forget the certificate; the port must be closed. */
+/* Forget the certificates; the port must be closed. */
 void tls_cert_close(void);
 
 #endif

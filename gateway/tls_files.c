@@ -49,7 +49,8 @@ static int load(struct tls_files *f, bool *changed, struct err *err)
     digest_final(&d, digest);
     *changed = memcmp(digest, f->digest, sizeof digest) != 0;
     memcpy(f->digest, digest, sizeof digest);
-    if (rc == 0 && *changed && (rc = tls_cert_show(&cert, &key, err)) != 0) {
+    if (rc == 0 && *changed &&
+        (rc = tls_cert_show(TLS_OPERATOR, &cert, &key, err)) != 0) {
         rc = err_wrap(err, rc, "tls-cert %s, tls-key %s", f->cert, f->key);
     }
     buf_free(&cert);
@@ -110,7 +111,7 @@ static bool can_be_read_again(const char *path)
 void tls_files_start(struct tls_files *f)
 {
     if (can_be_read_again(f->cert) && can_be_read_again(f->key)) {
-        tls_cert_keep(look, f);
+        tls_cert_keep(TLS_OPERATOR, look, f);
     }
 }
 

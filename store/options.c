@@ -104,7 +104,8 @@ const struct config_row server_table[] = {
         "certificate."),
     ROW("tls-cert", STRING, tls_cert, NULL, 0, 0, "FILE",
         "Serve only HTTPS, with this certificate chain (PEM). Reloaded on "
-        "change and on SIGHUP."),
+        "change and on SIGHUP. With --tls auto, it is shown only to clients "
+        "that ask for one of its names, and never to devices."),
     ROW("tls-key", STRING, tls_key, NULL, 0, 0, "FILE",
         "Private key of --tls-cert (PEM)."),
     ROW("trusted-proxy", LIST, trusted_proxy, NULL, 0, 0, "CIDR",
@@ -276,11 +277,6 @@ int options_check(const struct server_options *o, struct err *err)
     if (!is_auto(o) && o->tls != NULL && strcmp(o->tls, "off") != 0) {
         return err_set(err, ERR_BAD_INPUT, "tls: %s is not off or auto",
                        o->tls);
-    }
-    if (is_auto(o) && o->tls_cert != NULL) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "tls: auto cannot be combined with tls-cert and tls-key");
     }
     if (!is_auto(o) && o->tls_name.count > 0) {
         return err_set(err, ERR_BAD_INPUT, "tls-name: requires --tls auto");

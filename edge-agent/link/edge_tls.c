@@ -26,6 +26,7 @@
 #include "crypto/pki.h"
 #include "crypto/prim.h"
 #include "edge-agent/link/cert_time.h"
+#include "fleet/hello.h"
 
 #define FILE_MAX ((size_t)1 << 20)
 #define WHY_MAX 160
@@ -105,17 +106,11 @@ static int parse_key(const struct buf *pem, mbedtls_pk_context *out,
 
 /* ---- trust ---- */
 
-static struct edge_tls_trust *trust_new(void)
+static const int cluster_suites[] = {HELLO_AGENT_SUITES, 0};
+static const int other_suites[] = {HELLO_OTHER_SUITES, 0};
+
+static struct edge_tls_trust *trust_new(const int *suites)
 {
-    static const int suites[] = {
-        MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
-        MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
-        MBEDTLS_TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
-        MBEDTLS_TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-        MBEDTLS_TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
-        MBEDTLS_TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
-        0,
-    };
     struct edge_tls_trust *t = mem_alloc(sizeof *t);
 
     mbedtls_ssl_config_init(&t->config);
@@ -141,7 +136,7 @@ int edge_tls_trust_new(const struct buf *ca, const struct buf *cert,
                        const struct buf *key, struct edge_tls_trust **out,
                        struct err *err)
 {
-    struct edge_tls_trust *t = trust_new();
+    struct edge_tls_trust *t = trust_new(cluster_suites);
     int code = parse_cert(ca, &t->ca, err);
 
     t->by_key = true;
@@ -211,7 +206,7 @@ static int read_key(const char *path, mbedtls_pk_context *out, struct err *err)
 int edge_tls_trust_file(const char *path, struct edge_tls_trust **out,
                         struct err *err)
 {
-    struct edge_tls_trust *t = trust_new();
+    struct edge_tls_trust *t = trust_new(other_suites);
     int code = read_certificates(path, &t->ca, err);
 
     if (code != 0) {
@@ -245,7 +240,7 @@ int edge_tls_trust_present(struct edge_tls_trust *t, const char *cert_path,
 
 struct edge_tls_trust *edge_tls_trust_anybody(void)
 {
-    struct edge_tls_trust *t = trust_new();
+    struct edge_tls_trust *t = trust_new(cluster_suites);
 
     t->anybody = true;
     mbedtls_ssl_conf_authmode(&t->config, MBEDTLS_SSL_VERIFY_OPTIONAL);

@@ -29,6 +29,7 @@
 #include "gateway/http/request.h"
 #include "gateway/serve/gate.h"
 #include "gateway/serve/http_internal.h"
+#include "gateway/tls_cert.h"
 
 /* Operators get in when S3 has all connections that there may be. */
 #define ADMIN_BEYOND 16
@@ -281,6 +282,10 @@ static void begin(struct http_loop *l, struct MHD_Connection *c,
         gnutls_transport_set_ptr2(
             session, (gnutls_transport_ptr_t)(intptr_t)conn->fd, conn);
         gnutls_transport_set_vec_push_function(session, push);
+        if (l->http->gateway->tls != NULL &&
+            l->http->gateway->tls_files != NULL) {
+            tls_cert_choose(session);
+        }
     }
     *socket_context = conn;
 }

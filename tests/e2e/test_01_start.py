@@ -76,7 +76,7 @@ def test_bad_flags_are_refused_with_the_flag_and_the_reason(tmp):
         (["--data", tmp, "--tls-cert", tmp + "/no.pem"], "tls"),
         (["--data", tmp, "--tls", "on"], "off or auto"),
         (["--data", tmp, "--tls", "auto", "--tls-cert", tmp + "/no.pem",
-          "--tls-key", tmp + "/no.pem"], "auto"),
+          "--tls-key", tmp + "/no.pem"], "no.pem"),
         (["--data", tmp, "--tls-name", "a.example"], "--tls auto"),
         (["--data", tmp, "--tls", "auto", "--tls-name", "a b"], "a b"),
         (["--data", tmp, "--region", ""], "region: is empty"),

@@ -1,0 +1,85 @@
+"""Goal: clients get the operator's certificate, while devices keep the cluster's.
+
+Method: a device enrols under the name localhost. Then the server gets a certificate for that name.
+"""
+import signal
+import socket
+import ssl
+
+import pytest
+
+import edge_agent
+import edge_device
+import util
+
+
+def issue(folder):
+    util.run(util.need("openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt",
+             "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=operator",
+             "-addext", "subjectAltName=DNS:localhost,DNS:*.example.org",
+             "-keyout", str(folder / "key.pem"), "-out", str(folder / "cert.pem"))
+
+
+def is_trusted(store, name, ca, version=ssl.TLSVersion.TLSv1_3):
+    context = ssl.create_default_context(cafile=str(ca))
+    context.maximum_version = version
+    with socket.create_connection(("127.0.0.1", store.port), 60) as plain:
+        try:
+            context.wrap_socket(plain, server_hostname=name).close()
+        except ssl.SSLCertVerificationError:
+            return False
+    return True
+
+
+@pytest.fixture
+def store():
+    with edge_device.tls_server(["--tls-name", "inside.test"]) as s:
+        edge_agent.versioned_bucket(s)
+        yield s
+
+
+def add_certificate(store, folder):
+    issue(folder)
+    store.stop()
+    store.flags += ["--tls-cert", str(folder / "cert.pem"), "--tls-key", str(folder / "key.pem")]
+    store.start()
+
+
+def test_clients_get_the_certificate_of_the_name_that_they_ask_for(store, tmp_path):
+    add_certificate(store, tmp_path)
+    for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
+        for name in "localhost", "photos.example.org":
+            assert is_trusted(store, name, tmp_path / "cert.pem", version)
+        for name in "inside.test", "127.0.0.1":
+            assert is_trusted(store, name, store.tls_ca, version)
+    issue(tmp_path)
+    store.process.send_signal(signal.SIGHUP)
+    util.eventually(lambda: is_trusted(store, "localhost", tmp_path / "cert.pem"))
+    assert is_trusted(store, "127.0.0.1", store.tls_ca)
+    util.run(edge_agent.GODWIT, "user", "ls", "--data", store.data)
+
+
+def test_devices_deliver_and_enrol_under_the_same_name(store, tmp_path):
+    url = f"https://localhost:{store.port}"
+    device = edge_agent.Device(tmp_path, store, "--gateway", url)
+    try:
+        add_certificate(store, tmp_path)
+        device.give("a", b"21.5")
+        device.flush()
+        device.proper({"a": b"21.5"})
+    finally:
+        device.kill()
+    out = edge_agent.enroll(tmp_path / "new", url,
+                            edge_device.enrolment_code(store, "new", "sensors"))
+    assert out.returncode == 0, out.stderr
+
+
+def test_an_agent_that_is_an_s3_client_gets_the_operators_certificate(store, tmp_path):
+    add_certificate(store, tmp_path)
+    agent = edge_agent.S3Agent(tmp_path, f"https://localhost:{store.port}", "sensors",
+                               store.credentials, "--s3-ca", str(tmp_path / "cert.pem"))
+    try:
+        agent.give("a", b"21.5")
+        agent.flush()
+    finally:
+        agent.kill()
