@@ -240,8 +240,8 @@ static int resolve(const char *listen, struct sockaddr_storage *out,
     rc = getaddrinfo(host[0] != '\0' ? host : NULL, colon + 1, &hints, &found);
     free(host);
     if (rc != 0) {
-        return err_set(err, ERR_BAD_INPUT, "listen: %s: %s", listen,
-                       gai_strerror(rc));
+        return err_set(err, rc == EAI_AGAIN ? ERR_UNAVAILABLE : ERR_BAD_INPUT,
+                       "listen: %s: %s", listen, gai_strerror(rc));
     }
     memcpy(out, found->ai_addr, found->ai_addrlen);
     *len = found->ai_addrlen;
