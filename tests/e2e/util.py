@@ -5,6 +5,7 @@ import hashlib
 import os
 import random
 import re
+import shutil
 import socket
 import subprocess
 import time
@@ -138,7 +139,7 @@ def need(program):
         path = os.path.join(folder, program)
         if os.access(path, os.X_OK):
             return path
-    return pytest.skip(f"{program} is not installed")
+    return shutil.which(program) or pytest.skip(f"{program} is not installed")
 
 
 def same_clock():
