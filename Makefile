@@ -216,7 +216,8 @@ JOBS = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 # tests/run.py runs unit tests, files of Python tests and the simulator from one
 # queue. One file, or one test: tests/run.py tests/e2e/test_13_tls.py -- -k name
 RUN_TESTS = GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/run.py
-.PHONY: unit unit-built portable e2e cluster sim test test-built
+.PHONY: unit unit-built portable e2e cluster sim
+.PHONY: test test-all test-rest units tools quick-built rest-built all-built
 unit: unit-built ## unit tests only
 	$(Q)$(RUN_TESTS) $(UNIT_BIN)
 
@@ -247,7 +248,7 @@ $(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(call link_arc
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
 # The simulator of the catalogue's log: real members on a network and disks that
-# are not. `make test` runs new seeds for SIM_SECONDS.
+# are not. `make test-all` runs new seeds for SIM_SECONDS.
 .PHONY: sim-breaks
 SIM_SECONDS ?= 120
 sim: $(B)/sim ## build the simulator, build/sim --help
@@ -258,17 +259,38 @@ $(B)/sim: $(call objs,tests/sim) $(call link_archives,meta)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(call link_libs,meta)
 
-test: deps ## install what is missing, build, run all tests
-	$(Q)$(MAKE) --no-print-directory $(JOBS) test-built
+PYTHON_TESTS := $(sort $(wildcard tests/e2e/test_*.py tests/cluster/test_*.py))
+QUICK_TESTS := $(shell grep '^tests/' tests/quick.txt)
 
-# Unit tests run under the sanitizers, in a build of their own.
-SANITIZED := $(if $(SAN),$(B),build-address-undefined)
-test-built: all $(SENDERS) $(B)/sim $(B)/tests/godwit-next
-	$(Q)$(MAKE) --no-print-directory SAN=$(or $(SAN),address$(comma)undefined) \
-	    CFLAGS="-O1 -g" B=$(SANITIZED) unit-built
+test: ## install what is missing, build, run the tests of every part: ten minutes
+	$(Q)packaging/deps.sh build unit test
+	$(Q)$(MAKE) --no-print-directory $(JOBS) quick-built
+
+test-all: deps ## all tests: also sanitizers, a browser, brokers, upgrades and the simulator
+	$(Q)$(MAKE) --no-print-directory $(JOBS) UNIT_SAN=$(or $(SAN),address$(comma)undefined) \
+	    all-built
+
+# What `make test` leaves out, for CI.
+test-rest: deps
+	$(Q)$(MAKE) --no-print-directory $(JOBS) rest-built
+
+# With UNIT_SAN the unit tests run under those sanitizers, in a build of their own.
+UNIT_SAN ?= $(SAN)
+UNIT_B = $(if $(filter-out $(SAN),$(UNIT_SAN)),build-$(subst $(comma),-,$(UNIT_SAN)),$(B))
+UNIT_TESTS = $(UNIT_BIN:$(B)/%=$(UNIT_B)/%)
+units: all
+	$(Q)$(MAKE) --no-print-directory SAN=$(UNIT_SAN) B=$(UNIT_B) \
+	    $(if $(UNIT_SAN),CFLAGS="-O1 -g" WERROR=) unit-built
+tools: all $(SENDERS) $(B)/sim $(B)/tests/godwit-next
+
+quick-built: units
+	$(Q)$(RUN_TESTS) $(UNIT_TESTS) $(QUICK_TESTS)
+rest-built: tools
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim \
-	    $(UNIT_BIN:$(B)/%=$(SANITIZED)/%) \
-	    $(sort $(wildcard tests/e2e/test_*.py tests/cluster/test_*.py))
+	    $(filter-out $(QUICK_TESTS),$(PYTHON_TESTS))
+all-built: tools
+	$(Q)$(MAKE) --no-print-directory units
+	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim $(UNIT_TESTS) $(PYTHON_TESTS)
 
 # Fuzzers: tests/fuzz/fuzz_<name>.c with libFuzzer, FUZZ_SECONDS each.
 FUZZ := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
@@ -295,12 +317,12 @@ package-test: package ## install, upgrade and purge the package in a fresh Debia
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit tests/package_edge.sh $(B)/godwit-edge_$(VERSION)_*.deb
 
 fresh-test: package ## run the manual's commands on fresh Debians, with systemd, podman and Kubernetes
-	$(Q)packaging/deps.sh test fresh
+	$(Q)packaging/deps.sh test more fresh
 	$(Q)$(SUDO) env PATH="$$PATH:/usr/sbin" $(PYTHON) -B -m pytest -p no:cacheprovider -v -rs tests/fresh
 
 .PHONY: fresh-test package-events package package-arm64 package-edge package-test
 .PHONY: deps deps-build run bench lint format layers cppcheck install install-completion clean help
-deps: ## install missing packages (Debian 12 or 13; root or sudo)
+deps: ## install what all tests and lint need (Debian or Ubuntu; root or sudo)
 	$(Q)packaging/deps.sh
 
 deps-build: ## of those only what building needs
@@ -319,7 +341,7 @@ demo: deps ## a cluster, a device, losses, retention and erasure: narrated, all 
 # Programs of bench/run.sh: bench/bench_<name>.c.
 BENCH_BIN := $(patsubst bench/%.c,$(B)/bench/%,$(sort $(wildcard bench/*.c))) \
              $(B)/bench/bench_seal_mbed
-test-built: $(BENCH_BIN) # so that they go on being built
+tools: $(BENCH_BIN) # so that they go on being built
 # Otherwise make deletes these files, and says so after the result of the tests.
 .SECONDARY: $(patsubst %.c,$(B)/%.o,$(wildcard bench/*.c))
 $(B)/bench/%: $(B)/bench/%.o $(call link_archives,cli)
@@ -346,7 +368,7 @@ C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] 
 # Warnings come when a file is compiled, so this has a folder of its own. Where
 # nothing was built yet, LINT_BUILD=build saves compiling all of it twice.
 LINT_BUILD ?= build-lint
-lint: deps-events ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.sh
+lint: deps ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.sh
 	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror B=$(LINT_BUILD) \
 	    $(patsubst %.c,$(LINT_BUILD)/%.o,$(filter-out bench/edge/%,$(filter %.c,$(C_FILES))))
 	$(Q)tests/lint.sh

@@ -22,7 +22,7 @@ With DAYS_AHEAD=3653 each test program and its children run ten years from now. 
 with a line such as CLOCK = "2026-12-22T00:00:00Z" always starts at that time instead,
 and one with CLOCK = "noon" at noon (UTC) of the day.
 With BELOW=10 programs that take 10 seconds or more by tests/costs.txt are left out.
-With COUNTS=FILE the two numbers are written there too.
+With COUNTS=FILE the two numbers are appended there too.
 """
 from __future__ import annotations
 
@@ -139,6 +139,7 @@ def environment(path: str, folder: str, **more: str) -> dict[str, str]:
     """The variables of a test program that may write to @folder."""
     env = dict(os.environ, TMPDIR=folder, **more)
     env.pop("DAYS_AHEAD", None)  # a runner that a test starts is ahead already
+    env.pop("COUNTS", None)
     when = start_time(path)
     if when is not None:
         env |= wall_clock.at_date(wall_clock.library(folder), when)
@@ -235,8 +236,8 @@ def cost(path: str, costs: dict[str, float]) -> float:
     return costs.get(short_name(path), float("inf") if is_long else 0)
 
 
-def show(result: Result) -> None:
-    print(f"{result.passed:5} passed {result.failed:3} failed "
+def show(result: Result, done: int, count: int) -> None:
+    print(f"[{done:3}/{count}] {result.passed:4} passed {result.failed:3} failed "
           f"{result.seconds:5.0f} s  {result.name}")
     if result.failed:
         print(result.output[-TAIL_BYTES:])
@@ -262,7 +263,7 @@ def summary(results: list[Result], seconds: float) -> bool:
     passed = sum(r.passed for r in results)
     failed = sum(r.failed for r in results)
     if "COUNTS" in os.environ:
-        with open(os.environ["COUNTS"], "w", encoding="utf-8") as file:
+        with open(os.environ["COUNTS"], "a", encoding="utf-8") as file:
             file.write(f"{passed} {failed}\n")
     print(f"{passed} passed, {failed} failed")
     return failed == 0
@@ -308,7 +309,7 @@ def main() -> int:
         for done in concurrent.futures.as_completed(
                 [pool.submit(run, path) for path in queue]):
             results.append(done.result())
-            show(results[-1])
+            show(results[-1], len(results), len(queue))
     if options.write_costs:
         write_costs(results)
     return 0 if summary(results, time.monotonic() - started) else 1

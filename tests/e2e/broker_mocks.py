@@ -1,4 +1,4 @@
-"""Stand-ins for Kafka and RabbitMQ, which are too heavy for `make test`.
+"""Stand-ins for Kafka and RabbitMQ, which are too heavy for `make test-all`.
 
 tests/soak/real_brokers.py tries the real ones.
 """

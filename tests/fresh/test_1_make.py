@@ -15,7 +15,7 @@ from documented import ROOT
 @pytest.fixture(scope="module")
 def tree():
     with debian.scratch() as path:
-        # `make test` builds the last release from the history.
+        # `make test-all` builds the last release from the history.
         debian.run(["git", "clone", "-q", "--no-hardlinks", ROOT, path])
         debian.run(["chown", "-R", f"{debian.UID}:{debian.UID}", path])
         yield path

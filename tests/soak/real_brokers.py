@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Events to the real Kafka and RabbitMQ, which are too heavy for `make test`.
+"""Events to the real Kafka and RabbitMQ, which are too heavy for `make test-all`.
 
     make soak-brokers
     tests/soak/real_brokers.py [--events 500] [kafka] [rabbitmq]
