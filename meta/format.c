@@ -81,6 +81,9 @@ uint32_t format_of_options(const struct command *c)
         command_is_away(c->content.p, c->content.len)) {
         format = META_FORMAT_AWAY;
     }
+    if (c->type == COMMAND_AWAY_CHANGE && c->state == META_AWAY_DAMAGE) {
+        format = META_FORMAT_DAMAGE;
+    }
     if (c->type == COMMAND_BUCKET_RECORD && c->number == META_CONFIG_POLICY) {
         format = META_FORMAT_ACCOUNTS;
     }

@@ -1,5 +1,5 @@
 /* GET /-/lost?bucket=B&prefix=P: versions that cannot be read, as too many of
- * their shards are gone, or a remote was found to have lost them.
+ * their shards are gone, or a remote was found to have lost or damaged them.
  *
  * A call looks for a few seconds and gives where the next goes on: "next" holds
  * its key and version, to be sent as &key= and &version=; null at the end.
@@ -12,11 +12,10 @@
 #include "base/json.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
-#include "meta/command/partition.h"
 #include "meta/meta.h"
-#include "meta/read/meta_away.h"
 #include "object/object_explain.h"
 #include "store/documents/version_id.h"
+#include "store/objects/away_loss.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -32,28 +31,23 @@ struct lost {
 
 /* ---- one version ---- */
 
-static int check_run(struct store *store, uint64_t body,
-                     const uint8_t *manifest, size_t len, bool *silent,
-                     struct err *err)
+static int check_run(struct store *store, const uint8_t *manifest, size_t len,
+                     bool *silent, struct err *err)
 {
-    struct meta_away_row *rows = NULL;
+    enum meta_away_loss loss = META_AWAY_INTACT;
     struct meta_away a;
-    size_t count = 0;
     int rc;
 
     if (!command_away_decode(manifest, len, &a) || !a.sealed ||
         a.copy.len > 0) {
         return object_check(store->objects, manifest, len, silent, err);
     }
-    rc = meta_away_rows(meta_partition(store->meta, partition_of_id(body)),
-                        a.place, a.id, 1, &rows, &count, err);
-    if (count > 0 && rows[0].missing &&
-        memcmp(rows[0].id, a.id, sizeof a.id) == 0) {
-        rc = err_set(err, ERR_CORRUPT,
-                     "the remote %s has lost the object's data", a.remote);
-    }
-    meta_away_rows_free(rows, count);
-    return rc;
+    rc = away_loss_get(store, &a, &loss, err);
+    return loss == META_AWAY_INTACT
+               ? rc
+               : err_set(err, ERR_CORRUPT,
+                         "the remote %s has %s the object's data", a.remote,
+                         loss == META_AWAY_MISSING ? "lost" : "damaged");
 }
 
 static int check_parts(struct store *store, const struct meta_object *o,
@@ -65,8 +59,8 @@ static int check_parts(struct store *store, const struct meta_object *o,
         struct meta_part part = {0};
         rc = meta_part_get(store->meta, o->body, n, &part, err);
         if (rc == 0 && part.manifest != NULL) {
-            rc = check_run(store, o->body, part.manifest, part.manifest_len,
-                           silent, err);
+            rc =
+                check_run(store, part.manifest, part.manifest_len, silent, err);
             rc = rc == 0 ? 0 : err_wrap(err, rc, "part %u", part.number);
         }
         meta_part_free(&part);
@@ -108,7 +102,7 @@ static int look(struct lost *l, const struct meta_list_entry *e,
     if (rc == 0 && o.parts > 0) {
         rc = check_parts(store, &o, &silent, err);
     } else if (rc == 0 && o.manifest != NULL) {
-        rc = check_run(store, o.body, o.manifest, o.manifest_len, &silent, err);
+        rc = check_run(store, o.manifest, o.manifest_len, &silent, err);
     }
     meta_object_free(&o);
     if (rc == ERR_UNAVAILABLE || rc == ERR_CORRUPT) {

@@ -15,6 +15,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
+#include "store/objects/away_put.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 
@@ -99,6 +100,9 @@ static void put_remote(struct request *r, struct meta_remote *remote,
     remote->secret_len = sealed.len;
     if (rc == 0) {
         rc = remote_try(r->store, remote, &kind, &err);
+    }
+    if (rc == 0) {
+        rc = away_try_address(r->store, remote, &err);
     }
     if (rc != 0) {
         reply_error(r, S3_InvalidArgument, "%s: %s", remote->name, err.text);

@@ -16,7 +16,7 @@ struct away_row {
     bool there;
     enum meta_away_state state;
     uint64_t refs;
-    bool missing;
+    enum meta_away_loss loss;
 };
 
 /* The key of a row. */
@@ -52,7 +52,7 @@ static int read_row(struct step *s, const struct away_name *n,
     if (rc == 0 && r->there) {
         r->state = (enum meta_away_state)column_u64(q, 0);
         r->refs = column_u64(q, 1);
-        r->missing = column_u64(q, 2) != 0;
+        r->loss = (enum meta_away_loss)column_u64(q, 2);
     }
     meta_db_done(s->db, STMT_AWAY_GET);
     return rc;
@@ -81,14 +81,15 @@ static int write_row(struct step *s, const struct away_name *n,
 
     bind_u64(q, 3, r->state);
     bind_u64(q, 4, r->refs);
-    bind_u64(q, 5, r->missing);
+    bind_u64(q, 5, r->loss);
     if (old->refs > 0 && r->refs == 0) {
         bind_u64(q, 6, apply_released_ms(s));
     }
     rc = step_run(s, STMT_AWAY_SET, q);
     return rc == 0 ? add_counts(s, &n->place, 0, 0,
                                 (r->refs == 0) - (old->refs == 0),
-                                r->missing - old->missing)
+                                (r->loss != META_AWAY_INTACT) -
+                                    (old->loss != META_AWAY_INTACT))
                    : rc;
 }
 
@@ -148,7 +149,7 @@ static int refer(struct step *s, const struct away_name *n, int more)
     r.state = r.refs > 0  ? META_AWAY_USED
               : s->erases ? META_AWAY_DOOMED
                           : META_AWAY_RELEASED;
-    r.missing = old.missing && r.refs > 0;
+    r.loss = r.refs > 0 ? old.loss : META_AWAY_INTACT;
     return write_row(s, n, &old, &r);
 }
 
@@ -234,6 +235,18 @@ int apply_away_begin(struct step *s)
     return rc == 0 ? add_counts(s, &n.place, 0, 0, 1, 0) : rc;
 }
 
+/* Damaged bytes that go missing may come back as damaged as they were. */
+static enum meta_away_loss loss_after(enum meta_away_loss old,
+                                      enum meta_away_change change)
+{
+    if (change == META_AWAY_FIND) {
+        return META_AWAY_INTACT;
+    }
+    return change == META_AWAY_DAMAGE || old == META_AWAY_DAMAGED
+               ? META_AWAY_DAMAGED
+               : META_AWAY_MISSING;
+}
+
 static int change_row(struct step *s, const struct away_name *n)
 {
     enum meta_away_change change = (enum meta_away_change)s->c->state;
@@ -251,7 +264,7 @@ static int change_row(struct step *s, const struct away_name *n)
     if (change == META_AWAY_DOOM && old.state != META_AWAY_USED) {
         r.state = META_AWAY_DOOMED;
     } else if (change >= META_AWAY_MISS && old.state == META_AWAY_USED) {
-        r.missing = change == META_AWAY_MISS;
+        r.loss = loss_after(old.loss, change);
     } else {
         return 0;
     }

@@ -216,7 +216,7 @@ static void decode_change(struct decoder *d, struct command *c)
     c->name = decode_text(d, "place", 1, META_AWAY_PLACE_MAX, false);
     decode_note(d, "change");
     c->state = get_u8(&d->r);
-    if (c->state < META_AWAY_DOOM || c->state > META_AWAY_FIND) {
+    if (c->state < META_AWAY_DOOM || c->state > META_AWAY_DAMAGE) {
         wire_fail(&d->r);
     }
     c->value = decode_blob(d, "ids", META_AWAY_BATCH_MAX * META_AWAY_ID);

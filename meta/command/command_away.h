@@ -29,7 +29,8 @@
 #include "meta/command/command.h"
 #include "meta/command/command_link.h"
 
-#define META_FORMAT_AWAY 8 /* the program's format (format.h) */
+#define META_FORMAT_AWAY 8   /* the program's format (format.h) */
+#define META_FORMAT_DAMAGE 9 /* for META_AWAY_DAMAGE */
 
 #define META_AWAY_ID 16
 #define META_AWAY_PLACE_MAX 127
@@ -111,6 +112,14 @@ enum meta_away_state {
     META_AWAY_DOOMED, /* to be deleted now */
 };
 
+/* What is known to be wrong with bytes in the state USED. The table "away"
+ * stores these values. */
+enum meta_away_loss {
+    META_AWAY_INTACT,
+    META_AWAY_MISSING,
+    META_AWAY_DAMAGED, /* only a read can tell when they are right again */
+};
+
 /* Adds a row to the table "away" before encrypted bytes are uploaded to a
  * remote store. @a must not contain the data key. Propose the command to the
  * partition that holds the object. Fails with ERR_EXISTS if these bytes already
@@ -131,9 +140,12 @@ enum meta_away_change {
     /* Records that the remote store has lost the data. The row must be in the
      * state USED. */
     META_AWAY_MISS,
-    /* Undoes META_AWAY_MISS, because the data was found in the remote store
-     * again. */
+    /* Undoes META_AWAY_MISS and META_AWAY_DAMAGE, because the data was found in
+     * the remote store again. */
     META_AWAY_FIND,
+    /* Records that the remote store has returned other bytes. The row must be
+     * in the state USED. */
+    META_AWAY_DAMAGE,
 };
 /* Applies @change to @count rows of the table "away". @ids holds their ids, of
  * META_AWAY_ID bytes each. Propose the command to the partition that holds

@@ -79,7 +79,7 @@ static void away_row(sqlite3_stmt *s, void *row)
         memcpy(r->id, sqlite3_column_blob(s, 0), META_AWAY_ID);
     }
     r->state = (enum meta_away_state)column_u64(s, 1);
-    r->missing = column_u64(s, 2) != 0;
+    r->loss = (enum meta_away_loss)column_u64(s, 2);
     r->manifest = meta_column_bytes(s, 3, &r->manifest_len);
 }
 

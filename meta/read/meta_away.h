@@ -31,7 +31,7 @@ struct meta_away_count {
      * they are waiting to be deleted. */
     uint64_t unused;
     /* The number of objects and parts that this store uploaded to a remote
-     * store, and that the remote store has since lost. */
+     * store, and that the remote store has since lost or damaged. */
     uint64_t missing;
 };
 /* Gets the counts of remotely stored data, summed over all partitions. @place
@@ -49,7 +49,7 @@ int meta_body_is_away(struct meta *m, uint64_t body, bool *away,
 struct meta_away_row {
     uint8_t id[META_AWAY_ID];
     enum meta_away_state state;
-    bool missing;
+    enum meta_away_loss loss;
     uint8_t *manifest; /* without its data key */
     size_t manifest_len;
 };

@@ -604,7 +604,7 @@ static const struct {
     {"wrong totals for the data in remote stores:",
      "SELECT total(runs) AS runs, total(unused) AS unused FROM away_count"
      " HAVING total(unused) <> (SELECT count(*) FROM away WHERE refs = 0)"
-     " OR total(missing) <> (SELECT total(missing) FROM away)"
+     " OR total(missing) <> (SELECT total(missing <> 0) FROM away)"
      " OR total(runs) <> (SELECT count(*) FROM " MANIFESTS
      " WHERE " META_SQL_IS_AWAY ")"},
     {"wrong count of changes that await replication:",

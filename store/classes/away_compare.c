@@ -13,10 +13,13 @@
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/read/meta_away.h"
+#include "meta/read/meta_manifests.h"
 #include "store/classes/away_sweep.h"
 #include "store/jobs/job.h"
 #include "store/jobs/timekeeper.h"
+#include "store/objects/away.h"
 #include "store/objects/away_get.h"
+#include "store/objects/away_loss.h"
 #include "store/objects/away_put.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/sse.h"
@@ -35,6 +38,7 @@ struct comparison {
     uint64_t old_ms; /* unknown pieces count only if they are older than this */
     uint64_t unknown; /* such pieces that were left alone */
     uint64_t lost;    /* runs that were newly found to be missing */
+    uint64_t damaged; /* runs that are known to be damaged, and look whole */
 
     /* Of one partition: */
     struct meta *one;
@@ -160,7 +164,7 @@ static int compare_row(struct comparison *c, const struct meta_away_row *row,
 {
     struct meta_away a;
     uint64_t good = 0;
-    bool whole;
+    bool whole, missing = row->loss == META_AWAY_MISSING;
     int rc = 0;
 
     if (!command_away_decode(row->manifest, row->manifest_len, &a)) {
@@ -177,17 +181,18 @@ static int compare_row(struct comparison *c, const struct meta_away_row *row,
         rc = rc == 0 ? next_piece(c, err) : rc;
     }
     whole = good == away_pieces(&a);
-    if (rc != 0 || row->state != META_AWAY_USED || whole != row->missing) {
+    c->damaged += whole && row->loss == META_AWAY_DAMAGED;
+    if (rc != 0 || row->state != META_AWAY_USED ||
+        row->loss == META_AWAY_DAMAGED || whole != missing) {
         return rc;
     }
     rc = ask_for(c, &a, &whole, err);
-    if (rc != 0 || whole != row->missing) {
+    if (rc != 0 || whole != missing) {
         return rc;
     }
     c->lost += !whole;
-    return away_change(c->one, c->class->name,
-                       whole ? META_AWAY_FIND : META_AWAY_MISS, row->id, 1,
-                       err);
+    return away_loss_set(c->store, &a,
+                         whole ? META_AWAY_INTACT : META_AWAY_MISSING, err);
 }
 
 static int compare_partition(struct comparison *c, struct err *err)
@@ -218,11 +223,45 @@ static int compare_partition(struct comparison *c, struct err *err)
     return rc;
 }
 
+/* ---- damaged bytes ---- */
+
+static bool goes_on(void *job, uint64_t bytes)
+{
+    (void)bytes;
+    return job_goes_on(job);
+}
+
+/* Whatever fails here leaves the bytes recorded as damaged. */
+static bool read_if_damaged(void *arg, const void *manifest, size_t len)
+{
+    const struct comparison *c = arg;
+    const struct away_pace pace = {goes_on, c->job};
+    enum meta_away_loss loss;
+    struct err err = {{0}};
+    struct meta_away a;
+    int rc;
+
+    if (!command_away_decode(manifest, len, &a) || !a.sealed ||
+        strcmp(a.place, c->class->name) != 0 ||
+        away_loss_get(c->store, &a, &loss, NULL) != 0 ||
+        loss != META_AWAY_DAMAGED) {
+        return job_goes_on(c->job);
+    }
+    rc = away_get_check(c->store, &a, 0, a.bytes, &pace, &err);
+    rc = rc == 0 ? away_loss_set(c->store, &a, META_AWAY_INTACT, &err) : rc;
+    if (rc != 0 && rc != ERR_CORRUPT && rc != ERR_CLOSED) {
+        log_line(LOG_WARN, "could not check damaged data at a remote", "class",
+                 a.place, "err", err.text, NULL);
+    }
+    return job_goes_on(c->job);
+}
+
 int away_compare(struct store *store, struct job *job,
                  const struct storage_class *c, struct err *err)
 {
     uint64_t age_ms = store->options->orphan_age_ms;
     uint64_t now_ms = timekeeper_now_ms(store), lost = 0, unknown = 0;
+    uint64_t damaged = 0;
     struct s3_client *client = NULL;
     char task[JOB_TASK_MAX];
     int rc = away_client_get(store, c->remote, &client, err);
@@ -240,11 +279,16 @@ int away_compare(struct store *store, struct job *job,
                                .prefix = away_prefix(c, i)};
         rc = compare_partition(&k, err);
         lost += k.lost;
+        damaged += k.damaged;
         unknown += k.unknown;
         s3_page_free(&k.page);
         free(k.prefix);
     }
     away_client_put(store, client);
+    if (rc == 0 && damaged > 0) { /* only the manifests have the data keys */
+        struct comparison k = {.store = store, .job = job, .class = c};
+        rc = meta_scan_manifests(store->meta, read_if_damaged, &k, err);
+    }
     if (unknown > 0) {
         log_errf(LOG_WARN,
                  "a remote store has data that is not in the catalogue",

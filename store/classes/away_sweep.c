@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/alarm.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -13,6 +12,7 @@
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/objects/away_get.h"
+#include "store/objects/away_loss.h"
 #include "store/objects/away_put.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/storage_class.h"
@@ -210,23 +210,6 @@ static void sweep_class(struct sweep *s, const struct storage_class *c,
     }
 }
 
-static void show_missing(uint64_t count)
-{
-    static const struct alarm_kind alarm = {
-        "class-data-missing",
-        "A remote store has lost data of a storage class.",
-        "godwit class ls names the class, and godwit explain --lost the "
-        "objects. Put the data back and run godwit class check, or delete "
-        "those objects."};
-
-    if (count > 0) {
-        alarm_raise(&alarm, 0, "Objects and parts that are missing: %llu.",
-                    (unsigned long long)count);
-    } else {
-        alarm_clear(&alarm, 0);
-    }
-}
-
 static uint64_t sweep_round(void *state)
 {
     struct sweep *s = state;
@@ -234,6 +217,7 @@ static uint64_t sweep_round(void *state)
     struct meta_away_count count;
     struct classes all = {0};
 
+    away_loss_show(s->store); /* first, because a comparison can take hours */
     if (store_leads(s->store) && store_may_delete(s->store, NULL) &&
         classes_read(s->store, true, &all, NULL) == 0) {
         for (size_t i = 0; i < all.count && job_goes_on(s->job); i++) {
@@ -247,7 +231,6 @@ static uint64_t sweep_round(void *state)
         metric_set(s->bytes, (int64_t)count.bytes);
         metric_set(s->missing, (int64_t)count.missing);
         metric_set(s->to_delete, (int64_t)count.unused);
-        show_missing(count.missing);
     }
     return interval < ROUND_MS ? interval : ROUND_MS;
 }
@@ -261,8 +244,8 @@ static void *sweep_open(void *arg, struct job *job)
     s->bytes = metric_gauge("godwit_away_bytes", NULL,
                             "Bytes of objects that are stored at remotes.");
     s->missing = metric_gauge("godwit_away_missing", NULL,
-                              "Objects and parts that are missing from the "
-                              "remote store they were moved to.");
+                              "Objects and parts that are missing or damaged "
+                              "in the remote store they were moved to.");
     s->to_delete =
         metric_gauge("godwit_away_to_delete", NULL,
                      "Objects and parts at remotes that no version refers to.");

@@ -23,9 +23,10 @@ int away_doom(struct store *store, const char *place,
               enum meta_away_state state, uint64_t before_ms, struct err *err);
 
 /* Lists the bucket of the remote class @c. It records which bytes the remote
- * has lost or has again, and looks for old pieces that the catalogue does not
- * know; it deletes them if an operator has asked for this comparison. Returns
- * ERR_CLOSED if @job is stopped. It is in away_compare.c. */
+ * has lost or has again, reads those again that are known to be damaged, and
+ * looks for old pieces that the catalogue does not know; it deletes them if an
+ * operator has asked for this comparison. Returns ERR_CLOSED if @job is
+ * stopped. It is in away_compare.c. */
 int away_compare(struct store *store, struct job *job,
                  const struct storage_class *c, struct err *err);
 

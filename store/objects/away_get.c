@@ -13,6 +13,8 @@
 #include "client/s3_client.h"
 #include "object/object_bytes.h"
 #include "store/keys/master_keys.h"
+#include "store/objects/away.h"
+#include "store/objects/away_loss.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/sse.h"
 #include "store/objects/storage_class.h"
@@ -38,6 +40,7 @@ struct away_get {
     size_t window_bytes;        /* for the next request */
     struct object_bytes window; /* fetched and checked */
     size_t window_at;           /* the next byte to return */
+    bool absent; /* the last request found no such key or bucket */
 };
 
 /* ---- pieces ---- */
@@ -149,6 +152,7 @@ static int fetch(struct fetch *f, struct err *err)
     if (g->a.sealed && g->reader != AWAY_FOR_STORE) {
         away_spend(g->store, g->a.place, g->window.len);
     }
+    g->absent = rc == ERR_NO_KEY || rc == ERR_NO_BUCKET;
     return rc == 0 ? 0 : meaning_of(rc, err);
 }
 
@@ -285,6 +289,18 @@ static int fill(struct away_get *g, struct err *err)
     return 0;
 }
 
+static void record_loss(const struct away_get *g)
+{
+    struct err err = {{0}};
+
+    if (away_loss_set(g->store, &g->a,
+                      g->absent ? META_AWAY_MISSING : META_AWAY_DAMAGED,
+                      &err) != 0) {
+        log_line(LOG_WARN, "could not record a loss at a remote", "class",
+                 g->a.place, "err", err.text, NULL);
+    }
+}
+
 /* A client learns what went wrong, and the operator learns where. */
 static int report(const struct away_get *g, int rc, const struct err *why,
                   struct err *err)
@@ -375,6 +391,9 @@ int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
     }
     if (g->window_at == g->window.len && g->left > 0) {
         int rc = fill(g, &why);
+        if (rc == ERR_CORRUPT && g->a.sealed) {
+            record_loss(g);
+        }
         if (rc != 0) {
             return report(g, rc, &why, err);
         }
@@ -390,6 +409,28 @@ int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
     out->len = n;
     g->window_at += n;
     return 0;
+}
+
+int away_get_check(struct store *store, const struct meta_away *a,
+                   uint64_t offset, uint64_t length,
+                   const struct away_pace *pace, struct err *err)
+{
+    struct away_get *g = NULL;
+    int rc = away_get_open(store, a, offset, length, AWAY_FOR_STORE, &g, err);
+
+    while (rc == 0 && length > 0) {
+        struct object_bytes b;
+        rc = away_get_take(g, WINDOW_MIN, &b, err);
+        if (rc == 0) {
+            length -= b.len;
+            if (pace != NULL && !pace->moved(pace->arg, b.len)) {
+                rc = err_set(err, ERR_CLOSED, "the transfer was stopped");
+            }
+            object_bytes_free(store->objects, &b);
+        }
+    }
+    away_get_close(g);
+    return rc;
 }
 
 const struct meta_away *away_get_place(const struct away_get *g)

@@ -8,7 +8,7 @@
  * through the whole run and checked before any of their bytes is returned. They
  * are stored in pieces, each of them one object at the remote.
  *
- * Threads: one at a time. Only away_get_take blocks.
+ * Threads: one at a time. Only away_get_take and away_get_check block.
  */
 #ifndef GODWIT_STORE_AWAY_GET_H
 #define GODWIT_STORE_AWAY_GET_H
@@ -20,6 +20,7 @@
 #include "meta/command/command_away.h"
 
 struct away_get;
+struct away_pace;
 struct err;
 struct object_bytes;
 struct store;
@@ -40,11 +41,19 @@ int away_get_open(struct store *store, const struct meta_away *a,
 /* Returns up to @max of the next bytes; none means the end. Errors: ERR_CORRUPT
  * if the remote has lost the bytes or has other ones; ERR_LOCKED if it has
  * archived them; ERR_UNAVAILABLE if it does not answer or refuses; ERR_LIMIT if
- * the class's limit for reads is reached. */
+ * the class's limit for reads is reached. A loss of sealed bytes is recorded
+ * (away_loss.h). */
 int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
                   struct err *err);
 const struct meta_away *away_get_place(const struct away_get *g);
 void away_get_close(struct away_get *g); /* accepts NULL */
+
+/* Reads a range only to check it. @pace may be NULL. Returns ERR_CLOSED if
+ * @pace stops it, and otherwise the errors of away_get_open and away_get_take.
+ */
+int away_get_check(struct store *store, const struct meta_away *a,
+                   uint64_t offset, uint64_t length,
+                   const struct away_pace *pace, struct err *err);
 
 /* ---- the pieces of sealed bytes; pure functions ---- */
 

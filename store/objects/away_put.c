@@ -10,7 +10,9 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
+#include "meta/read/meta_link.h"
 #include "store/keys/master_keys.h"
+#include "store/keys/remote.h"
 #include "store/objects/away.h"
 #include "store/objects/away_get.h"
 #include "store/objects/away_remote.h"
@@ -20,9 +22,13 @@
 #include "store/store.h"
 
 #define TAKE_BYTES ((size_t)1 << 20)
+#define TRY_MS 5000      /* an operator waits for the answer */
 #define VERSIONS_MAX 100 /* of one key; a piece is uploaded only once */
 /* Long enough for the transition job to come back to it, even after a stop. */
 #define THAW "<RestoreRequest><Days>3</Days></RestoreRequest>"
+/* Intelligent-Tiering moves the object itself back, and refuses Days. Source:
+ * AWS S3 User Guide, "Restoring an archived object". */
+#define THAW_TIER "<RestoreRequest></RestoreRequest>"
 
 char *away_prefix(const struct storage_class *c, unsigned partition)
 {
@@ -153,25 +159,31 @@ static int make_key(struct upload *u, struct err *err)
 /* Every segment has a tag, so a piece that decrypts is what was sent. */
 static int read_back(const struct upload *u, struct err *err)
 {
-    uint64_t left = away_piece_bytes(&u->a, u->piece);
-    struct away_get *get = NULL;
-    int rc = away_get_open(u->store, &u->a, u->piece << u->a.piece_shift, left,
-                           AWAY_FOR_STORE, &get, err);
+    int rc = away_get_check(u->store, &u->a, u->piece << u->a.piece_shift,
+                            away_piece_bytes(&u->a, u->piece), u->pace, err);
 
-    while (rc == 0 && left > 0) {
-        struct object_bytes b;
-        rc = away_get_take(get, TAKE_BYTES, &b, err);
-        if (rc != 0) {
-            /* It is not the source that has to be thawed. */
-            rc = err_wrap(err, ERR_IO, "the upload could not be read back");
-            break;
-        }
-        left -= b.len;
-        rc = go_on(u, b.len, err);
-        object_bytes_free(u->store->objects, &b);
+    /* ERR_LOCKED would mean that the source has to be thawed. */
+    return rc == 0 || rc == ERR_CLOSED
+               ? rc
+               : err_wrap(err, ERR_IO, "the upload could not be read back");
+}
+
+/* Returns ERR_EXISTS if @put, which was sent to a remote under a random name,
+ * has arrived in this store. No host name or proxy can hide that. */
+static int refuse_own_store(struct store *store, const struct s3_put *put,
+                            struct err *err)
+{
+    struct meta_object o = {0};
+    int rc =
+        meta_object_get(store->meta, put->bucket, put->key, false, &o, err);
+
+    if (rc == 0 && !o.is_replica) {
+        rc = err_set(err, ERR_EXISTS,
+                     "the address leads to this store itself, and a storage "
+                     "class needs another store");
     }
-    away_get_close(get);
-    return rc;
+    meta_object_free(&o);
+    return rc == ERR_NO_BUCKET || rc == ERR_NO_KEY ? 0 : rc;
 }
 
 static int put_pieces(struct upload *u, struct err *err)
@@ -191,6 +203,10 @@ static int put_pieces(struct upload *u, struct err *err)
                 .read_arg = u}};
         rc = s3_client_put_object(client, &put, NULL, err);
         stop_reading(u);
+        if (rc == 0 &&
+            u->piece == 0) { /* the address may lead elsewhere by now */
+            rc = refuse_own_store(u->store, &put, err);
+        }
         free(key);
         if (rc == 0) {
             rc = read_back(u, err);
@@ -263,29 +279,46 @@ int away_put(struct store *store, const struct storage_class *c,
 
 /* ---- other requests ---- */
 
-int away_thaw(struct store *store, const struct meta_away *a, struct err *err)
+static int thaw_piece(struct s3_client *client, const char *bucket,
+                      const char *key, struct err *err)
 {
     static const char *const pairs[] = {"restore", "", NULL};
-    struct s3_client *client = NULL;
+    struct s3_put put = {
+        .bucket = bucket, .key = key, .content_type = "application/xml"};
+    const char *class, *request = THAW;
     struct buf answer = {0};
+    struct s3_info info;
+    int rc = s3_client_head_object(client, bucket, key, &info, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    class = http_response_header(&info.response, "x-amz-storage-class");
+    if (class != NULL && strcmp(class, "INTELLIGENT_TIERING") == 0) {
+        request = THAW_TIER;
+    }
+    s3_info_free(&info);
+    put.body = (struct s3_body){.data = request, .size = strlen(request)};
+    rc = s3_client_post(client, &put, pairs, &answer, err);
+    buf_free(&answer);
+    /* The last two mean that this piece is not archived. */
+    return rc != 0 && (text_starts(err->text, "RestoreAlreadyInProgress") ||
+                       text_starts(err->text, "InvalidObjectState") ||
+                       text_starts(err->text, "ObjectAlreadyInActiveTier"))
+               ? 0
+               : rc;
+}
+
+int away_thaw(struct store *store, const struct meta_away *a, struct err *err)
+{
+    struct s3_client *client = NULL;
     int rc = away_client_get(store, a->remote, &client, err);
 
     for (uint64_t i = 0; rc == 0 && i < away_pieces(a); i++) {
         char *key = away_piece_key(a, i);
-        const struct s3_put put = {
-            .bucket = a->bucket,
-            .key = key,
-            .content_type = "application/xml",
-            .body = {.data = THAW, .size = strlen(THAW)}};
-        rc = s3_client_post(client, &put, pairs, &answer, err);
-        /* The second means that this piece is not archived. */
-        if (rc != 0 && (text_starts(err->text, "RestoreAlreadyInProgress") ||
-                        text_starts(err->text, "InvalidObjectState"))) {
-            rc = 0;
-        }
+        rc = thaw_piece(client, a->bucket, key, err);
         free(key);
     }
-    buf_free(&answer);
     away_client_put(store, client);
     return rc == 0 ? 0
                    : err_wrap(err, ERR_UNAVAILABLE, "restore at %s", a->remote);
@@ -353,28 +386,80 @@ static int try_reading(struct s3_client *client, const struct s3_put *put,
     return 0;
 }
 
-int away_try(struct store *store, const struct storage_class *c,
-             struct err *err)
+static int probe(struct store *store, struct s3_client *client,
+                 const struct storage_class *c, struct err *err)
 {
-    char *key = mem_printf("%sprobe", c->prefix);
+    char *key =
+        mem_printf("%sprobe-%016llx", c->prefix, (unsigned long long)rng_u64());
     uint8_t bytes[64];
     const struct s3_put put = {.bucket = c->bucket,
                                .key = key,
                                .body = {.data = bytes, .size = sizeof bytes}};
-    struct s3_client *client = NULL;
     struct err later = {{0}};
-    int rc = away_client_get(store, c->remote, &client, err);
+    int rc;
 
     rng_bytes(bytes, sizeof bytes);
-    if (rc == 0 && (rc = s3_client_put_object(client, &put, NULL, err)) != 0) {
+    rc = s3_client_put_object(client, &put, NULL, err);
+    if (rc != 0) {
         err_wrap(err, rc, "cannot write");
-    } else if (rc == 0) {
-        rc = try_reading(client, &put, err);
+    } else {
+        rc = refuse_own_store(store, &put, err);
+        rc = rc == 0 ? try_reading(client, &put, err) : rc;
         if (away_delete_key(client, c->bucket, key, &later) != 0 && rc == 0) {
             rc = err_set(err, ERR_DENIED, "cannot delete: %s", later.text);
         }
     }
-    away_client_put(store, client);
     free(key);
+    return rc;
+}
+
+int away_try(struct store *store, const struct storage_class *c,
+             struct err *err)
+{
+    struct s3_client *client = NULL;
+    int rc = away_client_get(store, c->remote, &client, err);
+
+    rc = rc == 0 ? probe(store, client, c, err) : rc;
+    away_client_put(store, client);
+    return rc;
+}
+
+static int try_classes(struct store *store, struct s3_client *client,
+                       const char *remote, struct err *err)
+{
+    struct classes all = {0};
+    int rc = classes_read(store, false, &all, err);
+
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        const struct storage_class *c = &all.items[i];
+        rc = strcmp(c->remote, remote) == 0 ? probe(store, client, c, err) : 0;
+        /* A store that can only be read is good enough to empty the class. */
+        rc =
+            rc == ERR_EXISTS || rc == ERR_NO_BUCKET
+                ? err_wrap(err, ERR_BAD_INPUT, "url: bucket %s of the class %s",
+                           c->bucket, c->name)
+                : 0;
+    }
+    classes_free(&all);
+    return rc;
+}
+
+int away_try_address(struct store *store, const struct meta_remote *r,
+                     struct err *err)
+{
+    struct s3_client *client = NULL;
+    struct meta_remote old = {0};
+    int rc = meta_remote_get(store->meta, r->name, &old, err);
+    bool changed = rc == 0 && strcmp(old.url, r->url) != 0;
+
+    meta_remote_free(&old);
+    if (!changed) {
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    }
+    rc = remote_client(store, r, TRY_MS, &client, err);
+    if (rc == 0) {
+        rc = try_classes(store, client, r->name, err);
+        s3_client_free(client);
+    }
     return rc;
 }

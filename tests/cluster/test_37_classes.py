@@ -82,6 +82,16 @@ def test_classes_in_a_cluster(tmp_path, monkeypatch, vault):
             assert persist(lambda: member.raw().get("photos", "far")).body == DATA
         wait(lambda: len(vault.objects) == 1)
 
+        # What one server's read finds, all servers report.
+        (piece, stored), = vault.objects.items()
+        vault.objects[piece] = bytes(len(stored))
+        wait(lambda: leader.raw().get("photos", "far").status == 503 and
+             "s3://photos/far" in leader.cli("explain", "--lost", "s3://photos").stdout)
+        for member in c.live():
+            wait(lambda: b'godwit_alarm{kind="class-data-missing"} 1' in
+                 member.raw().request("GET", path="/-/metrics").body)
+        vault.objects[piece] = stored
+
         godwit("policy", "apply", str(tmp_path / "policy"))
         for key in "slow", "far":
             wait(lambda: where(leader, key) == ({"fast", "slow-1"}, 0))

@@ -12,6 +12,7 @@ import email.utils
 import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import sqlite3
@@ -185,12 +186,75 @@ def test_nothing_leaves_for_a_remote_that_stores_wrong_bytes(store, vault):
     wait(lambda: store.where("k") == (set(), 1))
     wait(lambda: len(vault.objects) == 1 and store.state()["trouble"] == "")
 
-    # Bytes that change there later are not served either.
+
+def test_an_upload_without_an_etag_is_no_success(store, vault):
+    vault.etags = False
+    store.s3.put_object(Bucket="photos", Key="k", Body=blob(SIZE),
+                        StorageClass="VAULT")
+    wait(lambda: "without an ETag" in store.state()["trouble"])
+    assert store.where("k") == ({"4+2"}, 0)
+    vault.etags = True
+    wait(lambda: store.where("k") == (set(), 1) and len(vault.objects) == 1)
+
+
+def test_what_a_read_finds_is_reported_until_the_bytes_are_right(store, vault):
+    def lost():
+        return {v["key"]: v["why"] for v in store.admin("lost", bucket="photos")["lost"]}
+
+    store.put_away("k", blob(SIZE))
     (key, stored), = vault.objects.items()
+    store.put_away("gone", blob(SIZE, 1))
+    other, = set(vault.objects) - {key}
+    removed = vault.objects.pop(other)
     vault.objects[key] = stored[:70_000] + bytes([stored[70_000] ^ 1]) + stored[70_001:]
+    for name in "k", "gone":
+        with refused(503):
+            store.get(name)
+    assert store.get("k", Range="bytes=0-9") == blob(SIZE)[:10]
+    damaged = {"k": "the remote far has damaged the object's data"}
+    assert lost() == {**damaged, "gone": "the remote far has lost the object's data"}
+
+    store.server.restart()
+    store.s3 = store.server.client()
+    wait(lambda: alarms(store.server) == {"class-data-missing"})
+    status = store.server.cli("status", check=False)
+    assert status.returncode == 1 and b"2 of the class VAULT at far" in status.stdout
+    vault.objects[other] = removed
+    assert store.compare()["missing"] == 1 and lost() == damaged
+    vault.objects[key] = stored
+    assert store.compare()["missing"] == 0 and not lost()
+    wait(lambda: not alarms(store.server))
+    vault.objects[key] = stored[:-1]
     with refused(503):
         store.get("k")
-    assert store.get("k", Range="bytes=0-9") == blob(SIZE)[:10]
+    assert lost() == damaged
+    store.verify()
+
+
+def test_a_class_cannot_use_its_own_store(store, vault, tmp):
+    server = store.server
+    (secret := pathlib.Path(tmp, "own")).write_text(server.credentials[1])
+
+    def remote(name, url):
+        return ("remote", "add", name, "--url", url, "--access-key", server.credentials[0],
+                "--secret-file", str(secret), "--accept", "ids,times")
+
+    alias = f"http://localhost:{server.port}"
+    assert "bucket vault of the class VAULT" in store.refusal(*remote("far", alias))
+    store.s3.create_bucket(Bucket="vault")
+    assert "this store itself" in store.refusal(*remote("far", alias))
+    server.cli(*remote("near", alias))
+    assert "this store itself" in store.refusal(
+        "class", "add", "LOOP", "--remote", "near", "--bucket", "vault")
+    assert store.s3.list_objects_v2(Bucket="vault")["KeyCount"] == 0
+
+    # A proxy in front of the remote is pointed here afterwards.
+    server.cli(*remote("far", vault.url))
+    vault.forward = server.port
+    store.s3.put_object(Bucket="photos", Key="k", Body=blob(SIZE),
+                        StorageClass="VAULT")
+    wait(lambda: "this store itself" in store.state()["trouble"])
+    assert store.where("k") == ({"4+2"}, 0)
 
 
 def test_a_kill_between_upload_and_commit_leaves_nothing_behind(store, vault):
@@ -358,7 +422,9 @@ def test_what_is_retained_or_held_is_on_the_drives(store, vault):
     assert store.get("free", "locked") == blob(SIZE)
 
 
-def test_a_frozen_object_is_read_after_its_restore(store, vault):
+@pytest.mark.parametrize("tiering", [False, True])
+def test_a_frozen_object_is_read_after_its_restore(store, vault, tiering):
+    vault.tiering = tiering
     s3 = store.s3
     parts = [blob(SIZE, 1), blob(MIB + 5, 2)]
     store.put_parts("k", parts, StorageClass="VAULT")

@@ -1,5 +1,6 @@
 """A small S3 store in memory that misbehaves as it is told."""
 import hashlib
+import http.client
 import http.server
 import re
 import threading
@@ -11,9 +12,12 @@ class Vault(http.server.ThreadingHTTPServer):
 
     objects: what it holds, by key
     corrupt: it stores one wrong byte of each upload, and answers 200
+    etags:   if false, it stores each upload, and answers 200 without an ETag
     down:    it answers 503
     frozen:  keys that cannot be read; thawing has those that were asked for
+    tiering: its objects are in Intelligent-Tiering, whose restores take no Days
     reads:   while this event is cleared, GET requests wait; waiting counts them
+    forward: a port on this machine, for which it is only a proxy
     seen:    all request lines and headers
     """
 
@@ -23,7 +27,8 @@ class Vault(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects, self.frozen, self.thawing = {}, set(), set()
-        self.corrupt = self.down = False
+        self.corrupt = self.down = self.tiering = False
+        self.etags, self.forward = True, None
         self.reads = threading.Event()
         self.reads.set()
         self.waiting, self.seen = [], []
@@ -70,6 +75,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         data = vault.objects.get(key)
         if vault.down or len(body) < length:
             self.error(503, "ServiceUnavailable")
+        elif vault.forward:
+            self.relay(body)
         elif url.path == "/":
             self.answer(200, b"<ListAllMyBucketsResult><Buckets/>"
                              b"</ListAllMyBucketsResult>")
@@ -78,19 +85,33 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif self.command == "PUT":
             last = bytes([body[-1] ^ vault.corrupt])
             vault.objects[key] = body[:-1] + last
-            self.answer(200, ETag=f'"{hashlib.md5(body).hexdigest()}"')
+            etag = {"ETag": f'"{hashlib.md5(body).hexdigest()}"'}
+            self.answer(200, **etag if vault.etags else {})
         elif self.command == "DELETE":
             vault.objects.pop(key, None)
             self.answer(204)
         elif data is None:
             self.error(404, "NoSuchKey")
+        elif self.command == "POST" and (b"<Days>" in body) == vault.tiering:
+            self.error(400, "InvalidArgument")
         elif self.command == "POST":
             vault.thawing.add(key)
             self.answer(202)
         elif self.command == "HEAD":
-            self.answer(200, data)
+            self.answer(200, data, x_amz_storage_class=(
+                "INTELLIGENT_TIERING" if vault.tiering else "GLACIER"))
         else:
             self.get(key, data)
+
+    def relay(self, body):
+        """The answer keeps nothing that could identify the other store."""
+        line = http.client.HTTPConnection("127.0.0.1", self.server.forward)
+        line.request(self.command, self.path, body, dict(self.headers))
+        reply = line.getresponse()
+        self.answer(reply.status, reply.read(), **{
+            name: reply.headers[name] for name in ("ETag", "Content-Range")
+            if name in reply.headers})
+        line.close()
 
     def get(self, key, data):
         if not self.server.reads.is_set():

@@ -139,6 +139,10 @@ static void bytes_are_deleted_after_their_version_and_not_before(void **state)
     change(&s.b, META_AWAY_DOOM, 1);
     change(&s.b, META_AWAY_FORGET, 1);
     change(&s.b, META_AWAY_MISS, 1);
+    change(&s.b, META_AWAY_DAMAGE, 1);
+    change(&s.b, META_AWAY_MISS, 1);
+    assert_int_equal(number(&s.b, "SELECT missing FROM away"),
+                     META_AWAY_DAMAGED);
     assert_int_equal(number(&s.b, STATE), META_AWAY_USED);
     assert_int_equal(number(&s.b, "SELECT missing FROM away_count"), 1);
     assert_int_equal(meta_verify_on(&s.b.db, report, NULL), 0);
