@@ -224,6 +224,36 @@ static int log_in(struct broker *b, const struct broker_target *t,
     return run(b, count, REDIS_REPLY_STATUS, deadline_ms, err);
 }
 
+static bool is_text(const redisReply *reply, const char *text)
+{
+    return reply->type == REDIS_REPLY_STRING && strcmp(reply->str, text) == 0;
+}
+
+/* A replica refuses XADD, or loses the entry at its next synchronization.
+ * Unlike ROLE and INFO, HELLO needs no permission. If the server does not know
+ * the command, XADD decides. */
+static int check_role(struct broker *b, uint64_t deadline_ms, struct err *err)
+{
+    const char *const hello[] = {"HELLO", "2"};
+    const redisReply *reply;
+    void *object = NULL;
+    int rc;
+
+    queue(b, hello, sizeof hello / sizeof *hello);
+    rc = write_commands(b, deadline_ms, err);
+    rc = rc == 0 ? read_reply(b, deadline_ms, &object, err) : rc;
+    reply = object;
+    for (size_t i = 1; rc == 0 && i < reply->elements; i += 2) {
+        if (is_text(reply->element[i - 1], "role") &&
+            is_text(reply->element[i], "replica")) {
+            rc = err_set(err, ERR_UNAVAILABLE,
+                         "it is a replica; the URL must also name the primary");
+        }
+    }
+    freeReplyObject(object);
+    return rc;
+}
+
 int broker_connect(const struct broker_target *t,
                    const struct broker_host *host, uint64_t deadline_ms,
                    struct broker **out, struct err *err)
@@ -234,6 +264,9 @@ int broker_connect(const struct broker_target *t,
     b->url = &t->url;
     if (rc == 0) {
         rc = log_in(b, t, deadline_ms, err);
+    }
+    if (rc == 0) {
+        rc = check_role(b, deadline_ms, err);
     }
     if (rc != 0) {
         broker_close(b);
