@@ -47,17 +47,24 @@ static const struct config_row table[] = {
             "The limit applies to each partition of the catalogue. Further "
             "events are dropped and counted."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "ls: print all details as JSON."),
+            "ls, refused: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static const char *state_of(const char *item, char *trouble)
+static void print_state(const char *item, const char *trouble)
 {
-    return trouble[0] != '\0'              ? trouble
-           : json_u64(item, "held") > 0    ? "paused for some buckets"
-           : json_u64(item, "waiting") > 0 ? "sending"
-                                           : "";
+    uint64_t refused = json_u64(item, "refused");
+    const char *state = trouble[0] != '\0'           ? trouble
+                        : json_u64(item, "held") > 0 ? "paused for some buckets"
+                        : json_u64(item, "waiting") > 0 ? "sending"
+                                                        : "";
+
+    if (refused > 0) {
+        printf("%llu refused%s", (unsigned long long)refused,
+               state[0] != '\0' ? "; " : "");
+    }
+    puts(state);
 }
 
 static int list(const struct options *o, struct err *err)
@@ -77,15 +84,75 @@ static int list(const struct options *o, struct err *err)
             char *trouble = json_text(item, "trouble");
             uint64_t last = json_u64(item, "sent_ms");
             char when[40];
-            printf("%-20s %10llu %10llu %10llu  %-19s  %s\n", name,
+            printf("%-20s %10llu %10llu %10llu  %-19s  ", name,
                    (unsigned long long)json_u64(item, "waiting"),
                    (unsigned long long)json_u64(item, "sent"),
                    (unsigned long long)json_u64(item, "lost"),
-                   last > 0 ? cli_time(last, when) : "never",
-                   state_of(item, trouble));
+                   last > 0 ? cli_time(last, when) : "never");
+            print_state(item, trouble);
             free(name);
             free(trouble);
         }
+    }
+    buf_free(&json);
+    return rc;
+}
+
+static void print_refused(const char *item)
+{
+    char *id = json_text(item, "id"), *event = json_text(item, "event");
+    char *bucket = json_text(item, "bucket"), *key = json_text(item, "key");
+    char *reason = json_text(item, "reason");
+    char when[40];
+
+    printf("%s  %s  %s  s3://%s/", id,
+           cli_time(json_u64(item, "time_ms"), when), event, bucket);
+    cli_print_name(key);
+    printf("\n    %s\n", reason);
+    free(id);
+    free(event);
+    free(bucket);
+    free(key);
+    free(reason);
+}
+
+static int list_refused(const struct options *o, const char *name,
+                        struct err *err)
+{
+    const char *const pairs[] = {"name", name, NULL};
+    struct buf json = {0};
+    int rc = cli_ask(&o->common, o->data, "GET", "/-/events/refused", pairs,
+                     &json, err);
+    const char *text = (const char *)json.data;
+    uint64_t shown = 0;
+
+    if (rc == 0 && o->json) {
+        fputs(text, stdout);
+    } else if (rc == 0) {
+        for (const char *item = json_item(text, "refused", 0); item != NULL;
+             item = json_next(item), shown++) {
+            print_refused(item);
+        }
+        if (json_u64(text, "total") > shown) {
+            printf("and %llu more\n",
+                   (unsigned long long)(json_u64(text, "total") - shown));
+        }
+    }
+    buf_free(&json);
+    return rc;
+}
+
+static int retry_or_drop(const struct options *o, bool retry, const char *name,
+                         const char *id, struct err *err)
+{
+    const char *const pairs[] = {"name", name, "id", id, NULL};
+    struct buf json = {0};
+    int rc = cli_ask(&o->common, o->data, retry ? "POST" : "DELETE",
+                     "/-/events/refused", pairs, &json, err);
+
+    if (rc == 0) {
+        printf("events %s: %llu\n", retry ? "queued again" : "dropped",
+               (unsigned long long)json_u64((const char *)json.data, "events"));
     }
     buf_free(&json);
     return rc;
@@ -149,6 +216,14 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (rest == 1 && strcmp(noun, "ls") == 0) {
         return list(o, err);
     }
+    if (rest == 2 && strcmp(noun, "refused") == 0) {
+        return list_refused(o, argv[2], err);
+    }
+    if (rest == 3 &&
+        (strcmp(noun, "retry") == 0 || strcmp(noun, "drop") == 0)) {
+        return retry_or_drop(o, strcmp(noun, "retry") == 0, argv[2], argv[3],
+                             err);
+    }
     if (rest == 3 && strcmp(noun, "target") == 0) {
         const char *const pairs[] = {"name", argv[3], NULL};
         if (strcmp(argv[2], "add") == 0) {
@@ -160,7 +235,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         }
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, target add NAME --url URL, or target rm NAME");
+                   "expected ls, target add NAME --url URL, target rm NAME, "
+                   "refused NAME, retry NAME ID, or drop NAME ID");
 }
 
 static int run(int argc, char **argv)
@@ -172,7 +248,8 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_event = {
     "event",
-    "ls | target add NAME --url URL | target rm NAME",
+    "ls | target add NAME --url URL | target rm NAME | refused NAME | retry "
+    "NAME ID | drop NAME ID",
     "manage the targets of event notifications",
     "A target is an HTTP endpoint or a message broker. An endpoint gets a POST "
     "of S3 event "
@@ -188,7 +265,10 @@ const struct cli_command cli_event = {
     "and USER@ before the host to log in.\n\n"
     "ls shows for each target how many events are waiting, sent and dropped, "
     "and the last error. Repeat target add to change a target. target rm "
-    "removes a target that no bucket uses.",
+    "removes a target that no bucket uses, with its events.\n\n"
+    "An event that a target refuses as invalid is set aside, and later events "
+    "go on. refused lists such events with their ids and the reasons. retry "
+    "sends one again, and drop deletes it. The ID all means all of them.",
     table,
     run,
 };

@@ -52,6 +52,7 @@ const row = (t) => [
   [h("b", {}, t.name), h("small", {}, ` ${t.url}`)],
   [t.trouble ? badge("bad", "failing") : badge("good", t.sent ? "ok" : "ready"),
     t.trouble && h("small", {}, ` ${t.trouble}, ${ago(t.trouble_ms, Date.now())}`),
+    t.refused > 0 && h("small", { class: "wrong" }, ` ${some(t.refused, "event")} refused`),
     t.lost > 0 && h("small", { class: "wrong" }, ` ${some(t.lost, "event")} lost`)],
   count(t.waiting), count(t.sent),
   [small("Edit", t.name, () => set(t)), small("Remove", t.name, () => remove(t.name))]];

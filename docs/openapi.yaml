@@ -621,6 +621,73 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/events/refused:
+    get:
+      operationId: AdminEventsRefused
+      tags: [buckets]
+      summary: Up to 1,000 events that a target has refused as invalid
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: "docs/EVENTS.md"
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [total, refused]
+                properties:
+                  total: {$ref: "#/components/schemas/Count"}
+                  refused:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, refused_ms, reason]
+                      properties:
+                        id: {type: string}
+                        event: {type: string}
+                        time_ms: {$ref: "#/components/schemas/Ms"}
+                        bucket: {type: string}
+                        key: {type: string}
+                        refused_ms: {$ref: "#/components/schemas/Ms"}
+                        reason: {type: string}
+        "404": {$ref: "#/components/responses/Error"}
+    post:
+      operationId: AdminEventRetry
+      tags: [buckets]
+      summary: Queue refused events again
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: id, in: query, required: true, schema: {type: string}, description: "An event's id, or all"}
+      responses:
+        "200":
+          description: The number of events
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [events]
+                properties:
+                  events: {$ref: "#/components/schemas/Count"}
+        "404": {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: AdminEventDrop
+      tags: [buckets]
+      summary: Drop refused events
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: id, in: query, required: true, schema: {type: string}, description: "An event's id, or all"}
+      responses:
+        "200":
+          description: The number of events
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [events]
+                properties:
+                  events: {$ref: "#/components/schemas/Count"}
+        "404": {$ref: "#/components/responses/Error"}
   /-/providers:
     get:
       operationId: AdminProviders
@@ -1903,6 +1970,7 @@ components:
         created_ms: {$ref: "#/components/schemas/Ms"}
         room: {$ref: "#/components/schemas/Count"}
         waiting: {$ref: "#/components/schemas/Count"}
+        refused: {type: integer, description: "The events that were set aside as invalid"}
         held: {type: integer, description: "The waiting events whose bucket's notifications are paused"}
         users: {type: string, description: "Who may send events to it; absent if an older release made the target"}
         sent: {$ref: "#/components/schemas/Count"}

@@ -98,10 +98,14 @@ int protocol_get_batch(const struct buf *frame, struct protocol_batch *out,
     return 0;
 }
 
-void protocol_put_reply(struct buf *out, size_t confirmed, const char *error)
+void protocol_put_reply(struct buf *out, size_t confirmed, const char *error,
+                        bool invalid)
 {
     put_u32(out, (uint32_t)confirmed);
     put_text(out, error);
+    if (invalid) {
+        put_u8(out, 1);
+    }
 }
 
 /* A broker's words end up in logs, JSON and terminals. */
@@ -126,11 +130,16 @@ int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
     struct wire_reader r;
     uint32_t n;
     char *error;
+    bool invalid;
     int rc = 0;
 
     wire_init(&r, frame->data, frame->len);
     n = get_u32(&r);
     error = get_required(&r);
+    invalid = wire_ok(&r) && !wire_done(&r);
+    if (invalid && (get_u8(&r) != 1 || n == count || error[0] == '\0')) {
+        wire_fail(&r);
+    }
     if (!wire_done(&r) || n > count ||
         (n == 0 && count > 0 && error[0] == '\0')) {
         free(error);
@@ -139,7 +148,7 @@ int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
     }
     if (error[0] != '\0') {
         make_printable(error);
-        rc = err_set(err, ERR_UNAVAILABLE, "%s",
+        rc = err_set(err, invalid ? ERR_BAD_INPUT : ERR_UNAVAILABLE, "%s",
                      error[0] != '\0' ? error : "unknown error");
     }
     free(error);

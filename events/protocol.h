@@ -10,7 +10,7 @@
  *
  *     hello   u32 PROTOCOL_VERSION, text URL, text password or none
  *     batch   u32 count, then for each message: text key, text body
- *     reply   u32 confirmed, text error
+ *     reply   u32 confirmed, text error, and u8 1 only if it is invalid
  *
  * The server sends one hello, which gets no reply. Then it sends a batch, waits
  * for its reply, and repeats.
@@ -25,6 +25,8 @@
  * - "error" is empty if nothing failed. After an error the sender exits, and
  *   the server starts a new sender for the next attempt. So a sender never
  *   reconnects.
+ * - "invalid" says that the broker works, but has refused one of the messages
+ *   that are not confirmed because of its size or content.
  * - A sender replies within the URL's timeout. The server kills a sender that
  *   takes 1.5 times as long, or whose reply breaks these rules.
  * - When the server closes the socket, the sender disconnects and exits.
@@ -79,12 +81,13 @@ void protocol_put_batch(struct buf *out, const struct protocol_batch *b);
 int protocol_get_batch(const struct buf *frame, struct protocol_batch *out,
                        struct err *err);
 
-void protocol_put_reply(struct buf *out, size_t confirmed, const char *error);
+void protocol_put_reply(struct buf *out, size_t confirmed, const char *error,
+                        bool invalid);
 /* Decodes the reply to a batch of @count messages. Returns ERR_CORRUPT if the
  * reply breaks the rules at the top of this file. If the sender program reports
- * an error, the function still sets *@confirmed, and returns ERR_UNAVAILABLE.
- * The error message is then the sender's own message, converted to one line of
- * ASCII. */
+ * an error, the function still sets *@confirmed, and returns ERR_BAD_INPUT for
+ * an invalid message and otherwise ERR_UNAVAILABLE. The error message is then
+ * the sender's own message, converted to one line of ASCII. */
 int protocol_get_reply(const struct buf *frame, size_t count, size_t *confirmed,
                        struct err *err);
 

@@ -516,6 +516,8 @@ bool meta_groups_span(const void *command, size_t len)
         case COMMAND_CLOCK_SET_BACK:
         case COMMAND_EVENT_TARGET:
         case COMMAND_EVENT_TARGET_REMOVE:
+        case COMMAND_EVENT_RETRY:
+        case COMMAND_EVENT_DROP:
         case COMMAND_DEVICE_ENROLL:
         case COMMAND_DEVICE_REVOKE:
         case COMMAND_DEVICE_REMOVE:
@@ -541,6 +543,8 @@ static int propose_as(struct meta *m, const struct buf *command,
         case COMMAND_EVENT_TARGET:
             return propose_to_all(m, command, false, p, err);
         case COMMAND_EVENT_TARGET_REMOVE:
+        case COMMAND_EVENT_RETRY:
+        case COMMAND_EVENT_DROP:
         case COMMAND_CLOCK_SET_BACK:
             return propose_to_all(m, command, true, p, err);
         case COMMAND_DEVICE_ENROLL:

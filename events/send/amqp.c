@@ -14,6 +14,7 @@
 #include <amqp_tcp_socket.h>
 #endif
 #include <stdlib.h>
+#include <string.h>
 #include <sys/time.h>
 
 #include "base/err.h"
@@ -45,11 +46,24 @@ static int check_status(int status, struct err *err)
                                                    amqp_error_string2(status));
 }
 
+/* RabbitMQ has only its words to tell this from other failed preconditions. */
+static bool is_too_large(const amqp_channel_close_t *c)
+{
+    static const char words[] = "message size";
+
+    return c->reply_code == AMQP_CONTENT_TOO_LARGE ||
+           (c->reply_code == AMQP_PRECONDITION_FAILED &&
+            c->reply_text.len > 0 &&
+            memmem(c->reply_text.bytes, c->reply_text.len, words,
+                   sizeof words - 1) != NULL);
+}
+
 /* Returns an error if the broker refuses something with the method @m. */
 static int check_method(const amqp_method_t *m, struct err *err)
 {
     const char *what = "";
     amqp_bytes_t text;
+    int rc = ERR_UNAVAILABLE;
 
     switch (m->id) {
         case AMQP_CONNECTION_CLOSE_METHOD:
@@ -57,6 +71,7 @@ static int check_method(const amqp_method_t *m, struct err *err)
             break;
         case AMQP_CHANNEL_CLOSE_METHOD:
             text = ((amqp_channel_close_t *)m->decoded)->reply_text;
+            rc = is_too_large(m->decoded) ? ERR_BAD_INPUT : rc;
             break;
         case AMQP_BASIC_RETURN_METHOD:
             what = "the broker could not route the message to any queue: ";
@@ -68,7 +83,7 @@ static int check_method(const amqp_method_t *m, struct err *err)
         default:
             return 0;
     }
-    return err_set(err, ERR_UNAVAILABLE, "%s%.*s", what, (int)text.len,
+    return err_set(err, rc, "%s%.*s", what, (int)text.len,
                    (const char *)text.bytes);
 }
 

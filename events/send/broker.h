@@ -36,8 +36,9 @@ int broker_connect(const struct broker_target *t,
                    struct broker **out, struct err *err);
 
 /* Publishes 1 to PROTOCOL_BATCH_MAX messages, whose keys all differ. Returns 0
- * only if the broker has confirmed every one. After a failure the process exits
- * without another call. */
+ * only if the broker has confirmed every one. Returns ERR_BAD_INPUT only if the
+ * broker has said that it does not take the size or content of one of them.
+ * After a failure the process exits without another call. */
 int broker_publish(struct broker *b, const struct protocol_message *messages,
                    size_t count, uint64_t deadline_ms, struct err *err);
 

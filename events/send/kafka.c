@@ -214,6 +214,13 @@ int broker_connect(const struct broker_target *t,
     return rc;
 }
 
+static bool is_invalid(rd_kafka_resp_err_t refusal)
+{
+    return refusal == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ||
+           refusal == RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE ||
+           refusal == RD_KAFKA_RESP_ERR_INVALID_RECORD;
+}
+
 int broker_publish(struct broker *b, const struct protocol_message *messages,
                    size_t count, uint64_t deadline_ms, struct err *err)
 {
@@ -234,10 +241,13 @@ int broker_publish(struct broker *b, const struct protocol_message *messages,
         }
         rd_kafka_poll(b->kafka, broker_left_ms(deadline_ms));
     }
-    return b->refusal == 0 ? 0
-                           : err_set(err, ERR_UNAVAILABLE, "topic %s: %s",
-                                     rd_kafka_topic_name(b->topic),
-                                     rd_kafka_err2str(b->refusal));
+    return b->refusal == 0
+               ? 0
+               : err_set(
+                     err,
+                     is_invalid(b->refusal) ? ERR_BAD_INPUT : ERR_UNAVAILABLE,
+                     "topic %s: %s", rd_kafka_topic_name(b->topic),
+                     rd_kafka_err2str(b->refusal));
 }
 
 void broker_close(struct broker *b)

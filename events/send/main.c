@@ -180,7 +180,8 @@ static int reply(const struct sender *s, size_t confirmed, int status,
                      s->target.password);
     }
     protocol_put_reply(&frame, confirmed,
-                       status != 0 ? (const char *)text.data : "");
+                       status != 0 ? (const char *)text.data : "",
+                       status == ERR_BAD_INPUT && s->broker != NULL);
     rc = protocol_write(STDIN_FILENO, &frame, &no_limit, NULL);
     buf_free(&text);
     buf_free(&frame);

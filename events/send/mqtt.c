@@ -26,6 +26,7 @@ struct broker {
     bool version_5;
     size_t awaited;     /* acknowledgements: one CONNACK, or PUBACKs */
     struct err refusal; /* what the broker said */
+    int reason;         /* its code for that, after a PUBLISH */
     struct err logged;  /* the library's last error, which explains TLS */
 };
 
@@ -53,6 +54,7 @@ static void on_publish(struct mosquitto *client, void *arg, int id, int reason,
     (void)id;
     (void)properties;
     if (reason >= MQTT_RC_UNSPECIFIED) {
+        b->reason = reason;
         err_set(&b->refusal, ERR_DENIED, "topic %s: %s", b->topic,
                 mosquitto_reason_string(reason));
     } else if (b->awaited > 0) {
@@ -66,6 +68,7 @@ static void on_disconnect(struct mosquitto *client, void *arg, int reason)
 
     (void)client;
     if (reason >= MQTT_RC_UNSPECIFIED) {
+        b->reason = reason;
         err_set(&b->refusal, ERR_CLOSED, "the broker disconnected: %s",
                 mosquitto_reason_string(reason));
     }
@@ -84,8 +87,15 @@ static void on_log(struct mosquitto *client, void *arg, int level,
 
 static int check(const struct broker *b, int status, struct err *err)
 {
+    bool invalid = b->reason == MQTT_RC_PACKET_TOO_LARGE ||
+                   b->reason == MQTT_RC_PAYLOAD_FORMAT_INVALID;
+
     if (b->refusal.text[0] != '\0') {
-        return err_set(err, ERR_UNAVAILABLE, "%s", b->refusal.text);
+        return err_set(err, invalid ? ERR_BAD_INPUT : ERR_UNAVAILABLE, "%s",
+                       b->refusal.text);
+    }
+    if (status == MOSQ_ERR_OVERSIZE_PACKET) { /* by the limit in CONNACK */
+        return err_set(err, ERR_BAD_INPUT, "%s", mosquitto_strerror(status));
     }
     if (status == MOSQ_ERR_SUCCESS) {
         return 0;

@@ -15,6 +15,9 @@
 #include "base/text.h"
 #include "events/send/broker.h"
 
+#define EXCEEDS_MAXIMUM \
+    10054 /* JetStream's error for a stream's max_msg_size */
+
 struct broker {
     natsConnection *connection;
     natsSubscription *replies; /* to INBOX.NUMBER, for each message's number */
@@ -39,8 +42,9 @@ static int check(natsStatus status, struct err *err)
         text = natsStatus_GetText(status);
     }
     place = text[0] == '(' ? strstr(text, "): ") : NULL; /* "(conn.c:12): " */
-    return err_set(err, ERR_UNAVAILABLE, "%s",
-                   place != NULL ? place + 3 : text);
+    return err_set(err,
+                   status == NATS_MAX_PAYLOAD ? ERR_BAD_INPUT : ERR_UNAVAILABLE,
+                   "%s", place != NULL ? place + 3 : text);
 }
 
 /* Without a handler the library prints errors; await_ack reports them. */
@@ -171,7 +175,9 @@ static int check_ack(const struct broker *b, natsMsg *reply, struct err *err)
     int rc = 0;
 
     if (json_find(json, "error", &ignored) != NULL) {
-        rc = err_set(err, ERR_UNAVAILABLE, "subject %s: %s", b->subject, why);
+        bool invalid = json_u64(json, "error.err_code") == EXCEEDS_MAXIMUM;
+        rc = err_set(err, invalid ? ERR_BAD_INPUT : ERR_UNAVAILABLE,
+                     "subject %s: %s", b->subject, why);
     } else if (json_find(json, "stream", &ignored) == NULL ||
                json_u64(json, "seq") == 0) {
         rc = err_set(err, ERR_UNAVAILABLE,

@@ -51,6 +51,25 @@ static int await_result(PGconn *db, uint64_t deadline_ms, struct err *err)
     return rc;
 }
 
+/* Returns true if the error is caused by the content of a row. Source:
+ * PostgreSQL's manual, "PostgreSQL Error Codes". */
+static bool is_invalid(const PGresult *result)
+{
+    /* Too long, two errors of the encoding, and a duplicate. */
+    static const char *const states[] = {"22001", "22021", "22P05", "23505"};
+    const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+
+    for (size_t i = 0; state != NULL && i < sizeof states / sizeof *states;
+         i++) {
+        if (strcmp(state, states[i]) == 0) {
+            return true;
+        }
+    }
+    /* A failed check. Without a constraint, the table lacks a partition. */
+    return state != NULL && strcmp(state, "23514") == 0 &&
+           PQresultErrorField(result, PG_DIAG_CONSTRAINT_NAME) != NULL;
+}
+
 /* Runs one statement, which may have a @parameter, and waits for its commit.
  * Sets *@rows, if given, to the number of rows that it returned. */
 static int run(PGconn *db, const char *sql, const char *parameter,
@@ -69,7 +88,8 @@ static int run(PGconn *db, const char *sql, const char *parameter,
         ExecStatusType status = PQresultStatus(result);
         const char *why = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
         if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) {
-            rc = why != NULL ? err_set(err, ERR_UNAVAILABLE, "%s", why)
+            int code = is_invalid(result) ? ERR_BAD_INPUT : ERR_UNAVAILABLE;
+            rc = why != NULL ? err_set(err, code, "%s", why)
                              : connection_error(db, err);
         } else if (rows != NULL) {
             *rows = PQntuples(result);

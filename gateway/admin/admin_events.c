@@ -1,4 +1,5 @@
-/* Targets of events below /-/: GET, POST and DELETE of /-/events. */
+/* Targets of events below /-/: GET, POST and DELETE of /-/events, and of
+ * /-/events/refused for the events that a target has refused. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "events/broker_url.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_refused.h"
 #include "meta/command/command_task.h"
 #include "meta/read/meta_event.h"
 #include "policy/json_tree.h"
@@ -22,6 +24,7 @@
 
 #define ROOM 100000 /* events that may wait, when nothing is said */
 #define ROOM_MAX 10000000
+#define LISTED_MAX 1000 /* refused events in one reply */
 #define SECRET_BYTES 24 /* of one that is drawn */
 
 static void show(struct buf *b, const struct meta_event_target *t)
@@ -31,7 +34,8 @@ static void show(struct buf *b, const struct meta_event_target *t)
     put_json_member(b, "url", t->url, false);
     put_json_u64(b, "created_ms", t->created_ms, false);
     put_json_u64(b, "room", t->room, false);
-    put_json_u64(b, "waiting", t->waiting + t->held, false);
+    put_json_u64(b, "waiting", t->waiting + t->held + t->retrying, false);
+    put_json_u64(b, "refused", t->refused, false);
     put_json_u64(b, "held", t->held, false);
     if (t->users != NULL) {
         put_json_member(b, "users", t->users, false);
@@ -391,4 +395,167 @@ void admin_event_target_remove(struct request *r)
         reply_json(r);
         buf_str(&r->reply_body, "{}\n");
     }
+}
+
+/* ---- refused events ---- */
+
+/* Gets how many refused events the target @name has. Returns false if an error
+ * reply was sent. */
+static bool count_refused(struct request *r, const char *name, uint64_t *out)
+{
+    struct meta_event_target *list = NULL;
+    struct err err = {{0}};
+    size_t count = 0;
+    bool found = false;
+    int rc;
+
+    if (!admin_is_ready(r) || !check_name(r, name)) {
+        return false;
+    }
+    rc = meta_event_targets(r->store->meta, &list, &count, &err);
+    for (size_t i = 0; i < count && !found; i++) {
+        found = strcmp(list[i].name, name) == 0;
+        *out = list[i].refused;
+    }
+    meta_event_targets_free(list, count);
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else if (!found) {
+        reply_error(r, S3_NotFound, "%s: there is no such target", name);
+    }
+    return found;
+}
+
+struct listing {
+    struct buf *out;
+    unsigned partition;
+    size_t count;
+};
+
+static void put_bytes(struct buf *b, const char *name,
+                      const struct command_bytes *value)
+{
+    char *text = mem_strndup((const char *)value->p, value->len);
+
+    put_json_member(b, name, text, false);
+    free(text);
+}
+
+static void show_refused(void *arg, const struct meta_refused_event *refused)
+{
+    struct listing *l = arg;
+    struct event e;
+
+    buf_printf(l->out, "%s{\"id\":\"" META_REFUSED_ID "\",",
+               l->count++ > 0 ? "," : "", l->partition,
+               (unsigned long long)refused->event.number);
+    if (event_read(refused->event.content, refused->event.len, &e)) {
+        put_json_member(l->out, "event", event_name(e.type), false);
+        put_json_u64(l->out, "time_ms", e.time_ms, false);
+        put_bytes(l->out, "bucket", &e.bucket);
+        put_bytes(l->out, "key", &e.key);
+    }
+    put_json_u64(l->out, "refused_ms", refused->time_ms, false);
+    put_json_member(l->out, "reason", refused->reason, true);
+    buf_char(l->out, '}');
+}
+
+void admin_events_refused(struct request *r)
+{
+    const char *name = request_param(r, "name");
+    struct listing l = {.out = &r->reply_body};
+    struct meta *m = r->store->meta;
+    struct err err = {{0}};
+    uint64_t total = 0;
+    int rc = 0;
+
+    if (!count_refused(r, name, &total)) {
+        return;
+    }
+    buf_printf(l.out, "{\"total\":%llu,\"refused\":[",
+               (unsigned long long)total);
+    for (; rc == 0 && l.partition < meta_partitions(m); l.partition++) {
+        rc = meta_refused_events(meta_partition(m, l.partition), name, 0,
+                                 LISTED_MAX - l.count, show_refused, &l, &err);
+    }
+    buf_str(l.out, "]}\n");
+    if (rc != 0) {
+        buf_clear(l.out);
+        reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+    }
+}
+
+static void note_number(void *number, const struct meta_refused_event *e)
+{
+    *(uint64_t *)number = e->event.number;
+}
+
+/* Parses @id, and checks that @name has such an event. Returns false if an
+ * error reply was sent. */
+static bool find_refused(struct request *r, const char *name, const char *id,
+                         uint64_t *partition, uint64_t *number)
+{
+    const char *dash = strchr(id, '-');
+    struct err err = {{0}};
+    uint64_t found = 0;
+    int rc = 0;
+
+    if (dash == NULL || !text_u64_n(id, (size_t)(dash - id), partition) ||
+        !text_u64(dash + 1, number) || *number == 0 || *number > INT64_MAX) {
+        reply_error(r, S3_InvalidArgument,
+                    "id: expected all, or an id from godwit event refused");
+        return false;
+    }
+    if (*partition < meta_partitions(r->store->meta)) {
+        rc = meta_refused_events(
+            meta_partition(r->store->meta, (unsigned)*partition), name, *number,
+            1, note_number, &found, &err);
+    }
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else if (found != *number) {
+        reply_error(r, S3_NotFound, "id: %s has no refused event %s", name, id);
+    }
+    return rc == 0 && found == *number;
+}
+
+static void decide(struct request *r,
+                   void (*command)(struct buf *out, const char *target,
+                                   uint32_t partition, uint64_t number,
+                                   uint64_t time_ms))
+{
+    const char *name = request_param(r, "name"), *id = request_param(r, "id");
+    bool all = id != NULL && strcmp(id, "all") == 0;
+    uint64_t total = 0, partition = 0, number = 0;
+    struct err err = {{0}};
+    int rc = 0;
+
+    if (!count_refused(r, name, &total) ||
+        (!all &&
+         !find_refused(r, name, id != NULL ? id : "", &partition, &number))) {
+        return;
+    }
+    if (total > 0) {
+        command(&r->command, name, (uint32_t)partition, number, r->time_ms);
+        rc = request_propose_wait(r, NULL, &err);
+    }
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+        buf_printf(&r->reply_body, "{\"events\":%llu}\n",
+                   (unsigned long long)(all ? total : 1));
+    }
+}
+
+void admin_event_retry(struct request *r)
+{
+    decide(r, command_event_retry);
+}
+
+void admin_event_drop(struct request *r)
+{
+    decide(r, command_event_drop);
 }

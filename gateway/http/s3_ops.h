@@ -63,9 +63,12 @@
     X(AdminEraseReceipt, NONE, admin_erase_receipt)
 
 /* Targets of events: admin_events.c. */
-#define ADMIN_EVENT_OPS(X)                       \
-    X(AdminEvents, NONE, admin_events)           \
-    X(AdminEventTarget, XML, admin_event_target) \
+#define ADMIN_EVENT_OPS(X)                            \
+    X(AdminEvents, NONE, admin_events)                \
+    X(AdminEventsRefused, NONE, admin_events_refused) \
+    X(AdminEventRetry, NONE, admin_event_retry)       \
+    X(AdminEventDrop, NONE, admin_event_drop)         \
+    X(AdminEventTarget, XML, admin_event_target)      \
     X(AdminEventTargetRemove, NONE, admin_event_target_remove)
 
 /* Other stores, and buckets that are linked to them: admin_remotes.c. */

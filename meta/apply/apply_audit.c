@@ -13,6 +13,7 @@
 #include "crypto/digest.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_account.h"
+#include "meta/command/command_refused.h"
 
 #define CUTS_MAX 8 /* checkpoints at once: a command takes no long time */
 
@@ -133,6 +134,8 @@ static bool is_change(const struct command *c)
         case COMMAND_AUDIT_CHECKPOINT:
         case COMMAND_EVENT_SENT:
         case COMMAND_EVENT_HOLD:
+        case COMMAND_EVENT_SET_ASIDE:
+        case COMMAND_EVENT_REQUEUE:
         case COMMAND_OWED_TOLD:
         case COMMAND_OWED_WALK:
         case COMMAND_MOVE_WATCH:
@@ -267,6 +270,13 @@ static void put_detail(struct buf *b, const struct command *c)
             break;
         case COMMAND_DRIVE_STATE:
             buf_printf(b, "drive=%u state=%s", c->drive, states[c->state]);
+            break;
+        case COMMAND_EVENT_RETRY:
+        case COMMAND_EVENT_DROP:
+            if (c->revision != 0) {
+                buf_printf(b, " id=" META_REFUSED_ID, c->number,
+                           (unsigned long long)c->revision);
+            }
             break;
         case COMMAND_LIMIT_SET:
             put_limits(b, c);

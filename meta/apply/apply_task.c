@@ -154,6 +154,7 @@ int task_forget_target(struct step *s)
     static const char *const sql[] = {
         "DELETE FROM event_held WHERE target = ?1",
         "DELETE FROM event_hold WHERE target = ?1",
+        "DELETE FROM event_refused WHERE target = ?1",
         "DELETE FROM event_users WHERE target = ?1"};
 
     return run_all(s, sql, COUNT(sql), &s->c->name, &s->c->name);

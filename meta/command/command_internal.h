@@ -134,6 +134,7 @@ void command_put_actor(struct buf *out, const struct command_actor *a);
 /* ---- command_event.c ---- */
 
 void decode_event(struct decoder *d, struct command *c);
+void decode_refused(struct decoder *d, struct command *c);
 
 /* ---- command_link.c ---- */
 

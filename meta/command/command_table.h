@@ -112,6 +112,10 @@
     X(TARGET_USERS, 170, 9, task, target_users)               \
     X(USERS_FOLLOW, 171, 9, task, users_follow)               \
     X(EVENT_HOLD, 172, 9, task, event_hold)                   \
+    X(EVENT_SET_ASIDE, 205, 9, refused, event_set_aside)      \
+    X(EVENT_REQUEUE, 206, 9, refused, event_requeue)          \
+    X(EVENT_RETRY, 207, 9, refused, event_retry)              \
+    X(EVENT_DROP, 208, 9, refused, event_drop)                \
     X(SECRETS_REPLACE, 180, 9, secrets, secrets_replace)      \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \

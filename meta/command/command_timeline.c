@@ -45,6 +45,8 @@ bool command_is_change(int type)
         case COMMAND_BUCKET_SHADOW:
         case COMMAND_EVENT_SENT:
         case COMMAND_EVENT_HOLD:
+        case COMMAND_EVENT_SET_ASIDE:
+        case COMMAND_EVENT_REQUEUE:
         case COMMAND_OWED_TOLD:
         case COMMAND_USAGE_COUNT:
         case COMMAND_ALLOWANCE_LOWER:

@@ -468,6 +468,14 @@ static const char *const tasks =
     " content BLOB NOT NULL, PRIMARY KEY (target, bucket, number))"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 13. meta/command/command_refused.h. */
+static const char *const refused =
+    "CREATE TABLE event_refused ("
+    " target TEXT NOT NULL, number INTEGER NOT NULL, retry INTEGER NOT NULL,"
+    " time INTEGER NOT NULL, reason TEXT NOT NULL, content BLOB NOT NULL,"
+    " PRIMARY KEY (target, number)) STRICT, WITHOUT ROWID;"
+    "CREATE INDEX event_retry ON event_refused (target, retry);";
+
 /* Format 13. A row once secrets are encrypted, with the last entry of the log
  * that replaced one (meta/command/command_secret.h). */
 static const char *const secrets =
@@ -488,7 +496,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines, &backups, &purges, &account_terms, &tasks, &secrets}};
+    {&timelines, &backups, &purges, &account_terms, &tasks, &refused,
+     &secrets}};
 
 const char *meta_sql_step(int format, int n)
 {

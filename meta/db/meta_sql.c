@@ -713,8 +713,10 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT name, url, secret, created, room, waiting, sent, lost,"
         " sent_at, trouble, trouble_since,"
         " (SELECT users FROM event_users WHERE target = name),"
-        " (SELECT sum(waiting) FROM event_hold WHERE target = name)"
-        " FROM event_target ORDER BY name",
+        " (SELECT sum(waiting) FROM event_hold WHERE target = name),"
+        " (SELECT count(*) FROM event_refused WHERE target = name AND"
+        " retry = 0), (SELECT count(*) FROM event_refused WHERE target = name"
+        " AND retry = 1) FROM event_target ORDER BY name",
     [STMT_EVENT_HOLD_ROOM] =
         "SELECT event_hold.waiting < room FROM event_hold, event_target"
         " WHERE target = ?1 AND bucket = ?2 AND name = ?1",

@@ -30,6 +30,8 @@ static void target_row(sqlite3_stmt *s, void *row)
                      ? meta_column_text(s, 11)
                      : NULL,
         .held = column_u64(s, 12),
+        .refused = column_u64(s, 13),
+        .retrying = column_u64(s, 14),
     };
     memcpy(t->name, sqlite3_column_text(s, 0),
            len < sizeof t->name ? len : sizeof t->name - 1);
@@ -99,6 +101,8 @@ static void add_up(struct meta_event_target *t,
 {
     t->waiting += other->waiting;
     t->held += other->held;
+    t->refused += other->refused;
+    t->retrying += other->retrying;
     t->sent += other->sent;
     t->lost += other->lost;
     t->sent_ms = other->sent_ms > t->sent_ms ? other->sent_ms : t->sent_ms;
@@ -153,6 +157,39 @@ int meta_events(struct meta *m, const char *target, size_t max,
         meta_read_end(m, db);
     }
     *out = rows;
+    return rc;
+}
+
+int meta_refused_events(struct meta *m, const char *target, uint64_t from,
+                        size_t max,
+                        void (*fn)(void *arg,
+                                   const struct meta_refused_event *e),
+                        void *arg, struct err *err)
+{
+    struct meta_db *db;
+    struct query q;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    q = query_open(db, err,
+                   "SELECT number, content, time, reason FROM event_refused"
+                   " WHERE target = ?1 AND retry = 0 AND number >= ?2"
+                   " ORDER BY number LIMIT ?3");
+    bind_text(q.row, 1, target, strlen(target));
+    bind_u64(q.row, 2, from);
+    bind_u64(q.row, 3, max);
+    while (query_next(&q)) {
+        struct meta_refused_event e = {
+            .time_ms = column_u64(q.row, 2),
+            .reason = (const char *)sqlite3_column_text(q.row, 3)};
+        event_row(q.row, &e.event);
+        fn(arg, &e);
+        event_drop(&e.event);
+    }
+    rc = query_close(&q);
+    meta_read_end(m, db);
     return rc;
 }
 

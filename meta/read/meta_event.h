@@ -28,6 +28,9 @@ struct meta_event_target {
      * an older release made the target. */
     char *users;
     uint64_t held; /* events in holds, which @waiting does not count */
+    /* Events that were set aside (meta/command/command_refused.h): those that
+     * wait for an operator, and those whose retry was asked for. */
+    uint64_t refused, retrying;
 };
 /* Lists all event targets in name order. If @m is the whole catalogue, the
  * counts are summed over all partitions. If @m is one partition, they cover
@@ -49,6 +52,20 @@ struct meta_event {
 int meta_events(struct meta *m, const char *target, size_t max,
                 struct meta_event **out, size_t *count, struct err *err);
 void meta_events_free(struct meta_event *list, size_t count);
+
+struct meta_refused_event { /* meta/command/command_refused.h */
+    struct meta_event event;
+    uint64_t time_ms; /* of the refusal */
+    const char *reason;
+};
+/* Calls @fn for the first @max events of @target, from the number @from on,
+ * that wait for an operator. @m must be a single partition. The event is valid
+ * only during the call, in which @fn must not use the catalogue. */
+int meta_refused_events(struct meta *m, const char *target, uint64_t from,
+                        size_t max,
+                        void (*fn)(void *arg,
+                                   const struct meta_refused_event *e),
+                        void *arg, struct err *err);
 
 struct meta_event_hold { /* meta/command/command_task.h */
     char bucket[META_BUCKET_MAX + 1];

@@ -325,6 +325,7 @@ static const char *const dumps[] = {
     "SELECT 'site_item', * FROM site_item ORDER BY name",
     "SELECT 'event_target', * FROM event_target ORDER BY name",
     "SELECT 'event', * FROM event ORDER BY target, number",
+    "SELECT 'event_refused', * FROM event_refused ORDER BY target, number",
     "SELECT 'event_users', * FROM event_users ORDER BY target",
     "SELECT 'event_hold', * FROM event_hold ORDER BY target, bucket",
     "SELECT 'event_held', * FROM event_held ORDER BY target, bucket, number",
@@ -690,7 +691,8 @@ static const struct {
      " FROM event_hold UNION ALL SELECT target, bucket, 1 FROM event_held)"
      " GROUP BY 1, 2 HAVING sum(n) <> 0"},
     {"event without a target:",
-     "SELECT target FROM event WHERE target NOT IN"
+     "SELECT target FROM (SELECT target FROM event UNION ALL"
+     " SELECT target FROM event_refused) WHERE target NOT IN"
      " (SELECT name FROM event_target)"},
     {"bucket whose flags do not match its notification rules:",
      "SELECT name FROM bucket b WHERE ((flags & 16) <> 0) <>"

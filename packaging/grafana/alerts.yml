@@ -180,6 +180,14 @@ groups:
           description: >-
             `godwit event ls` names the target and the reason. The target's events are
             queued meanwhile.
+      - alert: GodwitEventsRefused
+        expr: sum(godwit_events_refused) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} events were refused as invalid, and set aside"
+          description: >-
+            `godwit event ls` names the target. See "Refused events" in docs/EVENTS.md.
       - alert: GodwitEventsLost
         expr: delta(godwit_events_lost[10m]) > 0
         labels: {severity: warning}
@@ -216,7 +224,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "a remote has lost {{ $value }} objects or parts (godwit class ls)"
+          summary: "a remote has lost or damaged {{ $value }} objects or parts (godwit class ls)"
           description: >-
             `godwit explain --lost` names the objects. See docs/CLASSES.md.
       - alert: GodwitMoveFailing

@@ -241,6 +241,8 @@ int event_process_send(struct event_process *p,
         rc = protocol_get_reply(&frame, batch->count, confirmed, err);
     }
     buf_free(&frame);
-    /* ERR_UNAVAILABLE is the broker's error, in the sender's reply. */
-    return rc == 0 || rc == ERR_UNAVAILABLE ? rc : blame_sender(p, rc, err);
+    /* These two are the broker's errors, in the sender's reply. */
+    return rc == 0 || rc == ERR_UNAVAILABLE || rc == ERR_BAD_INPUT
+               ? rc
+               : blame_sender(p, rc, err);
 }

@@ -37,6 +37,7 @@ int event_process_start(struct store *store, const char *url,
 
 /* Sends @batch to the broker. Sets *@confirmed to the number of messages at the
  * start of the batch that the broker has confirmed, even if the call fails.
+ * Returns ERR_BAD_INPUT if the broker calls one of the others invalid.
  * After a failure, such as a crash or a hang of the process, the only valid
  * call is event_process_end. */
 int event_process_send(struct event_process *p,

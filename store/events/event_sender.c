@@ -18,9 +18,11 @@
 #include "client/http_endpoint.h"
 #include "crypto/digest.h"
 #include "events/protocol.h"
+#include "meta/command/command_refused.h"
 #include "meta/meta.h"
 #include "meta/read/meta_event.h"
 #include "meta/read/meta_user.h"
+#include "store/events/event_alarms.h"
 #include "store/events/event_holds.h"
 #include "store/events/event_process.h"
 #include "store/events/event_record.h"
@@ -63,6 +65,10 @@ struct lane {
     bool busy;        /* under the mutex */
     unsigned fails;   /* in a row */
     uint64_t next_ms; /* not before */
+    /* The most events of the next message. It starts again at 1 when the target
+     * calls a message invalid, until the event that is the cause goes alone. */
+    size_t batch_max;
+    bool requeue; /* an operator has asked to retry refused events */
     /* The revision and the time for which the holds are settled. */
     uint64_t settled, settled_until_ms;
 };
@@ -76,6 +82,7 @@ struct event_sender {
     size_t lane_count;
     struct metric *sent, *failed;            /* events; messages */
     struct metric *waiting, *lost, *failing; /* events; events; targets */
+    struct metric *refused;
 };
 
 static bool asked_to_stop(struct event_sender *s)
@@ -193,8 +200,9 @@ static int open_client(struct lane *l, const char *endpoint, struct err *err)
     return rc;
 }
 
-/* 0 when it was taken; else @err says why not. */
-static int post(struct lane *l, const struct buf *body, struct err *err)
+/* Returns 0 if the target has accepted @body. Sets *@status if it answered. */
+static int post(struct lane *l, const struct buf *body, int *status,
+                struct err *err)
 {
     struct http_response response = {0};
     char signature[128];
@@ -232,22 +240,50 @@ static int post(struct lane *l, const struct buf *body, struct err *err)
     if (rc == 0 && (response.status < 200 || response.status > 299)) {
         rc = err_set(err, ERR_UNAVAILABLE, "it answered %d", response.status);
     }
+    *status = response.status;
     http_response_free(&response);
     free(endpoint);
     free(target);
     return rc;
 }
 
-/* Sends the first of @count events by HTTP, and sets *@taken to how many the
- * target accepted. */
+/* What became of the events that were to be sent. */
+struct delivery {
+    size_t taken; /* from the start, that the target has accepted */
+    bool invalid; /* it works, but does not take one of the others */
+};
+
+/* Endpoints also answer 400 to a wrong signature, and to HTTP on a port for
+ * TLS. So @refused is to blame only if a test event gets through. */
+static bool takes_test(struct lane *l, const struct meta_event *refused)
+{
+    struct buf body = {0};
+    struct event e;
+    int status;
+    bool taken = false;
+
+    if (event_read(refused->content, refused->len, &e) &&
+        e.type != EVENT_TEST) {
+        event_test_message(&body, &e);
+        taken = post(l, &body, &status, NULL) == 0;
+    }
+    buf_free(&body);
+    return taken;
+}
+
+/* Sends the first of @count events by HTTP. */
 static int send_by_http(struct lane *l, const struct meta_event *list,
-                        size_t count, size_t *taken, struct err *err)
+                        size_t count, struct delivery *out, struct err *err)
 {
     struct buf body = {0};
     size_t composed = compose(l->sender->store, list, count, &body);
-    int rc = post(l, &body, err);
+    int status = 0;
+    int rc = post(l, &body, &status, err);
 
-    *taken = rc == 0 ? composed : 0;
+    out->taken = rc == 0 ? composed : 0;
+    out->invalid = status == 413 /* Content Too Large */ ||
+                   status == 422 /* Unprocessable Content */ ||
+                   (status == 400 && (count > 1 || takes_test(l, list)));
     buf_free(&body);
     return rc;
 }
@@ -287,7 +323,7 @@ static void end_process(struct lane *l)
 
 /* Like send_by_http. A broker may confirm some events and then fail. */
 static int send_to_broker(struct lane *l, const struct meta_event *list,
-                          size_t count, size_t *taken, struct err *err)
+                          size_t count, struct delivery *out, struct err *err)
 {
     struct event_sender *s = l->sender;
     struct protocol_batch batch = {.count = 0};
@@ -301,13 +337,14 @@ static int send_to_broker(struct lane *l, const struct meta_event *list,
     if (rc == 0) {
         compose_batch(s->store, list, count, &batch, places);
         rc = event_process_send(l->process, &batch, &confirmed, err);
+        out->invalid = rc == ERR_BAD_INPUT;
     }
     if (rc != 0) {
         end_process(l);
     }
-    *taken = rc == 0 && confirmed == batch.count ? count
-             : confirmed > 0                     ? places[confirmed - 1] + 1
-                                                 : 0;
+    out->taken = rc == 0 && confirmed == batch.count ? count
+                 : confirmed > 0                     ? places[confirmed - 1] + 1
+                                                     : 0;
     protocol_batch_clear(&batch);
     return rc;
 }
@@ -344,6 +381,43 @@ static void note_trouble(struct lane *l, const struct err *err)
     }
 }
 
+/* Moves the event @number out of the queue. @err says why the target has
+ * refused it. If this fails, the event stays, and @err says that too. */
+static int set_aside(struct lane *l, uint64_t number, struct err *err)
+{
+    char reason[META_EVENT_TROUBLE_MAX + 1];
+    struct buf command = {0};
+    int rc;
+
+    if (meta_format(l->sender->store->meta) < META_FORMAT_REFUSED) {
+        return ERR_UNAVAILABLE;
+    }
+    snprintf(reason, sizeof reason, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
+    command_event_set_aside(&command, l->name, number, reason, clock_real_ms());
+    rc = meta_propose_wait(l->part, &command, NULL, NULL);
+    buf_free(&command);
+    if (rc == 0) {
+        metric_add(l->sender->failed, 1);
+        l->trouble[0] = '\0';
+    }
+    return rc == ERR_LIMIT
+               ? err_wrap(
+                     err, rc,
+                     "too many refused events are kept; retry or drop them")
+               : rc;
+}
+
+static int requeue(struct lane *l, struct err *err)
+{
+    struct buf command = {0};
+    int rc;
+
+    command_event_requeue(&command, l->name);
+    rc = meta_propose_wait(l->part, &command, NULL, err);
+    buf_free(&command);
+    return rc;
+}
+
 static bool serves(const struct lane *l, const struct meta_event_target *t)
 {
     return strcmp(l->name, t->name) == 0 && strcmp(l->url, t->url) == 0 &&
@@ -351,7 +425,7 @@ static bool serves(const struct lane *l, const struct meta_event_target *t)
 }
 
 /* Sets *@same to false if the lane's target was changed or removed. */
-static int check_target(const struct lane *l, bool *same, struct err *err)
+static int check_target(struct lane *l, bool *same, struct err *err)
 {
     struct meta_event_target *list = NULL;
     size_t count = 0;
@@ -359,7 +433,10 @@ static int check_target(const struct lane *l, bool *same, struct err *err)
 
     *same = false;
     for (size_t i = 0; i < count; i++) {
-        *same = *same || serves(l, &list[i]);
+        if (serves(l, &list[i])) {
+            *same = true;
+            l->requeue = list[i].retrying > 0;
+        }
     }
     meta_event_targets_free(list, count);
     return rc;
@@ -403,7 +480,7 @@ static int read_events(struct lane *l, struct meta_event **list, size_t *count,
     for (int tries = 1;; tries++) {
         int rc = is_settled(l) ? 0 : settle(l, err);
         if (rc == 0) {
-            rc = meta_events(l->part, l->name, BATCH_MAX, list, count, err);
+            rc = meta_events(l->part, l->name, l->batch_max, list, count, err);
         }
         if (rc != 0 || tries == SETTLE_TRIES ||
             l->settled == meta_access_revision(l->sender->store->meta)) {
@@ -415,32 +492,52 @@ static int read_events(struct lane *l, struct meta_event **list, size_t *count,
     }
 }
 
+/* Sends one message, and tells the catalogue what became of its events. */
+static int deliver(struct lane *l, const struct meta_event *list, size_t count)
+{
+    struct delivery d = {.taken = 0};
+    struct err err = {{0}};
+    int told = 0;
+    int rc = broker_url_is_broker(l->url)
+                 ? send_to_broker(l, list, count, &d, &err)
+                 : send_by_http(l, list, count, &d, &err);
+
+    /* A new leader may have released events with lower numbers. */
+    if (d.taken > 0 && leads(l->sender, l->part)) {
+        told = tell(l, list[d.taken - 1].number, "", NULL);
+        metric_add(l->sender->sent, told == 0 ? d.taken : 0);
+    }
+    if (d.invalid) {
+        l->batch_max = 1;
+        rc = count > 1 ? 0 : set_aside(l, list->number, &err);
+    } else if (rc == 0) {
+        l->batch_max =
+            2 * l->batch_max < BATCH_MAX ? 2 * l->batch_max : BATCH_MAX;
+    }
+    if (rc != 0) {
+        note_trouble(l, &err);
+    }
+    return rc != 0 ? rc : told;
+}
+
 /* Sends one message, and sets *@more if others may wait. The target is read
  * after the events, so no event goes to a URL that was replaced before it. */
 static int send_some(struct lane *l, bool *more)
 {
     struct meta_event *list = NULL;
+    size_t count = 0;
     struct err err = {{0}};
-    size_t count = 0, taken = 0;
-    int rc = read_events(l, &list, &count, &err);
+    int rc = l->requeue ? requeue(l, &err) : 0;
 
     *more = false;
+    if (rc == 0) {
+        rc = read_events(l, &list, &count, &err);
+    }
     if (rc == 0 && count > 0) {
         rc = check_target(l, more, &err);
     }
     if (*more) {
-        int sent = broker_url_is_broker(l->url)
-                       ? send_to_broker(l, list, count, &taken, &err)
-                       : send_by_http(l, list, count, &taken, &err);
-        /* A new leader may have released events with lower numbers. */
-        if (taken > 0 && leads(l->sender, l->part)) {
-            rc = tell(l, list[taken - 1].number, "", NULL);
-            metric_add(l->sender->sent, rc == 0 ? taken : 0);
-        }
-        if (sent != 0) {
-            note_trouble(l, &err);
-            rc = sent;
-        }
+        rc = deliver(l, list, count);
     }
     meta_events_free(list, count);
     return rc;
@@ -580,7 +677,9 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
         snprintf(l->name, sizeof l->name, "%s", t->name);
         l->url = mem_strdup(t->url);
         l->secret = mem_strdup(t->secret);
+        l->batch_max = BATCH_MAX;
     }
+    l->requeue = t->retrying > 0;
     free(l->trouble); /* the target may have been removed and added again */
     l->trouble = mem_strdup(t->trouble);
     l->listed = true;
@@ -597,13 +696,16 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
 
 static bool has_work(const struct lane *l, const struct meta_event_target *t)
 {
-    return t->waiting > 0 || (t->held > 0 && !(serves(l, t) && is_settled(l)));
+    return t->waiting > 0 || t->retrying > 0 ||
+           (t->held > 0 && !(serves(l, t) && is_settled(l)));
 }
 
 /* What was seen in all partitions that are led here. */
 struct seen {
     uint64_t again_ms; /* when to look again */
-    uint64_t waiting, lost, failing;
+    uint64_t waiting, lost, failing, refused;
+    struct event_alarms alarms;
+    bool unread; /* a partition could not be read */
 };
 
 /* Start what waits in a partition. */
@@ -614,13 +716,18 @@ static void look_at(struct event_sender *s, struct lane *lanes,
     uint64_t failing = 0;
     size_t count = 0;
 
-    if (!leads(s, lanes->part) ||
-        meta_event_targets(lanes->part, &list, &count, NULL) != 0) {
+    if (!leads(s, lanes->part)) {
+        return;
+    }
+    if (meta_event_targets(lanes->part, &list, &count, NULL) != 0) {
+        seen->unread = true;
         return;
     }
     for (size_t i = 0; i < count; i++) {
         struct lane *l = lane_of(s, lanes, list, count, list[i].name);
-        seen->waiting += list[i].waiting + list[i].held;
+        seen->waiting += list[i].waiting + list[i].held + list[i].retrying;
+        seen->refused += list[i].refused;
+        event_alarms_add(&seen->alarms, &list[i]);
         seen->lost += list[i].lost;
         failing += list[i].trouble[0] != '\0';
         if (l != NULL && strcmp(l->name, list[i].name) == 0) {
@@ -661,6 +768,11 @@ static uint64_t sender_round(void *state)
     metric_set(s->waiting, (int64_t)seen.waiting);
     metric_set(s->lost, (int64_t)seen.lost);
     metric_set(s->failing, (int64_t)seen.failing);
+    metric_set(s->refused, (int64_t)seen.refused);
+    if (!seen.unread) {
+        event_alarms_show(&seen.alarms);
+    }
+    event_alarms_free(&seen.alarms);
     return seen.again_ms;
 }
 
@@ -691,6 +803,9 @@ static void *sender_open(void *arg, struct job *job)
     s->failing =
         metric_gauge("godwit_event_targets_failing", NULL,
                      "Targets that are failing; reported by the leader.");
+    s->refused = metric_gauge("godwit_events_refused", NULL,
+                              "Events that were set aside because their target "
+                              "refused them; reported by the leader.");
     s->lane_count =
         (size_t)meta_partitions(store->meta) * META_EVENT_TARGETS_MAX;
     s->lanes = mem_calloc(s->lane_count, sizeof *s->lanes);

@@ -7,6 +7,9 @@
  * retries a failed message after a delay of between 250 ms and a minute. A
  * target that hangs does not delay the others.
  *
+ * An event that the target refuses as invalid is set aside for an operator
+ * (meta/command/command_refused.h), and the events behind it go on.
+ *
  * Each message is signed with the header x-godwit-signature: t=SECONDS,v1=HEX.
  * HEX is the HMAC-SHA256 of "SECONDS.BODY", keyed with the target's secret.
  *

@@ -615,6 +615,7 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     Explain Lost Catalogue CatalogueShrink CatalogueResume Tokens TokenCreate TokenRevoke
     Server Drive Rebalance Job Clock ClockSetBack Bucket BucketSet Users UserPut UserRemove
     AccessWho AccessCan Groups GroupPut GroupRemove GroupJoin GroupLeave Keys KeyPut KeyRemove
+    EventsRefused EventRetry EventDrop
     MasterKeys MasterKeySet Events EventTarget EventTargetRemove Providers ProviderPut
     ProviderRemove ProviderMap ProviderTest Remotes RemotePut RemoteRemove Links Moves Move
     MoveProof MoveSource Classes ClassPut ClassRemove ClassEmpty ClassCheck Site SiteJoin

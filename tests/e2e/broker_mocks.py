@@ -12,7 +12,7 @@ import threading
 import time
 from ctypes import c_char_p, c_int, c_int32, c_int64, c_size_t, c_void_p
 
-from brokers import PASSWORD, PATIENCE, USER, Broker
+from brokers import LIMIT, PASSWORD, PATIENCE, USER, Broker
 
 rdkafka = ctypes.CDLL("librdkafka.so.1")
 
@@ -193,6 +193,11 @@ class MockAmqp(Broker):
                 verdict = None
             if self.state == "down" or verdict is None:
                 return
+            if len(body) > LIMIT:
+                send(1, 20, 40, b"\1\x96" + short(
+                    b"PRECONDITION_FAILED - message size is too large") + bytes(4))
+                while True:  # until the publisher has gone
+                    read()
             if name in self.rejects:
                 self.rejects.remove(name)
                 verdict = 120

@@ -28,6 +28,7 @@ PATIENCE = 240  # seconds; a target that failed may rest for a minute
 USER = "ann"
 # It has what must be escaped in a URL, in JSON, in SQL and in libpq's settings.
 PASSWORD = "s3cret \"pa\\ss'/@:wörd"
+LIMIT = 2000  # bytes of a message; the event of a key of 1,000 bytes has more
 KEYS = ["a", "dir/b c+é", "it's \"c\"\\", "d"]
 
 
@@ -111,6 +112,11 @@ class Flow:
         self.until(lambda t: t["trouble"] and words in t["trouble"],
                    f"the target reports '{words}'")
 
+    def refused(self):
+        reply = self.raw.request("GET", path="/-/events/refused",
+                                 query={"name": self.name})
+        return json.loads(reply.body)["refused"]
+
     def check(self, messages):
         """Every event arrived; one may be repeated, but none came too early."""
         seen = {}
@@ -145,6 +151,18 @@ def survives_a_crash(flow, broker, count=12):
     flow.check(broker.messages())
 
 
+def sets_aside(flow, messages, words, key="x" * 1000):
+    """The broker takes every event except that of @key."""
+    flow.put(6, keys=["a", key, "b", "a", "c", "b"])
+    flow.drained()
+    event, = flow.refused()
+    assert event["key"] == key and words in event["reason"], event
+    assert flow.state()["trouble"] == ""
+    del flow.sizes[f"{flow.name}/{key}"]
+    flow.check(messages())
+    flow.remove()
+
+
 def refuses(server, name, cases):
     """Each of @cases is a URL, a password, and words of the expected error."""
     flows = [Flow(server, f"{name}-bad-{i}", url, password)
@@ -153,7 +171,7 @@ def refuses(server, name, cases):
         flow.put(1)
     for flow, (_, _, words) in zip(flows, cases):
         flow.fails(words)
-        assert flow.state()["waiting"] >= 1
+        assert flow.state()["waiting"] >= 1 and not flow.refused()
         flow.remove()
 
 
@@ -273,6 +291,7 @@ user root
 persistence true
 persistence_location {self.folder}/
 allow_anonymous true
+max_packet_size {LIMIT}
 acl_file {rules}
 password_file {passwords}
 listener {self.plain_port} 127.0.0.1
@@ -310,6 +329,7 @@ class Nats(Broker):
         quoted = json.dumps(PASSWORD, ensure_ascii=False)
         self.command = [program("nats-server"), "-c", self.write("conf", f"""
 listen: "127.0.0.1:{self.port}"
+max_payload: {LIMIT}
 jetstream {{ store_dir: "{self.folder}", max_file_store: 16MB }}
 authorization {{ user: {USER}, password: {quoted}, timeout: {PATIENCE} }}
 tls {{ cert_file: "{self.cert}", key_file: "{self.cert}", ca_file: "{self.ca}"
@@ -409,9 +429,9 @@ hostnossl all bob 127.0.0.1/32 trust
         self.command = [f"{self.bin}/postgres", "-D", "data",
                         *(f"--{name}={value}" for name, value in settings.items())]
 
-    def sql(self, text):
+    def sql(self, text, database="postgres"):
         return run(f"{self.bin}/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-h",
-                   str(self.folder), "-p", str(self.port), "postgres", "admin",
+                   str(self.folder), "-p", str(self.port), database, "admin",
                    input=f"SET synchronous_commit = on; {text}",
                    env={"PGCLIENTENCODING": "UTF8"})
 
@@ -423,6 +443,6 @@ CREATE USER bob;
 CREATE TABLE minio (event_time timestamptz NOT NULL, event_data jsonb);
 GRANT INSERT ON minio TO bob;""")
 
-    def messages(self, table='s3."my""events"', order="id"):
+    def messages(self, table='s3."my""events"', order="id", database="postgres"):
         return [json.loads(line) for line in self.sql(
-            f"SELECT event_data FROM {table} ORDER BY {order}").splitlines()]
+            f"SELECT event_data FROM {table} ORDER BY {order}", database).splitlines()]

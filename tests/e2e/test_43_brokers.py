@@ -17,7 +17,7 @@ import pytest
 import server as server_module
 from broker_mocks import MockAmqp, MockKafka
 from brokers import (PASSWORD, USER, Flow, Mosquitto, Nats, Postgres, Redis,
-                     children, refuses, survives_a_crash, wait)
+                     children, refuses, sets_aside, survives_a_crash, wait)
 
 
 def crashes(server, broker):
@@ -45,7 +45,9 @@ def test_kafka(server):
         survives_a_crash(flow, kafka)
         kafka.refuse_produce(10, 1000)
         flow.put(1)
-        flow.fails("topic events: Broker: Message size too large")
+        flow.drained()
+        assert [event["reason"] for event in flow.refused()] == \
+            ["topic events: Broker: Message size too large"]
         flow.remove()
 
 
@@ -56,6 +58,8 @@ def test_amqp(server):
             (amqp.url().replace("=events", "=other"), PASSWORD,
              "could not route the message to any queue: NO_ROUTE")])
         crashes(server, amqp)
+        sets_aside(Flow(server, "amqp-large", amqp.url(), PASSWORD), amqp.messages,
+                   "message size")
 
 
 def test_a_rejected_event_is_not_overtaken(server):
@@ -78,6 +82,8 @@ def test_mqtt(server):
             *mqtt.bad_logins("Not authorized", "OpenSSL", "host name"),
             (f"{plain}/forbidden", None, "topic forbidden: Not authorized")])
         crashes(server, mqtt)
+        sets_aside(Flow(server, "mqtt-large", mqtt.url(), PASSWORD), mqtt.messages,
+                   "Packet larger than supported")
         delivers(server, "mqtt-old", f"{plain}/s3/events?version=3.1.1",
                  mqtt.messages)
 
@@ -87,10 +93,15 @@ def test_nats(server):
         refuses(server, "nats", [
             *nats.bad_logins("Authorization Violation", "SSL", "mismatch"),
             (nats.url().replace("s3.events", "s3.other"), PASSWORD,
-             "subject s3.other: no JetStream stream is configured for this subject"),
-            (nats.url().replace("s3.events", "s3.tiny"), PASSWORD,
-             "subject s3.tiny: message size exceeds maximum")])
+             "subject s3.other: no JetStream stream is configured for this subject")])
         crashes(server, nats)
+        sets_aside(Flow(server, "nats-large", nats.url(), PASSWORD), nats.messages,
+                   "aximum")
+        tiny = Flow(server, "nats-tiny", nats.url().replace("s3.events", "s3.tiny"), PASSWORD)
+        tiny.put(1)
+        tiny.drained()
+        assert "s3.tiny: message size exceeds maximum" in tiny.refused()[0]["reason"]
+        tiny.remove()
 
 
 def test_redis(server):
@@ -106,6 +117,34 @@ def test_redis(server):
                  f"{redis.plain_port}/2?stream=events", redis.messages)
 
 
+def test_redis_is_followed_to_its_primary(server):
+    with Redis() as first, Redis() as second:
+        first.cli("REPLICAOF", "127.0.0.1", str(first.reserve()))
+        refuses(server, "replica", [(first.url(), PASSWORD, "it is a replica")])
+        flow = Flow(server, "failover", "redis://" + ",".join(
+            f"127.0.0.1:{redis.plain_port}" for redis in (first, second)) + "/2?stream=events")
+        flow.put(4)
+        flow.drained()
+        second.cli("REPLICAOF", "127.0.0.1", str(first.reserve()))
+        first.cli("REPLICAOF", "NO", "ONE")
+        flow.put(4)
+        flow.drained()
+        flow.check(second.messages() + first.messages())
+        assert not flow.refused()
+        flow.remove()
+
+
+def test_postgres_is_followed_to_its_primary(server):
+    with Postgres() as standby, Postgres() as primary:
+        standby.kill()
+        (standby.folder / "data/standby.signal").touch()
+        standby.ready = "is ready to accept read-only connections"
+        standby.start()
+        delivers(server, "standby", f"postgres://bob@127.0.0.1:{standby.port},"
+                 f"127.0.0.1:{primary.port}/postgres?table=minio",
+                 lambda: primary.messages("minio", "event_time"))
+
+
 def test_postgres(server):
     with Postgres() as db:
         plain = f"postgres://bob@127.0.0.1:{db.port}/postgres"
@@ -116,6 +155,9 @@ def test_postgres(server):
         crashes(server, db)
         delivers(server, "postgres-minio", f"{plain}?table=minio",
                  lambda: db.messages("minio", "event_time"))
+        db.sql("CREATE DATABASE latin OWNER bob ENCODING LATIN1 TEMPLATE template0")
+        latin = Flow(server, "latin", f"postgres://bob@127.0.0.1:{db.port}/latin?table=t")
+        sets_aside(latin, lambda: db.messages("t", database="latin"), "LATIN1", key="5 €")
 
 
 def senders(store):

@@ -66,14 +66,19 @@ static void a_reply_must_fit_its_batch(void **state)
         const char *error;
         int rc;
         const char *text;
+        bool invalid;
     } rows[] = {
-        {3, 3, "", 0, ""},
-        {3, 1, "", 0, ""},
-        {0, 0, "", 0, ""},
-        {3, 2, " no\r\n\troute \xff\n", ERR_UNAVAILABLE, "no route ?"},
-        {3, 0, "\n", ERR_UNAVAILABLE, "unknown error"},
-        {3, 0, "", ERR_CORRUPT, "the event sender's reply is malformed"},
-        {3, 4, "", ERR_CORRUPT, "the event sender's reply is malformed"},
+        {3, 3, "", 0, "", false},
+        {3, 1, "", 0, "", false},
+        {0, 0, "", 0, "", false},
+        {3, 2, " no\r\n\troute \xff\n", ERR_UNAVAILABLE, "no route ?", false},
+        {3, 0, "\n", ERR_UNAVAILABLE, "unknown error", false},
+        {3, 0, "", ERR_CORRUPT, "the event sender's reply is malformed", false},
+        {3, 2, "too large", ERR_BAD_INPUT, "too large", true},
+        {3, 3, "which?", ERR_CORRUPT, "the event sender's reply is malformed",
+         true},
+        {3, 2, "", ERR_CORRUPT, "the event sender's reply is malformed", true},
+        {3, 4, "", ERR_CORRUPT, "the event sender's reply is malformed", false},
     };
 
     (void)state;
@@ -81,7 +86,7 @@ static void a_reply_must_fit_its_batch(void **state)
         struct err err = {{0}};
         struct buf b = {0};
         size_t confirmed = 0;
-        protocol_put_reply(&b, rows[i].claimed, rows[i].error);
+        protocol_put_reply(&b, rows[i].claimed, rows[i].error, rows[i].invalid);
         assert_int_equal(
             protocol_get_reply(&b, rows[i].count, &confirmed, &err),
             rows[i].rc);

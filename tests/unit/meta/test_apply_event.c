@@ -17,6 +17,7 @@
 
 #include "base/fs.h"
 #include "meta/command/command_decode.h"
+#include "meta/command/command_refused.h"
 #include "meta/command/command_task.h"
 #include "meta/command/event.h"
 #include "tests/lib/apply_base.h"
@@ -293,6 +294,44 @@ static void the_commands_of_tasks_keep_their_encoding(void **state)
     buf_free(&bad);
 }
 
+#define REFUSED "SELECT count(*) FROM event_refused"
+
+static void a_retry_during_a_delivery_loses_nothing(void **state)
+{
+    uint64_t first, last;
+    struct base b;
+
+    (void)state;
+    init(&b);
+    assert_int_equal(rule(&b, "t", event_set("s3:ObjectCreated:*"), ""), 0);
+    put(&b, "k");
+    first = number(&b, "SELECT min(number) FROM event");
+    last = number(&b, "SELECT max(number) FROM event");
+    for (int i = 0; i < 2; i++) { /* the first answer may have been lost */
+        command_event_set_aside(&b.command, "t", first, "no", 9);
+        assert_int_equal(go(&b), 0);
+    }
+    command_event_requeue(&b.command, "t");
+    assert_int_equal(go(&b), 0);
+    command_event_drop(&b.command, "t", 1, first, 9); /* another partition's */
+    assert_int_equal(go(&b), 0);
+    assert_string_equal(waiting(&b), "a");
+    assert_int_equal(number(&b, REFUSED), 1);
+
+    command_event_retry(&b.command, "t", 0, first, 9);
+    assert_int_equal(go(&b), 0);
+    command_event_sent(&b.command, "t", last, "", 9);
+    assert_int_equal(go(&b), 0);
+    command_event_requeue(&b.command, "t");
+    assert_int_equal(go(&b), 0);
+    assert_string_equal(waiting(&b), "l");
+    assert_int_equal(number(&b, REFUSED), 0);
+    assert_int_equal(number(&b, "SELECT waiting FROM event_target"), 1);
+    command_event_drop(&b.command, "none", 0, 0, 9);
+    assert_int_equal(go(&b), ERR_NOT_FOUND);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +342,7 @@ int main(void)
         cmocka_unit_test(held_events_have_their_own_room_and_keep_their_order),
         cmocka_unit_test(users_follow_whole_names_and_go_with_their_target),
         cmocka_unit_test(the_commands_of_tasks_keep_their_encoding),
+        cmocka_unit_test(a_retry_during_a_delivery_loses_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
