@@ -162,9 +162,48 @@ static enum s3_error take_filter(const struct s3_node *n, struct buf *doc,
     return e;
 }
 
+/* The encoded rules, without their head. */
+struct rules {
+    struct buf bytes;
+    size_t count;
+};
+
+/* Points @filter to its decoded form in @out. Returns false if it has none that
+ * differs. */
+static bool decode_filter(struct command_bytes *filter, struct buf *out)
+{
+    if (filter->len == 0 ||
+        !text_query_decode(out, (const char *)filter->p, filter->len) ||
+        memchr(out->data, '\0', out->len) != NULL ||
+        (out->len == filter->len &&
+         memcmp(out->data, filter->p, out->len) == 0)) {
+        return false;
+    }
+    *filter = (struct command_bytes){out->data, out->len};
+    return true;
+}
+
+/* AWS expects a filter to be form-encoded, and MinIO takes it as it is. So a
+ * filter that can be read both ways becomes two rules. */
+static void add_rule(struct rules *rules, struct event_rule rule)
+{
+    struct buf prefix = {0}, suffix = {0};
+    bool differs;
+
+    event_rules_add(&rules->bytes, &rule);
+    rules->count++;
+    differs = decode_filter(&rule.prefix, &prefix);
+    if (decode_filter(&rule.suffix, &suffix) || differs) {
+        event_rules_add(&rules->bytes, &rule);
+        rules->count++;
+    }
+    buf_free(&prefix);
+    buf_free(&suffix);
+}
+
 /* The @n-th; one without an id has its place for that. */
 static enum s3_error take_one(const struct s3_node *node, size_t n,
-                              struct buf *rules, struct buf *doc,
+                              struct rules *rules, struct buf *doc,
                               struct err *err)
 {
     const struct service *s = service_of(node);
@@ -201,7 +240,7 @@ static enum s3_error take_one(const struct s3_node *node, size_t n,
         xml_close(doc, s->element);
     }
     if (e == S3_OK) {
-        event_rules_add(rules, &rule);
+        add_rule(rules, rule);
     }
     free(made);
     return e;
@@ -213,7 +252,8 @@ enum s3_error s3_notification_judge(const void *p, size_t len, struct buf *out,
     static const char *const names[] = {
         "*TopicConfiguration", "*QueueConfiguration",
         "*CloudFunctionConfiguration", "EventBridgeConfiguration", NULL};
-    struct buf rules = {0}, doc = {0};
+    struct rules rules = {.count = 0};
+    struct buf doc = {0};
     struct s3_node *root;
     enum s3_error e = S3_OK;
     size_t n = 0;
@@ -228,22 +268,26 @@ enum s3_error s3_notification_judge(const void *p, size_t len, struct buf *out,
         e = S3_NotImplemented;
     } else if (root->children > EVENT_RULES_MAX) {
         e = refuse(err, "%s", "at most 100 configurations");
-    } else if (root->children > 0) {
-        event_rules_begin(&rules, root->children);
     }
     for (const struct s3_node *c = root->first; c != NULL && e == S3_OK;
          c = c->next) {
         e = take_one(c, n++, &rules, &doc, err);
     }
+    if (e == S3_OK && rules.count > EVENT_RULES_MAX) {
+        e = refuse(err, "%s",
+                   "at most 100 configurations, of which those with + or %XX "
+                   "in a filter count twice");
+    }
     if (e == S3_OK && n > 0) {
-        buf_append(out, rules.data, rules.len);
+        event_rules_begin(out, rules.count);
+        buf_append(out, rules.bytes.data, rules.bytes.len);
         buf_printf(out,
                    "<%s xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">",
                    root->name);
         buf_append(out, doc.data, doc.len);
         xml_close(out, root->name);
     }
-    buf_free(&rules);
+    buf_free(&rules.bytes);
     buf_free(&doc);
     s3_tree_free(root);
     return e;

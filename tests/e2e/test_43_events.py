@@ -131,6 +131,21 @@ def test_a_filter_chooses(server, s3, bucket, receiver):
                                                     "in/last.jpg"}
 
 
+def test_a_filter_may_be_encoded_as_for_aws(server, s3, bucket, receiver):
+    add_target(server, receiver, "encoded")
+    rules = [{"Name": "prefix", "Value": "day%3D1/"}, {"Name": "suffix", "Value": "a+b"}]
+    tell(s3, bucket, "encoded", Filter={"Key": {"FilterRules": rules}})
+    stored, = s3.get_bucket_notification_configuration(Bucket=bucket)["QueueConfigurations"]
+    assert stored["Filter"]["Key"]["FilterRules"] == rules
+    for key in "day=2/a b", "day=1/a b", "day%3D1/a+b":
+        s3.put_object(Bucket=bucket, Key=key, Body=b"")
+    receiver.wait(lambda: len(receiver.records()) == 2)
+    assert {key for _, key in receiver.names()} == {"day=1/a b", "day%3D1/a+b"}
+    assert code(s3.put_bucket_notification_configuration, Bucket=bucket,
+                NotificationConfiguration={"QueueConfigurations": [
+                    {**stored, "Id": str(i)} for i in range(51)]}) == "InvalidArgument"
+
+
 def test_what_cannot_be_is_refused(s3, bucket):
     def put(arn="arn:aws:sqs:us-east-1::none", event="s3:ObjectCreated:*",
             kind="Queue", **more):
