@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -88,28 +89,35 @@ time_t time(time_t *out)
 
 /* ---- the times of files, which the kernel sets by its own clock ---- */
 
+/* Installed files keep their times, or Python would compile its modules anew at
+ * each start. */
+static int is_installed(const char *path)
+{
+    return strncmp(path, "/usr/", 5) == 0;
+}
+
 /* Defines @name to call the C library's, and to move the times in *st. */
-#define STAT(name, parameters, arguments)       \
+#define STAT(name, parameters, arguments, file) \
     int name parameters                         \
     {                                           \
         static __typeof__(name) *_Atomic real;  \
         if (!real)                              \
             real = dlsym(RTLD_NEXT, #name);     \
         int rc = real arguments;                \
-        if (rc == 0) {                          \
+        if (rc == 0 && !is_installed(file)) {   \
             st->st_atim.tv_sec += date_shift_s; \
             st->st_mtim.tv_sec += date_shift_s; \
             st->st_ctim.tv_sec += date_shift_s; \
         }                                       \
         return rc;                              \
     }
-#define STATS(n)                                                       \
-    STAT(stat##n, (const char *path, struct stat##n *st), (path, st))  \
-    STAT(lstat##n, (const char *path, struct stat##n *st), (path, st)) \
-    STAT(fstat##n, (int fd, struct stat##n *st), (fd, st))             \
-    STAT(fstatat##n,                                                   \
-         (int fd, const char *path, struct stat##n *st, int flags),    \
-         (fd, path, st, flags))
+#define STATS(n)                                                             \
+    STAT(stat##n, (const char *path, struct stat##n *st), (path, st), path)  \
+    STAT(lstat##n, (const char *path, struct stat##n *st), (path, st), path) \
+    STAT(fstat##n, (int fd, struct stat##n *st), (fd, st), "")               \
+    STAT(fstatat##n,                                                         \
+         (int fd, const char *path, struct stat##n *st, int flags),          \
+         (fd, path, st, flags), path)
 STATS()
 STATS(64)
 
