@@ -12,6 +12,10 @@
 #include "cli/cli.h"
 #include "client/s3_client.h"
 #include "store/documents/s3_replication.h"
+#include "store/links/link_check.h"
+
+#define LOOK_MIN_MS 50 /* between looks at a running check; it doubles */
+#define LOOK_MAX_MS 1000
 
 struct options {
     struct cli_options common;
@@ -22,6 +26,7 @@ struct options {
     bool both;
     uint64_t rate;
     char *hours;
+    bool force;
 };
 
 static const struct config_row table[] = {
@@ -39,11 +44,46 @@ static const struct config_row table[] = {
     CLI_ROW(
         struct options, "hours", STRING, hours, NULL, 0, 0, "FROM-TO",
         "add: start transfers only between these hours (UTC), such as 22-6."),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "check: also send what the check would withhold. This can undo "
+            "deletions at the remote, but no erasure at a Godwit."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "ls: print all details as JSON."),
+            "ls, check: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
+
+static unsigned long long unmended(const char *link)
+{
+    return json_u64(link, "check.different") + json_u64(link, "check.withheld");
+}
+
+/* Returns the column CHECK, which the caller frees. */
+static char *check_text(const char *link)
+{
+    uint64_t ended_ms = json_u64(link, "check.ended_ms");
+    uint64_t now_ms = clock_real_ms();
+    uint64_t minutes = (now_ms > ended_ms ? now_ms - ended_ms : 0) / 60000;
+
+    if (json_u64(link, "check.number") == 0) {
+        return mem_strdup("-");
+    }
+    if (!json_is(link, "check.state", "idle")) {
+        return mem_strdup(json_is(link, "check.trouble", "") ? "running"
+                                                             : "stuck");
+    }
+    return unmended(link) > 0
+               ? mem_printf("%llu differ", unmended(link))
+               : mem_printf("%s %llu%s ago",
+                            json_u64(link, "check.uncompared") +
+                                        json_u64(link, "check.pending") >
+                                    0
+                                ? "partial"
+                                : "ok",
+                            (unsigned long long)(minutes < 60 ? minutes
+                                                              : minutes / 60),
+                            minutes < 60 ? "m" : "h");
+}
 
 static void show(const char *item)
 {
@@ -52,7 +92,9 @@ static void show(const char *item)
     char *remote = json_text(item, "remote");
     char *target = json_text(item, "target");
     char *existing = json_text(item, "existing");
-    char *trouble = json_text(item, "trouble");
+    char *trouble = json_text(
+        item, json_u64(item, "failed") > 0 ? "trouble" : "check.trouble");
+    char *check = check_text(item);
     char *forbidden = json_text(item, "forbidden");
     char *to = mem_printf("%s/%s", remote, target);
     char size[24], age[24] = "-";
@@ -61,13 +103,14 @@ static void show(const char *item)
         snprintf(age, sizeof age, "%llus",
                  (unsigned long long)(now > oldest ? now - oldest : 0) / 1000);
     }
-    printf("%-24s %-32s %10llu %10s %8s %8llu  %-8s  %s\n", bucket, to,
+    printf("%-24s %-32s %10llu %10s %8s %8llu  %-8s  %-15s  %s\n", bucket, to,
            (unsigned long long)json_u64(item, "owed"),
            cli_size(json_u64(item, "owed_bytes"), true, size), age,
-           (unsigned long long)json_u64(item, "failed"), existing,
+           (unsigned long long)json_u64(item, "failed"), existing, check,
            forbidden[0] != '\0'        ? forbidden
            : json_true(item, "paused") ? "outside its hours"
                                        : trouble);
+    free(check);
     free(forbidden);
     free(bucket);
     free(remote);
@@ -86,8 +129,9 @@ static int list(const struct options *o, struct err *err)
     if (rc == 0 && o->json) {
         fputs((const char *)json.data, stdout);
     } else if (rc == 0) {
-        printf("%-24s %-32s %10s %10s %8s %8s  %-8s  %s\n", "BUCKET", "TO",
-               "OWED", "BYTES", "OLDEST", "FAILED", "EXISTING", "");
+        printf("%-24s %-32s %10s %10s %8s %8s  %-8s  %-15s  %s\n", "BUCKET",
+               "TO", "OWED", "BYTES", "OLDEST", "FAILED", "EXISTING", "CHECK",
+               "");
         item = json_item((const char *)json.data, "links", 0);
         for (; item != NULL; item = json_next(item)) {
             show(item);
@@ -97,9 +141,150 @@ static int list(const struct options *o, struct err *err)
     return rc;
 }
 
+/* Replaces @json by the list of links, and sets *@link to that of @bucket in
+ * it, or to NULL. */
+static int find_link(struct s3_client *client, const char *bucket,
+                     struct buf *json, const char **link, struct err *err)
+{
+    int rc;
+
+    buf_clear(json);
+    rc = s3_client_ask(client, "GET", "/-/links", NULL, json, err);
+    buf_char(json, '\0');
+    *link = rc == 0 ? json_item((const char *)json->data, "links", 0) : NULL;
+    while (*link != NULL && !json_is(*link, "bucket", bucket)) {
+        *link = json_next(*link);
+    }
+    return rc;
+}
+
+/* ---- check ---- */
+
+static void show_counts(const char *link)
+{
+#define X(constant, name, words)                                          \
+    if (json_u64(link, "check." name) > 0 ||                              \
+        LINK_##constant == LINK_COMPARED) {                               \
+        printf("%10llu %s\n",                                             \
+               (unsigned long long)json_u64(link, "check." name), words); \
+    }
+    LINK_COUNTS(X)
+#undef X
+    puts("Sizes and ETags were compared, but not bytes or metadata.");
+    if (json_is(link, "check.store", "S3")) {
+        puts(
+            "The remote keeps no version ids, so noncurrent delete markers "
+            "and versions that were noncurrent before the link were not "
+            "compared.");
+    }
+}
+
+static int judge_check(const char *link, struct err *err)
+{
+    char *trouble = json_text(link, "trouble");
+    unsigned long long failed = json_u64(link, "failed");
+    int rc = 0;
+
+    if (unmended(link) > 0) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "differences are left: %llu; the server's log names them",
+                     unmended(link));
+    } else if (failed > 0) {
+        rc = err_set(err, ERR_MISMATCH, "changes have failed: %llu; %s", failed,
+                     trouble);
+    }
+    free(trouble);
+    return rc;
+}
+
+static int await_check(struct s3_client *client, const char *bucket,
+                       uint64_t number, struct buf *json, const char **link,
+                       struct err *err)
+{
+    uint64_t pause_ms = LOOK_MIN_MS;
+    int rc;
+
+    while ((rc = find_link(client, bucket, json, link, err)) == 0) {
+        if (*link == NULL || json_u64(*link, "check.number") < number) {
+            return err_set(err, ERR_NOT_FOUND,
+                           "the link was removed meanwhile");
+        }
+        if (!json_is(*link, "check.trouble", "")) {
+            char *why = json_text(*link, "check.trouble");
+            rc = err_set(err, ERR_UNAVAILABLE, "%s; the server keeps trying",
+                         why);
+            free(why);
+            return rc;
+        }
+        if (json_is(*link, "check.state", "idle")) {
+            break;
+        }
+        clock_sleep_ms(pause_ms);
+        pause_ms = 2 * pause_ms < LOOK_MAX_MS ? 2 * pause_ms : LOOK_MAX_MS;
+    }
+    return rc;
+}
+
+static int check(const struct options *o, const char *bucket, struct err *err)
+{
+    const char *const pairs[] = {"bucket", bucket, "force",
+                                 o->force ? "true" : NULL, NULL};
+    struct s3_client *client;
+    struct buf json = {0};
+    const char *link;
+    int rc = cli_open_admin(&o->common, o->data, &client, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = s3_client_ask(client, "POST", "/-/links/check", pairs, &json, err);
+    buf_char(&json, '\0');
+    if (rc == 0) {
+        rc = await_check(client, bucket,
+                         json_u64((const char *)json.data, "number"), &json,
+                         &link, err);
+    }
+    if (rc == 0 && o->json) {
+        size_t len;
+        const char *result = json_find(link, "check", &len);
+        printf("%.*s\n", (int)len, result);
+    } else if (rc == 0) {
+        show_counts(link);
+    }
+    fflush(stdout);
+    rc = rc == 0 ? judge_check(link, err) : rc;
+    buf_free(&json);
+    s3_client_free(client);
+    return rc;
+}
+
+/* ---- add and rm ---- */
+
+/* Rules without the way back would leave the other side's link refused. The
+ * stored document is the server's own, so its markup can be searched. */
+static int keep_both(struct s3_client *client, const char *bucket,
+                     struct s3_link_plan *plan, struct err *err)
+{
+    char *arn = mem_printf(":%s::%s<", plan->remote, plan->bucket);
+    char *minio_arn = mem_printf("::%s:%s<", plan->remote, plan->bucket);
+    char *rules = NULL;
+    int rc = s3_client_get_document(client, bucket, "replication", &rules, err);
+
+    if (rc == 0 && strstr(rules, "<Both>true</Both>") != NULL &&
+        (strstr(rules, arn) != NULL || strstr(rules, minio_arn) != NULL)) {
+        plan->options.both = plan->removals = true;
+    }
+    free(arn);
+    free(minio_arn);
+    free(rules);
+    /* A user may be allowed to put rules but not to read them. */
+    return rc == ERR_NOT_FOUND || rc == ERR_DENIED ? 0 : rc;
+}
+
 /* @to is REMOTE/BUCKET, or REMOTE for a bucket of the same name. */
-static int write_rules(const struct options *o, const char *bucket,
-                       const char *to, struct buf *b, struct err *err)
+static int write_rules(const struct options *o, struct s3_client *client,
+                       const char *bucket, const char *to, struct buf *b,
+                       struct err *err)
 {
     size_t len = strcspn(to, "/");
     struct s3_link_plan plan = {
@@ -108,16 +293,18 @@ static int write_rules(const struct options *o, const char *bucket,
         .removals = o->removals || o->both,
         .options = {.both = o->both, .rate = o->rate}};
     char *remote;
+    int rc;
 
     if (o->hours != NULL && !s3_link_hours_parse(o->hours, &plan.options)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--hours: must be two different hours, such as 22-6");
     }
     plan.remote = remote = mem_strndup(to, len);
+    rc = keep_both(client, bucket, &plan, err);
     s3_replication_write(&plan, b);
     buf_char(b, '\0');
     free(remote);
-    return 0;
+    return rc;
 }
 
 /* Links @bucket to @to, or unlinks it if that is NULL. */
@@ -131,9 +318,8 @@ static int set_link(const struct options *o, const char *bucket, const char *to,
     if (rc != 0) {
         return rc;
     }
-    bucket += text_starts(bucket, "s3://") ? strlen("s3://") : 0;
     if (to != NULL) {
-        rc = write_rules(o, bucket, to, &rules, err);
+        rc = write_rules(o, client, bucket, to, &rules, err);
     } else {
         rc = s3_client_delete_document(client, bucket, "replication", err);
     }
@@ -148,17 +334,24 @@ static int set_link(const struct options *o, const char *bucket, const char *to,
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
+    const char *bucket = rest > 1 ? argv[2] : "";
+
+    bucket += text_starts(bucket, "s3://") ? strlen("s3://") : 0;
+    if (rest == 2 && strcmp(argv[1], "check") == 0) {
+        return check(options, bucket, err);
+    }
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
         return list(options, err);
     }
     if (rest == 3 && strcmp(argv[1], "add") == 0) {
-        return set_link(options, argv[2], argv[3], err);
+        return set_link(options, bucket, argv[3], err);
     }
     if (rest == 2 && strcmp(argv[1], "rm") == 0) {
-        return set_link(options, argv[2], NULL, err);
+        return set_link(options, bucket, NULL, err);
     }
-    return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, add BUCKET REMOTE[/BUCKET], or rm BUCKET");
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "expected ls, add BUCKET REMOTE[/BUCKET], check BUCKET, or rm BUCKET");
 }
 
 static int run(int argc, char **argv)
@@ -170,17 +363,23 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_link = {
     "link",
-    "ls | add BUCKET REMOTE[/BUCKET] | rm BUCKET",
+    "ls | add BUCKET REMOTE[/BUCKET] | check BUCKET | rm BUCKET",
     "replicate buckets to other stores",
     "add replicates a bucket to a bucket in another store (see godwit remote), "
     "including existing objects and all later changes. Both buckets must be "
-    "versioned. add replaces the bucket's replication rules.\n\n"
+    "versioned. add replaces the bucket's replication rules, but a two-way "
+    "link to the same bucket stays two-way.\n\n"
+    "check compares the bucket with its remote, sends what is missing or "
+    "different there, and waits for the result. It deletes nothing, and fails "
+    "if differences are left. The server also runs it once a day, and after a "
+    "restore.\n\n"
     "rm ends the replication and discards its backlog. It deletes no object. "
     "If the link was made with --both, rm ends both directions.\n\n"
     "ls shows for each linked bucket how many changes are waiting, the age of "
     "the oldest, how many have failed, and one reason for a failure. The "
     "column EXISTING says \"walking\" while the objects that predate the link "
-    "are being scanned, and \"done\" afterwards.",
+    "are being scanned, and \"done\" afterwards. The column CHECK has the "
+    "result of the last check.",
     table,
     run,
 };

@@ -11,7 +11,9 @@ import { moves } from "./moves.js";
  * @typedef {Record<string, string>} Remote
  * @typedef {{bucket: string, remote: string, target: string, existing: string, trouble: string,
  *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean,
- *   forbidden?: string}} Link
+ *   forbidden?: string, check?: Check}} Link
+ * @typedef {{state: string, trouble: string, ended_ms: number, different: number,
+ *   withheld: number, pending: number, uncompared: number}} Check
  */
 
 /** @param {Remote} r */
@@ -54,9 +56,20 @@ function state(l) {
     ` oldest change: ${ago(l.oldest_ms, Date.now())}`)] : badge("good", "up to date");
 }
 
+/** @param {Check | undefined} c */
+function checked(c) {
+  if (c?.trouble) return [badge("bad", "stuck"), h("small", {}, ` ${c.trouble}`)];
+  if (c && c.state !== "idle") return badge("warn", "running");
+  if (!c?.ended_ms) return "not yet";
+  const left = c.different + c.withheld;
+  return [left > 0 ? badge("bad", some(left, "difference"))
+    : c.pending + c.uncompared > 0 ? badge("warn", "partial") : badge("good", "ok"),
+  h("small", {}, ` ${ago(c.ended_ms, Date.now())}`)];
+}
+
 /** @param {Link} l */
 const linkRow = (l) => [[h("b", {}, l.bucket), h("small", {}, ` to ${l.remote}/${l.target}`)],
-  state(l), count(l.owed), size(l.owed_bytes)];
+  state(l), checked(l.check), count(l.owed), size(l.owed_bytes)];
 /** @param {Remote} r */
 const remoteRow = (r) => [h("b", {}, r.name), r.url,
   [small("Edit", r.name, () => set(r)), small("Remove", r.name, () => remove(r.name))]];
@@ -85,7 +98,8 @@ export async function show(_, signal) {
         "every change in a bucket."))]
       : [...await moves(signal), h("h2", {}, "Linked buckets"),
         links.length > 0 ? table("Linked buckets", [["Bucket", "long"], ["State", "long"],
-          ["Queued", "number"], ["Size", "number side"]], links.map(linkRow))
+          ["Last check", "long"], ["Queued", "number"], ["Size", "number side"]],
+        links.map(linkRow))
           : h("p", {}, "No bucket is linked yet."),
         site ? groupState(site, others) : h("p", {}, "To link a bucket, run ",
           h("code", {}, `godwit link add BUCKET ${remotes[0].name}`), "."),

@@ -854,6 +854,26 @@ paths:
                 required: [links]
                 properties:
                   links: {type: array, items: {$ref: "#/components/schemas/Link"}}
+  /-/links/check:
+    post:
+      operationId: AdminLinkCheck
+      tags: [buckets]
+      summary: Compare a linked bucket with its remote, and send what is missing
+      description: >-
+        It starts the check, in place of one that is running. The check has ended when the
+        link's check has at least this number and the state idle.
+      parameters:
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: force, in: query, description: "Also send what would be withheld", schema: {type: boolean}}
+      responses:
+        "200":
+          description: It has started
+          content:
+            application/json:
+              schema: {type: object, required: [number], properties: {number: {type: integer}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "501": {$ref: "#/components/responses/Error"}
   /-/moves:
     get:
       operationId: AdminMoves
@@ -2042,6 +2062,27 @@ components:
         rate: {type: integer, description: "Bytes a second; 0: no limit"}
         paused: {type: boolean, description: "It is outside its hours"}
         existing: {type: string, enum: ["", walking, done], description: "What was there before the link; empty: it stays"}
+        check: {$ref: "#/components/schemas/LinkCheck"}
+    LinkCheck:
+      type: object
+      description: "The counts are those of the last check that has ended; docs/LINKS.md explains them"
+      required: [number, state, progress, trouble, store, ended_ms, compared, sent, different, withheld, ended, pending, uncompared, hidden, only_there]
+      properties:
+        number: {type: integer, description: "Of the latest check; 0: none has started"}
+        state: {type: string, enum: [idle, comparing, sending, waiting, confirming]}
+        progress: {type: integer, description: "Versions that the running comparison has compared"}
+        trouble: {type: string, description: "Why the running check cannot go on; or empty"}
+        store: {type: string, enum: ["", Godwit, MinIO, S3]}
+        ended_ms: {$ref: "#/components/schemas/Ms"}
+        compared: {$ref: "#/components/schemas/Count"}
+        sent: {$ref: "#/components/schemas/Count"}
+        different: {$ref: "#/components/schemas/Count"}
+        withheld: {$ref: "#/components/schemas/Count"}
+        ended: {$ref: "#/components/schemas/Count"}
+        pending: {$ref: "#/components/schemas/Count"}
+        uncompared: {$ref: "#/components/schemas/Count"}
+        hidden: {$ref: "#/components/schemas/Count"}
+        only_there: {$ref: "#/components/schemas/Count"}
     MoveTally:
       type: object
       description: Counts of versions and delete markers

@@ -6,6 +6,8 @@
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
 #include "meta/command/command_link.h"
+#include "meta/command/command_mend.h"
+#include "meta/command/command_record.h"
 #include "meta/command/command_secret.h"
 #include "meta/command/event.h"
 #include "meta/read/meta_cluster.h"
@@ -86,6 +88,9 @@ uint32_t format_of_options(const struct command *c)
     }
     if (c->type == COMMAND_BUCKET_RECORD && c->number == META_CONFIG_POLICY) {
         format = META_FORMAT_ACCOUNTS;
+    }
+    if (c->type == COMMAND_BUCKET_RECORD && c->number == META_RECORD_CHECK) {
+        format = META_FORMAT_MEND;
     }
     if (c->replica.name != 0) {
         format = META_FORMAT_IDS;

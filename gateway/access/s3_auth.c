@@ -145,14 +145,22 @@ static const char *secret_of_session(struct request *r, const char *token)
     return r->session->keys.secret_key;
 }
 
-/* Whose key signed: r->user is root, also for the control key below /-/, or a
+/* The control key works below /-/, and for what `godwit link` sends. */
+static bool is_for_control(const struct request *r)
+{
+    return request_is_admin(r) ||
+           (r->key == NULL && r->param_count == 1 && r->bucket[0] != '\0' &&
+            request_param(r, "replication") != NULL);
+}
+
+/* Whose key signed: r->user is root, also for the control key, or a
  * user; with a token (not NULL) it is a session's. Gives the secret; NULL: a
  * reply was made. */
 static const char *secret_of(struct request *r, const char *token)
 {
     struct store *store = r->store;
     bool control = strcmp(r->auth.access_key, CONTROL_KEY) == 0 &&
-                   request_is_admin(r) && r->gateway->control_secret[0] != '\0';
+                   is_for_control(r) && r->gateway->control_secret[0] != '\0';
     struct err err = {{0}};
     int rc;
 

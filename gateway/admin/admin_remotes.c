@@ -1,23 +1,18 @@
-/* Other stores below /-/: GET, POST and DELETE of /-/remotes; and GET of
- * /-/links, what linked buckets owe to them. */
+/* Other stores below /-/: GET, POST and DELETE of /-/remotes. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/json.h"
-#include "base/mem.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_link.h"
 #include "policy/json_tree.h"
-#include "store/documents/s3_replication.h"
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
 #include "store/objects/away_put.h"
 #include "store/store.h"
-#include "store/tasks/task.h"
 
 #define LOSES "ids,times"
 
@@ -194,131 +189,5 @@ void admin_remote_remove(struct request *r)
     } else {
         reply_json(r);
         buf_str(&r->reply_body, "{}\n");
-    }
-}
-
-/* ---- links ---- */
-
-/* One bucket, with what all partitions owe for it. */
-struct row {
-    struct meta_queue sum;
-    bool walking;
-    struct err forbidden; /* why the link is paused, or "" */
-};
-
-static void add_up(struct row *row, const struct meta_queue *l, uint64_t walk)
-{
-    row->sum.owed += l->owed;
-    row->sum.bytes += l->bytes;
-    row->sum.failed += l->failed;
-    if (l->owed > 0 &&
-        (row->sum.oldest_ms == 0 || l->oldest_ms < row->sum.oldest_ms)) {
-        row->sum.oldest_ms = l->oldest_ms;
-    }
-    if (row->sum.trouble == NULL && l->failed > 0) {
-        row->sum.trouble = mem_strdup(l->trouble);
-    }
-    row->walking =
-        row->walking || (walk != 0 && (l->walk != walk || !l->walked));
-}
-
-static void show_link(struct buf *b, const char *bucket, const struct row *row,
-                      const struct s3_replication *rules)
-{
-    const struct meta_queue *l = &row->sum;
-
-    buf_char(b, '{');
-    put_json_member(b, "bucket", bucket, false);
-    put_json_member(b, "remote", rules->remote, false);
-    put_json_member(b, "target", rules->bucket, false);
-    put_json_u64(b, "owed", l->owed, false);
-    put_json_u64(b, "owed_bytes", l->bytes, false);
-    put_json_u64(b, "oldest_ms", l->oldest_ms, false);
-    put_json_u64(b, "failed", l->failed, false);
-    put_json_member(b, "trouble", l->trouble != NULL ? l->trouble : "", false);
-    put_json_member(b, "forbidden", row->forbidden.text, false);
-    put_json_bool(b, "both", rules->options.both, false);
-    put_json_u64(b, "rate", rules->options.rate, false);
-    put_json_bool(b, "paused",
-                  !s3_link_is_open(&rules->options, clock_real_ms()), false);
-    put_json_member(b, "existing",
-                    rules->walk == 0 ? ""
-                    : row->walking   ? "walking"
-                                     : "done",
-                    true);
-    buf_char(b, '}');
-}
-
-/* What partition @i owes for @bucket is added to @row. */
-static int add_partition(struct request *r, unsigned i, const char *bucket,
-                         const struct s3_replication *rules, struct row *row,
-                         struct err *err)
-{
-    struct meta_link *list = NULL;
-    size_t count = 0;
-    int rc = meta_links(meta_partition(r->store->meta, i), &list, &count, err);
-
-    for (size_t j = 0; j < count; j++) {
-        if (strcmp(list[j].bucket, bucket) == 0) {
-            for (unsigned n = 0; n < META_QUEUES; n++) {
-                add_up(row, &list[j].queues[n], s3_replication_walk(rules, n));
-            }
-        }
-    }
-    meta_links_free(list, count);
-    return rc;
-}
-
-static int add_link(struct request *r, const char *name, bool first,
-                    struct err *err)
-{
-    struct meta_bucket bucket = {0};
-    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
-    struct s3_replication rules = {.count = 0};
-    struct row row = {.walking = false};
-    int rc = meta_bucket_get(r->store->meta, name, &bucket, err);
-
-    if (rc == 0 && s3_replication_read(c->value, c->len, &rules)) {
-        for (unsigned i = 0; i < meta_partitions(r->store->meta) && rc == 0;
-             i++) {
-            rc = add_partition(r, i, name, &rules, &row, err);
-        }
-        if (task_check_link(r->store, name, &row.forbidden) != ERR_DENIED) {
-            row.forbidden.text[0] = '\0';
-        }
-        buf_str(&r->reply_body, first ? "" : ",");
-        show_link(&r->reply_body, name, &row, &rules);
-    }
-    free(row.sum.trouble);
-    s3_replication_free(&rules);
-    meta_bucket_free(&bucket);
-    return rc == ERR_NO_BUCKET ? 0 : rc;
-}
-
-void admin_links(struct request *r)
-{
-    struct meta_link *list = NULL;
-    struct err err = {{0}};
-    size_t count = 0;
-    bool first = true;
-    int rc;
-
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_links(meta_partition(r->store->meta, 0), &list, &count, &err);
-    reply_json(r);
-    buf_str(&r->reply_body, "{\"links\":[");
-    for (size_t i = 0; i < count && rc == 0; i++) {
-        if (list[i].linked) {
-            rc = add_link(r, list[i].bucket, first, &err);
-            first = false;
-        }
-    }
-    buf_str(&r->reply_body, "]}\n");
-    meta_links_free(list, count);
-    if (rc != 0) {
-        buf_clear(&r->reply_body);
-        reply_err(r, rc, &err);
     }
 }

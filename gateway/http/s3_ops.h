@@ -76,6 +76,7 @@
     X(AdminRemotes, NONE, admin_remotes)            \
     X(AdminRemotePut, XML, admin_remote_put)        \
     X(AdminRemoteRemove, NONE, admin_remote_remove) \
+    X(AdminLinkCheck, NONE, admin_link_check)       \
     X(AdminLinks, NONE, admin_links)
 
 /* Buckets that are moved in: admin_moves.c. */

@@ -17,6 +17,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
+#include "store/links/link_check.h"
 #include "store/links/link_remote.h"
 #include "store/objects/link_status.h"
 #include "store/sites/site_state.h"
@@ -288,6 +289,15 @@ bool s3_link_fits(struct request *r, struct buf *value)
     s3_replication_read(c->value, c->len, &l.before);
     CHECK(s3_replication_read(value->data, value->len, &l.rules));
     good = prepare_link(&l);
+    /* The other side asks for the check of the way back, once it is linked. */
+    if (good && l.back == 0 && !is_same_target(&l)) {
+        rc = link_check_new_link(r->store, r->bucket,
+                                 command_link_since(value->data), &err);
+    }
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+        good = false;
+    }
     author_free(&l.author);
     s3_replication_free(&l.before);
     s3_replication_free(&l.rules);

@@ -326,6 +326,9 @@ static const struct change {
     void (*run)(struct request *r, struct command_more *more);
 } changes[] = {
     {"ask", NULL, 0, ask},
+    {"fate", NULL, 0, s3_replica_fate},
+    {"expect", NULL, 0, s3_replica_expect},
+    {"check", NULL, 0, s3_replica_check},
     {"marker", "s3:ReplicateDelete", REPLICA_MARKER, delete_one},
     {"remove", "s3:ReplicateDelete", REPLICA_REMOVE, delete_for_good},
     {"erase", "s3:ReplicateDelete", REPLICA_ERASE, delete_for_good},
@@ -349,10 +352,13 @@ void s3_replica(struct request *r)
             take_name(r, &more.replica)) {
             c->run(r, &more);
         }
+        if (c->how == REPLICA_ERASE && r->status == 200) {
+            s3_replica_erased(r, &more);
+        }
         return;
     }
     reply_error(r, S3_InvalidArgument,
                 REPLICA_SUBRESOURCE
-                ": must be ask, marker, remove, erase, "
+                ": must be ask, fate, expect, check, marker, remove, erase, "
                 "tags, hold or retention");
 }

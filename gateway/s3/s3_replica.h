@@ -39,6 +39,16 @@ bool s3_replica_reply_known(struct request *r, int rc);
 bool s3_replica_site(struct request *r, uint64_t *here);
 bool s3_replica_judge_time(struct request *r, const char *field, uint64_t ms);
 
+/* ---- s3_replica_check.c ---- */
+
+/* These answer the requests of a check, about the version @more->replica. */
+void s3_replica_fate(struct request *r, struct command_more *more);
+void s3_replica_expect(struct request *r, struct command_more *more);
+void s3_replica_check(struct request *r, struct command_more *more);
+/* Records that no check may ever send the erased version again. After a failure
+ * it replaces the reply by an error, so that the sender repeats the erasure. */
+void s3_replica_erased(struct request *r, const struct command_more *more);
+
 /* ---- s3_replica_minio.c ---- */
 
 /* Returns true if a MinIO's replication sent the request. Any thread may ask.

@@ -327,6 +327,7 @@ static const struct {
     {"POST", "/-/remotes", S3_OP_AdminRemotePut},
     {"DELETE", "/-/remotes", S3_OP_AdminRemoteRemove},
     {"GET", "/-/links", S3_OP_AdminLinks},
+    {"POST", "/-/links/check", S3_OP_AdminLinkCheck},
     {"GET", "/-/classes", S3_OP_AdminClasses},
     {"POST", "/-/classes", S3_OP_AdminClassPut},
     {"DELETE", "/-/classes", S3_OP_AdminClassRemove},

@@ -14,14 +14,13 @@
 #include "meta/apply/apply_move.h"
 #include "meta/command/command_move.h"
 
-#define REMEMBER_MS ((uint64_t)7 * 86400000)
-
 struct replica_row {
     bool there;
     uint64_t key, modified_ms, site, origin;
     uint64_t version; /* a number or META_VERSION_NULL */
     uint64_t tags_stamp, hold_stamp;
     uint64_t removed_ms;
+    bool expected; /* MARK_EXPECTED; the row then counts as not there */
 };
 
 /* ---- rows ---- */
@@ -49,6 +48,8 @@ static int take_row(struct step *s, enum meta_statement name, sqlite3_stmt *q,
         r->tags_stamp = column_u64(q, 3);
         r->hold_stamp = column_u64(q, 4);
         r->removed_ms = column_u64(q, 5);
+        r->expected = r->version == 0;
+        r->there = !r->expected;
     }
     meta_db_done(s->db, name);
     return rc;
@@ -344,7 +345,7 @@ static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
     }
     if (!bucket_takes_replica(s)) {
         s->status = ERR_BUCKET_STATE;
-    } else if (gone || was_here(c, &r) || c->site == c->here) {
+    } else if (gone || was_here(c, &r) || (c->site == c->here && !r.expected)) {
         s->status = ERR_EXISTS;
     }
     if (rc != 0 || s->status != 0) {
@@ -417,9 +418,13 @@ int replica_note_made(struct step *s, uint64_t bucket,
 int replica_find(struct step *s, uint64_t bucket, struct version_row *v)
 {
     const struct command_replica *c = &s->c->replica;
-    struct replica_row r = {.there = true, .version = c->origin};
-    int rc = c->site != c->here ? read_named(s, bucket, &r) : 0;
+    struct replica_row r;
+    int rc = read_named(s, bucket, &r);
 
+    /* A version that was made here has a row only if it was sent back. */
+    if (!r.there && c->site == c->here) {
+        r = (struct replica_row){.there = true, .version = c->origin};
+    }
     v->there = false;
     if (rc == 0 && r.there && r.removed_ms == 0) {
         rc = version_find_number(s, bucket, &s->c->key, r.version, v);
@@ -447,12 +452,12 @@ static int write_removed(struct step *s, uint64_t bucket, struct replica_row *r)
         r->tags_stamp = META_MOVE_WITHDRAWN;
     }
     rc = write_row(s, bucket, r);
-    if (rc != 0 || now_ms < REMEMBER_MS) {
+    if (rc != 0 || now_ms < META_REMEMBER_MS) {
         return rc;
     }
     q = meta_db_stmt(s->db, STMT_REPLICA_SWEEP);
     bind_u64(q, 1, bucket);
-    bind_u64(q, 2, now_ms - REMEMBER_MS);
+    bind_u64(q, 2, now_ms - META_REMEMBER_MS);
     return step_run(s, STMT_REPLICA_SWEEP, q);
 }
 

@@ -150,6 +150,10 @@ void decode_walked(struct decoder *d, struct command_item *out);
 
 void decode_move(struct decoder *d, struct command *c);
 
+/* ---- command_mend.c ---- */
+
+void decode_mend(struct decoder *d, struct command *c);
+
 /* ---- command_record.c ---- */
 
 void decode_record(struct decoder *d, struct command *c);

@@ -62,6 +62,8 @@ struct buf;
 #define META_REMOTE_SECRET_MAX 256 /* bytes after sealing */
 #define META_REMOTE_USERS_MAX 4096
 #define META_OWED_TROUBLE_MAX 255
+/* The removal of a replica is remembered for at least this long. */
+#define META_REMEMBER_MS ((uint64_t)7 * 86400000)
 
 /* Flags that say which parts of a version must still be replicated. */
 enum meta_owed_what {

@@ -414,7 +414,8 @@ static const char *const bundles_left =
     "CREATE INDEX bundle_left_by_body ON bundle_left (body);";
 
 /* Format 13. The catalogue's history (apply_timeline.c), what does not fit it
- * (apply_doubt.c), and its last restore or recovery (meta_rebuild.c). */
+ * (apply_doubt.c), its last restore or recovery (meta_rebuild.c), and the
+ * version numbers that each of those has skipped. */
 static const char *const timelines =
     "ALTER TABLE state ADD COLUMN timeline INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE state ADD COLUMN changed INTEGER NOT NULL DEFAULT 0;"
@@ -427,7 +428,9 @@ static const char *const timelines =
     " resolved INTEGER NOT NULL) STRICT;"
     "CREATE TABLE restored ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), as_of INTEGER NOT NULL,"
-    " place INTEGER NOT NULL, erasures INTEGER NOT NULL) STRICT;";
+    " place INTEGER NOT NULL, erasures INTEGER NOT NULL) STRICT;"
+    "CREATE TABLE skipped ("
+    " low INTEGER PRIMARY KEY, high INTEGER NOT NULL) STRICT;";
 
 /* Format 13. The newest backup, and the last log entry that spoiled backups for
  * each cause (meta/command/command_backup.h). */

@@ -344,7 +344,8 @@ static int read_replica(struct meta *m, const char *bucket, const char *key,
         }
         if (meta_read_step(db, s, &rc, err) == 1) {
             *out = (struct meta_replica){column_u64(s, 0), column_u64(s, 1),
-                                         column_u64(s, 3), column_u64(s, 4)};
+                                         column_u64(s, 3), column_u64(s, 4),
+                                         column_u64(s, 2) == 0};
         }
         meta_db_done(db, name);
     }
@@ -370,7 +371,7 @@ int meta_replica_known(struct meta *m, const char *bucket, const char *key,
     struct meta_replica row = {.site = 0};
     int rc = read_replica(m, bucket, key, STMT_REPLICA_GET, by, 3, &row, err);
 
-    *known = row.site != 0 || r->site == r->here;
+    *known = !row.expected && (row.site != 0 || r->site == r->here);
     return rc;
 }
 

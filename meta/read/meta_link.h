@@ -113,6 +113,7 @@ struct meta_replica {
     uint64_t site;
     uint64_t origin;
     uint64_t tags_stamp, hold_stamp; /* 0: never changed */
+    bool expected; /* MARK_EXPECTED (meta/command/command_mend.h) */
 };
 /* Finds out which site created a version, and which number the version has at
  * that site. @version is the version's number in this bucket. The function

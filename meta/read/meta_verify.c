@@ -267,6 +267,7 @@ static const char *const dumps[] = {
     " FROM timeline t ORDER BY number",
     "SELECT 'doubt', * FROM doubt ORDER BY drive",
     "SELECT 'restored', * FROM restored",
+    "SELECT 'skipped', * FROM skipped ORDER BY low",
     "SELECT 'bucket', * FROM bucket ORDER BY id",
     "SELECT 'bucket_config', * FROM bucket_config ORDER BY bucket, kind",
     "SELECT 'version', * FROM version ORDER BY bucket, key, version",

@@ -84,6 +84,17 @@ static int record_restore(struct meta_apply *a, const struct era_start *s,
     return query_run(&q);
 }
 
+/* Another site may still have versions that were made in the lost history. */
+static int record_skipped(struct meta_apply *a, uint64_t first, struct err *err)
+{
+    struct query q = query_open(
+        a->db, err, "INSERT OR REPLACE INTO skipped VALUES (?1, ?2)");
+
+    bind_u64(q.row, 1, version_number_from(first));
+    bind_u64(q.row, 2, version_number_from(a->state.applied));
+    return query_run(&q);
+}
+
 /* Servers of older releases would delete what must be kept, so the registry
  * shuts them out. */
 static int renew_registry(struct meta_apply *a, const struct era_start *s,
@@ -132,7 +143,7 @@ static int audit_restore(struct meta_apply *a, const struct era_start *s,
 
 int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
 {
-    uint64_t era = skipped(s, ERA_ERA);
+    uint64_t era = skipped(s, ERA_ERA), first = a->state.applied + 1;
     struct buf command = {0};
     int rc;
 
@@ -145,6 +156,9 @@ int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
     meta_apply_empty(a, skipped(s, ERA_INDEX));
     if (rc == 0) {
         rc = record_restore(a, s, err);
+    }
+    if (rc == 0) {
+        rc = record_skipped(a, first, err);
     }
     if (rc == 0 && a->partition == 0) {
         command_doubt_raise(&command, DOUBT_OF_CATALOGUE, DOUBT_RESTORED, era,

@@ -17,35 +17,37 @@ struct store;
 struct jobs;
 
 /* All jobs, in the order in which they are displayed. */
-#define JOBS(X)   \
-    X(janitor)    \
-    X(witness)    \
-    X(strays)     \
-    X(scrubber)   \
-    X(mender)     \
-    X(recode)     \
-    X(bundles)    \
-    X(backups)    \
-    X(lifecycle)  \
-    X(transition) \
-    X(away)       \
-    X(eraser)     \
-    X(purge)      \
-    X(events)     \
-    X(sites)      \
-    X(links)      \
-    X(inventory)  \
-    X(tasks)      \
-    X(usage)      \
-    X(move_names) \
-    X(move_bytes) \
-    X(move_proof) \
-    X(rates)      \
-    X(devices)    \
-    X(access_log) \
-    X(audit)      \
-    X(root_key)   \
-    X(secrets)    \
+#define JOBS(X)    \
+    X(janitor)     \
+    X(witness)     \
+    X(strays)      \
+    X(scrubber)    \
+    X(mender)      \
+    X(recode)      \
+    X(bundles)     \
+    X(backups)     \
+    X(lifecycle)   \
+    X(transition)  \
+    X(away)        \
+    X(eraser)      \
+    X(purge)       \
+    X(events)      \
+    X(sites)       \
+    X(links)       \
+    X(link_checks) \
+    X(link_alarms) \
+    X(inventory)   \
+    X(tasks)       \
+    X(usage)       \
+    X(move_names)  \
+    X(move_bytes)  \
+    X(move_proof)  \
+    X(rates)       \
+    X(devices)     \
+    X(access_log)  \
+    X(audit)       \
+    X(root_key)    \
+    X(secrets)     \
     X(timekeeper)
 
 #define X(name) extern const struct job_kind name##_job;

@@ -8,6 +8,8 @@
 #include "client/http_response.h"
 #include "store/links/link_transfer.h"
 
+struct buf;
+struct meta_list_entry;
 struct meta_object;
 struct meta_replica;
 struct s3_versions;
@@ -72,5 +74,29 @@ int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
  * versions of the owed key. Sets *@more to whether another may follow. */
 int link_next_versions(const struct link_transfer *t, struct s3_versions *page,
                        bool *more, struct err *err);
+
+/* For the check of a link (link_compare.h). */
+
+/* Returns true if @source, a value of LINK_SOURCE, names this version. */
+bool link_plain_is_source(const struct link_transfer *t, const char *source,
+                          uint64_t name, uint64_t modified_ms);
+/* Returns false if @e is not sent because it has come back from the remote. */
+bool link_plain_takes(const struct link_transfer *t,
+                      const struct meta_list_entry *e);
+int link_minio_knows(const struct link_transfer *t, const struct meta_object *o,
+                     bool *known, struct err *err);
+/* Posts the query @pairs and a @body that is not empty about the version @o. */
+int link_site_ask(const struct link_transfer *t, const struct meta_object *o,
+                  const char *const *pairs, const struct buf *body,
+                  struct buf *answer, struct err *err);
+
+/* ---- link_keys.c ---- */
+
+/* Returns ERR_UNSUPPORTED if the remote @site would not store an object of
+ * @size_bytes under the owed key. */
+int link_judge_key(const struct link_transfer *t, uint64_t site,
+                   uint64_t size_bytes, struct err *err);
+/* Returns true if MinIO cannot have an object with this key. */
+bool link_minio_lacks_key(const char *key);
 
 #endif

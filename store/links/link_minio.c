@@ -47,6 +47,14 @@ static const char *id_there(const struct link_transfer *t,
     return version_id_text(name, out);
 }
 
+static const char *id_of(const struct link_transfer *t,
+                         const struct meta_replica *r,
+                         const struct meta_object *o, char out[VERSION_ID_TEXT])
+{
+    return is_uuid(o->id) ? o->id
+                          : id_there(t, r, o->version, o->modified_ms, out);
+}
+
 static int call(const struct link_transfer *t, const char *method,
                 const struct link_naming *n, struct err *err)
 {
@@ -73,6 +81,9 @@ static int ask(const struct link_transfer *t, const char *id, bool *known,
 
     /* A delete marker is answered with 405 and no document. */
     *known = rc == 0 || (rc == ERR_BAD_INPUT && strstr(err->text, " 405 "));
+    if (rc == ERR_BAD_INPUT && link_minio_lacks_key(t->owed->key)) {
+        return 0;
+    }
     return *known || rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -94,6 +105,16 @@ static int send_new(const struct link_transfer *t, const struct meta_object *o,
                         : link_send_object(t, o, &n, err);
 }
 
+int link_minio_knows(const struct link_transfer *t, const struct meta_object *o,
+                     bool *known, struct err *err)
+{
+    char text[VERSION_ID_TEXT];
+    struct meta_replica r;
+    int rc = link_read_replica(t, o->modified_ms, &r, err);
+
+    return rc == 0 ? ask(t, id_of(t, &r, o, text), known, err) : rc;
+}
+
 int link_minio_send(const struct link_transfer *t, const struct meta_object *o,
                     struct err *err)
 {
@@ -101,9 +122,7 @@ int link_minio_send(const struct link_transfer *t, const struct meta_object *o,
     char text[VERSION_ID_TEXT];
     struct meta_replica r;
     int rc = link_read_replica(t, o->modified_ms, &r, err);
-    const char *id = is_uuid(o->id)
-                         ? o->id
-                         : id_there(t, &r, o->version, o->modified_ms, text);
+    const char *id = id_of(t, &r, o, text);
 
     if (rc == 0 && (!is_new || t->tried || o->is_replica ||
                     (t->owed->what & META_OWED_WALK) != 0)) {

@@ -43,6 +43,15 @@ static void source_text(const struct link_transfer *t, uint64_t name,
              version_id_text(name, version), (unsigned long long)modified_ms);
 }
 
+bool link_plain_is_source(const struct link_transfer *t, const char *source,
+                          uint64_t name, uint64_t modified_ms)
+{
+    char text[SOURCE_MAX];
+
+    source_text(t, name, modified_ms, text);
+    return strcmp(source, text) == 0;
+}
+
 /* Was it made here, and came back from where it was sent? */
 static bool came_back(const struct link_transfer *t,
                       const struct meta_object *o)
@@ -55,6 +64,14 @@ static bool came_back(const struct link_transfer *t,
     is = source != NULL && text_starts(source, cluster);
     free(source);
     return is;
+}
+
+bool link_plain_takes(const struct link_transfer *t,
+                      const struct meta_list_entry *e)
+{
+    const struct meta_object o = {.attrs = e->attrs, .attrs_len = e->attrs_len};
+
+    return !came_back(t, &o);
 }
 
 /* ---- finding it there ---- */

@@ -112,6 +112,21 @@ static int tell(const struct named *n, const char *change, bool *known,
     return post(n, pairs, NULL, known, err);
 }
 
+int link_site_ask(const struct link_transfer *t, const struct meta_object *o,
+                  const char *const *pairs, const struct buf *body,
+                  struct buf *answer, struct err *err)
+{
+    struct named n;
+    int rc = read_name(t, o, &n, err);
+    const struct s3_put p = {.bucket = t->rules->bucket,
+                             .key = t->owed->key,
+                             .headers = n.naming.headers,
+                             .header_count = n.naming.count,
+                             .body = {.data = body->data, .size = body->len}};
+
+    return rc == 0 ? s3_client_post(t->client, &p, pairs, answer, err) : rc;
+}
+
 /* ---- a new version ---- */
 
 static int ask_another_site(const void *named, struct s3_client *client,
@@ -134,6 +149,7 @@ static int send_object(const struct named *n, const struct meta_object *o,
 
     if (t->tried || t->claims != NULL ||
         (t->owed->what & META_OWED_WALK) != 0 ||
+        n->replica.site == t->shared->own_site ||
         n->replica.site == REPLICA_SITE_FOREIGN) {
         rc = tell(n, "ask", &known, err); /* cheaper than sending the bytes */
     }
@@ -233,8 +249,9 @@ int link_site_send(const struct link_transfer *t, uint64_t site,
     struct named n;
     int rc = read_name(t, o, &n, err);
 
+    /* A version goes back to its origin only if that says it has lost it. */
     if (rc == 0 && (t->owed->what & META_OWED_NEW) != 0 &&
-        n.replica.site != site) { /* a version never goes back to its origin */
+        (n.replica.site != site || (t->owed->what & META_OWED_WALK) != 0)) {
         rc = o->is_marker ? tell(&n, "marker", NULL, err)
                           : send_object(&n, o, err);
     }

@@ -18,12 +18,14 @@
 void link_shared_init(struct link_shared *s)
 {
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&s->probing, NULL) == 0);
 }
 
 void link_shared_reset(struct link_shared *s)
 {
     atomic_store(&s->site, LINK_SITE_UNKNOWN);
     atomic_store(&s->silent_until_ms, 0);
+    s->forms_tried = s->forms_kept = 0;
     for (unsigned i = 0; i < LINK_UPLOADS; i++) {
         free(s->uploads[i].id);
         s->uploads[i].id = NULL;
@@ -34,6 +36,7 @@ void link_shared_close(struct link_shared *s)
 {
     link_shared_reset(s);
     pthread_mutex_destroy(&s->mutex);
+    pthread_mutex_destroy(&s->probing);
 }
 
 const char *link_header_value(const struct store *store,
@@ -150,7 +153,9 @@ static int send_version(const struct link_transfer *t,
     if (rc != 0) {
         return rc;
     }
-    rc = site == LINK_SITE_PLAIN   ? link_plain_send(t, o, err)
+    rc = link_judge_key(t, site, o->size_bytes, err);
+    rc = rc != 0                   ? rc
+         : site == LINK_SITE_PLAIN ? link_plain_send(t, o, err)
          : site == LINK_SITE_MINIO ? link_minio_send(t, o, err)
                                    : link_site_send(t, site, o, err);
     return of_one_key(rc);

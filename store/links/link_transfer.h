@@ -52,6 +52,11 @@ struct link_shared {
     /* The bandwidth limit in bytes per second, or 0 for no limit. */
     uint64_t rate;
 
+    /* Guards what is known of unusual forms of keys (link_keys.c). */
+    pthread_mutex_t probing;
+    unsigned forms_tried, forms_kept;
+    uint64_t forms_until_ms; /* then the refused ones are tried again */
+
     pthread_mutex_t mutex; /* guards the fields below */
     struct pace pace;
     /* Multipart uploads that a later attempt may resume. */

@@ -516,6 +516,7 @@ def test_links(machines):
     m.run("LINKS.md", "godwit link ls")
     m.until(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 "
             "s3 ls s3://photos/before")
+    m.run("LINKS.md", "godwit link check")
     m.sh(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 s3 cp before s3://photos/old")
     m.run("MOVE.md", "godwit remote add old", {
         "https://minio.example.org:9000": "http://127.0.0.1:9300",

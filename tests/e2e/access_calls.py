@@ -617,8 +617,9 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     AccessWho AccessCan Groups GroupPut GroupRemove GroupJoin GroupLeave Keys KeyPut KeyRemove
     EventsRefused EventRetry EventDrop
     MasterKeys MasterKeySet Events EventTarget EventTargetRemove Providers ProviderPut
-    ProviderRemove ProviderMap ProviderTest Remotes RemotePut RemoteRemove Links Moves Move
-    MoveProof MoveSource Classes ClassPut ClassRemove ClassEmpty ClassCheck Site SiteJoin
+    ProviderRemove ProviderMap ProviderTest Remotes RemotePut RemoteRemove Links LinkCheck
+    Moves Move MoveProof MoveSource
+    Classes ClassPut ClassRemove ClassEmpty ClassCheck Site SiteJoin
     SiteLeave SiteOffer SiteTake SiteInvite Usage LimitSet Audit AuditSet Policy PolicyPut
     PolicyRemove Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove
     DeviceRevoke DevicePolicy DeviceMove DeviceGroups DeviceGroupPut DeviceGroupRemove

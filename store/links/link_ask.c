@@ -1,0 +1,316 @@
+/* The requests with which a check finds out about the remote (link_compare.h).
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "meta/read/meta_link.h"
+#include "policy/metadata.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_attrs.h"
+#include "store/documents/s3_replication.h"
+#include "store/links/link_compare.h"
+#include "store/links/link_fate.h"
+#include "store/links/link_internal.h"
+#include "store/objects/sse.h"
+
+#define NUMBER_TEXT 24
+
+int link_ask_lifecycle(struct link_comparison *c, struct err *err)
+{
+    const struct link_transfer *t = &c->transfer;
+    char *document = NULL;
+    int rc = s3_client_get_document(t->client, t->rules->bucket, "lifecycle",
+                                    &document, err);
+
+    if (rc == 0 && s3_lifecycle_read(document, strlen(document), &c->lifecycle,
+                                     err) != S3_OK) {
+        rc = ERR_BAD_INPUT;
+    }
+    free(document);
+    c->lifecycle_unknown = rc == ERR_DENIED || rc == ERR_BAD_INPUT;
+    if (c->lifecycle_unknown) {
+        log_errf(LOG_WARN,
+                 "the check of a link cannot read the remote's lifecycle rules",
+                 "%s: %s", t->bucket, err->text);
+    }
+    return c->lifecycle_unknown || rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED
+               ? 0
+               : rc;
+}
+
+/* ---- a plain store's replicas ---- */
+
+static int list_again(const struct link_transfer *t, struct s3_versions *all,
+                      struct err *err)
+{
+    struct s3_versions page = {.count = 0};
+    bool more = true;
+    int rc = 0;
+
+    while (rc == 0 && more &&
+           (rc = link_next_versions(t, &page, &more, err)) == 0) {
+        s3_versions_interleave(&page);
+        all->items = mem_realloc(
+            all->items, (all->count + page.count + 1) * sizeof *all->items);
+        for (size_t i = 0; i < page.count; i++) {
+            if (strcmp(page.items[i].key, t->owed->key) == 0) {
+                all->items[all->count++] = page.items[i];
+                page.items[i] = (struct s3_version){.key = NULL};
+            }
+        }
+        if (all->count > LINK_PAIRS_MAX) {
+            rc = err_set(err, ERR_LIMIT, "the key has too many versions");
+        }
+    }
+    s3_versions_free(&page);
+    return rc;
+}
+
+static int pair_by_source(const struct link_transfer *t, struct link_pairs *p,
+                          size_t j, struct err *err)
+{
+    struct s3_info info;
+    const char *source;
+    int rc = s3_client_head_version(t->client, t->rules->bucket, t->owed->key,
+                                    p->there.items[j].version, &info, err);
+
+    if (rc != 0) {
+        return rc == ERR_NO_KEY ? 0 : rc;
+    }
+    source = http_response_header(&info.response, LINK_SOURCE);
+    for (size_t i = 0; i < p->here.count && source != NULL; i++) {
+        const struct meta_list_entry *e = &p->here.entries[i];
+        if (p->replica[i] == NULL &&
+            link_plain_is_source(t, source, e->version, e->modified_ms)) {
+            link_pairs_join(p, i, j);
+            break;
+        }
+    }
+    s3_info_free(&info);
+    return 0;
+}
+
+int link_ask_sources(struct link_comparison *c, struct link_pairs *p,
+                     struct err *err)
+{
+    int rc;
+
+    s3_versions_free(&p->there);
+    p->there = (struct s3_versions){.count = 0};
+    rc = list_again(&c->transfer, &p->there, err);
+    link_pairs_reset(p);
+    for (size_t j = 0; j < p->there.count && rc == 0; j++) {
+        if (!p->there.items[j].is_marker) {
+            rc = pair_by_source(&c->transfer, p, j, err);
+        }
+    }
+    return rc;
+}
+
+/* ---- a version that is not listed ---- */
+
+static bool add_metadata(void *out, const char *name, const char *value)
+{
+    if (text_starts(name, METADATA_HEADER)) {
+        s3_attrs_add(out, name, value);
+    }
+    return true;
+}
+
+/* The body has the version's metadata, by which erasures can select. */
+static int ask_godwit(struct link_comparison *c, const struct meta_object *o,
+                      const char *const *pairs, enum meta_fate *out,
+                      struct err *err)
+{
+    struct buf body = {0}, answer = {0};
+    int rc;
+
+    s3_attrs_begin(&body);
+    s3_attrs_each(o->attrs, o->attrs_len, add_metadata, &body);
+    rc = link_site_ask(&c->transfer, o, pairs, &body, &answer, err);
+    if (rc == 0 && !link_fate_parse(answer.data, answer.len, out)) {
+        rc = err_set(err, ERR_CORRUPT,
+                     "the remote does not answer like a Godwit server");
+    }
+    buf_free(&body);
+    buf_free(&answer);
+    /* An older release knows no such request. */
+    if (rc == ERR_UNSUPPORTED ||
+        (rc == ERR_BAD_INPUT && strstr(err->text, REPLICA_SUBRESOURCE ":"))) {
+        *out = META_FATE_FORGOTTEN;
+        return 0;
+    }
+    return rc;
+}
+
+int link_ask_fate(struct link_comparison *c, const struct meta_object *o,
+                  const struct link_place *place, enum meta_fate *out,
+                  struct err *err)
+{
+    char since[NUMBER_TEXT], newer[NUMBER_TEXT];
+    const char *pairs[] = {REPLICA_SUBRESOURCE,
+                           "fate",
+                           "since",
+                           since,
+                           "newer",
+                           newer,
+                           "marker",
+                           o->is_marker ? "1" : "0",
+                           NULL};
+    bool known = false;
+    int rc = 0;
+
+    if (c->remote.kind == REMOTE_GODWIT) {
+        if (place != NULL) {
+            snprintf(since, sizeof since, "%llu",
+                     (unsigned long long)place->since_ms);
+            snprintf(newer, sizeof newer, "%zu", place->newer);
+        } else {
+            pairs[2] = NULL;
+        }
+        return ask_godwit(c, o, pairs, out, err);
+    }
+    /* MinIO can have objects that it does not list. It would answer for another
+     * key if this one is unusual. */
+    if (c->remote.kind == REMOTE_MINIO &&
+        !link_minio_lacks_key(c->transfer.owed->key)) {
+        rc = link_minio_knows(&c->transfer, o, &known, err);
+    }
+    *out = known ? META_FATE_PRESENT : META_FATE_FORGOTTEN;
+    return rc;
+}
+
+int link_ask_to_expect(struct link_comparison *c, const struct meta_object *o,
+                       struct err *err)
+{
+    const char *const pairs[] = {REPLICA_SUBRESOURCE, "expect", NULL};
+    enum meta_fate fate;
+
+    return ask_godwit(c, o, pairs, &fate, err);
+}
+
+/* ---- a version that is listed ---- */
+
+int link_ask_content(struct link_comparison *c, const struct meta_list_entry *e,
+                     const struct s3_version *v, struct err *err)
+{
+    const struct link_transfer *t = &c->transfer;
+    struct s3_info info;
+    struct sse_how how;
+    bool sealed;
+    int rc;
+
+    if (link_same_content(e, v->size, v->etag)) {
+        return 0;
+    }
+    if (c->remote.kind == REMOTE_GODWIT) {
+        return ERR_MISMATCH;
+    }
+    /* Some stores list another ETag than they answer with. */
+    rc = s3_client_head_version(t->client, t->rules->bucket, e->name,
+                                v->version, &info, err);
+    if (rc != 0) {
+        return rc == ERR_NO_KEY ? ERR_MISMATCH : rc;
+    }
+    sse_how_of(e->attrs, e->attrs_len, &how);
+    sealed = how.kind != SSE_NONE ||
+             http_response_header(&info.response,
+                                  "x-amz-server-side-encryption") != NULL;
+    rc = link_same_content(e, info.size, info.etag) ? 0
+         : sealed && info.size == e->size_bytes     ? ERR_UNSUPPORTED
+                                                    : ERR_MISMATCH;
+    s3_info_free(&info);
+    return rc;
+}
+
+/* Sets *@out to the document @sub of the replica @v, or to "" if it has none.
+ * The caller frees it. */
+static int get_document(const struct link_transfer *t,
+                        const struct s3_version *v, const char *sub, char **out,
+                        struct err *err)
+{
+    const struct s3_put p = {
+        .bucket = t->rules->bucket, .key = v->key, .version = v->version};
+    const char *const pairs[] = {sub, NULL, NULL};
+    struct http_response r = {0};
+    int rc = s3_client_call(t->client, "GET", &p, pairs, &r, err);
+
+    *out = mem_strndup(r.body.len > 0 ? (char *)r.body.data : "", r.body.len);
+    http_response_free(&r);
+    /* A bucket without Object Lock answers 400. */
+    return rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT || rc == ERR_NO_KEY ? 0
+                                                                          : rc;
+}
+
+static bool has_tags(const char *document, const struct meta_object *o)
+{
+    char *query =
+        mem_strndup(o->tags_len > 0 ? (char *)o->tags : "", o->tags_len);
+    struct s3_tags here = {0}, there = {0};
+    bool same;
+
+    s3_tags_query(query, S3_TAGS_OBJECT_MAX, &here, NULL);
+    s3_tags_read(document, strlen(document), S3_TAGS_BUCKET_MAX, &there, NULL);
+    same = here.count == there.count && s3_tags_include(&there, &here);
+    s3_tags_free(&here);
+    s3_tags_free(&there);
+    free(query);
+    return same;
+}
+
+/* A stricter retention is good too. Some stores keep only whole seconds. */
+static bool has_retention(const char *document, const struct meta_object *o)
+{
+    static const char name[] = "<RetainUntilDate>";
+    const char *at = strstr(document, name);
+    uint64_t until_ms = 0;
+
+    if (at != NULL) {
+        char *date;
+        at += strlen(name);
+        date = mem_strndup(at, strcspn(at, "<"));
+        text_parse_iso8601(date, &until_ms);
+        free(date);
+    }
+    return until_ms / 1000 >= o->retain_ms / 1000 &&
+           (o->lock != META_LOCK_COMPLIANCE ||
+            strstr(document, ">COMPLIANCE<") != NULL);
+}
+
+int link_ask_details(struct link_comparison *c, const struct meta_object *o,
+                     const struct meta_traits *traits,
+                     const struct s3_version *v, unsigned *what, bool *lifts,
+                     struct err *err)
+{
+    char *tags = NULL, *retention = NULL, *hold = NULL;
+    bool held;
+    int rc = 0;
+
+    if (traits->tagged || traits->stamped) {
+        rc = get_document(&c->transfer, v, "tagging", &tags, err);
+    }
+    if (rc == 0 && link_retention(o) != NULL) {
+        rc = get_document(&c->transfer, v, "retention", &retention, err);
+    }
+    if (rc == 0 && (o->hold || o->hold_said)) {
+        rc = get_document(&c->transfer, v, "legal-hold", &hold, err);
+    }
+    held = hold != NULL && strstr(hold, ">ON<") != NULL;
+    if (rc == 0) {
+        *lifts = held && !o->hold;
+        *what = tags != NULL && !has_tags(tags, o) ? META_OWED_TAGS : 0;
+        if (held != o->hold ||
+            (retention != NULL && !has_retention(retention, o))) {
+            *what |= META_OWED_LOCK;
+        }
+    }
+    free(tags);
+    free(retention);
+    free(hold);
+    return rc;
+}

@@ -1,0 +1,118 @@
+/* link_check.h: compares a linked bucket with its remote, and has what is
+ * missing or different replicated again.
+ *
+ * The job link_checks does the work on the leader. It deletes nothing and
+ * sends no bytes itself: it only adds rows to the link's queue. A check goes
+ * through the stages below, and keeps its state in a record of the bucket
+ * (docs/DISK.md). The record holds no key, because no erasure would wipe it.
+ *
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_LINK_CHECK_H
+#define GODWIT_STORE_LINK_CHECK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "meta/command/command_link.h"
+
+struct buf;
+struct err;
+struct store;
+
+/* Well within the time for which a Godwit remembers removals. */
+#define LINK_CHECK_EVERY_MS ((uint64_t)86400000)
+
+enum link_stage {
+    LINK_IDLE,
+    LINK_COMPARING,  /* and queueing what the remote lacks */
+    LINK_SENDING,    /* it waits for the queue */
+    LINK_WAITING,    /* for the check of the way back */
+    LINK_CONFIRMING, /* it compares again, and queues nothing */
+    LINK_STAGES
+};
+
+/* What a check counts: X(constant, name in JSON, words for people). All but the
+ * last two count versions of this bucket. */
+#define LINK_COUNTS(X)                                                        \
+    X(COMPARED, "compared", "compared")                                       \
+    X(SENT, "sent", "missing or different, and sent again")                   \
+    X(DIFFERENT, "different", "still missing or different")                   \
+    X(WITHHELD, "withheld",                                                   \
+      "not sent, because that might undo a deletion or a later change")       \
+    X(ENDED, "ended",                                                         \
+      "not sent, because the remote has erased, expired or "                  \
+      "deleted them")                                                         \
+    X(PENDING, "pending", "not compared, because they are in the backlog")    \
+    X(UNCOMPARED, "uncompared",                                               \
+      "not compared in full, for a reason in the "                            \
+      "server's log")                                                         \
+    X(HIDDEN, "hidden", "hidden by a delete marker that only the remote has") \
+    X(ONLY_THERE, "only_there", "only at the remote")
+
+enum link_count {
+#define X(constant, name, words) LINK_##constant,
+    LINK_COUNTS(X)
+#undef X
+        LINK_COUNT_KINDS
+};
+
+struct link_check {
+    uint64_t since_ms; /* of the link that the record is about */
+    uint64_t number;   /* of the latest check; it rises at each start */
+    uint64_t step;     /* rises with each change of the record */
+    enum link_stage stage;
+    bool force;    /* it also sends what it would withhold */
+    bool and_back; /* it has the other side of a two-way link check too */
+    /* The other side has asked for a check with this token. */
+    uint64_t token;
+    uint64_t began_ms, compared_ms;
+    /* The catalogue's era (meta/db/meta_era.h) when the latest check began, and
+     * when the latest one began that had nothing to withhold. */
+    uint64_t era, settled_era;
+    uint64_t counts[LINK_COUNT_KINDS]; /* of the running check */
+    /* Why the running check cannot go on at present, or "". */
+    char trouble[META_OWED_TROUBLE_MAX + 1];
+
+    /* Of the last check that has ended; all are 0 before that. */
+    uint64_t ended_ms;
+    uint64_t found[LINK_COUNT_KINDS];
+    uint8_t kind; /* enum remote_kind */
+};
+
+void link_check_encode(const struct link_check *c, struct buf *out);
+/* Decodes the record of the link that was made at @since_ms. Without such a
+ * record, @out says that no check has run. */
+void link_check_decode(const void *p, size_t len, uint64_t since_ms,
+                       struct link_check *out);
+int link_check_get(struct store *store, const char *bucket, uint64_t since_ms,
+                   struct link_check *out, struct err *err);
+/* Returns the number of differences that the last check has left. */
+uint64_t link_check_unmended(const struct link_check *c);
+
+struct link_check_order {
+    const char *bucket;
+    uint64_t since_ms;
+    bool force, and_back;
+    bool by_job; /* the job starts it, and so need not be woken */
+    /* If this is not 0, the other side asks. It starts one check for each
+     * token, however often it asks. */
+    uint64_t token;
+};
+/* Starts a check, in place of one that is running. Sets @out, which may be
+ * NULL, to the new state. Returns ERR_UNSUPPORTED until all servers are
+ * upgraded. */
+int link_check_start(struct store *store, const struct link_check_order *o,
+                     struct link_check *out, struct err *err);
+/* Call it before @bucket gets a link that is made at @since_ms. If the bucket
+ * has had a link before, the new one begins with a check, because the scan of
+ * existing objects passes over what a Godwit has seen once. */
+int link_check_new_link(struct store *store, const char *bucket,
+                        uint64_t since_ms, struct err *err);
+/* Stores @c with the next step. Returns ERR_PRECONDITION if the record has
+ * changed since @c was read. */
+int link_check_save(struct store *store, const char *bucket,
+                    struct link_check *c, struct err *err);
+
+#endif

@@ -1,0 +1,494 @@
+/* The job that starts the checks of links when they are due, and takes each
+ * through its stages (link_check.h).
+ *
+ * Links take turns in steps of some seconds. The key that a comparison has
+ * reached is only in memory, so a new leader begins that comparison again.
+ */
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "meta/command/command_mend.h"
+#include "meta/read/meta_link.h"
+#include "meta/read/meta_timeline.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/jobs/jobs.h"
+#include "store/keys/remote.h"
+#include "store/links/link_backlog.h"
+#include "store/links/link_compare.h"
+#include "store/store.h"
+#include "store/tasks/task.h"
+
+#define LOOK_MS 2000    /* another server may have started a check */
+#define WAIT_MIN_MS 100 /* between looks at a queue; it doubles */
+#define WAIT_MAX_MS 5000
+#define AGAIN_MIN_MS 1000 /* after a failure; it doubles */
+#define AGAIN_MAX_MS 60000
+#define STALL_MS 60000
+#define REST_PER_WORK 20 /* without a check, the job takes 5% of a core */
+#define NUMBER_TEXT 24
+
+/* What this server remembers of a running check. */
+struct place {
+    struct place *next;
+    char bucket[META_BUCKET_MAX + 1];
+    uint64_t since_ms, step; /* of the record that the rest belongs to */
+    char *after;
+    uint64_t next_ms;
+    unsigned fails, waits; /* turns in a row */
+    bool seen;             /* by the round at hand */
+};
+
+struct checker {
+    struct store *store;
+    struct job *job;
+    struct place *places;
+    uint64_t rest_ms; /* after the round at hand */
+
+    pthread_mutex_t mutex;
+    struct s3_client *client; /* in use, or NULL */
+    bool stopping;
+};
+
+/* One step of one check. */
+struct turn {
+    struct checker *checker;
+    const struct link_backlog *link;
+    struct place *place;
+    struct link_check state;
+    struct link_shared shared;
+    struct link_comparison comparison;
+    bool waits; /* nothing has changed */
+};
+
+/* ---- the remote ---- */
+
+/* Replaces the client, so that a stop can end its requests. */
+static void use_client(struct turn *t, struct s3_client *client)
+{
+    struct checker *k = t->checker;
+
+    pthread_mutex_lock(&k->mutex);
+    s3_client_free(k->client);
+    k->client = t->comparison.transfer.client = client;
+    if (k->stopping && client != NULL) {
+        s3_client_break(client);
+    }
+    pthread_mutex_unlock(&k->mutex);
+}
+
+static int connect_to(struct turn *t, const char *name, struct err *err)
+{
+    struct store *store = t->checker->store;
+    struct meta_remote remote = {0};
+    struct s3_client *client = NULL;
+    int rc = meta_remote_get(store->meta, name, &remote, err);
+
+    rc = rc == 0 ? remote_client(store, &remote, STALL_MS, &client, err) : rc;
+    use_client(t, client);
+    meta_remote_free(&remote);
+    return rc;
+}
+
+static int open_link(struct turn *t, struct err *err)
+{
+    const struct s3_replication *rules = t->link->rules;
+    struct link_comparison *c = &t->comparison;
+    struct store *store = t->checker->store;
+    struct meta_bucket bucket = {0};
+    int rc = task_check_link(store, t->link->bucket, err);
+
+    if (rc == 0) {
+        rc = meta_bucket_get(store->meta, t->link->bucket, &bucket, err);
+    }
+    if (rc == 0) {
+        t->shared.own_site = replica_site(store->cluster_id, &bucket);
+        snprintf(t->shared.header, sizeof t->shared.header, "%s",
+                 link_header_value(store, &bucket, rules));
+        rc = connect_to(t, rules->remote, err);
+    }
+    if (rc == 0) {
+        rc = remote_ask_bucket(c->transfer.client, rules->bucket, &c->remote,
+                               err);
+    }
+    if (rc == 0 && !c->remote.versioned) {
+        rc = err_set(err, ERR_BUCKET_STATE,
+                     "the remote's bucket is no longer versioned");
+    } else if (rc == 0 && rules->options.both &&
+               c->remote.kind != REMOTE_GODWIT) {
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "the remote does not answer like a Godwit server");
+    }
+    c->remote.kind = rules->ordered ? c->remote.kind : REMOTE_PLAIN;
+    meta_bucket_free(&bucket);
+    return rc;
+}
+
+/* ---- the stages ---- */
+
+static void finish(struct turn *t)
+{
+    struct link_check *s = &t->state;
+
+    s->stage = LINK_IDLE;
+    s->ended_ms = clock_real_ms();
+    s->kind = (uint8_t)t->comparison.remote.kind;
+    memcpy(s->found, s->counts, sizeof s->found);
+    if (s->found[LINK_WITHHELD] == 0) {
+        s->settled_era = s->era;
+    }
+}
+
+static bool asks_back(const struct turn *t)
+{
+    return t->state.and_back && t->link->rules->options.both;
+}
+
+static bool is_open(const struct link_backlog *b)
+{
+    return s3_link_is_open(&b->rules->options, clock_real_ms());
+}
+
+static int compare(struct turn *t, struct err *err)
+{
+    struct link_comparison *c = &t->comparison;
+    struct link_check *s = &t->state;
+    char task[JOB_TASK_MAX];
+    bool end = false;
+    int rc;
+
+    if (t->link->walking) {
+        t->waits = true;
+        return t->link->failed == 0 && is_open(t->link)
+                   ? 0
+                   : err_set(err, ERR_BUSY,
+                             "the scan of existing objects must end first");
+    }
+    if (t->place->after == NULL) {
+        uint64_t sent = s->counts[LINK_SENT];
+        memset(s->counts, 0, sizeof s->counts);
+        s->counts[LINK_SENT] = sent;
+    }
+    snprintf(task, sizeof task, "checking %s", t->link->bucket);
+    job_begin(c->job, task, 0);
+    c->restored_ms = s->era > s->settled_era ? s->era : 0;
+    c->force = s->force;
+    c->mends = s->stage == LINK_COMPARING;
+    c->counts = s->counts;
+    rc = link_ask_lifecycle(c, err);
+    rc = rc == 0 ? link_compare(c, &t->place->after, &end, err) : rc;
+    if (!end) {
+        return rc;
+    }
+    free(t->place->after);
+    t->place->after = NULL;
+    s->compared_ms = clock_real_ms();
+    if (c->mends && (s->counts[LINK_SENT] > 0 || asks_back(t))) {
+        s->stage = LINK_SENDING;
+    } else {
+        finish(t);
+    }
+    return 0;
+}
+
+/* Sets *@busy if a change from before @before_ms has not been tried yet. */
+static int is_sending(struct meta *part, const char *bucket, uint64_t before_ms,
+                      bool *busy, struct err *err)
+{
+    uint64_t now_ms = clock_real_ms(), cluster_ms = meta_clock_ms(part);
+    struct meta_link *links = NULL;
+    size_t count = 0, i = 0;
+    int rc = meta_links(part, &links, &count, err);
+
+    while (i < count && strcmp(links[i].bucket, bucket) != 0) {
+        i++;
+    }
+    if (i < count) {
+        struct meta_owed *first = NULL;
+        size_t rows = 0;
+        rc = meta_owed(part, links[i].id,
+                       now_ms > cluster_ms ? now_ms : cluster_ms, 1, &first,
+                       &rows, err);
+        if (rows > 0) {
+            *busy = first->fails == 0 && first->since_ms <= before_ms;
+            free(first->key);
+        }
+        free(first);
+    }
+    meta_links_free(links, count);
+    return rc;
+}
+
+static void confirm_if(struct turn *t, bool needed)
+{
+    if (needed) {
+        t->state.stage = LINK_CONFIRMING;
+    } else {
+        finish(t);
+    }
+}
+
+static int await_queue(struct turn *t, struct err *err)
+{
+    struct meta *m = t->checker->store->meta;
+    int rc = 0;
+
+    for (unsigned i = 0;
+         i < meta_partitions(m) && rc == 0 && !t->waits && is_open(t->link);
+         i++) {
+        rc = is_sending(meta_partition(m, i), t->link->bucket,
+                        t->state.compared_ms, &t->waits, err);
+    }
+    if (rc == 0 && !t->waits) {
+        t->state.stage = asks_back(t) ? LINK_WAITING : LINK_CONFIRMING;
+    }
+    return rc;
+}
+
+/* In a ring of three sites, the previous one checks what this one has. */
+static int await_other_side(struct turn *t, struct err *err)
+{
+    const struct s3_replication *rules = t->link->rules;
+    const uint64_t *counts = t->state.counts;
+    const struct command_replica name = {
+        .site = t->shared.own_site, .origin = 1, .modified_ms = 1};
+    char text[REPLICA_NAME_MAX], token[NUMBER_TEXT];
+    const struct http_header headers[] = {
+        {REPLICA_HEADER, replica_name_text(&name, text)},
+        {REPLICA_LINK_HEADER, t->shared.header}};
+    const struct s3_put p = {.bucket = rules->bucket,
+                             .key = "godwit-check",
+                             .headers = headers,
+                             .header_count = 2,
+                             .body.data = ""};
+    const char *const pairs[] = {REPLICA_SUBRESOURCE, "check", "token", token,
+                                 NULL};
+    struct buf answer = {0};
+    int rc = rules->options.previous[0] != '\0'
+                 ? connect_to(t, rules->options.previous, err)
+                 : 0;
+
+    snprintf(token, sizeof token, "%llu",
+             (unsigned long long)t->state.began_ms);
+    if (rc == 0) {
+        rc = s3_client_post(t->comparison.transfer.client, &p, pairs, &answer,
+                            err);
+    }
+    t->waits = rc == 0 && (answer.len != strlen(REPLICA_KNOWN) ||
+                           memcmp(answer.data, REPLICA_KNOWN, answer.len) != 0);
+    buf_free(&answer);
+    if (rc == ERR_BAD_INPUT || rc == ERR_UNSUPPORTED) {
+        rc = 0; /* an older release makes no checks */
+    }
+    if (rc == 0 && !t->waits) {
+        confirm_if(t, counts[LINK_SENT] + counts[LINK_ONLY_THERE] +
+                              counts[LINK_HIDDEN] + counts[LINK_PENDING] >
+                          0);
+    }
+    return rc;
+}
+
+/* ---- taking turns ---- */
+
+static void note_outcome(struct turn *t, int rc, const struct err *err)
+{
+    struct place *p = t->place;
+    struct link_check *s = &t->state;
+    bool same = t->waits && rc == 0 && s->trouble[0] == '\0';
+
+    snprintf(s->trouble, sizeof s->trouble, "%.*s", META_OWED_TROUBLE_MAX,
+             rc == 0                ? ""
+             : err->text[0] != '\0' ? err->text
+                                    : err_text(rc));
+    p->fails = rc != 0 ? p->fails + 1 : 0;
+    p->waits = rc == 0 && t->waits ? p->waits + 1 : 0;
+    p->next_ms =
+        clock_mono_ms() +
+        (p->fails > 0   ? rng_pause_ms(p->fails - 1, AGAIN_MIN_MS, AGAIN_MAX_MS)
+         : p->waits > 0 ? rng_pause_ms(p->waits - 1, WAIT_MIN_MS, WAIT_MAX_MS)
+                        : 0);
+    if (same || !job_goes_on(t->checker->job)) {
+        return;
+    }
+    if (link_check_save(t->checker->store, p->bucket, s, NULL) == 0) {
+        p->step = s->step;
+    } else {
+        p->step = 0;
+        p->next_ms = clock_mono_ms() + WAIT_MIN_MS;
+    }
+}
+
+static void take_turn(struct checker *k, const struct link_backlog *b,
+                      struct place *p)
+{
+    struct turn t = {.checker = k,
+                     .link = b,
+                     .place = p,
+                     .state = *b->check,
+                     .comparison = {.transfer = {.store = k->store,
+                                                 .rules = b->rules,
+                                                 .bucket = b->bucket,
+                                                 .shared = &t.shared},
+                                    .job = k->job}};
+    struct err err = {{0}};
+    int rc;
+
+    link_shared_init(&t.shared);
+    rc = open_link(&t, &err);
+    if (rc == 0) {
+        rc = t.state.stage == LINK_SENDING   ? await_queue(&t, &err)
+             : t.state.stage == LINK_WAITING ? await_other_side(&t, &err)
+                                             : compare(&t, &err);
+    }
+    note_outcome(&t, rc, &err);
+    use_client(&t, NULL);
+    s3_lifecycle_free(&t.comparison.lifecycle);
+    link_shared_close(&t.shared);
+}
+
+static struct place *place_of(struct checker *k, const struct link_backlog *b)
+{
+    struct place *p = k->places;
+
+    while (p != NULL && strcmp(p->bucket, b->bucket) != 0) {
+        p = p->next;
+    }
+    if (p == NULL) {
+        p = mem_calloc(1, sizeof *p);
+        snprintf(p->bucket, sizeof p->bucket, "%s", b->bucket);
+        p->next = k->places;
+        k->places = p;
+    }
+    if (p->since_ms != b->check->since_ms || p->step != b->check->step) {
+        free(p->after);
+        p->after = NULL;
+        p->since_ms = b->check->since_ms;
+        p->step = b->check->step;
+        p->next_ms = p->fails = p->waits = 0;
+    }
+    p->seen = true;
+    return p;
+}
+
+static void forget_unseen(struct checker *k)
+{
+    struct place **at = &k->places;
+
+    while (*at != NULL) {
+        struct place *p = *at;
+        if (p->seen) {
+            p->seen = false;
+            at = &p->next;
+        } else {
+            *at = p->next;
+            free(p->after);
+            free(p);
+        }
+    }
+}
+
+/* A restore also ends a check that was running in the backup. */
+static bool is_due(const struct checker *k, const struct link_backlog *b)
+{
+    const struct link_check *c = b->check;
+    uint64_t last_ms = c->ended_ms != 0 ? c->ended_ms : c->since_ms;
+
+    return meta_point_now(k->store->meta, 0).era > c->era ||
+           (c->stage == LINK_IDLE && is_open(b) && !b->walking &&
+            clock_real_ms() >= last_ms + LINK_CHECK_EVERY_MS);
+}
+
+static void look_at(void *checker, const struct link_backlog *b)
+{
+    const struct link_check_order order = {
+        .bucket = b->bucket, .since_ms = b->rules->since_ms, .by_job = true};
+    struct checker *k = checker;
+    struct place *p;
+    uint64_t now_ms, rest_ms;
+
+    if (!job_goes_on(k->job)) {
+        return;
+    }
+    if (is_due(k, b)) {
+        if (link_check_start(k->store, &order, NULL, NULL) == 0) {
+            job_wake(k->job);
+        }
+        return;
+    }
+    if (b->check->stage == LINK_IDLE) {
+        return;
+    }
+    p = place_of(k, b);
+    if (clock_mono_ms() >= p->next_ms) {
+        take_turn(k, b, p);
+    }
+    now_ms = clock_mono_ms();
+    rest_ms = p->next_ms > now_ms ? p->next_ms - now_ms : 1;
+    k->rest_ms = rest_ms < k->rest_ms ? rest_ms : k->rest_ms;
+}
+
+static uint64_t checker_round(void *state)
+{
+    struct checker *k = state;
+    uint64_t began_ms = clock_mono_ms(), rest_ms;
+
+    k->rest_ms = LOOK_MS;
+    if (meta_format(k->store->meta) >= META_FORMAT_MEND &&
+        link_backlog_each(k->store, NULL, look_at, k, NULL) == 0) {
+        forget_unseen(k);
+    }
+    rest_ms = REST_PER_WORK * (clock_mono_ms() - began_ms);
+    return k->places != NULL
+               ? k->rest_ms
+               : LOOK_MS + (rest_ms < AGAIN_MAX_MS ? rest_ms : AGAIN_MAX_MS);
+}
+
+static void *checker_open(void *store, struct job *job)
+{
+    struct checker *k = mem_alloc(sizeof *k);
+
+    *k = (struct checker){.store = store, .job = job};
+    CHECK(pthread_mutex_init(&k->mutex, NULL) == 0);
+    return k;
+}
+
+static void checker_leave(void *state)
+{
+    struct checker *k = state;
+
+    pthread_mutex_lock(&k->mutex);
+    k->stopping = true;
+    if (k->client != NULL) {
+        s3_client_break(k->client);
+    }
+    pthread_mutex_unlock(&k->mutex);
+}
+
+static void checker_close(void *state)
+{
+    struct checker *k = state;
+
+    while (k->places != NULL) {
+        forget_unseen(k);
+    }
+    pthread_mutex_destroy(&k->mutex);
+    free(k);
+}
+
+const struct job_kind link_checks_job = {
+    JOB_NAME("link_checks"),
+    .purpose = "compares linked buckets with their remotes",
+    .place = JOB_LEADER,
+    .open = checker_open,
+    .round = checker_round,
+    .leave = checker_leave,
+    .close = checker_close,
+};

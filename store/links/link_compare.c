@@ -1,0 +1,213 @@
+#include "store/links/link_compare.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "store/documents/s3_replication.h"
+#include "store/jobs/job.h"
+#include "store/store.h"
+
+#define PAGE 1000
+#define PAUSE_MS 5    /* between pages: clients go first */
+#define STEP_MS 10000 /* then other links get their turn */
+
+/* A page of each side, whose entries are moved out one by one. */
+struct listings {
+    struct link_comparison *comparison;
+    const char *prefix;
+    struct meta_list here;
+    size_t here_at;
+    char *here_key; /* where the next page begins */
+    uint64_t here_version;
+    struct s3_versions there;
+    size_t there_at;
+    bool there_ends;
+};
+
+static int go_on(const struct listings *l, struct err *err)
+{
+    return job_rest(l->comparison->job, PAUSE_MS) &&
+                   job_goes_on(l->comparison->job)
+               ? 0
+               : err_set(err, ERR_CLOSED, "the server is stopping");
+}
+
+/* Sets *@key to the key of the next entry, or to NULL at the end. */
+static int peek_here(struct listings *l, const char **key, struct err *err)
+{
+    const struct link_transfer *t = &l->comparison->transfer;
+    int rc = 0;
+
+    while (rc == 0 && l->here_at == l->here.count && l->here.truncated) {
+        const struct meta_list_query q = {.bucket = t->bucket,
+                                          .prefix = l->prefix,
+                                          .delimiter = "",
+                                          .after = l->here_key,
+                                          .after_version = l->here_version,
+                                          .max = PAGE};
+        meta_list_free(&l->here);
+        l->here_at = 0;
+        rc = go_on(l, err);
+        rc = rc == 0 ? meta_list_versions(t->store->meta, &q, &l->here, err)
+                     : rc;
+        if (rc == 0 && l->here.count > 0) {
+            free(l->here_key);
+            l->here_key = mem_strdup(l->here.entries[l->here.count - 1].name);
+            l->here_version = l->here.entries[l->here.count - 1].version;
+        }
+    }
+    *key = l->here_at < l->here.count ? l->here.entries[l->here_at].name : NULL;
+    return rc;
+}
+
+static int peek_there(struct listings *l, const char **key, struct err *err)
+{
+    const struct link_transfer *t = &l->comparison->transfer;
+    int rc = 0;
+
+    while (rc == 0 && l->there_at == l->there.count && !l->there_ends) {
+        const struct s3_list_versions q = {
+            .bucket = t->rules->bucket,
+            .prefix = l->prefix,
+            .after_key = l->there.next_key,
+            .after_version = l->there.next_version};
+        struct s3_versions page = {.count = 0};
+        rc = go_on(l, err);
+        rc = rc == 0 ? s3_client_list_versions(t->client, &q, &page, err) : rc;
+        s3_versions_interleave(&page);
+        s3_versions_free(&l->there);
+        l->there = page;
+        l->there_at = 0;
+        l->there_ends = page.next_key == NULL;
+    }
+    *key =
+        l->there_at < l->there.count ? l->there.items[l->there_at].key : NULL;
+    return rc;
+}
+
+/* Returns @array with room for one more than its @count items. */
+static void *grow(void *array, size_t count, size_t size)
+{
+    return (count & (count - 1)) == 0
+               ? mem_realloc(array, (count > 0 ? 2 * count : 1) * size)
+               : array;
+}
+
+/* These two move the versions of @key into @p, and count those that do not fit
+ * in *@more. */
+static int take_here(struct listings *l, const char *key, struct link_pairs *p,
+                     uint64_t *more, struct err *err)
+{
+    const char *next;
+    int rc;
+
+    while ((rc = peek_here(l, &next, err)) == 0 && next != NULL &&
+           strcmp(next, key) == 0) {
+        struct meta_list_entry *e = &l->here.entries[l->here_at++];
+        if (p->here.count == LINK_PAIRS_MAX) {
+            (*more)++;
+            continue;
+        }
+        p->here.entries = grow(p->here.entries, p->here.count, sizeof *e);
+        p->here.entries[p->here.count++] = *e;
+        *e = (struct meta_list_entry){.name = NULL};
+    }
+    return rc;
+}
+
+static int take_there(struct listings *l, const char *key, struct link_pairs *p,
+                      uint64_t *more, struct err *err)
+{
+    const char *next;
+    int rc;
+
+    while ((rc = peek_there(l, &next, err)) == 0 && next != NULL &&
+           strcmp(next, key) == 0) {
+        struct s3_version *v = &l->there.items[l->there_at++];
+        if (p->there.count == LINK_PAIRS_MAX) {
+            (*more)++;
+            continue;
+        }
+        p->there.items = grow(p->there.items, p->there.count, sizeof *v);
+        p->there.items[p->there.count++] = *v;
+        *v = (struct s3_version){.key = NULL};
+    }
+    return rc;
+}
+
+static int compare_key(struct listings *l, const char *key, struct err *err)
+{
+    struct link_comparison *c = l->comparison;
+    struct link_pairs p = {.taken = NULL};
+    uint64_t more_here = 0, more_there = 0;
+    int rc = take_here(l, key, &p, &more_here, err);
+
+    rc = rc == 0 ? take_there(l, key, &p, &more_there, err) : rc;
+    if (rc != 0 || !s3_replication_removes(c->transfer.rules, key, true)) {
+        /* No rule has its prefix. */
+    } else if (p.here.count == 0) {
+        c->counts[LINK_ONLY_THERE] += p.there.count + more_there;
+    } else if (more_here + more_there > 0) {
+        c->counts[LINK_UNCOMPARED] += p.here.count + more_here;
+        log_errf(LOG_WARN, "the check of a link could not compare a key",
+                 "%s/%s: it has more than %d versions", c->transfer.bucket, key,
+                 LINK_PAIRS_MAX);
+    } else {
+        rc = link_examine(c, &p, err);
+    }
+    link_pairs_free(&p);
+    return rc;
+}
+
+/* Sets *@key to the lowest key that is left, which the caller frees. */
+static int next_key(struct listings *l, char **key, struct err *err)
+{
+    const char *here = NULL, *there = NULL;
+    int rc = peek_here(l, &here, err);
+
+    rc = rc == 0 ? peek_there(l, &there, err) : rc;
+    if (here == NULL || (there != NULL && strcmp(there, here) < 0)) {
+        here = there;
+    }
+    *key = rc == 0 && here != NULL ? mem_strdup(here) : NULL;
+    return rc;
+}
+
+int link_compare(struct link_comparison *c, char **after, bool *end,
+                 struct err *err)
+{
+    const struct s3_replication *rules = c->transfer.rules;
+    uint64_t until_ms = clock_mono_ms() + STEP_MS;
+    struct listings l = {
+        .comparison = c,
+        .prefix = rules->count == 1 ? rules->rules[0].prefix : "",
+        .here.truncated = true,
+        .here_key = mem_strdup(*after != NULL ? *after : ""),
+        .there.next_key = *after != NULL ? mem_strdup(*after) : NULL};
+    bool moved = false;
+    char *key;
+    int rc;
+
+    while ((rc = next_key(&l, &key, err)) == 0 && key != NULL) {
+        /* A store that lists out of order must not turn the check back. */
+        bool ahead = *after == NULL || strcmp(key, *after) > 0;
+        bool pauses = moved && clock_mono_ms() >= until_ms;
+        rc = pauses ? 0 : compare_key(&l, key, err);
+        if (rc != 0 || pauses) {
+            break;
+        }
+        free(ahead ? *after : key);
+        *after = ahead ? key : *after;
+        moved = moved || ahead;
+    }
+    *end = rc == 0 && key == NULL;
+    free(key);
+    free(l.here_key);
+    meta_list_free(&l.here);
+    s3_versions_free(&l.there);
+    return rc;
+}
