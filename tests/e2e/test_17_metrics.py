@@ -10,6 +10,8 @@ import subprocess
 import pytest
 import yaml
 
+from util import eventually
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.join(HERE, "..", "..")
 GRAFANA = os.path.join(TOP, "packaging", "grafana")
@@ -94,7 +96,7 @@ def test_health_says_how_it_is_and_what_to_do(make_server):
                                 sign=False)
         return reply.status, json.loads(reply.body)
 
-    assert health({}) == (200, {"state": "ok"})
+    eventually(lambda: health({}) == (200, {"state": "ok"}))  # once the shards are checked
     status, answer = health({"detail": ""})
     assert status == 200 and answer["state"] == "ok"
     assert {c["state"] for c in answer["checks"]} == {"ok"}
