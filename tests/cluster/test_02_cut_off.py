@@ -11,6 +11,7 @@ import cluster as cluster_module
 from cluster import bucket_of, persist
 from history import SEED, first_write_after, gap, judged
 from receiver import Receiver
+from util import eventually
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,
@@ -55,6 +56,8 @@ def test_events_outlive_who_sends_them(healthy, request):
     for key in keys[10:]:
         persist(lambda: other.raw().put(bucket, key, b"x"))
     receiver.wait(lambda: {key for _, key in receiver.names()} == set(keys))
+    # An event that is left would raise an alarm in the tests that follow.
+    eventually(lambda: '"waiting":0,' in other.cli("event", "ls", "--json").stdout, timeout=120)
     receiver.stop()
 
 

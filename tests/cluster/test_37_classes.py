@@ -86,7 +86,7 @@ def test_classes_in_a_cluster(tmp_path, monkeypatch, vault):
         (piece, stored), = vault.objects.items()
         vault.objects[piece] = bytes(len(stored))
         wait(lambda: leader.raw().get("photos", "far").status == 503 and
-             "s3://photos/far" in leader.cli("explain", "--lost", "s3://photos").stdout)
+             leader.cli("explain", "--lost", "s3://photos").stdout.startswith("far "))
         for member in c.live():
             wait(lambda: b'godwit_alarm{kind="class-data-missing"} 1' in
                  member.raw().request("GET", path="/-/metrics").body)

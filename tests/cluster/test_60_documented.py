@@ -573,12 +573,18 @@ def test_classes(machines):
     m = machines()
     m.daemon("ACCOUNTS.md", "godwit server --data D --minio-admin",
              {"--minio-admin": "--drives 12"})
+    m.host.spawn(["bash", "-c", "exec build/godwit server --data there --listen "
+                  "127.0.0.1:9300"], os.path.join(m.folder, "log-there"), m.env,
+                 m.folder)
+    ready(m, "--data there")
     ready(m, "--data D")
+    m.sh("AWS_SHARED_CREDENTIALS_FILE=there/credentials "
+         "godwit mb vault --endpoint http://127.0.0.1:9300")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
-    keys = secrets(m, "D/credentials")
+    keys = secrets(m, "there/credentials")
     with open(os.path.join(m.folder, "secret"), "w") as f:
         f.write(keys["aws_secret_access_key"])
-    m.sh("godwit mb vault && godwit remote add aws --url http://127.0.0.1:9000 "
+    m.sh("godwit remote add aws --url http://127.0.0.1:9300 "
          f"--access-key {keys['aws_access_key_id']} --secret-file secret "
          "--accept ids,times")
     m.run("CLASSES.md", "godwit class add WIDE")

@@ -668,8 +668,8 @@ def test_a_bucket_tells_a_target(page, store):
     page.sees("No targets yet")
 
 
-def test_a_remote_is_added_and_its_link_is_shown(page, store):
-    """The store is its own remote."""
+def test_a_remote_is_added_and_its_link_is_shown(page, store, make_server, tmp_path):
+    """The store is its own remote, except for the class."""
     s3 = store.client()
     for bucket in ("original", "replica"):
         s3.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
@@ -688,7 +688,11 @@ def test_a_remote_is_added_and_its_link_is_shown(page, store):
     store.cli("move", "start", "dr", "replica")
     page.sees("clients may be switched", "table")
     store.cli("move", "end", "dr", "replica", "--force")
-    s3.create_bucket(Bucket="vault")
+    far = make_server()
+    far.client().create_bucket(Bucket="vault")
+    (tmp_path / "secret").write_text(far.credentials[1])
+    store.cli("remote", "add", "dr", "--url", far.endpoint, "--access-key", far.credentials[0],
+              "--secret-file", str(tmp_path / "secret"))
     store.cli("class", "add", "VAULT", "--remote", "dr", "--bucket", "vault")
     page.sees("in dr/vault", "table")
     store.cli("class", "empty", "VAULT")
