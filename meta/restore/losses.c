@@ -30,6 +30,13 @@ struct loss_kind {
 #define SAME_VERSION "bucket = ?1 AND key = ?2 AND seq = ?3"
 #define NO_VERSION(where) \
     NONE("(" VERSIONS("1", SAME_VERSION " AND " where) ")")
+#define VERSION_NAME                                                         \
+    "(SELECT name FROM bucket b WHERE b.id = bucket) || '/' || CAST(key AS " \
+    "TEXT)"
+#define CODES                                             \
+    "(SELECT name, code, 1 AS uses FROM device UNION ALL" \
+    " SELECT name, code, uses FROM device_group)"
+#define TARGETS "event_target LEFT JOIN event_users ON target = name"
 #define KEY_WITH_TERMS "access_key k LEFT JOIN key_terms t ON t.id = k.id"
 /* A key without terms gets an empty row at its first use. */
 #define TERMS "hex(terms)"
@@ -56,6 +63,34 @@ static const struct loss_kind kinds[] = {
     {"revoked or removed devices that may deliver again", OF_BACKUP, false,
      "SELECT name, name, number FROM device WHERE state = 1",
      NONE("device WHERE name = ?1 AND number = ?2 AND state = 1")},
+    {"accounts that get their old kind back", OF_NEWER, false,
+     "SELECT name, name, kind FROM account_terms",
+     "SELECT 1 FROM user WHERE name = ?1 AND ?2 IS NOT"
+     " coalesce((SELECT kind FROM account_terms WHERE name = ?1), 0)"},
+    {"devices that get their old rights back", OF_BACKUP, false,
+     "SELECT name, name, policy FROM device",
+     "SELECT 1 FROM device WHERE name = ?1 AND policy <> ?2"},
+    {"used or cancelled enrolment codes that work again", OF_BACKUP, false,
+     "SELECT name, code, uses FROM " CODES " WHERE code NOT NULL AND uses > 0",
+     NONE(CODES " WHERE code = ?1 AND uses >= ?2")},
+    {"used or revoked join tokens that work again", OF_BACKUP, false,
+     "SELECT NULL, hash, uses FROM token WHERE uses > 0",
+     NONE("token WHERE hash = ?1 AND uses >= ?2")},
+    {"removed or changed remotes that are as before", OF_BACKUP, false,
+     "SELECT name, name, url, access_key, users FROM remote",
+     NONE("remote WHERE name = ?1 AND url = ?2 AND access_key = ?3"
+          " AND users = ?4")},
+    {"removed or changed event targets that are as before", OF_BACKUP, false,
+     "SELECT name, name, url, users FROM " TARGETS,
+     NONE(TARGETS " WHERE name = ?1 AND url = ?2 AND users IS ?3")},
+    {"limits that are lost or as before", OF_NEWER, false,
+     "SELECT subject, * FROM limits",
+     NONE("limits WHERE (subject, bytes, objects, warn, requests, upload,"
+          " download) = (?1, ?2, ?3, ?4, ?5, ?6, ?7)")},
+    {"audit settings that are as before", OF_NEWER, false,
+     "SELECT NULL, level, hash_keys, keep FROM audit_state",
+     "SELECT 1 FROM audit_state WHERE (level, hash_keys, keep) <> (?1, ?2, "
+     "?3)"},
     {"disabled master keys that work again", OF_NEWER, false,
      "SELECT DISTINCT name, name FROM master_key WHERE disabled",
      "SELECT 1 FROM master_key WHERE name = ?1 AND NOT disabled"},
@@ -67,11 +102,14 @@ static const struct loss_kind kinds[] = {
     {"new users that are lost", OF_NEWER, false, "SELECT name, name FROM user",
      NONE("user WHERE name = ?1")},
     {"versions whose lock, retention or legal hold is lost", OF_NEWER, true,
-     VERSIONS("(SELECT name FROM bucket b WHERE b.id = bucket) || '/' ||"
-              " CAST(key AS TEXT), bucket, key, seq, lock, retain, flags",
+     VERSIONS(VERSION_NAME ", bucket, key, seq, lock, retain, flags",
               "lock <> 0 OR flags & 4 OR flags >> 16"),
      NO_VERSION("lock >= ?4 AND retain >= ?5 AND flags & 4 >= ?6 & 4"
                 " AND flags >> 16 >= ?6 >> 16")},
+    {"versions that get their old ACL or tags back", OF_NEWER, true,
+     VERSIONS(VERSION_NAME ", bucket, key, seq, modified, attrs, tags", "true"),
+     VERSIONS("1", SAME_VERSION " AND modified = ?4"
+                                " AND (attrs <> ?5 OR tags <> ?6)")},
     {"new versions that are lost", OF_NEWER, true,
      VERSIONS("NULL, bucket, key, seq, modified", "true"),
      NO_VERSION("modified = ?4")},

@@ -10,6 +10,7 @@ import shutil
 
 import pytest
 
+import edge_device
 from mistakes import (HASTY, LARGE, alarms, asides, assert_has, fill,
                       let_jobs_run, shards, status, undo_restore)
 from server import free_port, run_godwit
@@ -199,6 +200,39 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
     assert restore(s, ok=False) == said.replace("nothing was changed\n", "")
     assert sorted(os.listdir(s.data)) == before[0]
     assert restore(s, "--force").startswith(said.split("nothing was")[0])
+
+
+def test_it_names_the_rights_that_come_back(tmp):
+    with edge_device.tls_server() as s:
+        def cli(*words):
+            return s.cli(*words, "--ca", s.tls_ca)
+
+        s3 = s.client()
+        s3.create_bucket(Bucket="bkt", ObjectOwnership="ObjectWriter")
+        s3.put_object(Bucket="bkt", Key="public", Body=b"x", ACL="public-read")
+        s3.put_object(Bucket="bkt", Key="same", Body=b"x")
+        cli("user", "add", "col", "--policy", "readonly")
+        hook = ("event", "target", "add", "hook", "--url", "http://127.0.0.1:1/")
+        cli(*hook, "--users", "col")
+        terms = ("--bucket", "bkt", "--seal", "cluster")
+        cli("edge", "group", "cams", *terms)
+        cli("edge", "enroll", "--group", "cams", "--limit", "5")
+        cli("edge", "enroll", "dev", *terms, "--read")
+        cli("catalogue", "backup", "--output", f"{tmp}/backup")
+        cli("account", "kind", "col", "tenant")
+        s3.put_object_acl(Bucket="bkt", Key="public", ACL="private")
+        cli(*hook, "--users", "root")
+        cli("edge", "enroll", "--group", "cams", "--limit", "0")
+        cli("edge", "enroll", "dev", *terms)
+        cli("limit", "set", "s3://bkt", "--objects", "9")
+        cli("audit", "level", "all")
+        s.stop()
+        said = run_godwit("catalogue", "restore", "--data", s.data, "--from", f"{tmp}/backup",
+                          "--dry-run").stdout
+    for line in ("old kind back: 1 (col)", "old rights back: 1 (dev)", "work again: 2 (dev, cams)",
+                 "event targets that are as before: 1 (hook)", "limits that are lost or as before: 1",
+                 "audit settings that are as before", "old ACL or tags back: 1 (bkt/public)"):
+        assert line in said, said
 
 
 def test_the_log_tells_what_a_lost_database_had(store):
