@@ -200,6 +200,13 @@ static int enroll(const struct edge_options *o, const char *name,
     } else if (rc == 0) {
         char *code = json_text((char *)json.data, "code");
         rc = add_names(o, &code, err);
+        if (rc == 0 && json_true((char *)json.data, "enrolled")) {
+            fprintf(stderr,
+                    "%s is enrolled already, and has the new rights from now "
+                    "on. If the code is for another machine, run godwit edge "
+                    "revoke %s, and then this command again.\n",
+                    name, name);
+        }
         if (rc == 0) {
             print_next(o, code);
         }

@@ -1404,6 +1404,7 @@ paths:
                 properties:
                   name: {type: string}
                   code: {type: string, pattern: "^gwe1\\."}
+                  enrolled: {type: boolean, description: "A device of this name is enrolled, and has the new rights from now on"}
                   expires_ms: {$ref: "#/components/schemas/Ms"}
         "412": {$ref: "#/components/responses/Error"}
     delete:

@@ -109,7 +109,7 @@ void admin_device_group_code(struct request *r)
             .uses = (uint32_t)uses};
         command_device_group_put(&r->command, &g, r->time_ms);
         if (admin_propose(r, group.name)) {
-            admin_device_reply_code(r, group.name, &code, g.expires_ms);
+            admin_device_reply_code(r, group.name, &code, g.expires_ms, false);
         }
     }
     mem_wipe(&code, sizeof code);

@@ -134,7 +134,8 @@ bool admin_device_code(struct request *r, struct pki_token *code, uint8_t *hash)
 }
 
 void admin_device_reply_code(struct request *r, const char *name,
-                             const struct pki_token *code, uint64_t expires_ms)
+                             const struct pki_token *code, uint64_t expires_ms,
+                             bool enrolled)
 {
     char text[PKI_TOKEN_TEXT];
 
@@ -143,6 +144,7 @@ void admin_device_reply_code(struct request *r, const char *name,
     buf_char(&r->reply_body, '{');
     put_json_member(&r->reply_body, "name", name, false);
     put_json_member(&r->reply_body, "code", text, false);
+    put_json_bool(&r->reply_body, "enrolled", enrolled, false);
     put_json_u64(&r->reply_body, "expires_ms", expires_ms, true);
     buf_str(&r->reply_body, "}\n");
     mem_wipe(text, sizeof text);
@@ -217,13 +219,15 @@ static int make_row(struct store *store, const struct asked *a,
 /* Returns ERR_BUSY if another request changed the device meanwhile. */
 static int store_device(struct request *r, const struct asked *a,
                         const struct meta_device_group *group,
-                        const uint8_t *code_hash, struct err *err)
+                        const uint8_t *code_hash, bool *enrolled,
+                        struct err *err)
 {
     struct meta_device old = {.settings = NULL};
     struct device_row row = {{0}, {0}};
     int rc = meta_device_get(r->store->meta, a->name, &old, err);
     bool exists = rc == 0;
 
+    *enrolled = exists && old.state == META_DEVICE_ENROLLED;
     if (exists || rc == ERR_NOT_FOUND) {
         rc = make_row(r->store, a, group, exists ? old.settings : "{}", &row,
                       err);
@@ -249,18 +253,20 @@ static void add_device(struct request *r, const struct asked *a,
     uint8_t hash[DIGEST_MAX];
     struct err err = {{0}};
     struct pki_token code;
+    bool enrolled = false;
     int rc = ERR_BUSY;
 
     if (!admin_device_code(r, &code, hash)) {
         return;
     }
     for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_BUSY; i++) {
-        rc = store_device(r, a, group, hash, &err);
+        rc = store_device(r, a, group, hash, &enrolled, &err);
     }
     /* The policy is in place before anybody has the code. */
     if (admin_device_ok(r, rc, &err) &&
         admin_device_ok(r, device_policy_renew(r, a->name, &err), &err)) {
-        admin_device_reply_code(r, a->name, &code, r->time_ms + a->expires_ms);
+        admin_device_reply_code(r, a->name, &code, r->time_ms + a->expires_ms,
+                                enrolled);
     }
     mem_wipe(&code, sizeof code);
 }

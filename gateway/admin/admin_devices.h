@@ -33,9 +33,11 @@ bool admin_device_group_find(struct request *r, const char *name,
 /* Draws a new enrolment code, and gives the hash that the catalogue keeps. */
 bool admin_device_code(struct request *r, struct pki_token *code,
                        uint8_t *hash);
-/* Replies with {"name","code","expires_ms"}. */
+/* Replies with {"name","code","enrolled","expires_ms"}. @enrolled: a device of
+ * this name delivers already. */
 void admin_device_reply_code(struct request *r, const char *name,
-                             const struct pki_token *code, uint64_t expires_ms);
+                             const struct pki_token *code, uint64_t expires_ms,
+                             bool enrolled);
 /* Proposes r->command, which is about @what, and replies with {}. */
 void admin_device_propose(struct request *r, const char *what);
 

@@ -180,7 +180,10 @@ def test_an_unused_code_does_not_unseal_a_device(tmp_path):
 
         try:
             owner, = d.status()["recipients"]
-            code = edge_device.enrolment_code(store, d.name, "sensors", "--seal", "cluster")
+            out = store.cli("edge", "enroll", d.name, "--bucket", "sensors", "--seal", "cluster",
+                            "--ca", store.tls_ca, text=True)
+            assert "has the new rights from now on" in out.stderr
+            code = out.stdout.split()[-1]
             restart(d)
             util.eventually(lambda: "keeps the seal mode of its enrolment" in shown())
             assert re.findall("seals to +(.*)", shown()) == [owner]
