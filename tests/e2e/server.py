@@ -4,7 +4,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -16,6 +15,7 @@ import urllib.request
 import boto3
 import botocore.config
 
+from ports import free_port
 from s3http import S3
 
 GODWIT = os.environ.get("GODWIT") or os.path.join(
@@ -26,12 +26,6 @@ SEGMENT = "4MiB"
 PARTITIONS = os.environ.get("PARTITIONS")
 # A session of boto3 for all clients: each new one reads S3's model for 0.1 s.
 _session = threading.Lock()
-
-
-def free_port():
-    with socket.socket() as sock:
-        sock.bind(("127.0.0.1", 0))
-        return sock.getsockname()[1]
 
 
 def scratch():
