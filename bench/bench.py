@@ -1,4 +1,4 @@
-"""Measure Godwit against its promised figures; ratios in one run.
+"""Measure Godwit; ratios in one run.
 
 Peers take turns within each round, so that what the machine does meanwhile
 falls on all of them alike; a figure is the median of its rounds and a ratio
@@ -83,12 +83,10 @@ class Result:
         self.started = time.time()
 
     def figure(self, what, value, bound, at_least=True, unit=""):
-        """One promised figure: shown, and judged against its bound."""
+        """One figure. The terminal also says how it compares with its goal."""
         good = value >= bound if at_least else value <= bound
         sign = ">=" if at_least else "<="
-        self.rows.append((what, f"{value:.3g}{unit}",
-                          f"{sign} {bound:g}{unit}",
-                          "reached" if good else "**missed**"))
+        self.rows.append((what, f"{value:.3g}{unit}"))
         print(f"  {what}: {value:.3g}{unit} (wanted {sign} {bound:g}{unit}) "
               f"{'reached' if good else 'MISSED'}", flush=True)
 
@@ -108,8 +106,7 @@ class Result:
                  f"{commit()}, took {time.time() - self.started:.0f} s  ",
                  f"Machine: {machine()}", ""]
         if self.rows:
-            lines += ["| figure | measured | promised | |",
-                      "|---|---|---|---|"]
+            lines += ["| figure | measured |", "|---|---|"]
             lines += ["| " + " | ".join(row) + " |" for row in self.rows]
             lines.append("")
         if self.notes:

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Measure the figures that the project promises; see bench/bench.py.
+# Measure the project's figures; see bench/bench.py.
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
 # NAME: codec small large memory listing parts cluster consensus compression
