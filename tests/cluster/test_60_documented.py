@@ -80,7 +80,9 @@ def test_the_first_hour(machines):
     assert "NOT FOUND" not in out
     assert "/notes/README.md?X-Amz-Algorithm=" in out
     with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as f:
-        assert out.count(f.read()) == 2  # by curl, and without two disks
+        assert out.count(f.read()) == 1  # by curl
+    assert "\nintact\n" in out  # without two disks
+    m.until("godwit status --data ./data")  # which are rebuilt
     assert len(re.findall(r"127\.0\.0\.1:910\d .*127\.0\.0\.1:900", out)) >= 3
     assert '{"celsius": 21.5}\n' in out
     # What other pages show of such a store.
@@ -301,7 +303,7 @@ def test_operate_day_by_day(machines):
     key = re.search(r"[0-9a-f]{64}", op("godwit audit level --data")).group(0)
     op("godwit audit level all --keep 365d")
     op("godwit audit ls --since 24h")
-    follow = m.daemon("OPERATE.md", "godwit audit ls --follow")
+    follow = m.daemon(OPERATING, "godwit audit ls --follow")
     assert "intact" in op("godwit audit verify")
     op("godwit audit export")
     exported = os.path.join(m.folder, "backup",
