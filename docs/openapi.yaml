@@ -1711,7 +1711,7 @@ components:
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         redundancy:
           type: object
-          description: Whether every object has all its shards, as all servers answer now (OPERATE.md, "Missing shards")
+          description: Whether every object has all its shards, as all servers answer now (MONITOR.md, "Missing shards")
           required: [state, says, todo, servers_unchecked, chunks_queued, chunks_lost]
           additionalProperties: false
           properties:

@@ -11,7 +11,7 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
             Check the process and the machine. See "Lose a drive or a server" in
-            docs/OPERATE.md.
+            docs/FAILURES.md.
       - alert: GodwitNotReady
         expr: godwit_ready == 0
         for: 2m
@@ -38,7 +38,7 @@ groups:
           summary: "{{ $labels.instance }} knows of no leader: nothing can be written"
           description: >-
             Bring the missing voters back, or repair the network between them. If they are
-            permanently lost, see "Recover" in docs/OPERATE.md.
+            permanently lost, see "Recover" in docs/FAILURES.md.
       - alert: GodwitServersSilent
         expr: max(godwit_cluster_servers_silent) > 0
         for: 2m
@@ -134,7 +134,7 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value }} chunks that cannot be read: too many shards are gone"
           description: >-
             Bring the missing drives and servers back. If that is impossible, see "Lose a
-            drive or a server" in docs/OPERATE.md.
+            drive or a server" in docs/FAILURES.md.
       - alert: GodwitRepairStands
         expr: godwit_repairs_waiting > 0 and increase(godwit_shards_repaired_total[30m]) == 0
         for: 30m
@@ -159,7 +159,7 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }}, or the store's time, is wrong"
           description: >-
-            See "A wrong clock" in docs/OPERATE.md.
+            See "A wrong clock" in docs/MONITOR.md.
       - alert: GodwitErrors
         expr: >-
           sum by (instance) (rate(godwit_requests_total{outcome="server_error"}[5m]))

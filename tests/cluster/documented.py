@@ -30,6 +30,15 @@ BARE = ("cat", "cmp", "mkdir", "rm", "sleep", "tail")
 # or NetworkManager. tests/fresh runs them; test_60_documented.py runs all others.
 NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount", "busctl")
 
+# The operator's pages. Tests name them together, because they follow a day's work across pages.
+OPERATING = ("OPERATE.md", "MONITOR.md", "FAILURES.md", "BACKUP.md", "UPGRADE.md", "ENCRYPT.md",
+             "ERASE.md", "AUDIT.md", "ACCOUNTS.md")
+GENERATED = ("COMMANDS.md", "AGENT.md")  # they show forms of commands, and no examples
+
+
+def pages(document):
+    return (document,) if isinstance(document, str) else document
+
 
 def commands_of(text):
     out, joined, fence_before = [], None, True
@@ -58,23 +67,23 @@ class Documents:
             with open(path, encoding="utf-8") as f:
                 text = f.read()
             self.texts[os.path.basename(path)] = text
-            self.commands[os.path.basename(path)] = commands_of(text)
+            self.commands[os.path.basename(path)] = \
+                [] if path.endswith(GENERATED) else commands_of(text)
         self.taken = set()
 
     def take(self, document, start):
-        found = sorted({c for c in self.commands[document]
+        found = sorted({c for page in pages(document) for c in self.commands[page]
                         if c.startswith(start)})
         assert found, f"{document} shows no command that begins: {start}"
         exact = [c for c in found if c == start]
         command = (exact or found)[0]
         assert exact or len(found) == 1, f"which one of {document}: {found}"
-        self.taken.add((document, command))
+        self.taken |= {(page, command) for page in pages(document)}
         return command
 
     def section(self, document, heading):
         """The commands below a heading, in their order."""
-        with open(os.path.join(ROOT, "docs", document), encoding="utf-8") as f:
-            text = f.read().split(f"\n## {heading}\n", 1)[1]
+        text = self.texts[document].split(f"\n## {heading}\n", 1)[1]
         return commands_of(text.split("\n## ", 1)[0])
 
     def pasted(self, document):

@@ -10,7 +10,7 @@ import shutil
 import pytest
 
 import netlab
-from documented import BARE, NEEDS_OWN_MACHINE, ROOT, Documents, Machine
+from documented import BARE, NEEDS_OWN_MACHINE, OPERATING, ROOT, Documents, Machine
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
                                 reason=str(netlab.why_not()))
@@ -230,18 +230,18 @@ def a_cluster(machines, count, more=""):
                        "/run/keys/": f"{m.folder}/keys/"})
     first = made[0]
     lines = [{}]
-    processes = [first.daemon("OPERATE.md", "godwit server --data /srv/godwit "
+    processes = [first.daemon(OPERATING, "godwit server --data /srv/godwit "
                               "--listen 10.0.0.1:9000",
                               {"--zone rack1": f"--zone rack1 {more}"})]
     ready(first, "--data srv/godwit")
     for m in made[1:]:
-        token = first.run("OPERATE.md", "godwit token create --data "
+        token = first.run(OPERATING, "godwit token create --data "
                           "/srv/godwit").split()[-1]
         number = m.host.number
         lines.append({"10.0.0.2": m.host.address, "rack2": f"rack{number}",
                       "TOKEN": token})
         processes.append(m.daemon(
-            "OPERATE.md", "godwit server --data /srv/godwit --listen "
+            OPERATING, "godwit server --data /srv/godwit --listen "
             "10.0.0.2:9000", lines[-1]))
         m.until(f"curl -sf http://{m.host.address}:9000/-/ready")
     for m in made:
@@ -256,9 +256,9 @@ def a_cluster(machines, count, more=""):
 def again(m, lines):
     """Start it by the line it had."""
     if not lines:
-        return m.daemon("OPERATE.md", "godwit server --data /srv/godwit "
+        return m.daemon(OPERATING, "godwit server --data /srv/godwit "
                         "--listen 10.0.0.1:9000")
-    return m.daemon("OPERATE.md", "godwit server --data /srv/godwit "
+    return m.daemon(OPERATING, "godwit server --data /srv/godwit "
                     "--listen 10.0.0.2:9000", lines)
 
 
@@ -272,7 +272,7 @@ def test_operate_day_by_day(machines):
          "godwit cp file s3://bucket/key")
 
     def op(start, replaced=None, ok=True):
-        return m.run("OPERATE.md", start, replaced, ok)
+        return m.run(OPERATING, start, replaced, ok)
 
     for start in ("godwit status", "godwit node list", "godwit drive list",
                   "godwit explain s3://bucket/key", "godwit explain --lost",
@@ -347,7 +347,7 @@ def test_operate_day_by_day(machines):
     drive = m.sh("godwit drive list | awk '$1 == 17 || $1 == 11 {print $1}' "
                  "| head -n 1").strip()
     op("godwit drive drain 17", {"17": drive})
-    m.until_run("OPERATE.md", "godwit drive remove 17", {"17": drive})
+    m.until_run(OPERATING, "godwit drive remove 17", {"17": drive})
     ready(m)
     for process in processes[:3]:
         stop(process)
@@ -358,24 +358,24 @@ def test_operate_the_catalogue(machines):
     made, processes, lines = a_cluster(machines, 3)
     m = made[0]
     m.sh("godwit mb s3://kept; echo kept > file; godwit cp file s3://kept/k")
-    m.run("OPERATE.md", "godwit catalogue shrink")
-    m.run("OPERATE.md", "godwit catalogue backup --data /srv/godwit")
-    m.run("OPERATE.md", "godwit catalogue backup --endpoint",
+    m.run(OPERATING, "godwit catalogue shrink")
+    m.run(OPERATING, "godwit catalogue backup --data /srv/godwit")
+    m.run(OPERATING, "godwit catalogue backup --endpoint",
           {"FILE": "other-backup"})
     backup = os.path.join(m.folder, "backup",
                           os.listdir(os.path.join(m.folder, "backup"))[0])
     m.sh("godwit mb s3://after")
     for process in processes:
         stop(process)
-    look, restore = docs.section("OPERATE.md", "Restore")[:2]
-    assert "lost: 1 (after)" in m.run("OPERATE.md", look, {"FILE": backup})
-    m.run("OPERATE.md", restore, {"FILE": backup})
+    look, restore = docs.section("BACKUP.md", "Restore")[:2]
+    assert "lost: 1 (after)" in m.run(OPERATING, look, {"FILE": backup})
+    m.run(OPERATING, restore, {"FILE": backup})
     for other in made[1:]:
-        other.run("OPERATE.md", "godwit catalogue rejoin")
+        other.run(OPERATING, "godwit catalogue rejoin")
     processes = [again(x, y) for x, y in zip(made, lines)]
     for each in made:
         each.until("godwit cat s3://kept/k")
-    m.run("OPERATE.md", "godwit catalogue resume")
+    m.run(OPERATING, "godwit catalogue resume")
     ready(m)
     assert "after" not in m.sh("godwit ls")
     m.until("test $(godwit status | grep -cE ' (votes|leads) ') = 3")
@@ -388,29 +388,29 @@ def recover(made, processes, lines, left):
     only the machines @left are left. Gives the numbers of the lost servers, a
     machine, and the two last steps for it."""
     look, recover_, rejoin, listing, remove, accept = docs.section(
-        "OPERATE.md", "Recover")
+        "FAILURES.md", "Recover")
     for i, process in enumerate(processes):
         if i not in left:
             process.kill9()
             shutil.rmtree(os.path.join(made[i].folder, "srv"))
-    copies = {int(made[i].run("OPERATE.md", look).split(":")[1]): i
+    copies = {int(made[i].run(OPERATING, look).split(":")[1]): i
               for i in left}
     for i in left:
         stop(processes[i])
     newest = copies[max(copies)]
-    made[newest].run("OPERATE.md", recover_)
+    made[newest].run(OPERATING, recover_)
     processes[newest] = again(made[newest], lines[newest])
     for i in left:
         if i != newest:
-            made[i].run("OPERATE.md", rejoin)
+            made[i].run(OPERATING, rejoin)
             processes[i] = again(made[i], lines[i])
     for i in left:
         made[i].until(f"curl -sf http://{made[i].host.address}:9000/-/ready")
     m = made[newest]
-    m.until(f"test $({m.text('OPERATE.md', listing, {})} | grep -c ' NO ') = "
+    m.until(f"test $({m.text(OPERATING, listing, {})} | grep -c ' NO ') = "
             f"{len(made) - len(left)}")
     lost = [line.split()[0] for line in
-            m.run("OPERATE.md", listing).splitlines() if " NO " in line]
+            m.run(OPERATING, listing).splitlines() if " NO " in line]
     return lost, m, remove, accept
 
 
@@ -425,7 +425,7 @@ def test_recover_what_the_code_bears(machines):
     m.until("test $(godwit explain s3://kept/k | grep -c ' here ') = 3")
     lost, m, remove, _ = recover(made, processes, lines, [2])
     for number in lost:
-        m.until_run("OPERATE.md", remove, {"N": number})
+        m.until_run(OPERATING, remove, {"N": number})
     m.until("godwit cat s3://kept/k | cmp - file")
     m.until("godwit cp file s3://kept/after")
     m.sh("godwit catalogue resume --yes")
@@ -441,10 +441,10 @@ def test_recover_with_objects_lost(machines):
                "for i in 1 2 3 4 5 6; do godwit cp file s3://kept/$i; done")
     made[3].until("test $(godwit status | grep -cE ' (votes|leads) ') = 5")
     lost, m, remove, accept = recover(made, processes, lines, [3, 4])
-    m.until(f"{m.text('OPERATE.md', remove, {'N': lost[0]})} 2>&1 | "
+    m.until(f"{m.text(OPERATING, remove, {'N': lost[0]})} 2>&1 | "
             "grep accept-loss")
     for number in lost:
-        m.until_run("OPERATE.md", accept, {"N": number})
+        m.until_run(OPERATING, accept, {"N": number})
     assert m.sh("godwit cat s3://kept/small") == "small\n"
     m.sh("echo new > new")
     m.until("godwit cp new s3://kept/after")
@@ -458,10 +458,10 @@ def test_operate_https_and_a_key_of_ones_own(machines):
     m.sh("mkdir -p srv keys")
     m.here.update({"/srv/godwit": "srv/godwit", "/run/keys/": "keys/",
                    "ca.crt": "srv/godwit/identity/ca.crt"})
-    m.run("OPERATE.md", "openssl rand")
+    m.run(OPERATING, "openssl rand")
     m.sh("chmod 400 keys/godwit")
-    words = m.text("OPERATE.md", "godwit server --master-key /", {"...": ""})
-    command = m.text("OPERATE.md", "godwit server --data /srv/godwit --listen "
+    words = m.text(OPERATING, "godwit server --master-key /", {"...": ""})
+    command = m.text(OPERATING, "godwit server --data /srv/godwit --listen "
                      "0.0.0.0:9000 --tls auto", {})
     command = command.replace("godwit server", words, 1)
     m.host.spawn(["bash", "-c", f"exec {command}"],
@@ -470,17 +470,17 @@ def test_operate_https_and_a_key_of_ones_own(machines):
     assert not os.path.exists(os.path.join(m.folder, "srv/godwit/master.key"))
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "srv/godwit/credentials"
     url = f"https://{m.host.address}:9000"
-    m.run("OPERATE.md", "curl --cacert", {"...": f"-sf {url}/-/ready"})
-    m.run("OPERATE.md", "GODWIT_CA_BUNDLE=",
+    m.run(OPERATING, "curl --cacert", {"...": f"-sf {url}/-/ready"})
+    m.run(OPERATING, "GODWIT_CA_BUNDLE=",
           {"...": f"mb s3://here --endpoint {url}"})
-    m.run("OPERATE.md", "AWS_CA_BUNDLE=",
+    m.run(OPERATING, "AWS_CA_BUNDLE=",
           {"...": f"--endpoint-url {url} s3 ls s3://here"})
     # The other ways to say it.
     m.sh("echo correct horse battery staple > keys/phrase; "
          "printf '#!/bin/sh\\ncat keys/godwit\\n' > build/vault; "
          "chmod 755 build/vault")
     for way in ("passphrase", "command"):
-        m.daemon("OPERATE.md", f"godwit server --master-key-{way}",
+        m.daemon(OPERATING, f"godwit server --master-key-{way}",
                  {"...": f"--data srv/{way} --listen 127.0.0.1:0"})
         m.until(f"godwit kms ls --data srv/{way} | grep s3")
         assert not os.path.exists(f"{m.folder}/srv/{way}/master.key")
@@ -604,7 +604,7 @@ def test_accounts(machines):
     ready(m, "--data D")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.run("ACCOUNTS.md", "godwit account add")
-    m.run("ACCOUNTS.md", "godwit user add")
+    m.run("ACCOUNTS.md", "godwit user add ann")
     assert "science" in m.run("ACCOUNTS.md", "godwit user ls")
     made = m.run("ACCOUNTS.md", "godwit key add")
     key = {"GWOLD": re.search(r"access key +(\S+)", made)[1]}

@@ -27,7 +27,7 @@ def read(path: str) -> str:
 
 
 def words(start: str) -> list[str]:
-    return shlex.split(docs.take("OPERATE.md", start))
+    return shlex.split(docs.take(("INSTALL.md", "CONTAINERS.md"), start))
 
 
 def after(command: list[str], word: str) -> str:
@@ -93,7 +93,7 @@ def test_kubectl_commands_match_the_manifest():
 
 
 def test_the_token_of_a_pod_becomes_a_secret(tmp_path):
-    inside = docs.take("OPERATE.md", "kubectl exec").split(" -- godwit ")[1]
+    inside = docs.take("CONTAINERS.md", "kubectl exec").split(" -- godwit ")[1]
     server = Server(flags=["--cluster", f"127.0.0.1:{free_port()}"])
     try:
         shell(f"{shlex.quote(os.path.abspath(GODWIT))} " +
@@ -103,7 +103,7 @@ def test_the_token_of_a_pod_becomes_a_secret(tmp_path):
         if not shutil.which("kubectl"):
             pytest.skip("kubectl is not installed")
         # Some builds of kubectl ask a server for its version even in a dry run.
-        create = docs.take("OPERATE.md", "kubectl create").replace(
+        create = docs.take("CONTAINERS.md", "kubectl create").replace(
             " && ", f" --dry-run=client -o json --server {server.endpoint} && ")
         secret = json.loads(shell(create, tmp_path, KUBECONFIG=os.devnull, HOME=str(tmp_path)))
     finally:

@@ -71,5 +71,5 @@ def asides(data):
 
 
 def undo_restore(data):
-    """As docs/OPERATE.md says."""
+    """As docs/BACKUP.md says."""
     replace_folder(asides(data)[-1], os.path.join(data, "meta"))

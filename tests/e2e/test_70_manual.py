@@ -1,6 +1,5 @@
-"""Goal: the manual's links lead somewhere, and the page of options is that
-of the program.
-"""
+"""Goal: the manual's links lead somewhere, and its reference pages are those of the programs."""
+import glob
 import os
 import re
 import sys
@@ -10,19 +9,31 @@ import pytest
 from server import GODWIT
 
 sys.path.append(os.path.join(os.path.dirname(__file__), ".."))
-import config_page  # noqa: E402
-from sample_words import ROOT, manual, read  # noqa: E402
+import reference  # noqa: E402
+from reference import ROOT, read  # noqa: E402
+
+MANUAL = sorted(glob.glob("docs/*.md", root_dir=ROOT))
 
 
-def test_the_page_of_options_is_current():
-    page = config_page.page(GODWIT)
-    assert page == read("docs/CONFIG.md"), \
-        "run: tests/config_page.py build/godwit > docs/CONFIG.md"
-    assert re.findall(r"^- `--([^ `]+)", page, re.M) == \
+def test_the_pages_of_commands_and_options_are_current():
+    for path, text in reference.help_pages(os.path.dirname(GODWIT)).items():
+        assert text == read(path), f"{path} is out of date: run tests/reference.py"
+    assert re.findall(r"^- `--([^ `]+)", read("docs/CONFIG.md"), re.M) == \
         re.findall(r'\bROW\("([^"]+)"', read("store/options.c"))
 
 
-@pytest.mark.parametrize("page", ["README.md", "CONTRIBUTING.md", *manual()])
+def test_the_page_of_metrics_is_current():
+    """A server may not show all its metrics yet, so the page can have more."""
+    lines = set(reference.metrics_page(GODWIT).splitlines())
+    assert len(lines) > 50
+    assert lines <= set(read("docs/METRICS.md").splitlines()), "run tests/reference.py"
+
+
+def test_the_readme_lists_every_page():
+    assert [page for page in MANUAL if f"({page})" not in read("README.md")] == []
+
+
+@pytest.mark.parametrize("page", ["README.md", "CONTRIBUTING.md", *MANUAL])
 def test_links_lead_somewhere(page):
     for path, anchor in re.findall(r"\]\(([^):#]*)#?([^):]*)\)", read(page)):
         target = os.path.join(os.path.dirname(page), path) if path else page

@@ -27,9 +27,9 @@ def complaints(machine, unit):
 
 
 def test_the_package_becomes_a_service(docs, machine):
-    machine.sh(docs.take("OPERATE.md", "sudo apt install ./build/"), typed="y\n")
-    edit(machine, docs.take("OPERATE.md", "sudoedit"), "region = us-east-1\n")
-    machine.sh(docs.take("OPERATE.md", "sudo systemctl enable"))
+    machine.sh(docs.take("INSTALL.md", "sudo apt install ./build/"), typed="y\n")
+    edit(machine, docs.take("INSTALL.md", "sudoedit"), "region = us-east-1\n")
+    machine.sh(docs.take("INSTALL.md", "sudo systemctl enable"))
     machine.until(f"sudo godwit status --data {DATA}")
     machine.sh(f"{CLIENT} mb photos; head -c 3M /dev/urandom > cat.jpg; "
                f"{CLIENT} cp cat.jpg s3://photos/; {CLIENT} cat s3://photos/cat.jpg | cmp cat.jpg")
@@ -56,7 +56,7 @@ def test_an_upgrade_restarts_the_service(docs, machine):
     machine.sh("dpkg-deb -R build/godwit_*.deb next; "
                "sed -i 's/^Version: .*/Version: 99/' next/DEBIAN/control; "
                "dpkg-deb --root-owner-group -Znone -b next godwit_0.3.0_amd64.deb")
-    machine.sh(docs.take("OPERATE.md", "sudo apt install ./godwit_"))
+    machine.sh(docs.take("UPGRADE.md", "sudo apt install ./godwit_"))
     assert machine.sh(pid) not in (before, "0\n")
     machine.until(f"{CLIENT} cat s3://photos/cat.jpg | cmp cat.jpg")
 

@@ -10,7 +10,7 @@ import pytest
 
 import debian
 import kube
-from sample_words import read
+from reference import read
 
 DATA = "/var/lib/godwit"
 BASE = re.search(r"^FROM (\S+)", read("packaging/container/Containerfile"), re.M)[1]
@@ -24,16 +24,16 @@ def test_podman_builds_and_runs_the_image(docs, machine):
         "dev", "usr/share/doc", "usr/share/locale", "usr/share/man", "var/lib/apt/lists")]
     machine.receive(debian.minimal().root, [*left_out, "."], f"podman import - {BASE}")
     for command in "podman build", "podman run":
-        machine.sh(docs.take("OPERATE.md", command))
+        machine.sh(docs.take("CONTAINERS.md", command))
     machine.until("podman healthcheck run godwit")
-    machine.sh(docs.take("OPERATE.md", "podman exec") + " > credentials")
+    machine.sh(docs.take("CONTAINERS.md", "podman exec") + " > credentials")
     machine.sh("sudo apt install ./build/godwit_*.deb", typed="y\n")
     outside = "AWS_SHARED_CREDENTIALS_FILE=credentials godwit"
     machine.sh(f"{outside} mb notes; {outside} cp /etc/os-release s3://notes/first")
 
     machine.sh("podman stop godwit")
     assert machine.sh("podman inspect -f '{{.State.ExitCode}}' godwit") == "0\n"
-    machine.sh("podman rm godwit; " + docs.take("OPERATE.md", "podman run"))
+    machine.sh("podman rm godwit; " + docs.take("CONTAINERS.md", "podman run"))
     machine.until(f"{outside} cat s3://notes/first | cmp /etc/os-release")
     machine.sh("podman stop godwit")
 
@@ -72,13 +72,13 @@ def delete(node, names):
 
 
 def put_a_token_into_the_secret(docs, node, pod="godwit-0"):
-    node.sh(docs.take("OPERATE.md", "kubectl exec").replace("godwit-0", pod))
-    node.sh(docs.take("OPERATE.md", "kubectl create"))
+    node.sh(docs.take("CONTAINERS.md", "kubectl exec").replace("godwit-0", pod))
+    node.sh(docs.take("CONTAINERS.md", "kubectl create"))
 
 
 @needs_kubernetes
 def test_three_pods_become_a_cluster(docs, node):
-    node.sh(docs.take("OPERATE.md", "kubectl apply"))
+    node.sh(docs.take("CONTAINERS.md", "kubectl apply"))
     node.until("kubectl wait --for condition=Ready pod/godwit-0")
     put_a_token_into_the_secret(docs, node)
     wait_for_three_servers(node)

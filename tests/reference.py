@@ -1,0 +1,140 @@
+#!/usr/bin/python3
+"""Writes the reference pages in docs/ from what the programs themselves say.
+
+usage: tests/reference.py [BUILD]
+
+Run it after you change an option, a help text or a metric.
+"""
+from __future__ import annotations
+
+import glob
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import urllib.request
+from collections.abc import Iterator
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+MADE = "<!-- Made by tests/reference.py. -->"
+VALUES = """\
+Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win. Sizes
+end in KiB, MiB, GiB or TiB. Times end in ms, s, m, h or d. Brackets give the default, then the
+range."""
+OPTION = re.compile(r"^  (--\S+(?: \S+)?)(.*(?:\n {4}.*)*)", re.M)
+# A metric that the source registers with its help text; some appear only after a rare event.
+REGISTERED = re.compile(r'metric_(counter|gauge|histogram)\w*\(\s*"(godwit_\w+)",[^;]*?,'
+                        r'\s*((?:"(?:[^"\\]|\\.)*"\s*)+)[,)]')
+
+
+def read(path: str) -> str:
+    return (ROOT / path).read_text(encoding="utf-8")
+
+
+def output(*argv: str) -> str:
+    return subprocess.run(argv, check=True, text=True, capture_output=True).stdout
+
+
+def option_list(text: str) -> str:
+    lines = []
+    for flag, words in OPTION.findall(text.replace("--[no-]", "--")):
+        found = re.fullmatch(r"(.*?)(?: From (\S+) to (\S+)\.)?(?: Default: (\S*)\.)?"
+                             r"( May be repeated\.)?", " ".join(words.split()))
+        assert found
+        meaning, low, high, default, repeated = found.groups()
+        notes = "; ".join(filter(None, [default, low and f"{low}–{high}",
+                                        repeated and "repeatable"]))
+        if not flag.startswith("--config "):
+            lines.append(f"- `{flag}`{f' [{notes}]' if notes else ''}: {meaning}\n")
+    return "".join(lines)
+
+
+def server_page(godwit: str) -> str:
+    return (f"# Options of `godwit server`\n\n{MADE}\n\n{VALUES}\n\n" +
+            option_list(output(godwit, "server", "--help")))
+
+
+def agent_page(edge: str) -> str:
+    text = output(edge, "help")
+    commands = text.split("Commands:\n\n")[1].split("\n\n")[0]
+    return (f"# Commands and options of `godwit-edge`\n\n{MADE}\n\n"
+            f"[EDGE.md](EDGE.md) explains the agent.\n\n```\n{commands}\n```\n\n"
+            f"{VALUES}\n\n{option_list(text)}")
+
+
+def commands_page(godwit: str) -> str:
+    """Options that most commands have are listed once."""
+    names = re.findall(r"^  (\w+) +(.*)", output(godwit, "help"), re.M)
+    helps = {name: output(godwit, name, "--help") for name, _ in names
+             if name not in ("server", "help", "man", "completion")}
+    options = [found[0] + "\n" for text in helps.values() for found in OPTION.finditer(text)]
+    common = [o for o in dict.fromkeys(options) if options.count(o) > len(helps) * 3 / 4]
+    page = f"# Commands of `godwit`\n\n{MADE}\n\n| command | purpose |\n|---|---|\n"
+    for name, purpose in names:
+        link = "CONFIG.md" if name == "server" else f"#{name}"
+        page += f"| [{name}]({link})" if name in (*helps, "server") else f"| {name}"
+        page += f" | {purpose} |\n"
+    page += f"\n## Options of the commands that talk to a server\n\n```\n{''.join(common)}```\n"
+    for name, text in helps.items():
+        for option in common:
+            text = text.replace(option, "")
+        page += f"\n## {name}\n\n```\n{text.rstrip().removesuffix('Options:').rstrip()}\n```\n"
+    return page
+
+
+def described(text: str) -> Iterator[tuple[str, tuple[str, str]]]:
+    """The name, type and help text of each metric on a page of /-/metrics."""
+    helps = dict(re.findall(r"^# HELP (\w+) (.*)", text, re.M))
+    for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", text, re.M):
+        yield name, (kind, helps.get(name, ""))
+
+
+def registered() -> Iterator[tuple[str, tuple[str, str]]]:
+    for path in sorted(glob.glob("**/*.c", root_dir=ROOT, recursive=True)):
+        if not path.startswith(("build", "tests", "bench")):
+            for kind, name, words in REGISTERED.findall(read(path)):
+                yield name, (kind, re.sub(r'"\s+"', "", words.strip())[1:-1])
+
+
+def served(godwit: str) -> str:
+    """What a new server says at /-/metrics."""
+    with tempfile.TemporaryDirectory() as data, subprocess.Popen(
+            [godwit, "server", "--data", data, "--listen", "127.0.0.1:0", "--cluster",
+             "127.0.0.1:0", "--segment-bytes", "4MiB"],
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as server:
+        try:
+            assert server.stdout
+            url = server.stdout.readline().split()[-1] + "/-/metrics"
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            return str(opener.open(url, timeout=60).read().decode())
+        finally:
+            server.kill()
+
+
+def metrics_page(godwit: str) -> str:
+    metrics = dict(registered()) | dict(described(served(godwit)))
+    return (f"# Metrics\n\n{MADE}\n\nEach server has these at `/-/metrics`, in the format of "
+            "Prometheus. Some appear only once their feature\nis in use. "
+            "[MONITOR.md](MONITOR.md#alerts) has alert rules.\n\n"
+            "| metric | type | meaning |\n|---|---|---|\n" +
+            "".join(f"| `{name}` | {kind} | {words} |\n"
+                    for name, (kind, words) in sorted(metrics.items())))
+
+
+def help_pages(build: str) -> dict[str, str]:
+    return {"docs/CONFIG.md": server_page(f"{build}/godwit"),
+            "docs/COMMANDS.md": commands_page(f"{build}/godwit"),
+            "docs/AGENT.md": agent_page(f"{build}/godwit-edge")}
+
+
+def main() -> None:
+    build = os.path.abspath(sys.argv[1] if sys.argv[1:] else ROOT / "build")
+    pages = help_pages(build) | {"docs/METRICS.md": metrics_page(f"{build}/godwit")}
+    for path, text in pages.items():
+        (ROOT / path).write_text(text, encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
