@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "cli/cli.h"
+#include "cli/misspelt.h"
 
 #define SECRET_FILE_MAX 4096
 
@@ -200,6 +201,7 @@ static int add(const struct options *o, const char *name, struct err *err)
         mem_wipe(drawn, strlen(drawn));
         free(drawn);
         printf("ARN for notification rules: arn:aws:sqs:::%s\n", name);
+        misspelt_users(&o->common, o->data, o->users);
     }
     buf_wipe(&json);
     buf_wipe(&secret);

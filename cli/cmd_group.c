@@ -150,10 +150,11 @@ const struct cli_command cli_group = {
     "ls | show|policy GROUP | add|remove GROUP [USER]",
     "manage groups of users that share a policy",
     "A group's policy applies to its members in addition to their own "
-    "policies. add GROUP creates a group, and add GROUP USER adds a member; a "
-    "user can be in up to 10 groups. remove deletes a group or a membership. "
-    "policy replaces the policy with --policy FILE, or removes it with "
-    "--clear. Changes take effect at once on every server.",
+    "policies. The members are accounts; users within an account need the "
+    "groups of the IAM API. add GROUP creates a group, and add GROUP USER adds "
+    "a member; a user can be in up to 10 groups. remove deletes a group or a "
+    "membership. policy replaces the policy with --policy FILE, or removes it "
+    "with --clear. Changes take effect at once on every server.",
     table,
     run,
 };

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "cli/cli.h"
+#include "cli/misspelt.h"
 #include "cli/remote_secret.h"
 
 struct options {
@@ -112,6 +113,7 @@ static int add(const struct options *o, const char *name, struct err *err)
             "In replication rules, use the destination arn:aws:s3:%s::BUCKET\n",
             name);
         free(store);
+        misspelt_users(&o->common, o->data, o->users);
     }
     buf_wipe(&secret);
     buf_wipe(&body);

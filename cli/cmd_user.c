@@ -10,6 +10,7 @@
 #include "base/text_file.h"
 #include "cli/cli.h"
 #include "cli/ready_policy.h"
+#include "store/identity/iam_record.h"
 
 #define SECRET_FILE_MAX 4096
 #define USERS "/-/users"
@@ -19,7 +20,7 @@ struct options {
     struct cli_options common;
     char *data;
     char *access_key, *secret_key, *secret_key_file, *policy;
-    char *account, *attach, *expires, *old_for;
+    char *account, *attach, *detach, *expires, *old_for;
     const char *kind;
     bool json, clear, own;
 };
@@ -44,10 +45,12 @@ static const struct config_row user_table[] = {
             "add: create the user within this account, such as root. The user "
             "may do only what its policies allow."),
     CLI_ROW(struct options, "attach", STRING, attach, NULL, 0, 0, "NAMES",
-            "add, with --account: attach these managed or ready-made policies, "
-            "separated by commas."),
+            "add with --account, policy: attach these managed or ready-made "
+            "policies, separated by commas."),
+    CLI_ROW(struct options, "detach", STRING, detach, NULL, 0, 0, "NAMES",
+            "policy: detach these policies, separated by commas."),
     CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
-            "policy: remove the policy."),
+            "policy: remove the policy that --policy has set."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
             "Print the server's JSON response."),
     CLI_ROW_DATA(struct options),
@@ -144,9 +147,10 @@ static int tell(const struct options *o, const char *path,
         put_option(&body, "access_key", o->access_key);
         put_option(&body, "secret_key", (char *)secret.data);
         put_option(&body, strcmp(path, KEYS) == 0 ? "key_policy" : "policy",
-                   o->policy != NULL ? (char *)policy.data : NULL);
+                   o->policy != NULL || o->clear ? (char *)policy.data : NULL);
         put_option(&body, "account", o->account);
         put_option(&body, "attach", o->attach);
+        put_option(&body, "detach", o->detach);
         put_option(&body, "kind", o->kind);
         put_option(&body, "expires", o->expires);
         put_option(&body, "old_for", o->old_for);
@@ -215,6 +219,11 @@ static int set_policy(const struct options *o, const char *name,
     struct buf json = {0};
     int rc = tell(o, USERS, update, "name", name, &json, err);
 
+    if (rc == 0 && !json_is((char *)json.data, "warning", "")) {
+        char *warning = json_text((char *)json.data, "warning");
+        fprintf(stderr, "warning: %s\n", warning);
+        free(warning);
+    }
     buf_free(&json);
     return rc;
 }
@@ -283,7 +292,8 @@ static int list_users(const struct options *o, enum listing what,
     }
     for (; u != NULL; u = json_next(u)) {
         char *name = json_text(u, "name");
-        if (what < LIST_ACCOUNTS || strchr(name, '/') == NULL) {
+        if (what < LIST_ACCOUNTS ? strstr(name, "/" IAM_POLICY) == NULL
+                                 : strchr(name, '/') == NULL) {
             print_user(u, name, what);
         }
         free(name);
@@ -395,7 +405,13 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
     struct options *o = options;
     int rc;
 
-    if (strcmp(argv[1], "add") == 0 && rest == 2) {
+    if (strcmp(argv[1], "policy") == 0 &&
+        ((o->attach != NULL && o->attach[0] == '\0') ||
+         (o->detach != NULL && o->detach[0] == '\0'))) {
+        /* The server would take such a request for --clear. */
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--attach and --detach need the name of a policy");
+    } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
         rc = add(o, USERS, NULL, "name", argv[2], err);
     } else if (is_either(argv[1], "list", "ls") && rest == 1) {
         rc = list_users(o, strcmp(argv[1], "ls") == 0 ? LIST_USERS : LIST_FIRST,
@@ -406,8 +422,10 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
         rc =
             o->policy != NULL && o->clear
                 ? err_set(err, ERR_BAD_INPUT, "give either --policy or --clear")
-            : o->policy != NULL || o->clear ? set_policy(o, argv[2], err)
-                                            : show_user(o, argv[2], err);
+            : o->policy != NULL || o->clear || o->attach != NULL ||
+                    o->detach != NULL
+                ? set_policy(o, argv[2], err)
+                : show_user(o, argv[2], err);
     } else if (is_either(argv[1], "remove", "rm") && rest == 2) {
         rc = take_away(o, USERS, "name", argv[2], err);
     } else {
@@ -518,11 +536,13 @@ const struct cli_command cli_user = {
     "--account, the user gets its own account as a colleague: its policy can "
     "grant access to every bucket. For a tenant, use `godwit account add`. A "
     "user within an account is called ACCOUNT/NAME; a user in root's account "
-    "is called /NAME, or just NAME. ls works like list, but also shows each "
-    "user's account. show prints a user's policy and canonical id; policies "
-    "and ACLs refer to the user by that id. policy replaces the policy with "
-    "--policy FILE, or removes it with --clear. remove deletes a user and its "
-    "keys; it fails if the user still owns buckets.",
+    "is called /NAME. show and policy also find it as NAME, if no account has "
+    "that name. ls works like list, but also shows each user's account. show "
+    "prints a user's policy and canonical id; policies and ACLs refer to the "
+    "user by that id. policy replaces the policy with --policy FILE, or "
+    "removes it with --clear; attached policies stay in force until you name "
+    "them in --detach. remove deletes a user and its keys; it fails if the "
+    "user still owns buckets.",
     user_table,
     run_user,
 };

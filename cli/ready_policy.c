@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/text_file.h"
+#include "cli/misspelt.h"
 #include "store/identity/ready_policies.h"
 
 #define POLICY_MAX ((size_t)20 << 10)
@@ -15,7 +16,11 @@ int ready_policy_read(const char *name, struct buf *out, struct err *err)
     const char *ready = ready_policies_find(name);
 
     if (access(name, F_OK) == 0 || strchr(name, '/') != NULL) {
-        return text_file_value(name, POLICY_MAX, out, err);
+        int rc = text_file_value(name, POLICY_MAX, out, err);
+        if (rc == 0) {
+            misspelt_actions(out->data, out->len);
+        }
+        return rc;
     }
     if (ready != NULL) {
         buf_str(out, ready);

@@ -14,7 +14,8 @@ struct err;
     "readonly, readwrite, writeonly, diagnostics or consoleAdmin"
 
 /* Append the text that @name stands for. A file of that name comes first.
- * ERR_BAD_INPUT: there is neither. */
+ * It warns about the file's unknown actions. ERR_BAD_INPUT: there is neither.
+ */
 int ready_policy_read(const char *name, struct buf *out, struct err *err);
 
 #endif

@@ -325,13 +325,17 @@ paths:
       requestBody: {$ref: "#/components/requestBodies/User"}
       responses:
         "200":
-          description: The secret is shown this once; {} with update
+          description: The secret is shown this once; with update, {} or a warning
           content:
             application/json:
               schema:
                 anyOf:
                   - {$ref: "#/components/schemas/NewKey"}
                   - {$ref: "#/components/schemas/Nothing"}
+                  - type: object
+                    required: [warning]
+                    properties:
+                      warning: {type: string, description: "The user's other policies, which stay in force"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
       operationId: AdminUserRemove
@@ -1640,7 +1644,8 @@ components:
               policy: {type: string, description: "An IAM policy, as text"}
               account: {type: string, description: "Create the user within this account, such as root"}
               kind: {enum: [tenant, colleague], description: "Of an account. The default is colleague; with unique, the kind is unknown and acts as colleague. With update, it changes the kind and keeps the policy."}
-              attach: {type: string, description: "With account: managed or ready-made policies, separated by commas"}
+              attach: {type: string, description: "With account or update: managed or ready-made policies, separated by commas"}
+              detach: {type: string, description: "With update: names or ARNs of attached policies, separated by commas. An update with attach or detach keeps the user's own policy unless it has the member policy."}
               access_key: {type: string, description: "A fresh one when none is said"}
               secret_key: {type: string}
   responses:

@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 
-const char *s3_action_spelling(const char *name)
+const char *s3_action_name(size_t i)
 {
     static const char *const names[] = {
         "AbortMultipartUpload",
@@ -178,12 +178,17 @@ const char *s3_action_spelling(const char *name)
         "UpdateObjectEncryption",
         "UpdateStorageLensGroup"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (text_ieq(names[i], name)) {
-            return names[i];
-        }
+    return i < sizeof names / sizeof names[0] ? names[i] : NULL;
+}
+
+const char *s3_action_spelling(const char *name)
+{
+    size_t i = 0;
+
+    while (s3_action_name(i) != NULL && !text_ieq(s3_action_name(i), name)) {
+        i++;
     }
-    return NULL;
+    return s3_action_name(i);
 }
 
 bool s3_action_is_known(const char *name)

@@ -142,6 +142,13 @@ static void set_member(struct request *r, bool in)
     if (!named(r, &name)) {
         return;
     }
+    if (user != NULL && strchr(user, '/') != NULL) {
+        reply_error(r, S3_InvalidArgument,
+                    "user: these groups hold only accounts; add a user within "
+                    "an account to a group of the IAM API (AddUserToGroup), or "
+                    "run godwit user policy NAME --attach");
+        return;
+    }
     if (user == NULL || !admin_is_user_name(user)) {
         reply_error(
             r, S3_InvalidArgument,

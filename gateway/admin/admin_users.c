@@ -16,6 +16,7 @@
 #include "gateway/access/identities.h"
 #include "gateway/access/own_keys.h"
 #include "gateway/access/user_keys.h"
+#include "gateway/access/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
@@ -24,8 +25,7 @@
 #include "store/identity/person_keys.h"
 #include "store/store.h"
 
-#define INLINE_POLICY "default" /* what --policy is called in the IAM API */
-#define OLD_FOR "7d"            /* how long a rotated key lasts by default */
+#define OLD_FOR "7d" /* how long a rotated key lasts by default */
 #define LIFETIME_MAX_MS ((uint64_t)36500 * 86400 * 1000) /* stays a date */
 
 static void reply_done(struct request *r, int rc, const struct err *err)
@@ -241,7 +241,7 @@ static void reply_new_key(struct request *r, const struct user_key *key,
 struct asked {
     struct json_tree *tree;
     const char *name, *access_key, *secret_key, *policy, *account, *attach;
-    const char *key_policy, *expires, *rotate, *old_for, *kind;
+    const char *key_policy, *expires, *rotate, *old_for, *kind, *detach;
 };
 
 enum form { NEW_USER = 1, USER_POLICY = 2, NEW_KEY = 4, ROTATION = 8 };
@@ -261,7 +261,8 @@ static const struct {
     MEMBER(secret_key, RELEASED | ROTATION),
     MEMBER(policy, RELEASED),
     MEMBER(account, NEW_USER),
-    MEMBER(attach, NEW_USER),
+    MEMBER(attach, NEW_USER | USER_POLICY),
+    MEMBER(detach, USER_POLICY),
     MEMBER(kind, NEW_USER | USER_POLICY),
     MEMBER(key_policy, NEW_KEY),
     MEMBER(expires, NEW_KEY | ROTATION),
@@ -436,31 +437,58 @@ static int set_inline(struct iam_record *record, void *asked, struct err *err)
 {
     const struct asked *a = asked;
 
-    iam_list_remove(&record->policies, INLINE_POLICY);
+    iam_list_remove(&record->policies, USER_POLICIES_OWN);
     return a->policy[0] == '\0' ||
-                   iam_list_put(&record->policies, INLINE_POLICY, a->policy)
+                   iam_list_put(&record->policies, USER_POLICIES_OWN, a->policy)
                ? 0
                : err_set(err, ERR_LIMIT,
                          "policy: the user has too many policies");
+}
+
+static bool changes_attached(const struct asked *a)
+{
+    return a->attach[0] != '\0' || a->detach[0] != '\0';
+}
+
+struct policy_change {
+    struct request *request;
+    struct asked *asked;
+    const char *row;
+};
+
+/* Without attach and detach, a body that lacks "policy" removes the policy. */
+static int change_policies(struct iam_record *record, void *change,
+                           struct err *err)
+{
+    const struct policy_change *c = change;
+    struct asked *a = c->asked;
+    char *account = mem_strndup(c->row, strcspn(c->row, "/"));
+    int rc = user_policies_detach(a->detach, record, err);
+
+    if (rc == 0) {
+        rc = user_policies_attach(c->request, account, a->attach, record, err);
+    }
+    if (rc == 0 &&
+        (!changes_attached(a) ||
+         json_tree_member(json_tree_root(a->tree), "policy") != NULL)) {
+        rc = set_inline(record, a, err);
+    }
+    free(account);
+    return rc;
 }
 
 static int add_member(struct request *r, struct asked *a,
                       char row[META_USER_MAX + 1], struct err *err)
 {
     struct iam_record record = {.path = ""};
-    char *names = mem_strdup(a->attach), *rest = names, *name;
-    char arn[ACCESS_ARN_MAX];
     const char *account;
     int rc = find_account(r, a->account, &account, err);
 
     if (rc == 0) {
         rc = identities_row(&iam_users, account, a->name, row, err);
     }
-    while (rc == 0 && (name = strtok_r(rest, ",", &rest)) != NULL) {
-        rc = identities_policy_arn(r, account, name, arn, err);
-        if (rc == 0 && !iam_list_put(&record.attached, arn, "")) {
-            rc = err_set(err, ERR_LIMIT, "attach: too many policies");
-        }
+    if (rc == 0) {
+        rc = user_policies_attach(r, account, a->attach, &record, err);
     }
     if (rc == 0) {
         rc = set_inline(&record, a, err);
@@ -469,7 +497,6 @@ static int add_member(struct request *r, struct asked *a,
         rc = identities_create(r, &iam_users, row, &record, err);
     }
     iam_record_free(&record);
-    free(names);
     return rc;
 }
 
@@ -496,9 +523,10 @@ static void add_user(struct request *r, struct asked *a)
     user_key_free(&key);
 }
 
-static int set_policy(struct request *r, struct asked *a, struct err *err)
+static int set_policy(struct request *r, struct asked *a,
+                      char row[META_USER_MAX + 1], struct err *err)
 {
-    char row[META_USER_MAX + 1];
+    struct policy_change change = {r, a, row};
     int rc = check_name(r, a->name, true, err);
 
     if (rc == 0) {
@@ -510,6 +538,11 @@ static int set_policy(struct request *r, struct asked *a, struct err *err)
     if (strcmp(row, META_ROOT_USER) == 0) {
         return err_set(err, ERR_NOT_FOUND, "name: root cannot have a policy");
     }
+    if (changes_attached(a) && strchr(row, '/') == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: applies only to a user within an account",
+                       a->attach[0] != '\0' ? "attach" : "detach");
+    }
     if (a->kind[0] != '\0') {
         return strchr(row, '/') == NULL && a->policy[0] == '\0'
                    ? account_life_set_kind(r, row, accounts_kind_of(a->kind),
@@ -519,23 +552,49 @@ static int set_policy(struct request *r, struct asked *a, struct err *err)
                              "changed together with the policy");
     }
     if (strchr(row, '/') != NULL) {
-        return identities_change(r, &iam_users, row, set_inline, a, err);
+        return identities_change(r, &iam_users, row, change_policies, &change,
+                                 err);
     }
     command_user_put(&r->command, row, false, a->policy, strlen(a->policy),
                      r->time_ms);
     return identities_propose(r, err);
 }
 
+static void update_user(struct request *r, struct asked *a)
+{
+    char row[META_USER_MAX + 1];
+    struct buf others = {0};
+    struct err err = {{0}};
+    int rc = set_policy(r, a, row, &err);
+
+    if (rc == 0 && a->kind[0] == '\0' &&
+        (a->attach[0] == '\0' || a->detach[0] != '\0' ||
+         a->policy[0] != '\0')) {
+        user_policies_put_others(r, row, &others);
+    }
+    if (others.len > 0) {
+        char *text = mem_printf("%s also has %.*s", row, (int)others.len,
+                                (char *)others.data);
+        reply_json(r);
+        buf_char(&r->reply_body, '{');
+        put_json_member(&r->reply_body, "warning", text, true);
+        buf_str(&r->reply_body, "}\n");
+        free(text);
+    } else {
+        reply_done(r, rc, &err);
+    }
+    buf_free(&others);
+}
+
 /* A new user with a key; or, with ?update, another policy or kind. */
 void admin_user_put(struct request *r)
 {
     bool update = request_param(r, "update") != NULL;
-    struct err err = {{0}};
     struct asked a;
 
     if (read_asked(r, update ? USER_POLICY : NEW_USER, &a)) {
         if (update) {
-            reply_done(r, set_policy(r, &a, &err), &err);
+            update_user(r, &a);
         } else {
             add_user(r, &a);
         }

@@ -36,8 +36,8 @@ class Linked:
         path = os.path.join(self.here.data, "remote-secret")
         with open(path, "w") as file:
             file.write(keys[1])
-        self.here.cli("remote", "add", name, "--url", self.there.endpoint,
-                      "--access-key", keys[0], "--secret-file", path, *flags)
+        return self.here.cli("remote", "add", name, "--url", self.there.endpoint,
+                             "--access-key", keys[0], "--secret-file", path, *flags)
 
     def state(self, bucket):
         links = json.loads(self.here.cli("link", "ls", "--json").stdout)["links"]

@@ -289,6 +289,46 @@ def test_a_misspelt_role_is_refused_and_a_placeholder_is_not(store, root):
         assert root.assume(role).reads("payroll")
 
 
+def test_user_policy_names_what_stays_in_force_and_detaches(store):
+    def policy(*flags, name="/demoted", **more):
+        return store.cli("user", "policy", name, *flags, **more).stderr.decode()
+
+    def writes():
+        return code(user.s3.put_object, Bucket="payroll", Key="demoted", Body=b"") == "OK"
+
+    user = made(store, "user", "add", "demoted", "--account", "root", "--attach", "readwrite")
+    for flags in ["--clear"], ["--policy", "readonly"]:
+        assert policy(*flags) == "warning: /demoted also has the attached policy readwrite\n"
+    assert writes()
+    assert "no policy" in policy("--detach", "readwrite,misspelt", check=False) and writes()
+    assert "need the name" in policy("--detach", "", check=False)
+    assert policy("--detach", "readwrite") == ""
+    assert user.reads("payroll") and not writes()
+    assert policy("--attach", "writeonly") == "" and user.reads("payroll") and writes()
+    assert policy("--clear", "--detach", "writeonly") == ""
+    assert not user.reads("payroll") and not writes()
+    assert b"policy:" not in store.cli("user", "ls").stdout
+
+    made(store, "user", "add", "grouped")
+    store.cli("group", "add", "writers", "--policy", "readwrite")
+    store.cli("group", "add", "writers", "grouped")
+    assert "the policies of the group writers" in policy("--clear", name="grouped")
+    assert "within an account" in policy("--attach", "readonly", name="grouped", check=False)
+    assert b"IAM API" in store.cli("group", "add", "writers", "/demoted", check=False).stderr
+
+
+def test_a_misspelt_action_gets_a_warning(store):
+    wrong = ["s3:DeleteObjects", "s3:Remove*", "sts:AsumeRole", "godwit:GetObject"]
+    path = policy_file(
+        store, statement("Deny", wrong[:3]),
+        {"Effect": "Deny", "NotAction": wrong[3], "Resource": "*"},
+        statement("Allow", ["*", "S3:getobject", "s3:List*", "sts:AssumeRole", "godwit:Status",
+                            "godwit:AdminUser*", "iam:GetUser", "kms:Decrypt"]))
+    for noun in "user", "account", "group":
+        lines = store.cli(noun, "add", noun + "-typo", "--policy", path).stderr.decode().splitlines()
+        assert [line.split('"')[1] for line in lines] == wrong
+
+
 def test_a_disabled_user_is_shown_as_disabled(store, root):
     user = made(store, "user", "add", "leaver", "--account", "root")
     for state, of_iam in ("disabled", "Inactive"), ("enabled", "Active"):
