@@ -196,6 +196,19 @@ bool s3_may(struct request *r, const char *action, const char *bucket,
     return judge_other(r, action, bucket, key, NULL) == 0;
 }
 
+/* Refuses a read, and names may_open if that was the reason. */
+static bool refuse_read(struct request *r)
+{
+    if (r->rule == AUDIT_BY_STORE_POLICY) {
+        reply_error(r, S3_AccessDenied,
+                    "the may_open setting of the bucket's policy does not "
+                    "allow this user to decrypt the object");
+    } else {
+        reply_error(r, S3_AccessDenied, NULL);
+    }
+    return false;
+}
+
 /* Reply, when judge_other did not give 0. */
 static bool answer(struct request *r, int rc, const struct err *err)
 {
@@ -228,7 +241,7 @@ bool s3_require_read(struct request *r, bool version, struct s3_reading *a)
         rc = goes_ahead(a->permit) ? 0 : ERR_DENIED;
         audit_key(r, "GetObject", a->bucket, a->key, 0, rc != 0);
     }
-    return answer(r, rc, &err) &&
+    return (rc == ERR_DENIED ? refuse_read(r) : answer(r, rc, &err)) &&
            (a->from == NULL || (owner_expected(r, SOURCE_OWNER, a->from) &&
                                 payer_agrees(r, a->from)));
 }
@@ -271,10 +284,7 @@ bool s3_object_allowed(struct request *r, const struct s3_reading *a,
                     ? judge_object(r, a, o, false)
                     : a->permit.allow;
 
-    if (!good) {
-        reply_error(r, S3_AccessDenied, NULL);
-    }
-    return good;
+    return good || refuse_read(r);
 }
 
 bool s3_listed_allowed(struct request *r, const char *action, const char *key,
@@ -517,9 +527,7 @@ static bool reads_object(enum s3_op op)
 static bool refuse_target(struct request *r, const char *action)
 {
     if (r->rule == AUDIT_BY_STORE_POLICY) {
-        reply_error(r, S3_AccessDenied,
-                    "the may_open setting of the bucket's policy does not "
-                    "allow this user to decrypt the object");
+        refuse_read(r);
     } else if (r->rule == AUDIT_BY_OTHER && r->user != NULL) {
         /* A bucket policy cannot give itself away to another account. */
         reply_error(r, S3_MethodNotAllowed, NULL);

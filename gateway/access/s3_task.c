@@ -6,7 +6,7 @@
 #include "store/store.h"
 #include "store/tasks/author.h"
 
-static void put_caller(const struct request *r, struct buf *out)
+static void put_caller(const struct request *r, bool loops, struct buf *out)
 {
     bool signs = r->user != NULL && r->user->device == 0;
     const char *const keys[] = {"aws:sourceip",
@@ -23,7 +23,7 @@ static void put_caller(const struct request *r, struct buf *out)
                                                     : "REST-HEADER",
                                 NULL};
 
-    author_put(out, r->user, r->session, r->auth.access_key, keys);
+    author_put(out, r->user, r->session, r->auth.access_key, keys, loops);
 }
 
 int s3_task_caller(const struct request *r, struct author *out, struct err *err)
@@ -31,16 +31,17 @@ int s3_task_caller(const struct request *r, struct author *out, struct err *err)
     struct buf b = {0};
     int rc;
 
-    put_caller(r, &b);
+    put_caller(r, false, &b);
     rc = author_load(r->store, (struct command_bytes){b.data, b.len}, out, err);
     buf_free(&b);
     return rc;
 }
 
-static void append_caller(const struct request *r, struct buf *value)
+static void append_caller(const struct request *r, bool loops,
+                          struct buf *value)
 {
     buf_char(value, '\0');
-    put_caller(r, value);
+    put_caller(r, loops, value);
 }
 
 bool s3_task_allowed(struct request *r, enum task_kind kind,
@@ -52,7 +53,7 @@ bool s3_task_allowed(struct request *r, enum task_kind kind,
     int rc = meta_barrier(r->store->meta, &err);
 
     buf_append(&whole, value->data, value->len);
-    append_caller(r, &whole);
+    append_caller(r, false, &whole);
     t.value = whole.data;
     t.len = whole.len;
     if (rc == 0) {
@@ -71,8 +72,13 @@ bool s3_task_allowed(struct request *r, enum task_kind kind,
 
 bool s3_task_sign(struct request *r, struct buf *value)
 {
+    return s3_task_sign_link(r, value, false);
+}
+
+bool s3_task_sign_link(struct request *r, struct buf *value, bool loops)
+{
     if (meta_format(r->store->meta) >= META_FORMAT_TASKS) {
-        append_caller(r, value);
+        append_caller(r, loops, value);
     }
     if (value->len > META_CONFIG_MAX) {
         reply_error(r, S3_MalformedXML,

@@ -224,7 +224,7 @@ static bool fits(struct request *r, const struct config *c, struct buf *value)
         case META_CONFIG_OWNERSHIP:
             return ownership_fits(r, value);
         case META_CONFIG_REPLICATION:
-            return s3_link_fits(r, value) && s3_task_sign(r, value);
+            return s3_link_fits(r, value);
         default:
             return true;
     }

@@ -47,6 +47,7 @@ struct linking {
     struct meta_remote remote;
     uint64_t site;
     uint64_t back; /* the site that asks for the way back to itself, or 0 */
+    bool loops;    /* the destination is a bucket of this store */
 };
 
 static bool refuse(struct linking *l, const char *why)
@@ -166,21 +167,16 @@ static bool find_way_back(struct linking *l)
 static bool judge_loop(struct linking *l, uint64_t site)
 {
     struct request *r = l->request;
-    struct meta_bucket here = {0};
     struct err err = {{0}};
-    int rc = meta_bucket_get(r->store->meta, l->rules.bucket, &here, &err);
+    int rc =
+        task_may_loop(r->store, &l->author, &l->rules, site, &l->loops, &err);
 
-    if (rc == 0 && replica_site(r->store->cluster_id, &here) == site) {
-        rc = task_may_change(r->store, &l->author, &l->rules, l->rules.bucket,
-                             &err);
-    }
-    meta_bucket_free(&here);
     if (rc == ERR_DENIED) {
         reply_error(r, S3_AccessDenied, "%s", err.text);
-    } else if (rc != 0 && rc != ERR_NO_BUCKET) {
+    } else if (rc != 0) {
         reply_err(r, rc, &err);
     }
-    return rc == 0 || rc == ERR_NO_BUCKET;
+    return rc == 0;
 }
 
 static bool judge_remote(struct linking *l)
@@ -303,7 +299,7 @@ bool s3_link_fits(struct request *r, struct buf *value)
     s3_replication_free(&l.rules);
     meta_remote_free(&l.remote);
     meta_bucket_free(&l.bucket);
-    return good;
+    return good && s3_task_sign_link(r, value, l.loops);
 }
 
 /* ---- in a site group ---- */

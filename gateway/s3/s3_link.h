@@ -14,7 +14,7 @@ struct request;
 
 /* Can the bucket be linked as @value (META_CONFIG_REPLICATION) says? Asks the
  * other store. A bucket that is linked there already stays so since then.
- * False: a reply was made. */
+ * Appends the author to @value. False: a reply was made. */
 bool s3_link_fits(struct request *r, struct buf *value);
 
 /* These return false, after an error reply, if a site group forbids removing

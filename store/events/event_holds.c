@@ -15,7 +15,7 @@ struct settling {
     struct store *store;
     struct meta *part;
     const char *target;
-    bool released;
+    uint64_t *until_ms;
 };
 
 static int propose(const struct settling *s, const char *bucket,
@@ -38,7 +38,8 @@ static int settle_bucket(struct settling *s, const struct meta_record *config,
                            .bucket = config->bucket,
                            .value = config->value,
                            .len = config->len,
-                           .target = s->target};
+                           .target = s->target,
+                           .until_ms = s->until_ms};
     int rc;
 
     if (!event_rules_name(t.value, t.len, s->target)) {
@@ -51,7 +52,7 @@ static int settle_bucket(struct settling *s, const struct meta_record *config,
                    : 0;
     }
     if (rc == 0 && hold != NULL) {
-        s->released = true;
+        *s->until_ms = 0;
         return propose(s, t.bucket, HOLD_RELEASE, err);
     }
     return rc == ERR_NO_BUCKET ? 0 : rc;
@@ -80,9 +81,10 @@ static int settle_all(struct settling *s, const struct meta_record *configs,
 }
 
 int event_holds_settle(struct store *store, struct meta *part,
-                       const char *target, bool *again, struct err *err)
+                       const char *target, uint64_t *until_ms, struct err *err)
 {
-    struct settling s = {.store = store, .part = part, .target = target};
+    struct settling s = {
+        .store = store, .part = part, .target = target, .until_ms = until_ms};
     struct meta_event_hold *holds = NULL;
     struct meta_record *configs = NULL;
     size_t hold_count = 0, config_count = 0;
@@ -101,6 +103,5 @@ int event_holds_settle(struct store *store, struct meta *part,
     }
     meta_records_free(configs, config_count);
     free(holds);
-    *again = s.released;
     return rc;
 }

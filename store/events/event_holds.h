@@ -6,16 +6,17 @@
 #ifndef GODWIT_STORE_EVENT_HOLDS_H
 #define GODWIT_STORE_EVENT_HOLDS_H
 
-#include <stdbool.h>
+#include <stdint.h>
 
 struct err;
 struct meta;
 struct store;
 
 /* Begins and ends the holds (meta/command/command_task.h) of @target in the
- * partition @part, as the present rights demand. Sets *@again if events may
+ * partition @part, as the present rights demand. Lowers *@until_ms to the
+ * monotonic time at which it must be called again, which is 0 if events may
  * remain to be released. */
 int event_holds_settle(struct store *store, struct meta *part,
-                       const char *target, bool *again, struct err *err);
+                       const char *target, uint64_t *until_ms, struct err *err);
 
 #endif

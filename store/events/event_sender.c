@@ -462,13 +462,12 @@ static bool is_settled(const struct lane *l)
 static int settle(struct lane *l, struct err *err)
 {
     struct store *store = l->sender->store;
-    bool again;
+    uint64_t until_ms = clock_mono_ms() + TASK_CHECK_MS;
     int rc;
 
     l->settled = meta_access_revision(store->meta);
-    rc = event_holds_settle(store, l->part, l->name, &again, err);
-    l->settled_until_ms =
-        rc == 0 && !again ? clock_mono_ms() + TASK_CHECK_MS : 0;
+    rc = event_holds_settle(store, l->part, l->name, &until_ms, err);
+    l->settled_until_ms = rc == 0 ? until_ms : 0;
     return rc;
 }
 

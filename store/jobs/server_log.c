@@ -33,7 +33,7 @@ struct open_log {
     struct buf lines;
     uint64_t since_ms; /* the first of them */
     bool busy;         /* is being delivered */
-    bool paused;       /* its author lacked a right at the last attempt */
+    bool paused;       /* the last attempt lacked a right or its target */
 };
 
 struct server_logs {
@@ -197,9 +197,9 @@ static int check_owner(struct store *store, const struct open_log *o,
 }
 
 /* The bucket's present configuration decides, if it names the same place. Only
- * then are the lines still owed after a refusal, and *@paused is set. */
-static int check_author(struct store *store, const struct open_log *o,
-                        bool *paused, struct err *err)
+ * then are the lines still owed after a refusal, and *@owed is set. */
+static int check_task(struct store *store, const struct open_log *o, bool *owed,
+                      struct err *err)
 {
     struct task t = {.kind = TASK_LOG, .bucket = o->bucket};
     const struct s3_logging *to = o->to;
@@ -213,23 +213,23 @@ static int check_author(struct store *store, const struct open_log *o,
     t.value = to->value;
     t.len = to->len;
     rc = task_check(store, &t, err);
-    *paused = rc == ERR_DENIED && to != o->to;
+    *owed = to != o->to;
     access_bucket_free(b);
     return rc;
 }
 
-static int deliver(struct server_logs *l, const struct open_log *o,
-                   bool *paused, struct err *err)
+static int deliver(struct server_logs *l, const struct open_log *o, bool *owed,
+                   struct err *err)
 {
     char *key = name_of(l->store, o, clock_real_ms());
     const struct store_write w = {.bucket = o->to->target,
                                   .key = key,
                                   .content_type = "text/plain",
                                   .bytes = &o->lines};
-    int rc = check_owner(l->store, o, err);
+    int rc = check_task(l->store, o, owed, err);
 
     if (rc == 0) {
-        rc = check_author(l->store, o, paused, err);
+        rc = check_owner(l->store, o, err);
     }
     if (rc == 0) {
         rc = store_write(l->store, &w, err);
@@ -283,22 +283,22 @@ static bool deliver_one(struct server_logs *l, bool all)
 {
     struct open_log *o = take(l, all);
     struct err err = {{0}};
-    bool again, paused = false;
+    bool again, refused, owed = false;
     int rc;
 
     if (o == NULL) {
         return false;
     }
-    rc = deliver(l, o, &paused, &err);
-    again = rc != 0 && rc != ERR_UNKNOWN && rc != ERR_NO_BUCKET &&
-            (rc != ERR_DENIED || paused) && !all;
+    rc = deliver(l, o, &owed, &err);
+    refused = rc == ERR_DENIED || rc == ERR_NO_BUCKET;
+    again = rc != 0 && rc != ERR_UNKNOWN && (!refused || owed) && !all;
     if (rc == 0) {
         metric_add(l->objects, 1);
     } else if (!again || !o->paused) {
         log_line(LOG_WARN, "could not deliver an access log", "bucket",
                  o->bucket, "target", o->to->target, "reason", err.text, NULL);
     }
-    give_back(l, o, again, paused);
+    give_back(l, o, again, refused);
     return !again;
 }
 

@@ -25,8 +25,9 @@ enum trouble { PAUSED, DOUBTFUL, TROUBLES };
 static const struct alarm_kind alarms[TROUBLES] = {
     [PAUSED] = {"task-paused",
                 "A bucket's task is paused, because its author has lost a "
-                "right that it needs.",
-                "Give the right back, or put the configuration again as "
+                "right that it needs, or its destination is missing.",
+                "Give the right back or create the bucket, or put the "
+                "configuration again as "
                 "somebody who has the right, or remove the configuration."},
     [DOUBTFUL] = {"task-doubtful",
                   "A bucket's task from an older release may have more rights "
@@ -54,6 +55,7 @@ struct survey {
     struct watch *watch;
     struct access_user **users; /* NULL until a task has no author */
     size_t user_count;
+    uint64_t until_ms; /* as in struct task */
     size_t counts[TROUBLES];
     struct buf texts[TROUBLES];
 };
@@ -75,6 +77,15 @@ static int load_users(struct survey *s, struct err *err)
     return rc;
 }
 
+static bool bucket_exists(struct store *store, const char *name)
+{
+    struct access_bucket *b = NULL;
+    int rc = access_bucket(store, name, &b, NULL);
+
+    access_bucket_free(b);
+    return rc == 0;
+}
+
 static int look_at_task(struct survey *s, const struct task *t)
 {
     struct store *store = s->watch->store;
@@ -83,6 +94,9 @@ static int look_at_task(struct survey *s, const struct task *t)
     int rc =
         job_goes_on(s->watch->job) ? task_check(store, t, &err) : ERR_CLOSED;
 
+    if (rc == ERR_NO_BUCKET && bucket_exists(store, t->bucket)) {
+        rc = ERR_DENIED; /* it is the destination that is missing */
+    }
     if (rc == 0 && s->users == NULL && task_author(t).len == 0) {
         rc = load_users(s, &err);
     }
@@ -101,8 +115,11 @@ static int look_at_task(struct survey *s, const struct task *t)
 static int look_at_record(struct survey *s, enum task_kind kind,
                           const struct meta_record *r)
 {
-    struct task t = {
-        .kind = kind, .bucket = r->bucket, .value = r->value, .len = r->len};
+    struct task t = {.kind = kind,
+                     .bucket = r->bucket,
+                     .value = r->value,
+                     .len = r->len,
+                     .until_ms = &s->until_ms};
     struct s3_inventory_entry e;
     struct wire_reader entries;
     int rc = 0;
@@ -148,7 +165,7 @@ static void show(const struct alarm_kind *alarm, size_t count, struct buf *text)
 
 static int look_at_all(struct watch *w)
 {
-    struct survey s = {.watch = w};
+    struct survey s = {.watch = w, .until_ms = clock_mono_ms() + TASK_CHECK_MS};
     int rc = 0;
 
     for (int kind = 0; kind < TASK_KINDS && rc == 0; kind++) {
@@ -164,6 +181,7 @@ static int look_at_all(struct watch *w)
         access_user_free(s.users[i]);
     }
     free(s.users);
+    w->until_ms = rc == 0 ? s.until_ms : 0;
     return rc;
 }
 
@@ -186,7 +204,6 @@ static uint64_t tasks_round(void *state)
     } else if ((revision != w->revision || began_ms >= w->until_ms) &&
                look_at_all(w) == 0) {
         w->revision = revision;
-        w->until_ms = began_ms + TASK_CHECK_MS;
     }
     began_ms = REST_PER_WORK * (clock_mono_ms() - began_ms);
     return LOOK_MS + (began_ms < TASK_CHECK_MS ? began_ms : TASK_CHECK_MS);

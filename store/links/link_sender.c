@@ -564,12 +564,11 @@ static bool is_allowed(struct lane *l)
     struct err err = {{0}};
 
     if (revision != l->checked || clock_mono_ms() >= l->checked_until_ms) {
-        int rc = task_check_link(store, l->bucket, &err);
+        uint64_t until_ms = clock_mono_ms() + TASK_CHECK_MS;
+        int rc = task_check_link_until(store, l->bucket, &until_ms, &err);
         l->allowed = rc == 0 || rc == ERR_NO_BUCKET;
         l->checked = revision;
-        l->checked_until_ms = l->allowed || rc == ERR_DENIED
-                                  ? clock_mono_ms() + TASK_CHECK_MS
-                                  : 0;
+        l->checked_until_ms = l->allowed || rc == ERR_DENIED ? until_ms : 0;
     }
     return l->allowed;
 }

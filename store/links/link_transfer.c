@@ -114,6 +114,15 @@ static int of_one_key(int rc)
     return rc == ERR_DENIED ? ERR_PRECONDITION : rc;
 }
 
+static int find_allowed_site(const struct link_transfer *t, uint64_t *site,
+                             struct err *err)
+{
+    int rc = find_site(t, site, err);
+
+    return rc == 0 ? of_one_key(task_check_site(t->store, t->rules, *site, err))
+                   : rc;
+}
+
 static int send_removal(const struct link_transfer *t, struct err *err)
 {
     uint64_t site;
@@ -123,7 +132,7 @@ static int send_removal(const struct link_transfer *t, struct err *err)
                                 (t->owed->what & META_OWED_ERASED) != 0)) {
         return 0;
     }
-    rc = find_site(t, &site, err);
+    rc = find_allowed_site(t, &site, err);
     if (rc == 0) {
         rc = site == LINK_SITE_PLAIN   ? link_plain_remove(t, err)
              : site == LINK_SITE_MINIO ? link_minio_remove(t, err)
@@ -148,7 +157,7 @@ static int send_version(const struct link_transfer *t,
     rc = of_one_key(task_check_replica(t->store, t->bucket, t->rules,
                                        t->owed->key, o, err));
     if (rc == 0) {
-        rc = find_site(t, &site, err);
+        rc = find_allowed_site(t, &site, err);
     }
     if (rc != 0) {
         return rc;

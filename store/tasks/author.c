@@ -63,7 +63,7 @@ static void put_session(struct buf *out, const struct session *s)
 
 void author_put(struct buf *out, const struct access_user *user,
                 const struct session *session, const char *access_key,
-                const char *const *keys)
+                const char *const *keys, bool loops)
 {
     enum kind kind = kind_of(user, session);
     char device[24];
@@ -77,6 +77,8 @@ void author_put(struct buf *out, const struct access_user *user,
                   : kind != KEY     ? ""
                   : session != NULL ? session->claims.access_key
                                     : access_key);
+    put_u64(out, kind == KEY ? user->created_ms : 0);
+    put_u8(out, loops);
     put_session(out, session);
     for (; keys[0] != NULL; keys += 2) {
         if (keys[1] != NULL) {
@@ -91,6 +93,7 @@ void author_put(struct buf *out, const struct access_user *user,
 struct stored {
     enum kind kind;
     char *name, *id, *key;
+    uint64_t key_created_ms; /* tells the key from a later one of its name */
 };
 
 static bool read_session(struct wire_reader *r, struct session **out)
@@ -123,6 +126,8 @@ static bool read_stored(struct command_bytes bytes, struct stored *s,
     s->name = get_text(&r, TEXT_MAX);
     s->id = get_text(&r, TEXT_MAX);
     s->key = get_text(&r, TEXT_MAX);
+    s->key_created_ms = get_u64(&r);
+    a->loops = get_u8(&r) != 0;
     good = read_session(&r, &a->session);
     while (good && r.left > 0) {
         char *name = get_text(&r, TEXT_MAX), *value = get_text(&r, TEXT_MAX);
@@ -135,7 +140,8 @@ static bool read_stored(struct command_bytes bytes, struct stored *s,
 
 static bool is_author(const struct access_user *u, const struct stored *s)
 {
-    return strcmp(u->root ? "" : u->id, s->id) == 0;
+    return strcmp(u->root ? "" : u->id, s->id) == 0 &&
+           (s->kind != KEY || u->created_ms == s->key_created_ms);
 }
 
 /* A user keeps its id when it is renamed. */
@@ -223,8 +229,15 @@ int author_load(struct store *store, struct command_bytes stored,
              : err_set(err, ERR_DENIED, "its author cannot be read");
     if (rc == ERR_NOT_FOUND ||
         (rc == 0 && out->user != NULL && !is_author(out->user, &s))) {
-        rc = err_set(err, ERR_DENIED, "%s%s was removed or disabled",
-                     s.kind == KEY ? "the access key of " : "", s.name);
+        rc = err_set(
+            err, ERR_DENIED,
+            s.kind == KEY
+                ? "the access key of %s has expired, or was removed or disabled"
+                : "%s was removed or disabled",
+            s.name);
+    }
+    if (rc == 0 && s.kind == KEY) {
+        out->expires_ms = out->user->key_expires_ms;
     }
     free(s.name);
     free(s.id);
@@ -249,8 +262,8 @@ const char *author_name(const struct author *a)
 /* ---- asking ---- */
 
 /* @q->keys has room for the author's keys. */
-static bool allows(struct store *store, const struct author *a,
-                   struct access_question *q)
+static struct decision judge(struct store *store, const struct author *a,
+                             struct access_question *q)
 {
     static const char *const of_object[] = {EXISTING_TAG, NULL};
 
@@ -265,19 +278,20 @@ static bool allows(struct store *store, const struct author *a,
                    : q->all_keys ? of_object
                                  : NULL;
     q->hopeful = true;
-    return access_judge(store, q).allow;
+    return access_judge(store, q);
 }
 
 /* An ACL or tags that cannot be read allow nothing. */
-static bool allows_object(struct store *store, const struct author *a,
-                          struct access_question *q,
-                          const struct meta_object *o)
+static struct decision judge_object(struct store *store, const struct author *a,
+                                    struct access_question *q,
+                                    const struct meta_object *o)
 {
     char *text =
         mem_strndup(o->tags != NULL ? (const char *)o->tags : "", o->tags_len);
     char *names[S3_TAGS_OBJECT_MAX] = {NULL};
     struct s3_tags tags = {0};
     struct acl acl = {.count = 0};
+    struct decision d;
     bool good = s3_tags_query(text, S3_TAGS_OBJECT_MAX, &tags, NULL) == S3_OK;
 
     for (size_t i = 0; good && i < tags.count; i++) {
@@ -289,7 +303,8 @@ static bool allows_object(struct store *store, const struct author *a,
         q->object_acl = &acl;
         s3_attrs_acl(o->attrs, o->attrs_len, &acl);
     }
-    good = allows(store, a, q) && (good || !access_needs_tags(q));
+    d = judge(store, a, q);
+    d.allow = d.allow && (good || !access_needs_tags(q));
     q->object_acl = NULL;
     for (size_t i = 0; i < S3_TAGS_OBJECT_MAX; i++) {
         free(names[i]);
@@ -297,7 +312,7 @@ static bool allows_object(struct store *store, const struct author *a,
     acl_free(&acl);
     s3_tags_free(&tags);
     free(text);
-    return good;
+    return d;
 }
 
 int author_may(struct store *store, const struct author *a,
@@ -306,6 +321,7 @@ int author_may(struct store *store, const struct author *a,
     struct access_bucket *b = NULL;
     int rc = access_bucket(store, deed->bucket, &b, err);
     struct access_keys keys;
+    struct decision d;
     struct access_question q = {
         .action = {.name = deed->action,
                    .opens = strcmp(deed->action, "s3:GetObjectVersion") == 0},
@@ -325,10 +341,13 @@ int author_may(struct store *store, const struct author *a,
     for (const char *const *k = deed->keys; k != NULL && *k != NULL; k += 2) {
         access_keys_add(&keys, k[0], k[1]);
     }
-    if (!(deed->object != NULL ? allows_object(store, a, &q, deed->object)
-                               : allows(store, a, &q))) {
+    d = deed->object != NULL ? judge_object(store, a, &q, deed->object)
+                             : judge(store, a, &q);
+    if (!d.allow) {
         rc = err_set(
-            err, ERR_DENIED, "%s is not allowed %s on %s%s%s%s", author_name(a),
+            err, ERR_DENIED, "%s is not allowed %s%s on %s%s%s%s",
+            author_name(a),
+            d.rule == DECISION_BY_MAY_OPEN ? "by a may_open list to do " : "",
             deed->action, deed->bucket, deed->key != NULL ? "/" : "",
             deed->key != NULL ? deed->key : "", deed->all_keys ? "*" : "");
     }
@@ -346,5 +365,5 @@ bool author_may_administer(struct store *store, const struct author *a,
                                 .keys = &keys};
 
     keys.count = 0;
-    return allows(store, a, &q);
+    return judge(store, a, &q).allow;
 }

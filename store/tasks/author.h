@@ -23,10 +23,11 @@ struct store;
 
 /* Appends the stored form of a request's caller to @out. @user is NULL for an
  * anonymous caller. @keys has the names and values of the request's condition
- * keys, and ends with NULL; a value may be NULL. */
+ * keys, and ends with NULL; a value may be NULL. @loops is as in struct author.
+ */
 void author_put(struct buf *out, const struct access_user *user,
                 const struct session *session, const char *access_key,
-                const char *const *keys);
+                const char *const *keys, bool loops);
 
 struct author {
     struct access_user *user; /* NULL: anonymous */
@@ -34,10 +35,14 @@ struct author {
     struct iam_list keys;
     /* No request of @user is known. Conditions are decided in its favour. */
     bool supposed;
+    /* The task is a link, and its remote led back to this store when the rules
+     * were put. */
+    bool loops;
+    uint64_t expires_ms; /* of the access key that must stay valid; 0: never */
 };
 
-/* Returns ERR_DENIED if the author was removed or disabled, or cannot be read.
- * Call author_free in any case. */
+/* Returns ERR_DENIED if the author was removed or disabled, has expired, or
+ * cannot be read. Call author_free in any case. */
 int author_load(struct store *store, struct command_bytes stored,
                 struct author *out, struct err *err);
 void author_free(struct author *a);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -13,6 +14,7 @@
 #include "meta/read/meta_event.h"
 #include "meta/read/meta_link.h"
 #include "meta/read/meta_user.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_inventory.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
@@ -92,24 +94,66 @@ static int may_change_by(struct store *store, const struct author *a,
             rc = may_do_all(store, a, actions[i], bucket, rule->prefix, err);
         }
     }
-    /* The author may not be allowed to know the bucket's name. */
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+/* The author may not be allowed to know the other bucket's name. */
+static int hide_bucket(const struct author *a, int rc, struct err *err)
+{
     return rc == ERR_DENIED
                ? err_set(err, rc,
                          "the destination holds the objects of another bucket, "
                          "which %s is not allowed to change",
                          author_name(a))
-           : rc == ERR_NO_BUCKET ? 0
-                                 : rc;
+               : rc;
 }
 
-int task_may_change(struct store *store, const struct author *a,
-                    const struct s3_replication *rules, const char *bucket,
-                    struct err *err)
+static int may_change(struct store *store, const struct author *a,
+                      const struct s3_replication *rules, const char *bucket,
+                      struct err *err)
 {
     int rc = 0;
 
     for (size_t i = 0; i < rules->count && rc == 0; i++) {
         rc = may_change_by(store, a, &rules->rules[i], bucket, err);
+    }
+    return rc;
+}
+
+static int find_loop(struct store *store, const struct s3_replication *rules,
+                     uint64_t site, bool *loops, struct err *err)
+{
+    struct meta_bucket here = {0};
+    int rc = meta_bucket_local(store->meta, rules->bucket, &here, err);
+
+    *loops = rc == 0 && replica_site(store->cluster_id, &here) == site;
+    meta_bucket_free(&here);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+int task_may_loop(struct store *store, const struct author *a,
+                  const struct s3_replication *rules, uint64_t site,
+                  bool *loops, struct err *err)
+{
+    int rc = find_loop(store, rules, site, loops, err);
+
+    return *loops ? may_change(store, a, rules, rules->bucket, err) : rc;
+}
+
+int task_check_site(struct store *store, const struct s3_replication *rules,
+                    uint64_t site, struct err *err)
+{
+    const struct command_bytes stored = {rules->author, rules->author_len};
+    struct author author;
+    bool loops = false;
+    int rc = stored.len > 0 ? find_loop(store, rules, site, &loops, err) : 0;
+
+    if (loops) {
+        rc = author_load(store, stored, &author, err);
+        if (rc == 0) {
+            rc = may_change(store, &author, rules, rules->bucket, err);
+        }
+        author_free(&author);
     }
     return rc;
 }
@@ -170,12 +214,11 @@ static int check_sharers(const struct question *q,
         if (kind == META_CONFIG_REPLICATION) {
             rc = check_other_link(q, rules, other, err);
         } else if (strcmp(other->bucket, rules->bucket) == 0) {
-            rc =
-                task_may_change(q->store, q->author, rules, other->bucket, err);
+            rc = may_change(q->store, q->author, rules, other->bucket, err);
         }
     }
     meta_records_free(list, count);
-    return rc;
+    return hide_bucket(q->author, rc, err);
 }
 
 static int check_classes(const struct question *q,
@@ -231,6 +274,9 @@ static int check_link(const struct question *q, struct err *err)
                                 q->task->bucket, rules.rules[i].prefix, err);
             }
         }
+        if (rc == 0 && q->author->loops) {
+            rc = may_change(q->store, q->author, &rules, rules.bucket, err);
+        }
         if (rc == 0 &&
             !author_may_administer(q->store, q->author, ADD_REMOTE)) {
             rc = check_destination(q, &rules, err);
@@ -242,6 +288,12 @@ static int check_link(const struct question *q, struct err *err)
 
 int task_check_link(struct store *store, const char *bucket, struct err *err)
 {
+    return task_check_link_until(store, bucket, NULL, err);
+}
+
+int task_check_link_until(struct store *store, const char *bucket,
+                          uint64_t *until_ms, struct err *err)
+{
     struct meta_bucket row = {0};
     const struct meta_config *c = &row.config[META_CONFIG_REPLICATION];
     int rc = meta_bucket_local(store->meta, bucket, &row, err);
@@ -250,7 +302,8 @@ int task_check_link(struct store *store, const char *bucket, struct err *err)
         const struct task t = {.kind = TASK_LINK,
                                .bucket = bucket,
                                .value = c->value,
-                               .len = c->len};
+                               .len = c->len,
+                               .until_ms = until_ms};
         rc = task_check(store, &t, err);
     }
     meta_bucket_free(&row);
@@ -369,6 +422,28 @@ static int check_events(const struct question *q, struct err *err)
 }
 
 /* ---- access logs and inventories ---- */
+
+/* A log goes only to a bucket of the same owner, whoever its author is. */
+static int check_log_target(struct store *store, const struct task *t,
+                            struct err *err)
+{
+    struct s3_logging *to = s3_logging_read(t->value, t->len);
+    struct access_bucket *source = NULL, *target = NULL;
+    int rc = to != NULL ? access_bucket(store, to->target, &target, err) : 0;
+
+    if (rc == ERR_NO_BUCKET) {
+        err_set(err, rc, "there is no bucket %s", to->target);
+    } else if (target != NULL &&
+               access_bucket(store, t->bucket, &source, err) == 0 &&
+               strcmp(source->owner, target->owner) != 0) {
+        rc = err_set(err, ERR_DENIED, "the bucket %s has a different owner",
+                     to->target);
+    }
+    access_bucket_free(source);
+    access_bucket_free(target);
+    free(to);
+    return rc;
+}
 
 /* The last lines of a bucket's log are delivered after its deletion. */
 static int check_log(const struct question *q, struct err *err)
@@ -491,6 +566,17 @@ static int suppose_owner(struct store *store, const char *bucket,
     return rc == ERR_NOT_FOUND ? 0 : rc; /* it then has anybody's rights */
 }
 
+static void note_expiry(const struct author *a, uint64_t *until_ms)
+{
+    uint64_t mono_ms = clock_mono_ms(), now_ms = clock_real_ms();
+    uint64_t end_ms =
+        mono_ms + (a->expires_ms > now_ms ? a->expires_ms - now_ms : 0);
+
+    if (until_ms != NULL && a->expires_ms != 0 && end_ms < *until_ms) {
+        *until_ms = end_ms;
+    }
+}
+
 /* The bucket's owner stands in for an unknown author. */
 static int ask(struct store *store, const struct task *t, unsigned parts,
                struct err *err)
@@ -502,6 +588,7 @@ static int ask(struct store *store, const struct task *t, unsigned parts,
                             : suppose_owner(store, t->bucket, &author, err);
 
     if (rc == 0) {
+        note_expiry(&author, t->until_ms);
         rc = kinds[t->kind].check(&q, err);
     }
     author_free(&author);
@@ -512,6 +599,11 @@ static int ask(struct store *store, const struct task *t, unsigned parts,
  * target's list, which is newer than the task, binds it too. */
 int task_check(struct store *store, const struct task *t, struct err *err)
 {
+    int rc = t->kind == TASK_LOG ? check_log_target(store, t, err) : 0;
+
+    if (rc != 0) {
+        return rc;
+    }
     if (task_author(t).len > 0) {
         return ask(store, t, BUCKETS | LISTS, err);
     }

@@ -24,7 +24,7 @@ struct s3_replication;
 struct store;
 
 /* How often a task is checked although nothing has changed, because policies
- * and access keys can depend on the time. */
+ * can depend on the time. */
 #define TASK_CHECK_MS 60000
 
 enum task_kind { TASK_LINK, TASK_EVENTS, TASK_LOG, TASK_INVENTORY, TASK_KINDS };
@@ -36,6 +36,9 @@ struct task {
     size_t len;
     const char *target; /* TASK_EVENTS: only the rules for it; NULL: all */
     bool is_new;        /* it is about to be stored */
+    /* If the author's access key expires before the monotonic time *@until_ms,
+     * a check lowers that time to the expiry. It may be NULL. */
+    uint64_t *until_ms;
 };
 
 /* Returns an empty text if the task has no author. */
@@ -47,6 +50,14 @@ struct command_bytes task_author(const struct task *t);
 int task_check(struct store *store, const struct task *t, struct err *err);
 /* The same for the present link of @bucket. Returns 0 if there is none. */
 int task_check_link(struct store *store, const char *bucket, struct err *err);
+/* The same, with @until_ms as in struct task. */
+int task_check_link_until(struct store *store, const char *bucket,
+                          uint64_t *until_ms, struct err *err);
+/* Returns ERR_DENIED if @site, which the remote has just given for the
+ * destination of @rules, is a bucket of this store that the author may not
+ * change. A remote's address can change after the rules were put. */
+int task_check_site(struct store *store, const struct s3_replication *rules,
+                    uint64_t site, struct err *err);
 /* Returns ERR_DENIED if the link may not send the version @o of @key. */
 int task_check_replica(struct store *store, const char *bucket,
                        const struct s3_replication *rules, const char *key,
@@ -54,11 +65,12 @@ int task_check_replica(struct store *store, const char *bucket,
 
 bool task_may_use_remote(struct store *store, const struct author *a,
                          const struct meta_remote *remote);
-/* Returns ERR_DENIED unless @a could make in @bucket the changes that @rules
- * replicate. */
-int task_may_change(struct store *store, const struct author *a,
-                    const struct s3_replication *rules, const char *bucket,
-                    struct err *err);
+/* Sets *@loops if @site, the remote's number for the destination of @rules, is
+ * a bucket of this store. It then returns ERR_DENIED unless @a could make there
+ * the changes that @rules replicate. */
+int task_may_loop(struct store *store, const struct author *a,
+                  const struct s3_replication *rules, uint64_t site,
+                  bool *loops, struct err *err);
 
 /* For a task that may act. Returns ERR_DENIED, with the reason, if it could not
  * be stored today, or if it has no author and one of @users may have stored it

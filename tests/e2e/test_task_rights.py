@@ -5,6 +5,7 @@ pauses, loses nothing, and is named by an alarm.
 Method: two linked stores and a receiver of events. Rights are taken away and given back.
 """
 import json
+import time
 
 import pytest
 
@@ -67,8 +68,16 @@ def put(caller, bucket, *keys, **more):
 
 
 def add_target(pair, name, hook, *flags):
-    pair.here.cli("event", "target", "add", name, "--url", f"http://127.0.0.1:{hook.port}/",
-                  *flags)
+    return pair.here.cli("event", "target", "add", name, "--url",
+                         f"http://127.0.0.1:{hook.port}/", *flags)
+
+
+def add_loop(pair, name):
+    secret = pair.here.data + "/own-secret"
+    with open(secret, "w") as file:
+        file.write(pair.here.credentials[1])
+    pair.here.cli("remote", "add", name, "--url", pair.here.endpoint, "--users", "*",
+                  "--access-key", pair.here.credentials[0], "--secret-file", secret)
 
 
 def listed(pair, command, member, name):
@@ -124,12 +133,41 @@ def test_a_link_cannot_change_another_bucket(pair):
     pair.here.cli("class", "add", "VAULT", "--remote", "open", "--bucket", "vault")
     assert link(intern, "scratch", "open", "vault") == "AccessDenied"
 
-    secret = pair.here.data + "/own-secret"
-    with open(secret, "w") as file:
-        file.write(pair.here.credentials[1])
-    pair.here.cli("remote", "add", "self", "--url", pair.here.endpoint, "--users", "*",
-                  "--access-key", pair.here.credentials[0], "--secret-file", secret)
+    add_loop(pair, "self")
     assert link(intern, "scratch", "self", "payroll") == "AccessDenied"
+
+
+def test_a_link_back_to_this_store_needs_the_right_whenever_it_acts(pair):
+    tenant = made(pair.here, "account", "add", "looper")
+    versioned(tenant, "looper")
+    buckets(pair, "inbox")
+    add_loop(pair, "loop")
+    grant = document({**all_of("inbox"), "Principal": {"AWS": tenant.identity()["Account"]}})
+    pair.root.s3.put_bucket_policy(Bucket="inbox", Policy=grant)
+    assert link(tenant, "looper", "loop", "inbox") == "OK"
+    put(tenant, "looper", "1")
+    pair.drain("looper")
+
+    pair.root.s3.delete_bucket_policy(Bucket="inbox")
+    put(tenant, "looper", "2")
+    tenant.s3.delete_object(Bucket="looper", Key="1")
+    wait_for_alarm(pair, "the replication of looper (looper is not allowed s3:PutObject on inbox/")
+    assert pair.state("looper")["owed"] == 2 and keys_of(pair.root, "inbox") == ["1"]
+    pair.root.s3.put_bucket_policy(Bucket="inbox", Policy=grant)
+    pair.drain("looper")
+    assert keys_of(pair.root, "inbox") == ["2"]
+
+    # This remote leads here only after the rules were put.
+    pair.root.s3.delete_bucket_policy(Bucket="inbox")
+    pair.add_remote("turned", "--users", "*")
+    assert link(tenant, "looper", "turned", "inbox") == "OK"
+    add_loop(pair, "turned")
+    put(tenant, "looper", "3")
+    tenant.s3.delete_object(Bucket="looper", Key="2")
+    eventually(lambda: pair.state("looper")["failed"] == 2, timeout=120)
+    assert "looper is not allowed" in pair.state("looper")["trouble"]
+    assert keys_of(pair.root, "inbox") == ["2"]
+    tenant.s3.delete_bucket_replication(Bucket="looper")
 
 
 def test_a_link_sends_only_what_its_author_may_read(pair):
@@ -214,6 +252,65 @@ def test_keys_roles_and_people_are_authors(pair):
         pair.root.s3.delete_bucket_replication(Bucket=name)
 
 
+def test_a_task_ends_with_its_key(pair, hook):
+    pair.root.make_bucket("brief")
+    user(pair, "fay", all_of("brief"))
+    add_target(pair, "brief", hook, "--users", "/fay")
+    key = made(pair.here, "key", "add", "/fay", "--policy", "readwrite")
+    assert notify(key, "brief", "brief") == "OK"
+    put(pair.root, "brief", "before")
+    hook.wait(lambda: heard(hook))
+
+    # The rights are checked once more before the key expires, and nothing changes afterwards.
+    end_ms = json.loads(pair.here.cli("key", "rotate", key.keys[0], "--old-for", "3s",
+                                      "--json").stdout)["old_expires_ms"]
+    put(pair.root, "brief", "either")
+    eventually(lambda: time.time() * 1000 > end_ms + 10)
+    put(pair.root, "brief", "after")
+    eventually(lambda: target(pair, "brief")["held"] or "after" in heard(hook))
+    assert "after" not in heard(hook)
+    wait_for_alarm(pair, "the notifications of brief (the access key of /fay has expired")
+    pair.root.s3.put_bucket_notification_configuration(Bucket="brief", NotificationConfiguration={})
+
+
+def test_a_new_key_with_an_old_id_is_not_the_author(pair):
+    buckets(pair, "rekeyed")
+    user(pair, "gus", all_of("rekeyed"))
+    key = made(pair.here, "key", "add", "/gus", "--policy", "readwrite")
+    assert link(key, "rekeyed", "open") == "OK"
+    pair.here.cli("key", "rotate", key.keys[0], "--old-for", "1d")
+    assert not pair.state("rekeyed")["forbidden"]
+    pair.here.cli("key", "rm", key.keys[0])
+    made(pair.here, "key", "add", "/gus", "--access-key", key.keys[0], "--secret-key", key.keys[1])
+    assert "the access key of /gus" in pair.state("rekeyed")["forbidden"]
+    pair.root.s3.delete_bucket_replication(Bucket="rekeyed")
+
+
+def test_a_refusal_by_may_open_says_so(pair):
+    buckets(pair, "closed")
+    hal = user(pair, "hal", all_of("closed"))
+    assert link(hal, "closed", "open") == "OK"
+    path = pair.here.data + "/closed.json"
+    with open(path, "w") as file:
+        json.dump({"version": 1, "bucket": "closed", "rules": [
+            {"name": "all", "privacy": {"sealing": "cluster", "may_open": ["/hr"]}}]}, file)
+    pair.here.cli("policy", "apply", path)
+    assert "may_open" in pair.state("closed")["forbidden"]
+    pair.root.s3.delete_bucket_replication(Bucket="closed")
+    put(pair.root, "closed", "k")
+    with pytest.raises(hal.s3.exceptions.ClientError, match="may_open"):
+        hal.s3.copy_object(Bucket="closed", Key="copy", CopySource="closed/k")
+
+
+def test_a_misspelt_user_gets_a_warning(pair, hook):
+    user(pair, "ivy", all_of("none"))
+    for add in (lambda users: add_target(pair, "spelt", hook, "--users", users),
+                lambda users: pair.add_remote("spelt", "--users", users)):
+        assert add("/ivy,root").stderr == b""
+        lines = add("ivy,/ivy,/ivvy").stderr.decode().splitlines()
+        assert [line.split('"')[1] for line in lines] == ["ivy", "/ivvy"]
+
+
 def test_a_target_serves_only_its_users(pair, hook):
     tenant = made(pair.here, "account", "add", "acme")
     tenant.make_bucket("acme")
@@ -269,6 +366,31 @@ def test_paused_events_wait_without_using_the_room_of_others(pair, hook):
     assert "e" not in heard(hook)
 
 
+def test_a_log_waits_for_its_target_bucket(pair):
+    owner, other = (made(pair.here, "account", "add", name) for name in ("logger", "squatter"))
+    for name in ("logged", "logbook"):
+        owner.s3.create_bucket(Bucket=name)
+    pair.here.cli("job", "pause", "access-log")
+    assert log(owner, "logged", "logbook", "") == "OK"
+    owner.s3.delete_bucket(Bucket="logbook")
+    put(owner, "logged", "while-missing")
+    pair.here.cli("job", "resume", "access-log")
+    eventually(lambda: 'target=logbook reason="there is no bucket' in pair.here.log(1000))
+    wait_for_alarm(pair, "the access log of logged (there is no bucket logbook)")
+
+    other.s3.create_bucket(Bucket="logbook", ACL="public-read-write")
+    put(owner, "logged", "while-taken")
+    wait_for_alarm(pair, "the access log of logged (the bucket logbook has a different owner)")
+    other.s3.delete_bucket(Bucket="logbook")  # it is empty
+
+    def logged():
+        return b"".join(owner.s3.get_object(Bucket="logbook", Key=key)["Body"].read()
+                        for key in keys_of(owner, "logbook"))
+    owner.s3.create_bucket(Bucket="logbook")
+    eventually(lambda: b"while-missing" in logged() and b"while-taken" in logged())
+    wait_for_alarm(pair, "access log of logged", False)
+
+
 def test_logs_and_inventories_need_their_authors_rights(pair):
     pair.root.make_bucket("source")
     pair.root.s3.create_bucket(Bucket="reports")
@@ -293,7 +415,7 @@ def test_logs_and_inventories_need_their_authors_rights(pair):
     for job in ("access-log", "inventory"):
         pair.here.cli("job", "resume", job)
     eventually(lambda: pair.here.metrics()["godwit_inventory_failures_total"] > 0)
-    eventually(lambda: "could not deliver an access log" in pair.here.log(1000))
+    eventually(lambda: 'an access log" bucket=source' in pair.here.log(1000))
     wait_for_alarm(pair, "the access log of source (/eve is not allowed s3:PutObject")
     assert "the inventory of source" in paused(pair) and keys_of(pair.root, "reports") == []
 
