@@ -313,17 +313,18 @@ def test_bench_tells_what_a_request_costs_the_server(make_server, on_disk):
 
 
 def test_bench_reads_again_what_an_earlier_run_has_left(server):
-    flags = ["--objects", "5", "--size", "7KiB", "--duration", "50ms", "--json"]
+    flags = ["--objects", "5", "--size", "7KiB", "--duration", "50ms", "--json",
+             "--bucket", "reused"]
 
-    def commands():
-        return server.metrics()["godwit_catalogue_commands_total"]
+    def objects():
+        return server.client().list_objects_v2(Bucket="reused")["Contents"]
     none = server.cli("bench", "get", "--reuse", *flags, check=False)
     assert none.returncode == 1 and b"404" in none.stderr, none
     server.cli("bench", "get", *flags)
-    before = commands()
+    before = objects()
     again = server.cli("bench", "get", "--reuse", *flags)
     assert json.loads(again.stdout)["errors"] == 0
-    assert commands() == before
+    assert objects() == before  # also their times
     wrong = server.cli("bench", "put", "--reuse", check=False)
     assert wrong.returncode == 2 and b"--reuse" in wrong.stderr, wrong
 
