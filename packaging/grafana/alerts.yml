@@ -219,14 +219,6 @@ groups:
           summary: "a check has left {{ $value }} versions missing or different at another store"
           description: >-
             The server's log names them. See "What a check leaves to you" in docs/LINKS.md.
-      - alert: GodwitLinkUnchecked
-        expr: max(godwit_alarm{kind="link-unchecked"}) > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "a linked bucket cannot be compared with its remote"
-          description: >-
-            `godwit link ls` shows the reason. Godwit keeps trying. See docs/LINKS.md.
       - alert: GodwitSiteUnsettled
         expr: max(godwit_site_unsettled) > 0
         for: 15m
