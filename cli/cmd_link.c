@@ -72,6 +72,10 @@ static char *check_text(const char *link)
         return mem_strdup(json_is(link, "check.trouble", "") ? "running"
                                                              : "stuck");
     }
+    if (unmended(link) == 0 && json_u64(link, "check.hidden") > 0) {
+        return mem_printf("%llu hidden",
+                          (unsigned long long)json_u64(link, "check.hidden"));
+    }
     return unmended(link) > 0
                ? mem_printf("%llu differ", unmended(link))
                : mem_printf("%s %llu%s ago",

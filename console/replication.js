@@ -13,7 +13,7 @@ import { moves } from "./moves.js";
  *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean,
  *   forbidden?: string, check?: Check}} Link
  * @typedef {{state: string, trouble: string, ended_ms: number, different: number,
- *   withheld: number, pending: number, uncompared: number}} Check
+ *   withheld: number, pending: number, uncompared: number, hidden: number}} Check
  */
 
 /** @param {Remote} r */
@@ -63,6 +63,7 @@ function checked(c) {
   if (!c?.ended_ms) return "not yet";
   const left = c.different + c.withheld;
   return [left > 0 ? badge("bad", some(left, "difference"))
+    : c.hidden > 0 ? badge("warn", `${count(c.hidden)} hidden`)
     : c.pending + c.uncompared > 0 ? badge("warn", "partial") : badge("good", "ok"),
   h("small", {}, ` ${ago(c.ended_ms, Date.now())}`)];
 }

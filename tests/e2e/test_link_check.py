@@ -16,6 +16,7 @@ import pytest
 from cut_line import CutLine
 from mistakes import alarms
 from server import Server, run_godwit
+from site_group import Site, settle
 from util import distant_hours, eventually
 
 NUMBERS = itertools.count()
@@ -89,15 +90,16 @@ class Side:
     def back_up(self, path):
         self.cli("catalogue", "backup", "--output", str(path))
 
-    def restore(self, path):
-        self.server.stop()
-        result = run_godwit("catalogue", "restore", "--data", self.server.data, "--from", str(path),
-                            "--force")
-        assert result.returncode == 0, result
-        self.server.start()
-        self.cli("catalogue", "resume", "--yes")
-        for folder in glob.glob(os.path.join(self.server.data, "meta.aside-*")):
-            shutil.rmtree(folder)
+
+def restore(server, path):
+    server.stop()
+    result = run_godwit("catalogue", "restore", "--data", server.data, "--from", str(path),
+                        "--force")
+    assert result.returncode == 0, result
+    server.start()
+    server.cli("catalogue", "resume", "--yes")
+    for folder in glob.glob(os.path.join(server.data, "meta.aside-*")):
+        shutil.rmtree(folder)
 
 
 @pytest.fixture(scope="module")
@@ -132,6 +134,7 @@ def test_what_a_godwit_has_lost_is_sent_again_and_nothing_else(sides):
     writes.clear()
     assert here.check() == {} and writes == []
     assert here.state()["check"]["compared"] == 5
+    assert b" ok " in here.cli("link", "ls").stdout
     for version in lost:
         there.s3.delete_object(**version)
     there.put("theirs")
@@ -139,7 +142,7 @@ def test_what_a_godwit_has_lost_is_sent_again_and_nothing_else(sides):
     assert here.check() == {"sent": 3, "only_there": 1, "hidden": 1}
     assert len(writes) == 2
     assert {row for row in here.rows() if row[0] != "old"} < set(there.rows())
-    assert b" ok 0m ago" in here.cli("link", "ls").stdout
+    assert b" 1 hidden " in here.cli("link", "ls").stdout
 
 
 def test_a_link_that_is_added_again_begins_with_a_check(sides):
@@ -257,7 +260,7 @@ def test_a_restored_side_gets_back_what_it_has_lost_but_undoes_no_deletion(sides
     for side in here, there, here:
         side.drain()
     before = there.rows()
-    here.restore(tmp_path / "backup")
+    restore(here.server, tmp_path / "backup")
     eventually(lambda: here.state()["check"]["ended_ms"] != 0, timeout=120)
     assert here.state()["check"]["withheld"] == 2
     assert there.rows() == before
@@ -283,7 +286,7 @@ def test_a_restored_source_sends_what_it_had_deleted_only_by_force(sides, remote
     here.back_up(tmp_path / "backup")
     here.s3.delete_object(**version)
     here.drain()
-    here.restore(tmp_path / "backup")
+    restore(here.server, tmp_path / "backup")
     assert here.check() == {"withheld": 1} and there.rows() == []
     assert here.check("--force") == {"sent": 1} and len(there.rows()) == 1
     there.lose("deleted")
@@ -300,7 +303,7 @@ def test_a_replicated_erasure_outlasts_a_restore_that_forgets_it(sides, tmp_path
     here.drain()
     here.server.stop()
     shutil.rmtree(os.path.join(here.server.data, "meta"))
-    here.restore(tmp_path / "backup")
+    restore(here.server, tmp_path / "backup")
     assert here.check("--force") == {"ended": 1} and there.rows() == []
 
 
@@ -375,3 +378,18 @@ def test_a_plain_store_that_keeps_unusual_keys_gets_them(sides):
     here.drain()
     assert [row[0] for row in there.rows()] == [row[0] for row in here.rows()]
     assert here.check() == {}
+
+
+def test_a_restored_site_of_three_gets_back_what_it_has_lost(make_server, tmp_path):
+    a, b, c = sites = [Site(make_server()) for _ in range(3)]
+    a.s3.create_bucket(Bucket="shared")
+    b.join(a)
+    c.join(a)
+    settle(*sites)
+    a.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    for number, site in enumerate(sites):
+        site.s3.put_object(Bucket="shared", Key=str(number), Body=b"x")
+    before = settle(*sites)
+    restore(a.server, tmp_path / "backup")
+    a.cli("link", "check", "shared")
+    assert settle(*sites) == before

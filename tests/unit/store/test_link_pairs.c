@@ -1,0 +1,93 @@
+/* test_link_pairs.c: how a check decides about a version that the remote lacks.
+ *
+ * Goal (R5): what the remote has erased or may have let expire is never sent,
+ * and what may have been deleted on purpose only by force.
+ * Method: the pure functions, with fixed times.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "store/documents/s3_lifecycle.h"
+#include "store/links/link_pairs.h"
+
+#define DAY ((uint64_t)86400000)
+
+static void only_a_loss_is_mended(void **state)
+{
+    static const struct {
+        struct link_absence absence;
+        enum link_count count;
+    } cases[] = {
+        {{.fate = META_FATE_PRESENT}, LINK_COMPARED},
+        {{.fate = META_FATE_ERASED, .force = true}, LINK_ENDED},
+        {{.fate = META_FATE_EXPIRED, .force = true}, LINK_ENDED},
+        {{.fate = META_FATE_REMOVING, .force = true}, LINK_PENDING},
+        {{.fate = META_FATE_MISSING, .peer = true, .doubtful = true},
+         LINK_SENT},
+        {{.fate = META_FATE_REMOVED}, LINK_SENT},
+        {{.fate = META_FATE_REMOVED, .doubtful = true}, LINK_WITHHELD},
+        {{.fate = META_FATE_REMOVED, .peer = true}, LINK_ENDED},
+        {{.fate = META_FATE_FORGOTTEN, .peer = true, .removals = true},
+         LINK_WITHHELD},
+        {{.fate = META_FATE_REMOVED, .peer = true, .force = true}, LINK_SENT},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(link_decide(&cases[i].absence), cases[i].count);
+    }
+}
+
+/* The version was written on day 100, and replaced on day @replaced or never.
+ */
+static bool has_expired(struct s3_lifecycle_rule rule, uint64_t replaced,
+                        size_t newer, uint64_t today)
+{
+    const struct s3_lifecycle rules = {.count = 1, .rules = &rule};
+    const struct meta_list_entry e = {.name = (char *)"k",
+                                      .modified_ms = 100 * DAY + 1};
+
+    rule.enabled = true;
+    return link_may_have_expired(&rules, &e, NULL,
+                                 (struct link_place){replaced * DAY, newer},
+                                 true, today * DAY);
+}
+
+static void a_version_expires_only_after_it_was_replaced(void **state)
+{
+    struct s3_lifecycle_rule rule = {.noncurrent_days = 5};
+
+    (void)state;
+    assert_false(has_expired(rule, 0, 0, 999));
+    assert_false(has_expired(rule, 110, 1, 114));
+    assert_true(has_expired(rule, 110, 1, 116));
+    rule.newer_noncurrent = 2;
+    assert_false(has_expired(rule, 110, 2, 116));
+    assert_true(has_expired(rule, 110, 3, 116));
+}
+
+static void the_remotes_own_marker_replaces_a_version(void **state)
+{
+    struct s3_lifecycle_rule rule = {.days = 10};
+
+    (void)state;
+    assert_false(has_expired(rule, 0, 0, 999));
+    rule.noncurrent_days = 5;
+    assert_false(has_expired(rule, 0, 0, 114));
+    assert_true(has_expired(rule, 0, 0, 117));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_loss_is_mended),
+        cmocka_unit_test(a_version_expires_only_after_it_was_replaced),
+        cmocka_unit_test(the_remotes_own_marker_replaces_a_version),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
