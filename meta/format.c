@@ -95,6 +95,10 @@ uint32_t format_of_options(const struct command *c)
     if (c->replica.name != 0) {
         format = META_FORMAT_IDS;
     }
+    if (c->versioned || (c->replica.site != 0 && c->bypass) ||
+        (c->type == COMMAND_OWED_TOLD && c->after >= META_OWED_PARKED)) {
+        format = META_FORMAT_BACKLOG;
+    }
     if (command_secret_is_encrypted(c->secret.p, c->secret.len)) {
         format = META_FORMAT_SECRETS;
     }

@@ -296,6 +296,11 @@ struct meta_object {
     /* True if the version was migrated from an old store. @is_replica is then
      * true too. */
     bool is_moved;
+    /* True if the bucket's link has skipped the version, or a change of it. */
+    bool is_unsent;
+    /* True if a bypass of governance mode has weakened its retention while the
+     * bucket was linked. */
+    bool is_weakened;
     /* True for a delete marker, which has only a version and a time. */
     bool is_marker;
     bool is_replica; /* replicated from elsewhere (command_link.h) */

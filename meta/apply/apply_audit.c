@@ -138,6 +138,8 @@ static bool is_change(const struct command *c)
         case COMMAND_EVENT_REQUEUE:
         case COMMAND_OWED_TOLD:
         case COMMAND_OWED_WALK:
+        case COMMAND_OWED_SKIPPED:
+        case COMMAND_OWED_UNSENT:
         case COMMAND_OWED_AGAIN:
         case COMMAND_REPLICA_MARK:
         case COMMAND_MOVE_WATCH:

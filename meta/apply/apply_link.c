@@ -4,12 +4,15 @@
  * when the other store has confirmed it. A bucket that is not linked has not
  * the flag BUCKET_LINKED, and costs a look at that.
  *
- * INVARIANT (owed): of the rows of a key exactly the first has a time to be
- * sent at, and the others are BEHIND. So of a key one change is under way at a
- * time, the oldest first, and a change that is refused delays only its own key.
- * Every row is of a version that is there, or of a removal (META_OWED_REMOVAL);
- * table link has how many there are. All this holds for each of a bucket's
- * queues by itself; functions that work on one take its id as @bucket.
+ * INVARIANT (owed): the first row of a key has a time to be sent at, and all
+ * others but removals are BEHIND. So of a key's versions one change is under
+ * way at a time, the oldest first, and a change that is refused delays only its
+ * own key. A removal waits for those changes, so that the remote has the new
+ * version before it loses the old one. It does not wait for another removal,
+ * which a lock may delay for years, and an erasure waits for nothing. Every row
+ * is of a version that is there, or of a removal (META_OWED_REMOVAL); table
+ * link has how many there are. All this holds for each of a bucket's queues by
+ * itself; functions that work on one take its id as @bucket.
  */
 #include <string.h>
 
@@ -51,17 +54,16 @@ static int read_row(struct step *s, uint64_t bucket,
     return rc;
 }
 
-/* The lowest version of the key that has a row; 0: none has. */
+/* The lowest version of the key above @above that has a row; 0: none has. */
 static int first_of(struct step *s, uint64_t bucket,
-                    const struct command_bytes *key, uint64_t *version,
-                    uint64_t *next)
+                    const struct command_bytes *key, uint64_t above,
+                    uint64_t *version, uint64_t *next)
 {
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_FIRST);
     bool found;
     int rc;
 
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
+    bind_row(q, bucket, key, above);
     rc = step_find(s, q, &found);
     *version = rc == 0 && found ? column_u64(q, 0) : 0;
     *next = rc == 0 && found ? column_u64(q, 1) : 0;
@@ -90,18 +92,44 @@ static int count(struct step *s, uint64_t bucket, int64_t rows, int64_t bytes)
     return step_run(s, STMT_LINK_COUNT, q);
 }
 
-/* The first row of the key, if there is one, can be sent from now on. */
+/* The key's first row above @above, if it has one, can be sent from now on. */
 static int let_first(struct step *s, uint64_t bucket,
-                     const struct command_bytes *key)
+                     const struct command_bytes *key, uint64_t above)
 {
     uint64_t first, next;
-    int rc = first_of(s, bucket, key, &first, &next);
+    int rc = first_of(s, bucket, key, above, &first, &next);
 
     if (rc != 0 || first == 0 || next != BEHIND) {
         return rc;
     }
     s->a->owed++;
     return set_next(s, bucket, key, first, s->a->state.clock_ms);
+}
+
+static bool is_removal(uint64_t version)
+{
+    return (version & META_OWED_REMOVAL) != 0;
+}
+
+static bool is_parked(uint64_t next)
+{
+    return next >= META_OWED_PARKED && next != BEHIND;
+}
+
+/* The row @version has had its turn, whatever came of it. If the key owes only
+ * removals, the next of them may go. */
+static int pass_turn(struct step *s, uint64_t bucket,
+                     const struct command_bytes *key, uint64_t version)
+{
+    uint64_t first, next;
+    int rc;
+
+    if (!is_removal(version) || !timeline_has_begun(s)) {
+        return 0;
+    }
+    rc = first_of(s, bucket, key, 0, &first, &next);
+    return rc == 0 && is_removal(first) ? let_first(s, bucket, key, version)
+                                        : rc;
 }
 
 static int remove_row(struct step *s, uint64_t bucket,
@@ -116,7 +144,10 @@ static int remove_row(struct step *s, uint64_t bucket,
     if (rc == 0) {
         rc = count(s, bucket, -1, -(int64_t)r->size_bytes);
     }
-    return rc == 0 ? let_first(s, bucket, key) : rc;
+    if (rc == 0) {
+        rc = let_first(s, bucket, key, 0);
+    }
+    return rc == 0 ? pass_turn(s, bucket, key, version) : rc;
 }
 
 /* ---- noting ---- */
@@ -125,17 +156,20 @@ static int add_row(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, uint64_t version,
                    uint64_t what, uint64_t size_bytes, uint64_t first)
 {
+    bool apart = timeline_has_begun(s) &&
+                 (is_removal(first) || (what & META_OWED_ERASED) != 0);
     sqlite3_stmt *q;
     uint64_t next;
     int rc = 0;
 
-    if (first > version) {
+    if (first > version && !apart) {
         rc = set_next(s, bucket, key, first, BEHIND);
     }
     if (rc != 0) {
         return rc;
     }
-    next = first != 0 && first < version ? BEHIND : s->a->state.clock_ms;
+    next =
+        first != 0 && first < version && !apart ? BEHIND : s->a->state.clock_ms;
     q = meta_db_stmt(s->db, STMT_OWED_PUT);
     bind_row(q, bucket, key, version);
     bind_u64(q, 4, version_number(s, s->owed++));
@@ -154,7 +188,7 @@ static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
     struct owed_row r = {.there = false};
     uint64_t first, next;
     sqlite3_stmt *q;
-    int rc = first_of(s, bucket, key, &first, &next);
+    int rc = first_of(s, bucket, key, 0, &first, &next);
 
     if (rc == 0 && first != 0) {
         rc = read_row(s, bucket, key, version, &r);
@@ -171,7 +205,9 @@ static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
     bind_row(q, bucket, key, version);
     bind_u64(q, 4, version_number(s, s->owed++));
     bind_u64(q, 5, r.what | what);
-    bind_u64(q, 6, r.next);
+    /* With other tags, an enabled rule may cover it. */
+    bind_u64(q, 6, is_parked(r.next) ? s->a->state.clock_ms : r.next);
+    s->a->owed += is_parked(r.next);
     return step_run(s, STMT_OWED_SET, q);
 }
 
@@ -217,6 +253,46 @@ int link_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
     return rc;
 }
 
+/* Returns what is owed of a version of which the remote may have nothing. */
+static unsigned what_of_found(const struct version_row *v)
+{
+    return META_OWED_NEW | META_OWED_WALK |
+           (v->in_history ? META_OWED_OLDER : 0) |
+           ((v->flags & VERSION_IS_UNSENT) != 0
+                ? META_OWED_TAGS | META_OWED_LOCK
+                : 0);
+}
+
+int link_note_changed(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key,
+                      const struct version_row *v, unsigned what)
+{
+    bool unsent = (v->flags & VERSION_IS_UNSENT) != 0;
+
+    return link_note(s, bucket, key, version_number_of(v),
+                     unsent ? what_of_found(v) : what,
+                     unsent ? v->size_bytes : 0);
+}
+
+/* Returns what may keep the replica of the removed version @v, although it did
+ * not keep @v. @r is what was still owed of @v. */
+static uint64_t what_of_locks(const struct step *s, const struct version_row *v,
+                              const struct owed_row *r)
+{
+    bool untold = (r->there && (r->what & META_OWED_LOCK) != 0) ||
+                  (v->flags & VERSION_IS_UNSENT) != 0;
+    uint64_t until_ms;
+    bool bypassed = version_kept(s, v, false, &until_ms) != VERSION_FREE ||
+                    (untold && (v->flags & VERSION_IS_WEAKENED) != 0);
+
+    if (!timeline_has_begun(s)) {
+        return 0;
+    }
+    return (bypassed ? META_OWED_BYPASSED : 0) |
+           (untold && (v->flags & VERSION_HOLD_SAID) != 0 ? META_OWED_LIFTED
+                                                          : 0);
+}
+
 static uint64_t what_of_removal(const struct step *s,
                                 const struct version_row *v)
 {
@@ -245,7 +321,7 @@ static int owe_removal(struct step *s, uint64_t bucket,
     }
     return rc == 0 && is_ordered(s) && !is_lifecycle(s)
                ? owe(s, bucket, key, version | META_OWED_REMOVAL,
-                     what_of_removal(s, v), 0)
+                     what_of_removal(s, v) | what_of_locks(s, v, &r), 0)
                : rc;
 }
 
@@ -460,11 +536,28 @@ static uint64_t queue_of(uint64_t bucket, uint64_t named)
     return META_QUEUE_ID(bucket, (named & META_OWED_SECOND) != 0);
 }
 
-/* The change that was confirmed was not the last: the rest stays owed. */
+/* Sets or clears the flag VERSION_IS_UNSENT of the command's version. */
+static int mark_unsent(struct step *s, uint64_t bucket, bool unsent)
+{
+    struct version_row v;
+    int rc = version_find_number(s, bucket, &s->c->key,
+                                 s->c->version & ~META_OWED_SECOND, &v);
+
+    if (rc != 0 || !v.there || ((v.flags & VERSION_IS_UNSENT) != 0) == unsent) {
+        return rc;
+    }
+    v.flags ^= VERSION_IS_UNSENT;
+    return version_write(s, bucket, &s->c->key, &v, NULL);
+}
+
+/* The change that was confirmed was not the last: the rest stays owed. A walk
+ * may have added its flags after the sender had read the row, so they stay. */
 static int keep_rest(struct step *s, uint64_t bucket, uint64_t version,
                      const struct owed_row *r)
 {
-    const unsigned sent = META_OWED_NEW | META_OWED_WALK;
+    unsigned sent = (r->what & META_OWED_WALK) != 0 && timeline_has_begun(s)
+                        ? 0
+                        : META_OWED_NEW | META_OWED_WALK;
     sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_SET);
 
     bind_row(q, bucket, &s->c->key, version);
@@ -476,34 +569,75 @@ static int keep_rest(struct step *s, uint64_t bucket, uint64_t version,
     return step_run(s, STMT_OWED_SET, q);
 }
 
-int apply_owed_told(struct step *s)
+/* The change is tried again at the time that the command names. */
+static int put_off(struct step *s, uint64_t queue, uint64_t version,
+                   const struct owed_row *r)
 {
     const struct command *c = s->c;
-    uint64_t bucket, version = c->version & ~META_OWED_SECOND;
-    struct owed_row r;
-    sqlite3_stmt *q;
-    int rc = step_bucket(s, &c->bucket, &bucket);
+    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_SET);
+    uint64_t next = is_parked(c->after) && r->number != c->revision
+                        ? s->a->state.clock_ms
+                        : c->after;
+    int rc;
 
+    bind_row(q, queue, &c->key, version);
+    /* While it was sent, something may have been said of an older version. */
+    bind_u64(q, 6, r->next == BEHIND ? BEHIND : next);
+    bind_u64(q, 7, c->number);
+    bind_text(q, 8, c->reason.p, c->reason.len);
+    rc = step_run(s, STMT_OWED_SET, q);
+    return rc == 0 ? pass_turn(s, queue, &c->key, version) : rc;
+}
+
+/* Reads the row that the command names. */
+static int read_told(struct step *s, uint64_t *bucket, uint64_t *queue,
+                     struct owed_row *r)
+{
+    const struct command *c = s->c;
+    int rc = step_bucket(s, &c->bucket, bucket);
+
+    r->there = false;
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    bucket = queue_of(bucket, c->version);
-    rc = read_row(s, bucket, &c->key, version, &r);
+    *queue = queue_of(*bucket, c->version);
+    return read_row(s, *queue, &c->key, c->version & ~META_OWED_SECOND, r);
+}
+
+int apply_owed_told(struct step *s)
+{
+    const struct command *c = s->c;
+    uint64_t bucket, queue, version = c->version & ~META_OWED_SECOND;
+    struct owed_row r;
+    int rc = read_told(s, &bucket, &queue, &r);
+
     if (rc != 0 || !r.there) {
         return rc;
     }
-    if (c->after == 0) {
-        return r.number == c->revision
-                   ? remove_row(s, bucket, &c->key, version, &r)
-                   : keep_rest(s, bucket, version, &r);
+    if (c->after != 0) {
+        return put_off(s, queue, version, &r);
     }
-    q = meta_db_stmt(s->db, STMT_OWED_SET);
-    bind_row(q, bucket, &c->key, version);
-    /* While it was sent, something may have been said of an older version. */
-    bind_u64(q, 6, r.next == BEHIND ? BEHIND : c->after);
-    bind_u64(q, 7, c->number);
-    bind_text(q, 8, c->reason.p, c->reason.len);
-    return step_run(s, STMT_OWED_SET, q);
+    if (r.number != c->revision) {
+        return keep_rest(s, queue, version, &r);
+    }
+    rc = remove_row(s, queue, &c->key, version, &r);
+    return rc == 0 && (r.what & META_OWED_WALK) != 0
+               ? mark_unsent(s, bucket, false)
+               : rc;
+}
+
+int apply_owed_skipped(struct step *s)
+{
+    const struct command *c = s->c;
+    uint64_t bucket, queue;
+    struct owed_row r;
+    int rc = read_told(s, &bucket, &queue, &r);
+
+    if (rc != 0 || !r.there || r.number != c->revision) {
+        return rc;
+    }
+    rc = remove_row(s, queue, &c->key, c->version & ~META_OWED_SECOND, &r);
+    return rc == 0 ? mark_unsent(s, bucket, true) : rc;
 }
 
 /* One version that the walk has met. Unless it is current, it may go only to a
@@ -513,21 +647,19 @@ static int owe_walked(struct step *s, uint64_t bucket,
                       const struct command_item *item)
 {
     struct version_row v;
-    bool older;
     int rc = version_find(s, bucket, &item->key, item->version, &v);
 
     if (rc != 0 || !v.there || v.name != item->version) {
         return rc;
     }
-    older = v.in_history;
-    if ((older && s->c->type != COMMAND_OWED_HISTORY) ||
+    if ((v.in_history && s->c->type == COMMAND_OWED_WALK) ||
+        (s->c->type == COMMAND_OWED_UNSENT &&
+         (v.flags & VERSION_IS_UNSENT) == 0) ||
         (v.flags & VERSION_IS_EXPIRY) != 0) {
         return 0;
     }
     return owe(s, queue_of(bucket, s->c->revision), &item->key,
-               version_number_of(&v),
-               META_OWED_NEW | META_OWED_WALK | (older ? META_OWED_OLDER : 0),
-               v.size_bytes);
+               version_number_of(&v), what_of_found(&v), v.size_bytes);
 }
 
 int apply_owed_walk(struct step *s)

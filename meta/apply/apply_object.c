@@ -10,6 +10,7 @@ int apply_bucket_create(struct step *s)
 {
     static const uint8_t enabled[1] = {META_VERSIONING_ENABLED};
     static const uint8_t no_default[META_LOCK_CONFIG];
+    bool versioned = s->c->locked || s->c->versioned;
     uint64_t id;
     sqlite3_stmt *q;
     int rc = step_bucket(s, &s->c->bucket, &id);
@@ -27,11 +28,13 @@ int apply_bucket_create(struct step *s)
     bind_text(q, 2, s->c->bucket.p, s->c->bucket.len);
     bind_text(q, 3, s->c->owner.p, s->c->owner.len);
     bind_u64(q, 4, s->c->time_ms);
-    bind_u64(q, 5, s->c->locked ? BUCKET_VERSIONED | BUCKET_LOCKED : 0);
+    bind_u64(q, 5,
+             (versioned ? BUCKET_VERSIONED : 0) |
+                 (s->c->locked ? BUCKET_LOCKED : 0));
     s->a->state.buckets++;
     s->a->access_changes++;
     rc = step_run(s, STMT_BUCKET_INSERT, q);
-    if (rc == 0 && s->c->locked) {
+    if (rc == 0 && versioned) {
         rc = version_config_put(s, s->id, META_CONFIG_VERSIONING, enabled,
                                 sizeof enabled);
     }
@@ -170,7 +173,7 @@ static int remove_replica(struct step *s, uint64_t bucket)
     if (rc != 0 || !v.there) {
         return rc == 0 && s->body == 0 ? replica_note_unknown(s, bucket) : rc;
     }
-    version_judge_retained(s, &v, false);
+    version_judge_retained(s, &v, s->c->bypass);
     s->erases = s->c->replica.how == REPLICA_ERASE;
     return s->status == 0 ? version_remove(s, bucket, &s->c->key, &v) : 0;
 }

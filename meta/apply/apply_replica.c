@@ -440,7 +440,7 @@ int replica_find(struct step *s, uint64_t bucket, struct version_row *v)
 
 /* Each removal also forgets two old ones. None is forgotten while the bucket's
  * own link has trouble, because the other site may then be cut off with a
- * request that it will repeat. */
+ * request that it will repeat, or while a parked removal may need its row. */
 static int write_removed(struct step *s, uint64_t bucket, struct replica_row *r)
 {
     uint64_t now_ms = s->a->state.clock_ms;
@@ -492,7 +492,9 @@ int replica_note_removed(struct step *s, uint64_t bucket,
     if (rc == 0 && (v->flags & VERSION_IS_MOVED) != 0 && r.origin != v->name) {
         rc = move_note_gone(s, bucket, key, r.origin, v->modified_ms);
     }
-    if (rc != 0 || r.site != 0) {
+    /* The link may need the stamp, to lift the hold before the removal. */
+    if (rc != 0 || r.site != 0 ||
+        (r.hold_stamp != 0 && timeline_has_begun(s))) {
         return rc == 0 ? write_removed(s, bucket, &r) : rc;
     }
     q = bind_row(s, STMT_REPLICA_REMOVE, bucket, &r);

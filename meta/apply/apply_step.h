@@ -147,6 +147,10 @@ enum version_kept version_kept(const struct step *s,
 /* Status ERR_RETAINED when @v must stay. */
 void version_judge_retained(struct step *s, const struct version_row *v,
                             bool bypass);
+/* Stores the flags and the retention of @v, and @tags unless that is NULL. */
+int version_write(struct step *s, uint64_t bucket,
+                  const struct command_bytes *key, const struct version_row *v,
+                  const struct command_bytes *tags);
 /* Judge what a put, or a delete without a version, would replace. */
 int version_judge_delete(struct step *s, uint64_t bucket,
                          const struct command_bytes *key,
@@ -312,6 +316,10 @@ int due_sweep(struct step *s);
  * is its number, or META_VERSION_NULL. */
 int link_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
               uint64_t version, unsigned what, uint64_t size_bytes);
+/* Like link_note, for a change of the existing version @v. */
+int link_note_changed(struct step *s, uint64_t bucket,
+                      const struct command_bytes *key,
+                      const struct version_row *v, unsigned what);
 /* The version @v was removed. Its changes are no longer owed, but its removal
  * may be. */
 int link_note_removed(struct step *s, uint64_t bucket,
@@ -358,6 +366,19 @@ int replica_note_removed(struct step *s, uint64_t bucket,
 int replica_stamp(struct step *s, uint64_t bucket, struct version_row *v,
                   bool *wins);
 
+/* ---- apply_retention.c: the retention of a version that sites share ---- */
+
+/* Changes @v as the command, an OBJECT_RETAIN of another site, says. Sets
+ * *@changed to false if @v stays as it is. */
+int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
+                    bool *changed);
+/* Changes @v as the command, an OBJECT_RETAIN of a client, says. */
+int retention_set(struct step *s, uint64_t bucket, struct version_row *v);
+/* The version @v was removed. */
+int retention_note_removed(struct step *s, uint64_t bucket,
+                           const struct command_bytes *key,
+                           const struct version_row *v);
+
 /* ---- apply_partition.c ---- */
 
 /* Is there anything in the bucket? */
@@ -393,6 +414,9 @@ int audit_note_change(struct step *s);
 
 /* The command was applied: if it is a change, records its index. */
 void timeline_note(struct step *s);
+/* Returns true once the log shows that no program of a format below 9 applies
+ * it any more. From then on, a command may do what those programs do not. */
+bool timeline_has_begun(const struct step *s);
 
 /* ---- apply_device.c: deliveries ---- */
 

@@ -54,10 +54,14 @@ int apply_timeline_begin(struct step *s)
                : rc;
 }
 
+bool timeline_has_begun(const struct step *s)
+{
+    return s->a->state.timeline != 0;
+}
+
 void timeline_note(struct step *s)
 {
-    /* Before the first timeline, some copies may be kept by older programs. */
-    if (s->status == 0 && s->a->state.timeline != 0 &&
+    if (s->status == 0 && timeline_has_begun(s) &&
         command_is_change((int)s->c->type)) {
         s->a->state.changed = step_entry(s);
         s->a->moves++;

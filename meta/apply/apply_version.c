@@ -507,6 +507,9 @@ int version_remove(struct step *s, uint64_t bucket,
         rc = replica_note_removed(s, bucket, key, v);
     }
     if (rc == 0) {
+        rc = retention_note_removed(s, bucket, key, v);
+    }
+    if (rc == 0) {
         rc = move_note_gone(s, bucket, key, v->name, v->modified_ms);
     }
     return rc == 0 ? event_note_removed(s, bucket, key, name_of(s, v), false)
@@ -593,7 +596,8 @@ int version_retention(struct step *s, uint64_t bucket, uint8_t *lock,
     *retain_ms = s->made.given ? s->made.retain_ms : s->c->retain_ms;
     *governed_ms = 0;
     if (*lock == META_LOCK_NONE && bucket_is(s, BUCKET_LOCKED) &&
-        !s->c->replica.moved) {
+        !s->c->replica.moved &&
+        !(s->c->replica.site != 0 && timeline_has_begun(s))) {
         rc = default_retention(s, bucket, now, lock, retain_ms);
     }
     return rc == 0
@@ -718,39 +722,8 @@ static void judge_retention(struct step *s, const struct version_row *v)
     }
 }
 
-static uint64_t later(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-/* Adds another site's retention to that of @v, so that each mode lasts until
- * the later of its dates. Returns false if that changes nothing. */
-static bool add_retention(const struct command *c, struct version_row *v)
-{
-    uint64_t until[] = {
-        [META_LOCK_GOVERNANCE] = v->flags >> VERSION_GOVERNED_SHIFT,
-        [META_LOCK_COMPLIANCE] = 0};
-    uint64_t governed;
-
-    until[v->lock] = later(until[v->lock], v->retain_ms);
-    if (c->lock == META_LOCK_NONE ||
-        c->retain_ms <= later(until[c->lock], until[META_LOCK_COMPLIANCE])) {
-        return false;
-    }
-    until[c->lock] = c->retain_ms;
-    v->lock = until[META_LOCK_COMPLIANCE] > 0 ? META_LOCK_COMPLIANCE
-                                              : META_LOCK_GOVERNANCE;
-    v->retain_ms = until[v->lock];
-    governed = until[META_LOCK_GOVERNANCE];
-    governed =
-        governed < VERSION_GOVERNED_MAX ? governed : VERSION_GOVERNED_MAX;
-    v->flags &= VERSION_FLAGS;
-    v->flags |=
-        governed > v->retain_ms ? governed << VERSION_GOVERNED_SHIFT : 0;
-    return true;
-}
-
-/* Leaves @v->there false, without a status, if a replica changes nothing. */
+/* Leaves @v->there false, without a status, if a replica's version is missing.
+ */
 static int judge_set(struct step *s, uint64_t *bucket, struct version_row *v)
 {
     const struct command *c = s->c;
@@ -772,21 +745,37 @@ static int judge_set(struct step *s, uint64_t *bucket, struct version_row *v)
             c->version == META_VERSION_CURRENT ? ERR_NO_KEY : ERR_NO_VERSION;
     } else if ((v->flags & VERSION_IS_MARKER) != 0) {
         s->status = ERR_IS_MARKER;
-    } else if (c->type == COMMAND_OBJECT_RETAIN && replica) {
-        v->there = add_retention(c, v);
-    } else if (c->type == COMMAND_OBJECT_RETAIN) {
+    } else if (c->type == COMMAND_OBJECT_RETAIN && !replica) {
         judge_retention(s, v);
     }
     return 0;
 }
 
+int version_write(struct step *s, uint64_t bucket,
+                  const struct command_bytes *key, const struct version_row *v,
+                  const struct command_bytes *tags)
+{
+    enum meta_statement name =
+        v->in_history ? STMT_HISTORY_SET : STMT_VERSION_SET;
+    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+
+    bind_u64(q, 1, bucket);
+    bind_bytes(q, 2, key->p, key->len);
+    bind_u64(q, 3, v->seq);
+    bind_u64(q, 4, v->flags);
+    bind_u64(q, 5, v->lock);
+    bind_u64(q, 6, v->retain_ms);
+    if (tags != NULL) {
+        bind_bytes(q, 7, tags->p, tags->len);
+    }
+    return step_run(s, name, q);
+}
+
 int apply_object_set(struct step *s)
 {
     const struct command *c = s->c;
-    enum meta_statement name;
     struct version_row v;
     uint64_t bucket;
-    sqlite3_stmt *q;
     bool wins = true;
     int rc = judge_set(s, &bucket, &v);
 
@@ -795,6 +784,10 @@ int apply_object_set(struct step *s)
     }
     if (c->type != COMMAND_OBJECT_RETAIN) {
         rc = replica_stamp(s, bucket, &v, &wins);
+    } else if (c->replica.site != 0) {
+        rc = retention_merge(s, bucket, &v, &wins);
+    } else {
+        rc = retention_set(s, bucket, &v);
     }
     if (rc != 0 || !wins) {
         return rc;
@@ -802,32 +795,17 @@ int apply_object_set(struct step *s)
     if (c->type == COMMAND_OBJECT_HOLD) {
         v.flags = (v.flags & ~(uint64_t)VERSION_HELD) | VERSION_HOLD_SAID |
                   (c->hold ? VERSION_HELD : 0);
-    } else if (c->type == COMMAND_OBJECT_RETAIN && c->replica.site == 0) {
-        v.lock = (uint8_t)c->lock;
-        v.retain_ms = c->retain_ms;
-        v.flags &= c->bypass ? VERSION_FLAGS : UINT64_MAX;
-    }
-    name = v.in_history ? STMT_HISTORY_SET : STMT_VERSION_SET;
-    q = meta_db_stmt(s->db, name);
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, c->key.p, c->key.len);
-    bind_u64(q, 3, v.seq);
-    bind_u64(q, 4, v.flags);
-    bind_u64(q, 5, v.lock);
-    bind_u64(q, 6, v.retain_ms);
-    if (c->type == COMMAND_OBJECT_TAGS) {
-        bind_bytes(q, 7, c->tags.p, c->tags.len);
     }
     s->version = name_of(s, &v);
-    rc = step_run(s, name, q);
+    rc = version_write(s, bucket, &c->key, &v,
+                       c->type == COMMAND_OBJECT_TAGS ? &c->tags : NULL);
     if (rc == 0) {
         rc = due_note(s, bucket, &c->key, true);
     }
     if (rc == 0) {
-        rc = link_note(
-            s, bucket, &c->key, version_number_of(&v),
-            c->type == COMMAND_OBJECT_TAGS ? META_OWED_TAGS : META_OWED_LOCK,
-            0);
+        rc = link_note_changed(
+            s, bucket, &c->key, &v,
+            c->type == COMMAND_OBJECT_TAGS ? META_OWED_TAGS : META_OWED_LOCK);
     }
     if (rc == 0 && c->type == COMMAND_OBJECT_TAGS) {
         rc = event_note_set(

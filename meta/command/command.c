@@ -108,6 +108,9 @@ static void add_more(struct buf *out, size_t start,
     if (more->device != 0) {
         put_device(out, more);
     }
+    if (more->versioned) {
+        put_option(out, OPTION_VERSIONED, NULL, 0);
+    }
     if (more->posted) {
         put_option(out, OPTION_POSTED, NULL, 0);
     }

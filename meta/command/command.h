@@ -352,8 +352,9 @@ struct command_more {
     enum meta_lock_mode lock; /* NONE: the bucket's default */
     uint64_t retain_ms;       /* retain until this time */
     bool hold;
-    bool bypass; /* the requester may bypass GOVERNANCE retention */
-    bool locked; /* BUCKET_CREATE: enable Object Lock and versioning */
+    bool bypass;    /* the requester may bypass GOVERNANCE retention */
+    bool locked;    /* BUCKET_CREATE: enable Object Lock and versioning */
+    bool versioned; /* BUCKET_CREATE: enable versioning; needs format 9 */
     /* For OBJECT_PUT, these flags say that the object came from a POST form or
      * from a copy request. The flags select the type of the event
      * notification. */

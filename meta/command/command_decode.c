@@ -159,6 +159,7 @@ static void take_one_item(struct decoder *d, enum command_type type,
             break;
         case COMMAND_OWED_WALK:
         case COMMAND_OWED_HISTORY:
+        case COMMAND_OWED_UNSENT:
             decode_walked(d, out);
             break;
         case COMMAND_ROOT_KEY:
@@ -383,6 +384,9 @@ static void take_option(struct decoder *d, struct command *c, unsigned option)
             break;
         case OPTION_LOCKED:
             c->locked = sized(d, &value, 0);
+            break;
+        case OPTION_VERSIONED:
+            c->versioned = sized(d, &value, 0);
             break;
         case OPTION_DEVICE:
             take_device(d, c, &value);

@@ -77,7 +77,7 @@ struct command {
     struct command_bytes tags; /* NULL: not given */
     enum meta_lock_mode lock;
     uint64_t retain_ms;
-    bool hold, bypass, locked, posted, copied;
+    bool hold, bypass, locked, versioned, posted, copied;
     uint64_t run_hi, run_lo; /* BODY_RECODE */
     uint64_t device, sequence, floor, mark;
     struct command_replica replica;

@@ -26,6 +26,7 @@ enum option {
     OPTION_LOCKED,
     OPTION_DEVICE, /* u64 device, u64 sequence, u64 floor */
     OPTION_END,
+    OPTION_VERSIONED, /* empty */
     OPTION_POSTED = 20,
     OPTION_COPIED,
     OPTION_MARK,        /* u64 */

@@ -26,10 +26,9 @@ void command_remote_remove(struct buf *out, const char *name)
     put_text(out, name);
 }
 
-void command_owed_told(struct buf *out, const char *bucket,
-                       const struct command_owed *o)
+static void put_told(struct buf *out, const char *bucket,
+                     const struct command_owed *o)
 {
-    command_put_head(out, COMMAND_OWED_TOLD);
     put_text(out, bucket);
     put_text(out, o->key);
     put_u64(out, o->version);
@@ -39,13 +38,26 @@ void command_owed_told(struct buf *out, const char *bucket,
     put_text(out, o->trouble);
 }
 
-void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
-                       const char *reached, bool end, bool history,
-                       const struct command_walked *items, size_t count,
-                       uint64_t time_ms)
+void command_owed_told(struct buf *out, const char *bucket,
+                       const struct command_owed *o)
+{
+    command_put_head(out, COMMAND_OWED_TOLD);
+    put_told(out, bucket, o);
+}
+
+void command_owed_skipped(struct buf *out, const char *bucket,
+                          const struct command_owed *o)
+{
+    command_put_head(out, COMMAND_OWED_SKIPPED);
+    put_told(out, bucket, o);
+}
+
+static void put_walk(struct buf *out, const char *bucket, uint64_t id,
+                     const char *reached, bool end,
+                     const struct command_walked *items, size_t count,
+                     uint64_t time_ms)
 {
     CHECK(count <= META_DELETE_MAX);
-    command_put_head(out, history ? COMMAND_OWED_HISTORY : COMMAND_OWED_WALK);
     put_text(out, bucket);
     put_u64(out, id);
     put_text(out, reached);
@@ -56,6 +68,24 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
         put_text(out, items[i].key);
         put_u64(out, items[i].version);
     }
+}
+
+void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
+                       const char *reached, bool end, bool history,
+                       const struct command_walked *items, size_t count,
+                       uint64_t time_ms)
+{
+    command_put_head(out, history ? COMMAND_OWED_HISTORY : COMMAND_OWED_WALK);
+    put_walk(out, bucket, id, reached, end, items, count, time_ms);
+}
+
+void command_owed_unsent(struct buf *out, const char *bucket, uint64_t id,
+                         const char *reached, bool end,
+                         const struct command_walked *items, size_t count,
+                         uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_OWED_UNSENT);
+    put_walk(out, bucket, id, reached, end, items, count, time_ms);
 }
 
 void command_bucket_share(struct buf *out, const char *bucket, uint64_t site)
@@ -122,7 +152,7 @@ void decode_link(struct decoder *d, struct command *c)
         return;
     }
     c->bucket = decode_text(d, "bucket", 1, META_BUCKET_MAX, false);
-    if (c->type == COMMAND_OWED_TOLD) {
+    if (c->type == COMMAND_OWED_TOLD || c->type == COMMAND_OWED_SKIPPED) {
         decode_told(d, c);
     } else if (c->type == COMMAND_BUCKET_SHARE) {
         decode_share(d, c);
@@ -219,6 +249,9 @@ uint64_t command_replica_key(const void *key, size_t len)
 
 #define NAME_AT 9                   /* behind the time and its own length */
 #define ORDERED ((uint64_t)1 << 63) /* in the time */
+#define EDITION_SHIFT 48            /* in the time, too */
+#define EDITION_MAX 0x7fffu
+#define SINCE (((uint64_t)1 << EDITION_SHIFT) - 1)
 
 void command_link_begin(struct buf *out, const char *remote)
 {
@@ -250,10 +283,23 @@ size_t command_link_remote(const void *value, size_t len,
 
 uint64_t command_link_since(const void *value)
 {
-    return load_u64(value) & ~ORDERED;
+    return load_u64(value) & SINCE;
 }
 
 void command_link_set_since(void *value, uint64_t since_ms)
 {
-    store_u64(value, since_ms | (load_u64(value) & ORDERED));
+    store_u64(value, since_ms | (load_u64(value) & ~SINCE));
+}
+
+unsigned command_link_edition(const void *value)
+{
+    return (unsigned)(load_u64(value) >> EDITION_SHIFT) & EDITION_MAX;
+}
+
+void command_link_succeed(void *value, const void *before)
+{
+    uint64_t edition = command_link_edition(before) % EDITION_MAX + 1;
+
+    store_u64(value,
+              (load_u64(value) & (ORDERED | SINCE)) | edition << EDITION_SHIFT);
 }

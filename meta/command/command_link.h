@@ -21,8 +21,9 @@
  * - OBJECT_DELETE inserts a delete marker in the same way, or removes the
  *   version. After a removal, the answer's @body is 1 if the version was known.
  * - OBJECT_TAGS and OBJECT_HOLD take effect only if their timestamp is later
- *   than that of the last change. OBJECT_RETAIN takes effect only if it makes
- *   the retention stricter. All three succeed even if the version is missing.
+ *   than that of the last change. OBJECT_RETAIN makes the retention stricter,
+ *   or passes on a bypass of governance mode (meta/apply/apply_retention.c).
+ *   All three succeed even if the version is missing.
  *
  * If the struct command_replica has an S3 version id, the version gets that id,
  * unless another version of the key already has that id.
@@ -55,6 +56,9 @@ struct buf;
 /* Commands may carry a struct command_replica only if the cluster's data format
  * (format.h) is at least this number. */
 #define META_FORMAT_REPLICAS 7
+/* The format that brings parked and skipped changes, replicated bypasses of
+ * governance mode, and buckets that are created with versioning. */
+#define META_FORMAT_BACKLOG 9
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
 #define META_REMOTE_URL_MAX 1024
@@ -90,6 +94,11 @@ enum meta_owed_what {
      * existing objects queued it. This flag is used only together with
      * META_OWED_WALK. */
     META_OWED_OLDER = 64,
+    /* Only for a removal: the remote may need a bypass of governance mode. */
+    META_OWED_BYPASSED = 2,
+    /* Only for a removal: the remote has not yet heard that the version's legal
+     * hold was lifted. */
+    META_OWED_LIFTED = 4,
 };
 /* The removal of a version gets its own row in the replication queue, with this
  * bit set in the row's version number. The removal therefore sorts after the
@@ -100,6 +109,12 @@ enum meta_owed_what {
  * also holds that version's modification time. The time shares one integer with
  * the META_OWED_* flags, and is shifted left by this many bits. */
 #define META_OWED_TIME_SHIFT 8
+
+/* A change that only a disabled rule covers is *parked*: its time of the next
+ * attempt is this number plus a digest of the rules. It stays owed, and is
+ * looked at again when the rules or the version change. */
+#define META_OWED_PARKED ((uint64_t)1 << 62)
+#define META_OWED_PARKED_BY(digest) (META_OWED_PARKED + 1 + ((digest) >> 3))
 
 enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
 /* Gives the id of one of a bucket's replication queues, as stored in the tables
@@ -123,6 +138,12 @@ enum command_replica_how {
 #define REPLICA_STAMP_SHIFT 16
 #define REPLICA_TIME_MAX (INT64_MAX >> 17)
 #define REPLICA_STAMP_MAX (INT64_MAX >> 1)
+/* A retention's stamp is that of the last time that it was weakened, or this.
+ */
+#define REPLICA_NEVER_WEAKENED 1
+/* The date that stands for no retention. A site of release 0.2.0 takes it for
+ * one that has ended. */
+#define REPLICA_NOT_RETAINED 1
 
 /* Returns the hash of an object key. The table "replica" stores this hash
  * instead of the key, because the table must not keep the names of erased
@@ -171,6 +192,11 @@ struct command_owed {
 };
 void command_owed_told(struct buf *out, const char *bucket,
                        const struct command_owed *o);
+/* Takes a change out of the queue that was not sent, and marks its version as
+ * *unsent*. Such a version is queued as a whole at its next change, or by the
+ * next walk. Does nothing if the row has a different number by now. */
+void command_owed_skipped(struct buf *out, const char *bucket,
+                          const struct command_owed *o);
 
 /* command_owed_walk queues versions that existed before replication was set up.
  * The caller finds them with a scan of the bucket (a "walk"), and describes
@@ -195,6 +221,11 @@ void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
                        const char *reached, bool end, bool history,
                        const struct command_walked *items, size_t count,
                        uint64_t time_ms);
+/* Like command_owed_walk with @history, but queues only unsent versions. */
+void command_owed_unsent(struct buf *out, const char *bucket, uint64_t id,
+                         const char *reached, bool end,
+                         const struct command_walked *items, size_t count,
+                         uint64_t time_ms);
 
 /* After this command, each new version in the bucket gets an id that is unique
  * across sites (version_name_shared). The command cannot be undone while the
@@ -218,5 +249,11 @@ size_t command_link_remote(const void *value, size_t len,
                            struct command_bytes *remote);
 uint64_t command_link_since(const void *value);
 void command_link_set_since(void *value, uint64_t since_ms);
+/* Returns 0 if @value has the first rules of its link. Later rules have a
+ * number that differs from that of the rules before. */
+unsigned command_link_edition(const void *value);
+/* Marks @value as the successor of the rules @before. This needs
+ * META_FORMAT_BACKLOG. */
+void command_link_succeed(void *value, const void *before);
 
 #endif

@@ -99,6 +99,8 @@
     X(OWED_WALK, 103, 5, link, owed_walk)                     \
     X(BUCKET_SHARE, 104, 8, link, bucket_share)               \
     X(OWED_HISTORY, 105, 8, link, owed_walk)                  \
+    X(OWED_SKIPPED, 190, 9, link, owed_skipped)               \
+    X(OWED_UNSENT, 191, 9, link, owed_walk)                   \
     X(OWED_AGAIN, 195, 9, mend, owed_again)                   \
     X(REPLICA_MARK, 196, 9, mend, replica_mark)               \
     X(SITE_ITEMS, 106, 8, site, site_items)                   \

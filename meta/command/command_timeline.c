@@ -48,6 +48,7 @@ bool command_is_change(int type)
         case COMMAND_EVENT_SET_ASIDE:
         case COMMAND_EVENT_REQUEUE:
         case COMMAND_OWED_TOLD:
+        case COMMAND_OWED_SKIPPED:
         case COMMAND_USAGE_COUNT:
         case COMMAND_ALLOWANCE_LOWER:
         case COMMAND_ALLOWANCE_SET:

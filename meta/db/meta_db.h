@@ -419,6 +419,10 @@ enum {
     VERSION_IS_STAMPED = 32, /* made here, with a row in the table replica */
     VERSION_IS_EXPIRY = 64, /* a lifecycle rule's marker, with BUCKET_ORDERED */
     VERSION_IS_MOVED = 128, /* with VERSION_IS_REPLICA: it was moved in */
+    VERSION_IS_UNSENT = 256, /* its link has skipped it: apply_link.c */
+    /* It has a row in the table retention_stamp: apply_retention.c. */
+    VERSION_RETENTION_STAMPED = 512,
+    VERSION_IS_WEAKENED = 1024, /* that row records a bypass */
 };
 /* The higher bits hold the time in ms until which governance mode retains the
  * version, in addition to its lock. */

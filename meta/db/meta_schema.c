@@ -485,6 +485,13 @@ static const char *const secrets =
     "CREATE TABLE secrets ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), entry INTEGER NOT NULL) STRICT;";
 
+/* Format 13. meta/apply/apply_retention.c. */
+static const char *const retention_stamps =
+    "CREATE TABLE retention_stamp ("
+    " bucket INTEGER NOT NULL, key INTEGER NOT NULL, version INTEGER NOT NULL,"
+    " weakened INTEGER NOT NULL, changed INTEGER NOT NULL,"
+    " PRIMARY KEY (bucket, key, version)) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -499,8 +506,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines, &backups, &purges, &account_terms, &tasks, &refused,
-     &secrets}};
+    {&timelines, &backups, &purges, &account_terms, &tasks, &refused, &secrets,
+     &retention_stamps}};
 
 const char *meta_sql_step(int format, int n)
 {

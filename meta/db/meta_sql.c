@@ -760,9 +760,8 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT number, what, size, next, trouble FROM owed"
         " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
     [STMT_OWED_FIRST] =
-        "SELECT version, next FROM owed"
-        " WHERE bucket = ?1 AND key = ?2"
-        " ORDER BY version LIMIT 1",
+        "SELECT version, next FROM owed WHERE bucket = ?1 AND key = ?2"
+        " AND version > ?3 ORDER BY version LIMIT 1",
     [STMT_OWED_PUT] =
         "INSERT INTO owed VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, 0, '')",
     [STMT_OWED_SET] =
@@ -798,6 +797,8 @@ const char *const meta_sql[STMT_COUNT] = {
         " WHERE bucket = ?1 AND removed > 0 AND removed < ?2"
         " AND NOT EXISTS (SELECT 1 FROM owed INDEXED BY owed_failed"
         " WHERE bucket IN (?1, ?1 + (1 << 62)) AND trouble <> '')"
+        " AND NOT EXISTS (SELECT 1 FROM owed WHERE bucket = ?1"
+        " AND next BETWEEN 1 << 62 AND 9223372036854775806)" /* parked */
         " ORDER BY removed, key, modified, site, origin LIMIT 2)",
     [STMT_REPLICA_CLEAR] = "DELETE FROM replica WHERE bucket = ?1",
     /* The second condition is version_name_shared. */

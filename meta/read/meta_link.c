@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -237,6 +238,43 @@ int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
     return rc;
 }
 
+int meta_owed_parked(struct meta *one, uint64_t id, uint64_t parked, size_t max,
+                     struct meta_owed **out, size_t *count, struct err *err)
+{
+    struct meta_db *db;
+    struct query q;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* Two ranges, so that the rows between them are not read. */
+    q = query_open(
+        db, err,
+        "SELECT key, version, number, what, size, since, fails FROM owed"
+        " INDEXED BY owed_by_next"
+        " WHERE bucket = ?1 AND next >= 1 << 62 AND next < ?2 UNION ALL"
+        " SELECT key, version, number, what, size, since, fails FROM owed"
+        " INDEXED BY owed_by_next"
+        " WHERE bucket = ?1 AND next > ?2 AND next < 9223372036854775807");
+    bind_u64(q.row, 1, id);
+    bind_u64(q.row, 2, parked);
+    *out = mem_calloc(max, sizeof **out);
+    for (*count = 0; *count < max && query_next(&q); (*count)++) {
+        owed_row(q.row, &(*out)[*count]);
+    }
+    rc = query_close(&q);
+    meta_read_end(one, db);
+    if (rc != 0) {
+        while (*count > 0) {
+            owed_drop(&(*out)[--*count]);
+        }
+        free(*out);
+        *out = NULL;
+    }
+    return rc;
+}
+
 static enum meta_owed_state state_on(struct meta_db *db, const char *bucket,
                                      const char *key, uint64_t version,
                                      uint64_t *walked)
@@ -318,7 +356,112 @@ int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
     return rc;
 }
 
+static int partition_owes_versions(struct meta *one, const char *bucket,
+                                   uint64_t time_ms, uint64_t walk, bool *owes,
+                                   struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        /* 1 and 8 are META_OWED_NEW and META_OWED_WALK. */
+        struct query q = query_open(
+            db, err,
+            "SELECT 1 FROM link WHERE bucket IN (?1, ?1 + (1 << 62))"
+            " AND ?3 <> 0 AND (bucket = ?1 OR walk <> 0)"
+            " AND (walk <> ?3 OR NOT walked) UNION ALL"
+            " SELECT 1 FROM owed WHERE bucket IN (?1, ?1 + (1 << 62))"
+            " AND what & 1 AND (since <= ?2 OR what & 8)");
+        bind_u64(q.row, 1, id);
+        bind_u64(q.row, 2, time_ms);
+        bind_u64(q.row, 3, walk);
+        *owes = query_next(&q);
+        rc = query_close(&q);
+    }
+    meta_read_end(one, db);
+    return rc;
+}
+
+int meta_owes_versions(struct meta *m, const char *bucket, uint64_t time_ms,
+                       uint64_t walk, bool *owes, struct err *err)
+{
+    int rc = 0;
+
+    *owes = false;
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0 && !*owes; i++) {
+        rc = partition_owes_versions(meta_partition(m, i), bucket, time_ms,
+                                     walk, owes, err);
+    }
+    return rc;
+}
+
+/* It reads from the newest back, so a replica that did not wait costs a row. */
+int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
+                        uint64_t time_ms, uint64_t **out, size_t *count,
+                        struct err *err)
+{
+    struct meta_db *db;
+    struct query q;
+    int rc;
+
+    *out = NULL;
+    *count = 0;
+    m = meta_first(m);
+    rc = meta_read_begin(m, &db, err);
+    if (rc != 0) {
+        return rc;
+    }
+    q = query_open(db, err,
+                   "SELECT id, created, bucket = ?1 AND (length(key) = 0"
+                   " OR key = substr(?2, 1, length(key)))"
+                   " FROM erasure ORDER BY id DESC");
+    bind_text(q.row, 1, bucket, strlen(bucket));
+    bind_bytes(q.row, 2, key, strlen(key));
+    while (query_next(&q) && column_u64(q.row, 1) >= time_ms) {
+        if (column_u64(q.row, 2) != 0) {
+            *out = mem_realloc(*out, (*count + 1) * sizeof **out);
+            (*out)[(*count)++] = column_u64(q.row, 0);
+        }
+    }
+    rc = query_close(&q);
+    meta_read_end(m, db);
+    return rc;
+}
+
 /* ---- replicas ---- */
+
+int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
+                         uint64_t version, uint64_t *out, struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc;
+
+    m = meta_at_key(m, bucket, key);
+    rc = meta_read_begin(m, &db, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        struct query q =
+            query_open(db, err,
+                       "SELECT weakened FROM retention_stamp"
+                       " WHERE bucket = ?1 AND key = ?2 AND version = ?3");
+        bind_u64(q.row, 1, id);
+        bind_u64(q.row, 2, command_replica_key(key, strlen(key)));
+        bind_u64(q.row, 3, version);
+        *out = query_next(&q) ? column_u64(q.row, 0) : REPLICA_NEVER_WEAKENED;
+        rc = query_close(&q);
+    }
+    meta_read_end(m, db);
+    return rc;
+}
 
 /* Runs REPLICA_GET or REPLICA_OF; @by has the parameters from the third on. */
 static int read_replica(struct meta *m, const char *bucket, const char *key,

@@ -81,10 +81,16 @@ struct meta_owed {
     uint32_t fails;
 };
 /* Lists up to @max changes that are ready to be replicated at @now_ms, oldest
- * first and at most one per key. They come from the queue @id (META_QUEUE_ID)
- * of the partition @one. The caller frees each key and the array. */
+ * first and, but for removals, at most one per key. They come from the queue
+ * @id (META_QUEUE_ID) of the partition @one. The caller frees each key and the
+ * array. */
 int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
               struct meta_owed **out, size_t *count, struct err *err);
+
+/* Like meta_owed, but lists the changes that other rules have parked than those
+ * for which @parked stands (META_OWED_PARKED_BY). */
+int meta_owed_parked(struct meta *one, uint64_t id, uint64_t parked, size_t max,
+                     struct meta_owed **out, size_t *count, struct err *err);
 
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
 /* Returns the replication state of the version with the number @version. The
@@ -103,6 +109,22 @@ enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
  * remote store that the bucket is replicated to. */
 int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
                       struct err *err);
+
+/* Sets *@owes to whether @bucket may have yet to send a version that it had at
+ * @time_ms. @walk is the id of the walk that its rules need, or 0. */
+int meta_owes_versions(struct meta *m, const char *bucket, uint64_t time_ms,
+                       uint64_t walk, bool *owes, struct err *err);
+
+/* Lists the ids of the erasures in @bucket that were requested at @time_ms or
+ * later, and that may select a version of @key. Free the array with free(). */
+int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
+                        uint64_t time_ms, uint64_t **out, size_t *count,
+                        struct err *err);
+
+/* Gets the stamp of the last bypass that weakened the retention of the version
+ * with the number @version, or REPLICA_NEVER_WEAKENED. */
+int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
+                         uint64_t version, uint64_t *out, struct err *err);
 
 /* Identifies a version across all sites that replicate to each other (struct
  * command_replica). @site is the site that created the version, and @origin is

@@ -334,6 +334,7 @@ static const char *const dumps[] = {
     "SELECT 'link', * FROM link ORDER BY bucket",
     "SELECT 'owed', * FROM owed ORDER BY bucket, key, version",
     "SELECT 'replica', * FROM replica ORDER BY 2, 3, 4, 5, 6",
+    "SELECT 'retention_stamp', * FROM retention_stamp ORDER BY 2, 3, 4",
     "SELECT 'usage', * FROM usage ORDER BY bucket",
     "SELECT 'usage_reached', * FROM usage_reached",
     "SELECT 'limits', * FROM limits ORDER BY subject",
@@ -616,10 +617,10 @@ static const struct {
      " UNION SELECT bucket, 0, 0 FROM owed WHERE bucket NOT IN"
      " (SELECT bucket FROM link)"},
     {"wrong replication schedule for a key (only its oldest waiting change "
-     "should be scheduled):",
+     "and removals should be scheduled):",
      "SELECT bucket, key FROM owed GROUP BY bucket, key"
-     " HAVING count(*) FILTER (WHERE next < 9223372036854775807) <> 1"
-     " OR min(version) <>"
+     " HAVING count(*) FILTER (WHERE next < 9223372036854775807"
+     " AND version < 1 << 62) > 1 OR min(version) IS NOT"
      " min(version) FILTER (WHERE next < 9223372036854775807)"},
     {"a small object's manifest disagrees with the list of objects in its "
      "shared chunk:",

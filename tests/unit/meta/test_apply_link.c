@@ -17,6 +17,7 @@
 #include <cmocka.h>
 
 #include "meta/command/command_link.h"
+#include "meta/command/command_timeline.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
 
@@ -411,6 +412,92 @@ static void it_waits_for_all_servers_to_know_it(void **state)
     assert_int_equal(format_of_command(COMMAND_OWED_TOLD), 5);
 }
 
+/* ---- what programs of format 8 do not do ---- */
+
+static void upgrade(struct base *b)
+{
+    command_timeline_begin(&b->command, 7, 1);
+    assert_int_equal(go(b), 0);
+}
+
+static void removals_wait_for_each_other_only_until_the_upgrade(void **state)
+{
+    (void)state;
+    for (int upgraded = 0; upgraded <= 1; upgraded++) {
+        uint64_t versions[3];
+        struct command_owed o;
+        struct base b;
+        char key[32];
+        begin(&b);
+        if (upgraded) {
+            upgrade(&b);
+        }
+        for (int i = 0; i < 3; i++) {
+            versions[i] = put(&b, "k");
+        }
+        assert_int_equal(drop(&b, "k", versions[0]), 0);
+        assert_int_equal(drop(&b, "k", versions[1]), 0);
+        assert_int_equal(number(&b, READY), 1);
+        o = next_of(&b, key);
+        assert_int_equal(o.version, versions[2]);
+        assert_int_equal(told(&b, &o), 0);
+        o = next_of(&b, key);
+        o.again_ms = 5000;
+        assert_int_equal(told(&b, &o), 0);
+        assert_int_equal(number(&b, READY), 1 + upgraded);
+        base_close(&b);
+    }
+}
+
+static void a_change_that_came_meanwhile_is_not_parked_or_skipped(void **state)
+{
+    struct command_owed o;
+    struct base b;
+    char key[32];
+
+    (void)state;
+    begin(&b);
+    upgrade(&b);
+    put(&b, "k");
+    o = next_of(&b, key);
+    assert_int_equal(set_tags(&b, "k", o.version), 0);
+    command_owed_skipped(&b.command, "b", &o);
+    assert_int_equal(go(&b), 0);
+    o.again_ms = META_OWED_PARKED_BY(UINT64_MAX);
+    assert_int_equal(told(&b, &o), 0);
+    o = next_of(&b, key);
+    assert_int_not_equal(o.version, 0);
+
+    o.again_ms = META_OWED_PARKED_BY(0);
+    assert_int_equal(told(&b, &o), 0);
+    assert_int_equal(next_of(&b, key).version, 0);
+    assert_int_equal(set_tags(&b, "k", o.version), 0);
+    assert_int_equal(next_of(&b, key).version, o.version);
+    base_close(&b);
+}
+
+static void a_confirmation_does_not_answer_a_later_walk(void **state)
+{
+    struct command_walked item = {.key = "k"};
+    struct command_owed o;
+    struct base b;
+    char key[32];
+
+    (void)state;
+    begin(&b);
+    upgrade(&b);
+    item.version = put(&b, "k");
+    o = next_of(&b, key);
+    assert_int_equal(told(&b, &o), 0);
+    assert_int_equal(set_tags(&b, "k", item.version), 0);
+    o = next_of(&b, key);
+    command_owed_walk(&b.command, "b", 5, "k", true, true, &item, 1, 4);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(told(&b, &o), 0);
+    assert_int_equal(number(&b, "SELECT what & 1 FROM owed"), META_OWED_NEW);
+    base_close(&b);
+}
+
 /* ---- by seeds ---- */
 
 #define KEYS 4
@@ -496,6 +583,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_owed_until_it_is_confirmed),
         cmocka_unit_test(each_queue_is_confirmed_by_itself),
+        cmocka_unit_test(removals_wait_for_each_other_only_until_the_upgrade),
+        cmocka_unit_test(a_change_that_came_meanwhile_is_not_parked_or_skipped),
+        cmocka_unit_test(a_confirmation_does_not_answer_a_later_walk),
         cmocka_unit_test(of_a_key_the_oldest_change_goes_first),
         cmocka_unit_test(what_changes_while_it_is_sent_stays_owed),
         cmocka_unit_test(what_is_sent_may_get_behind_an_older_version),

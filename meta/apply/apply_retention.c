@@ -1,0 +1,187 @@
+/* The retention of a version that several sites share.
+ *
+ * Sites merge their retentions, so that each mode lasts until the latest date
+ * that any site has set. Only a bypass of governance mode can weaken one. The
+ * bypass gets a stamp, which travels with every later retention of the version:
+ *
+ * - A higher stamp than this site's replaces the governance retention, unless a
+ *   client has changed the retention here after that bypass.
+ * - Under a lower stamp, a governance retention is ignored. The sender had not
+ *   heard of the bypass, and will answer it by the first rule.
+ *
+ * No stamp weakens a compliance retention.
+ */
+#include "meta/apply/apply_step.h"
+#include "meta/db/query.h"
+
+/* A row of the table retention_stamp. */
+struct stamps {
+    uint64_t weakened; /* the last bypass, or REPLICA_NEVER_WEAKENED */
+    uint64_t changed;  /* the last change by a client of this site, or 0 */
+};
+
+static struct query query_of(struct step *s, const char *sql, uint64_t bucket,
+                             const struct command_bytes *key,
+                             const struct version_row *v)
+{
+    struct query q = query_open(s->db, s->err, sql);
+
+    bind_u64(q.row, 1, bucket);
+    bind_u64(q.row, 2, command_replica_key(key->p, key->len));
+    bind_u64(q.row, 3, version_number_of(v));
+    return q;
+}
+
+static int read_stamps(struct step *s, uint64_t bucket,
+                       const struct version_row *v, struct stamps *out)
+{
+    struct query q;
+
+    *out = (struct stamps){.weakened = REPLICA_NEVER_WEAKENED};
+    if ((v->flags & VERSION_RETENTION_STAMPED) == 0) {
+        return 0;
+    }
+    q = query_of(s,
+                 "SELECT weakened, changed FROM retention_stamp"
+                 " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
+                 bucket, &s->c->key, v);
+    if (query_next(&q)) {
+        *out = (struct stamps){column_u64(q.row, 0), column_u64(q.row, 1)};
+    }
+    return query_close(&q);
+}
+
+static int write_stamps(struct step *s, uint64_t bucket, struct version_row *v,
+                        const struct stamps *stamps)
+{
+    struct query q = query_of(
+        s, "INSERT OR REPLACE INTO retention_stamp VALUES (?1, ?2, ?3, ?4, ?5)",
+        bucket, &s->c->key, v);
+
+    v->flags |= VERSION_RETENTION_STAMPED;
+    v->flags |=
+        stamps->weakened != REPLICA_NEVER_WEAKENED ? VERSION_IS_WEAKENED : 0;
+    bind_u64(q.row, 4, stamps->weakened);
+    bind_u64(q.row, 5, stamps->changed);
+    return query_run(&q);
+}
+
+int retention_note_removed(struct step *s, uint64_t bucket,
+                           const struct command_bytes *key,
+                           const struct version_row *v)
+{
+    struct query q;
+
+    if ((v->flags & VERSION_RETENTION_STAMPED) == 0) {
+        return 0;
+    }
+    q = query_of(s,
+                 "DELETE FROM retention_stamp"
+                 " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
+                 bucket, key, v);
+    return query_run(&q);
+}
+
+/* ---- a change by another site ---- */
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* Adds another site's retention to that of @v, so that each mode lasts until
+ * the later of its dates. Returns false if that changes nothing. */
+static bool add_retention(const struct command *c, struct version_row *v)
+{
+    uint64_t until[] = {
+        [META_LOCK_GOVERNANCE] = v->flags >> VERSION_GOVERNED_SHIFT,
+        [META_LOCK_COMPLIANCE] = 0};
+    uint64_t governed;
+
+    until[v->lock] = later(until[v->lock], v->retain_ms);
+    if (c->lock == META_LOCK_NONE ||
+        c->retain_ms <= later(until[c->lock], until[META_LOCK_COMPLIANCE])) {
+        return false;
+    }
+    until[c->lock] = c->retain_ms;
+    v->lock = until[META_LOCK_COMPLIANCE] > 0 ? META_LOCK_COMPLIANCE
+                                              : META_LOCK_GOVERNANCE;
+    v->retain_ms = until[v->lock];
+    governed = until[META_LOCK_GOVERNANCE];
+    governed =
+        governed < VERSION_GOVERNED_MAX ? governed : VERSION_GOVERNED_MAX;
+    v->flags &= VERSION_FLAGS;
+    v->flags |=
+        governed > v->retain_ms ? governed << VERSION_GOVERNED_SHIFT : 0;
+    return true;
+}
+
+static void drop_lock(struct version_row *v)
+{
+    v->lock = META_LOCK_NONE;
+    v->retain_ms = 0;
+}
+
+int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
+                    bool *changed)
+{
+    const struct command *c = s->c;
+    uint64_t stamp = c->replica.stamp; /* 0 from a site of release 0.2.0 */
+    struct stamps own;
+    bool newer;
+    int rc;
+
+    if (stamp == 0 || !timeline_has_begun(s)) {
+        *changed = add_retention(c, v);
+        return 0;
+    }
+    rc = read_stamps(s, bucket, v, &own);
+    newer = stamp > own.weakened;
+    if (newer && stamp > own.changed) {
+        v->flags &= VERSION_FLAGS;
+        if (v->lock == META_LOCK_GOVERNANCE) {
+            drop_lock(v);
+        }
+    }
+    /* An ended compliance retention must not hide a new governance one. */
+    if (v->retain_ms <= s->a->state.clock_ms &&
+        c->retain_ms > s->a->state.clock_ms) {
+        drop_lock(v);
+    }
+    *changed = c->retain_ms != REPLICA_NOT_RETAINED &&
+               (stamp >= own.weakened || c->lock == META_LOCK_COMPLIANCE) &&
+               add_retention(c, v);
+    if (rc != 0 || !newer) {
+        return rc;
+    }
+    *changed = true;
+    own.weakened = stamp;
+    return write_stamps(s, bucket, v, &own);
+}
+
+/* ---- a change by a client ---- */
+
+int retention_set(struct step *s, uint64_t bucket, struct version_row *v)
+{
+    const struct command *c = s->c;
+    uint64_t until_ms = later(v->retain_ms, v->flags >> VERSION_GOVERNED_SHIFT);
+    bool weakens =
+        c->bypass && until_ms > later(s->a->state.clock_ms, c->retain_ms);
+    struct stamps own;
+    uint64_t last_ms;
+    int rc;
+
+    v->lock = (uint8_t)c->lock;
+    v->retain_ms = c->retain_ms;
+    v->flags &= c->bypass ? VERSION_FLAGS : UINT64_MAX;
+    if (!timeline_has_begun(s) || ((s->bucket_flags & BUCKET_ORDERED) == 0 &&
+                                   (v->flags & VERSION_IS_REPLICA) == 0)) {
+        return 0;
+    }
+    rc = read_stamps(s, bucket, v, &own);
+    last_ms = later(own.weakened, own.changed) >> REPLICA_STAMP_SHIFT;
+    own.changed = (later(c->time_ms, last_ms + 1) & REPLICA_TIME_MAX)
+                  << REPLICA_STAMP_SHIFT;
+    own.weakened = weakens ? own.changed : own.weakened;
+    return rc == 0 ? write_stamps(s, bucket, v, &own) : rc;
+}
