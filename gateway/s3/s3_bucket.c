@@ -26,6 +26,7 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define UPLOADS_AT_ONCE 1000
@@ -214,20 +215,38 @@ static int grant_wish(struct request *r, const struct wish *w, struct err *err)
     return rc;
 }
 
-static void create(struct request *r, const struct wish *w)
+/* In a site group the bucket is versioned and linked before its first write. If
+ * linking fails, the job "sites" does it. */
+static int propose_bucket(struct request *r, const struct wish *w,
+                          struct err *err)
 {
     struct command_more more = {.locked = w->locked};
-    struct err err = {{0}};
+    struct site_state group = {.sites = NULL};
     const char *name = s3_owner_name(r);
     char *owner = mem_strndup(name, owner_account_len(name));
-    int rc;
+    int rc = site_state_read(r->store, false, &group, err);
 
+    more.versioned = site_versions_new_buckets(r->store, &group);
     command_bucket_create(&r->command, r->bucket, owner, r->time_ms);
-    free(owner);
-    if (more.locked) {
+    if (more.locked || more.versioned) {
         command_add_more(&r->command, 0, &more);
     }
-    rc = request_propose_wait(r, NULL, &err);
+    if (rc == 0) {
+        rc = request_propose_wait(r, NULL, err);
+    }
+    if (rc == 0 && group.next != NULL) {
+        site_link(r->store, r->bucket, &group, &(struct err){{0}});
+    }
+    site_state_free(&group);
+    free(owner);
+    return rc;
+}
+
+static void create(struct request *r, const struct wish *w)
+{
+    struct err err = {{0}};
+    int rc = propose_bucket(r, w, &err);
+
     if (rc == ERR_BUCKET_EXISTS && !owns_target(r)) {
         reply_error(r, S3_BucketAlreadyExists, NULL);
         return;

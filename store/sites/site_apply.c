@@ -237,6 +237,10 @@ static int create_bucket(struct change *c)
     }
     if (rc == 0) {
         command_bucket_create(&c->command, c->name.at[0], owner, c->now_ms);
+        if (site_versions_new_buckets(c->store, c->state)) {
+            command_add_more(&c->command, 0,
+                             &(struct command_more){.versioned = true});
+        }
         rc = run(c);
     }
     return rc;

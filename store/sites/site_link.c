@@ -110,6 +110,11 @@ static int set_config(struct store *store, const char *bucket,
     return rc;
 }
 
+bool site_versions_new_buckets(struct store *store, const struct site_state *s)
+{
+    return s->next != NULL && meta_format(store->meta) >= META_FORMAT_BACKLOG;
+}
+
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
                        struct err *err)
 {

@@ -202,6 +202,9 @@ int site_set_remote(struct store *store, const struct site *own,
 
 /* ---- site_link.c ---- */
 
+/* Returns true if new buckets are created with versioning, because this cluster
+ * is in the site group @s. */
+bool site_versions_new_buckets(struct store *store, const struct site_state *s);
 /* Enables the versioning of @bucket, if it is not enabled yet. */
 int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
                        struct err *err);
