@@ -284,6 +284,10 @@ int s3_client_put_document(struct s3_client *c, const char *bucket,
                            const char *key, const char *version,
                            const char *sub, const char *document,
                            struct err *err);
+/* The same for the bucket, key and version of @p, with the headers of @p. */
+int s3_client_put_document_with(struct s3_client *c, const struct s3_put *p,
+                                const char *sub, const char *document,
+                                struct err *err);
 /* Fetches the bucket's subresource @sub into *@out, which the caller frees. */
 int s3_client_get_document(struct s3_client *c, const char *bucket,
                            const char *sub, char **out, struct err *err);

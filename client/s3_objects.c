@@ -523,24 +523,31 @@ int s3_client_copy_object(struct s3_client *c, const char *from_bucket,
     return rc;
 }
 
+int s3_client_put_document_with(struct s3_client *c, const struct s3_put *p,
+                                const char *sub, const char *document,
+                                struct err *err)
+{
+    struct s3_body body = {.data = document, .size = strlen(document)};
+    struct s3_call k = {.method = "PUT",
+                        .bucket = p->bucket,
+                        .key = p->key,
+                        .body = &body,
+                        .md5 = true};
+
+    s3_query(&k, sub, NULL);
+    s3_call_about(&k, p);
+    s3_call_header(&k, "content-type", "application/xml");
+    return s3_call_plain(c, &k, err);
+}
+
 int s3_client_put_document(struct s3_client *c, const char *bucket,
                            const char *key, const char *version,
                            const char *sub, const char *document,
                            struct err *err)
 {
-    struct s3_body body = {.data = document, .size = strlen(document)};
-    struct s3_call k = {.method = "PUT",
-                        .bucket = bucket,
-                        .key = key,
-                        .body = &body,
-                        .md5 = true};
+    const struct s3_put p = {.bucket = bucket, .key = key, .version = version};
 
-    s3_query(&k, sub, NULL);
-    if (version != NULL) {
-        s3_query(&k, "versionId", version);
-    }
-    s3_call_header(&k, "content-type", "application/xml");
-    return s3_call_plain(c, &k, err);
+    return s3_client_put_document_with(c, &p, sub, document, err);
 }
 
 int s3_client_get_document(struct s3_client *c, const char *bucket,

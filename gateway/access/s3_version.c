@@ -14,6 +14,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
+#include "store/links/link_erasure.h"
 #include "store/store.h"
 
 #define VERSION_HEADER "x-amz-version-id"
@@ -242,15 +243,47 @@ static void reply_site(struct request *r, const struct meta_bucket *bucket)
     }
 }
 
+/* Gets the value of REPLICA_BACKLOG_HEADER, or NULL if none is to be sent. */
+static int read_backlog(struct request *r, const char **out, struct err *err)
+{
+    const char *age = request_header(r, REPLICA_AGE_HEADER);
+    uint64_t age_ms;
+    bool owes;
+    int rc;
+
+    *out = NULL;
+    if (age == NULL) {
+        return 0;
+    }
+    if (!text_u64(age, &age_ms)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       REPLICA_AGE_HEADER ": must be a number of milliseconds");
+    }
+    rc = link_erasure_backlog(r->store, r->bucket, age_ms, &owes, err);
+    if (rc == 0) {
+        *out = owes ? "1" : "0";
+    }
+    return rc == ERR_PRECONDITION ? 0 : rc;
+}
+
 void s3_get_bucket_versioning(struct request *r)
 {
     static const char root[] = "VersioningConfiguration";
     struct meta_bucket bucket = {0};
     const struct meta_config *c = &bucket.config[META_CONFIG_VERSIONING];
     struct err err = {{0}};
+    const char *backlog = NULL;
     struct buf *b;
-    int rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
+    int rc;
 
+    if (request_header(r, REPLICA_AGE_HEADER) != NULL && request_on_loop(r)) {
+        request_in_worker(r, s3_get_bucket_versioning); /* it reads much */
+        return;
+    }
+    rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
+    if (rc == 0) {
+        rc = read_backlog(r, &backlog, &err);
+    }
     if (rc != 0) {
         reply_err(r, rc, &err);
     } else {
@@ -262,6 +295,9 @@ void s3_get_bucket_versioning(struct request *r)
         }
         xml_close(b, root);
         reply_site(r, &bucket);
+        if (backlog != NULL) {
+            reply_header_text(r, REPLICA_BACKLOG_HEADER, backlog);
+        }
     }
     meta_bucket_free(&bucket);
     request_done(r);

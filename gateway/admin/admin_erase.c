@@ -18,8 +18,6 @@
 #include "meta/meta.h"
 #include "meta/read/meta_cluster.h"
 #include "meta/read/meta_erase.h"
-#include "meta/read/meta_link.h"
-#include "meta/read/meta_timeline.h"
 #include "policy/metadata.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
@@ -29,6 +27,7 @@
 #include "store/jobs/eraser.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
+#include "store/links/link_erasure.h"
 #include "store/moves/move.h"
 #include "store/store.h"
 
@@ -506,29 +505,6 @@ static void put_time(struct buf *b, const char *name, uint64_t ms, bool last)
     put_json_member(b, name, text_iso8601(ms, text), last);
 }
 
-/* Sets *@out to "none" if no link has carried the erasure, or else to "pending"
- * or "confirmed". A bucket's erasures are confirmed together. It is "unknown"
- * if the erasure spans a restore, which may have lost what was owed. */
-static int read_replicas(struct store *store, const struct meta_erase *e,
-                         const char **out, struct err *err)
-{
-    struct meta_bucket bucket = {0};
-    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
-    uint64_t restored_ms = meta_point_now(store->meta, 0).era;
-    bool spans = e->created_ms < restored_ms && e->done_ms >= restored_ms;
-    bool owes = false;
-    int rc = meta_bucket_get(store->meta, e->bucket, &bucket, err);
-
-    *out = "none";
-    if (rc == 0 && command_link_is_ordered(c->value, c->len) &&
-        command_link_since(c->value) <= e->created_ms) {
-        rc = meta_owes_erasure(store->meta, e->bucket, &owes, err);
-        *out = owes ? "pending" : spans ? "unknown" : "confirmed";
-    }
-    meta_bucket_free(&bucket);
-    return rc == ERR_NO_BUCKET ? 0 : rc;
-}
-
 static void receipt_json(struct buf *b, const struct meta_erase *e,
                          const struct cleanness *c, const char *replicas,
                          const char *old_store, const struct meta_erased *list,
@@ -599,7 +575,7 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
                     (unsigned long long)e->id);
         return;
     }
-    rc = read_replicas(r->store, e, &replicas, &err);
+    rc = link_erasure_replicas(r->store, e, &replicas, &err);
     if (rc == 0) {
         rc = move_old_copies(r->store, e, &old_store, &err);
     }

@@ -261,6 +261,11 @@ static bool prepare_link(struct linking *l)
     command_link_set_since(l->value->data, is_same_target(l)
                                                ? l->before.since_ms
                                                : store_date_ms(r->store));
+    if (is_same_target(l) &&
+        meta_format(r->store->meta) >= META_FORMAT_BACKLOG) {
+        command_link_succeed(l->value->data,
+                             l->bucket.config[META_CONFIG_REPLICATION].value);
+    }
     return true;
 }
 

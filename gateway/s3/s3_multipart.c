@@ -693,7 +693,10 @@ static bool read_wanted(struct completion *c)
         return false;
     }
     c->minio_id = s3_minio_upload_id(&c->upload);
-    return s3_replica_take(r, c->minio_id, &c->more) && in_order(c);
+    return s3_replica_take(r, c->minio_id, &c->more) &&
+           s3_replica_heed_erasures(r, &c->more.replica, c->upload.attrs,
+                                    c->upload.attrs_len) &&
+           in_order(c);
 }
 
 void s3_complete_upload(struct request *r)

@@ -111,7 +111,9 @@ void s3_put_object(struct request *r)
     condition.if_none_match = held.if_none_match;
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
         !edge_delivery(r, &more.more) ||
-        !s3_replica_take(r, request_param(r, "versionId"), &more.more)) {
+        !s3_replica_take(r, request_param(r, "versionId"), &more.more) ||
+        !s3_replica_heed_erasures(r, &more.more.replica, attrs.data,
+                                  attrs.len)) {
         request_done(r);
         goto out;
     }

@@ -18,9 +18,12 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tags.h"
+#include "store/links/link_erasure.h"
 #include "store/links/link_transfer.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
+
+#define BYPASS "s3:BypassGovernanceRetention"
 
 /* ---- the name ---- */
 
@@ -190,6 +193,59 @@ bool s3_replica_take(struct request *r, const char *minio_id,
            s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms);
 }
 
+/* The erasure leaves a record of the version, which then counts as known, and
+ * queues its erasure for the site that sent it. */
+static int erase_unseen(struct request *r, const struct command_replica *name,
+                        struct err *err)
+{
+    struct command_more more = {.replica = *name};
+    struct buf command = {0};
+    int rc;
+
+    more.replica.how = REPLICA_ERASE;
+    command_object_delete(&command, r->bucket, r->key, NULL, r->date_ms);
+    command_add_more(&command, 0, &more);
+    rc = meta_propose_wait(r->store->meta, &command, NULL, err);
+    buf_free(&command);
+    return rc == ERR_RETAINED ? 0 : rc;
+}
+
+/* The time on the way makes the version seem younger, so a write that followed
+ * an erasure is never taken for an earlier one. */
+bool s3_replica_heed_erasures(struct request *r,
+                              const struct command_replica *name,
+                              const void *attrs, size_t attrs_len)
+{
+    const char *age =
+        name->site != 0 ? request_header(r, REPLICA_AGE_HEADER) : NULL;
+    struct meta_list_entry e = {.name = (char *)r->key,
+                                .version = name->name,
+                                .attrs = (uint8_t *)attrs,
+                                .attrs_len = attrs_len};
+    struct err err = {{0}};
+    uint64_t age_ms;
+    bool covered;
+    int rc;
+
+    if (age == NULL) {
+        return true;
+    }
+    if (!text_u64(age, &age_ms)) {
+        reply_error(r, S3_InvalidArgument,
+                    REPLICA_AGE_HEADER ": must be a number of milliseconds");
+        return false;
+    }
+    e.modified_ms = age_ms < r->date_ms ? r->date_ms - age_ms : 0;
+    rc = link_erasure_covers(r->store, r->bucket, &e, &covered, &err);
+    if (rc == 0 && covered) {
+        rc = erase_unseen(r, name, &err);
+    }
+    if (rc != 0) {
+        reply_err(r, rc, &err);
+    }
+    return rc == 0;
+}
+
 bool s3_replica_reply_known(struct request *r, int rc)
 {
     if (rc != ERR_EXISTS || !s3_is_replica(r)) {
@@ -223,28 +279,33 @@ static void propose(struct request *r)
                 rc == ERR_EXISTS || r->proposal.body != 0, &err);
 }
 
+/* The site that made a version asks for it even if a third site has passed it
+ * on, and only that site can tell its age. */
 static void ask(struct request *r, struct command_more *more)
 {
+    const struct command_replica *name = &more->replica;
+    struct meta_object o = {0};
     struct err err = {{0}};
     bool known = false;
-    int rc = meta_replica_known(r->store->meta, r->bucket, r->key,
-                                &more->replica, &known, &err);
-    struct meta_object o = {0};
-
     /* It may have come by another route, such as a move. */
-    if (rc == 0 && !known && more->replica.name >= META_VERSION_SHARED) {
-        known = meta_version_get(r->store->meta, r->bucket, r->key,
-                                 more->replica.name, false, &o, NULL) == 0 &&
-                o.modified_ms == more->replica.modified_ms;
-        meta_object_free(&o);
+    bool here = name->name >= META_VERSION_SHARED &&
+                meta_version_get(r->store->meta, r->bucket, r->key, name->name,
+                                 false, &o, NULL) == 0 &&
+                o.modified_ms == name->modified_ms;
+
+    if (!here || s3_replica_heed_erasures(r, name, o.attrs, o.attrs_len)) {
+        int rc = meta_replica_known(r->store->meta, r->bucket, r->key, name,
+                                    &known, &err);
+        reply_known(r, rc, known || here, &err);
     }
-    reply_known(r, rc, known, &err);
+    meta_object_free(&o);
 }
 
 static void delete_one(struct request *r, struct command_more *more)
 {
     if (more->replica.how != REPLICA_MARKER ||
-        s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms)) {
+        (s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms) &&
+         s3_replica_heed_erasures(r, &more->replica, NULL, 0))) {
         command_object_delete(&r->command, r->bucket, r->key, NULL, r->date_ms);
         command_add_more(&r->command, 0, more);
         propose(r);
@@ -306,7 +367,10 @@ static void set_retention(struct request *r, struct command_more *more)
         reply_error(r, S3_InvalidArgument,
                     "mode: must be GOVERNANCE or COMPLIANCE");
     } else if (request_param_u64(r, "until", 0, 1, INT64_MAX,
-                                 &more->retain_ms)) {
+                                 &more->retain_ms) &&
+               take_stamp(r, more) &&
+               (more->replica.stamp <= REPLICA_NEVER_WEAKENED ||
+                s3_require(r, BYPASS, r->bucket, r->key))) {
         set(r, COMMAND_OBJECT_RETAIN, more);
     }
 }
@@ -315,6 +379,9 @@ static void set_retention(struct request *r, struct command_more *more)
 static void delete_for_good(struct request *r, struct command_more *more)
 {
     if (s3_require(r, "s3:DeleteObjectVersion", r->bucket, r->key)) {
+        more->bypass = request_param(r, "bypass") != NULL &&
+                       meta_format(r->store->meta) >= META_FORMAT_BACKLOG &&
+                       s3_may(r, BYPASS, r->bucket, r->key);
         delete_one(r, more);
     }
 }

@@ -11,9 +11,11 @@
 #define GODWIT_GATEWAY_S3_REPLICA_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct command_more;
+struct command_replica;
 struct buf;
 struct meta_upload;
 struct request;
@@ -31,6 +33,11 @@ const char *s3_replica_etag(const struct request *r, const char *computed);
 bool s3_replica_checksum(const struct request *r, struct buf *attrs);
 /* Checks the header with that checksum. Returns false after an error reply. */
 bool s3_replica_judge_checksum(struct request *r);
+/* If an erasure covers the replica @name, which has @attrs, this makes the
+ * catalogue refuse it as already known. Returns false after an error reply. */
+bool s3_replica_heed_erasures(struct request *r,
+                              const struct command_replica *name,
+                              const void *attrs, size_t attrs_len);
 /* Replies and returns true if @rc means that the replica is already known. */
 bool s3_replica_reply_known(struct request *r, int rc);
 

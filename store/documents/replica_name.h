@@ -38,6 +38,13 @@ struct meta_bucket;
  * If root owns the bucket, that name is META_ROOT_USER. */
 #define REPLICA_LINK_HEADER "x-amz-godwit-link"
 #define REPLICA_BOTH "*"
+/* How many milliseconds ago something happened, so that two sites need not
+ * agree on the time. The site that created a version sends the version's age
+ * with it. In GetBucketVersioning it asks for REPLICA_BACKLOG_HEADER, which is
+ * "1" if a linked bucket has yet to send a version of at least that age, or
+ * else "0". */
+#define REPLICA_AGE_HEADER "x-amz-godwit-age"
+#define REPLICA_BACKLOG_HEADER "x-godwit-backlog"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
 /* These are the two response bodies for a request that replicates a change to

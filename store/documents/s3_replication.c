@@ -442,7 +442,9 @@ bool s3_replication_read(const void *value, size_t len,
     }
     out->ordered = command_link_is_ordered(value, len);
     out->since_ms = command_link_since(value);
-    if (wants_existing(out)) { /* other rules are another walk */
+    out->existing = wants_existing(out);
+    out->changed = command_link_edition(value) != 0;
+    if (out->existing || out->changed) { /* other rules are another walk */
         out->walk = (crc64nvme(0, value, len) & INT64_MAX) | 1;
     }
     return true;
@@ -538,9 +540,10 @@ void s3_replication_redirect(const struct buf *value, const char *remote,
 
 /* ---- which ---- */
 
-const struct s3_replication_rule *s3_replication_rule_of(
-    const struct s3_replication *r, const char *key, const void *tags,
-    size_t tags_len)
+/* Returns the best of the enabled rules that match, or of the disabled ones. */
+static const struct s3_replication_rule *best_rule(
+    const struct s3_replication *r, bool enabled, const char *key,
+    const void *tags, size_t tags_len)
 {
     char *query = mem_strndup(tags_len > 0 ? tags : "", tags_len);
     const struct s3_replication_rule *best = NULL;
@@ -549,7 +552,7 @@ const struct s3_replication_rule *s3_replication_rule_of(
     s3_tags_query(query, S3_TAGS_OBJECT_MAX, &has, NULL);
     for (size_t i = 0; i < r->count; i++) {
         const struct s3_replication_rule *rule = &r->rules[i];
-        if (rule->enabled && text_starts(key, rule->prefix) &&
+        if (rule->enabled == enabled && text_starts(key, rule->prefix) &&
             s3_tags_include(&has, &rule->tags) &&
             (best == NULL || rule->priority > best->priority)) {
             best = rule;
@@ -560,15 +563,45 @@ const struct s3_replication_rule *s3_replication_rule_of(
     return best;
 }
 
+const struct s3_replication_rule *s3_replication_rule_of(
+    const struct s3_replication *r, const char *key, const void *tags,
+    size_t tags_len)
+{
+    return best_rule(r, true, key, tags, tags_len);
+}
+
+enum s3_cover s3_replication_covers(const struct s3_replication *r,
+                                    const char *key, const void *tags,
+                                    size_t tags_len, bool is_marker)
+{
+    const struct s3_replication_rule *rule =
+        best_rule(r, true, key, tags, tags_len);
+
+    rule = rule != NULL ? rule : best_rule(r, false, key, tags, tags_len);
+    if (rule == NULL || (is_marker && !rule->markers)) {
+        return S3_COVER_NONE;
+    }
+    return rule->enabled ? S3_COVER_ENABLED : S3_COVER_PAUSED;
+}
+
+enum s3_cover s3_replication_covered(const struct s3_replication *r,
+                                     const char *key, bool removal)
+{
+    enum s3_cover cover = S3_COVER_NONE;
+
+    for (size_t i = 0; i < r->count && cover != S3_COVER_ENABLED; i++) {
+        const struct s3_replication_rule *rule = &r->rules[i];
+        if (text_starts(key, rule->prefix) && (rule->removals || !removal)) {
+            cover = rule->enabled ? S3_COVER_ENABLED : S3_COVER_PAUSED;
+        }
+    }
+    return cover;
+}
+
 bool s3_replication_removes(const struct s3_replication *r, const char *key,
                             bool erased)
 {
-    for (size_t i = 0; i < r->count; i++) {
-        const struct s3_replication_rule *rule = &r->rules[i];
-        if (text_starts(key, rule->prefix) &&
-            (erased || (rule->enabled && rule->removals))) {
-            return true;
-        }
-    }
-    return false;
+    return erased ? r->changed ||
+                        s3_replication_covered(r, key, false) != S3_COVER_NONE
+                  : s3_replication_covered(r, key, true) == S3_COVER_ENABLED;
 }

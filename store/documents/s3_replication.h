@@ -83,9 +83,11 @@ struct s3_replication {
     char bucket[META_BUCKET_MAX + 1];
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when replication was set up for the bucket */
-    /* If a rule asks to replicate existing objects, the bucket must be scanned
-     * to find them. This field is the id of that scan, or 0 if no scan is
-     * needed. */
+    bool existing;     /* an enabled rule asks for existing objects */
+    bool changed;      /* these are not the first rules of the link */
+    /* In either case the bucket must be scanned, for existing objects or for
+     * those that earlier rules have skipped. This field is the id of that scan,
+     * or 0 if no scan is needed. */
     uint64_t walk;
     bool has_options; /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
@@ -138,14 +140,24 @@ bool s3_link_is_open(const struct s3_link_options *o, uint64_t now_ms);
 const struct s3_replication_rule *s3_replication_rule_of(
     const struct s3_replication *r, const char *key, const void *tags,
     size_t tags_len);
-/* Returns true if the deletion of a version of @key must be replicated. The
- * function checks only the rules' key prefixes and not their tag filters,
- * because the deleted version no longer has tags.
- *
- * Pass true for @erased if the version was removed by a request to erase data.
- * Such a deletion is replicated if the prefix of any rule matches @key. This
- * includes disabled rules, because they may have replicated the version while
- * they were enabled. */
+
+enum s3_cover {
+    S3_COVER_NONE,
+    S3_COVER_PAUSED, /* only a disabled rule covers it */
+    S3_COVER_ENABLED,
+};
+/* Says whether the rules cover a version of @key with @tags. */
+enum s3_cover s3_replication_covers(const struct s3_replication *r,
+                                    const char *key, const void *tags,
+                                    size_t tags_len, bool is_marker);
+/* Says whether the rules may have covered a deleted version of @key, whose tags
+ * are gone. With @removal, only rules that replicate deletions count. */
+enum s3_cover s3_replication_covered(const struct s3_replication *r,
+                                     const char *key, bool removal);
+/* Returns true if the deletion of a version of @key must be replicated now.
+ * Pass true for @erased if an erasure removed the version. That is replicated
+ * whenever the version may have been: also under a disabled rule, and for any
+ * key once the rules have changed. */
 bool s3_replication_removes(const struct s3_replication *r, const char *key,
                             bool erased);
 

@@ -48,12 +48,12 @@ static bool was_there(const struct erase_walk *w,
                       : entry->modified_ms <= e->created_ms;
 }
 
-/* A move may bring a version after the request, and the old store's clock may
- * be ahead. So it is enough that it is dated before the request, or has arrived
- * before it. A low order alone does not prove the latter. */
-static int was_moved_in(const struct erase_walk *w,
-                        const struct meta_list_entry *entry, bool *out,
-                        struct err *err)
+/* Another store's clock may be ahead, so it is enough that its version has
+ * arrived before the request. A low order alone does not prove that. A move may
+ * also bring a version after the request that is dated before it. */
+static int was_brought(const struct erase_walk *w,
+                       const struct meta_list_entry *entry, bool *out,
+                       struct err *err)
 {
     const struct meta_erase *e = w->erase;
     uint64_t place = meta_erase_place(w->store->meta, e, entry->name);
@@ -65,8 +65,8 @@ static int was_moved_in(const struct erase_walk *w,
         rc = meta_version_get(w->store->meta, e->bucket, entry->name,
                               entry->version, false, &o, err);
     }
-    *out = o.is_moved &&
-           (older ||
+    *out = o.is_replica &&
+           ((older && o.is_moved) ||
             version_came_before(entry->order, o.is_marker ? 0 : o.body, place));
     meta_object_free(&o);
     return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
@@ -126,7 +126,7 @@ static int see(const struct erase_walk *w, const struct meta_list *list,
         *past = is_past(w->erase, e->name);
         if (!*past && erase_selects(w->erase, e)) {
             covered = was_there(w, e);
-            rc = covered ? 0 : was_moved_in(w, e, &covered, err);
+            rc = covered ? 0 : was_brought(w, e, &covered, err);
         }
         if (covered) {
             rc = w->version(w->arg, e, how_of(e), err);

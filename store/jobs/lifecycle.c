@@ -13,6 +13,7 @@
 #include "base/metrics.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_lifecycle.h"
+#include "store/documents/s3_replication.h"
 #include "store/jobs/eraser.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/lifecycle_walk.h"
@@ -276,12 +277,13 @@ struct walking {
 static bool walk_stops(void *arg)
 {
     static const enum meta_config_kind kinds[] = {META_CONFIG_LIFECYCLE,
-                                                  META_CONFIG_STORE_POLICY};
+                                                  META_CONFIG_STORE_POLICY,
+                                                  META_CONFIG_REPLICATION};
     const struct walking *w = arg;
     struct store *store = w->lifecycle->store;
 
     return !job_goes_on(w->lifecycle->job) || !store_leads(store) ||
-           !bucket_still_has(store, w->bucket, kinds, 2);
+           !bucket_still_has(store, w->bucket, kinds, 3);
 }
 
 static void walk_begins(void *arg, uint64_t total)
@@ -304,7 +306,9 @@ static void walk_did(void *arg)
 static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
 {
     const struct meta_config *c = &bucket->config[META_CONFIG_LIFECYCLE];
+    const struct meta_config *link = &bucket->config[META_CONFIG_REPLICATION];
     struct store_policy *policy = policy_of_bucket(bucket);
+    struct s3_replication links;
     struct walking walking = {l, bucket};
     struct s3_lifecycle rules = {0};
     struct lifecycle_walk w = {.store = l->store,
@@ -328,6 +332,9 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
     if (c->value != NULL) {
         s3_lifecycle_read(c->value, c->len, &rules, NULL);
     }
+    if (s3_replication_read(link->value, link->len, &links)) {
+        w.links = &links;
+    }
     rc = lifecycle_walk(&w, &err);
     if (w.moves) {
         atomic_store(&l->moves, true);
@@ -342,6 +349,7 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
         l->failed = true;
     }
     s3_lifecycle_free(&rules);
+    s3_replication_free(&links);
     store_policy_free(policy);
 }
 

@@ -14,6 +14,7 @@
 #include "store/jobs/policy_walk.h"
 #include "store/jobs/version_end.h"
 #include "store/objects/class_plan.h"
+#include "store/objects/link_status.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -174,11 +175,19 @@ static int let_go(struct round *r, const struct policy_seen *seen,
     bool by_policy = end->by_policy_ms <= r->now_ms;
     bool names = e->is_latest && !e->is_marker; /* the key names it */
     uint64_t due_ms = by_policy ? end->by_policy_ms : end->by_rule_ms;
+    bool needed = false;
     int rc = 0;
 
     if (by_policy && seen->verdict.at_end == STORE_END_ERASE) {
         r->w->erases = true; /* it finds them by their times */
         return 0;
+    }
+    if (r->w->links != NULL) {
+        rc = link_needs(r->w->store, r->w->links, r->w->bucket->name, e,
+                        &needed, err);
+    }
+    if (rc != 0 || needed) {
+        return rc; /* the key stays due */
     }
     r->goes = true;
     /* It becomes history first, if the bucket has one. */

@@ -23,14 +23,16 @@ struct store;
 struct meta_bucket;
 struct metric;
 struct s3_lifecycle;
+struct s3_replication;
 struct store_policy;
 
 struct lifecycle_walk {
     struct store *store;
     const struct meta_bucket *bucket;
-    const struct s3_lifecycle *rules;  /* may be empty */
-    const struct store_policy *policy; /* NULL: none */
-    const struct classes *classes;     /* NULL: none */
+    const struct s3_lifecycle *rules;   /* may be empty */
+    const struct store_policy *policy;  /* NULL: none */
+    const struct s3_replication *links; /* NULL: none */
+    const struct classes *classes;      /* NULL: none */
     uint64_t now_ms; /* the cluster's time, for uploads; versions go by that of
                         their partition */
     bool (*stopping)(void *arg); /* asked before each page and proposal */

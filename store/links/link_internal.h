@@ -34,6 +34,8 @@ struct link_naming {
 /* Uploads @o in its own parts. */
 int link_send_object(const struct link_transfer *t, const struct meta_object *o,
                      const struct link_naming *naming, struct err *err);
+/* Returns true if the ETag @there, with or without quotes, is @here. */
+bool link_is_etag(const char *there, const char *here);
 /* Aborts the upload that was kept for the owed version, if there is one. */
 void link_abort_upload(const struct link_transfer *t);
 /* Returns the retention mode of @o, or NULL if its retention has ended or it
@@ -55,21 +57,36 @@ int link_read_version(const struct link_transfer *t, bool with_content,
 
 /* ---- link_plain.c, link_minio.c, link_site.c ---- */
 
+/* What the remote is to do with the replica of a removed version. If the hold
+ * cannot be lifted, the removal is still tried, and its result counts. */
+struct link_removal {
+    bool lift;   /* first lift its legal hold */
+    bool remove; /* otherwise it stays */
+    bool bypass; /* remove it even from governance retention */
+};
+
 /* These send what is owed of the object or marker @o, and an owed removal, to a
  * plain S3 store, to a MinIO, or to the Godwit bucket that is @site. */
 int link_plain_send(const struct link_transfer *t, const struct meta_object *o,
                     struct err *err);
-int link_plain_remove(const struct link_transfer *t, struct err *err);
+int link_plain_remove(const struct link_transfer *t,
+                      const struct link_removal *what, struct err *err);
 int link_minio_send(const struct link_transfer *t, const struct meta_object *o,
                     struct err *err);
-int link_minio_remove(const struct link_transfer *t, struct err *err);
+int link_minio_remove(const struct link_transfer *t,
+                      const struct link_removal *what, struct err *err);
 int link_site_send(const struct link_transfer *t, uint64_t site,
                    const struct meta_object *o, struct err *err);
-int link_site_remove(const struct link_transfer *t, struct err *err);
+int link_site_remove(const struct link_transfer *t,
+                     const struct link_removal *what, struct err *err);
 
 /* Sends the owed tags, retention and hold of @o to the remote's version @id. */
 int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
                    const char *id, struct err *err);
+/* Does @what to the remote's version @id. */
+int link_plain_drop(const struct link_transfer *t,
+                    const struct link_removal *what, const char *id,
+                    struct err *err);
 /* Replaces @page, which is zeroed at first, by the next page of the remote's
  * versions of the owed key. Sets *@more to whether another may follow. */
 int link_next_versions(const struct link_transfer *t, struct s3_versions *page,

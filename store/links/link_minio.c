@@ -157,10 +157,10 @@ static int find_id(const struct link_transfer *t, uint64_t name,
     return rc;
 }
 
-int link_minio_remove(const struct link_transfer *t, struct err *err)
+int link_minio_remove(const struct link_transfer *t,
+                      const struct link_removal *what, struct err *err)
 {
     char id[VERSION_ID_TEXT];
-    const struct link_naming n = {.version = id};
     struct meta_replica r;
     int rc = link_read_replica(t, t->owed->modified_ms, &r, err);
     uint64_t name = link_removed_name(t, &r);
@@ -173,5 +173,5 @@ int link_minio_remove(const struct link_transfer *t, struct err *err)
     if (rc == 0) { /* or a removal might go back and forth between two stores */
         rc = ask(t, id, &known, err);
     }
-    return rc == 0 && known ? call(t, "DELETE", &n, err) : rc;
+    return rc == 0 && known ? link_plain_drop(t, what, id, err) : rc;
 }

@@ -218,14 +218,24 @@ static void say_all(const struct meta_object *o, struct said *s)
     }
 }
 
+/* Only in a site group does the name of a master key mean the same on both
+ * sides. Other remotes use their default key, unless the rule names one. */
 static void say_encryption(const struct link_transfer *t,
-                           const struct meta_object *o, struct said *s)
+                           const struct meta_object *o,
+                           const struct sse_how *how, struct said *s)
 {
     const struct s3_replication_rule *rule =
         s3_replication_rule_of(t->rules, t->owed->key, o->tags, o->tags_len);
     const char *key = rule != NULL ? rule->kms_key : NULL;
 
-    say(s, "x-amz-server-side-encryption", key != NULL ? "aws:kms" : "AES256");
+    if (how->kind == SSE_KMS && t->rules->options.group) {
+        key = how->name;
+    }
+    say(s, "x-amz-server-side-encryption",
+        key != NULL || how->kind == SSE_KMS ? "aws:kms" : "AES256");
+    if (how->bucket_key) {
+        say(s, "x-amz-server-side-encryption-bucket-key-enabled", "true");
+    }
     if (key != NULL) {
         say(s, "x-amz-server-side-encryption-aws-kms-key-id", key);
     }
@@ -240,8 +250,7 @@ static void said_free(struct said *s)
 
 /* ---- sending an object ---- */
 
-/* "\"abc\"" and "abc" are one. */
-static bool is_etag(const char *there, const char *here)
+bool link_is_etag(const char *there, const char *here)
 {
     size_t len = strlen(here);
 
@@ -260,7 +269,7 @@ static int judge_etag(const struct link_transfer *t, const char *there,
     bool tells_nothing;
     int rc;
 
-    if (is_etag(there, here)) {
+    if (link_is_etag(there, here)) {
         return 0;
     }
     rc = s3_client_head_object(t->client, t->rules->bucket, t->owed->key, &info,
@@ -517,7 +526,7 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
             say_text(&said, REPLICA_SEALED_HEADER,
                      sse_envelope_text(o->attrs, o->attrs_len));
         } else if (how.kind != SSE_NONE) { /* what is sealed here is there */
-            say_encryption(t, o, &said);
+            say_encryption(t, o, &how, &said);
         }
         say_all(o, &said);
         p.header_count = said.count;

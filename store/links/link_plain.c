@@ -23,6 +23,7 @@
 #include "store/documents/s3_xml.h"
 #include "store/documents/version_id.h"
 #include "store/links/link_internal.h"
+#include "store/objects/sse.h"
 #include "store/store.h"
 
 #define SOURCE_MAX (VERSION_ID_TEXT + 48)
@@ -76,9 +77,32 @@ bool link_plain_takes(const struct link_transfer *t,
 
 /* ---- finding it there ---- */
 
-/* Is the version @version (NULL: the current one) there ours? Gives its id. */
-static int is_ours(const struct link_transfer *t, const char *version,
-                   const char *source, char **id, struct err *err)
+/* A search for the replicas of one version. */
+struct search {
+    char source[SOURCE_MAX];
+    /* If this is not NULL, a replica counts only if it has these bytes. */
+    const struct meta_object *like;
+    char *id;      /* of the replica that was found; free() */
+    char *damaged; /* the id of one that has other bytes; free() */
+};
+
+/* Under a key of KMS, on either side, an ETag says nothing about the bytes. */
+static bool is_like(const struct s3_info *info, const struct meta_object *o)
+{
+    const char *sealed =
+        http_response_header(&info->response, "x-amz-server-side-encryption");
+    struct sse_how how;
+
+    sse_how_of(o->attrs, o->attrs_len, &how);
+    return info->size == o->size_bytes &&
+           (how.kind == SSE_KMS || link_is_etag(info->etag, o->etag) ||
+            (sealed != NULL && text_starts(sealed, "aws:kms")));
+}
+
+/* Looks at the remote's version @version, or at the current one if that is
+ * NULL. */
+static int look_at(const struct link_transfer *t, const char *version,
+                   struct search *s, struct err *err)
 {
     struct s3_info info;
     const char *value;
@@ -89,8 +113,11 @@ static int is_ours(const struct link_transfer *t, const char *version,
         return rc == ERR_NO_KEY ? 0 : rc;
     }
     value = http_response_header(&info.response, LINK_SOURCE);
-    if (value != NULL && strcmp(value, source) == 0) {
+    if (value != NULL && strcmp(value, s->source) == 0) {
+        char **id =
+            s->like == NULL || is_like(&info, s->like) ? &s->id : &s->damaged;
         value = http_response_header(&info.response, "x-amz-version-id");
+        free(*id);
         *id = mem_strdup(value != NULL ? value : "null");
     }
     s3_info_free(&info);
@@ -115,23 +142,20 @@ int link_next_versions(const struct link_transfer *t, struct s3_versions *page,
     return rc;
 }
 
-/* Sets *@id to the remote's id of the version, which the caller frees, or to
- * NULL if the remote does not have it. */
-static int find_there(const struct link_transfer *t, const char *source,
-                      char **id, struct err *err)
+/* Looks at the remote's versions of the key until it finds a replica. */
+static int find_there(const struct link_transfer *t, struct search *s,
+                      struct err *err)
 {
     struct s3_versions last = {.count = 0};
     bool more = true;
-    int rc;
+    int rc = look_at(t, NULL, s, err);
 
-    *id = NULL;
-    rc = is_ours(t, NULL, source, id, err);
-    while (rc == 0 && *id == NULL && more) {
+    while (rc == 0 && s->id == NULL && more) {
         rc = link_next_versions(t, &last, &more, err);
-        for (size_t i = 0; rc == 0 && i < last.count && *id == NULL; i++) {
+        for (size_t i = 0; rc == 0 && i < last.count && s->id == NULL; i++) {
             const struct s3_version *v = &last.items[i];
             if (!v->is_marker && strcmp(v->key, t->owed->key) == 0) {
-                rc = is_ours(t, v->version, source, id, err);
+                rc = look_at(t, v->version, s, err);
             }
         }
     }
@@ -161,31 +185,51 @@ static int send_tags(const struct link_transfer *t, const struct meta_object *o,
     return rc;
 }
 
+static int send_hold(const struct link_transfer *t, bool on, const char *id,
+                     struct err *err)
+{
+    return s3_client_put_document(
+        t->client, t->rules->bucket, t->owed->key, id, "legal-hold",
+        on ? "<LegalHold><Status>ON</Status></LegalHold>"
+           : "<LegalHold><Status>OFF</Status></LegalHold>",
+        err);
+}
+
+/* Returns a request about the remote's version @id. */
+static struct s3_put about(const struct link_transfer *t, const char *id,
+                           bool bypass)
+{
+    static const struct http_header header = {
+        "x-amz-bypass-governance-retention", "true"};
+
+    return (struct s3_put){.bucket = t->rules->bucket,
+                           .key = t->owed->key,
+                           .version = id,
+                           .headers = &header,
+                           .header_count = bypass};
+}
+
 static int send_lock(const struct link_transfer *t, const struct meta_object *o,
                      const char *id, struct err *err)
 {
+    const struct s3_put p = about(t, id, o->is_weakened);
     const char *mode = link_retention(o);
     char until[TEXT_TIME_MAX];
     char *document;
-    int rc = 0;
+    /* The hold comes first, because a remote may refuse the retention. */
+    int rc = o->hold_said ? send_hold(t, o->hold, id, err) : 0;
 
-    /* The hold comes first, because a remote refuses a shortened retention. */
-    if (o->hold_said) {
-        document = mem_printf("<LegalHold><Status>%s</Status></LegalHold>",
-                              o->hold ? "ON" : "OFF");
-        rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key,
-                                    id, "legal-hold", document, err);
-        free(document);
+    if (rc != 0 || (mode == NULL && !o->is_weakened)) {
+        return rc;
     }
-    if (rc == 0 && mode != NULL) {
-        document = mem_printf(
-            "<Retention><Mode>%s</Mode><RetainUntilDate>%s"
-            "</RetainUntilDate></Retention>",
-            mode, text_iso8601(o->retain_ms, until));
-        rc = s3_client_put_document(t->client, t->rules->bucket, t->owed->key,
-                                    id, "retention", document, err);
-        free(document);
-    }
+    document = mode == NULL
+                   ? mem_strdup("<Retention></Retention>")
+                   : mem_printf(
+                         "<Retention><Mode>%s</Mode><RetainUntilDate>%s"
+                         "</RetainUntilDate></Retention>",
+                         mode, text_iso8601(o->retain_ms, until));
+    rc = s3_client_put_document_with(t->client, &p, "retention", document, err);
+    free(document);
     return rc;
 }
 
@@ -205,50 +249,104 @@ int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
 
 /* ---- one change ---- */
 
-/* Returns true if the version itself is to be sent. One that was not current
- * when the walk met it is not, because it would become the newest there. */
-static bool is_sent(const struct link_transfer *t)
+static bool owes(const struct link_transfer *t, unsigned what)
 {
-    return (t->owed->what & (META_OWED_NEW | META_OWED_OLDER)) == META_OWED_NEW;
+    return (t->owed->what & what) != 0;
+}
+
+/* A version that was not current when it was queued is not sent, because it
+ * would become the newest there. The remote may have it from before. */
+static int send_older(const struct link_transfer *t,
+                      const struct meta_object *o, struct search *s,
+                      struct err *err)
+{
+    int rc;
+
+    if (!owes(t, META_OWED_TAGS | META_OWED_LOCK) &&
+        o->modified_ms >= t->rules->since_ms) {
+        return 0; /* it was sent in its turn */
+    }
+    rc = find_there(t, s, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return s->id != NULL ? link_plain_set(t, o, s->id, err) : LINK_SKIPPED;
+}
+
+static int send_new(const struct link_transfer *t, const struct meta_object *o,
+                    struct search *s, struct err *err)
+{
+    const struct link_naming naming = {.headers = {{LINK_SOURCE, s->source}},
+                                       .count = 1};
+    int rc;
+
+    s->like = o;
+    rc = t->tried                  ? find_there(t, s, err)
+         : owes(t, META_OWED_WALK) ? look_at(t, NULL, s, err)
+                                   : 0;
+    if (rc != 0 || s->id != NULL) {
+        return rc != 0 ? rc : link_plain_set(t, o, s->id, err);
+    }
+    rc = link_send_object(t, o, &naming, err);
+    /* A failed attempt has left it, and the next must not leave one more. */
+    if (s->damaged != NULL && t->tried && (rc == 0 || rc == ERR_MISMATCH) &&
+        strcmp(s->damaged, "null") != 0) {
+        s3_client_delete_version(t->client, t->rules->bucket, t->owed->key,
+                                 s->damaged, NULL);
+    }
+    return rc;
 }
 
 static int send_object(const struct link_transfer *t,
                        const struct meta_object *o, struct err *err)
 {
-    bool is_new = is_sent(t);
-    char source[SOURCE_MAX];
-    char *id = NULL;
-    int rc = 0;
+    struct search s = {.id = NULL};
+    int rc;
 
-    if (came_back(t, o) ||
-        (!is_new && (t->owed->what & (META_OWED_TAGS | META_OWED_LOCK)) == 0)) {
+    if (came_back(t, o)) {
         return 0;
     }
-    source_text(t, o->version, o->modified_ms, source);
-    if (!is_new || t->tried) {
-        rc = find_there(t, source, &id, err);
-    } else if ((t->owed->what & META_OWED_WALK) != 0) {
-        rc = is_ours(t, NULL, source, &id, err);
-    }
-    if (rc == 0 && id != NULL) {
-        rc = link_plain_set(t, o, id, err);
-    } else if (rc == 0 && is_new) {
-        struct link_naming naming = {.headers = {{LINK_SOURCE, source}},
-                                     .count = 1};
-        rc = link_send_object(t, o, &naming, err);
-    }
-    free(id);
+    source_text(t, o->version, o->modified_ms, s.source);
+    rc = owes(t, META_OWED_NEW) && !owes(t, META_OWED_OLDER)
+             ? send_new(t, o, &s, err)
+             : send_older(t, o, &s, err);
+    free(s.id);
+    free(s.damaged);
+    return rc;
+}
+
+/* Sets *@is to whether the marker @o is the newest version of its key. */
+static int is_newest(const struct link_transfer *t, const struct meta_object *o,
+                     bool *is, struct err *err)
+{
+    const struct meta_list_query q = {.bucket = t->bucket,
+                                      .prefix = t->owed->key,
+                                      .exact = true,
+                                      .delimiter = "",
+                                      .after = "",
+                                      .max = 1};
+    struct meta_list page = {0};
+    int rc = meta_list_versions(t->store->meta, &q, &page, err);
+
+    *is = page.count > 0 && page.entries[0].version == o->version;
+    meta_list_free(&page);
     return rc;
 }
 
 /* A marker has no metadata. After a lost response it counts as sent if the key
- * is deleted there, because a second marker would hide nothing more. */
-static int send_marker(const struct link_transfer *t, struct err *err)
+ * is deleted there, because a second marker would hide nothing more. One that
+ * earlier rules have skipped is sent only if it would hide no later version. */
+static int send_marker(const struct link_transfer *t,
+                       const struct meta_object *o, struct err *err)
 {
+    bool wanted = !owes(t, META_OWED_OLDER);
     struct s3_info info;
-    int rc;
+    int rc = !wanted && o->is_unsent ? is_newest(t, o, &wanted, err) : 0;
 
-    if (t->tried) {
+    if (rc != 0 || !wanted || !owes(t, META_OWED_NEW)) {
+        return rc;
+    }
+    if (t->tried || owes(t, META_OWED_WALK)) {
         rc = s3_client_head_object(t->client, t->rules->bucket, t->owed->key,
                                    &info, err);
         if (rc != 0) {
@@ -263,28 +361,57 @@ static int send_marker(const struct link_transfer *t, struct err *err)
 int link_plain_send(const struct link_transfer *t, const struct meta_object *o,
                     struct err *err)
 {
-    if (o->is_marker) {
-        return is_sent(t) ? send_marker(t, err) : 0;
-    }
-    return send_object(t, o, err);
+    return o->is_marker ? send_marker(t, o, err) : send_object(t, o, err);
 }
 
-int link_plain_remove(const struct link_transfer *t, struct err *err)
+/* ---- a removal ---- */
+
+int link_plain_drop(const struct link_transfer *t,
+                    const struct link_removal *what, const char *id,
+                    struct err *err)
 {
-    char source[SOURCE_MAX];
+    const struct s3_put p = about(t, id, true);
+    struct http_response response = {0};
+    int rc = what->lift ? send_hold(t, false, id, err) : 0;
+
+    if (!what->remove) {
+        return rc;
+    }
+    if (!what->bypass) {
+        return s3_client_delete_version(t->client, p.bucket, p.key, id, err);
+    }
+    rc = s3_client_call(t->client, "DELETE", &p, NULL, &response, err);
+    if (rc == 0) {
+        http_response_free(&response);
+    }
+    return rc;
+}
+
+/* An erasure looks again after each replica, because an attempt that failed may
+ * have left a damaged one. */
+int link_plain_remove(const struct link_transfer *t,
+                      const struct link_removal *what, struct err *err)
+{
+    struct search s = {.id = NULL};
     struct meta_replica replica;
-    char *id = NULL;
+    char *last = NULL;
     int rc = link_read_replica(t, t->owed->modified_ms, &replica, err);
 
-    if (rc == 0) {
-        source_text(t, link_removed_name(t, &replica), t->owed->modified_ms,
-                    source);
-        rc = find_there(t, source, &id, err);
+    source_text(t, link_removed_name(t, &replica), t->owed->modified_ms,
+                s.source);
+    while (rc == 0 && (rc = find_there(t, &s, err)) == 0 && s.id != NULL) {
+        rc = last != NULL && strcmp(last, s.id) == 0
+                 ? err_set(err, ERR_MISMATCH,
+                           "the other store still has the replica after it "
+                           "confirmed the deletion")
+                 : link_plain_drop(t, what, s.id, err);
+        free(last);
+        last = s.id;
+        s.id = NULL;
+        if (!owes(t, META_OWED_ERASED)) {
+            break;
+        }
     }
-    if (rc == 0 && id != NULL) {
-        rc = s3_client_delete_version(t->client, t->rules->bucket, t->owed->key,
-                                      id, err);
-    }
-    free(id);
+    free(last);
     return rc;
 }

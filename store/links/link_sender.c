@@ -40,6 +40,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
+#include "store/links/link_result.h"
 #include "store/links/link_ring.h"
 #include "store/links/link_transfer.h"
 #include "store/links/link_walk.h"
@@ -55,20 +56,10 @@
 #define GATHER_MS 25       /* between rounds while changes keep coming */
 #define GATHER_LONG_MS 250 /* the same while no transfer can start */
 #define STALL_MS 60000     /* that nothing may move */
-#define AGAIN_MIN_MS 1000
-#define AGAIN_MAX_MS 3600000
-#define STORE_AGAIN_MAX_MS 60000 /* when it is the store that takes nothing */
 #define NICER \
     10 /* than the server: a transfer gets a tenth of a client's share */
 #define RATE_A_TRANSFER (256 << 10) /* a slow link has fewer transfers */
 #define WALK_OWED_MAX 2000          /* a walk waits until less is owed */
-/* The pause of a change that waits for another site to pass it on. */
-#define LATER_MIN_MS 250
-#define LATER_MAX_MS 4000
-#define LATERS_MAX                                             \
-    2000 /* over an hour; that site may not be able to send it \
-          */
-#define ONE_LATER (1u << 16) /* a row's count of failures holds these, too */
 
 /* What one partition owes in one queue of a bucket. */
 struct lane {
@@ -148,40 +139,21 @@ static void note_news(void *sender)
 
 /* ---- one change ---- */
 
-static bool is_of_store(int rc)
-{
-    return rc == ERR_UNAVAILABLE || rc == ERR_BUSY || rc == ERR_DENIED ||
-           rc == ERR_FULL;
-}
-
 /* Tell the catalogue; what cannot be told may be sent again. */
 static void tell(struct lane *l, const struct meta_owed *row, int rc,
                  const struct err *err)
 {
     struct link_sender *s = l->sender;
-    uint32_t fails = row->fails % ONE_LATER, laters = row->fails / ONE_LATER;
-    uint64_t max_ms = is_of_store(rc) ? STORE_AGAIN_MAX_MS : AGAIN_MAX_MS;
-    struct command_owed told = {.key = row->key,
-                                .version = row->version,
-                                .number = row->number,
-                                .trouble = ""};
-    char trouble[META_OWED_TROUBLE_MAX + 1];
+    const struct link_result result = {.bucket = l->bucket,
+                                       .row = row,
+                                       .second = l->queue == META_QUEUE_SECOND,
+                                       .parked = META_OWED_PARKED_BY(l->digest),
+                                       .format = meta_format(s->store->meta),
+                                       .rc = rc,
+                                       .err = err};
     struct buf command = {0};
 
-    told.version |= l->queue == META_QUEUE_SECOND ? META_OWED_SECOND : 0;
-    if (rc == LINK_LATER) {
-        told.fails = row->fails + (laters < LATERS_MAX ? ONE_LATER : 0);
-        told.again_ms =
-            clock_real_ms() + rng_pause_ms(laters, LATER_MIN_MS, LATER_MAX_MS);
-    } else if (rc != 0) {
-        snprintf(trouble, sizeof trouble, "%.*s", META_OWED_TROUBLE_MAX,
-                 err->text[0] != '\0' ? err->text : err_text(rc));
-        told.trouble = trouble;
-        told.fails = row->fails + 1;
-        told.again_ms =
-            clock_real_ms() + rng_pause_ms(fails, AGAIN_MIN_MS, max_ms);
-    }
-    command_owed_told(&command, l->bucket, &told);
+    link_result_command(&result, &command);
     if (meta_propose_wait(l->part, &command, NULL, NULL) != 0) {
         pthread_mutex_lock(&s->mutex);
         l->begun = UINT64_MAX;
@@ -203,7 +175,7 @@ static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
 
     if (l->queue == META_QUEUE_SECOND || l->rules.options.previous[0] != '\0') {
         t.claims = &l->sender->claims;
-        t.next_site = row->fails / ONE_LATER < LATERS_MAX ? l->next_site : NULL;
+        t.next_site = link_result_waited_enough(row) ? NULL : l->next_site;
     }
     return l->client != NULL ? link_transfer(&t, err) : 0;
 }
@@ -255,12 +227,13 @@ static void note_result(struct lane *l, unsigned slot, int rc)
 {
     pthread_mutex_lock(&l->sender->mutex);
     l->flying[slot] = 0;
-    if (is_of_store(rc) && clock_mono_ms() >= l->next_ms) {
-        l->next_ms = clock_mono_ms() +
-                     rng_pause_ms(l->fails++, AGAIN_MIN_MS, STORE_AGAIN_MAX_MS);
+    if (link_result_is_outage(rc) && clock_mono_ms() >= l->next_ms) {
+        l->next_ms =
+            clock_mono_ms() + rng_pause_ms(l->fails++, LINK_AGAIN_MIN_MS,
+                                           LINK_OUTAGE_AGAIN_MAX_MS);
     } else if (rc == LINK_LATER && l->queue == META_QUEUE_SECOND) {
         /* The next site has probably not passed on the later rows either. */
-        l->next_ms = clock_mono_ms() + LATER_MIN_MS;
+        l->next_ms = clock_mono_ms() + LINK_LATER_MIN_MS;
     } else if (rc == 0) {
         l->fails = 0;
         l->next_ms = 0;
@@ -296,10 +269,10 @@ static void run_lane(struct work *w)
         if (rc == ERR_CLOSED && !tried) { /* often just a kept connection */
             rc = send_one(l, &row, true, &err);
         }
-        if (rc == 0 || !is_stopping(s)) {
+        if (rc <= 0 || !is_stopping(s)) {
             tell(l, &row, rc, &err);
         }
-        if (rc != 0 && rc != LINK_LATER) {
+        if (rc > 0) {
             log_errf(LOG_WARN, "the other store refused a change", "%s/%s: %s",
                      l->bucket, row.key, err.text);
         }
@@ -376,6 +349,13 @@ struct target {
     char header[META_USER_MAX + 1];
     uint64_t digest; /* changes with the rules or the remote */
 };
+
+static void target_free(struct target *t)
+{
+    s3_replication_free(&t->rules);
+    meta_remote_free(&t->remote);
+    meta_remote_free(&t->next_site);
+}
 
 /* When a group loses its third site, the rest of the second queue goes to the
  * site that remains. */
@@ -475,9 +455,7 @@ static int follow_target(struct lane *l, bool linked, bool running,
     if (rc == 0) {
         l->revision = revision;
     }
-    s3_replication_free(&t.rules);
-    meta_remote_free(&t.remote);
-    meta_remote_free(&t.next_site);
+    target_free(&t);
     return rc;
 }
 
@@ -498,6 +476,7 @@ static int walk(const struct lane *l, const struct meta_queue *q,
         .bucket = l->bucket,
         .id = s3_replication_walk(&l->rules, l->queue),
         .second = l->queue == META_QUEUE_SECOND,
+        .unsent = l->rules.changed && !l->rules.existing,
         .history = meta_format(l->sender->store->meta) >= META_FORMAT_IDS};
 
     if (w.second && w.id == 0 && q->walk != 0) {
@@ -573,12 +552,47 @@ static bool is_allowed(struct lane *l)
     return l->allowed;
 }
 
+/* Returns true if the link is still as follow_target found it. Otherwise rows
+ * that were read since may be of the new rules, and the old ones would drop
+ * them. */
+static bool is_followed(const struct lane *l)
+{
+    struct target t;
+    int rc;
+
+    if (l->client != NULL &&
+        l->revision == meta_access_revision(l->sender->store->meta)) {
+        return true;
+    }
+    rc = read_target(l, &t, NULL);
+    target_free(&t);
+    return l->client != NULL ? rc == 0 && t.digest == l->digest
+                             : rc == ERR_PRECONDITION || rc == ERR_NO_BUCKET;
+}
+
+/* Changes that other rules have parked come first, because they are older. */
+static int list_rows(const struct lane *l, struct meta_owed **list,
+                     size_t *count)
+{
+    uint64_t now_ms = clock_real_ms(), cluster_ms = meta_clock_ms(l->part);
+    int rc = meta_owed_parked(
+        l->part, l->id,
+        l->client != NULL ? META_OWED_PARKED_BY(l->digest) : META_OWED_PARKED,
+        ROWS_MAX, list, count, NULL);
+
+    if (rc != 0 || *count > 0) {
+        return rc;
+    }
+    free(*list);
+    return meta_owed(l->part, l->id, now_ms > cluster_ms ? now_ms : cluster_ms,
+                     ROWS_MAX, list, count, NULL);
+}
+
 /* All rows that were read are taken: read others. Those that are with workers
  * now may be done, and still be in what is read. */
 static void read_rows(struct lane *l)
 {
     struct link_sender *s = l->sender;
-    uint64_t now_ms = clock_real_ms(), cluster_ms = meta_clock_ms(l->part);
     struct meta_owed *list = NULL;
     uint64_t flying[TRANSFERS];
     size_t count = 0, kept = 0;
@@ -587,11 +601,11 @@ static void read_rows(struct lane *l)
     pthread_mutex_lock(&s->mutex);
     memcpy(flying, l->flying, sizeof flying);
     pthread_mutex_unlock(&s->mutex);
-    if (meta_owed(l->part, l->id, now_ms > cluster_ms ? now_ms : cluster_ms,
-                  ROWS_MAX, &list, &count, NULL) != 0) {
+    if (list_rows(l, &list, &count) != 0) {
         return;
     }
-    allowed = count == 0 || is_allowed(l); /* as of the rows, or later */
+    /* Both hold as of the rows, or later. */
+    allowed = count == 0 || (is_allowed(l) && is_followed(l));
     pthread_mutex_lock(&s->mutex);
     drop_rows(l);
     for (size_t i = 0; i < count; i++) {

@@ -26,8 +26,15 @@ struct named {
     char text[REPLICA_NAME_MAX];
     char id[VERSION_ID_TEXT];
     char checksum[META_CHECK_MAX];
+    char age[NUMBER_TEXT];
     struct link_naming naming;
 };
+
+static const char *number_text(uint64_t number, char out[NUMBER_TEXT])
+{
+    snprintf(out, NUMBER_TEXT, "%llu", (unsigned long long)number);
+    return out;
+}
 
 static void add_header(struct named *n, const char *name, const char *value)
 {
@@ -43,6 +50,17 @@ static void add_checksum(struct named *n, const struct meta_object *o)
         snprintf(n->checksum, sizeof n->checksum, "%s:%s",
                  s3_checksum_header(kind), value);
         add_header(n, REPLICA_CHECKSUM_HEADER, n->checksum);
+    }
+}
+
+/* Only the clock that has dated a version can tell its age. */
+static void add_age(struct named *n, const struct meta_object *o)
+{
+    uint64_t now_ms = store_date_ms(n->transfer->store);
+
+    if (!o->is_replica && o->modified_ms <= now_ms) {
+        add_header(n, REPLICA_AGE_HEADER,
+                   number_text(now_ms - o->modified_ms, n->age));
     }
 }
 
@@ -70,6 +88,9 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
     if (o != NULL && !o->is_marker) {
         add_header(n, REPLICA_ETAG_HEADER, o->etag);
         add_checksum(n, o);
+    }
+    if (o != NULL) {
+        add_age(n, o);
     }
     if (t->rules->options.both) {
         add_header(n, REPLICA_LINK_HEADER, t->shared->header);
@@ -171,12 +192,6 @@ static int send_object(const struct named *n, const struct meta_object *o,
 
 /* ---- tags, hold and retention ---- */
 
-static const char *number_text(uint64_t number, char out[NUMBER_TEXT])
-{
-    snprintf(out, NUMBER_TEXT, "%llu", (unsigned long long)number);
-    return out;
-}
-
 /* Returns @stamp if the value that @what stands for must be sent, or else 0. */
 static uint64_t stamp_of(const struct meta_owed *row, unsigned what,
                          uint64_t stamp)
@@ -184,58 +199,72 @@ static uint64_t stamp_of(const struct meta_owed *row, unsigned what,
     return (row->what & (what | META_OWED_NEW)) != 0 ? stamp : 0;
 }
 
-static int send_values(const struct named *n, const struct meta_object *o,
-                       uint64_t tags, uint64_t hold, struct err *err)
+static int send_hold(const struct named *n, uint64_t stamp, bool on,
+                     struct err *err)
+{
+    char number[NUMBER_TEXT];
+    const char *pairs[] = {
+        REPLICA_SUBRESOURCE, "hold", "stamp", number_text(stamp, number), "on",
+        on ? "1" : "0",      NULL};
+
+    return post(n, pairs, NULL, NULL, err);
+}
+
+static int send_retention(const struct named *n, const struct meta_object *o,
+                          uint64_t stamp, struct err *err)
 {
     const char *mode = link_retention(o);
-    char number[NUMBER_TEXT];
-    int rc = 0;
+    char number[NUMBER_TEXT], until[NUMBER_TEXT];
+    const char *pairs[] = {
+        REPLICA_SUBRESOURCE,
+        "retention",
+        "mode",
+        mode != NULL ? mode : "GOVERNANCE",
+        "until",
+        number_text(mode != NULL ? o->retain_ms : REPLICA_NOT_RETAINED, until),
+        "stamp",
+        number_text(stamp, number),
+        NULL};
 
-    if (tags != 0) {
-        const char *pairs[] = {REPLICA_SUBRESOURCE, "tags", "stamp",
-                               number_text(tags, number), NULL};
-        rc = post(n, pairs, o, NULL, err);
-    }
-    if (rc == 0 && hold != 0) {
-        const char *pairs[] = {REPLICA_SUBRESOURCE,
-                               "hold",
-                               "stamp",
-                               number_text(hold, number),
-                               "on",
-                               o->hold ? "1" : "0",
-                               NULL};
-        rc = post(n, pairs, NULL, NULL, err);
-    }
-    if (rc == 0 && mode != NULL &&
-        (n->transfer->owed->what & META_OWED_LOCK) != 0) {
-        const char *pairs[] = {REPLICA_SUBRESOURCE,
-                               "retention",
-                               "mode",
-                               mode,
-                               "until",
-                               number_text(o->retain_ms, number),
-                               NULL};
-        rc = post(n, pairs, NULL, NULL, err);
-    }
-    return rc;
+    return mode != NULL || stamp != REPLICA_NEVER_WEAKENED
+               ? post(n, pairs, NULL, NULL, err)
+               : 0;
 }
 
 /* The values are read after their stamps. An old value under a new stamp would
  * make the site ignore the new value when it follows. */
-static int send_changes(const struct named *n, struct err *err)
+static int send_changes(const struct named *n, bool weakened, struct err *err)
 {
     const struct link_transfer *t = n->transfer;
     uint64_t tags = stamp_of(t->owed, META_OWED_TAGS, n->replica.tags_stamp);
     uint64_t hold = stamp_of(t->owed, META_OWED_LOCK, n->replica.hold_stamp);
+    uint64_t retention = REPLICA_NEVER_WEAKENED;
+    bool retains = (t->owed->what & META_OWED_LOCK) != 0 ||
+                   stamp_of(t->owed, META_OWED_LOCK, weakened) != 0;
+    char number[NUMBER_TEXT];
     struct meta_object o = {0};
-    int rc;
+    int rc = 0;
 
-    if (tags == 0 && hold == 0 && (t->owed->what & META_OWED_LOCK) == 0) {
+    if (tags == 0 && hold == 0 && !retains) {
         return 0;
     }
-    rc = link_read_version(t, false, &o, err);
+    if (weakened) {
+        rc = meta_retention_stamp(t->store->meta, t->bucket, t->owed->key,
+                                  t->owed->version, &retention, err);
+    }
     if (rc == 0) {
-        rc = send_values(n, &o, tags, hold, err);
+        rc = link_read_version(t, false, &o, err);
+    }
+    if (rc == 0 && tags != 0) {
+        const char *pairs[] = {REPLICA_SUBRESOURCE, "tags", "stamp",
+                               number_text(tags, number), NULL};
+        rc = post(n, pairs, &o, NULL, err);
+    }
+    if (rc == 0 && hold != 0) {
+        rc = send_hold(n, hold, o.hold, err);
+    }
+    if (rc == 0 && retains) {
+        rc = send_retention(n, &o, retention, err);
     }
     meta_object_free(&o);
     return rc == ERR_NO_VERSION ? 0 : rc;
@@ -255,12 +284,16 @@ int link_site_send(const struct link_transfer *t, uint64_t site,
         rc = o->is_marker ? tell(&n, "marker", NULL, err)
                           : send_object(&n, o, err);
     }
-    return rc == 0 && !o->is_marker ? send_changes(&n, err) : rc;
+    return rc == 0 && !o->is_marker ? send_changes(&n, o->is_weakened, err)
+                                    : rc;
 }
 
-int link_site_remove(const struct link_transfer *t, struct err *err)
+int link_site_remove(const struct link_transfer *t,
+                     const struct link_removal *what, struct err *err)
 {
     bool erased = (t->owed->what & META_OWED_ERASED) != 0, known = true;
+    const char *pairs[] = {REPLICA_SUBRESOURCE, erased ? "erase" : "remove",
+                           what->bypass ? "bypass" : NULL, "1", NULL};
     struct named n;
     int rc = read_name(t, NULL, &n, err);
 
@@ -268,12 +301,16 @@ int link_site_remove(const struct link_transfer *t, struct err *err)
         ((t->owed->what & META_OWED_REPLICA) != 0 && n.replica.site == 0)) {
         return rc; /* its name was forgotten, a week after the removal */
     }
-    if (erased) {
-        /* It may have been sent before the remote was upgraded. */
-        rc = tell(&n, "ask", &known, err);
+    if (what->lift && n.replica.hold_stamp != 0) {
+        rc = send_hold(&n, n.replica.hold_stamp, false, err);
     }
+    if (!what->remove) {
+        return rc;
+    }
+    /* It may have been sent before the remote was upgraded. */
+    rc = erased ? tell(&n, "ask", &known, err) : 0;
     if (rc == 0 && !known) {
-        rc = link_plain_remove(t, err);
+        rc = link_plain_remove(t, what, err);
     }
-    return rc == 0 ? tell(&n, erased ? "erase" : "remove", NULL, err) : rc;
+    return rc == 0 ? post(&n, pairs, NULL, NULL, err) : rc;
 }

@@ -114,48 +114,90 @@ static int of_one_key(int rc)
     return rc == ERR_DENIED ? ERR_PRECONDITION : rc;
 }
 
+/* After any failure the remote is asked about its bucket again. If even that
+ * fails, it takes nothing, however the failure looks. */
 static int find_allowed_site(const struct link_transfer *t, uint64_t *site,
                              struct err *err)
 {
     int rc = find_site(t, site, err);
 
-    return rc == 0 ? of_one_key(task_check_site(t->store, t->rules, *site, err))
-                   : rc;
+    if (rc != 0) {
+        return rc == ERR_NO_BUCKET ? rc : ERR_UNAVAILABLE;
+    }
+    return of_one_key(task_check_site(t->store, t->rules, *site, err));
+}
+
+static int remove_there(const struct link_transfer *t, uint64_t site,
+                        const struct link_removal *what, struct err *err)
+{
+    return site == LINK_SITE_PLAIN   ? link_plain_remove(t, what, err)
+           : site == LINK_SITE_MINIO ? link_minio_remove(t, what, err)
+                                     : link_site_remove(t, what, err);
 }
 
 static int send_removal(const struct link_transfer *t, struct err *err)
 {
+    const char *key = t->owed->key;
+    unsigned owed = t->owed->what;
+    enum s3_cover hold = (owed & META_OWED_LIFTED) != 0
+                             ? s3_replication_covered(t->rules, key, false)
+                             : S3_COVER_NONE;
+    const struct link_removal what = {
+        .lift = hold != S3_COVER_NONE,
+        .remove = s3_replication_removes(t->rules, key,
+                                         (owed & META_OWED_ERASED) != 0),
+        .bypass = (owed & META_OWED_BYPASSED) != 0};
     uint64_t site;
     int rc;
 
-    if (!s3_replication_removes(t->rules, t->owed->key,
-                                (t->owed->what & META_OWED_ERASED) != 0)) {
+    if (!what.remove &&
+        (hold == S3_COVER_PAUSED ||
+         s3_replication_covered(t->rules, key, true) == S3_COVER_PAUSED)) {
+        return LINK_PAUSED;
+    }
+    if (!what.remove && !what.lift) {
         return 0;
     }
     rc = find_allowed_site(t, &site, err);
     if (rc == 0) {
-        rc = site == LINK_SITE_PLAIN   ? link_plain_remove(t, err)
-             : site == LINK_SITE_MINIO ? link_minio_remove(t, err)
-                                       : link_site_remove(t, err);
-        rc = of_one_key(rc);
+        rc = of_one_key(remove_there(t, site, &what, err));
     }
     /* In a site group, a bucket's deletion can overtake its last removals. */
     return rc == ERR_NO_BUCKET && t->rules->options.group ? 0 : rc;
 }
 
+/* Returns 0 if the rules want @o sent now. What a walk has queued is never
+ * parked, because that would stop the walk, and the next one finds it again. */
+static int judge_version(const struct link_transfer *t,
+                         const struct meta_object *o)
+{
+    const char *key = t->owed->key;
+    enum s3_cover cover = s3_replication_covers(t->rules, key, o->tags,
+                                                o->tags_len, o->is_marker);
+
+    if (cover != S3_COVER_ENABLED) {
+        return cover == S3_COVER_PAUSED && (t->owed->what & META_OWED_WALK) == 0
+                   ? LINK_PAUSED
+                   : LINK_SKIPPED;
+    }
+    return o->is_unsent && !o->is_replica &&
+                   o->modified_ms < t->rules->since_ms &&
+                   !s3_replication_rule_of(t->rules, key, o->tags, o->tags_len)
+                        ->existing
+               ? LINK_SKIPPED
+               : 0;
+}
+
 static int send_version(const struct link_transfer *t,
                         const struct meta_object *o, struct err *err)
 {
-    const struct s3_replication_rule *rule =
-        s3_replication_rule_of(t->rules, t->owed->key, o->tags, o->tags_len);
     uint64_t site;
-    int rc;
+    int rc = judge_version(t, o);
 
-    if (rule == NULL || (o->is_marker && !rule->markers)) {
-        return 0;
+    if (rc == 0) {
+        rc = of_one_key(task_check_replica(t->store, t->bucket, t->rules,
+                                           t->owed->key, o, err));
     }
-    rc = of_one_key(task_check_replica(t->store, t->bucket, t->rules,
-                                       t->owed->key, o, err));
     if (rc == 0) {
         rc = find_allowed_site(t, &site, err);
     }
@@ -192,9 +234,8 @@ int link_transfer(const struct link_transfer *t, struct err *err)
 
     if (rc == 0) { /* one may be left whose completion was not answered */
         link_abort_upload(t);
-    } else if (rc !=
-               LINK_LATER) { /* the remote may have been upgraded or replaced */
+    } else if (rc > 0) { /* the remote may have been upgraded or replaced */
         atomic_store(&t->shared->site, LINK_SITE_UNKNOWN);
     }
-    return rc;
+    return rc == ERR_NO_BUCKET ? ERR_UNAVAILABLE : rc;
 }

@@ -108,16 +108,15 @@ struct link_transfer {
     struct s3_client *next_site;
 };
 
-/* A result of link_transfer that is not an error. It means that another
- * transfer of the same version should finish first, so the caller should try
- * again shortly. */
-#define LINK_LATER (-1)
+/* Results of link_transfer that are not errors. */
+#define LINK_LATER (-1)  /* another transfer of the version should end first */
+#define LINK_PAUSED (-2) /* only a disabled rule covers the change */
+/* No rule covers the version, or the remote cannot take it any more. */
+#define LINK_SKIPPED (-3)
 
 /* Sends one change to the remote. Returns 0 if the remote now has the change,
- * or if the replication rules exclude it. ERR_UNAVAILABLE, ERR_BUSY, ERR_DENIED
- * and ERR_FULL mean that the remote accepts no changes at present. Other errors
- * concern only this change. LINK_LATER means that the caller should try again
- * shortly. */
+ * or needs none. Errors concern only this change, except for those of
+ * link_result_is_outage. */
 int link_transfer(const struct link_transfer *t, struct err *err);
 
 #endif

@@ -15,6 +15,7 @@ static int owe_page(const struct link_walk *w, const struct meta_list *page,
                     const char *reached, bool end, struct err *err)
 {
     struct command_walked *items = mem_calloc(WALK_PAGE, sizeof *items);
+    uint64_t id = w->id | (w->second ? META_OWED_SECOND : 0);
     struct buf command = {0};
     size_t n = 0;
     int rc;
@@ -25,9 +26,13 @@ static int owe_page(const struct link_walk *w, const struct meta_list *page,
             items[n++] = (struct command_walked){e->name, e->version};
         }
     }
-    command_owed_walk(&command, w->bucket,
-                      w->id | (w->second ? META_OWED_SECOND : 0), reached, end,
-                      w->history, items, n, clock_real_ms());
+    if (w->unsent) {
+        command_owed_unsent(&command, w->bucket, id, reached, end, items, n,
+                            clock_real_ms());
+    } else {
+        command_owed_walk(&command, w->bucket, id, reached, end, w->history,
+                          items, n, clock_real_ms());
+    }
     rc = meta_propose_wait(w->part, &command, NULL, err);
     buf_free(&command);
     free(items);

@@ -1,4 +1,5 @@
-/* link_walk.h: queues the versions that a bucket had before it was linked.
+/* link_walk.h: queues the versions that a bucket had before it was linked,
+ * and those that earlier rules have skipped.
  *
  * The catalogue records the key that a walk has reached, so any server can
  * continue it.
@@ -20,6 +21,7 @@ struct link_walk {
     uint64_t id;  /* s3_replication_walk */
     bool second;  /* it fills the bucket's second queue */
     bool history; /* it also queues versions that are not current */
+    bool unsent;  /* it queues only versions that earlier rules have skipped */
 };
 
 /* Queues one page of the versions whose keys follow @reached. */

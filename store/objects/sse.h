@@ -84,6 +84,10 @@ void sse_how_of(const void *attrs, size_t len, struct sse_how *how);
 bool sse_default(struct store *store, const char *bucket, const char *key,
                  bool wait, struct sse_how *how);
 
+/* Returns true if the storage policy of @bucket requires that @key is
+ * encrypted, or if this server does not know the bucket. */
+bool sse_is_required(struct store *store, const char *bucket, const char *key);
+
 /* Counts the versions and uploads whose data key a master key has wrapped. The
  * call reads the whole catalogue. */
 int sse_count_wrapped(struct store *store, uint64_t *count, struct err *err);

@@ -194,6 +194,20 @@ def test_two_sites_stay_alike_while_the_third_is_down(sites):
         {"back": 1}, {"stranded": 1, "often": 3, "back": 1}, {"stranded": 1, "often": 3}]
 
 
+def test_a_new_bucket_is_versioned_at_once_and_replicas_keep_their_master_key(sites):
+    a, b, _ = sites
+    where = {"Bucket": "fresh", "Key": "k"}
+    for site in sites:
+        site.cli("kms", "create", "wages")
+    b.cli("job", "pause", "sites")
+    b.s3.create_bucket(Bucket="fresh")
+    made = [b.s3.put_object(**where, Body=b"x", ServerSideEncryption="aws:kms",
+                            SSEKMSKeyId="wages").get("VersionId") for _ in range(2)]
+    b.cli("job", "resume", "sites")
+    assert [row[1] for row in settle(*sites)["s3://fresh"]] == made[::-1]
+    assert a.s3.head_object(**where)["SSEKMSKeyId"].endswith("wages")
+
+
 def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):
     """R12."""
     a, b, c = sites

@@ -159,8 +159,11 @@ def test_locks_of_a_replica_go_back_and_keep_it(sites):
     assert b.s3.head_object(**where)["ObjectLockLegalHoldStatus"] == "OFF"
 
     # The other site refuses the removal, which delays no new version of the key.
+    a.line.down = b.line.down = True
+    b.s3.put_object_legal_hold(**where, LegalHold={"Status": "ON"})
     a.s3.delete_object(**where, VersionId=version, BypassGovernanceRetention=True)
-    eventually(lambda: "object lock" in a.link()["trouble"])
+    a.line.down = b.line.down = False
+    eventually(lambda: "object lock" in a.link()["trouble"], timeout=120)
     a.s3.put_object(**where, Body=b"y")
     eventually(lambda: len(b.rows()) == 2)
 

@@ -1,0 +1,39 @@
+/* link_erasure.h: erasures, and the versions that another site has yet to send.
+ *
+ * An erasure removes the versions that are here, and the link removes their
+ * replicas. But the other site's backlog may hold an earlier version, which
+ * neither of them has met. Such a version is erased when it arrives, and the
+ * erasure's receipt waits for that backlog.
+ *
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_LINK_ERASURE_H
+#define GODWIT_STORE_LINK_ERASURE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct err;
+struct meta_erase;
+struct meta_list_entry;
+struct store;
+
+/* Sets *@covered to whether an erasure covers the replica @e, which is arriving
+ * in @bucket. The time of @e must be by this cluster's clock. Only erasures
+ * count that were requested while the bucket had its present link. */
+int link_erasure_covers(struct store *store, const char *bucket,
+                        const struct meta_list_entry *e, bool *covered,
+                        struct err *err);
+
+/* Sets *@out to the field "replicas" of the receipt for @e (docs/LINKS.md). It
+ * asks the other sites, which takes a few seconds at most. */
+int link_erasure_replicas(struct store *store, const struct meta_erase *e,
+                          const char **out, struct err *err);
+
+/* Answers that question of another site: sets *@owes to whether @bucket has yet
+ * to send a version that is at least @age_ms old. Returns ERR_PRECONDITION if
+ * the bucket is not linked. */
+int link_erasure_backlog(struct store *store, const char *bucket,
+                         uint64_t age_ms, bool *owes, struct err *err);
+
+#endif
