@@ -45,7 +45,7 @@ class Site:
         return out
 
 
-def settle(*sites, timeout=180):
+def wait_until_synced(*sites, timeout=180):
     """A change may pass from a site that is yet to be asked to one that was, but not
     all the way round the ring, so three rounds in a row are enough."""
     def synced():
@@ -56,6 +56,10 @@ def settle(*sites, timeout=180):
         eventually(synced, timeout=timeout, every=0.2, what="all sites being synced")
     except AssertionError as error:
         raise AssertionError([site.sites() for site in sites]) from error
+
+
+def settle(*sites):
+    wait_until_synced(*sites)
     contents = [site.content() for site in sites]
     assert contents[1:] == contents[:-1]
     return contents[0]
