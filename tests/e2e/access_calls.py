@@ -563,8 +563,11 @@ def iam_table():
                "UpdateOpenIDConnectProviderThumbprint")
     add(*oidc, "AddClientIDToOpenIDConnectProvider RemoveClientIDFromOpenIDConnectProvider",
         ClientID="c")
-    add("*", {}, "ListUsers ListRoles ListGroups ListPolicies ListOpenIDConnectProviders "
-                 "GetAccountSummary ListVirtualMFADevices")
+    # A listing is authorized for the ARN of its kind, with an empty name.
+    add(IAM + "user/", {}, "ListUsers GetAccountSummary ListVirtualMFADevices")
+    for kind, action in ("role", "ListRoles"), ("group", "ListGroups"), ("policy", "ListPolicies"):
+        add(f"{IAM}{kind}/", {}, action)
+    add("*", {}, "ListOpenIDConnectProviders")
     return table
 
 
