@@ -11,7 +11,9 @@
 
 #include "base/buf.h"
 
-#define HTTP_HEADERS_MAX 100
+/* S3 allows 8 KiB of headers with an object, and each takes 16 bytes at least.
+ */
+#define HTTP_HEADERS_MAX 512
 
 struct http_header {
     const char *name;
