@@ -143,6 +143,8 @@ struct s3_version {
 struct s3_versions {
     struct s3_version *items;
     size_t count;
+    char **prefixes; /* into which a delimiter has grouped keys */
+    size_t prefix_count;
     /* The key at which the listing continues, or NULL on the last page. */
     char *next_key;
     char *next_version;
@@ -157,6 +159,7 @@ struct s3_list_versions {
     /* If true, the request asks MinIO to include each version's metadata in the
      * listing. Other stores ignore this option. */
     bool with_metadata;
+    const char *delimiter; /* or NULL */
 };
 
 int s3_client_list_versions(struct s3_client *c,

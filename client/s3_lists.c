@@ -331,6 +331,10 @@ void s3_versions_free(struct s3_versions *v)
         free(v->items[i].etag);
         buf_free(&v->items[i].headers);
     }
+    for (size_t i = 0; i < v->prefix_count; i++) {
+        free(v->prefixes[i]);
+    }
+    free(v->prefixes);
     free(v->items);
     free(v->next_key);
     free(v->next_version);
@@ -398,6 +402,9 @@ static int take_versions(void *arg, const char *path, const char *text,
         replace(&v->next_key, mem_strdup(text));
     } else if (strcmp(path, "ListVersionsResult/NextVersionIdMarker") == 0) {
         replace(&v->next_version, mem_strdup(text));
+    } else if (strcmp(path, "ListVersionsResult/CommonPrefixes/Prefix") == 0) {
+        v->prefixes = grow(v->prefixes, &v->prefix_count, sizeof *v->prefixes);
+        v->prefixes[v->prefix_count - 1] = mem_strdup(text);
     } else if (text_starts(path, "ListVersionsResult/")) {
         take_ends(l, path + strlen("ListVersionsResult"), text);
     }
@@ -422,6 +429,9 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
     }
     for (size_t i = 0; rc == 0 && l->encoded && i < v->count; i++) {
         rc = decode_key(&v->items[i].key, err);
+    }
+    for (size_t i = 0; rc == 0 && l->encoded && i < v->prefix_count; i++) {
+        rc = decode_key(&v->prefixes[i], err);
     }
     if (rc == 0 && l->encoded) {
         rc = decode_key(&v->next_key, err);
@@ -456,6 +466,9 @@ int s3_client_list_versions(struct s3_client *c,
     }
     if (l->after_version != NULL) {
         s3_query(&k, "version-id-marker", l->after_version);
+    }
+    if (l->delimiter != NULL) {
+        s3_query(&k, "delimiter", l->delimiter);
     }
     if (l->with_metadata) {
         s3_query(&k, "metadata", "true");
