@@ -120,6 +120,7 @@ static bool is_change(const struct command *c)
         case COMMAND_AWAY_BEGIN:
         case COMMAND_AWAY_CHANGE:
         case COMMAND_VERSION_PLACE:
+        case COMMAND_MOVE_REPAIR:
         case COMMAND_ERASE_SOME:
         case COMMAND_ERASE_SHARE:
         case COMMAND_ERASE_PLACE:

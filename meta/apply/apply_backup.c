@@ -56,7 +56,8 @@ int backup_see_replaced(struct step *s, const uint8_t *old, size_t old_len)
     if (bytes_stay(&s->c->content, old, old_len)) {
         return 0;
     }
-    return backup_spoil(s, s->c->type == COMMAND_BODY_RECODE
+    return backup_spoil(s, s->c->type == COMMAND_BODY_RECODE ||
+                                   s->c->type == COMMAND_MOVE_REPAIR
                                ? META_SPOILED_RECODE
                                : META_SPOILED_CLASS);
 }

@@ -371,6 +371,9 @@ int apply_content_replace(struct step *s, uint64_t body, const uint8_t *old,
         bind_u64(q, 2, s->c->number);
     }
     bind_bytes(q, part ? 3 : 2, s->c->content.p, s->c->content.len);
+    if (part && s->c->check.p != NULL) { /* only MOVE_REPAIR has one */
+        bind_text(q, 4, s->c->check.p, s->c->check.len);
+    }
     rc = step_run(s, name, q);
     if (rc != 0 || old == NULL) {
         return rc;

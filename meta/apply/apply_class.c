@@ -60,7 +60,7 @@ int apply_class_put(struct step *s)
     return step_run(s, name, q);
 }
 
-/* ---- VERSION_PLACE ---- */
+/* ---- VERSION_PLACE and MOVE_REPAIR ---- */
 
 static sqlite3_stmt *of_version(struct step *s, enum meta_statement name,
                                 uint64_t bucket)
@@ -108,6 +108,12 @@ static int judge_new_place(struct step *s, uint64_t bucket,
     bool resident = false;
     int rc;
 
+    if (s->c->type == COMMAND_MOVE_REPAIR && !s->c->begin) {
+        version_judge_retained(s, v, false);
+    }
+    if (s->status != 0) {
+        return 0;
+    }
     if (!command_is_away(to->p, to->len)) {
         return policy_judge_content(s, bucket);
     }

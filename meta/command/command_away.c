@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "meta/command/command_internal.h"
+#include "meta/command/command_move.h"
 #include "meta/command/event.h"
 
 /* Of a manifest: docs/DISK.md. */
@@ -153,14 +154,14 @@ void command_away_change(struct buf *out, const char *place,
 /* This bit of the part's number says that an event follows the time. */
 #define PLACE_HAS_EVENT 0x80000000u
 
-void command_version_place(struct buf *out, const struct command_place *p,
-                           uint64_t time_ms)
+static void put_place(struct buf *out, enum command_type type,
+                      const struct command_place *p, uint64_t time_ms)
 {
     static const uint8_t no_run[COMMAND_RUN_SIZE];
     const uint8_t *run = p->manifest.len > 0 ? p->read_manifest.p : no_run;
 
     CHECK(p->manifest.len == 0 || p->read_manifest.len >= COMMAND_RUN_SIZE);
-    command_put_head(out, COMMAND_VERSION_PLACE);
+    command_put_head(out, type);
     put_text(out, p->bucket);
     put_text(out, p->key);
     put_u64(out, p->version);
@@ -177,6 +178,20 @@ void command_version_place(struct buf *out, const struct command_place *p,
         put_text(out, p->event->class);
         put_u64(out, p->event->expires_ms);
     }
+}
+
+void command_version_place(struct buf *out, const struct command_place *p,
+                           uint64_t time_ms)
+{
+    put_place(out, COMMAND_VERSION_PLACE, p, time_ms);
+}
+
+void command_move_repair(struct buf *out, const struct command_place *p,
+                         const char *check, bool proven, uint64_t time_ms)
+{
+    put_place(out, COMMAND_MOVE_REPAIR, p, time_ms);
+    put_text(out, check);
+    put_u8(out, proven);
 }
 
 void command_class_put(struct buf *out, const char *name, const char *remote,
@@ -290,6 +305,11 @@ void decode_away(struct decoder *d, struct command *c)
             break;
         case COMMAND_VERSION_PLACE:
             decode_place(d, c);
+            break;
+        case COMMAND_MOVE_REPAIR:
+            decode_place(d, c);
+            c->check = decode_text(d, "check", 0, META_CHECK_MAX, true);
+            c->begin = get_u8(&d->r) != 0; /* proven */
             break;
         default:
             decode_class(d, c);

@@ -24,7 +24,7 @@
 #ifndef GODWIT_META_COMMAND_MOVE_H
 #define GODWIT_META_COMMAND_MOVE_H
 
-#include "meta/command/command.h"
+#include "meta/command/command_away.h"
 
 /* This value marks a version that the migration removed from this store because
  * the version had been deleted in the old store. A version with this mark may
@@ -47,5 +47,12 @@ void command_move_attrs(struct buf *out, const char *bucket, const char *key,
                         const struct command_replica *r,
                         const struct command_bytes *read,
                         const struct buf *attrs, uint64_t time_ms);
+/* Gives one run of a migrated version other bytes, because those that were
+ * fetched first are wrong. It is like command_version_place, without an event.
+ * @check is the part's new checksum and salt, or NULL to keep them. Unless the
+ * new bytes are @proven to be those of the version's ETag, it fails with
+ * ERR_RETAINED for a version under retention or legal hold. */
+void command_move_repair(struct buf *out, const struct command_place *p,
+                         const char *check, bool proven, uint64_t time_ms);
 
 #endif

@@ -230,8 +230,8 @@ const char *const meta_sql[STMT_COUNT] = {
         "UPDATE body SET kind = 2, content = ?2"
         " WHERE id = ?1",
     [STMT_PART_CONTENT] =
-        "UPDATE part SET kind = 2, content = ?3"
-        " WHERE body = ?1 AND number = ?2",
+        "UPDATE part SET kind = 2, content = ?3,"
+        " checksum = ifnull(?4, checksum) WHERE body = ?1 AND number = ?2",
     [STMT_CONFIG_ALL] =
         "SELECT value FROM bucket_config WHERE kind = ?1"
         " AND bucket <> 0", /* there kinds are partitions */

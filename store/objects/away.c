@@ -54,24 +54,34 @@ static int make_sealer(struct store *store, const struct meta_object *o,
     return rc;
 }
 
+int away_copy(struct store *store, const char *bucket,
+              const struct meta_part *run, struct sse *sse,
+              const struct away_pace *pace, struct store_put **put,
+              struct meta_content *content, struct err *err)
+{
+    struct object_put_how as;
+    const struct store_put_how how = {.bucket = bucket, .sse = sse, .as = &as};
+    struct bucket_rule rule;
+
+    bucket_rules_get(store, bucket, &rule);
+    as = (struct object_put_how){.compress = rule.compress && sse == NULL,
+                                 .policy = rule.policy,
+                                 .realm = rule.realm};
+    return run_copy(store, run, how, pace, put, content, err);
+}
+
 static int bring_run(struct store *store, const char *bucket,
                      const struct meta_object *o, const struct meta_part *run,
                      const struct away_pace *pace, struct err *err)
 {
-    struct object_put_how as;
-    struct store_put_how how = {.bucket = bucket, .as = &as};
     struct store_put *put = NULL;
     struct meta_content content;
-    struct bucket_rule rule;
     struct buf command = {0};
-    int rc = make_sealer(store, o, run, &how.sse, err);
+    struct sse *sse = NULL;
+    int rc = make_sealer(store, o, run, &sse, err);
 
-    bucket_rules_get(store, bucket, &rule);
-    as = (struct object_put_how){.compress = rule.compress && how.sse == NULL,
-                                 .policy = rule.policy,
-                                 .realm = rule.realm};
     if (rc == 0) {
-        rc = run_copy(store, run, how, pace, &put, &content, err);
+        rc = away_copy(store, bucket, run, sse, pace, &put, &content, err);
     }
     if (rc == 0) {
         command_body_recode(
@@ -83,7 +93,7 @@ static int bring_run(struct store *store, const char *bucket,
         rc = rc == ERR_PRECONDITION ? 0 : rc;
     }
     buf_free(&command);
-    sse_free(how.sse);
+    sse_free(sse);
     return rc;
 }
 

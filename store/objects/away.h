@@ -22,7 +22,10 @@
 struct buf;
 struct err;
 struct meta_object;
+struct meta_part;
+struct sse;
 struct store;
+struct store_put;
 
 /* Appends the manifest of plain bytes to @out, for a struct meta_content whose
  * size is @a->bytes. Set place, remote, bucket, key, bytes and the plain fields
@@ -40,6 +43,13 @@ struct away_pace {
     bool (*moved)(void *arg, uint64_t bytes);
     void *arg;
 };
+
+/* Like run_copy (run_copy.h), by the rules of @bucket. The bytes are encrypted
+ * with @sse, unless it is NULL. */
+int away_copy(struct store *store, const char *bucket,
+              const struct meta_part *run, struct sse *sse,
+              const struct away_pace *pace, struct store_put **put,
+              struct meta_content *content, struct err *err);
 
 /* Copies the plain bytes of @o that are away to the drives, by the rules of
  * @bucket, and makes its body refer to them. @o was read with its content, and
