@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "cli/cli.h"
+#include "cli/move_left_out.h"
 #include "cli/move_report.h"
 #include "cli/move_settings.h"
 #include "cli/move_users.h"
@@ -18,7 +19,7 @@
 #include "store/documents/move_state.h"
 
 #define NAMED_MAX 1000               /* buckets on one command line */
-#define PROOF_MAX ((size_t)64 << 10) /* one has about 4 KiB at most */
+#define PROOF_MAX ((size_t)64 << 10) /* one has about 12 KiB at most */
 #define POLL_FIRST_MS 20
 #define POLL_MAX_MS 1000
 #define USAGE                                                            \
@@ -92,20 +93,28 @@ static const char *find_move(const struct buf *moves, const char *bucket)
     return item;
 }
 
-static int request(struct run *r, const char *bucket, struct err *err)
+static int request_with(struct run *r, const char *bucket, const char *left_out,
+                        struct err *err)
 {
-    const char *const pairs[] = {"action", r->action,
-                                 "remote", r->remote,
-                                 "bucket", bucket,
-                                 "force",  r->o->force ? "true" : NULL,
-                                 "bytes",  r->o->bytes ? "true" : NULL,
-                                 "rate",   r->rate[0] != '\0' ? r->rate : NULL,
-                                 NULL};
+    const char *const pairs[] = {
+        "action",   r->action,
+        "remote",   r->remote,
+        "bucket",   bucket,
+        "force",    r->o->force ? "true" : NULL,
+        "bytes",    r->o->bytes ? "true" : NULL,
+        "rate",     r->rate[0] != '\0' ? r->rate : NULL,
+        "left_out", left_out,
+        NULL};
     struct buf answer = {0};
     int rc = s3_client_ask(r->client, "POST", "/-/moves", pairs, &answer, err);
 
     buf_free(&answer);
     return rc;
+}
+
+static int request(struct run *r, const char *bucket, struct err *err)
+{
+    return request_with(r, bucket, NULL, err);
 }
 
 /* Polls until the server has carried out the request. *@move is then the
@@ -142,19 +151,26 @@ static int await(const struct run *r, const char *bucket, struct buf *moves,
 /* Settings are copied once, so that later changes here stay. */
 static int begin_start(struct run *r, const char *bucket, struct err *err)
 {
-    const struct move_bucket b = {r->client, r->remote, bucket};
+    struct buf left_out = {0};
+    const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
+    char kept[MOVE_PROBLEMS_SIZE] = "";
     bool is_new = find_move(&r->before, bucket) == NULL;
     int rc = is_new ? move_bucket(&b, err) : 0;
 
-    if (rc == 0 && is_new && !move_settings(&b)) {
-        r->whole = false;
+    if (rc == 0 && is_new) {
+        r->whole = move_settings(&b) && r->whole;
+        move_find_left_out(&b);
+        move_preview_lifecycle(&b);
+        move_lines_merge(kept, left_out.len > 0 ? (char *)left_out.data : "");
     }
     if (rc == 0) {
-        rc = request(r, bucket, err);
+        rc = request_with(r, bucket, kept[0] != '\0' ? kept : NULL, err);
     }
     if (rc == 0) {
         printf("%s: %s\n", bucket, is_new ? "started" : "looking again");
+        move_report_left_out((char *)left_out.data);
     }
+    buf_free(&left_out);
     return rc;
 }
 
@@ -187,8 +203,10 @@ static int refuse_failures(const char *move, struct err *err)
 static int finish_switch(const struct run *r, const char *bucket,
                          const char *move, struct err *err)
 {
-    const struct move_bucket b = {r->client, r->remote, bucket};
+    struct buf left_out = {0};
+    const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
     const char *before = find_move(&r->before, bucket);
+    int rc;
 
     if (json_u64(move, "switched_ms") == 0 ||
         (json_u64(move, "last.failed") > 0 && !r->o->force)) {
@@ -200,8 +218,11 @@ static int finish_switch(const struct run *r, const char *bucket,
         bucket, (unsigned long long)json_u64(move, "last.taken"),
         (unsigned long long)json_u64(move, "last.removed"));
     move_report_lines(move, "last.problems");
-    return move_lifecycle(
+    rc = move_lifecycle(
         &b, before != NULL && json_u64(before, "switched_ms") == 0, err);
+    move_report_left_out((char *)left_out.data);
+    buf_free(&left_out);
+    return rc;
 }
 
 static int write_proof(const char *path, const struct buf *token,
@@ -525,14 +546,17 @@ const struct cli_command cli_move = {
     "a version's bytes, it serves that version from the old store. The server "
     "keeps checking the old store for writes and deletions; run start again to "
     "make it check at once.\n\n"
-    "status shows the progress, and says when clients may be switched to this "
+    "status shows the progress and what is not copied, and says when clients "
+    "may be switched to this "
     "store.\n\n"
     "Run switch after you have pointed the clients at this store. It checks "
     "the old store once more for changes, and copies the lifecycle rules. From "
     "then on, deletions in the old store are no longer applied here.\n\n"
-    "prove compares both stores, and writes the result to BUCKET.proof, signed "
+    "prove compares both stores, fetches again what differs, and writes the "
+    "result to BUCKET.proof, signed "
     "with the audit log's key. verify checks such a file without a server. "
-    "Both exit with 1 if a version is missing or different.\n\n"
+    "Both exit with 1 if a version is missing, is still different, or could "
+    "not be compared.\n\n"
     "end stops following the old store. It refuses while bytes remain to be "
     "fetched.",
     table,

@@ -16,16 +16,29 @@ static unsigned long long number(const char *json, const char *path)
     return json_u64(json, path);
 }
 
-void move_report_lines(const char *json, const char *path)
+/* @text is changed. */
+static void print_lines(const char *before, char *text)
 {
-    char *text = json_text(json, path), *rest = text;
-
-    for (char *line; (line = strtok_r(rest, "\n", &rest)) != NULL;) {
-        printf("    ");
+    for (char *line; (line = strtok_r(text, "\n", &text)) != NULL;) {
+        printf("    %s", before);
         cli_print_name(line);
         printf("\n");
     }
+}
+
+void move_report_lines(const char *json, const char *path)
+{
+    char *text = json_text(json, path);
+
+    print_lines("", text);
     free(text);
+}
+
+void move_report_left_out(char *lines)
+{
+    if (lines != NULL) {
+        print_lines("Not copied: ", lines);
+    }
 }
 
 void move_report_head(void)
@@ -57,6 +70,11 @@ void move_report_row(const char *move)
     }
     if (number(move, "last.only_listed") > 0) {
         printf("    Expires headers and checksums are still being copied.\n");
+    }
+    if (json_u64(move, "switched_ms") == 0) {
+        char *left_out = json_text(move, "left_out");
+        move_report_left_out(left_out);
+        free(left_out);
     }
     move_report_lines(move, "pass.trouble");
     move_report_lines(pass, "problems");
@@ -96,7 +114,12 @@ static void print_proof(const char *json, const char *key)
             "store.\n",
             number(json, "away"));
     }
+    if (json_u64(json, "taken") > 0) {
+        printf("%llu versions differed at first, and were fetched again.\n",
+               number(json, "taken"));
+    }
     move_report_lines(json, "problems");
+    move_report_lines(json, "notes");
     printf("Signed by: %s\n", key);
 }
 
@@ -127,7 +150,10 @@ int move_report_proof(const struct buf *token, const char *key, struct err *err)
     } else {
         print_proof(text, hex);
         if (!json_true(text, "complete")) {
-            rc = err_set(err, ERR_PRECONDITION, "the two stores differ");
+            rc = err_set(err, ERR_PRECONDITION, "%s",
+                         number(text, "missing") + number(text, "different") > 0
+                             ? "the two stores differ"
+                             : "not everything could be compared");
         }
     }
     free(kind);

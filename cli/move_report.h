@@ -20,5 +20,8 @@ void move_report_lines(const char *json, const char *path);
  * the move is not complete. */
 int move_report_proof(const struct buf *token, const char *key,
                       struct err *err);
+/* Prints @lines as things that are not copied, and changes them. It accepts
+ * NULL. */
+void move_report_left_out(char *lines);
 
 #endif

@@ -1,5 +1,6 @@
 #include "cli/move_settings.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,12 +11,23 @@
 #include "cli/cli.h"
 #include "client/s3_client.h"
 #include "policy/json_tree.h"
+#include "store/documents/minio_lifecycle.h"
 #include "store/identity/minio_policy.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
-/* Gets the old store's document @sub, or "" if it has none. The caller frees
- * it, even after a failure. *@of_minio is true for a policy from MinIO. */
+void move_leave_out(const struct move_bucket *b, const char *format, ...)
+{
+    char line[ERR_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    buf_printf(b->left_out, "%s\n", line);
+}
+
+/* Like move_read_setting. *@of_minio is true for a policy from MinIO. */
 static int read_document(const struct move_bucket *b, const char *sub,
                          char **out, bool *of_minio, struct err *err)
 {
@@ -32,8 +44,8 @@ static int read_document(const struct move_bucket *b, const char *sub,
     return rc;
 }
 
-static int read_setting(const struct move_bucket *b, const char *sub,
-                        char **out, struct err *err)
+int move_read_setting(const struct move_bucket *b, const char *sub, char **out,
+                      struct err *err)
 {
     bool of_minio;
 
@@ -65,10 +77,10 @@ int move_bucket(const struct move_bucket *b, struct err *err)
 {
     char *versioning, *lock = NULL;
     bool locked = false;
-    int rc = read_setting(b, "versioning", &versioning, err);
+    int rc = move_read_setting(b, "versioning", &versioning, err);
 
     if (rc == 0) {
-        rc = read_setting(b, "object-lock", &lock, err);
+        rc = move_read_setting(b, "object-lock", &lock, err);
         locked = strstr(lock, ">Enabled<") != NULL;
     }
     if (rc == 0 && (rc = s3_client_head_bucket(b->client, b->name, err)) ==
@@ -149,6 +161,7 @@ bool move_settings(const struct move_bucket *b)
                          "configure this setting with %s", rows[i].how);
         }
         if (rc != 0) {
+            move_leave_out(b, "%s: %s", rows[i].sub, err.text);
             err_wrap(&err, rc, "%s: %s was not copied", b->name, rows[i].sub);
             cli_fail(&cli_move, ERR_IO, &err);
             whole = false;
@@ -158,24 +171,87 @@ bool move_settings(const struct move_bucket *b)
     return whole;
 }
 
-int move_lifecycle(const struct move_bucket *b, bool bring, struct err *err)
+bool move_has_named(const struct move_bucket *b, const char *path,
+                    const char *list, const char *name)
 {
-    char *document = NULL;
-    int rc =
-        s3_client_get_document(b->client, b->name, "lifecycle", &document, err);
+    const char *item = NULL;
+    struct buf json = {0};
 
-    if (rc == ERR_NOT_FOUND) {
-        rc = read_setting(b, "lifecycle", &document, err);
-        if (rc == 0 && document[0] != '\0' && bring) {
-            rc = put_setting(b, "lifecycle", document, err);
-        } else if (rc == 0 && document[0] != '\0') {
-            printf(
-                "%s: the lifecycle rules at the remote %s have not been copied "
-                "to this store\n",
-                b->name, b->remote);
-        }
+    if (s3_client_ask(b->client, "GET", path, NULL, &json,
+                      &(struct err){{0}}) == 0) {
+        item = json_item((char *)json.data, list, 0);
+    }
+    while (item != NULL && !json_is(item, "name", name)) {
+        item = json_next(item);
+    }
+    buf_free(&json);
+    return item != NULL;
+}
+
+/* ---- lifecycle rules ---- */
+
+static bool has_class(void *bucket, const char *name)
+{
+    return move_has_named(bucket, "/-/classes", "classes", name);
+}
+
+static void leave_out_rule(void *bucket, const char *id, const char *why)
+{
+    move_leave_out(bucket, "the lifecycle rule \"%s\": %s", id, why);
+}
+
+/* Appends the old store's rules that can be used here, if there are any. */
+static int pick_rules(const struct move_bucket *b, struct buf *out,
+                      struct err *err)
+{
+    const struct minio_lifecycle_choice choice = {has_class, leave_out_rule,
+                                                  (void *)b};
+    char *document;
+    int rc = move_read_setting(b, "lifecycle", &document, err);
+
+    if (rc == 0 && document[0] != '\0') {
+        rc = minio_lifecycle_pick(document, &choice, out, err);
     }
     free(document);
+    return rc;
+}
+
+void move_preview_lifecycle(const struct move_bucket *b)
+{
+    struct buf rules = {0};
+    struct err err = {{0}};
+    char *own = NULL;
+
+    if (pick_rules(b, &rules, &err) != 0) {
+        move_leave_out(b, "the lifecycle rules, if any: %s", err.text);
+    } else if (rules.len > 0 &&
+               s3_client_get_document(b->client, b->name, "lifecycle", &own,
+                                      &err) == 0) {
+        move_leave_out(b, "the lifecycle rules: the bucket here has its own");
+    }
+    free(own);
+    buf_free(&rules);
+}
+
+int move_lifecycle(const struct move_bucket *b, bool bring, struct err *err)
+{
+    struct buf rules = {0};
+    char *own = NULL;
+    int rc = s3_client_get_document(b->client, b->name, "lifecycle", &own, err);
+
+    if (rc == ERR_NOT_FOUND) {
+        rc = pick_rules(b, &rules, err);
+    }
+    if (rc == 0 && rules.len > 0 && bring) {
+        rc = put_setting(b, "lifecycle", (char *)rules.data, err);
+    } else if (rc == 0 && rules.len > 0) {
+        printf(
+            "%s: the lifecycle rules at the remote %s have not been copied "
+            "to this store\n",
+            b->name, b->remote);
+    }
+    free(own);
+    buf_free(&rules);
     return rc != 0 ? err_wrap(err, rc, "the lifecycle rules were not copied")
                    : 0;
 }

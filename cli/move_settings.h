@@ -10,13 +10,27 @@
 
 #include <stdbool.h>
 
+struct buf;
 struct err;
 struct s3_client;
 
 struct move_bucket {
     struct s3_client *client; /* of this store */
     const char *remote, *name;
+    struct buf *left_out; /* gets a line for each thing that is not copied */
 };
+
+void move_leave_out(const struct move_bucket *b, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Gets the old store's document @sub, or "" if it has none. The caller frees
+ * it, even after a failure. */
+int move_read_setting(const struct move_bucket *b, const char *sub, char **out,
+                      struct err *err);
+
+/* Returns true if the array @list in this store's answer to GET @path has an
+ * item called @name. */
+bool move_has_named(const struct move_bucket *b, const char *path,
+                    const char *list, const char *name);
 
 /* Creates the bucket unless it exists, with the versioning and Object Lock that
  * it has in the old store. */
@@ -26,6 +40,8 @@ int move_bucket(const struct move_bucket *b, struct err *err);
  * bring, and returns false if there was one. */
 bool move_settings(const struct move_bucket *b);
 
+/* Finds the lifecycle rules that move_lifecycle would leave out. */
+void move_preview_lifecycle(const struct move_bucket *b);
 /* Brings the lifecycle rules, unless the bucket has its own. Before the switch
  * they could expire a version whose successor has not arrived. Without @bring
  * it only says that rules are missing. */

@@ -908,6 +908,7 @@ paths:
         - {name: bucket, in: query, description: "Required, except for keep-key", schema: {type: string}}
         - {name: force, in: query, description: "switch: even if versions fail; end: without a last pass", schema: {type: boolean}}
         - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
+        - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied", schema: {type: string}}
         - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
       responses:
         "200":
@@ -943,7 +944,7 @@ paths:
       parameters:
         - {name: remote, in: query, required: true, schema: {type: string}}
         - {name: bucket, in: query, schema: {type: string}}
-        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication]}}
+        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads]}}
       responses:
         "200":
           description: Without bucket it has buckets, and otherwise document
@@ -953,7 +954,7 @@ paths:
                 type: object
                 properties:
                   buckets: {type: array, items: {type: object, properties: {name: {type: string}}}}
-                  document: {type: string, description: "As S3 gives it; empty if there is none"}
+                  document: {type: string, description: "As S3 gives it, or for quota as the store's admin API does; empty if there is none"}
                   minio: {type: boolean, description: "Present and true if the document is a policy from MinIO"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
@@ -2096,8 +2097,10 @@ components:
       properties:
         versions: {type: integer, description: "All that the old store has listed"}
         bytes: {type: integer, description: "Their size"}
+        keys: {type: integer, description: "Their keys"}
+        newest_ms: {type: integer, description: "The time of the newest of them"}
         equal: {type: integer}
-        taken: {type: integer, description: "Taken over by this pass"}
+        taken: {type: integer, description: "Taken over by a pass, or fetched again by a proof"}
         only_listed: {type: integer, description: "Taken from MinIO's listing, which omits Expires and checksums; the next pass copies these"}
         removed: {type: integer, description: "Removed by this pass, as the old store has deleted them"}
         changed_here: {type: integer, description: "Overwritten, tagged or locked by a client of this store"}
@@ -2108,6 +2111,7 @@ components:
         different: {type: integer, description: "Of a proof"}
         failed: {type: integer, description: "Versions or whole keys that could not be read or stored"}
         problems: {type: string, description: "A line for each of the first few"}
+        notes: {type: string, description: "Lines about what a pass has left out, or what a proof could not know"}
     MoveWalk:
       description: A pass or a proof
       allOf: [{$ref: "#/components/schemas/MoveTally"}]
@@ -2137,6 +2141,7 @@ components:
         pass: {$ref: "#/components/schemas/MoveWalk", description: "The running or next pass"}
         last: {$ref: "#/components/schemas/MoveWalk", description: "The last complete pass"}
         proof: {$ref: "#/components/schemas/MoveWalk"}
+        left_out: {type: string, description: "A line for each setting or property that is not copied"}
         proof_bytes: {type: boolean}
         proof_url: {type: string, description: "The address of the store that the proof compares"}
         fetched: {$ref: "#/components/schemas/MoveTally", description: "Failures to fetch bytes"}

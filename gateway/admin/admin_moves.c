@@ -210,6 +210,7 @@ static void order_move(struct request *r)
     struct move_request m = {.force = admin_param_is_true(r, "force"),
                              .bytes = admin_param_is_true(r, "bytes"),
                              .sets_rate = request_param(r, "rate") != NULL,
+                             .left_out = request_param(r, "left_out"),
                              .actor = &actor};
     struct err err = {{0}};
     size_t verb;
@@ -272,10 +273,23 @@ void admin_move_proof(struct request *r)
 
 void admin_move_source(struct request *r)
 {
-    static const char *const settings[] = {
-        "versioning",   "object-lock", "policy",  "lifecycle",
-        "cors",         "tagging",     "website", "encryption",
-        "notification", "replication"};
+    static const char *const settings[] = {"versioning",
+                                           "object-lock",
+                                           "policy",
+                                           "lifecycle",
+                                           "cors",
+                                           "tagging",
+                                           "website",
+                                           "encryption",
+                                           "notification",
+                                           "replication",
+                                           "quota",
+                                           "acl",
+                                           "publicAccessBlock",
+                                           "ownershipControls",
+                                           "logging",
+                                           "inventory",
+                                           "uploads"};
     const char *bucket = request_param(r, "bucket");
     struct buf answer = {0};
     struct err err = {{0}};

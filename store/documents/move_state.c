@@ -1,5 +1,6 @@
 #include "store/documents/move_state.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,28 +36,45 @@ static void clean(char *line)
     }
 }
 
-/* Appends as many whole lines as fit. */
-static void add_lines(struct move_tally *t, const char *lines)
+static bool has_line(const char *lines, const char *line)
 {
-    size_t used = strlen(t->problems), len = strlen(lines);
+    const char *at = strstr(lines, line);
 
-    while (len > 0 &&
-           (used + len >= sizeof t->problems || lines[len - 1] != '\n')) {
-        len--;
+    while (at != NULL && at != lines && at[-1] != '\n') {
+        at = strstr(at + 1, line);
     }
-    memcpy(t->problems + used, lines, len);
-    t->problems[used + len] = '\0';
+    return at != NULL;
+}
+
+void move_lines_add(char lines[MOVE_PROBLEMS_SIZE], const char *format, ...)
+{
+    char line[MOVE_PROBLEMS_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(line, sizeof line - 1, format, args);
+    va_end(args);
+    clean(line);
+    strcat(line, "\n");
+    if (strlen(lines) + strlen(line) < MOVE_PROBLEMS_SIZE &&
+        !has_line(lines, line)) {
+        strcat(lines, line);
+    }
+}
+
+void move_lines_merge(char lines[MOVE_PROBLEMS_SIZE], const char *more)
+{
+    while (*more != '\0') {
+        size_t len = strcspn(more, "\n");
+        move_lines_add(lines, "%.*s", (int)len, more);
+        more += len + (more[len] == '\n');
+    }
 }
 
 void move_tally_problem(struct move_tally *t, enum move_count kind,
                         const char *key, const char *why)
 {
-    char *line = mem_printf("%.*s: %s ", KEY_SHOWN, key, why);
-
-    clean(line);
-    line[strlen(line) - 1] = '\n';
-    add_lines(t, line);
-    free(line);
+    move_lines_add(t->problems, "%.*s: %s", KEY_SHOWN, key, why);
     t->count[kind]++;
 }
 
@@ -65,7 +83,11 @@ void move_tally_add(struct move_tally *sum, const struct move_tally *t)
     for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
         sum->count[i] += t->count[i];
     }
-    add_lines(sum, t->problems);
+    move_lines_merge(sum->problems, t->problems);
+    move_lines_merge(sum->notes, t->notes);
+    if (t->newest_ms > sum->newest_ms) {
+        sum->newest_ms = t->newest_ms;
+    }
 }
 
 /* ---- JSON ---- */
@@ -75,6 +97,8 @@ void move_tally_members(const struct move_tally *t, struct buf *out)
     for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
         put_json_u64(out, count_names[i], t->count[i], false);
     }
+    put_json_u64(out, "newest_ms", t->newest_ms, false);
+    put_json_member(out, "notes", t->notes, false);
     put_json_member(out, "problems", t->problems, true);
 }
 
@@ -111,6 +135,7 @@ void move_state_members(const struct move_state *s, struct buf *out)
     put_walk("proof", &s->proof, out);
     put_json_bool(out, "proof_bytes", s->proof_bytes, false);
     put_json_member(out, "proof_url", s->proof_url, false);
+    put_json_member(out, "left_out", s->left_out, false);
     buf_str(out, "\"fetched\":{");
     move_tally_members(&s->fetched, out);
     buf_char(out, '}');
@@ -138,6 +163,8 @@ static void take_tally(const char *json, struct move_tally *out)
     for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
         out->count[i] = json_u64(json, count_names[i]);
     }
+    out->newest_ms = json_u64(json, "newest_ms");
+    json_copy(json, "notes", out->notes, sizeof out->notes);
     json_copy(json, "problems", out->problems, sizeof out->problems);
 }
 
@@ -181,6 +208,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     take_walk(member(json, "proof"), &out->proof);
     out->proof_bytes = json_true(json, "proof_bytes");
     json_copy(json, "proof_url", out->proof_url, sizeof out->proof_url);
+    json_copy(json, "left_out", out->left_out, sizeof out->left_out);
     take_tally(member(json, "fetched"), &out->fetched);
     free(json);
     return out->started_ms != 0;

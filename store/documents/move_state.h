@@ -33,6 +33,7 @@
  * explains each counter. */
 #define MOVE_COUNTS(X)         \
     X(VERSIONS, "versions")    \
+    X(KEYS, "keys")            \
     X(BYTES, "bytes")          \
     X(EQUAL, "equal")          \
     X(TAKEN, "taken")          \
@@ -65,7 +66,17 @@ struct move_tally {
     uint64_t count[MOVE_COUNT_KINDS];
     /* Describes the first few problems, one per line. */
     char problems[MOVE_PROBLEMS_SIZE];
+    /* Lines about what a pass has left out, or what a proof could not know. */
+    char notes[MOVE_PROBLEMS_SIZE];
+    uint64_t newest_ms; /* the latest time that the old store has listed */
 };
+
+/* Adds a printable line to @lines, unless it is there already or has no room.
+ */
+void move_lines_add(char lines[MOVE_PROBLEMS_SIZE], const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Calls move_lines_add for each line of @more. */
+void move_lines_merge(char lines[MOVE_PROBLEMS_SIZE], const char *more);
 
 /* Records a problem with the object @key: increments the counter @kind, and
  * adds a line to @t->problems if there is room. */
@@ -75,7 +86,7 @@ void move_tally_add(struct move_tally *sum, const struct move_tally *t);
 
 /* The progress of one scan over all versions of a bucket. The scan is either a
  * pass, which brings this store up to date with the old store, or a proof,
- * which only compares the two stores. */
+ * which compares the two stores. */
 struct move_walk {
     /* The sequence number of the scan. It increases each time the scan starts
      * from the first key, and is 0 if the scan has never been started. */
@@ -126,6 +137,8 @@ struct move_state {
     /* The results of the last finished attempt to fetch the objects' bytes from
      * the old store. */
     struct move_tally fetched;
+    /* A line for each setting or property that the move does not copy. */
+    char left_out[MOVE_PROBLEMS_SIZE];
 };
 
 /* Parses the stored state of a move into @out. Returns false if @record is

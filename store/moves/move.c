@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/mem.h"
 #include "client/s3_client.h"
 #include "meta/meta_record.h"
 #include "meta/read/meta_link.h"
@@ -94,6 +95,58 @@ static int put_buckets(struct s3_client *client, struct buf *out,
     return 0;
 }
 
+/* Returns the limits of @bucket in an answer of /-/usage, or NULL. Free them.
+ */
+static char *copy_limits(const char *usage, const char *bucket)
+{
+    const char *item = json_item(usage, "buckets", 0);
+    size_t len = 0;
+
+    while (item != NULL && !json_is(item, "bucket", bucket)) {
+        item = json_next(item);
+    }
+    item = item != NULL ? json_find(item, "limits", &len) : NULL;
+    return item != NULL ? mem_strndup(item, len) : NULL;
+}
+
+/* S3 has no quotas, so only the admin APIs of MinIO and Godwit tell them. */
+static int get_quota(struct s3_client *client, const char *bucket, char **out,
+                     struct err *err)
+{
+    const char *const pairs[] = {"bucket", bucket, NULL};
+    struct remote_bucket there;
+    struct buf json = {0};
+    int rc = remote_ask_bucket(client, bucket, &there, err);
+
+    if (rc != 0 || there.kind == REMOTE_PLAIN) {
+        return rc;
+    }
+    rc = there.kind == REMOTE_MINIO
+             ? s3_client_ask(client, "GET", "/minio/admin/v3/get-bucket-quota",
+                             pairs, &json, err)
+             : s3_client_ask(client, "GET", "/-/usage", NULL, &json, err);
+    if (rc == 0 && json.len > 0) {
+        *out = there.kind == REMOTE_MINIO
+                   ? mem_strdup((char *)json.data)
+                   : copy_limits((char *)json.data, bucket);
+    }
+    buf_free(&json);
+    return rc == ERR_NO_KEY ? ERR_NOT_FOUND : rc;
+}
+
+/* A store that ignores an unknown subresource answers with a listing. */
+static int get_document(struct s3_client *client, const char *bucket,
+                        const char *setting, char **out, struct err *err)
+{
+    int rc = s3_client_get_document(client, bucket, setting, out, err);
+
+    if (rc == 0 && strstr(*out, "<ListBucketResult") != NULL &&
+        (*out)[0] == '<') {
+        (*out)[0] = '\0';
+    }
+    return rc;
+}
+
 /* The document is "" if the bucket has none, or its store has no such setting.
  */
 static int put_setting(struct s3_client *client, const char *bucket,
@@ -101,7 +154,9 @@ static int put_setting(struct s3_client *client, const char *bucket,
 {
     struct remote_bucket there = {.kind = REMOTE_PLAIN};
     char *document = NULL;
-    int rc = s3_client_get_document(client, bucket, setting, &document, err);
+    int rc = strcmp(setting, "quota") == 0
+                 ? get_quota(client, bucket, &document, err)
+                 : get_document(client, bucket, setting, &document, err);
 
     if (rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED) {
         rc = 0;
@@ -180,6 +235,7 @@ static int apply_request(const struct asked *a, struct move_state *s,
     if (r->verb == MOVE_DO_START) {
         s->pass.due_ms = 0;
         s->rate = r->sets_rate ? r->rate : s->rate;
+        move_lines_merge(s->left_out, r->left_out != NULL ? r->left_out : "");
         return 0;
     }
     if (r->bytes && a->away > 0) {

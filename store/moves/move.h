@@ -8,7 +8,8 @@
  *
  *     move-names   runs the passes (move_names.c, move_take.c)
  *     move-bytes   fetches the bytes from the old store (move_bytes.c)
- *     move-proof   compares both stores on request (move_proof.c)
+ *     move-proof   compares both stores on request, and fetches again what
+ *                  differs (move_proof.c)
  *
  * A pass or a comparison ("proof") saves its position after each page of 1,000
  * versions, so only one page is repeated after a crash or a change of leader.
@@ -79,6 +80,8 @@ struct move_request {
     /* For MOVE_DO_START: change the move's rate limit to @rate. */
     bool sets_rate;
     uint64_t rate;
+    /* For MOVE_DO_START: lines about settings that were not copied, or NULL. */
+    const char *left_out;
     const struct command_actor *actor;
 };
 /* Records an operator's request, which the jobs then carry out. A request to

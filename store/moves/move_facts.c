@@ -55,6 +55,13 @@ static void add_lower(struct move_facts *f, const char *name, const char *value)
     } else if (strcmp(name, "x-amz-server-side-encryption") == 0) {
         f->encrypted = true;
         f->etag_is_odd = strcmp(value, "AES256") != 0;
+    } else if (strcmp(name, "x-amz-server-side-encryption-aws-kms-key-id") ==
+                   0 &&
+               f->kms_key == NULL) {
+        f->kms_key = mem_strdup(value);
+    } else if (strcmp(name, "x-amz-storage-class") == 0 && f->class == NULL &&
+               strcmp(value, S3_CLASS_STANDARD) != 0) {
+        f->class = mem_strdup(value);
     } else if (s3_checksum_kind(name, &kind) && f->checksum == NULL &&
                strlen(value) == TEXT_BASE64_MAX(digest_size(kind)) - 1) {
         /* A checksum of the parts' checksums is longer, by "-N". */
@@ -157,6 +164,8 @@ void move_facts_free(struct move_facts *f)
         free(f->headers[i].value);
     }
     free(f->headers);
+    free(f->kms_key);
+    free(f->class);
     free(f->checksum_name);
     free(f->checksum);
     buf_free(&f->tags);

@@ -20,6 +20,8 @@ struct move_facts {
     bool hold;
     bool encrypted;   /* by the store's own keys */
     bool etag_is_odd; /* the encryption makes the ETag differ from the MD5 */
+    /* The KMS key and the storage class, or NULL. Neither is copied. */
+    char *kms_key, *class;
     char *checksum_name, *checksum; /* of all bytes, or NULL */
 };
 

@@ -1,5 +1,6 @@
 /* The job that runs the passes of moves, and ends them (move.h). */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -9,6 +10,7 @@
 #include "meta/meta_record.h"
 #include "store/jobs/jobs.h"
 #include "store/moves/move_page.h"
+#include "store/objects/sse.h"
 #include "store/store.h"
 
 /* They mostly wait for the old store or for a commit, which they share. */
@@ -50,6 +52,36 @@ static uint64_t time_of(const struct move_pair *pair, uint64_t described_ms)
     return pair->here != NULL && pair->here->modified_ms >= ms
                ? pair->here->modified_ms + 1
                : ms;
+}
+
+/* Returns true if new versions of the key get the KMS key that @id names. It
+ * may be an ARN. */
+static bool is_default_key(const struct move_key *k, const char *id)
+{
+    struct sse_how how = {.kind = SSE_NONE};
+    const char *name = id + strlen(id);
+
+    while (name > id && name[-1] != ':' && name[-1] != '/') {
+        name--;
+    }
+    return sse_default(k->page->store, k->page->bucket, k->name, true, &how) &&
+           how.kind == SSE_KMS && strcmp(how.name, name) == 0;
+}
+
+static void note_left_out(const struct move_key *k, const struct move_facts *f,
+                          struct move_tally *t)
+{
+    if (f->kms_key != NULL && !is_default_key(k, f->kms_key)) {
+        move_lines_add(t->notes,
+                       "the KMS key %.200s: its objects get the bucket's "
+                       "default encryption, or SSE-S3",
+                       f->kms_key);
+    }
+    if (f->class != NULL) {
+        move_lines_add(t->notes,
+                       "the storage class %.64s: its objects become STANDARD",
+                       f->class);
+    }
 }
 
 static int take(const struct move_key *k, const struct move_pair *pair,
@@ -162,6 +194,7 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
         here = !pair->here->is_marker && move_is_described(&v, pair->here) &&
                pair->here->modified_ms >= v.modified_ms;
     }
+    note_left_out(k, &v.facts, t);
     if (rc == 0 && here) {
         rc = refresh(k, pair, &v, listed, t, err);
     } else if (rc == 0) {

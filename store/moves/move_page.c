@@ -10,6 +10,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/links/link_remote.h"
+#include "store/moves/move_count.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -26,7 +27,8 @@ struct item {
     const char *name;
     const struct s3_version *there;
     size_t count;
-    bool ask; /* the listing may have skipped it, so ask for its versions */
+    bool ask;  /* the listing may have skipped it, so ask for its versions */
+    bool done; /* its result is counted */
 };
 
 struct batch {
@@ -68,9 +70,13 @@ static int visit_key(const struct batch *b, const struct item *item,
     int rc =
         move_key_pair(b->page, item->name, item->there, item->count, &key, err);
 
+    t->count[MOVE_KEYS] += item->count > 0;
     t->count[MOVE_VERSIONS] += item->count;
     for (size_t j = 0; j < item->count; j++) {
         t->count[MOVE_BYTES] += item->there[j].size;
+        if (item->there[j].time_ms > t->newest_ms) {
+            t->newest_ms = item->there[j].time_ms;
+        }
     }
     if (rc == 0) {
         rc = b->page->visit(&key, t, err);
@@ -88,31 +94,60 @@ static int visit_item(void *arg, size_t i, struct move_tally *t,
                       struct err *err)
 {
     const struct batch *b = arg;
-    const struct item *item = &b->items[i];
+    struct item *item = &b->items[i];
+    struct move_tally own = {.count = {0}};
     struct s3_versions asked = {0};
-    int rc = item->ask
+    int rc = item->ask && !item->done
                  ? move_source_key(&b->page->source, item->name, &asked, err)
                  : 0;
-    const struct item found = {item->name, asked.items, asked.count, false};
+    const struct item found = {
+        .name = item->name, .there = asked.items, .count = asked.count};
 
-    if (rc == 0) {
-        rc = visit_key(b, item->ask ? &found : item, t, err);
+    if (rc == 0 && !item->done) {
+        rc = visit_key(b, item->ask ? &found : item, &own, err);
     }
     s3_versions_free(&asked);
+    if (rc == ERR_BUSY && b->page->threads > 1) {
+        return 0;
+    }
+    item->done = true;
+    move_tally_add(t, &own);
     if (rc == 0) {
         return 0;
     }
     move_tally_problem(t, MOVE_FAILED, item->name, err->text);
-    return (rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_CLOSED) &&
+    return (rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_CLOSED ||
+            rc == ERR_BUSY) &&
                    atomic_fetch_add(&b->page->silence, 1) >= SILENCE_MAX
                ? rc
                : 0;
 }
 
+static bool is_done(const struct batch *b)
+{
+    size_t i = 0;
+
+    while (i < b->count && b->items[i].done) {
+        i++;
+    }
+    return i == b->count;
+}
+
+/* A store that is too busy for some keys gets fewer requests at a time, for
+ * those keys and for the rest of the bucket's turn. */
 static int visit_all(struct batch *b, struct result *r)
 {
-    return move_job_each(b->page->job, b->count, b->page->threads, visit_item,
-                         b, &r->tally, &r->err);
+    for (size_t i = 0; i < b->count; i++) {
+        b->items[i].done = false;
+    }
+    for (;;) {
+        int rc = move_job_each(b->page->job, b->count, b->page->threads,
+                               visit_item, b, &r->tally, &r->err);
+        if (rc != 0 || is_done(b)) {
+            return rc;
+        }
+        b->page->threads = (b->page->threads + 3) / 4;
+    }
 }
 
 static int by_name(const void *a, const void *b)
@@ -128,7 +163,7 @@ static void group(const struct s3_versions *v, struct batch *out)
     for (size_t i = 0; i < v->count; i++) {
         if (i == 0 || strcmp(v->items[i].key, v->items[i - 1].key) != 0) {
             out->items[out->count++] =
-                (struct item){v->items[i].key, &v->items[i], 0, false};
+                (struct item){.name = v->items[i].key, .there = &v->items[i]};
         }
         out->items[out->count - 1].count++;
     }
@@ -190,6 +225,15 @@ static int visit_others(const struct batch *listed, struct result *r)
 
 /* ---- the second listing ---- */
 
+/* SeaweedFS lists a large object with an ETag of its chunks, as if they were
+ * parts. */
+static bool may_be_etag(const char *listed, const char *etag)
+{
+    return listed != NULL &&
+           (strstr(listed, etag) != NULL ||
+            (strchr(listed, '-') != NULL && strchr(etag, '-') == NULL));
+}
+
 static bool has_copy(const struct move_page *p, const struct s3_object *o)
 {
     struct move_key k;
@@ -199,8 +243,8 @@ static bool has_copy(const struct move_page *p, const struct s3_object *o)
     for (size_t i = 0; rc == 0 && i < k.here.count && !has; i++) {
         const struct meta_list_entry *e = &k.here.entries[i];
         has = e->is_replica && !e->is_marker && e->size_bytes == o->size &&
-              e->modified_ms / 1000 >= o->time_ms / 1000 && o->etag != NULL &&
-              strstr(o->etag, e->etag) != NULL;
+              e->modified_ms / 1000 >= o->time_ms / 1000 &&
+              may_be_etag(o->etag, e->etag);
     }
     move_key_free(&k);
     return has;
@@ -266,22 +310,21 @@ static bool has_problems(const struct move_tally *t)
 
 /* Looks for keys that the walk's listing has skipped. The walk has counted some
  * of the keys that this visits, so problems count only if it has found none. */
-static int visit_skipped(struct move_page *p, struct result *r)
+static int visit_skipped(struct move_page *p, const struct move_tally *walk,
+                         struct result *r)
 {
     struct result second = {.page = p};
     const uint64_t *found = second.tally.count;
     struct move_tally more = {.count = {0}};
-    struct move_state now;
     int rc = visit_objects(p, &second);
 
-    rc = rc == 0 ? move_get(p->store, p->bucket, &now, &second.err) : rc;
     if (rc != 0) {
         return err_set(&r->err, rc, "%s", second.err.text);
     }
     more.count[MOVE_TAKEN] = found[MOVE_TAKEN];
-    more.count[MOVE_VERSIONS] = found[MOVE_TAKEN];
-    if (!has_problems(&r->tally) &&
-        !has_problems(p->is_proof ? &now.proof.tally : &now.pass.tally)) {
+    more.count[MOVE_VERSIONS] = p->is_proof ? 0 : found[MOVE_TAKEN];
+    strcpy(more.notes, second.tally.notes);
+    if (!has_problems(walk)) {
         more.count[MOVE_MISSING] = found[MOVE_MISSING];
         more.count[MOVE_DIFFERENT] = found[MOVE_DIFFERENT];
         more.count[MOVE_FAILED] = found[MOVE_FAILED];
@@ -289,6 +332,27 @@ static int visit_skipped(struct move_page *p, struct result *r)
     }
     move_tally_add(&r->tally, &more);
     return 0;
+}
+
+/* Checks the walk, whose last page is @r, against all else that the old store
+ * tells about its objects. */
+static int cross_check(struct move_page *p, struct result *r)
+{
+    struct move_state now;
+    struct move_tally *walk = p->is_proof ? &now.proof.tally : &now.pass.tally;
+    int rc = move_get(p->store, p->bucket, &now, &r->err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    move_tally_add(walk, &r->tally);
+    if (p->is_proof || p->source.may_skip) {
+        rc = visit_skipped(p, walk, r);
+    }
+    if (rc == 0) {
+        move_count_check(&p->source, p->is_proof, walk, &r->tally);
+    }
+    return rc;
 }
 
 /* ---- pages ---- */
@@ -372,8 +436,8 @@ static int visit_page(struct move_page *p, struct listing *l, bool ahead,
     if (rc == 0 && p->others != MOVE_NO_OTHERS) {
         rc = visit_others(&b, r);
     }
-    if (rc == 0 && !r->more && p->source.may_skip) {
-        rc = visit_skipped(p, r);
+    if (rc == 0 && !r->more) {
+        rc = cross_check(p, r);
     }
     if (rc == 0 && !r->more) {
         rc = move_away(p->store, p->bucket, &away, &r->err);
@@ -405,14 +469,15 @@ static int judge_link(const struct move_page *p, const struct meta_bucket *b,
                : 0;
 }
 
-/* Godwit and MinIO make both listings from the same walk over their keys. */
-static bool may_skip(const struct move_page *p)
+static int ask_kind(struct move_source *s, struct err *err)
 {
-    struct remote_bucket there;
-    struct err err = {{0}};
+    struct remote_bucket there = {.kind = REMOTE_PLAIN};
+    int rc = remote_ask_bucket(s->client, s->bucket, &there, err);
 
-    return remote_ask_bucket(p->job->client, p->bucket, &there, &err) != 0 ||
-           there.kind == REMOTE_PLAIN;
+    s->kind = there.kind;
+    /* Godwit and MinIO make both listings from one walk over their keys. */
+    s->may_skip = there.kind == REMOTE_PLAIN;
+    return move_source_refuses(rc) ? 0 : rc;
 }
 
 static int open_source(struct move_page *p, struct err *err)
@@ -431,8 +496,10 @@ static int open_source(struct move_page *p, struct err *err)
     p->source = (struct move_source){
         .client = p->job->client,
         .bucket = p->bucket,
-        .locked = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0,
-        .may_skip = rc == 0 && may_skip(p)};
+        .locked = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0};
+    if (rc == 0 && (rc = ask_kind(&p->source, err)) != 0) {
+        err_wrap(err, rc, "%s", p->state->remote);
+    }
     meta_bucket_free(&bucket);
     return rc;
 }
@@ -456,8 +523,13 @@ static bool save(void *arg, struct move_state *s)
     w->began_ms = r->began_ms;
     strcpy(w->reached, r->reached);
     move_tally_add(&w->tally, &r->tally);
+    if (!r->page->is_proof) {
+        move_lines_merge(s->left_out, r->tally.notes);
+    }
     if (!r->more && r->page->is_proof) {
         w->done_ms = now_ms;
+        /* A pass brings what is missing, or was overwritten there. */
+        s->pass.due_ms = has_problems(&w->tally) ? 0 : s->pass.due_ms;
     } else if (!r->more) {
         move_state_passed(s, r->away, now_ms);
     }

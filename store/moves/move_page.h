@@ -98,6 +98,12 @@ int move_is_erased(const struct move_key *k, const struct move_pair *pair,
 
 /* ---- move_take.c ---- */
 
+/* Fills the zeroed @out with the place of all bytes of @there, which @v
+ * describes. */
+int move_locate(const struct move_key *k, const struct s3_version *there,
+                const struct move_version *v, struct meta_away *out,
+                struct err *err);
+
 /* Stores the version of @pair, which @v describes, with the time @time_ms and
  * its bytes away. @v is NULL for a delete marker. Returns ERR_EXISTS if it is
  * here or was deleted. */

@@ -1,6 +1,6 @@
 /* The job that compares a moved bucket with the old store, and the proof that
  * tells the result (move.h). It asks the old store for every version, and
- * changes neither side. */
+ * fetches again what differs, unless a client here has changed it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,25 +9,29 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "crypto/digest.h"
 #include "meta/read/meta_link.h"
 #include "store/jobs/audit.h"
 #include "store/jobs/jobs.h"
-#include "store/moves/move_page.h"
+#include "store/moves/move_content.h"
 #include "store/objects/sse.h"
-#include "store/objects/store_get.h"
 #include "store/store.h"
 
 #define THREADS 16
 #define THREADS_BYTES 4 /* each holds buffers of the pool */
-#define READ_BYTES ((size_t)1 << 20)
 /* A pass stamps with the bare time, and a client with that time shifted. */
 #define CLIENT_STAMP_MIN ((uint64_t)REPLICA_TIME_MAX)
+
+#define OTHER_METADATA (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)
+#define REPAIRS_MAX 2 /* of a version: its bytes, then its metadata */
 
 /* What a version is counted as. @why is set for a problem. */
 struct verdict {
     enum move_count kind;
     const char *why;
+    unsigned faults; /* enum move_difference, as far as no client caused them */
+    bool other_bytes; /* though size and ETag are the same */
+    bool away;
+    struct err text; /* that @why may point to */
 };
 
 static bool is_encrypted(const struct meta_object *o)
@@ -36,77 +40,6 @@ static bool is_encrypted(const struct meta_object *o)
 
     sse_how_of(o->attrs, o->attrs_len, &how);
     return how.kind != SSE_NONE;
-}
-
-/* ---- bytes ---- */
-
-static int hash_here(const struct move_page *p, const struct meta_object *o,
-                     struct digest *d, struct err *err)
-{
-    struct store_get get = {
-        .store = p->store, .object = o, .left = o->size_bytes};
-    uint8_t key[AEAD_KEY];
-    int rc = 0;
-
-    if (is_encrypted(o)) {
-        rc = sse_unwrap(p->store, o->attrs, o->attrs_len, NULL, true, key, err);
-        get.key = key;
-    }
-    while (rc == 0 && get.left > 0) {
-        struct object_bytes bytes = {0};
-        rc = move_job_goes_on(p->job)
-                 ? store_get_take(&get, READ_BYTES, &bytes, err)
-                 : err_set(err, ERR_CLOSED, "the job was stopped");
-        if (rc == 0) {
-            digest_update(d, bytes.p, bytes.len);
-            object_bytes_free(p->store->objects, &bytes);
-        }
-    }
-    store_get_close(&get);
-    mem_wipe(key, sizeof key);
-    return rc;
-}
-
-struct hashing {
-    struct move_job *job;
-    struct digest digest;
-};
-
-static int hash_some(void *arg, const void *p, size_t len, struct err *err)
-{
-    struct hashing *h = arg;
-
-    digest_update(&h->digest, p, len);
-    return move_job_pace(h->job, len, NULL, NULL)
-               ? 0
-               : err_set(err, ERR_CLOSED, "the job was stopped");
-}
-
-static int compare_bytes(const struct move_key *k, const struct move_pair *pair,
-                         const struct meta_object *o, bool *same,
-                         struct err *err)
-{
-    struct hashing there = {.job = k->page->job};
-    struct digest here;
-    uint8_t sums[2][DIGEST_MAX];
-    const struct s3_get get = {.bucket = k->page->bucket,
-                               .key = k->name,
-                               .version = move_source_id(pair->there),
-                               .sink = hash_some,
-                               .arg = &there};
-    size_t len;
-    int rc;
-
-    digest_init(&here, DIGEST_SHA256);
-    digest_init(&there.digest, DIGEST_SHA256);
-    rc = s3_client_get_object(k->page->source.client, &get, err);
-    if (rc == 0) {
-        rc = hash_here(k->page, o, &here, err);
-    }
-    len = digest_final(&here, sums[0]);
-    digest_final(&there.digest, sums[1]);
-    *same = memcmp(sums[0], sums[1], len) == 0;
-    return rc;
 }
 
 /* ---- one version ---- */
@@ -123,64 +56,134 @@ static int judge_facts(const struct move_key *k, const struct meta_object *o,
                                    k->name, o->number, o->modified_ms, &r, err);
 
     out->kind = differ == 0 ? MOVE_EQUAL : MOVE_CHANGED;
-    if ((differ & (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)) != 0) {
+    differ &=
+        ~(unsigned)(MOVE_STRICTER_LOCK |
+                    (r.tags_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_TAGS : 0) |
+                    (r.hold_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_HOLD : 0));
+    out->faults = differ;
+    if ((differ & OTHER_METADATA) != 0) {
         out->why = move_state_lacks_headers(k->page->state)
                        ? "its metadata differs, or is still being copied"
                        : "its metadata or checksum differs";
     } else if ((differ & MOVE_WEAKER_LOCK) != 0) {
         out->why = "its retention is weaker here than in the old store";
-    } else if ((differ & MOVE_OTHER_TAGS) != 0 &&
-               r.tags_stamp < CLIENT_STAMP_MIN) {
+    } else if ((differ & MOVE_OTHER_TAGS) != 0) {
         out->why = "its tags differ";
-    } else if ((differ & MOVE_OTHER_HOLD) != 0 &&
-               r.hold_stamp < CLIENT_STAMP_MIN) {
+    } else if ((differ & MOVE_OTHER_HOLD) != 0) {
         out->why = "its legal hold differs";
     }
     return rc;
+}
+
+/* Compares @o, which was read with its content, with the version @there. */
+static int compare(const struct move_key *k, const struct move_pair *pair,
+                   const struct move_version *there,
+                   const struct meta_object *o, struct verdict *out,
+                   struct err *err)
+{
+    const struct move_page *p = k->page;
+    struct move_facts here = {0};
+    bool same = true;
+    int rc = move_facts_of(o, &here, err);
+
+    if (rc == 0) {
+        rc = judge_facts(k, o, move_facts_differ(&there->facts, &here), out,
+                         err);
+    }
+    if (rc == 0) {
+        rc = move_is_away(p->store, o, &out->away, err);
+    }
+    if (rc == 0 && p->state->proof_bytes && !out->away) {
+        rc = move_content_compare(k, pair, o, &same, err);
+    }
+    if (rc == 0 && !move_is_described(there, pair->here)) {
+        out->why = "its size or ETag differs";
+        out->faults = 0; /* they are those of another object */
+    } else if (rc == 0 && !same) {
+        out->why = "its bytes differ";
+        out->other_bytes = true;
+    } else if (rc == 0 && there->facts.encrypted && !is_encrypted(o)) {
+        out->why = "it is encrypted in the old store, but not in this one";
+    }
+    move_facts_free(&here);
+    return rc;
+}
+
+/* Returns those of @faults that may be put right. The metadata of a locked
+ * version stays. After the switch the old store releases no hold, and a weaker
+ * retention may be what a client here has asked for. */
+static unsigned repairable(const struct move_state *s,
+                           const struct meta_object *o, unsigned faults)
+{
+    if (o->hold || o->retain_ms > clock_real_ms()) {
+        faults &= ~(unsigned)OTHER_METADATA;
+    }
+    if (s->switched_ms != 0) {
+        faults &=
+            ~(unsigned)(MOVE_WEAKER_LOCK | (o->hold ? MOVE_OTHER_HOLD : 0));
+    }
+    return faults;
+}
+
+/* Fetches again what @v has found different. Returns true if it has, or if the
+ * version has changed meanwhile. If it cannot, @v tells why. */
+static bool repair(const struct move_key *k, const struct move_pair *pair,
+                   const struct move_version *there,
+                   const struct meta_object *o, struct verdict *v)
+{
+    unsigned faults = repairable(k->page->state, o, v->faults);
+    int rc = 0;
+
+    if (!o->is_moved || (faults == 0 && !v->other_bytes)) {
+        return false;
+    }
+    /* Both of these may change the attrs, so only one can succeed with @o. */
+    if (v->other_bytes) {
+        rc = move_content_repair(k, pair, there, o, &v->text);
+    } else if ((faults & OTHER_METADATA) != 0) {
+        rc = move_amend(k, pair, o, &there->facts, &v->text);
+    }
+    if (rc == 0) {
+        rc = move_update(k, pair, &there->facts, faults, &v->text);
+    }
+    if (rc != 0) {
+        err_wrap(&v->text, rc, "%s, and it was not fetched again", v->why);
+        v->why = v->text.text;
+    }
+    return rc == 0 || rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND;
 }
 
 static int judge_object(const struct move_key *k, const struct move_pair *pair,
                         struct move_tally *t, struct verdict *out,
                         struct err *err)
 {
-    const struct move_page *p = k->page;
-    struct move_version there = {0};
-    struct move_facts here = {0};
-    struct meta_object o = {0};
-    bool away = false, same = true;
-    int rc = move_key_read(k, pair->here, true, &o, err);
+    unsigned repairs = 0;
+    bool again;
+    int rc;
 
-    if (rc == ERR_NO_KEY) {
-        out->kind = MOVE_DELETED;
-        return 0;
-    }
-    if (rc == 0) {
-        rc = move_source_describe(&p->source, pair->there, false, &there, err);
-    }
-    if (rc == 0) {
-        rc = move_facts_of(&o, &here, err);
-    }
-    if (rc == 0) {
-        rc = judge_facts(k, &o, move_facts_differ(&there.facts, &here), out,
-                         err);
-    }
-    if (rc == 0) {
-        rc = move_is_away(p->store, &o, &away, err);
-    }
-    if (rc == 0 && p->state->proof_bytes && !away) {
-        rc = compare_bytes(k, pair, &o, &same, err);
-    }
-    if (rc == 0 && !move_is_described(&there, pair->here)) {
-        out->why = "its size or ETag differs";
-    } else if (rc == 0 && !same) {
-        out->why = "its bytes differ";
-    } else if (rc == 0 && there.facts.encrypted && !is_encrypted(&o)) {
-        out->why = "it is encrypted in the old store, but not in this one";
-    }
-    t->count[MOVE_AWAY] += away;
-    move_facts_free(&there.facts);
-    move_facts_free(&here);
-    meta_object_free(&o);
+    do {
+        struct move_version there = {0};
+        struct meta_object o = {0};
+        *out = (struct verdict){.kind = MOVE_DELETED};
+        rc = move_key_read(k, pair->here, true, &o, err);
+        if (rc == ERR_NO_KEY) {
+            return 0;
+        }
+        if (rc == 0) {
+            rc = move_source_describe(&k->page->source, pair->there, false,
+                                      &there, err);
+        }
+        if (rc == 0) {
+            rc = compare(k, pair, &there, &o, out, err);
+        }
+        again = rc == 0 && repairs < REPAIRS_MAX &&
+                repair(k, pair, &there, &o, out);
+        repairs += again;
+        move_facts_free(&there.facts);
+        meta_object_free(&o);
+    } while (again);
+    t->count[MOVE_AWAY] += out->away;
+    t->count[MOVE_TAKEN] += rc == 0 && repairs > 0 && out->why == NULL;
     return rc;
 }
 
@@ -238,7 +241,7 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
     }
     for (size_t i = 0; rc == 0 && i < k->count; i++) {
         const struct move_pair *pair = &k->pairs[i];
-        struct verdict v = {MOVE_EQUAL, NULL};
+        struct verdict v = {.kind = MOVE_EQUAL};
         bool erased = false;
         rc = judge_erased(k, pair, &erased, err);
         if (rc != 0 || erased || pair->standing == MOVE_IS_DELETED) {

@@ -17,6 +17,12 @@ const char *move_source_id(const struct s3_version *v)
     return v->version[0] != '\0' ? v->version : NULL;
 }
 
+bool move_source_refuses(int rc)
+{
+    return rc == ERR_DENIED || rc == ERR_UNSUPPORTED || rc == ERR_BAD_INPUT ||
+           rc == ERR_NOT_FOUND || rc == ERR_NO_KEY || rc == ERR_NO_BUCKET;
+}
+
 /* ---- listing ---- */
 
 static char *unquoted(const char *etag)
@@ -78,15 +84,18 @@ static int list_objects(const struct move_source *s, const struct s3_list *l,
     return 0;
 }
 
-/* Appends the next answer to @all, whose markers say where it begins. */
+/* Appends the next answer to @all, whose markers say where it begins. The
+ * prefixes are those of the last answer. */
 static int list_more(const struct move_source *s, const char *prefix,
-                     struct s3_versions *all, struct err *err)
+                     const char *delimiter, struct s3_versions *all,
+                     struct err *err)
 {
     struct s3_list_versions l = {.bucket = s->bucket,
                                  .prefix = prefix,
                                  .after_key = all->next_key,
                                  .after_version = all->next_version,
-                                 .with_metadata = true};
+                                 .with_metadata = true,
+                                 .delimiter = delimiter};
     struct s3_versions page;
     int rc = s3_client_list_versions(s->client, &l, &page, err);
 
@@ -109,10 +118,12 @@ static int list_more(const struct move_source *s, const char *prefix,
         free(page.items[i].etag);
     }
     free(page.items);
-    free(all->next_key);
-    free(all->next_version);
-    all->next_key = page.next_key;
-    all->next_version = page.next_version;
+    page.items = all->items;
+    page.count = all->count;
+    all->items = NULL;
+    all->count = 0;
+    s3_versions_free(all);
+    *all = page;
     return 0;
 }
 
@@ -141,6 +152,14 @@ static void drop_last_key(struct s3_versions *v)
     v->count = kept;
 }
 
+static int count_answer(unsigned *answers, struct err *err)
+{
+    return ++*answers > KEY_VERSIONS_MAX / 1000
+               ? err_set(err, ERR_LIMIT, "a key has over %d versions",
+                         KEY_VERSIONS_MAX)
+               : 0;
+}
+
 static int list_versions(const struct move_source *s, const char *prefix,
                          const char *after, struct s3_versions *out, bool *more,
                          struct err *err)
@@ -150,11 +169,8 @@ static int list_versions(const struct move_source *s, const char *prefix,
 
     out->next_key = after != NULL ? mem_strdup(after) : NULL;
     do {
-        rc = list_more(s, prefix, out, err);
-        if (rc == 0 && ++answers > KEY_VERSIONS_MAX / 1000) {
-            rc = err_set(err, ERR_LIMIT, "a key has over %d versions",
-                         KEY_VERSIONS_MAX);
-        }
+        rc = list_more(s, prefix, NULL, out, err);
+        rc = rc == 0 ? count_answer(&answers, err) : rc;
     } while (rc == 0 && out->next_key != NULL && before_last_key(out) == 0);
     *more = out->next_key != NULL;
     if (rc == 0 && *more) {
@@ -163,12 +179,194 @@ static int list_versions(const struct move_source *s, const char *prefix,
     return rc;
 }
 
+/* Frees the entries of other keys, and the markers. */
+static void keep_key(struct s3_versions *v, const char *key)
+{
+    struct s3_versions kept = {.items =
+                                   mem_calloc(v->count + 1, sizeof *v->items)};
+    size_t others = 0;
+
+    for (size_t i = 0; i < v->count; i++) {
+        if (strcmp(v->items[i].key, key) == 0) {
+            kept.items[kept.count++] = v->items[i];
+        } else {
+            v->items[others++] = v->items[i];
+        }
+    }
+    v->count = others;
+    s3_versions_free(v);
+    *v = kept;
+}
+
+/* Lists all versions of the key @stem, and the first names that begin with it,
+ * without looking into folders. */
+static int list_near(const struct move_source *s, const char *stem,
+                     struct s3_versions *out, struct err *err)
+{
+    unsigned answers = 0;
+    int rc;
+
+    do {
+        rc = list_more(s, stem, "/", out, err);
+        rc = rc == 0 ? count_answer(&answers, err) : rc;
+    } while (rc == 0 && out->next_key != NULL &&
+             strcmp(out->next_key, stem) == 0);
+    return rc;
+}
+
+/* ---- pages with gaps ----
+ *
+ * SeaweedFS 4.18 fills a page in the order of its files, sorts it, and goes on
+ * after the last key. It keeps the versions of "a" in the file "a.versions",
+ * and visits the folder "a" before "a-b" and "a.b". So a page that ends in
+ * "a/x" lacks "a", "a-b/y" and "a.b", and one that ends in "a-b" lacks some or
+ * all versions of "a". What a page can lack follows from its last key. */
+
+/* Returns how many entries of @v precede the key @name. */
+static size_t count_before(const struct s3_versions *v, const char *name)
+{
+    size_t count = 0;
+
+    while (count < v->count && strcmp(v->items[count].key, name) < 0) {
+        count++;
+    }
+    return count;
+}
+
+/* Swaps the @count entries of @v from @at on with all those of @other. */
+static void swap_entries(struct s3_versions *v, size_t at, size_t count,
+                         struct s3_versions *other)
+{
+    struct s3_version *old = mem_calloc(count + 1, sizeof *old);
+    size_t rest = v->count - at - count;
+
+    v->items = mem_realloc(v->items, (v->count + other->count) * sizeof *old);
+    memcpy(old, v->items + at, count * sizeof *old);
+    memmove(v->items + at + other->count, v->items + at + count,
+            rest * sizeof *old);
+    memcpy(v->items + at, other->items, other->count * sizeof *old);
+    v->count = at + other->count + rest;
+    free(other->items);
+    other->items = old;
+    other->count = count;
+}
+
+/* Gives @page the versions of @key from @near, if that has more of them. */
+static void complete_key(struct s3_versions *page, const char *key,
+                         struct s3_versions *near)
+{
+    size_t at = count_before(page, key), count = 0;
+
+    while (at + count < page->count &&
+           strcmp(page->items[at + count].key, key) == 0) {
+        count++;
+    }
+    keep_key(near, key);
+    if (near->count > count) {
+        swap_entries(page, at, count, near);
+    }
+}
+
+/* Returns true if a name that begins with @prefix is in @near, or may follow.
+ */
+static bool may_have(const struct s3_versions *near, const char *prefix)
+{
+    bool has = near->next_key != NULL && prefix[strlen(prefix) - 1] >= ' ';
+
+    for (size_t i = 0; !has && i < near->count; i++) {
+        has = text_starts(near->items[i].key, prefix);
+    }
+    for (size_t i = 0; !has && i < near->prefix_count; i++) {
+        has = text_starts(near->prefixes[i], prefix);
+    }
+    return has;
+}
+
+static int list_gapless(const struct move_source *s, const char *prefix,
+                        const char *after, struct s3_versions *out, bool *more,
+                        struct err *err);
+
+/* @page ends in the folder @stem. If keys after @after sort between @stem and
+ * that folder, this ends @page with the first of them, and sets *@ended. */
+static int end_before_folder(const struct move_source *s, const char *stem,
+                             const char *after, const struct s3_versions *near,
+                             struct s3_versions *page, bool *ended,
+                             struct err *err)
+{
+    int rc = 0;
+
+    for (char c = 1; rc == 0 && !*ended && c < '/'; c++) {
+        char *prefix = mem_printf("%s%c", stem, c);
+        struct s3_versions gap = {0};
+        bool more;
+        if (strncmp(prefix, after, strlen(prefix)) >= 0 &&
+            may_have(near, prefix)) {
+            rc = list_gapless(s, prefix, after, &gap, &more, err);
+        }
+        *ended = rc == 0 && gap.count > 0;
+        if (*ended) {
+            size_t at = count_before(page, prefix);
+            swap_entries(page, at, page->count - at, &gap);
+        }
+        s3_versions_free(&gap);
+        free(prefix);
+    }
+    return rc;
+}
+
+/* Adds what @page may lack of the keys that begin with the first @len bytes of
+ * its key @last. */
+static int fill_gap(const struct move_source *s, const char *last, size_t len,
+                    const char *after, struct s3_versions *page, bool *ended,
+                    struct err *err)
+{
+    char *stem = mem_strndup(last, len);
+    bool enters = last[len] == '/' && strncmp(after, last, len + 1) < 0;
+    bool passes = strcmp(after, stem) < 0;
+    struct s3_versions near = {0};
+    int rc = enters || passes ? list_near(s, stem, &near, err) : 0;
+
+    if (rc == 0 && enters) {
+        rc = end_before_folder(s, stem, after, &near, page, ended, err);
+    }
+    if (rc == 0 && passes) {
+        complete_key(page, stem, &near);
+    }
+    s3_versions_free(&near);
+    free(stem);
+    return rc;
+}
+
+/* Like list_versions. @prefix and @after may be "". */
+static int list_gapless(const struct move_source *s, const char *prefix,
+                        const char *after, struct s3_versions *out, bool *more,
+                        struct err *err)
+{
+    int rc = list_versions(s, prefix, after[0] != '\0' ? after : NULL, out,
+                           more, err);
+    bool ended = rc != 0 || !*more || !s->may_skip || out->count == 0;
+    char *last = mem_strdup(ended ? "" : out->items[out->count - 1].key);
+
+    /* A store that ignores the prefix must not cause endless recursion. */
+    ended = ended || !text_starts(last, prefix);
+    for (size_t len = prefix[0] != '\0' ? strlen(prefix) : 1;
+         rc == 0 && !ended && len <= strlen(last); len++) {
+        if ((unsigned char)last[len] <= '/') {
+            rc = fill_gap(s, last, len, after, out, &ended, err);
+        }
+    }
+    free(last);
+    return rc;
+}
+
+/* ---- what callers list ---- */
+
 int move_source_page(const struct move_source *s, const char *after,
                      struct s3_versions *out, bool *more, struct err *err)
 {
     const char *marker = after[0] != '\0' ? after : NULL;
     struct s3_versions page = {0};
-    int rc = list_versions(s, NULL, marker, &page, more, err);
+    int rc = list_gapless(s, "", after, &page, more, err);
 
     if (rc == ERR_UNSUPPORTED) {
         const struct s3_list l = {.bucket = s->bucket, .after = marker};
@@ -191,33 +389,13 @@ int move_source_page(const struct move_source *s, const char *after,
     return 0;
 }
 
-/* Frees the entries of other keys, and the markers. */
-static void keep_key(struct s3_versions *v, const char *key)
-{
-    struct s3_versions kept = {.items =
-                                   mem_calloc(v->count + 1, sizeof *v->items)};
-    size_t others = 0;
-
-    for (size_t i = 0; i < v->count; i++) {
-        if (strcmp(v->items[i].key, key) == 0) {
-            kept.items[kept.count++] = v->items[i];
-        } else {
-            v->items[others++] = v->items[i];
-        }
-    }
-    v->count = others;
-    s3_versions_free(v);
-    *v = kept;
-}
-
-/* A key is the first of those that begin with it. */
 int move_source_key(const struct move_source *s, const char *key,
                     struct s3_versions *out, struct err *err)
 {
     const struct s3_list l = {.bucket = s->bucket, .prefix = key};
     struct s3_versions found = {0};
     bool more, versioned = false;
-    int rc = list_versions(s, key, NULL, &found, &more, err);
+    int rc = list_near(s, key, &found, err);
 
     keep_key(&found, key);
     if (rc == ERR_UNSUPPORTED || (rc == 0 && found.count == 0)) {
@@ -225,7 +403,9 @@ int move_source_key(const struct move_source *s, const char *key,
         found = (struct s3_versions){0};
         rc = list_objects(s, &l, &found, &more, err);
         keep_key(&found, key);
-        if (rc == 0 && found.count > 0) {
+        /* SeaweedFS keeps no versions of a folder, and may list none. */
+        if (rc == 0 && found.count > 0 &&
+            (found.items[0].size > 0 || key[strlen(key) - 1] != '/')) {
             rc = read_versioning(s, &versioned, err);
         }
     }

@@ -7,6 +7,7 @@
 #define GODWIT_STORE_MOVE_SOURCE_H
 
 #include "client/s3_client.h"
+#include "store/links/link_remote.h"
 #include "store/moves/move_facts.h"
 
 struct move_source {
@@ -14,9 +15,14 @@ struct move_source {
     const char *bucket;
     bool locked;        /* the bucket has Object Lock */
     bool doubts_rights; /* see move_source_try_rights */
+    enum remote_kind kind;
     /* Its listing of versions may skip keys, as that of SeaweedFS does. */
     bool may_skip;
 };
+
+/* Returns true if the error @rc of a request says that the old store will not
+ * answer it, however often it is asked. */
+bool move_source_refuses(int rc);
 
 /* Lists the keys after @after, each with all its versions, the newest first.
  * That is about 1,000 versions, or one key that has more. Sets *@more if keys
@@ -27,7 +33,7 @@ int move_source_page(const struct move_source *s, const char *after,
 
 /* Lists the versions of @key alone, like move_source_page. If the store has the
  * object but lists no version of it, the result is the object, or
- * ERR_BAD_INPUT if the bucket has versioning. */
+ * ERR_BAD_INPUT if the bucket has versioning and the object is no folder. */
 int move_source_key(const struct move_source *s, const char *key,
                     struct s3_versions *out, struct err *err);
 

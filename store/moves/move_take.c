@@ -85,23 +85,23 @@ static int make_attrs(struct taking *t, struct err *err)
     return rc;
 }
 
-static int locate(struct taking *t, const struct s3_version *there,
-                  struct err *err)
+int move_locate(const struct move_key *k, const struct s3_version *there,
+                const struct move_version *v, struct meta_away *out,
+                struct err *err)
 {
-    struct meta_away *a = &t->away;
-
     if (strlen(there->version) > META_AWAY_VERSION_MAX) {
         return err_set(err, ERR_BAD_INPUT, "its version id is too long");
     }
-    move_place(t->bucket, a->place);
-    strcpy(a->remote, t->key->page->state->remote);
-    strcpy(a->bucket, t->bucket);
-    strcpy(a->key, t->key->name);
-    strcpy(a->version, there->version);
-    strcpy(a->etag, t->v->etag);
-    a->object_bytes = t->v->size_bytes;
-    a->has_md5 = !t->v->facts.etag_is_odd &&
-                 text_unhex(a->etag, strlen(a->etag), a->md5, sizeof a->md5);
+    move_place(k->page->bucket, out->place);
+    strcpy(out->remote, k->page->state->remote);
+    strcpy(out->bucket, k->page->bucket);
+    strcpy(out->key, k->name);
+    strcpy(out->version, there->version);
+    strcpy(out->etag, v->etag);
+    out->object_bytes = v->size_bytes;
+    out->has_md5 =
+        !v->facts.etag_is_odd &&
+        text_unhex(out->etag, strlen(out->etag), out->md5, sizeof out->md5);
     return 0;
 }
 
@@ -199,7 +199,7 @@ static int take_object(struct taking *t, const struct s3_version *there,
     const struct move_facts *f = &t->v->facts;
     uint64_t *sizes = NULL;
     unsigned count = 0;
-    int rc = locate(t, there, err);
+    int rc = move_locate(t->key, there, t->v, &t->away, err);
 
     t->more.tags = f->tags.len > 0 ? f->tags.data : NULL;
     t->more.tags_len = f->tags.len;

@@ -5,6 +5,7 @@ what a move asks. Like MinIO 2025-01-20, it has UUIDs as version ids and times i
 and lists all headers of a version but Expires and its checksum.
 """
 import hashlib
+import json
 import threading
 import time
 import uuid
@@ -45,7 +46,10 @@ class OldStore:
     page: the most entries in a listing
     skipped: the keys that a listing of versions omits, unless it has a prefix
     like: "minio" lists metadata and tags if asked, "s3" does not, "moto" also lists delete
-          markers last, and "garage" cannot list versions
+          markers last, "garage" cannot list versions, and "seaweedfs" fills a page of
+          versions in the order of its files
+    documents: the bucket's settings, by the name of their subresource
+    admin: the answers of MinIO's admin API, by the last word of their path
     """
 
     credentials = "old-key", "old-secret"
@@ -55,6 +59,7 @@ class OldStore:
         self.versions, self.asked, self.ranges, self.skipped = {}, [], [], set()
         self.before = lambda method, key, query: None
         self.ahead_ms, self.last_ms, self.page = -86_400_000, 0, 1000
+        self.documents, self.admin = {}, {}
         self.lock = threading.RLock()
         self.http = Listener(("127.0.0.1", 0), Handler)
         self.http.store = self
@@ -70,7 +75,10 @@ class OldStore:
             self.last_ms = max(self.last_ms + 1, int(time.time() * 1000) + self.ahead_ms)
             v = Version(key, str(uuid.uuid4()) if self.versioned else "null", self.last_ms,
                         body, hashlib.md5(body or b"").hexdigest(), **more)
-            v.etag += f"-{v.parts}" if v.parts else ""
+            if v.parts:
+                size = len(body) // v.parts
+                v.etag = hashlib.md5(b"".join(hashlib.md5(body[n * size:][:size]).digest()
+                                              for n in range(v.parts))).hexdigest() + f"-{v.parts}"
             self.versions[key] = (self.versions.get(key, []) if self.versioned else []) + [v]
             return v
 
@@ -111,6 +119,14 @@ class OldStore:
             rows = rows[[v.id for v in rows].index(query["version-id-marker"]) + 1:]
         else:
             rows = [v for v in rows if v.key != after]
+        folders = set()
+        if "delimiter" in query:
+            start = len(query["prefix"])
+            folders = {v.key[:v.key.index("/", start) + 1] for v in rows if "/" in v.key[start:]}
+            rows = [v for v in rows if "/" not in v.key[start:]]
+        if self.like == "seaweedfs" and "versions" in query:
+            rows.sort(key=lambda v: (v.key + ".versions").split("/"))
+            rows = sorted(rows[:self.page + 1], key=lambda v: v.key)
         page, more = rows[:self.page], len(rows) > self.page
         text = f"<EncodingType>url</EncodingType><IsTruncated>{str(more).lower()}</IsTruncated>"
         if more and "list-type" in query:
@@ -118,12 +134,16 @@ class OldStore:
         elif more:
             text += (f"<NextKeyMarker>{quote(page[-1].key)}</NextKeyMarker>"
                      f"<NextVersionIdMarker>{page[-1].id}</NextVersionIdMarker>")
+        text += "".join(f"<CommonPrefixes><Prefix>{quote(folder)}</Prefix></CommonPrefixes>"
+                        for folder in sorted(folders))
         if self.like == "moto":
             page.sort(key=lambda v: v.body is None)
         root = "ListBucketResult" if "list-type" in query else "ListVersionsResult"
         return f"<{root}>{text}{''.join(self.entry(v, query) for v in page)}</{root}>"
 
     def of_bucket(self, query):
+        for name in set(query) & set(self.documents):
+            return 200, {}, self.documents[name]
         if "versioning" in query:
             status = "<Status>Enabled</Status>" if self.versioned else ""
             return 200, {}, f"<VersioningConfiguration>{status}</VersioningConfiguration>"
@@ -134,6 +154,8 @@ class OldStore:
             return 501, {}, ""
         if "versions" in query or "list-type" in query:
             return 200, {}, self.listing(query)
+        if self.like == "seaweedfs" and "website" in query:
+            return 200, {}, self.listing({"list-type": "1"})
         return 404 if query else 200, {}, ""
 
     def of_object(self, key, query, headers):
@@ -180,6 +202,9 @@ class OldStore:
             if not bucket:
                 return 200, {}, ("<ListAllMyBucketsResult><Buckets><Bucket><Name>photos</Name>"
                                  "</Bucket></Buckets></ListAllMyBucketsResult>")
+            if bucket == "minio":
+                found = self.admin.get(key.rpartition("/")[2])
+                return (200, {}, json.dumps(found)) if found else (404, {}, "")
             return self.of_object(key, query, headers) if key else self.of_bucket(query)
 
 

@@ -195,7 +195,10 @@ def test_locks_come_as_they_are(from_godwit):
     old.put_object_retention(**PHOTOS, Key="kept", Retention={
         "Mode": "COMPLIANCE", "RetainUntilDate": until + timedelta(days=1)})
     old.put_object_legal_hold(**PHOTOS, Key="free", LegalHold={"Status": "ON"})
-    assert move.prove(ok=False)["different"] == 2
+    move.new.cli("job", "pause", "move-names")
+    assert "2 versions differed at first" in move("prove") and contents(new) == contents(old)
+    move.new.cli("job", "resume", "move-names")
+    old.put_object_legal_hold(**PHOTOS, Key="free", LegalHold={"Status": "OFF"})
     move("switch")
     assert contents(new) == contents(old)
 
@@ -662,8 +665,8 @@ def test_a_proof_notices_differences_and_is_signed(from_fake, tmp):
     made["tags"].tags["by"] = "Ada"
     made["time"].ms -= 5000
     old.put("missing", None)
-    assert move.prove(ok=False) == {"equal": 2, "different": 3, "missing": 1}
-    assert move.prove("--bytes", ok=False) == {"equal": 1, "different": 4, "missing": 1}
+    assert move.prove(ok=False) == {"equal": 4, "different": 1, "missing": 1}
+    assert move.prove("--bytes", ok=False) == {"equal": 3, "different": 2, "missing": 1}
     assert verify(key).returncode == 1 and "bytes: its bytes differ" in verify(key).stdout
     with open(path) as file:
         head, payload, signature = file.read().split(".")
@@ -690,7 +693,7 @@ def test_a_proof_believes_no_listing_by_itself(from_fake):
         if (method, key) == ("HEAD", "replaced"):
             old.put(key, b"after the listing")
     old.before = before
-    assert move.prove(ok=False) == {"different": 3}
+    assert move.prove(ok=False) == {"equal": 1, "different": 2}  # the checksum is fetched
 
 
 @pytest.mark.parametrize("answer", ["<html><p>Please sign in</p></html>", 501])

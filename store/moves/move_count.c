@@ -1,0 +1,144 @@
+#include "store/moves/move_count.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "store/moves/move_source.h"
+
+#define HIDDEN "MinIO does not list an object a/b while an object a exists"
+
+struct count {
+    uint64_t keys;
+    uint64_t time_ms; /* by MinIO's clock; 0 if it has not counted the bucket */
+};
+
+/* MinIO gives the time in its own zone. Returns 0 if @text is no time. */
+static uint64_t parse_time(char *text)
+{
+    size_t len = strlen(text);
+    char *zone = text + (len > 6 ? len - 6 : len);
+    uint64_t time_ms = 0, hours = 0, minutes = 0;
+    bool east = *zone == '+';
+
+    if ((east || *zone == '-') && zone[3] == ':') {
+        hours = strtoull(zone + 1, NULL, 10);
+        minutes = strtoull(zone + 4, NULL, 10);
+        strcpy(zone, "Z");
+    }
+    if (!text_parse_iso8601(text, &time_ms)) {
+        return 0;
+    }
+    return east ? time_ms - (hours * 60 + minutes) * 60000
+                : time_ms + (hours * 60 + minutes) * 60000;
+}
+
+/* Returns the JSON object about @bucket, or NULL. A name with a dot cannot be
+ * part of a path of json.h. */
+static const char *find_bucket(const char *json, const char *bucket)
+{
+    size_t len = 0;
+    const char *all = json_find(json, "bucketsUsageInfo", &len), *at = all;
+    char *name = mem_printf("\"%s\":", bucket);
+
+    /* What a bucket has under the same name, such as "size", is no object. */
+    while (at != NULL && (at = strstr(at, name)) != NULL) {
+        at += strlen(name);
+        at += strspn(at, " ");
+        if (*at == '{') {
+            break;
+        }
+    }
+    free(name);
+    return at != NULL && at < all + len ? at : NULL;
+}
+
+static int parse_count(const char *json, const char *bucket, struct count *out,
+                       struct err *err)
+{
+    const char *usage = find_bucket(json, bucket);
+    char time[64];
+
+    json_copy(json, "lastUpdate", time, sizeof time);
+    if (time[0] == '\0') {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the answer is no report of usage");
+    }
+    if (usage != NULL) {
+        out->keys = json_u64(usage, "objectsCount");
+        out->time_ms = parse_time(time);
+    }
+    return 0;
+}
+
+static int ask_count(const struct move_source *s, struct count *out,
+                     struct err *err)
+{
+    struct buf json = {0};
+    int rc = s3_client_ask(s->client, "GET", "/minio/admin/v3/datausageinfo",
+                           NULL, &json, err);
+
+    if (rc == 0) {
+        rc = parse_count(json.len > 0 ? (char *)json.data : "{}", s->bucket,
+                         out, err);
+    }
+    buf_free(&json);
+    return rc;
+}
+
+static void judge_count(const struct count *c, bool is_proof,
+                        const struct move_tally *walk, struct move_tally *t)
+{
+    uint64_t listed = walk->count[MOVE_KEYS];
+    char time[TEXT_TIME_MAX];
+
+    text_iso8601(c->time_ms, time);
+    if (c->keys > listed && (is_proof || c->time_ms >= walk->newest_ms)) {
+        t->count[MOVE_MISSING] += is_proof ? c->keys - listed : 0;
+        move_lines_add(t->problems,
+                       "MinIO counted %llu objects at %s, but lists %llu. The "
+                       "others were deleted since, or are hidden: " HIDDEN ".",
+                       (unsigned long long)c->keys, time,
+                       (unsigned long long)listed);
+    } else if (is_proof && (c->keys < listed || c->time_ms < walk->newest_ms)) {
+        t->count[MOVE_FAILED]++;
+        move_lines_add(t->problems,
+                       "MinIO has not yet counted the latest objects, so "
+                       "hidden ones cannot be ruled out; prove again later.");
+    } else if (is_proof) {
+        move_lines_add(t->notes,
+                       "MinIO's own count of %llu objects at %s agrees with "
+                       "its listing.",
+                       (unsigned long long)listed, time);
+    }
+}
+
+void move_count_check(const struct move_source *s, bool is_proof,
+                      const struct move_tally *walk, struct move_tally *t)
+{
+    struct count c = {0};
+    struct err err = {{0}};
+    int rc;
+
+    if (is_proof && s->kind == REMOTE_PLAIN) {
+        move_lines_add(t->notes,
+                       "Not known: objects that are in neither of the old "
+                       "store's listings. It gives no count of its own.");
+    }
+    if (s->kind != REMOTE_MINIO || walk->count[MOVE_KEYS] == 0) {
+        return;
+    }
+    rc = ask_count(s, &c, &err);
+    if (rc == 0) {
+        judge_count(&c, is_proof, walk, t);
+    } else if (is_proof && move_source_refuses(rc)) {
+        move_lines_add(t->notes,
+                       "Not known: hidden objects. " HIDDEN
+                       ", and its own count is not available: %.200s",
+                       err.text);
+    } else if (is_proof) {
+        move_tally_problem(t, MOVE_FAILED, "MinIO's count", err.text);
+    }
+}

@@ -1,0 +1,25 @@
+/* move_count.h: checks a listing of MinIO against MinIO's own count.
+ *
+ * MinIO serves the object "a/b" but omits it from its listings while an object
+ * "a" has any version. Its scanner counts such objects all the same, along with
+ * keys that have only a delete marker. The scanner runs in the background, so
+ * its count may be out of date.
+ *
+ * Source: MinIO's cmd/metacache-walk.go, and the answers of its release of
+ * 2025-01-20 to GET /minio/admin/v3/datausageinfo.
+ * Threads: any.
+ */
+#ifndef GODWIT_STORE_MOVE_COUNT_H
+#define GODWIT_STORE_MOVE_COUNT_H
+
+#include "store/documents/move_state.h"
+
+struct move_source;
+
+/* Adds to @t what the old store's count says about @walk, the tally of a
+ * finished walk. A proof fails unless the count agrees, or the store gives
+ * none. A pass only reports objects that are hidden. The call blocks. */
+void move_count_check(const struct move_source *s, bool is_proof,
+                      const struct move_tally *walk, struct move_tally *t);
+
+#endif
