@@ -187,6 +187,21 @@ int move_get_remote(struct store *store, const char *name,
                : rc;
 }
 
+/* The move's own transfers may be what keeps the old store busy, so this asks
+ * for as long as it would wait for an answer. The client pauses in between. */
+static int ask(struct s3_client *client, const char *bucket,
+               const char *setting, struct buf *json, struct err *err)
+{
+    uint64_t end_ms = clock_mono_ms() + ANSWER_MS;
+    int rc;
+
+    do {
+        rc = bucket != NULL ? put_setting(client, bucket, setting, json, err)
+                            : put_buckets(client, json, err);
+    } while (rc == ERR_BUSY && clock_mono_ms() < end_ms);
+    return rc;
+}
+
 int move_ask_remote(struct store *store, const char *remote, const char *bucket,
                     const char *setting, struct buf *json, struct err *err)
 {
@@ -197,9 +212,7 @@ int move_ask_remote(struct store *store, const char *remote, const char *bucket,
     if (rc == 0) {
         rc = remote_client(store, &r, ANSWER_MS, &client, err);
     }
-    if (rc == 0 &&
-        (bucket != NULL ? put_setting(client, bucket, setting, json, err)
-                        : put_buckets(client, json, err)) != 0) {
+    if (rc == 0 && ask(client, bucket, setting, json, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "%s", remote);
     }
     s3_client_free(client);

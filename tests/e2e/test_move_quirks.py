@@ -213,10 +213,10 @@ def test_a_folder_without_listed_versions_is_moved(from_fake):
 
 def test_keys_that_a_busy_store_refuses_are_asked_for_by_fewer_threads(from_fake):
     old, move = from_fake()
-    refusals = {key: threading.Semaphore(6) for key in "abc"}  # more than one request tolerates
-    for key in refusals:
+    refusals = {key: threading.Semaphore(6) for key in ("", *"abc")}  # more than a request bears
+    for key in "abc":
         old.put(key, b"1")
-    old.before = lambda method, key, query: key and refusals[key].acquire(blocking=False) and 429
+    old.before = lambda method, key, query: refusals[key].acquire(blocking=False) and 429
     move.hold_bytes()
     move("start")
     last = move.wait(lambda s: s["last"]["number"] > 0)["last"]
