@@ -143,3 +143,13 @@ int futimens(int fd, const struct timespec times[2])
 {
     return set_times(fd, NULL, times, 0);
 }
+
+int utimes(const char *path, const struct timeval times[2])
+{
+    struct timespec exact[2] = {{0}, {0}};
+
+    for (int i = 0; times && i < 2; i++) {
+        exact[i] = (struct timespec){times[i].tv_sec, times[i].tv_usec * 1000};
+    }
+    return set_times(AT_FDCWD, path, times ? exact : NULL, 0);
+}
