@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
+#include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
@@ -16,7 +18,8 @@
 #include "store/keys/remote.h"
 #include "store/store.h"
 
-#define ASK_MS 5000 /* that a receipt waits for another site */
+#define DATE_STEP_MS 1000 /* of the header Date */
+#define ASK_MS 5000       /* that a receipt waits for another site */
 
 /* Reads the rules of @name, which stay zeroed if it is not linked. */
 static int read_rules(struct store *store, const char *name,
@@ -99,8 +102,23 @@ enum backlog {
     BACKLOG_SOME,
 };
 
+/* If the clock of the site that sent @r is certainly ahead, this raises
+ * *@lead_ms to the most that it can be. The request left at @asked_ms. */
+static void note_lead(const struct http_response *r, uint64_t asked_ms,
+                      uint64_t *lead_ms)
+{
+    const char *date = http_response_header(r, "date");
+    uint64_t there_ms;
+
+    if (date != NULL && text_parse_http_date(date, &there_ms) &&
+        there_ms > clock_real_ms()) {
+        uint64_t most_ms = there_ms + DATE_STEP_MS - asked_ms;
+        *lead_ms = most_ms > *lead_ms ? most_ms : *lead_ms;
+    }
+}
+
 static enum backlog ask_client(struct s3_client *client, const char *bucket,
-                               uint64_t age_ms)
+                               uint64_t age_ms, uint64_t *lead_ms)
 {
     const char *const pairs[] = {"versioning", "", NULL};
     char age[24];
@@ -109,6 +127,7 @@ static enum backlog ask_client(struct s3_client *client, const char *bucket,
         .bucket = bucket, .headers = &header, .header_count = 1};
     struct http_response response = {0};
     struct err err = {{0}};
+    uint64_t asked_ms = clock_real_ms();
     enum backlog backlog;
     const char *said;
 
@@ -116,6 +135,7 @@ static enum backlog ask_client(struct s3_client *client, const char *bucket,
     if (s3_client_call(client, "GET", &p, pairs, &response, &err) != 0) {
         return BACKLOG_SILENT;
     }
+    note_lead(&response, asked_ms, lead_ms);
     said = http_response_header(&response, REPLICA_BACKLOG_HEADER);
     backlog = said == NULL             ? BACKLOG_UNTOLD
               : strcmp(said, "0") == 0 ? BACKLOG_NONE
@@ -125,7 +145,8 @@ static enum backlog ask_client(struct s3_client *client, const char *bucket,
 }
 
 static enum backlog ask_site(struct store *store, const char *name,
-                             const char *bucket, const struct meta_erase *e)
+                             const char *bucket, const struct meta_erase *e,
+                             uint64_t *lead_ms)
 {
     uint64_t now_ms = store_date_ms(store);
     struct meta_remote remote = {.name = NULL};
@@ -135,9 +156,9 @@ static enum backlog ask_site(struct store *store, const char *name,
 
     if (meta_remote_get(store->meta, name, &remote, &err) == 0 &&
         remote_client(store, &remote, ASK_MS, &client, &err) == 0) {
-        backlog =
-            ask_client(client, bucket,
-                       now_ms > e->created_ms ? now_ms - e->created_ms : 0);
+        backlog = ask_client(
+            client, bucket, now_ms > e->created_ms ? now_ms - e->created_ms : 0,
+            lead_ms);
         s3_client_free(client);
     }
     meta_remote_free(&remote);
@@ -148,13 +169,14 @@ static enum backlog ask_site(struct store *store, const char *name,
  * to go both ways counts only if it says that it is linked. */
 static enum backlog ask_sites(struct store *store,
                               const struct s3_replication *rules,
-                              const struct meta_erase *e)
+                              const struct meta_erase *e, uint64_t *lead_ms)
 {
-    enum backlog next = ask_site(store, rules->remote, rules->bucket, e);
-    enum backlog previous =
-        rules->options.previous[0] != '\0'
-            ? ask_site(store, rules->options.previous, rules->bucket, e)
-            : BACKLOG_NONE;
+    enum backlog next =
+        ask_site(store, rules->remote, rules->bucket, e, lead_ms);
+    enum backlog previous = rules->options.previous[0] != '\0'
+                                ? ask_site(store, rules->options.previous,
+                                           rules->bucket, e, lead_ms)
+                                : BACKLOG_NONE;
 
     if (!rules->options.both && next == BACKLOG_SILENT) {
         return BACKLOG_UNTOLD;
@@ -179,13 +201,15 @@ static int see_left(void *found, const struct meta_list_entry *e,
 }
 
 /* Looks for a replica that is dated before @e, and was not erased on arrival:
- * it was already on its way, or came without its age. */
+ * it was already on its way, or came without its age. Another site's clock may
+ * be @lead_ms ahead. */
 static int find_left(struct store *store, const struct meta_erase *e,
-                     bool *found, struct err *err)
+                     uint64_t lead_ms, bool *found, struct err *err)
 {
     struct meta_erase by_time = *e;
     int rc;
 
+    by_time.created_ms += lead_ms;
     by_time.places = NULL;
     by_time.version = e->selector == META_ERASE_VERSION ? e->version : 0;
     rc = erase_walk(&(struct erase_walk){.store = store,
@@ -208,12 +232,14 @@ static int judge_replicas(struct store *store,
     uint64_t restored_ms = meta_point_now(store->meta, 0).era;
     bool spans = e->created_ms < restored_ms && e->done_ms >= restored_ms;
     bool asks = e->selector != META_ERASE_POLICY, owes = false, left = false;
-    enum backlog backlog = asks ? ask_sites(store, rules, e) : BACKLOG_NONE;
+    uint64_t lead_ms = 0;
+    enum backlog backlog =
+        asks ? ask_sites(store, rules, e, &lead_ms) : BACKLOG_NONE;
     bool untold = backlog == BACKLOG_UNTOLD && rules->options.both;
     int rc = 0;
 
     if (asks && (backlog == BACKLOG_NONE || untold)) {
-        rc = find_left(store, e, &left, err);
+        rc = find_left(store, e, lead_ms, &left, err);
     }
     if (rc == 0) {
         rc = meta_owes_erasure(store->meta, e->bucket, &owes, err);

@@ -49,6 +49,12 @@ def where_of(name):
     return {**BUCKET, "Key": name[0], "VersionId": name[1]}
 
 
+def replicas_of(site, erasure):
+    receipt = eventually(lambda: site.cli("receipt", "get", str(erasure), check=False).stdout,
+                         timeout=PATIENCE)
+    return json.loads(base64.urlsafe_b64decode(receipt.split(b".")[1] + b"=="))["replicas"]
+
+
 class History:
     def __init__(self, sites, seed):
         self.sites, self.dice = sites, random.Random(seed)
@@ -174,7 +180,8 @@ class History:
             head = site.s3.head_object(**where) if "ETag" in row else {}
             assert head.get("ReplicationStatus") in (("COMPLETED", "REPLICA") if head else (None,))
             return (where, row["LastModified"], row.get("ETag"), row["IsLatest"],
-                    {name: value for name, value in head.items() if name.startswith("ObjectLock")},
+                    head.get("ObjectLockMode"), head.get("ObjectLockRetainUntilDate"),
+                    head.get("ObjectLockLegalHoldStatus") == "ON",
                     head and site.s3.get_object_tagging(**where)["TagSet"])
         return [of(row) for row in rows_of(site) if row["Key"] != BRIEF]
 
@@ -182,9 +189,7 @@ class History:
         objects = {(row["Key"], row["VersionId"]) for row in rows_of(self.sites[-1])
                    if "ETag" in row}
         for site, number, earlier in self.erasures:
-            receipt = eventually(lambda: site.cli("receipt", "get", str(number),
-                                                  check=False).stdout, timeout=PATIENCE)
-            said = json.loads(base64.urlsafe_b64decode(receipt.split(b".")[1] + b"=="))["replicas"]
+            said = replicas_of(site, number)
             assert said == "incomplete" or (said == "confirmed" and not earlier & objects), (
                 number, said, earlier & objects)
         self.erasures.clear()

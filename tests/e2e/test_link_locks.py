@@ -12,6 +12,7 @@ import time
 import pytest
 
 from link_ends import Ends
+from site_history import PairHistory, history_of, replicas_of, wall_clock
 from util import eventually
 
 BYPASS = {"BypassGovernanceRetention": True}
@@ -208,3 +209,17 @@ def test_a_replica_is_erased_by_its_age_or_named_by_the_receipt(ends):
     assert arrive(3) == 200
     settle(there, here)
     assert (there.keys(), replicas()) == (["k"], "incomplete")
+
+
+def test_a_receipt_allows_for_a_clock_that_is_ahead(tmp):
+    """The replica is dated after the erasure, but not by the clock of the other site."""
+    if wall_clock.why_not():
+        pytest.skip(wall_clock.why_not())
+    with history_of(PairHistory, 1, tmp) as history:
+        behind = history.sites[0]
+        number = behind.admin("POST", "erasures", {"bucket": "shared", "key": "k"})["id"]
+        erasure = behind.admin("GET", "erasures", {"id": str(number)})["erasures"][0]
+        assert behind.server.raw().request("PUT", "shared", "k", body=b"x", headers={
+            "x-amz-godwit-replica": f"5/2/{erasure['created_ms'] + 60_000}"}).status == 200
+        history.settle()
+        assert replicas_of(behind, number) == "incomplete"
