@@ -147,7 +147,8 @@ static int compare_key(struct listings *l, const char *key, struct err *err)
     int rc = take_here(l, key, &p, &more_here, err);
 
     rc = rc == 0 ? take_there(l, key, &p, &more_there, err) : rc;
-    if (rc != 0 || !s3_replication_removes(c->transfer.rules, key, true)) {
+    if (rc != 0 || s3_replication_covered(c->transfer.rules, key, false) ==
+                       S3_COVER_NONE) {
         /* No rule has its prefix. */
     } else if (p.here.count == 0) {
         c->counts[LINK_ONLY_THERE] += p.there.count + more_there;
