@@ -2143,6 +2143,7 @@ components:
         proof: {$ref: "#/components/schemas/MoveWalk"}
         left_out: {type: string, description: "A line for each setting or property that is not copied"}
         proof_bytes: {type: boolean}
+        start_url: {type: string, description: "The old store's address when the move started"}
         proof_url: {type: string, description: "The address of the store that the proof compares"}
         fetched: {$ref: "#/components/schemas/MoveTally", description: "Failures to fetch bytes"}
     Survival:

@@ -134,6 +134,7 @@ void move_state_members(const struct move_state *s, struct buf *out)
     put_walk("last", &s->last, out);
     put_walk("proof", &s->proof, out);
     put_json_bool(out, "proof_bytes", s->proof_bytes, false);
+    put_json_member(out, "start_url", s->start_url, false);
     put_json_member(out, "proof_url", s->proof_url, false);
     put_json_member(out, "left_out", s->left_out, false);
     buf_str(out, "\"fetched\":{");
@@ -207,6 +208,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     take_walk(member(json, "last"), &out->last);
     take_walk(member(json, "proof"), &out->proof);
     out->proof_bytes = json_true(json, "proof_bytes");
+    json_copy(json, "start_url", out->start_url, sizeof out->start_url);
     json_copy(json, "proof_url", out->proof_url, sizeof out->proof_url);
     json_copy(json, "left_out", out->left_out, sizeof out->left_out);
     take_tally(member(json, "fetched"), &out->fetched);

@@ -117,6 +117,8 @@ struct move_state {
      * bucket that was not empty might hold objects from earlier moves, which
      * must not be removed. */
     bool mirrors;
+    /* The old store's URL when the move started; empty for older releases. */
+    char start_url[META_REMOTE_URL_MAX + 1];
     uint64_t first_erasure; /* store/moves/move_erased.h */
     /* How many bytes per second the jobs may read from the old store. 0 means
      * no limit. */

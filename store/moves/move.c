@@ -229,6 +229,7 @@ struct asked {
     uint64_t away; /* bytes */
     bool empty;    /* the bucket has no version */
     uint64_t first_erasure;
+    char url[META_REMOTE_URL_MAX + 1]; /* of the remote */
 };
 
 static int apply_request(const struct asked *a, struct move_state *s,
@@ -281,6 +282,7 @@ static int change(void *arg, const struct buf *old, struct buf *out,
         snprintf(s.remote, sizeof s.remote, "%s", r->remote);
         s.started_ms = clock_real_ms();
         s.mirrors = a->empty;
+        memcpy(s.start_url, a->url, sizeof s.start_url);
         s.first_erasure = a->first_erasure;
         move_walk_restart(&s.pass);
     }
@@ -322,6 +324,7 @@ static int prepare_start(struct store *store, struct asked *a, struct err *err)
     const struct move_request *r = a->request;
     const struct meta_record_change moved = {
         .bucket = r->bucket, .kind = META_RECORD_MOVED, .change = set_moved};
+    struct meta_remote remote = {0};
     struct buf unused = {0};
     /* The bucket must be in the old store too. */
     int rc = move_ask_remote(store, r->remote, r->bucket, "versioning", &unused,
@@ -329,6 +332,11 @@ static int prepare_start(struct store *store, struct asked *a, struct err *err)
 
     buf_free(&unused);
     if (rc == 0) {
+        rc = move_get_remote(store, r->remote, &remote, err);
+    }
+    if (rc == 0) {
+        snprintf(a->url, sizeof a->url, "%s", remote.url);
+        meta_remote_free(&remote);
         rc =
             move_erasures_first(store->meta, r->bucket, &a->first_erasure, err);
     }

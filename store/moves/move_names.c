@@ -8,6 +8,8 @@
 #include "base/metrics.h"
 #include "meta/meta_move.h"
 #include "meta/meta_record.h"
+#include "meta/read/meta_link.h"
+#include "meta/read/meta_timeline.h"
 #include "store/jobs/jobs.h"
 #include "store/moves/move_page.h"
 #include "store/objects/sse.h"
@@ -205,6 +207,27 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
     return rc == ERR_NO_KEY ? 0 : rc; /* it was deleted meanwhile */
 }
 
+/* Returns why the old store's lack of a version does not show that a client has
+ * deleted it, or NULL. A restored catalogue may have forgotten the switch. */
+static const char *why_keep(const struct move_page *p)
+{
+    const struct move_state *s = p->state;
+    struct meta_remote remote = {0};
+    bool same =
+        s->start_url[0] == '\0' ||
+        (meta_remote_get(p->store->meta, s->remote, &remote, NULL) == 0 &&
+         strcmp(remote.url, s->start_url) == 0);
+
+    meta_remote_free(&remote);
+    if (meta_point_now(p->store->meta, 0).era > s->started_ms) {
+        return "the catalogue was restored";
+    }
+    if (!store_may_delete(p->store, NULL)) {
+        return "deletion is paused";
+    }
+    return same ? NULL : "the remote has another address";
+}
+
 /* A listing that omits a version is not enough to remove it. */
 static int remove_if_deleted(const struct move_key *k,
                              const struct meta_list_entry *e,
@@ -212,6 +235,7 @@ static int remove_if_deleted(const struct move_key *k,
 {
     struct meta_object o = {0};
     char id[VERSION_ID_TEXT];
+    const char *why;
     bool lacks = false;
     int rc = move_key_read(k, e, false, &o, err);
 
@@ -220,7 +244,10 @@ static int remove_if_deleted(const struct move_key *k,
                                version_id_shown(e->version, e->id, id), &lacks,
                                err);
     }
-    if (rc == 0 && lacks) {
+    if (rc == 0 && lacks && (why = why_keep(k->page)) != NULL) {
+        t->count[MOVE_ONLY_HERE]++;
+        move_lines_add(t->notes, "deletions in the old store, because %s", why);
+    } else if (rc == 0 && lacks) {
         rc = move_remove(k, e, err);
         t->count[rc == 0 ? MOVE_REMOVED : MOVE_ONLY_HERE]++;
     }

@@ -10,6 +10,7 @@ import pytest
 
 from moving import Move, contents
 from old_store import OldStore
+from server import run_godwit
 from util import blob
 
 PHOTOS = {"Bucket": "photos"}
@@ -114,3 +115,34 @@ def test_metadata_is_fetched_again_but_no_lock_is_touched_after_the_switch(old, 
     assert move.prove(ok=False) == {"equal": 1, "different": 2}
     after = contents(move.s3)
     assert after[1:] == before[1:] and after[0][7]["Metadata"] == after[0][8] == {"by": "Ada"}
+
+
+def test_a_restored_move_deletes_nothing(old, move, tmp):
+    """The backup does not know that the move has ended, and the old store was emptied since."""
+    put(old, "kept")
+    move.look()
+    move.fetch()
+    move.new.cli("catalogue", "backup", "--output", f"{tmp}/backup")
+    move("switch")
+    move("end")
+    old.versions.clear()
+    move.new.stop()
+    assert run_godwit("catalogue", "restore", "--data", move.new.data, "--from", f"{tmp}/backup",
+                      "--force").returncode == 0
+    move.new.start()
+    for _ in range(2):
+        assert move.look()["only_here"] == 1
+        move.new.cli("catalogue", "resume", "--yes", check=False)
+    assert "because the catalogue was restored" in move("status")
+    assert move.s3.get_object(**PHOTOS, Key="kept")["Body"].read() == GOOD
+
+
+def test_another_store_under_the_remotes_name_deletes_nothing(old, move, tmp):
+    put(old, "kept")
+    move.look()
+    move.fetch()
+    with contextlib.closing(OldStore(like="s3", locked=True)) as other:
+        Move(move.new, other.endpoint, other.credentials, tmp)
+        assert move.look()["only_here"] == 1
+        assert "because the remote has another address" in move("status")
+    assert move.s3.get_object(**PHOTOS, Key="kept")["Body"].read() == GOOD
