@@ -104,13 +104,17 @@ static X509 *shown(void)
 {
     void *callback = tls_cert_callback();
     retrieve_fn *retrieve = (retrieve_fn *)callback;
+    gnutls_session_t session;
     gnutls_pcert_st *chain = NULL;
     gnutls_privkey_t key = NULL;
     const unsigned char *at;
     unsigned count = 0;
     X509 *x;
 
-    assert_int_equal(retrieve(NULL, NULL, 0, NULL, 0, &chain, &count, &key), 0);
+    assert_int_equal(gnutls_init(&session, GNUTLS_SERVER), 0);
+    assert_int_equal(retrieve(session, NULL, 0, NULL, 0, &chain, &count, &key),
+                     0);
+    gnutls_deinit(session);
     assert_int_equal(count, 2);
     assert_non_null(key);
     at = chain[0].cert.data;
