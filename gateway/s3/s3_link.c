@@ -27,7 +27,7 @@
 
 #define STATUS "x-amz-replication-status"
 #define BACK "back-to-" /* and a site, in the place of a remote's name */
-#define DRAIN_MS 5000   /* that DeleteBucket waits for the backlog */
+#define DRAIN_MS 5000   /* that a request waits for the backlog */
 #define DRAIN_LOOK_MS 50
 #define GROUP_KEEPS_IT                                                       \
     "this cluster is in a site group, which manages the replication of its " \
@@ -239,6 +239,41 @@ static bool link_back(struct linking *l)
     return rc == 0;
 }
 
+/* Waits briefly until the bucket owes nothing. With @hopeful, it also waits for
+ * changes that have failed. */
+static int drain(struct request *r, bool hopeful, uint64_t *owed,
+                 struct err *err)
+{
+    uint64_t failed, end_ms = clock_mono_ms() + DRAIN_MS;
+    int rc;
+
+    while ((rc = site_bucket_owes(r->store, r->bucket, owed, &failed, err)) ==
+               0 &&
+           *owed > 0 && (hopeful || failed == 0) && clock_mono_ms() < end_ms) {
+        clock_sleep_ms(DRAIN_LOOK_MS);
+    }
+    return rc;
+}
+
+/* The sender discards the backlog of a removed link. A new link must not send
+ * what is left of it, such as the deletion that the link was removed to stop.
+ */
+static bool is_backlog_gone(struct linking *l)
+{
+    struct err err = {{0}};
+    uint64_t owed = 0;
+    int rc = l->before.count == 0 ? drain(l->request, true, &owed, &err) : 0;
+
+    if (rc != 0) {
+        reply_err(l->request, rc, &err);
+    } else if (owed > 0) {
+        reply_error(l->request, S3_SlowDown,
+                    "the job links is still discarding the backlog of this "
+                    "bucket's last link; try again later");
+    }
+    return rc == 0 && owed == 0;
+}
+
 static bool prepare_link(struct linking *l)
 {
     struct request *r = l->request;
@@ -248,8 +283,8 @@ static bool prepare_link(struct linking *l)
     if (l->rules.options.both && text_starts(l->rules.remote, BACK)) {
         text_u64(l->rules.remote + strlen(BACK), &l->back);
     }
-    if (!judge_bucket(l) || (l->back != 0 && !find_way_back(l)) ||
-        !judge_remote(l) ||
+    if (!judge_bucket(l) || !is_backlog_gone(l) ||
+        (l->back != 0 && !find_way_back(l)) || !judge_remote(l) ||
         (l->rules.options.both && l->back == 0 && !link_back(l))) {
         return false;
     }
@@ -340,18 +375,14 @@ static bool is_empty(struct request *r)
 
 bool s3_link_may_delete(struct request *r)
 {
-    uint64_t owed = 0, failed, end_ms = clock_mono_ms() + DRAIN_MS;
+    uint64_t owed = 0;
     struct err err = {{0}};
     int rc;
 
     if (!is_of_group(r) || !is_empty(r)) {
         return true;
     }
-    while ((rc = site_bucket_owes(r->store, r->bucket, &owed, &failed, &err)) ==
-               0 &&
-           owed > 0 && failed == 0 && clock_mono_ms() < end_ms) {
-        clock_sleep_ms(DRAIN_LOOK_MS);
-    }
+    rc = drain(r, false, &owed, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);
     } else if (owed > 0) {

@@ -311,6 +311,8 @@ static void close_target(struct lane *l)
     client = l->client;
     next_site = l->next_site;
     l->client = l->next_site = NULL;
+    l->fails = 0;
+    l->next_ms = 0;
     pthread_mutex_unlock(&l->sender->mutex);
     s3_client_free(client);
     s3_client_free(next_site);
@@ -584,6 +586,9 @@ static int list_rows(const struct lane *l, struct meta_owed **list,
         return rc;
     }
     free(*list);
+    if (l->client == NULL) { /* what is discarded need not wait for its retry */
+        now_ms = META_OWED_PARKED - 1;
+    }
     return meta_owed(l->part, l->id, now_ms > cluster_ms ? now_ms : cluster_ms,
                      ROWS_MAX, list, count, NULL);
 }

@@ -168,3 +168,19 @@ def test_a_remote_that_hangs_up_is_not_tried_with_every_change(ends):
     there.lines["godwit"].down = False
     here.drain()
     assert failed < 40 and len(there.keys()) == 80
+
+
+def test_a_new_link_does_not_send_the_deletions_of_a_removed_one(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit", "--removals")
+    version = here.put("precious")
+    here.drain()
+    rules = here.server.raw().request("GET", here.bucket["Bucket"], query={"replication": ""}).body
+    with here.backlog():
+        here.s3.delete_object(**version)
+        here.cli("link", "rm", here.bucket["Bucket"])
+        reply = here.server.raw().request("PUT", here.bucket["Bucket"], query={"replication": ""},
+                                          body=rules)
+        assert reply.status == 503 and b"still discarding" in reply.body
+    here.link("godwit", "--removals")
+    assert there.s3.get_object(**version)["Body"].read() == b"x"
