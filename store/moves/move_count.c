@@ -41,10 +41,14 @@ static const char *find_bucket(const char *json, const char *bucket)
 {
     size_t len = 0;
     const char *all = json_find(json, "bucketsUsageInfo", &len), *at = all;
-    char *name = mem_printf("\"%s\":", bucket);
+    char *name;
 
+    if (all == NULL) {
+        return NULL;
+    }
+    name = mem_printf("\"%s\":", bucket);
     /* What a bucket has under the same name, such as "size", is no object. */
-    while (at != NULL && (at = strstr(at, name)) != NULL) {
+    while ((at = strstr(at, name)) != NULL) {
         at += strlen(name);
         at += strspn(at, " ");
         if (*at == '{') {
