@@ -389,7 +389,7 @@ def test_bash_completes_commands_options_and_buckets(server):
 @pytest.mark.parametrize("typed, offered", [
     ("user ", "add list ls policy remove show"),
     ("node dr", "drain"),
-    ("event ", "ls target"),
+    ("event ", "drop ls refused retry target"),
     ("event target ", "add rm"),
     ("kms root ", "rotate save"),
     ("audit level ", "all denied none writes"),
