@@ -1,6 +1,7 @@
 """Goal: what the documents show works as it stands there. Method: every command
 of the documents is run, on machines of our own, with what only stands for
-something (TOKEN, age1...) replaced; the last test finds those that were not.
+something (TOKEN, age1...) replaced, and must have the effect that its text
+promises; the last test finds those that were not run.
 """
 import json
 import os
@@ -62,6 +63,27 @@ def secrets(machine, path="data/credentials"):
             for name in ("aws_access_key_id", "aws_secret_access_key")}
 
 
+# What START says in words. Its last block has chosen the device's store.
+AFTER_START = """
+build/godwit cat s3://sensors/dev42/reading.json > stored
+build/godwit status --data A
+kill %2; wait %2
+export AWS_SHARED_CREDENTIALS_FILE=A/credentials GODWIT_ENDPOINT=http://127.0.0.1:9003
+until build/godwit mb two || build/godwit ls s3://two; do sleep 1; done
+until build/godwit cp build/godwit-edge s3://two/program; do sleep 1; done
+build/godwit cat s3://two/program | cmp - build/godwit-edge && echo two suffice
+kill $(jobs -p); wait
+"""
+
+
+def row(table, name):
+    """The columns after @name, in the line of @table that begins with it."""
+    found = [line.split()[1:] for line in table.splitlines()
+             if line.split()[:1] == [name]]
+    assert len(found) == 1, f"{name} in:\n{table}"
+    return found[0]
+
+
 def test_the_first_hour(machines):
     """All that README and START show, pasted into one shell."""
     ran.add("the first hour")
@@ -75,16 +97,21 @@ def test_the_first_hour(machines):
                           m.env, m.folder)
     ready(m, "--data ./data")
     assert m.sh(docs.pasted("README.md")).endswith("README.md\n")
-    out = m.sh(docs.pasted("START.md") +
-               "build/godwit status --data A\nkill $(jobs -p); wait\n")
+    out = m.sh(docs.pasted("START.md") + AFTER_START)
     assert "NOT FOUND" not in out
-    assert "/notes/README.md?X-Amz-Algorithm=" in out
+    link = re.search(r"http\S+/notes/README\.md\?X-Amz-Algorithm=\S+", out)[0]
+    assert "X-Amz-Expires=3600&" in link
+    m.sh(f"curl -sf '{link}' | cmp - README.md")
     with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as f:
         assert out.count(f.read()) == 1  # by curl
     assert "\nintact\n" in out  # without two disks
     m.until("godwit status --data ./data")  # which are rebuilt
+    assert m.sh("godwit explain s3://notes/program --data data | grep -c ' here '") == \
+        m.sh("godwit explain s3://notes/program --data data | grep -c ' slot '")
     assert len(re.findall(r"127\.0\.0\.1:910\d .*127\.0\.0\.1:900", out)) >= 3
+    assert "two suffice\n" in out
     assert '{"celsius": 21.5}\n' in out
+    m.sh("test -s stored && ! grep -q celsius stored")
     # What other pages show of such a store.
     keys = secrets(m)
     variables = m.text("APPS.md", "export AWS_ACCESS_KEY_ID", {
@@ -93,10 +120,14 @@ def test_the_first_hour(machines):
     assert "notes" in m.sh(f"{variables}; cd bare; "
                            "godwit ls --endpoint $AWS_ENDPOINT_URL")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "data/credentials"
-    assert "README.md" in m.run("S3.md", "godwit find s3://photos")
+    m.sh("godwit cp reading.json s3://photos/")
+    found = m.run("S3.md", "godwit find s3://photos")
+    assert "README.md" in found and "reading.json" not in found
     m.run("EVENTS.md", "godwit event target add")
     m.run("EVENTS.md", "aws --endpoint-url http://127.0.0.1:9000 s3api")
-    assert "thumbs" in m.run("EVENTS.md", "godwit event ls")
+    waiting = int(row(m.sh("godwit event ls"), "thumbs")[0])
+    m.sh("godwit cp reading.json s3://photos/again.json")  # nobody takes its event
+    assert int(row(m.run("EVENTS.md", "godwit event ls"), "thumbs")[0]) == waiting + 1
     assert server.term() == 0
 
 
@@ -139,14 +170,15 @@ def test_edge(machines, tmp_path):
     agent = a_device(m, "EDGE.md", "godwit-edge enroll --gateway "
                      "https://s3.example.org:9000", code,
                      "godwit-edge run --listen")
-    m.run("EDGE.md", "godwit-edge put reading.json sensors")
-    m.run("EDGE.md", "godwit-edge put reading.json")
-    m.run("EDGE.md", "godwit-edge ls")
-    m.run("EDGE.md", "godwit-edge flush")
+    delivered = "godwit cat --identity owner.key s3://sensors/dev42/reading.json"
+    m.until(f"{delivered} | cmp - reading.json")  # by curl
+    for number, put in enumerate(("reading.json sensors", "reading.json")):
+        m.sh(f"echo '{{\"reading\": {number}}}' > reading.json")
+        m.run("EDGE.md", f"godwit-edge put {put}")
+        m.run("EDGE.md", "godwit-edge flush")
+        assert json.loads(m.sh(delivered)) == {"reading": number}
     assert "objects" in m.sh("godwit-edge status")
     json.loads(m.sh("godwit-edge status --json"))
-    m.until("godwit cat --identity owner.key "
-            "s3://sensors/dev42/reading.json | grep reading")
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         f.write('{"version": 1, "rate": 1000000}')
     with open(os.path.join(ROOT, "docs/EDGE.md"), encoding="utf-8") as f:
@@ -154,11 +186,12 @@ def test_edge(machines, tmp_path):
     if shown:  # the document's own example
         with open(os.path.join(m.folder, "policy.json"), "w") as f:
             f.write(shown.group(1))
-    m.run("EDGE.md", "godwit edge ls")
-    m.run("EDGE.md", "godwit edge show dev42")
+    assert row(m.run("EDGE.md", "godwit edge ls"), "dev42")[0] != "new"
+    assert recipient in m.run("EDGE.md", "godwit edge show dev42")
     m.run("EDGE.md", "godwit edge policy dev42 --set policy.json")
-    m.run("EDGE.md", "godwit edge policy dev42 show")
+    assert '"rate"' in m.run("EDGE.md", "godwit edge policy dev42 show")
     m.run("EDGE.md", "godwit edge policy dev42 clear")
+    assert '"rate"' not in m.sh("godwit edge policy dev42 show")
     m.run("EDGE.md", "godwit edge enroll dev43", {"age1...": recipient})
     m.sh(f"godwit seal reading.json -r {recipient}; godwit cp --names owner.key "
          "reading.json.sealed s3://sensors/dev43/site/7/a.json")
@@ -169,7 +202,12 @@ def test_edge(machines, tmp_path):
     shown = [m.run("UPDATES.md", command) for command in docs.commands["UPDATES.md"]]
     assert shown[0].startswith("gwu1.") and "10%" in shown[-1]
     m.run("EDGE.md", "godwit edge revoke dev42")
+    m.sh("godwit-edge put reading.json late.json")
+    m.sh("godwit-edge flush", ok=False)
+    assert "late.json" in m.run("EDGE.md", "godwit-edge ls")  # stays on the device
     m.run("EDGE.md", "godwit edge remove dev42")
+    assert "dev42" not in m.sh("godwit edge ls")
+    assert "reading" in m.sh(delivered)  # its objects stay
     stop(agent)
     agent = m.daemon("EDGE.md", "godwit-edge run --mqtt")
     m.until("godwit-edge status | grep mqtt")
@@ -195,8 +233,8 @@ def test_edge(machines, tmp_path):
 def test_seal(machines):
     ran.add("seal")
     m = machines()
-    m.sh("mkdir data; echo report > report.pdf; echo log > log.json; "
-         "echo a > a.json")
+    m.sh("mkdir data; echo report > report.pdf; echo a > a.json; "
+         "yes log | head -n 1000 > log.json")
     m.host.spawn(["bash", "-c", "exec godwit server --data ./data"],
                  os.path.join(m.folder, "log-0"), m.env, m.folder)
     ready(m, "--data ./data")
@@ -205,7 +243,8 @@ def test_seal(machines):
                                   "godwit identity create").split()[-1]}
     m.run("SEAL.md", "godwit seal report.pdf", recipient)
     m.run("SEAL.md", "godwit seal --compress", recipient)
-    m.sh("mv report.pdf original")
+    assert int(m.sh("wc -c < log.json.sealed")) < 1000
+    m.sh("! grep -q report report.pdf.sealed && mv report.pdf original")
     m.run("SEAL.md", "godwit open report.pdf.sealed")
     assert m.sh("cat report.pdf") == "report\n"
     m.sh("godwit cp report.pdf.sealed s3://bucket/; rm report.pdf")
@@ -274,14 +313,20 @@ def test_operate_day_by_day(machines):
     def op(start, replaced=None, ok=True):
         return m.run(OPERATING, start, replaced, ok)
 
-    for start in ("godwit status", "godwit node list", "godwit drive list",
-                  "godwit explain s3://bucket/key", "godwit explain --lost",
-                  "godwit bucket show photos",
-                  "godwit bucket set readings", "godwit bucket set videos",
-                  "godwit simulate", "godwit cluster rebalance"):
-        assert op(start).strip() or "set" in start, start
+    for start in "godwit status", "godwit drive list", "godwit cluster rebalance":
+        assert op(start).strip(), start
+    assert "rack4" in op("godwit node list")
+    assert "code 4+2" in op("godwit explain s3://bucket/key")
+    assert "can be read" in op("godwit explain --lost")
+    assert "Durability" in op("godwit simulate")
+    assert row(op("godwit bucket show photos"), "compression")[0] == "off"
+    op("godwit bucket set readings")
+    assert row(m.sh("godwit bucket show readings"), "compression") == ["zstd"]
+    op("godwit bucket set videos")
+    assert row(m.sh("godwit bucket show videos"), "ec") == ["6+2+2"]
     assert "recode" in op("godwit job ls")
     op("godwit job pause recode")
+    assert row(m.sh("godwit job ls"), "recode")[0] == "paused"
     m.sh("godwit job resume recode")
     assert "sent between servers" in op("godwit bench put")
     assert "clock" in op("godwit clock")
@@ -290,19 +335,26 @@ def test_operate_day_by_day(machines):
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         json.dump({"Version": "2012-10-17", "Statement": [
             {"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}, f)
-    op("godwit user add alice")
+    alice = op("godwit user add alice")
     m.sh("echo secret-of-ci > secret")
     op("godwit user add ci", {"--access-key K": "--access-key KEYOFTHECI"})
-    op("godwit user show alice")
+    m.sh("AWS_ACCESS_KEY_ID=KEYOFTHECI AWS_SECRET_ACCESS_KEY=secret-of-ci "
+         "godwit cat s3://bucket/key | cmp - file")  # by its policy
+    assert row(op("godwit user show alice"), "canonical") == row(alice, "canonical")
     op("godwit user remove alice")
+    assert "alice" not in m.sh("godwit user ls")
     op("godwit group add readers --policy")
     op("godwit group add readers ci")
-    assert "ci" in op("godwit group ls")
+    assert row(op("godwit group ls"), "readers") == ["own", "ci"]
     op("godwit group remove readers ci")
+    assert row(m.sh("godwit group ls"), "readers") == ["own"]
     # Audit.
     key = re.search(r"[0-9a-f]{64}", op("godwit audit level --data")).group(0)
     op("godwit audit level all --keep 365d")
-    op("godwit audit ls --since 24h")
+    assert row(m.sh("godwit audit level"), "level") == ["all"]
+    root = secrets(m, "srv/godwit/credentials")["aws_access_key_id"]
+    created = op("godwit audit ls --since 24h", {"alice": root})
+    assert "BUCKET_CREATE" in created and "photos" not in created
     follow = m.daemon(OPERATING, "godwit audit ls --follow")
     assert "intact" in op("godwit audit verify")
     op("godwit audit export")
@@ -312,27 +364,42 @@ def test_operate_day_by_day(machines):
     assert os.path.getsize(follow.log) > 0
     follow.kill9()
     # Encryption.
-    op("godwit kms ls")
+    assert row(op("godwit kms ls"), "s3")[-1] == "enabled"
     op("godwit kms create payroll")
     op("aws s3api put-bucket-encryption")
     m.until("godwit cp key1 s3://pay/k && aws s3api head-object --bucket pay "
             "--key k | grep -q payroll")
     op("godwit kms rotate payroll")
+    assert row(m.sh("godwit kms ls"), "payroll")[0] == "2"
+    assert m.sh("godwit cat s3://pay/k") == "k\n"
     op("godwit kms disable payroll")
     m.until("! godwit cat s3://pay/k")
+    before = row(m.sh("godwit kms root"), "Key")
     op("godwit kms root rotate")
-    assert "Changed" in op("godwit kms root")
+    assert row(op("godwit kms root"), "Key") != before
+    m.sh("mv srv/godwit/master.key keys/")
     op("godwit kms root save")
+    m.sh("test $(head -n 1 srv/godwit/master.key) = $(head -n 1 keys/master.key)")
     # Erasures.
-    m.sh("for k in ann/a ann/b k; do aws s3api put-object --bucket clinic "
+    m.sh("for k in ann/a ann/b k scan; do aws s3api put-object --bucket clinic "
          "--key $k --body key1 --server-side-encryption AES256 --metadata "
          "patient=ann; done; godwit mb s3://sensors")
-    op("godwit erase s3://clinic/ann/ --recursive --dry-run")
+    m.sh("godwit cp key1 s3://clinic/other")
+
+    def clinic():
+        return [line.split()[-1].split("/")[-1] for line in
+                m.sh("godwit ls --recursive s3://clinic").splitlines()]
+
+    assert "would erase 2 " in op("godwit erase s3://clinic/ann/ --recursive --dry-run")
+    assert clinic() == ["a", "b", "k", "other", "scan"]
     op("godwit erase s3://clinic/ann/ --recursive --reason")
+    assert clinic() == ["k", "other", "scan"]
     version = json.loads(m.sh("aws s3api list-object-versions --bucket clinic")
                          )["Versions"][0]["VersionId"]
     op("godwit erase s3://clinic/k --version", {"ID": version})
+    m.until("! godwit cat s3://clinic/k")
     op("godwit erase s3://clinic --subject")
+    assert clinic() == ["other"]
     op("godwit erase s3://sensors --device")
     number = re.search(r"^ +(\d+) .*ann/", op("godwit erase ls"), re.M)[1]
     op("godwit receipt key")
@@ -349,6 +416,7 @@ def test_operate_day_by_day(machines):
     op("godwit drive drain 17", {"17": drive})
     m.until_run(OPERATING, "godwit drive remove 17", {"17": drive})
     ready(m)
+    m.sh("godwit cat s3://bucket/key | cmp - file")
     for process in processes[:3]:
         stop(process)
 
@@ -514,8 +582,10 @@ def test_links(machines):
         "https://s3.example.org": "http://127.0.0.1:9300",
         "KEY": keys["aws_access_key_id"] + " --secret-file secret"})
     m.run("LINKS.md", "godwit link add")
+    assert row(m.run("LINKS.md", "godwit link ls"), "photos")[0] == "dr/photos"
     m.run("LINKS.md", "aws --endpoint-url")
-    m.run("LINKS.md", "godwit link ls")
+    assert json.loads(m.sh(f"{aws}9000 s3api get-bucket-replication --bucket photos")
+                      )["ReplicationConfiguration"]["Rules"][0]["ID"] == "all"
     m.until(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 "
             "s3 ls s3://photos/before")
     m.run("LINKS.md", "godwit link check")
@@ -562,7 +632,8 @@ def test_limits(machines):
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.sh("godwit mb s3://photos && godwit user add science")
     m.sh("mkdir bare && ln -s $(command -v godwit) bare")
-    assert "NOT FOUND" not in m.sh("set -e\n" + docs.pasted("LIMITS.md"))
+    out = m.sh("set -e\n" + docs.pasted("LIMITS.md"))
+    assert "NOT FOUND" not in out and "account/science: bytes 5 TiB" in out
     assert m.sh("godwit limit ls") == \
         "s3://photos: bytes 1 TiB, warn-at 80% (0% used)\n"
     for command in docs.commands["POLICY.md"]:
@@ -593,8 +664,11 @@ def test_classes(machines):
     m.run("CLASSES.md", "godwit class add VAULT")
     m.run("CLASSES.md", "godwit drive label")
     m.run("CLASSES.md", "godwit class add COLD")
-    assert "aws/vault" in m.run("CLASSES.md", "godwit class ls")
+    classes = m.run("CLASSES.md", "godwit class ls")
+    assert row(classes, "WIDE")[0] == "5+1" and "hdd" in " ".join(row(classes, "COLD"))
+    assert row(classes, "VAULT")[0].startswith("aws/vault")
     m.run("CLASSES.md", "godwit class empty")
+    m.until("godwit class rm VAULT")
 
 
 def test_accounts(machines):
@@ -610,8 +684,13 @@ def test_accounts(machines):
     key = {"GWOLD": re.search(r"access key +(\S+)", made)[1]}
     assert "old key ends" in m.run("ACCOUNTS.md", "godwit key rotate", key)
     assert key["GWOLD"] in m.run("ACCOUNTS.md", "godwit key ls")
+    m.sh("godwit mb s3://photos && echo cat > cat.jpg && godwit cp cat.jpg s3://photos/")
+    secret = re.search(r"secret key +(\S+)", made)[1]
+    by_key = f"AWS_ACCESS_KEY_ID={key['GWOLD']} AWS_SECRET_ACCESS_KEY={secret} godwit"
+    assert m.sh(f"{by_key} cat s3://photos/cat.jpg") == "cat\n"
+    m.sh(f"{by_key} cp cat.jpg s3://photos/", ok=False)  # the key is readonly
     m.run("ACCOUNTS.md", "godwit key rm", key)
-    m.sh("godwit mb s3://photos")
+    m.sh(f"{by_key} cat s3://photos/cat.jpg", ok=False)
     assert "root" in m.run("ACCESS.md", "godwit access who")
     assert m.run("ACCESS.md", "godwit access can").startswith("yes")
 
