@@ -14,6 +14,7 @@
 #include "cli/move_report.h"
 #include "cli/move_settings.h"
 #include "cli/move_users.h"
+#include "cli/remote_ca.h"
 #include "cli/whole_file.h"
 #include "client/s3_client.h"
 #include "store/documents/move_state.h"
@@ -28,7 +29,7 @@
 
 struct options {
     struct cli_options common;
-    char *data, *users, *key, *proofs, *rate;
+    char *data, *users, *key, *proofs, *rate, *remote_ca;
     bool force, bytes, json, check, keep_key;
 };
 
@@ -42,6 +43,9 @@ static const struct config_row table[] = {
             "start: make the remote's access key also a root access key of "
             "this store. Use this option if clients sign with MinIO's root "
             "key, which MinIO's export of users does not include."),
+    CLI_ROW(struct options, "remote-ca", STRING, remote_ca, NULL, 0, 0, "FILE",
+            "start: first replace the CA certificates (PEM) that the servers "
+            "trust for the old store, as godwit remote trust does."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "With switch, proceed even if some versions could not be copied. "
             "With end, skip the final check of the old store, and do not wait "
@@ -478,10 +482,12 @@ static int read_start_options(struct run *r, const struct action *a,
 {
     uint64_t rate;
 
-    if ((r->o->rate != NULL || r->o->keep_key) &&
+    if ((r->o->rate != NULL || r->o->keep_key || r->o->remote_ca != NULL) &&
         (a == NULL || a->begin != begin_start)) {
         return err_set(err, ERR_BAD_INPUT, "%s requires start",
-                       r->o->keep_key ? "--keep-key" : "--rate");
+                       r->o->keep_key       ? "--keep-key"
+                       : r->o->rate != NULL ? "--rate"
+                                            : "--remote-ca");
     }
     if (r->o->rate == NULL) {
         return 0;
@@ -511,6 +517,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "--check requires --users");
     }
     rc = read_start_options(&r, a, err);
+    if (rc == 0 && o->remote_ca != NULL) {
+        rc = remote_ca_replace(&o->common, o->data, argv[2], o->remote_ca, err);
+    }
     if (rc == 0) {
         rc = cli_open_admin(&o->common, o->data, &r.client, err);
     }

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "cli/cli.h"
 #include "cli/misspelt.h"
+#include "cli/remote_ca.h"
 #include "cli/remote_secret.h"
 
 struct options {
@@ -18,6 +19,8 @@ struct options {
     char *region;
     char *access_key;
     char *secret_file;
+    char *remote_ca;
+    bool system_ca;
     char *users;
     char *accept;
 };
@@ -35,6 +38,12 @@ static const struct config_row table[] = {
             "FILE",
             "add: the file with the secret key for --access-key. By default "
             "the command prompts for it."),
+    CLI_ROW(struct options, "remote-ca", STRING, remote_ca, NULL, 0, 0, "FILE",
+            "add, trust: the CA certificates (PEM) that the servers trust for "
+            "the other store, instead of the system's. For a Godwit with --tls "
+            "auto, this is its DATA/identity/ca.crt."),
+    CLI_ROW(struct options, "system-ca", BOOL, system_ca, NULL, 0, 0, NULL,
+            "add, trust: drop the remote's CA, and trust the system's CAs."),
     CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
             "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
             "account) who may replicate to this remote, separated by commas, "
@@ -69,6 +78,7 @@ static int list(const struct options *o, struct err *err)
             char *key = json_text(item, "access_key");
             char *users = json_text(item, "users");
             printf("%-16s %-40s %-20s  %s\n", name, url, key, users);
+            remote_ca_show(item);
             free(name);
             free(url);
             free(key);
@@ -79,6 +89,21 @@ static int list(const struct options *o, struct err *err)
     return rc;
 }
 
+static int show_ca(const struct options *o, const char *name, const char *json,
+                   struct err *err)
+{
+    if (json_count(json, "ca") > 0) {
+        printf("For %s, the servers %s only this CA:\n", name,
+               o->remote_ca != NULL ? "trust" : "still trust");
+        remote_ca_show(json);
+    } else if (o->remote_ca != NULL) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "--remote-ca: the server has stored the remote without "
+                       "its CA; upgrade the server, and repeat the command");
+    }
+    return 0;
+}
+
 static int add(const struct options *o, const char *name, struct err *err)
 {
     struct buf json = {0}, secret = {0}, body = {0};
@@ -87,9 +112,10 @@ static int add(const struct options *o, const char *name, struct err *err)
     if (o->url == NULL || o->access_key == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
     }
-    rc = remote_secret_read(o->secret_file, &secret, err);
+    buf_str(&body, o->system_ca ? "{\"ca\":\"\"," : "{");
+    rc = remote_ca_put(&body, "ca", "--remote-ca", o->remote_ca, err);
+    rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;
     if (rc == 0) {
-        buf_char(&body, '{');
         put_json_member(&body, "name", name, false);
         put_json_member(&body, "url", o->url, false);
         put_json_member(&body, "region", o->region, false);
@@ -101,6 +127,7 @@ static int add(const struct options *o, const char *name, struct err *err)
         rc = cli_tell(&o->common, o->data, "/-/remotes", NULL, body.data,
                       body.len, &json, err);
     }
+    rc = rc == 0 ? show_ca(o, name, (const char *)json.data, err) : rc;
     if (rc == 0) {
         char *store = json_text((const char *)json.data, "store");
         if (strcmp(store, "Godwit") == 0 || strcmp(store, "MinIO") == 0) {
@@ -128,6 +155,17 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
         return list(o, err);
     }
+    if (o->remote_ca != NULL && o->system_ca) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--remote-ca and --system-ca exclude each other");
+    }
+    if (rest == 2 && strcmp(argv[1], "trust") == 0) {
+        return o->remote_ca != NULL || o->system_ca
+                   ? remote_ca_replace(&o->common, o->data, argv[2],
+                                       o->remote_ca, err)
+                   : err_set(err, ERR_BAD_INPUT,
+                             "--remote-ca or --system-ca is needed");
+    }
     if (rest == 2 && strcmp(argv[1], "add") == 0) {
         return add(o, argv[2], err);
     }
@@ -136,9 +174,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return cli_order(&o->common, o->data, "DELETE", "/-/remotes", pairs,
                          err);
     }
-    return err_set(
-        err, ERR_BAD_INPUT,
-        "expected ls, add NAME --url URL --access-key KEY, or rm NAME");
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, add NAME --url URL --access-key KEY, trust "
+                   "NAME, or rm NAME");
 }
 
 static int run(int argc, char **argv)
@@ -150,13 +188,16 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_remote = {
     "remote",
-    "ls | add NAME --url URL --access-key KEY | rm NAME",
+    "ls | add NAME --url URL --access-key KEY | trust NAME | rm NAME",
     "manage other stores that buckets replicate to",
     "A remote is another S3 store, together with an access key for that store. "
     "add prompts for the secret, tests the key, and lists what the other store "
-    "does not preserve. Repeat add to change a remote. To link a bucket, use "
+    "does not preserve. Repeat add to change a remote; it keeps its CA unless "
+    "you give --remote-ca or --system-ca. To link a bucket, use "
     "godwit link, or call PutBucketReplication with the destination "
     "arn:aws:s3:NAME::BUCKET.\n\n"
+    "trust tests and replaces only the CA of a remote. For a site of a site "
+    "group, the other sites follow.\n\n"
     "rm removes a remote that no bucket is linked to.",
     table,
     run,

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "cli/cli.h"
+#include "cli/remote_ca.h"
 #include "cli/remote_secret.h"
 #include "store/sites/site_group.h"
 
@@ -17,6 +18,8 @@ struct options {
     char *access_key;
     char *secret_file;
     char *own_url;
+    char *remote_ca;
+    char *own_ca;
     bool force;
     bool json;
 };
@@ -34,6 +37,14 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "own-url", STRING, own_url, NULL, 0, 0, "URL",
             "join: the URL at which the other sites reach this cluster. "
             "Default: the endpoint that this command uses."),
+    CLI_ROW(struct options, "remote-ca", STRING, remote_ca, NULL, 0, 0, "FILE",
+            "join: the CA certificates (PEM) that the sites trust for the "
+            "other cluster, instead of the system's. With --tls auto, this is "
+            "that cluster's DATA/identity/ca.crt."),
+    CLI_ROW(struct options, "own-ca", STRING, own_ca, NULL, 0, 0, "FILE",
+            "join: the CA certificates (PEM) that the other sites trust for "
+            "--own-url. Default: the CA of --tls auto if it fits, or else the "
+            "system's."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "leave: proceed even if a site is behind or unreachable."),
     CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
@@ -89,9 +100,12 @@ static int join(const struct options *o, const char *url, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "--access-key is needed");
     }
     endpoint = cli_admin_endpoint(&o->common, o->data);
-    rc = remote_secret_read(o->secret_file, &secret, err);
+    buf_char(&body, '{');
+    rc = remote_ca_put(&body, "ca", "--remote-ca", o->remote_ca, err);
+    rc = rc == 0 ? remote_ca_put(&body, "own_ca", "--own-ca", o->own_ca, err)
+                 : rc;
+    rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;
     if (rc == 0) {
-        buf_char(&body, '{');
         put_json_member(&body, "url", url, false);
         put_json_member(&body, "region", o->region, false);
         put_json_member(&body, "access_key", o->access_key, false);

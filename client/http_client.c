@@ -24,13 +24,15 @@
 #define RECEIVE_SIZE (64L << 10)
 #define SEND_SIZE (256L << 10)
 #define CA_FILE_MAX ((size_t)16 << 20)
+#define NOT_ISSUED "it was not issued by the given CA"
 
 struct http_client {
     struct http_endpoint endpoint;
     char *url; /* without a path */
     bool direct;
     X509_STORE *trust; /* NULL: anyone */
-    bool ca_named;     /* else the system's are trusted */
+    char *untrusted;   /* what to say if no trusted CA issued the certificate */
+    bool to_remote;
     uint64_t connect_timeout_ms;
     uint64_t stall_timeout_ms;
     uint64_t whole_timeout_ms;
@@ -87,18 +89,44 @@ static bool trust_text(X509_STORE *store, const struct buf *text)
     return count > 0;
 }
 
-static int trust(struct http_client *c, const char *ca_file, struct err *err)
+static void trust_system(struct http_client *c, const char *how)
+{
+    CHECK(X509_STORE_set_default_paths(c->trust) == 1);
+    c->untrusted = mem_printf(
+        "the system does not trust its CA: pass the CA's file %s", how);
+}
+
+static int trust_remote(struct http_client *c,
+                        const struct http_remote_trust *remote, struct err *err)
+{
+    struct buf text = {0};
+    bool good;
+
+    c->to_remote = true;
+    if (remote->ca[0] == '\0') {
+        trust_system(c, remote->how);
+        return 0;
+    }
+    c->untrusted =
+        mem_printf(NOT_ISSUED ": pass the right CA's file %s", remote->how);
+    X509_STORE_set_flags(c->trust, X509_V_FLAG_PARTIAL_CHAIN);
+    buf_str(&text, remote->ca);
+    good = trust_text(c->trust, &text);
+    buf_free(&text);
+    return good ? 0 : err_set(err, ERR_BAD_INPUT, "ca: %s", tls_reason());
+}
+
+static int trust_file(struct http_client *c, const char *ca_file,
+                      struct err *err)
 {
     struct buf text = {0};
     int rc;
 
-    c->trust = X509_STORE_new();
-    CHECK(c->trust != NULL);
-    c->ca_named = ca_file != NULL;
     if (ca_file == NULL) {
-        CHECK(X509_STORE_set_default_paths(c->trust) == 1);
+        trust_system(c, "with --ca or GODWIT_CA_BUNDLE");
         return 0;
     }
+    c->untrusted = mem_strdup(NOT_ISSUED);
     rc = text_file_read(ca_file, CA_FILE_MAX, TEXT_FILE_ANY_BYTES, &text, err);
     if (rc == 0 && !trust_text(c->trust, &text)) {
         rc = err_set(err, ERR_BAD_INPUT, "%s: %s", ca_file, tls_reason());
@@ -118,7 +146,7 @@ static CURLcode use_trust(CURL *easy, void *context, void *arg)
 }
 
 /* What to do about it, when it is about who issued the certificate. */
-static const char *trust_hint(long verdict, bool ca_named)
+static const char *trust_hint(const struct http_client *c, long verdict)
 {
     switch (verdict) {
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
@@ -126,13 +154,11 @@ static const char *trust_hint(long verdict, bool ca_named)
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
         case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-            return ca_named ? "; it was not issued by the given CA"
-                            : "; the system does not trust its CA: pass the "
-                              "CA's file with --ca or GODWIT_CA_BUNDLE";
+            return c->untrusted;
         case X509_V_ERR_CRL_HAS_EXPIRED:
-            return "; put a newer revocation list into the CA's file";
+            return "put a newer revocation list into the CA's file";
         default:
-            return "";
+            return NULL;
     }
 }
 
@@ -153,7 +179,10 @@ int http_client_new(const struct http_client_options *options,
     CHECK(pthread_once(&once, init_curl) == 0);
     CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
     if (rc == 0 && c->endpoint.tls && !options->insecure) {
-        rc = trust(c, options->ca_file, err);
+        c->trust = X509_STORE_new();
+        CHECK(c->trust != NULL);
+        rc = options->remote != NULL ? trust_remote(c, options->remote, err)
+                                     : trust_file(c, options->ca_file, err);
     }
     if (rc != 0) {
         http_client_free(c);
@@ -182,6 +211,7 @@ void http_client_free(struct http_client *c)
         curl_easy_cleanup(c->idle[i]);
     }
     X509_STORE_free(c->trust);
+    free(c->untrusted);
     free(c->url);
     http_endpoint_free(&c->endpoint);
     pthread_mutex_destroy(&c->mutex);
@@ -491,6 +521,28 @@ static void set_connection(struct exchange *x)
     SET(x, ERRORBUFFER, x->reason);
 }
 
+/* A message about a remote passes through other messages, and must stay short
+ * enough to keep its advice. */
+static int bad_certificate(struct exchange *x, long verdict)
+{
+    const struct http_client *c = x->client;
+    const char *hint = trust_hint(c, verdict);
+    /* Only curl knows about a wrong host name. */
+    const char *reason =
+        verdict != X509_V_OK && verdict != X509_V_ERR_UNSPECIFIED
+            ? X509_verify_cert_error_string(verdict)
+            : x->reason;
+
+    if (c->to_remote) {
+        return err_set(x->err, ERR_UNAVAILABLE,
+                       "connect %s" HTTP_BAD_CERTIFICATE "%s", c->url,
+                       hint != NULL ? hint : reason);
+    }
+    return err_set(x->err, ERR_DENIED,
+                   "connect %s" HTTP_BAD_CERTIFICATE "%s%s%s", c->url, reason,
+                   hint != NULL ? "; " : "", hint != NULL ? hint : "");
+}
+
 /* Why there is no connection. */
 static int not_connected(struct exchange *x, CURLcode code)
 {
@@ -505,11 +557,7 @@ static int not_connected(struct exchange *x, CURLcode code)
         }
     } else if (code == CURLE_PEER_FAILED_VERIFICATION) {
         curl_easy_getinfo(x->easy, CURLINFO_SSL_VERIFYRESULT, &number);
-        return err_set(
-            x->err, ERR_DENIED, "connect %s: certificate: %s%s", c->url,
-            number != X509_V_OK ? X509_verify_cert_error_string(number)
-                                : reason,
-            trust_hint(number, c->ca_named));
+        return bad_certificate(x, number);
     } else if (strstr(reason, "wrong version number") != NULL) {
         reason = "the server does not speak TLS: use http://, not https://";
     }

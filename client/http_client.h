@@ -39,13 +39,27 @@ struct http_endpoint;
 #define HTTP_EXPECT_WAIT_MS 1000
 #define HTTP_IDLE_MAX 32 /* connections kept */
 
+/* How a server trusts another store. It fails a request with ERR_UNAVAILABLE if
+ * the certificate is bad, because that says nothing about the request. */
+struct http_remote_trust {
+    /* PEM text with the only certificates to trust, which need not be roots, or
+     * "" to use the system's trust store. */
+    const char *ca;
+    /* Completes the advice "pass the CA's file ..." in error messages. */
+    const char *how;
+};
+
+/* This text is in the message of every error that a bad certificate causes. */
+#define HTTP_BAD_CERTIFICATE ": certificate: "
+
 struct http_client_options {
     const char *endpoint; /* "http://127.0.0.1:9000" */
     /* A PEM file with the certificates to trust, or NULL to use the system's
      * trust store. If @insecure is set, any certificate is accepted. */
     const char *ca_file;
     bool insecure;
-    bool direct; /* ignore the proxy variables */
+    const struct http_remote_trust *remote; /* replaces @ca_file, unless NULL */
+    bool direct;                            /* ignore the proxy variables */
     /* The time limit for connecting, including the TLS handshake. If this is 0,
      * the limit is 10 s. */
     uint64_t connect_timeout_ms;

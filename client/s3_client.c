@@ -24,7 +24,7 @@
 #define WAIT_MAX_MS 5000
 #define SIGN_BODY_MAX ((uint64_t)1 << 20) /* plain HTTP: SHA-256 up to here */
 #define PIECE ((size_t)256 << 10)
-#define MESSAGE_MAX 240 /* of an error document */
+#define MESSAGE_MAX ERR_TEXT_SIZE /* of an error document */
 #define UNSIGNED "UNSIGNED-PAYLOAD"
 #define JOIN_MAX ((uint64_t)32 << 10) /* sent from memory, with the head */
 #define EMPTY_SHA256 \
@@ -47,6 +47,7 @@ int s3_client_new(const struct s3_client_options *options,
         .endpoint = options->endpoint,
         .ca_file = options->ca_file,
         .insecure = options->insecure,
+        .remote = options->remote,
         .direct = options->direct,
         .connect_timeout_ms = options->connect_timeout_ms,
         .stall_timeout_ms = options->stall_timeout_ms,

@@ -45,7 +45,8 @@ struct s3_client_options {
     const char *session_token; /* NULL unless the keys are temporary */
     const char *ca_file;       /* or NULL */
     bool insecure;
-    bool direct; /* ignore the proxy variables */
+    const struct http_remote_trust *remote; /* replaces @ca_file, unless NULL */
+    bool direct;                            /* ignore the proxy variables */
     /* The maximum number of attempts per request; 0 means 4. If it is 1, no
      * write is ever executed twice. An answer of 429 always allows 4. */
     unsigned attempts_max;

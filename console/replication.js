@@ -30,11 +30,17 @@ async function set(r = {}) {
       field("Access key", input("access_key", { autocomplete: "off" })),
       field("Secret key", input("secret", { type: "password", autocomplete: "off" }),
         "The store tests the key before it saves it."),
+      field("CA certificate", h("textarea", { name: "ca", rows: "3", class: "short" }),
+        `In PEM form. Leave it empty to ${r.ca?.length ? "keep the remote's CA"
+          : "trust the system's CAs"}.`),
       h("p", {}, "A store other than Godwit or MinIO gives replicas its own version ids ",
         "and times."),
     ],
-    act: (/** @type {Remote} */ given) => admin("POST", "remotes", {}, { body: JSON.stringify(
-      { name: r.name, users: r.users ?? "", accept: "ids,times", ...given }) }),
+    act: (/** @type {Remote} */ given) => {
+      if (given.ca.includes("PRIVATE KEY-")) throw new Error("Give no private key as the CA.");
+      return admin("POST", "remotes", {}, { body: JSON.stringify({ name: r.name,
+        users: r.users ?? "", accept: "ids,times", ...given, ca: given.ca.trim() || undefined }) });
+    },
   });
   if (saved) changed();
 }

@@ -823,15 +823,13 @@ paths:
                 secret: {type: string, maxLength: 128}
                 users: {type: string, maxLength: 4096, description: "Who may replicate to it (docs/ACCESS.md), separated by commas, or *"}
                 accept: {type: string, description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
+                ca: {type: string, description: "The only CA certificates to trust for it, as PEM of up to 32 KiB. Empty: the system's. Absent: as before"}
       responses:
         "200":
           description: The remote is stored
           content:
             application/json:
-              schema:
-                type: object
-                properties:
-                  store: {type: string, enum: [Godwit, MinIO, S3]}
+              schema: {$ref: "#/components/schemas/RemoteStored"}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
@@ -842,6 +840,30 @@ paths:
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/remotes/ca:
+    post:
+      operationId: AdminRemoteTrust
+      tags: [buckets]
+      summary: Replace only a remote's CA, after it was tried; for a site of a site group only root may
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name, ca]
+              properties:
+                name: {type: string, maxLength: 63}
+                ca: {type: string, description: "As PEM of up to 32 KiB. Empty: trust the system's CAs"}
+      responses:
+        "200":
+          description: The CA is stored
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/RemoteStored"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
   /-/links:
     get:
@@ -1090,6 +1112,8 @@ paths:
                 access_key: {type: string, maxLength: 128, description: "Of root at the other cluster"}
                 secret: {type: string, maxLength: 128}
                 own_url: {type: string, maxLength: 1024, description: "Where the other sites reach this cluster"}
+                ca: {type: string, description: "The CA certificates for url, as PEM. Default: the system's"}
+                own_ca: {type: string, description: "The same for own_url. Default: the CA of --tls auto if it fits, or else the system's"}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
@@ -2052,6 +2076,22 @@ components:
         access_key: {type: string}
         users: {type: string}
         created_ms: {$ref: "#/components/schemas/Ms"}
+        ca: {$ref: "#/components/schemas/RemoteCa"}
+    RemoteStored:
+      type: object
+      properties:
+        store: {type: string, enum: [Godwit, MinIO, S3]}
+        ca: {$ref: "#/components/schemas/RemoteCa"}
+    RemoteCa:
+      type: array
+      description: The certificates that are trusted for a remote; none if the system's CAs are
+      items:
+        type: object
+        required: [subject, sha256, expires_ms]
+        properties:
+          subject: {type: string}
+          sha256: {type: string, description: "The fingerprint, in hex"}
+          expires_ms: {$ref: "#/components/schemas/Ms"}
     Link:
       type: object
       required: [bucket, remote, target, owed, owed_bytes, oldest_ms, failed, trouble, existing]

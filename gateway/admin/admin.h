@@ -20,6 +20,9 @@ struct survey;
 
 /* Returns false if the server is still starting: an error reply was sent. */
 bool admin_is_ready(struct request *r);
+/* Like admin_is_ready, but also requires a permanent access key of root,
+ * because a site of a site group learns every secret key. */
+bool admin_may_manage_sites(struct request *r);
 /* Returns true if the request has the parameter @name with the value "true". */
 bool admin_param_is_true(const struct request *r, const char *name);
 /* Why S3 is not served here, as load balancers, people and monitors are told;

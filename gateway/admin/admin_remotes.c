@@ -1,10 +1,12 @@
-/* Other stores below /-/: GET, POST and DELETE of /-/remotes. */
+/* Other stores below /-/: /-/remotes and /-/remotes/ca. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/text.h"
+#include "crypto/ca_bundle.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_link.h"
@@ -12,6 +14,8 @@
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
 #include "store/objects/away_put.h"
+#include "store/sites/site_group.h"
+#include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define LOSES "ids,times"
@@ -41,7 +45,9 @@ void admin_remotes(struct request *r)
         put_json_member(&r->reply_body, "access_key", list[i].access_key,
                         false);
         put_json_member(&r->reply_body, "users", list[i].users, false);
-        put_json_u64(&r->reply_body, "created_ms", list[i].created_ms, true);
+        put_json_u64(&r->reply_body, "created_ms", list[i].created_ms, false);
+        buf_str(&r->reply_body, "\"ca\":");
+        ca_bundle_describe(list[i].ca, &r->reply_body);
         buf_char(&r->reply_body, '}');
     }
     buf_str(&r->reply_body, "]}\n");
@@ -83,6 +89,58 @@ static const char *text_of(struct request *r, const struct json_node *root,
     return text;
 }
 
+/* Reads the body's member "ca" into @out. Without that member, a remote keeps
+ * the CA that it has. False: a reply was made. */
+static bool read_ca(struct request *r, const struct json_node *root,
+                    const struct meta_remote *remote, struct buf *out)
+{
+    const struct json_node *n = json_tree_member(root, "ca");
+    struct meta_remote old = {0};
+    struct err err = {{0}};
+    int rc;
+
+    if (n == NULL) {
+        rc = meta_remote_get(r->store->meta, remote->name, &old, &err);
+        buf_str(out, rc == 0 ? old.ca : "");
+        rc = rc == ERR_NOT_FOUND ? 0 : rc;
+        meta_remote_free(&old);
+    } else if (n->kind != JSON_STRING) {
+        rc = err_set(&err, ERR_BAD_INPUT, "ca: must be a string");
+    } else {
+        rc = remote_read_ca(r->store, "ca", n->text, remote->url, out, &err);
+    }
+    if (rc == ERR_BAD_INPUT || rc == ERR_PRECONDITION) {
+        reply_error(
+            r, rc == ERR_BAD_INPUT ? S3_InvalidArgument : S3_PreconditionFailed,
+            "%s", err.text);
+    } else if (rc != 0) {
+        reply_err(r, rc, &err);
+    }
+    return rc == 0;
+}
+
+static void save(struct request *r, const struct meta_remote *remote,
+                 enum remote_kind kind)
+{
+    struct err err = {{0}};
+    int rc;
+
+    remote_put_command(remote, r->time_ms, &r->command);
+    rc = request_propose_wait(r, NULL, &err);
+    if (rc == ERR_LIMIT) {
+        reply_error(r, S3_PreconditionFailed,
+                    "the limit of %d remotes is reached", META_REMOTES_MAX);
+    } else if (rc != 0) {
+        reply_err(r, rc, &err);
+    } else {
+        reply_json(r);
+        buf_printf(&r->reply_body,
+                   "{\"store\":\"%s\",\"ca\":", remote_kind_name(kind));
+        ca_bundle_describe(remote->ca, &r->reply_body);
+        buf_str(&r->reply_body, "}\n");
+    }
+}
+
 static void put_remote(struct request *r, struct meta_remote *remote,
                        const char *secret, const char *accept)
 {
@@ -108,27 +166,7 @@ static void put_remote(struct request *r, struct meta_remote *remote,
                     "version ids and times. To allow this, add --accept " LOSES,
                     remote->name);
     } else {
-        const struct command_remote c = {
-            .name = remote->name,
-            .url = remote->url,
-            .region = remote->region,
-            .access_key = remote->access_key,
-            .secret = sealed.data,
-            .secret_len = sealed.len,
-            .users = remote->users,
-        };
-        command_remote_put(&r->command, &c, r->time_ms);
-        rc = request_propose_wait(r, NULL, &err);
-        if (rc == ERR_LIMIT) {
-            reply_error(r, S3_PreconditionFailed,
-                        "the limit of %d remotes is reached", META_REMOTES_MAX);
-        } else if (rc != 0) {
-            reply_err(r, rc, &err);
-        } else {
-            reply_json(r);
-            buf_printf(&r->reply_body, "{\"store\":\"%s\"}\n",
-                       remote_kind_name(kind));
-        }
+        save(r, remote, kind);
     }
     buf_free(&sealed);
 }
@@ -138,6 +176,7 @@ void admin_remote_put(struct request *r)
     struct meta_remote remote = {0};
     const struct json_node *root;
     const char *secret, *accept;
+    struct buf ca = {0};
     struct json_tree *tree = NULL;
     struct err err = {{0}};
 
@@ -160,11 +199,83 @@ void admin_remote_put(struct request *r)
         (remote.users = (char *)text_of(r, root, "users", 0,
                                         META_REMOTE_USERS_MAX)) != NULL &&
         (accept = text_of(r, root, "accept", 0, 64)) != NULL &&
-        (secret = text_of(r, root, "secret", 1, META_SECRET_KEY_MAX)) != NULL) {
+        (secret = text_of(r, root, "secret", 1, META_SECRET_KEY_MAX)) != NULL &&
+        read_ca(r, root, &remote, &ca)) {
+        remote.ca = (char *)ca.data;
         put_remote(r, &remote, secret, accept);
     }
+    buf_free(&ca);
     json_tree_free(tree);
 }
+
+/* ---- another CA ---- */
+
+/* @remote is a copy, which gets the CA in @root. */
+static void trust(struct request *r, const struct json_node *root,
+                  struct meta_remote remote)
+{
+    bool is_site = text_starts(remote.name, SITE_REMOTE_PREFIX) &&
+                   text_starts(remote.access_key, SITE_KEY_PREFIX);
+    enum remote_kind kind = REMOTE_PLAIN;
+    struct err err = {{0}};
+    struct buf ca = {0};
+    int rc;
+
+    if ((is_site && !admin_may_manage_sites(r)) ||
+        !read_ca(r, root, &remote, &ca)) {
+        buf_free(&ca);
+        return;
+    }
+    remote.ca = (char *)ca.data;
+    if (remote_try(r->store, &remote, &kind, &err) != 0) {
+        reply_error(r, S3_InvalidArgument, "%s: %s", remote.name, err.text);
+    } else if (is_site &&
+               (rc = site_trust(r->store,
+                                remote.name + strlen(SITE_REMOTE_PREFIX),
+                                remote.ca, &err)) != 0) {
+        reply_err(r, rc, &err);
+    } else {
+        save(r, &remote, kind);
+    }
+    buf_free(&ca);
+}
+
+void admin_remote_trust(struct request *r)
+{
+    struct meta_remote remote = {0};
+    const struct json_node *root, *member;
+    struct json_tree *tree = NULL;
+    struct err err = {{0}};
+    const char *name;
+    int rc;
+
+    if (!admin_is_ready(r)) {
+        return;
+    }
+    if (json_tree_read(r->document.data, r->document.len, &tree, &err) != 0) {
+        reply_error(r, S3_InvalidArgument, "%s", err.text);
+        return;
+    }
+    root = json_tree_root(tree);
+    member = json_tree_member(root, "name");
+    name = member != NULL ? member->text : "";
+    if (json_tree_member(root, "ca") == NULL) {
+        reply_error(r, S3_InvalidArgument, "ca: is missing");
+    } else if (check_name(r, name)) {
+        rc = meta_remote_get(r->store->meta, name, &remote, &err);
+        if (rc == 0) {
+            trust(r, root, remote);
+        } else if (rc == ERR_NOT_FOUND) {
+            reply_error(r, S3_NotFound, "%s", err.text);
+        } else {
+            reply_err(r, rc, &err);
+        }
+    }
+    meta_remote_free(&remote);
+    json_tree_free(tree);
+}
+
+/* ---- removing ---- */
 
 void admin_remote_remove(struct request *r)
 {

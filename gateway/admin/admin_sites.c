@@ -6,17 +6,19 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/ca_cert.h"
 #include "gateway/admin/admin.h"
+#include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
+#include "gateway/tls_auto.h"
 #include "meta/command/command_link.h"
 #include "store/identity/access.h"
 #include "store/jobs/jobs.h"
+#include "store/keys/remote.h"
 #include "store/sites/site_group.h"
 #include "store/store.h"
 
-/* A site learns every secret key, so root's temporary credentials are not
- * enough. Returns false if an error reply was sent. */
-static bool is_for_root(struct request *r)
+bool admin_may_manage_sites(struct request *r)
 {
     if (!r->user->root || r->session != NULL || r->user->key_expires_ms != 0) {
         reply_error(r, S3_AccessDenied,
@@ -65,6 +67,38 @@ void admin_site(struct request *r)
     buf_free(&json);
 }
 
+static int read_ca(struct request *r, const char *field, const char *url,
+                   struct buf *out, struct err *err)
+{
+    char *text = json_text((const char *)r->document.data, field);
+    int rc = remote_read_ca(r->store, field, text, url, out, err);
+
+    mem_wipe(text, strlen(text));
+    free(text);
+    return rc;
+}
+
+/* Completes @j with the CAs, and joins. */
+static int join(struct request *r, struct site_join j, struct err *err)
+{
+    struct buf ca = {0}, own_ca = {0};
+    int rc = read_ca(r, "ca", j.url, &ca, err);
+
+    rc = rc == 0 ? read_ca(r, "own_ca", j.own_url, &own_ca, err) : rc;
+    if (rc == 0 && own_ca.len == 0 && r->gateway->tls != NULL &&
+        text_starts(j.own_url, "https:")) {
+        const struct buf *pem = &tls_auto_ca(r->gateway->tls)->pem;
+        buf_append(&own_ca, pem->data, pem->len);
+        j.own_ca_guessed = true;
+    }
+    j.ca = (const char *)ca.data;
+    j.own_ca = (const char *)own_ca.data;
+    rc = rc == 0 ? site_join(r->store, &j, err) : rc;
+    buf_free(&ca);
+    buf_free(&own_ca);
+    return rc;
+}
+
 void admin_site_join(struct request *r)
 {
     static const struct {
@@ -80,7 +114,7 @@ void admin_site_join(struct request *r)
     char *text[COUNT];
     int rc = 0;
 
-    if (!is_for_root(r)) {
+    if (!admin_may_manage_sites(r)) {
         return;
     }
     buf_char(&r->document, '\0');
@@ -96,9 +130,12 @@ void admin_site_join(struct request *r)
         }
     }
     if (rc == 0) {
-        const struct site_join j = {text[0], text[1], text[2], text[3],
-                                    text[4]};
-        rc = site_join(r->store, &j, &err);
+        const struct site_join j = {.url = text[0],
+                                    .region = text[1],
+                                    .access_key = text[2],
+                                    .secret = text[3],
+                                    .own_url = text[4]};
+        rc = join(r, j, &err);
     }
     reply_changed(r, rc, &err);
     for (size_t i = 0; i < COUNT; i++) {
@@ -111,7 +148,7 @@ void admin_site_leave(struct request *r)
 {
     struct err err = {{0}};
 
-    if (is_for_root(r)) {
+    if (admin_may_manage_sites(r)) {
         reply_changed(r,
                       site_leave(r->store, request_param(r, "id"),
                                  admin_param_is_true(r, "force"), &err),
@@ -124,7 +161,7 @@ void admin_site_offer(struct request *r)
     struct err err = {{0}};
     struct buf items = {0};
 
-    if (is_for_root(r) &&
+    if (admin_may_manage_sites(r) &&
         went_well(r, site_offer(r->store, &items, &err), &err)) {
         reply(r, 200);
         reply_header(r, "Content-Type", "application/octet-stream");
@@ -137,7 +174,7 @@ void admin_site_take(struct request *r)
 {
     struct err err = {{0}};
 
-    if (is_for_root(r)) {
+    if (admin_may_manage_sites(r)) {
         reply_changed(
             r, site_take(r->store, r->document.data, r->document.len, &err),
             &err);
@@ -148,7 +185,7 @@ void admin_site_invite(struct request *r)
 {
     struct err err = {{0}};
 
-    if (is_for_root(r)) {
+    if (admin_may_manage_sites(r)) {
         reply_changed(
             r, site_invite(r->store, r->document.data, r->document.len, &err),
             &err);

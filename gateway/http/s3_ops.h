@@ -75,6 +75,7 @@
 #define ADMIN_LINK_OPS(X)                           \
     X(AdminRemotes, NONE, admin_remotes)            \
     X(AdminRemotePut, XML, admin_remote_put)        \
+    X(AdminRemoteTrust, XML, admin_remote_trust)    \
     X(AdminRemoteRemove, NONE, admin_remote_remove) \
     X(AdminLinkCheck, NONE, admin_link_check)       \
     X(AdminLinks, NONE, admin_links)

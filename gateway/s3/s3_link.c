@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "client/http_client.h"
 #include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_link.h"
@@ -134,6 +135,7 @@ static bool find_way_back(struct linking *l)
 {
     struct store *store = l->request->store;
     struct meta_remote *list = NULL;
+    struct err untrusted = {{0}};
     size_t count = 0;
     bool found = false;
 
@@ -147,9 +149,16 @@ static bool find_way_back(struct linking *l)
                 there.site == l->back;
         if (found) {
             redirect(l, list[i].name);
+        } else if (strstr(err.text, HTTP_BAD_CERTIFICATE) != NULL) {
+            err_set(&untrusted, ERR_UNAVAILABLE,
+                    "on the destination store, no remote leads back: %s",
+                    err.text);
         }
     }
     meta_remotes_free(list, count);
+    if (!found && untrusted.text[0] != '\0') {
+        return refuse(l, untrusted.text);
+    }
     if (!found) {
         return refuse(
             l,

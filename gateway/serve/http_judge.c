@@ -325,6 +325,7 @@ static const struct {
     {"POST", "/-/providers/test", S3_OP_AdminProviderTest},
     {"GET", "/-/remotes", S3_OP_AdminRemotes},
     {"POST", "/-/remotes", S3_OP_AdminRemotePut},
+    {"POST", "/-/remotes/ca", S3_OP_AdminRemoteTrust},
     {"DELETE", "/-/remotes", S3_OP_AdminRemoteRemove},
     {"GET", "/-/links", S3_OP_AdminLinks},
     {"POST", "/-/links/check", S3_OP_AdminLinkCheck},

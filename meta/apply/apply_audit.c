@@ -231,10 +231,11 @@ static void put_detail(struct buf *b, const struct command *c)
 {
     /* Of a server and of a drive. */
     static const char *const states[] = {"up", "draining", "removed"};
-    struct command_bytes address =
-        c->type == COMMAND_EVENT_TARGET || c->type == COMMAND_REMOTE_PUT
-            ? without_path(c->address)
-            : c->address;
+    struct command_bytes address = c->type == COMMAND_EVENT_TARGET ||
+                                           c->type == COMMAND_REMOTE_PUT ||
+                                           c->type == COMMAND_REMOTE_PUT_CA
+                                       ? without_path(c->address)
+                                       : c->address;
 
     put_word(b, "name", &c->name);
     put_word(b, "owner", &c->owner);
@@ -348,7 +349,7 @@ static bool is_told_here(const struct step *s)
     return s->a->partition == 0 || s->c->key.p != NULL || s->c->items.p != NULL;
 }
 
-/* A conditional command is logged under the name of its plain form, because it
+/* A variant of a command is logged under the name of its plain form, because it
  * makes the same change, and programs search the log for that name. */
 static const char *operation_of(const struct command *c)
 {
@@ -359,6 +360,8 @@ static const char *operation_of(const struct command *c)
             return command_name(COMMAND_DEVICE_GROUP_PUT);
         case COMMAND_USER_REMOVE_IF:
             return command_name(COMMAND_USER_REMOVE);
+        case COMMAND_REMOTE_PUT_CA:
+            return command_name(COMMAND_REMOTE_PUT);
         default:
             return command_name((int)c->type);
     }

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_record.h"
+#include "meta/db/query.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
 
@@ -446,6 +447,30 @@ int link_config(struct step *s, uint64_t bucket)
 
 /* ---- remotes ---- */
 
+#define FORMAT_REMOTE_CA 13 /* older programs would ignore a CA */
+
+/* Gives the remote the command's CA, or none. The table is empty as long as any
+ * server of the cluster does not know it. */
+static int set_ca(struct step *s)
+{
+    const struct command *c = s->c;
+    bool has_ca = c->content.len > 0;
+    struct query q =
+        query_open(s->db, s->err,
+                   has_ca ? "INSERT OR REPLACE INTO remote_ca VALUES (?1, ?2)"
+                          : "DELETE FROM remote_ca WHERE remote = ?1");
+    int rc;
+
+    bind_text(q.row, 1, c->name.p, c->name.len);
+    if (has_ca) {
+        bind_bytes(q.row, 2, c->content.p, c->content.len);
+    }
+    rc = query_run(&q);
+    return rc == 0 && has_ca
+               ? meta_db_require_format(s->db, FORMAT_REMOTE_CA, s->err)
+               : rc;
+}
+
 int apply_remote_put(struct step *s)
 {
     const struct command *c = s->c;
@@ -477,7 +502,8 @@ int apply_remote_put(struct step *s)
     bind_u64(q, 7, c->time_ms);
     s->a->owed++;
     s->a->access_changes++;
-    return step_run(s, STMT_REMOTE_PUT, q);
+    rc = step_run(s, STMT_REMOTE_PUT, q);
+    return rc == 0 ? set_ca(s) : rc;
 }
 
 /* Does a bucket's link or move, as @kind says, use the command's remote? */
@@ -525,7 +551,8 @@ int apply_remote_remove(struct step *s)
     }
     q = meta_db_stmt(s->db, STMT_REMOTE_REMOVE);
     bind_text(q, 1, s->c->name.p, s->c->name.len);
-    return step_run(s, STMT_REMOTE_REMOVE, q);
+    rc = step_run(s, STMT_REMOTE_REMOVE, q);
+    return rc == 0 ? set_ca(s) : rc;
 }
 
 /* ---- what was sent, and what is to be ---- */

@@ -116,7 +116,7 @@ struct command {
      * - EVENT_TARGET has its URL in @address and its queue size in @revision.
      * - EVENT_SENT has the event number in @revision and the error in @reason.
      * - REMOTE_PUT has its URL in @address, its region in @field and its users
-     *   in @by.
+     *   in @by. REMOTE_PUT_CA also has its CA in @content.
      * - OWED_TOLD has the change number in @revision, the retry time in @after,
      *   the number of failures in @number and the error in @reason.
      * - OWED_WALK has its id in @revision and the key it reached in @value. */

@@ -4,13 +4,16 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "crypto/ca_bundle.h"
 #include "crypto/digest.h"
 #include "meta/command/command_internal.h"
 
 void command_remote_put(struct buf *out, const struct command_remote *r,
                         uint64_t time_ms)
 {
-    command_put_head(out, COMMAND_REMOTE_PUT);
+    bool has_ca = r->ca != NULL && r->ca[0] != '\0';
+
+    command_put_head(out, has_ca ? COMMAND_REMOTE_PUT_CA : COMMAND_REMOTE_PUT);
     put_text(out, r->name);
     put_text(out, r->url);
     put_text(out, r->region);
@@ -18,6 +21,9 @@ void command_remote_put(struct buf *out, const struct command_remote *r,
     put_blob(out, r->secret, r->secret_len);
     put_text(out, r->users);
     put_u64(out, time_ms);
+    if (has_ca) {
+        put_blob(out, r->ca, strlen(r->ca));
+    }
 }
 
 void command_remote_remove(struct buf *out, const char *name)
@@ -116,6 +122,9 @@ static void decode_remote(struct decoder *d, struct command *c)
     c->secret = decode_blob(d, "secret", META_REMOTE_SECRET_MAX);
     c->by = decode_text(d, "users", 0, META_REMOTE_USERS_MAX, false);
     decode_time(d, c);
+    if (c->type == COMMAND_REMOTE_PUT_CA) {
+        c->content = decode_blob(d, "ca", CA_BUNDLE_MAX);
+    }
 }
 
 static void decode_told(struct decoder *d, struct command *c)
@@ -147,7 +156,8 @@ static void decode_walk(struct decoder *d, struct command *c)
 
 void decode_link(struct decoder *d, struct command *c)
 {
-    if (c->type == COMMAND_REMOTE_PUT || c->type == COMMAND_REMOTE_REMOVE) {
+    if (c->type == COMMAND_REMOTE_PUT || c->type == COMMAND_REMOTE_PUT_CA ||
+        c->type == COMMAND_REMOTE_REMOVE) {
         decode_remote(d, c);
         return;
     }

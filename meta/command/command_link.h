@@ -59,6 +59,7 @@ struct buf;
 /* The format that brings parked and skipped changes, replicated bypasses of
  * governance mode, and buckets that are created with versioning. */
 #define META_FORMAT_BACKLOG 9
+#define META_FORMAT_REMOTE_CA 9 /* a remote may have a CA */
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
 #define META_REMOTE_URL_MAX 1024
@@ -159,9 +160,10 @@ struct command_remote {
     /* A comma-separated list of the users whose buckets may replicate to this
      * remote store. */
     const char *users;
+    const char *ca; /* crypto/ca_bundle.h; NULL or "" if it has none */
 };
-/* Creates or changes a remote store. Fails with ERR_LIMIT if there are too many
- * remote stores. */
+/* Creates or replaces a remote store. Fails with ERR_LIMIT if there are too
+ * many remote stores. A CA needs META_FORMAT_REMOTE_CA. */
 void command_remote_put(struct buf *out, const struct command_remote *r,
                         uint64_t time_ms);
 /* Removes a remote store. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if

@@ -94,6 +94,7 @@
     X(GROUP_RENAME, 98, 1, group, group_rename)               \
     X(ROOT_ACCOUNT, 99, 3, user, root_account)                \
     X(REMOTE_PUT, 100, 5, link, remote_put)                   \
+    X(REMOTE_PUT_CA, 220, 9, link, remote_put)                \
     X(REMOTE_REMOVE, 101, 5, link, remote_remove)             \
     X(OWED_TOLD, 102, 5, link, owed_told)                     \
     X(OWED_WALK, 103, 5, link, owed_walk)                     \

@@ -492,6 +492,11 @@ static const char *const retention_stamps =
     " weakened INTEGER NOT NULL, changed INTEGER NOT NULL,"
     " PRIMARY KEY (bucket, key, version)) STRICT, WITHOUT ROWID;";
 
+/* Format 13. The remotes that have their own CA (crypto/ca_bundle.h). */
+static const char *const remote_cas =
+    "CREATE TABLE remote_ca (remote TEXT PRIMARY KEY, ca BLOB NOT NULL)"
+    " STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -507,7 +512,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
     {&timelines, &backups, &purges, &account_terms, &tasks, &refused, &secrets,
-     &retention_stamps}};
+     &retention_stamps, &remote_cas}};
 
 const char *meta_sql_step(int format, int n)
 {

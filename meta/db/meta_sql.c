@@ -746,9 +746,9 @@ const char *const meta_sql[STMT_COUNT] = {
         "SELECT number, content FROM event WHERE target = ?1"
         " ORDER BY number LIMIT ?2",
     [STMT_REMOTE_LIST] =
-        "SELECT name, url, region, access_key, secret, users, created"
-        " FROM remote"
-        " ORDER BY name",
+        "SELECT name, url, region, access_key, secret, users, created, ca"
+        " FROM remote LEFT JOIN remote_ca ON remote = name"
+        " WHERE ?1 IS NULL OR name = ?1 ORDER BY name",
     [STMT_REMOTE_GET] = "SELECT 1 FROM remote WHERE name = ?1",
     [STMT_REMOTE_COUNT] = "SELECT count(*) FROM remote",
     [STMT_REMOTE_PUT] =

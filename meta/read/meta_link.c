@@ -22,6 +22,7 @@ static void remote_row(sqlite3_stmt *s, void *row)
     r->secret = meta_column_bytes(s, 4, &r->secret_len);
     r->users = meta_column_text(s, 5);
     r->created_ms = column_u64(s, 6);
+    r->ca = meta_column_text(s, 7);
 }
 
 static void remote_drop(void *row)
@@ -34,10 +35,13 @@ static void remote_drop(void *row)
     free(r->access_key);
     free(r->secret);
     free(r->users);
+    free(r->ca);
 }
 
-int meta_remotes(struct meta *m, struct meta_remote **out, size_t *count,
-                 struct err *err)
+/* Reads the remote @name, or all if that is NULL. */
+static int read_remotes(struct meta *m, const char *name,
+                        struct meta_remote **out, size_t *count,
+                        struct err *err)
 {
     struct meta_db *db;
     void *rows = NULL;
@@ -46,13 +50,22 @@ int meta_remotes(struct meta *m, struct meta_remote **out, size_t *count,
     m = meta_first(m);
     rc = meta_read_begin(m, &db, err);
     if (rc == 0) {
-        rc = meta_read_rows(db, STMT_REMOTE_LIST,
-                            meta_db_stmt(db, STMT_REMOTE_LIST), sizeof **out,
-                            remote_row, remote_drop, &rows, count, err);
+        sqlite3_stmt *s = meta_db_stmt(db, STMT_REMOTE_LIST);
+        if (name != NULL) {
+            bind_text(s, 1, name, strlen(name));
+        }
+        rc = meta_read_rows(db, STMT_REMOTE_LIST, s, sizeof **out, remote_row,
+                            remote_drop, &rows, count, err);
         meta_read_end(m, db);
     }
     *out = rows;
     return rc;
+}
+
+int meta_remotes(struct meta *m, struct meta_remote **out, size_t *count,
+                 struct err *err)
+{
+    return read_remotes(m, NULL, out, count, err);
 }
 
 void meta_remotes_free(struct meta_remote *list, size_t count)
@@ -67,15 +80,12 @@ int meta_remote_get(struct meta *m, const char *name, struct meta_remote *out,
                     struct err *err)
 {
     struct meta_remote *list = NULL;
-    size_t count = 0, i = 0;
-    int rc = meta_remotes(m, &list, &count, err);
+    size_t count = 0;
+    int rc = read_remotes(m, name, &list, &count, err);
 
-    while (i < count && strcmp(list[i].name, name) != 0) {
-        i++;
-    }
-    if (i < count) {
-        *out = list[i];
-        list[i] = (struct meta_remote){.name = NULL};
+    if (count > 0) {
+        *out = list[0];
+        list[0] = (struct meta_remote){.name = NULL};
     } else if (rc == 0) {
         rc = err_set(err, ERR_NOT_FOUND,
                      "there is no remote %s; create it with godwit remote add",

@@ -331,6 +331,7 @@ static const char *const dumps[] = {
     "SELECT 'event_hold', * FROM event_hold ORDER BY target, bucket",
     "SELECT 'event_held', * FROM event_held ORDER BY target, bucket, number",
     "SELECT 'remote', * FROM remote ORDER BY name",
+    "SELECT 'remote_ca', * FROM remote_ca ORDER BY remote",
     "SELECT 'link', * FROM link ORDER BY bucket",
     "SELECT 'owed', * FROM owed ORDER BY bucket, key, version",
     "SELECT 'replica', * FROM replica ORDER BY 2, 3, 4, 5, 6",

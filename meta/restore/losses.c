@@ -36,6 +36,7 @@ struct loss_kind {
 #define CODES                                             \
     "(SELECT name, code, 1 AS uses FROM device UNION ALL" \
     " SELECT name, code, uses FROM device_group)"
+#define REMOTES "remote LEFT JOIN remote_ca ON remote = name"
 #define TARGETS "event_target LEFT JOIN event_users ON target = name"
 #define KEY_WITH_TERMS "access_key k LEFT JOIN key_terms t ON t.id = k.id"
 /* A key without terms gets an empty row at its first use. */
@@ -77,9 +78,9 @@ static const struct loss_kind kinds[] = {
      "SELECT NULL, hash, uses FROM token WHERE uses > 0",
      NONE("token WHERE hash = ?1 AND uses >= ?2")},
     {"removed or changed remotes that are as before", OF_BACKUP, false,
-     "SELECT name, name, url, access_key, users FROM remote",
-     NONE("remote WHERE name = ?1 AND url = ?2 AND access_key = ?3"
-          " AND users = ?4")},
+     "SELECT name, name, url, access_key, users, ca FROM " REMOTES,
+     NONE(REMOTES " WHERE name = ?1 AND url = ?2 AND access_key = ?3"
+                  " AND users = ?4 AND ca IS ?5")},
     {"removed or changed event targets that are as before", OF_BACKUP, false,
      "SELECT name, name, url, users FROM " TARGETS,
      NONE(TARGETS " WHERE name = ?1 AND url = ?2 AND users IS ?3")},

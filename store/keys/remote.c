@@ -2,13 +2,19 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "client/http_client.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
+#include "crypto/ca_bundle.h"
+#include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/keys/secret.h"
+#include "store/store.h"
 
 #define INFO "godwit remote secret 1"
 #define CONNECT_MS 5000
@@ -51,14 +57,17 @@ static int judge_url(const char *url, struct err *err)
     return rc;
 }
 
-int remote_client(struct store *store, const struct meta_remote *r,
-                  uint64_t answer_ms, struct s3_client **out, struct err *err)
+int remote_client_to_try(struct store *store, const struct meta_remote *r,
+                         const char *how, uint64_t answer_ms,
+                         struct s3_client **out, struct err *err)
 {
+    const struct http_remote_trust trust = {.ca = r->ca, .how = how};
     char secret[META_SECRET_KEY_MAX + 1];
     struct s3_client_options o = {.endpoint = r->url,
                                   .region = r->region,
                                   .access_key = r->access_key,
                                   .secret_key = secret,
+                                  .remote = &trust,
                                   .attempts_max = 1,
                                   .connect_timeout_ms = CONNECT_MS,
                                   .stall_timeout_ms = answer_ms};
@@ -72,4 +81,49 @@ int remote_client(struct store *store, const struct meta_remote *r,
         mem_wipe(secret, sizeof secret);
     }
     return rc;
+}
+
+int remote_client(struct store *store, const struct meta_remote *r,
+                  uint64_t answer_ms, struct s3_client **out, struct err *err)
+{
+    char *how = mem_printf("to godwit remote trust %s --remote-ca", r->name);
+    int rc = remote_client_to_try(store, r, how, answer_ms, out, err);
+
+    free(how);
+    return rc;
+}
+
+int remote_read_ca(struct store *store, const char *field, const char *text,
+                   const char *url, struct buf *out, struct err *err)
+{
+    if (text[0] == '\0') {
+        buf_str(out, "");
+        return 0;
+    }
+    if (strncasecmp(url, "http:", strlen("http:")) == 0) {
+        return err_set(err, ERR_BAD_INPUT, "%s: needs a URL with https", field);
+    }
+    if (meta_format(store->meta) < META_FORMAT_REMOTE_CA) {
+        return err_set(err, ERR_PRECONDITION,
+                       "%s: all servers of the cluster must be upgraded first",
+                       field);
+    }
+    return ca_bundle_of_text(text, out, err) == 0
+               ? 0
+               : err_wrap(err, ERR_BAD_INPUT, "%s", field);
+}
+
+void remote_put_command(const struct meta_remote *r, uint64_t time_ms,
+                        struct buf *out)
+{
+    const struct command_remote c = {.name = r->name,
+                                     .url = r->url,
+                                     .region = r->region,
+                                     .access_key = r->access_key,
+                                     .secret = r->secret,
+                                     .secret_len = r->secret_len,
+                                     .users = r->users,
+                                     .ca = r->ca};
+
+    command_remote_put(out, &c, time_ms);
 }

@@ -34,5 +34,21 @@ int remote_secret(struct store *store, const struct meta_remote *r,
  * master_keys_derive. */
 int remote_client(struct store *store, const struct meta_remote *r,
                   uint64_t answer_ms, struct s3_client **out, struct err *err);
+/* Does the same for a remote that is not stored yet. If its certificate is not
+ * trusted, the error advises to pass the CA's file as @how says. */
+#define REMOTE_CA_OPTION "with --remote-ca"
+int remote_client_to_try(struct store *store, const struct meta_remote *r,
+                         const char *how, uint64_t answer_ms,
+                         struct s3_client **out, struct err *err);
+
+/* Appends to @out the bundle (crypto/ca_bundle.h) of the certificates in @text,
+ * for the store at @url. @out is then a string, and empty if @text is. Returns
+ * ERR_BAD_INPUT, with a message that names @field, or ERR_PRECONDITION if the
+ * cluster cannot store a CA yet. */
+int remote_read_ca(struct store *store, const char *field, const char *text,
+                   const char *url, struct buf *out, struct err *err);
+/* Appends the command that stores @r. */
+void remote_put_command(const struct meta_remote *r, uint64_t time_ms,
+                        struct buf *out);
 
 #endif

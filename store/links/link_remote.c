@@ -34,7 +34,8 @@ int remote_try(struct store *store, const struct meta_remote *r,
     const struct s3_put list = {.bucket = NULL};
     struct http_response response = {0};
     struct s3_client *client;
-    int rc = remote_client(store, r, TRY_MS, &client, err);
+    int rc =
+        remote_client_to_try(store, r, REMOTE_CA_OPTION, TRY_MS, &client, err);
 
     *kind = REMOTE_PLAIN;
     if (rc != 0) {

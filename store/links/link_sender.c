@@ -359,6 +359,14 @@ static void target_free(struct target *t)
     meta_remote_free(&t->next_site);
 }
 
+/* Every remote add seals the secret with a new nonce. Only the CA can change
+ * without that. */
+static uint64_t add_remote(uint64_t digest, const struct meta_remote *r)
+{
+    return crc64nvme(crc64nvme(digest, r->secret, r->secret_len), r->ca,
+                     strlen(r->ca));
+}
+
 /* When a group loses its third site, the rest of the second queue goes to the
  * site that remains. */
 static int read_target(const struct lane *l, struct target *t, struct err *err)
@@ -383,12 +391,10 @@ static int read_target(const struct lane *l, struct target *t, struct err *err)
         rc = meta_remote_get(store->meta, t->rules.options.previous, &t->remote,
                              err);
     }
-    if (rc == 0) { /* every remote add seals the secret with a new nonce */
-        t->digest = crc64nvme(crc64nvme(0, c->value, c->len), t->remote.secret,
-                              t->remote.secret_len);
+    if (rc == 0) {
+        t->digest = add_remote(crc64nvme(0, c->value, c->len), &t->remote);
         if (t->next_site.name != NULL) {
-            t->digest = crc64nvme(t->digest, t->next_site.secret,
-                                  t->next_site.secret_len);
+            t->digest = add_remote(t->digest, &t->next_site);
         }
         t->own_site = replica_site(store->cluster_id, &bucket);
         snprintf(t->header, sizeof t->header, "%s",

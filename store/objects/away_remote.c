@@ -123,6 +123,7 @@ static void put_settings(const struct meta_remote *r, struct buf *out)
     put_text(out, r->region);
     put_text(out, r->access_key);
     put_blob(out, r->secret, r->secret_len);
+    put_blob(out, r->ca, strlen(r->ca));
 }
 
 /* Takes the client of @remote that has these settings, and retires any other.

@@ -412,36 +412,56 @@ int site_set_key(struct store *store, const struct site *site, bool valid,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+static int put_new_remote(struct store *store, const struct site *own,
+                          const struct site *site, const char *name,
+                          const char *ca, struct buf *command, struct err *err)
+{
+    char *key = mem_printf(SITE_KEY_PREFIX "%s", own->id);
+    struct buf sealed = {0};
+    int rc = remote_seal(store, name, own->secret, &sealed, err);
+
+    if (rc == 0) {
+        const struct command_remote c = {.name = name,
+                                         .url = site->url,
+                                         .region = site->region,
+                                         .access_key = key,
+                                         .secret = sealed.data,
+                                         .secret_len = sealed.len,
+                                         .users = "",
+                                         .ca = ca};
+        command_remote_put(command, &c, store_date_ms(store));
+    }
+    buf_free(&sealed);
+    free(key);
+    return rc;
+}
+
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err)
 {
     char *name = mem_printf(SITE_REMOTE_PREFIX "%s", site->id);
+    /* Until all servers are upgraded, they all trust the system's CAs. */
+    const struct site_item *ca =
+        meta_format(store->meta) >= META_FORMAT_REMOTE_CA ? site->ca : NULL;
     struct meta_remote remote = {.name = NULL};
-    struct buf command = {0}, sealed = {0};
+    struct buf command = {0};
     int rc = meta_remote_get(store->meta, name, &remote, err);
 
     if (rc == ERR_NOT_FOUND && own != NULL) {
-        char *key = mem_printf(SITE_KEY_PREFIX "%s", own->id);
-        rc = remote_seal(store, name, own->secret, &sealed, err);
-        if (rc == 0) {
-            const struct command_remote c = {.name = name,
-                                             .url = site->url,
-                                             .region = site->region,
-                                             .access_key = key,
-                                             .secret = sealed.data,
-                                             .secret_len = sealed.len,
-                                             .users = ""};
-            command_remote_put(&command, &c, store_date_ms(store));
-        }
-        free(key);
+        rc = put_new_remote(store, own, site, name, site_ca_text(ca), &command,
+                            err);
     } else if (rc == 0 && own == NULL) {
         command_remote_remove(&command, name);
+    } else if (rc == 0 && ca != NULL &&
+               strcmp(remote.ca, site_ca_text(ca)) != 0) {
+        free(remote.ca);
+        remote.ca = mem_strdup(site_ca_text(ca));
+        remote_put_command(&remote, store_date_ms(store), &command);
     }
     if (command.len > 0) {
         rc = propose(store, &command, err);
     }
     meta_remote_free(&remote);
-    buf_free(&sealed);
     free(name);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }

@@ -39,6 +39,12 @@ struct site_join {
     /* The root credentials of the other cluster. They are not stored. */
     const char *access_key, *secret;
     const char *own_url; /* the URL at which other sites reach this cluster */
+    /* The CAs of the certificates at @url and @own_url, as bundles
+     * (crypto/ca_bundle.h), or "". */
+    const char *ca, *own_ca;
+    /* Nobody has said that @own_ca is right. A proxy or a second certificate
+     * may answer at @own_url, so the system's CAs are tried too. */
+    bool own_ca_guessed;
 };
 /* Joins the group of another cluster, or forms a new group with that
  * cluster. */
@@ -51,12 +57,17 @@ int site_offer(struct store *store, struct buf *out, struct err *err);
 /* Prepares for another cluster to join this cluster's site group (step 2
  * above). The function checks that the joining cluster is reachable, and
  * creates an access key for it in this cluster. @p is the encoded item that
- * describes the joining cluster. */
+ * describes the joining cluster, and may go on with the item of its CA. */
 int site_invite(struct store *store, const void *p, size_t len,
                 struct err *err);
 /* Decodes the items (users, buckets and so on) that another site has sent in
  * @p, and stores them in the catalogue. */
 int site_take(struct store *store, const void *p, size_t len, struct err *err);
+
+/* Makes all sites trust the bundle @ca, or the system's CAs if that is "", when
+ * they connect to the site @id. */
+int site_trust(struct store *store, const char *id, const char *ca,
+               struct err *err);
 
 /* Removes the site @id from the group. If @id is NULL, this cluster itself
  * leaves the group. Unless @force is set, the call fails while any site is not

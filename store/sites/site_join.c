@@ -6,7 +6,9 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "client/http_client.h"
 #include "client/s3_client.h"
+#include "crypto/ca_bundle.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/identity/access.h"
@@ -18,22 +20,25 @@
 
 #define ASK_MS 10000
 #define JOIN_MS 30000 /* the other site asks this one meanwhile */
+/* Release 0.2.0 also answers this to an invitation that has a CA. */
+#define NOT_ONE_SITE "body: must describe exactly one site"
 
 static int open_client(struct store *store, const struct site_join *j,
-                       uint64_t answer_ms, struct s3_client **out,
-                       struct err *err)
+                       const char *how, uint64_t answer_ms,
+                       struct s3_client **out, struct err *err)
 {
     struct meta_remote remote = {.name = (char *)"site",
                                  .url = (char *)j->url,
                                  .region = (char *)j->region,
-                                 .access_key = (char *)j->access_key};
+                                 .access_key = (char *)j->access_key,
+                                 .ca = (char *)j->ca};
     struct buf sealed = {0};
     int rc = remote_seal(store, remote.name, j->secret, &sealed, err);
 
     remote.secret = sealed.data;
     remote.secret_len = sealed.len;
     if (rc == 0) {
-        rc = remote_client(store, &remote, answer_ms, out, err);
+        rc = remote_client_to_try(store, &remote, how, answer_ms, out, err);
     }
     buf_free(&sealed);
     return rc;
@@ -116,15 +121,17 @@ int site_offer(struct store *store, struct buf *out, struct err *err)
     return rc;
 }
 
-static int reach(struct store *store, const struct site *site, struct err *err)
+static int reach(struct store *store, const struct site *site, const char *ca,
+                 struct err *err)
 {
     char *key = mem_printf(SITE_KEY_PREFIX "%s", site->id), *cluster = NULL;
     const struct site_join j = {.url = site->url,
                                 .region = site->region,
                                 .access_key = key,
-                                .secret = site->secret};
+                                .secret = site->secret,
+                                .ca = ca};
     struct s3_client *client = NULL;
-    int rc = open_client(store, &j, ASK_MS, &client, err);
+    int rc = open_client(store, &j, "with --own-ca", ASK_MS, &client, err);
 
     if (rc == 0) {
         rc = ask_cluster(client, &cluster, err);
@@ -137,6 +144,9 @@ static int reach(struct store *store, const struct site *site, struct err *err)
     s3_client_free(client);
     free(cluster);
     free(key);
+    if (rc != 0 && strstr(err->text, HTTP_BAD_CERTIFICATE) != NULL) {
+        return ERR_PRECONDITION; /* the message has the URL already */
+    }
     return rc == 0 ? 0
                    : err_wrap(err, ERR_PRECONDITION,
                               "cannot reach the new site at %s", site->url);
@@ -145,20 +155,39 @@ static int reach(struct store *store, const struct site *site, struct err *err)
 int site_invite(struct store *store, const void *p, size_t len, struct err *err)
 {
     struct site_items items = {.count = 0};
+    struct buf ca = {0};
     struct site site;
     int rc;
 
-    if (!site_items_decode(p, len, &items) || items.count != 1 ||
+    if (!site_items_decode(p, len, &items) ||
+        items.count != 1u + (items.count > 1 &&
+                             site_kind_of(items.list[1].name) == SITE_CA) ||
         items.list[0].value.len == 0 || !site_read(&items.list[0], &site)) {
-        rc =
-            err_set(err, ERR_BAD_INPUT, "body: must describe exactly one site");
+        rc = err_set(err, ERR_BAD_INPUT, NOT_ONE_SITE);
     } else {
-        rc = reach(store, &site, err);
+        rc = remote_read_ca(
+            store, "own_ca",
+            site_ca_text(items.count > 1 ? &items.list[1] : NULL), site.url,
+            &ca, err);
+        rc = rc == 0 ? reach(store, &site, (const char *)ca.data, err) : rc;
         rc = rc == 0 ? site_set_key(store, &site, true, err) : rc;
         site_fields_free(&site.fields);
     }
+    buf_free(&ca);
     site_items_free(&items);
     return rc;
+}
+
+static int judge_ca(const struct site_item *item, struct err *err)
+{
+    struct buf bundle = {0};
+    int rc = ca_bundle_of_text(site_ca_text(item), &bundle, err);
+
+    if (rc == 0 && bundle.len != item->value.len - 1) {
+        rc = err_set(err, ERR_BAD_INPUT, "contains more than certificates");
+    }
+    buf_free(&bundle);
+    return rc == 0 ? 0 : err_wrap(err, rc, "the CA of a site");
 }
 
 /* A stamp in the future does no harm: later changes are stamped after it. */
@@ -169,7 +198,12 @@ static int decode(const void *p, size_t len, struct site_items *out,
         return err_set(err, ERR_BAD_INPUT, "body: is not a list of items");
     }
     for (size_t i = 0; i < out->count; i++) {
-        out->list[i].local = false;
+        struct site_item *item = &out->list[i];
+        item->local = false;
+        if (site_kind_of(item->name) == SITE_CA && item->value.len > 0 &&
+            judge_ca(item, err) != 0) {
+            return ERR_BAD_INPUT;
+        }
     }
     return 0;
 }
@@ -212,14 +246,15 @@ struct joining {
     char *cluster; /* the other one's id */
     struct site_state here;
     struct site_items there;
-    struct site_items first; /* to be stored; the last is this cluster's site */
+    struct site_items first; /* to be stored; plan ends it with this site */
 };
 
 static int fetch(struct joining *j, struct err *err)
 {
     char own[SITE_CLUSTER_TEXT];
     struct buf body = {0};
-    int rc = open_client(j->store, j->asked, JOIN_MS, &j->client, err);
+    int rc = open_client(j->store, j->asked, REMOTE_CA_OPTION, JOIN_MS,
+                         &j->client, err);
 
     site_own_cluster(j->store, own);
     if (rc == 0) {
@@ -359,6 +394,22 @@ static void take_item(struct joining *j, const struct site_item *item)
     }
 }
 
+/* The given CA is known to be right only for the given URL. A CA that the group
+ * has for the site stays. */
+static void take_ca(struct joining *j, const struct site *site, uint64_t now_ms)
+{
+    const struct site_item *known = site_find_ca(&j->there, site->id);
+
+    if (site_ca_text(known)[0] != '\0') {
+        site_copy(known, &j->first);
+    } else if (j->asked->ca[0] != '\0' &&
+               strcmp(site->cluster, j->cluster) == 0 &&
+               strcmp(site->url, j->asked->url) == 0) {
+        site_make_ca(site->id, j->asked->ca,
+                     known != NULL ? known->stamp + 1 : now_ms, &j->first);
+    }
+}
+
 static int plan(struct joining *j, struct err *err)
 {
     uint64_t now_ms = store_date_ms(j->store);
@@ -380,6 +431,7 @@ static int plan(struct joining *j, struct err *err)
                     site.id);
             }
             site_copy(item, &j->first);
+            take_ca(j, &site, now_ms);
             site_fields_free(&site.fields);
         } else {
             rc = item->value.len > 0 ? judge_item(j, item, err)
@@ -390,27 +442,76 @@ static int plan(struct joining *j, struct err *err)
     rc = rc == 0 ? judge_settings(j, &j->here.present, err) : rc;
     rc = rc == 0 ? judge_settings(j, &j->there, err) : rc;
     if (members == 0) {
+        struct site site;
         site_make(j->cluster, j->asked->url, j->asked->region, now_ms,
                   &j->first);
+        if (site_read(&j->first.list[j->first.count - 1], &site)) {
+            take_ca(j, &site, now_ms);
+            site_fields_free(&site.fields);
+        }
     }
     site_make(own, j->asked->own_url, j->store->region, now_ms, &j->first);
+    return rc;
+}
+
+/* Sends the @count items from number @at on. */
+static int invite(struct joining *j, size_t at, size_t count, struct err *err)
+{
+    struct buf body = {0}, answer = {0};
+    int rc;
+
+    for (size_t i = 0; i < count; i++) {
+        site_item_encode(&j->first.list[at + i], &body);
+    }
+    rc = s3_client_tell(j->client, SITE_INVITE_PATH, NULL, body.data, body.len,
+                        &answer, err);
+    buf_wipe(&body);
+    buf_free(&answer);
+    return rc;
+}
+
+/* Has the other site reach this cluster, and adds the item of this cluster's CA
+ * unless the system's CAs turn out to be the right ones. */
+static int introduce(struct joining *j, const struct site *own, struct err *err)
+{
+    size_t at = j->first.count - 1;
+    struct err plain = {{0}};
+    bool too_old;
+    int rc;
+
+    if (j->asked->own_ca[0] == '\0') {
+        return invite(j, at, 1, err);
+    }
+    site_make_ca(own->id, j->asked->own_ca, j->first.list[at].stamp, &j->first);
+    rc = invite(j, at, 2, err);
+    too_old = rc != 0 && strstr(err->text, NOT_ONE_SITE) != NULL;
+    if (rc == 0 || !(too_old || j->asked->own_ca_guessed)) {
+        return rc;
+    }
+    rc = invite(j, at, 1, &plain);
+    if (rc == 0 && j->asked->own_ca_guessed) {
+        buf_free(&j->first.list[at + 1].value);
+    } else if (rc != 0 && too_old) {
+        err_set(err, rc, "%s",
+                strstr(plain.text, HTTP_BAD_CERTIFICATE) != NULL
+                    ? "that site refuses this cluster's certificate, and its "
+                      "release cannot take a CA; upgrade it first"
+                    : plain.text);
+    }
     return rc;
 }
 
 static int enter(struct joining *j, struct err *err)
 {
     const struct site_item *item = &j->first.list[j->first.count - 1];
-    struct buf body = {0}, answer = {0};
     struct site own;
     int rc;
 
     if (!site_read(item, &own)) {
         return err_set(err, ERR_BAD_INPUT, "own_url: is not a valid URL");
     }
-    site_item_encode(item, &body);
     rc = site_set_key(j->store, &own, true, err);
-    if (rc == 0 && s3_client_tell(j->client, SITE_INVITE_PATH, NULL, body.data,
-                                  body.len, &answer, err) != 0) {
+    if (rc == 0 && introduce(j, &own, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "%s", j->asked->url);
         site_set_key(j->store, &own, false, NULL);
     }
@@ -418,8 +519,6 @@ static int enter(struct joining *j, struct err *err)
         rc = store_at_once(j->store, &j->first, err);
     }
     site_fields_free(&own.fields);
-    buf_wipe(&body);
-    buf_free(&answer);
     return rc;
 }
 

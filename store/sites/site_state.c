@@ -19,8 +19,8 @@
 enum site_kind site_kind_of(const char *name)
 {
     static const char *const prefixes[SITE_KINDS] = {
-        "account\n", "user\n",   "group\n",   "member\n",
-        "key\n",     "bucket\n", "setting\n", "site\n"};
+        "account\n", "user\n",    "group\n", "member\n", "key\n",
+        "bucket\n",  "setting\n", "site\n",  "ca\n"};
     int kind = 0;
 
     while (kind < SITE_KINDS && !text_starts(name, prefixes[kind])) {
@@ -90,6 +90,7 @@ bool site_read(const struct site_item *item, struct site *out)
     out->url = out->fields.at[1];
     out->region = out->fields.at[2];
     out->secret = out->fields.at[3];
+    out->ca = NULL;
     if (out->member &&
         !(fits(out->url, 1, META_REMOTE_URL_MAX) &&
           fits(out->region, 1, META_REMOTE_REGION_MAX) &&
@@ -121,6 +122,36 @@ void site_make(const char *cluster, const char *url, const char *region,
     free(name);
 }
 
+void site_make_ca(const char *id, const char *ca, uint64_t stamp,
+                  struct site_items *out)
+{
+    char *name = mem_printf("ca\n%s", id);
+    struct site_item *item = site_items_add(out, name);
+
+    item->stamp = stamp;
+    if (ca[0] != '\0') {
+        buf_printf(&item->value, "+%s", ca);
+    }
+    free(name);
+}
+
+const struct site_item *site_find_ca(const struct site_items *items,
+                                     const char *id)
+{
+    char *name = mem_printf("ca\n%s", id);
+    const struct site_item *item = site_find(items, name);
+
+    free(name);
+    return item;
+}
+
+const char *site_ca_text(const struct site_item *item)
+{
+    return item != NULL && item->value.len > 0
+               ? (const char *)item->value.data + 1
+               : "";
+}
+
 void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT])
 {
     text_hex(store->cluster_id, sizeof store->cluster_id, out);
@@ -134,6 +165,7 @@ static void read_sites(const struct store *store, struct site_state *s)
     site_own_cluster(store, cluster);
     for (size_t i = 0; i < s->stored.count; i++) {
         if (site_read(&s->stored.list[i], &site)) {
+            site.ca = site_find_ca(&s->stored, site.id);
             s->sites =
                 mem_realloc(s->sites, (s->site_count + 1) * sizeof *s->sites);
             s->sites[s->site_count++] = site;

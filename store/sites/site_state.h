@@ -6,7 +6,8 @@
  * (meta/command/command_site.h; meta/read/meta_site.h lists the names). Each
  * site is represented by an item too. That item's name has the fields "site"
  * and ID, and its value is '+' followed by the fields CLUSTER, URL, REGION and
- * SECRET.
+ * SECRET. If a site's certificate has a private CA, the item with the fields
+ * "ca" and ID has '+' followed by that CA (crypto/ca_bundle.h).
  *
  * The *stored* items describe the desired state, and the sites send them to
  * each other. The job "sites" compares them with the *present* items, which
@@ -62,6 +63,7 @@ enum site_kind {
     SITE_BUCKET,
     SITE_SETTING,
     SITE_SITE,
+    SITE_CA,
     /* The number of kinds. This value also stands for any kind that this
      * release does not know. An item of such a kind is passed on to other
      * sites, but has no effect here. */
@@ -91,6 +93,7 @@ struct site {
     bool member;
     struct site_fields fields;
     const char *cluster, *url, *region, *secret;
+    const struct site_item *ca; /* in the site's state; NULL if there is none */
 };
 /* Parses an item that describes a site. Returns false if it is not valid; @out
  * then needs no freeing. */
@@ -99,6 +102,14 @@ bool site_read(const struct site_item *item, struct site *out);
  * random id and a random secret for the site. */
 void site_make(const char *cluster, const char *url, const char *region,
                uint64_t stamp, struct site_items *out);
+/* Appends to @out the item with the bundle @ca, or "", of the site @id. */
+void site_make_ca(const char *id, const char *ca, uint64_t stamp,
+                  struct site_items *out);
+/* Finds the item with the CA of the site @id, like site_find. */
+const struct site_item *site_find_ca(const struct site_items *items,
+                                     const char *id);
+/* Returns the bundle in such an item, or "" if it is NULL or was deleted. */
+const char *site_ca_text(const struct site_item *item);
 void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
 
 struct site_state {
@@ -195,7 +206,8 @@ int site_apply(struct store *store, const struct site_state *s,
 int site_set_key(struct store *store, const struct site *site, bool valid,
                  struct err *err);
 /* Creates a remote (the stored address and credentials of another S3 store) so
- * that this cluster can connect to @site. @own is this cluster's own site. If
+ * that this cluster can connect to @site, and updates its CA. @own is this
+ * cluster's own site. If
  * @own is NULL, the function removes the remote instead. */
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err);

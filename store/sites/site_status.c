@@ -185,6 +185,27 @@ int site_status(struct store *store, bool alone, struct buf *out,
     return rc;
 }
 
+int site_trust(struct store *store, const char *id, const char *ca,
+               struct err *err)
+{
+    struct site_items change = {.count = 0};
+    struct site_state s = {.own = NULL};
+    int rc = site_state_read(store, false, &s, err);
+
+    if (rc == 0 && s.own != NULL) {
+        const struct site_item *old = site_find_ca(&s.stored, id);
+        uint64_t now_ms = store_date_ms(store);
+        site_make_ca(
+            id, ca,
+            old != NULL && old->stamp >= now_ms ? old->stamp + 1 : now_ms,
+            &change);
+        rc = site_store(store, &change, err);
+    }
+    site_items_free(&change);
+    site_state_free(&s);
+    return rc;
+}
+
 /* ---- leaving ---- */
 
 static int judge_synced(struct store *store, const struct site_state *s,

@@ -24,6 +24,7 @@ from selenium.webdriver.common.keys import Keys
 
 import browser as browser_module
 from edge_device import AGE, Device, tls_server
+from private_stores import Private
 from server import Server, free_port
 from test_46_console_served import get
 from util import eventually
@@ -700,6 +701,30 @@ def test_a_remote_is_added_and_its_link_is_shown(page, store, make_server, tmp_p
     page.press("Remove dr")
     page.press("Remove")
     page.sees("No remotes yet")
+
+
+def test_a_remote_gets_and_keeps_its_ca(page, store):
+    far = Private()
+    try:
+        with open(far.tls_ca) as file:
+            ca = file.read()
+        page.go("#/replication")
+        page.press("Add a remote")
+        page.fill(name="private", url=far.endpoint, access_key=far.credentials[0],
+                  secret=far.credentials[1], ca="-----BEGIN PRIVATE KEY-----")
+        page.press("Add")
+        page.sees("Give no private key")
+        page.fill(ca=ca)
+        page.press("Add")
+        page.press("Edit private")
+        page.sees("keep the remote's CA")
+        page.fill(secret=far.credentials[1])
+        page.press("Save")
+        page.press("Remove private")
+        page.press("Remove")
+        page.sees("No remotes yet")
+    finally:
+        far.close()
 
 
 def test_a_device_gets_a_code(page, store):

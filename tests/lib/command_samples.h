@@ -134,6 +134,12 @@ static inline void encode_link(int type, struct buf *out)
         case COMMAND_REMOTE_PUT:
             command_remote_put(out, &remote, 21);
             break;
+        case COMMAND_REMOTE_PUT_CA: {
+            struct command_remote with_ca = remote;
+            with_ca.ca = "certificates\n";
+            command_remote_put(out, &with_ca, 21);
+            break;
+        }
         case COMMAND_REMOTE_REMOVE:
             command_remote_remove(out, "dr");
             break;
@@ -213,6 +219,7 @@ static inline void encode(int type, struct buf *out)
             command_backup_made(out, 1ull << 35, 1ull << 41);
             break;
         case COMMAND_REMOTE_PUT:
+        case COMMAND_REMOTE_PUT_CA:
         case COMMAND_REMOTE_REMOVE:
         case COMMAND_OWED_TOLD:
         case COMMAND_OWED_WALK:

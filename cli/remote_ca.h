@@ -1,0 +1,27 @@
+/* remote_ca.h: gets the CA of another store from the operator, and shows it.
+ *
+ * Threads: the main thread.
+ */
+#ifndef GODWIT_CLI_REMOTE_CA_H
+#define GODWIT_CLI_REMOTE_CA_H
+
+#include <stdbool.h>
+
+struct buf;
+struct cli_options;
+struct err;
+
+/* Appends the JSON member @name, and a comma, with the certificates in @file.
+ * Appends nothing if @file is NULL. An error names @option. */
+int remote_ca_put(struct buf *body, const char *name, const char *option,
+                  const char *file, struct err *err);
+
+/* Makes the remote @name trust the certificates in @file, or the system's if
+ * that is NULL, and prints the result. */
+int remote_ca_replace(const struct cli_options *o, const char *data,
+                      const char *name, const char *file, struct err *err);
+
+/* Prints a line for each certificate in the member "ca" of @json. */
+void remote_ca_show(const char *json);
+
+#endif
