@@ -373,7 +373,10 @@ static int cmd_flush(const struct agent_config *c, char **args, int count,
 
 static void print_refused(const char *o)
 {
-    char *key = json_text(o, "key"), *reason = json_text(o, "reason");
+    unsigned long long behind = json_u64(o, "waits_for");
+    char *key = json_text(o, "key");
+    char *reason = behind != 0 ? mem_printf("waiting behind %llu", behind)
+                               : json_text(o, "reason");
     char time[TEXT_TIME_MAX];
 
     for (char *p = key; *p != '\0'; p++) {
@@ -425,7 +428,8 @@ static int export_refused(const struct agent_config *c, const char *o,
     return code;
 }
 
-/* Lists the refused objects, and exports them if @folder is not NULL. */
+/* Lists the refused objects and those that wait behind them. It exports the
+ * former if @folder is not NULL. */
 static int walk_refused(const struct agent_config *c, const char *folder,
                         struct err *err)
 {
@@ -445,7 +449,8 @@ static int walk_refused(const struct agent_config *c, const char *folder,
             size_t len = 0;
             after = json_u64(o, "id");
             print_refused(o);
-            if (folder != NULL && json_find(o, "", &len) != NULL) {
+            if (folder != NULL && json_u64(o, "waits_for") == 0 &&
+                json_find(o, "", &len) != NULL) {
                 code = export_refused(c, o, len, folder, err);
             }
         }

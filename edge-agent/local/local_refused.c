@@ -39,7 +39,7 @@ static void put_metadata(const struct spool_object *o, struct buf *out)
 
 /* An object that cannot be read is listed without its key. */
 static void put_object(struct spool *s, const struct index_entry *e,
-                       struct buf *out)
+                       uint64_t behind, struct buf *out)
 {
     struct spool_object o;
     struct buf text = {0};
@@ -55,17 +55,34 @@ static void put_object(struct spool *s, const struct index_entry *e,
         free(key);
     }
     put_json_bool(out, "delete", e->kind == SPOOL_DELETE, false);
-    put_json_member(out, "reason", spool_refusal(s, e), true);
+    if (e->refusal != 0) {
+        put_json_member(out, "reason", spool_refusal(s, e), true);
+    } else {
+        put_json_u64(out, "waits_for", behind, true);
+    }
     buf_char(out, '}');
     buf_free(&text);
 }
 
+struct page {
+    struct spool *spool;
+    struct buf objects;
+};
+
+static bool add_to_page(void *arg, const struct index_entry *e, uint64_t behind)
+{
+    struct page *p = arg;
+
+    buf_str(&p->objects, p->objects.len > 0 ? "," : "");
+    put_object(p->spool, e, behind, &p->objects);
+    return p->objects.len < PAGE_BYTES;
+}
+
 static void list(struct request *r)
 {
-    struct spool *s = intake_spool(r->s3->intake);
+    struct page page = {.spool = intake_spool(r->s3->intake)};
     bool bad = false;
     char *text = local_parameter(r->x->head.query, "after", &bad);
-    const struct index_entry *e;
     struct buf b = {0};
     uint64_t after = 0;
 
@@ -73,16 +90,12 @@ static void list(struct request *r)
         local_fail(r, ERR_BAD_INPUT, "after: must be the id of an object");
     } else {
         buf_str(&b, "{\"objects\":[");
-        for (const char *comma = "";
-             b.len < PAGE_BYTES && (e = spool_refused_after(s, after)) != NULL;
-             comma = ",") {
-            after = e->id;
-            buf_str(&b, comma);
-            put_object(s, e, &b);
-        }
+        spool_refused_walk(page.spool, after, add_to_page, &page);
+        buf_append(&b, page.objects.data, page.objects.len);
         buf_str(&b, "]}\n");
         http_answer(r->x, 200, json_type, b.data, b.len);
     }
+    buf_free(&page.objects);
     buf_free(&b);
     free(text);
 }

@@ -81,6 +81,72 @@ struct index_entry *spool_refused_after(struct spool *s, uint64_t id)
     return e;
 }
 
+struct blocker {
+    uint32_t hash;
+    uint64_t id;
+};
+
+static int by_hash(const void *a, const void *b)
+{
+    const struct blocker *x = a, *y = b;
+
+    return (x->hash > y->hash) - (x->hash < y->hash);
+}
+
+static int by_hash_and_id(const void *a, const void *b)
+{
+    const struct blocker *x = a, *y = b;
+
+    return x->hash != y->hash ? by_hash(a, b)
+                              : (x->id > y->id) - (x->id < y->id);
+}
+
+/* Returns the oldest refused object of each key, ordered by_hash. */
+static struct blocker *list_blockers(struct spool *s, size_t *count)
+{
+    size_t room = spool_refused_count(s), n = 0;
+    struct blocker *list = mem_alloc((room + 1) * sizeof *list);
+    const struct index_entry *e;
+    uint32_t step = 0;
+
+    while (n < room && (e = spool_index_walk(s->index, &step)) != NULL) {
+        if (e->refusal != 0) {
+            list[n++] = (struct blocker){.hash = e->hash, .id = e->id};
+        }
+    }
+    qsort(list, n, sizeof *list, by_hash_and_id);
+    *count = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (*count == 0 || list[*count - 1].hash != list[i].hash) {
+            list[(*count)++] = list[i];
+        }
+    }
+    return list;
+}
+
+/* The flag "resting" does not tell, because only the plan of a delivery sets
+ * it, and every probe clears it. */
+void spool_refused_walk(struct spool *s, uint64_t id,
+                        bool (*visit)(void *arg, const struct index_entry *e,
+                                      uint64_t behind),
+                        void *arg)
+{
+    size_t count;
+    struct blocker *list = list_blockers(s, &count);
+    const struct index_entry *e;
+
+    while (count > 0 && (e = spool_index_after(s->index, id)) != NULL) {
+        const struct blocker key = {.hash = e->hash};
+        const struct blocker *b =
+            bsearch(&key, list, count, sizeof key, by_hash);
+        id = e->id;
+        if (b != NULL && b->id <= id && !visit(arg, e, b->id)) {
+            break;
+        }
+    }
+    free(list);
+}
+
 const struct index_entry *spool_refused_oldest(struct spool *s,
                                                uint8_t class_id)
 {

@@ -14,6 +14,7 @@
 #ifndef GODWIT_EDGE_SPOOL_REFUSED_H
 #define GODWIT_EDGE_SPOOL_REFUSED_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -25,6 +26,13 @@ void spool_refuse(struct spool *s, uint64_t id, const char *why);
 size_t spool_refused_count(const struct spool *s);
 /* Returns the first refused object after @id, or NULL. It is borrowed. */
 struct index_entry *spool_refused_after(struct spool *s, uint64_t id);
+/* Calls @visit for each object after @id that is refused, or that follows a
+ * refused one of its key, until it returns false. @behind is the id of the
+ * oldest refused object of that key. @visit must not change the spool. */
+void spool_refused_walk(struct spool *s, uint64_t id,
+                        bool (*visit)(void *arg, const struct index_entry *e,
+                                      uint64_t behind),
+                        void *arg);
 /* Returns why @e was refused. The text lasts until the next spool_refuse. */
 const char *spool_refusal(const struct spool *s, const struct index_entry *e);
 

@@ -88,6 +88,21 @@ def test_other_keys_pass_and_a_key_keeps_its_order(agent, store):
     assert "set_aside_reason" not in agent.status()
 
 
+def test_later_versions_are_listed_as_waiting(agent, tmp_path):
+    agent.give("bad", b"1")
+    assert agent.command("flush").returncode == 1
+    first = listed(agent)["box/bad"]
+    agent.give("good", b"1")
+    agent.give("bad", b"2")
+    assert agent.ask("DELETE", "/box/bad")[0] == 204
+    out = agent.command("refused", "export", str(tmp_path / "out")).stdout
+    assert out == agent.command("refused", "ls").stdout
+    assert [line.split(None, 3)[3] for line in out.splitlines()] == [
+        "box/bad (the store answered 403 AccessDenied)", f"box/bad (waiting behind {first})",
+        f"deletion of box/bad (waiting behind {first})"]
+    assert sorted(path.name for path in (tmp_path / "out").iterdir()) == [first, first + ".json"]
+
+
 def test_they_are_listed_exported_and_dropped(agent, store, tmp_path):
     sent = {"bad-small": b"21.5", "bad-large": LARGE}
     for key, body in sent.items():
