@@ -10,10 +10,16 @@ writing. Then every acknowledged object must be there, with the right bytes.
 A write is not counted if its loss is what the operator asked for: while a restore
 is in place that will be undone, or after all folders of all servers were rolled
 back. A mistake never takes the content of more drives than 4+2 can rebuild.
+
+The mistakes stay within two limits that the manual states. A rollback loses more than
+the moment before a crash, which the drives have not noted yet (docs/BACKUP.md). And one
+whole machine goes back only while the others run, for only they can tell
+(docs/FAILURES.md).
 """
 import http.client
 import itertools
 import os
+import pathlib
 import random
 import shutil
 import signal
@@ -62,6 +68,7 @@ class World:
         self.machines, self.clones, self.story = [], [], []
         self.objects, self.tried = {}, {}
         self.names = 0
+        self.others_must_run = False
         flags = [*HASTY, "--partitions", self.rng.choice("112")]
         self.clustered = servers > 1 or self.rng.random() < 0.3
         try:
@@ -157,7 +164,7 @@ class World:
     # Servers.
     def stop(self, *machines):
         """Stops at least @machines."""
-        everyone = self.rng.random() < 0.3
+        everyone = self.rng.random() < 0.3 and not self.others_must_run
         for m in self.machines:
             if m.is_ready():  # so that it has all that was acknowledged
                 self.request(m, "HEAD", "none")
@@ -356,7 +363,17 @@ class World:
                 self.wait_well()
         self.wait_well()
         self.write(self.machines, 5)
+        # The first note that follows may have been composed before the snapshots.
+        self.write_until_noted()
+        self.write_until_noted()
+
+    def write_until_noted(self):
+        files = [pathlib.Path(drive, "history")
+                 for m in self.machines for drive in m.drives]
+        before = {file: file.read_bytes() for file in files}
         assert self.request(self.machines[0], "PUT", "last").status == 200
+        eventually(lambda: all(file.read_bytes() != before[file] for file in files),
+                   every=0.02, what="a new note on each drive")
 
     def choose(self, taken):
         """Returns a mistake, its server, whether it is made on all servers, and what
@@ -365,8 +382,8 @@ class World:
         for (name, uses, everyone), m in itertools.product(MISTAKES, self.machines):
             if name == "roll_back_machine" and len(self.machines) == 1:
                 continue
-            if name in ("clone", "flip_catalogue") and taken:
-                continue  # these begin with a start
+            if name in ("clone", "flip_catalogue", "roll_back_machine") and taken:
+                continue  # these need a store that runs
             needs = {use if use == DRIVES else (use, each) for use in uses
                      for each in (self.machines if everyone else [m])}
             if not needs & taken:
@@ -386,12 +403,14 @@ class World:
             name, m, everyone, needs = choice
             taken |= needs
             self.tell(name, m)
+            self.others_must_run = name == "roll_back_machine"
             self.stop(*(self.machines if everyone else [m]))
             made.append([name, m, everyone, getattr(self, name)(m), False])
             self.doomed |= name in ("restore", "roll_back_everything")
             self.emptied = DRIVES in taken
             self.healed = set()
-            choice = len(made) < 3 and self.rng.random() < 0.6 and self.choose(taken)
+            choice = (len(made) < 3 and not self.others_must_run
+                      and self.rng.random() < 0.6 and self.choose(taken))
             if not choice or name == "clone" or self.rng.random() < 0.5:
                 self.run_with_mistakes()
             for mistake in made:
