@@ -108,7 +108,7 @@ void edge_error(struct request *r, int status, const char *fmt, ...)
 }
 
 /* In the form that the path has. Not AccessDenied: that is about an object,
- * and a device gives up what it is denied. */
+ * and a device sets aside what it is denied. */
 static bool refuse(struct request *r, const char *why)
 {
     if (text_starts(r->path, EDGE_PATH)) {
