@@ -47,7 +47,7 @@ static void bodies_of_real_clients_open(void **state)
         assert_true(text_unhex(recorded[i].hex, 2 * len, body, len));
         assert_int_equal(
             sealed_body_open("rootsecret1", body, len, &plain, NULL), 0);
-        assert_string_equal(plain.data, recorded[i].plain);
+        assert_string_equal((char *)plain.data, recorded[i].plain);
         buf_free(&plain);
         free(body);
     }

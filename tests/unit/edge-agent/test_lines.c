@@ -105,7 +105,7 @@ static void assert_parsed(const char *text, const char *wanted)
         }
         free(exact);
     }
-    assert_string_equal(b.data, wanted);
+    assert_string_equal((char *)b.data, wanted);
     buf_free(&b);
 }
 

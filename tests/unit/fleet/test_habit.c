@@ -75,7 +75,7 @@ static void a_report_comes_back_as_it_was_sent(void **state)
         habit_read((char *)stored.data, &read);
         assert_memory_equal(&read, &habit, sizeof habit);
         habit_strip((char *)stored.data, &back);
-        assert_string_equal(back.data, reports[i]);
+        assert_string_equal((char *)back.data, reports[i]);
         buf_free(&stored);
         buf_free(&back);
     }

@@ -43,7 +43,7 @@ static void a_line_has_one_spelling(void **state)
     assert_int_equal(release_parse(good, &r, NULL), 0);
     assert_int_equal(r.size, 77);
     release_statement(&r, &line);
-    assert_string_equal(line.data, HEAD "1.20.3 armhf 77 " SUM);
+    assert_string_equal((char *)line.data, HEAD "1.20.3 armhf 77 " SUM);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         assert_int_equal(release_parse(bad[i], &r, NULL), ERR_BAD_INPUT);
     }

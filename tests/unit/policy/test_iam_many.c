@@ -120,7 +120,7 @@ static void check_rename(const char *from, const char *to, const char *before,
         iam_rename_in_policy(before, strlen(before), &rename, &out),
         after != NULL);
     buf_char(&out, '\0');
-    assert_string_equal(out.data, after != NULL ? after : "");
+    assert_string_equal((char *)out.data, after != NULL ? after : "");
     buf_free(&out);
 }
 

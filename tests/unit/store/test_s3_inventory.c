@@ -69,7 +69,7 @@ static void the_record_stays_ordered(void **state)
     while (s3_inventory_next(&r, &e)) {
         buf_printf(&seen, "%s=%.*s ", e.id, (int)e.len, e.document);
     }
-    assert_string_equal(seen.data, "a=3 m=5 z=2 ");
+    assert_string_equal((char *)seen.data, "a=3 m=5 z=2 ");
     assert_true(s3_inventory_find(&record, "z", &e));
     while (record.len-- > 0) {
         assert_false(s3_inventory_find(&record, "z", &e));
