@@ -18,7 +18,6 @@ from edge_agent import Device, enroll, versioned_bucket
 
 KIB = 1024
 MIB = 1 << 20
-SOAK = os.path.join(os.path.dirname(__file__), "../soak/edge_kills.py")
 SIZES = [0, 1, 300, 4096, 65536, 65537, 200 * KIB, 256 * KIB, 3 * MIB + 17]
 
 
@@ -322,10 +321,3 @@ def test_a_revoked_device_keeps_its_large_objects(make_device, store):
     d.start()
     d.flush()
     d.proper(sent)
-
-
-def test_all_arrives_once_when_both_are_killed():
-    """15 cycles of what tests/soak runs a thousand of."""
-    out = subprocess.run([SOAK, "--cycles", "15", "--every", "15"],
-                         capture_output=True, text=True)
-    assert out.returncode == 0, out.stdout + out.stderr
