@@ -238,7 +238,7 @@ def cost(path: str, costs: dict[str, float]) -> float:
 
 def show(result: Result, done: int, count: int) -> None:
     print(f"[{done:3}/{count}] {result.passed:4} passed {result.failed:3} failed "
-          f"{result.seconds:5.0f} s  {result.name}")
+          f"{result.seconds:5.0f} s {result.processor:4.0f} s CPU  {result.name}")
     if result.failed:
         print(result.output[-TAIL_BYTES:])
     for reason in result.reasons:

@@ -273,7 +273,7 @@ def test_bench_prints_figures_and_json(server):
     for what in ("put", "get", "list", "delete", "mixed"):
         result = server.cli("bench", what, "--size", "10KiB",
                             "--concurrency", "4", "--duration", "500ms",
-                            "--json")
+                            "--objects", "1000", "--json")
         figures = json.loads(result.stdout)
         assert figures["ops_per_s"] > 0, (what, figures)
         assert figures["p50_ms"] <= figures["max_ms"], figures
