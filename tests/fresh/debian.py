@@ -1,15 +1,20 @@
-"""Fresh Debian systems of this machine's release, as folders. Needs root.
+#!/usr/bin/python3
+"""Fresh Debian systems, as folders. Needs root.
 
+usage: debian.py 12|13 COMMAND...
+
+Runs COMMAND as an ordinary user on a new system, in a clone of the last commit.
 Each system has git, make, and the user "ada", who may use sudo. It is installed
 from the archives that this machine's own packages come from.
 """
 import os
 import shlex
 import subprocess
+import sys
 import tempfile
 
-from documented import ROOT
-
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+SUITES = {"12": "bookworm", "13": "trixie"}
 KEPT = os.path.join(ROOT, "build-debian")
 USER, UID = "ada", 1000
 TREE = f"/home/{USER}/godwit"
@@ -79,19 +84,20 @@ class Debian:
         os.chmod(self.root + path, mode)
 
 
-def minimal() -> Debian:
+def minimal(release: str = "12") -> Debian:
     """A system with the required packages only. It is kept for later runs; use a copy."""
-    root = os.path.join(KEPT, "fresh")
+    root = os.path.join(KEPT, f"fresh-{release}")
     if os.path.isdir(root):
         return Debian(root)
     sites = run(["apt-get", "indextargets", "--format", "$(SITE)", "Created-By: Packages",
                  "Origin: Debian"]).split()
     site = next(site for site in sites if "security" not in site)
     security = next(site for site in sites if "security" in site)
-    suite = run(["sh", "-c", ". /etc/os-release; echo $VERSION_CODENAME"]).strip()
+    suite = SUITES[release]
     new = Debian(root + ".new")
     run(["rm", "-rf", "--one-file-system", new.root])
     os.makedirs(new.root)
+    run([f"{ROOT}/packaging/deps.sh", "package"])
     run(["debootstrap", "--variant=minbase", suite, new.root, site])
     new.write("/etc/apt/sources.list",
               f"deb {site} {suite} main\ndeb {security} {suite}-security main\n")
@@ -101,12 +107,32 @@ def minimal() -> Debian:
     return Debian(root)
 
 
-def workstation(root: str, tree: str = "") -> Debian:
+def workstation(root: str, tree: str = "", release: str = "12") -> Debian:
     """Creates a system in @root that has what the README asks for, and nothing more."""
-    run(["cp", "-a", minimal().root, root])
+    run(["cp", "-a", minimal(release).root, root])
     system = Debian(root)
     system.write("/etc/hosts", f"127.0.0.1 localhost {os.uname().nodename}\n")
     system.install("git", "make", "sudo")
     system.as_root(f"useradd -m -u {UID} -s /bin/bash {USER}; install -d -o {USER} {TREE}")
     system.write(f"/etc/sudoers.d/{USER}", f"{USER} ALL=(ALL) NOPASSWD: ALL\n", 0o440)
     return Debian(root, tree)
+
+
+def clone(path: str) -> str:
+    """Gives the user a clone of the last commit, with the history, from which
+    `make test-all` builds the releases."""
+    run(["git", "clone", "-q", "--no-hardlinks", ROOT, path])
+    run(["chown", "-R", f"{UID}:{UID}", path])
+    return path
+
+
+def main() -> int:
+    if len(sys.argv) < 3 or sys.argv[1] not in SUITES:
+        sys.exit(__doc__)
+    with scratch() as folder:
+        system = workstation(f"{folder}/root", clone(f"{folder}/tree"), sys.argv[1])
+        return subprocess.call(system.user_argv(shlex.join(sys.argv[2:])))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -9,16 +9,12 @@ import subprocess
 import pytest
 
 import debian
-from documented import ROOT
 
 
 @pytest.fixture(scope="module")
 def tree():
     with debian.scratch() as path:
-        # `make test-all` builds the last release from the history.
-        debian.run(["git", "clone", "-q", "--no-hardlinks", ROOT, path])
-        debian.run(["chown", "-R", f"{debian.UID}:{debian.UID}", path])
-        yield path
+        yield debian.clone(path)
 
 
 @pytest.fixture
@@ -73,3 +69,8 @@ def test_packages(docs, system, command, packages):
 
 def test_make_test_installs_what_it_needs(docs, system):
     assert system.sh(docs.take("README.md", "make test")).endswith(" 0 failed\n")
+
+
+def test_make_test_on_debian_13(folder):
+    system = debian.workstation(f"{folder}/root", debian.clone(f"{folder}/tree"), "13")
+    assert system.sh("make test").endswith(" 0 failed\n")
