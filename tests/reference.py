@@ -27,6 +27,9 @@ OPTION = re.compile(r"^  (--\S+(?: \S+)?)(.*(?:\n {4}.*)*)", re.M)
 # A metric that the source registers with its help text; some appear only after a rare event.
 REGISTERED = re.compile(r'metric_(counter|gauge|histogram)\w*\(\s*"(godwit_\w+)",[^;]*?,'
                         r'\s*((?:"(?:[^"\\]|\\.)*"\s*)+)[,)]')
+# Gauges whose help text follows the name, in a table or in a printed line.
+LISTED = re.compile(r'"(godwit_\w+)",\s*("[A-Z][^"]*"(?:\s*"[^"]*")*)[})]')
+PRINTED = re.compile(r'"# HELP (godwit_\w+) ([^"]*)\\n"\s*"# TYPE \1 gauge')
 
 
 def read(path: str) -> str:
@@ -94,7 +97,11 @@ def described(text: str) -> Iterator[tuple[str, tuple[str, str]]]:
 def registered() -> Iterator[tuple[str, tuple[str, str]]]:
     for path in sorted(glob.glob("**/*.c", root_dir=ROOT, recursive=True)):
         if not path.startswith(("build", "tests", "bench")):
-            for kind, name, words in REGISTERED.findall(read(path)):
+            text = read(path)
+            for name, words in PRINTED.findall(text):
+                yield name, ("gauge", words)
+            for kind, name, words in ([("gauge", *row) for row in LISTED.findall(text)] +
+                                      REGISTERED.findall(text)):
                 yield name, (kind, re.sub(r'"\s+"', "", words.strip())[1:-1])
 
 
@@ -117,7 +124,8 @@ def metrics_page(godwit: str) -> str:
     metrics = dict(registered()) | dict(described(served(godwit)))
     return (f"# Metrics\n\n{MADE}\n\nEach server has these at `/-/metrics`, in the format of "
             "Prometheus. Some appear only once their feature\nis in use. "
-            "[MONITOR.md](MONITOR.md#alerts) has alert rules.\n\n"
+            "[MONITOR.md](MONITOR.md#alerts) has alert rules. The gauges `godwit_device_*` and\n"
+            "`godwit_device_group_*` give the figures of each device and each group of devices.\n\n"
             "| metric | type | meaning |\n|---|---|---|\n" +
             "".join(f"| `{name}` | {kind} | {words} |\n"
                     for name, (kind, words) in sorted(metrics.items())))
