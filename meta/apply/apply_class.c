@@ -163,6 +163,15 @@ static int keep_parts(struct step *s)
     return rc;
 }
 
+/* A copy of the version may be under way with the data key that the old attrs
+ * have. It names the body, so a new body makes the catalogue refuse it. */
+static bool changes_key(const struct command *c)
+{
+    return c->type == COMMAND_MOVE_REPAIR &&
+           (c->attrs.len != c->value.len ||
+            memcmp(c->attrs.p, c->value.p, c->attrs.len) != 0);
+}
+
 /* If a copy shares *@body, makes an equal body for the version alone, and sets
  * *@body to it. @old is the manifest that the command replaces. The two bodies
  * are recorded as twins, because an erasure must know that they still have the
@@ -178,11 +187,11 @@ static int unshare(struct step *s, uint64_t *body, const uint8_t *old,
     rc = step_find(s, q, &found);
     shared = rc == 0 && found && column_u64(q, 2) > 1;
     meta_db_done(s->db, STMT_BODY_HEAD);
-    if (!shared) {
+    if (rc != 0 || (!shared && !changes_key(s->c))) {
         return rc;
     }
     rc = clone_rows(s, STMT_BODY_CLONE, *body);
-    rc = rc == 0 ? clone_rows(s, STMT_TWIN_INSERT, *body) : rc;
+    rc = rc == 0 && shared ? clone_rows(s, STMT_TWIN_INSERT, *body) : rc;
     if (rc == 0 && s->c->number > 0) {
         rc = clone_rows(s, STMT_PARTS_CLONE, *body);
         rc = rc == 0 ? keep_parts(s) : rc;
@@ -190,7 +199,7 @@ static int unshare(struct step *s, uint64_t *body, const uint8_t *old,
         rc = apply_manifest_keep(s, old, old_len);
     }
     if (rc == 0) {
-        rc = apply_body_refs(s, *body, -1);
+        rc = apply_body_release(s, *body);
     }
     *body = s->id;
     return rc;

@@ -26,6 +26,8 @@
 
 #include "meta/command/command_away.h"
 
+#define META_FORMAT_MOVE_REPAIR 9 /* the program's format (format.h) */
+
 /* This value marks a version that the migration removed from this store because
  * the version had been deleted in the old store. A version with this mark may
  * be migrated again, unlike a version that a client deleted in this store.
@@ -47,8 +49,9 @@ void command_move_attrs(struct buf *out, const char *bucket, const char *key,
                         const struct command_replica *r,
                         const struct command_bytes *read,
                         const struct buf *attrs, uint64_t time_ms);
-/* Gives one run of a migrated version other bytes, because those that were
- * fetched first are wrong. It is like command_version_place, without an event.
+/* Gives one run of a migrated version bytes that were fetched from the old
+ * store, with their data key or salt. It is like command_version_place, without
+ * an event; a version whose attrs change always gets a new body.
  * @check is the part's new checksum and salt, or NULL to keep them. Unless the
  * new bytes are @proven to be those of the version's ETag, it fails with
  * ERR_RETAINED for a version under retention or legal hold. */

@@ -171,8 +171,9 @@ static int fetch(struct bytes *b, const char *bucket, const char *key,
     rc = meta_version_get(b->job.store->meta, bucket, key, version, true, &o,
                           err);
     if (rc == 0) {
+        struct away_fetch f = {b->job.store, bucket, key, &o, o.body, &pace};
         claim.body = o.body;
-        rc = away_bring_back(b->job.store, bucket, &o, &pace, err);
+        rc = away_bring_back(&f, err);
     }
     meta_object_free(&o);
     pthread_mutex_lock(&b->job.mutex);

@@ -7,8 +7,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/digest.h"
-#include "meta/command/command_move.h"
-#include "store/documents/s3_attrs.h"
 #include "store/objects/away.h"
 #include "store/objects/run_copy.h"
 #include "store/objects/sse.h"
@@ -171,54 +169,15 @@ static bool matches_etag(const struct meta_object *o, const struct range *runs,
 /* ---- replacing ---- */
 
 struct repair {
-    const struct move_key *key;
-    const struct meta_object *o;
+    struct away_fetch fetch;
     struct meta_away source; /* the whole version in the old store */
     bool proven;             /* its bytes match the ETag */
-    uint64_t body;           /* which the version has now */
 };
 
-static bool keep_unless_sse(void *out, const char *name, const char *value)
-{
-    if (!text_starts(name, "x-amz-server-side-encryption") &&
-        !text_starts(name, S3_ATTRS_HIDDEN "sse-")) {
-        s3_attrs_add(out, name, value);
-    }
-    return true;
-}
-
-/* Other bytes must never be encrypted with the same key and nonces. So a part
- * gets a new salt, and a version without parts a new data key in its @attrs. */
-static int make_sealer(const struct repair *r, struct sse **out,
-                       struct buf *attrs, struct err *err)
-{
-    struct store *store = r->key->page->store;
-    const struct meta_object *o = r->o;
-    struct sse_how how;
-    int rc;
-
-    sse_how_of(o->attrs, o->attrs_len, &how);
-    if (how.kind == SSE_NONE || o->parts > 0) {
-        buf_append(attrs, o->attrs, o->attrs_len);
-        return sse_make_part(store, o->attrs, o->attrs_len, NULL, true, out,
-                             err);
-    }
-    rc = sse_make(store, &how, true, NULL, out, err);
-    if (rc == 0) {
-        s3_attrs_begin(attrs);
-        s3_attrs_each(o->attrs, o->attrs_len, keep_unless_sse, attrs);
-        sse_attrs(*out, attrs);
-    }
-    return rc;
-}
-
 /* The reader refuses bytes with another MD5 than they had the first time. */
-static int fetch_range(const struct repair *r, const struct range *range,
-                       struct sse *sse, struct store_put **put,
-                       struct meta_content *content, struct err *err)
+static int replace_run(struct repair *r, const struct meta_part *run,
+                       const struct range *range, struct err *err)
 {
-    const struct move_page *p = r->key->page;
-    const struct away_pace pace = {keep_pace, p->job};
     struct meta_away a = r->source;
     struct buf manifest = {0};
     struct meta_part from;
@@ -231,48 +190,8 @@ static int fetch_range(const struct repair *r, const struct range *range,
     away_plain_manifest(&a, &manifest);
     from = (struct meta_part){.manifest = manifest.data,
                               .manifest_len = manifest.len};
-    rc = away_copy(p->store, p->bucket, &from, sse, &pace, put, content, err);
+    rc = away_replace_run(&r->fetch, run, &from, r->proven, err);
     buf_free(&manifest);
-    return rc;
-}
-
-static int replace_run(struct repair *r, const struct meta_part *run,
-                       const struct range *range, struct err *err)
-{
-    const struct move_page *p = r->key->page;
-    struct buf attrs = {0}, command = {0};
-    struct meta_proposal answer = {.body = 0};
-    struct store_put *put = NULL;
-    struct meta_content content;
-    struct sse *sse = NULL;
-    int rc = make_sealer(r, &sse, &attrs, err);
-
-    if (rc == 0) {
-        rc = fetch_range(r, range, sse, &put, &content, err);
-    }
-    if (rc == 0) {
-        char *check =
-            sse != NULL && run->number > 0 ? sse_salted(sse, "") : NULL;
-        const struct command_place place = {
-            .bucket = p->bucket,
-            .key = r->key->name,
-            .version = r->o->version != 0 ? r->o->version : META_VERSION_NULL,
-            .body = r->body,
-            .read_attrs = {r->o->attrs, r->o->attrs_len},
-            .attrs = {attrs.data, attrs.len},
-            .part = run->number,
-            .read_manifest = {run->manifest, run->manifest_len},
-            .manifest = {content.manifest, content.manifest_len}};
-        command_move_repair(&command, &place, check, r->proven,
-                            store_date_ms(p->store));
-        rc = meta_propose_wait(p->store->meta, &command, &answer, err);
-        store_put_close(put, rc == 0 || rc == ERR_UNKNOWN);
-        r->body = answer.body;
-        free(check);
-    }
-    sse_free(sse);
-    buf_free(&attrs);
-    buf_free(&command);
     return rc;
 }
 
@@ -281,10 +200,10 @@ static int replace_runs(struct repair *r, const struct range *runs,
 {
     int rc = 0;
 
-    for (uint32_t i = 0; rc == 0 && i < run_count(r->o); i++) {
+    for (uint32_t i = 0; rc == 0 && i < run_count(r->fetch.o); i++) {
         struct meta_part run = {0};
         if (differs(&runs[i]) &&
-            (rc = run_get(r->key->page->store, r->o, i, &run, err)) == 0) {
+            (rc = run_get(r->fetch.store, r->fetch.o, i, &run, err)) == 0) {
             rc = run.manifest != NULL
                      ? replace_run(r, &run, &runs[i], err)
                      : err_set(err, ERR_UNSUPPORTED,
@@ -299,7 +218,10 @@ int move_content_repair(const struct move_key *k, const struct move_pair *pair,
                         const struct move_version *there,
                         const struct meta_object *o, struct err *err)
 {
-    struct repair r = {.key = k, .o = o, .body = o->body};
+    const struct move_page *p = k->page;
+    const struct away_pace pace = {keep_pace, p->job};
+    struct repair r = {
+        .fetch = {p->store, p->bucket, k->name, o, o->body, &pace}};
     struct range *runs = mem_calloc(run_count(o), sizeof *runs);
     int rc = move_locate(k, pair->there, there, &r.source, err);
 

@@ -7,7 +7,7 @@
  * compared. If their MD5 is known, a read of all of them fails before its last
  * bytes when it differs. They are never encrypted by this store, even if the
  * version's attributes have a data key (sse.h); away_bring_back encrypts them
- * with that key.
+ * with a new key or salt.
  *
  * Threads: any that may block, unless a function says otherwise.
  */
@@ -23,9 +23,7 @@ struct buf;
 struct err;
 struct meta_object;
 struct meta_part;
-struct sse;
 struct store;
-struct store_put;
 
 /* Appends the manifest of plain bytes to @out, for a struct meta_content whose
  * size is @a->bytes. Set place, remote, bucket, key, bytes and the plain fields
@@ -44,24 +42,29 @@ struct away_pace {
     void *arg;
 };
 
-/* Like run_copy (run_copy.h), by the rules of @bucket. The bytes are encrypted
- * with @sse, unless it is NULL. */
-int away_copy(struct store *store, const char *bucket,
-              const struct meta_part *run, struct sse *sse,
-              const struct away_pace *pace, struct store_put **put,
-              struct meta_content *content, struct err *err);
+/* A version whose bytes are fetched to the drives, by its bucket's rules. */
+struct away_fetch {
+    struct store *store;
+    const char *bucket, *key;
+    const struct meta_object *o;  /* read with its content */
+    uint64_t body;                /* at first o->body; a commit may change it */
+    const struct away_pace *pace; /* may be NULL */
+};
 
-/* Copies the plain bytes of @o that are away to the drives, by the rules of
- * @bucket, and makes its body refer to them. @o was read with its content, and
- * @pace may be NULL. Each part is committed by itself, so a later call goes on
- * where this one failed. It returns 0 if nothing plain is away any more, even
- * if the version was deleted meanwhile. Errors: ERR_CORRUPT if the remote has
- * lost the bytes or has other ones; ERR_LOCKED if it has archived them;
- * ERR_UNAVAILABLE if it does not answer or refuses; and those of store_put.h.
- */
-int away_bring_back(struct store *store, const char *bucket,
-                    const struct meta_object *o, const struct away_pace *pace,
-                    struct err *err);
+/* Copies the version's plain bytes that are away to the drives, and makes its
+ * body refer to them. Each part is committed by itself, so a later call goes on
+ * where this one failed. It also returns 0 if the version was changed or
+ * deleted meanwhile. Errors: ERR_CORRUPT if the remote has lost the bytes or
+ * has other ones; ERR_LOCKED if it has archived them; ERR_UNAVAILABLE if it
+ * does not answer or refuses; and those of store_put.h. */
+int away_bring_back(struct away_fetch *f, struct err *err);
+
+/* Replaces the bytes of the version's @run by the plain bytes that @from names.
+ * @proven is as for command_move_repair. The errors are those of that command
+ * and of away_bring_back. */
+int away_replace_run(struct away_fetch *f, const struct meta_part *run,
+                     const struct meta_part *from, bool proven,
+                     struct err *err);
 
 /* Makes each later read by store_get.h of plain bytes call @fn with their
  * manifest, so that they can be brought back first. @fn must not block. After a

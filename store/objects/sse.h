@@ -107,8 +107,9 @@ uint32_t sse_room(uint32_t room);
  * key), ERR_UNAVAILABLE. */
 
 /* Prepares to encrypt an object with the settings @how. @key is the data key;
- * if it is NULL, a new one is generated. If @how asks for no encryption
- * (SSE_NONE), *@out is set to NULL. */
+ * if it is NULL, a new one is generated. Pass a key only to wrap it anew, never
+ * to encrypt with it, because that would repeat its nonces. If @how asks for no
+ * encryption (SSE_NONE), *@out is set to NULL. */
 int sse_make(struct store *store, const struct sse_how *how, bool wait,
              const uint8_t *key, struct sse **out, struct err *err);
 /* Prepares to encrypt one part of a multipart upload. @attrs are the upload's

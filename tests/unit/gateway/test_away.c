@@ -2,7 +2,7 @@
  *
  * Goal: any range of them reads back exactly, other bytes than the recorded
  * ones are never returned, and they can be brought to the drives, encrypted if
- * the version says so.
+ * the version says so, and never twice with the same key.
  * Method: one whole server in this process, which is also its own remote.
  */
 #include <setjmp.h>
@@ -28,6 +28,7 @@
 #include "store/keys/master_keys.h"
 #include "store/keys/remote.h"
 #include "store/objects/away.h"
+#include "store/objects/run_copy.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 #include "tests/lib/temp_dir.h"
@@ -178,7 +179,9 @@ static int bring_back(const char *key)
 
     assert_int_equal(
         meta_object_get(gateway->store->meta, "new", key, true, &o, NULL), 0);
-    rc = away_bring_back(gateway->store, "new", &o, NULL, NULL);
+    rc = away_bring_back(
+        &(struct away_fetch){gateway->store, "new", key, &o, o.body, NULL},
+        NULL);
     meta_object_free(&o);
     return rc;
 }
@@ -247,12 +250,97 @@ static void bytes_come_back_as_the_version_says(void **state)
     sse_free(sse);
 }
 
+/* Like name, for a version with one part that @part has the salt of. */
+static void name_part(const char *key, struct meta_away *a,
+                      const struct buf *attrs, const struct sse *part)
+{
+    const struct command_part parts[] = {{1, ""}};
+    struct meta_content content = {.size_bytes = a->bytes};
+    struct buf manifest = {0}, command = {0};
+    char *check = sse_salted(part, "");
+    uint8_t upload[META_UPLOAD_ID];
+
+    rng_bytes(upload, sizeof upload);
+    meta_mark_upload(gateway->store->meta, "new", key, upload);
+    away_plain_manifest(a, &manifest);
+    content.manifest = manifest.data;
+    content.manifest_len = manifest.len;
+    command_upload_create(&command, "new", key, upload, attrs->data, attrs->len,
+                          1);
+    propose(&command);
+    command_part_put(&command, upload, 1, &content, "", check, 1);
+    propose(&command);
+    command_upload_complete(&command, "new", key, upload, parts, 1, 0, NULL,
+                            "e-1", attrs->data, attrs->len, 1);
+    propose(&command);
+    buf_free(&manifest);
+    free(check);
+}
+
+static uint64_t first_stored_bytes(const char *key)
+{
+    struct store *store = gateway->store;
+    struct meta_object o = {0};
+    struct meta_part run = {0};
+    struct run_reader reader;
+    struct object_bytes b;
+    uint64_t first;
+
+    assert_int_equal(meta_object_get(store->meta, "new", key, true, &o, NULL),
+                     0);
+    assert_int_equal(run_get(store, &o, 0, &run, NULL), 0);
+    assert_int_equal(run_reader_open(store, &run, 0, &reader, NULL), 0);
+    assert_int_equal(store_get_take(&reader.get, sizeof first, &b, NULL), 0);
+    memcpy(&first, b.p, sizeof first);
+    object_bytes_free(store->objects, &b);
+    store_get_close(&reader.get);
+    meta_part_free(&run);
+    meta_object_free(&o);
+    return first;
+}
+
+/* A failed attempt may have encrypted other bytes, and leaves the catalogue as
+ * it was. So two attempts from one state must not have the same key stream. */
+static void each_attempt_encrypts_with_its_own_key(void **state)
+{
+    const struct sse_how how = {.kind = SSE_S3, .name = MASTER_S3};
+    struct meta_away a = whole("move/again");
+    struct buf attrs = {0};
+    struct sse *sse, *part;
+    uint64_t stored[4];
+
+    (void)state;
+    assert_int_equal(sse_make(gateway->store, &how, true, NULL, &sse, NULL), 0);
+    s3_attrs_begin(&attrs);
+    sse_attrs(sse, &attrs);
+    assert_int_equal(sse_make_part(gateway->store, attrs.data, attrs.len, NULL,
+                                   true, &part, NULL),
+                     0);
+    for (int i = 0; i < 4; i++) {
+        if (i < 2) {
+            name("again", &a, sse);
+        } else {
+            name_part("again", &a, &attrs, part);
+        }
+        assert_int_equal(bring_back("again"), 0);
+        assert_int_equal(bytes_away("move/again"), 0);
+        assert_true(reads("again", 0, SIZE, data));
+        stored[i] = first_stored_bytes("again");
+    }
+    assert_int_not_equal(stored[0], stored[1]);
+    assert_int_not_equal(stored[2], stored[3]);
+    sse_free(sse);
+    sse_free(part);
+    buf_free(&attrs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_range_reads_back),
         cmocka_unit_test(other_bytes_are_refused),
         cmocka_unit_test(bytes_come_back_as_the_version_says),
+        cmocka_unit_test(each_attempt_encrypts_with_its_own_key),
     };
 
     return cmocka_run_group_tests(tests, start, stop);

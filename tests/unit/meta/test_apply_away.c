@@ -15,7 +15,7 @@
 
 #include "base/fs.h"
 #include "base/wire.h"
-#include "meta/command/command_away.h"
+#include "meta/command/command_move.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
 
@@ -23,6 +23,7 @@
 #define STATE "SELECT state FROM away"
 #define GARBAGE "SELECT count(*) FROM garbage"
 #define BYTES "SELECT sum(bytes) FROM away_count"
+#define REPAIRED "SELECT count(*) FROM version WHERE attrs = x'6e6577'"
 #define LOCAL 40 /* bytes of a manifest of one chunk */
 
 static const struct command_bytes attrs = {(const uint8_t *)"at", 2};
@@ -307,6 +308,98 @@ static void older_servers_get_no_such_manifest(void **state)
     buf_free(&command);
 }
 
+/* Gives "k" the local bytes @to, and the attrs "new". */
+static int repair(struct scene *s, uint8_t to, bool proven)
+{
+    uint8_t bytes[LOCAL];
+    const struct command_place p = {.bucket = "b",
+                                    .key = "k",
+                                    .body = s->body,
+                                    .read_attrs = attrs,
+                                    .attrs = {(const uint8_t *)"new", 3},
+                                    .read_manifest = s->here,
+                                    .manifest = local(to, bytes)};
+
+    command_move_repair(&s->b.command, &p, NULL, proven, 4);
+    return go(&s->b);
+}
+
+static void only_proven_bytes_repair_a_held_version(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    begin(&s, true);
+    command_object_set(&s.b.command, COMMAND_OBJECT_HOLD, "b", "k",
+                       &(struct command_more){.hold = true}, 3);
+    assert_int_equal(go(&s.b), 0);
+    assert_int_equal(repair(&s, 2, false), ERR_RETAINED);
+    assert_int_equal(number(&s.b, GARBAGE), 0);
+    assert_int_equal(repair(&s, 2, true), 0);
+    assert_int_equal(number(&s.b, GARBAGE), 1);
+    assert_int_equal(number(&s.b, REPAIRED), 1);
+    assert_int_equal(repair(&s, 3, true), ERR_PRECONDITION);
+    end(&s);
+}
+
+/* A copy has the data key that its proposer read, which a repair replaces. */
+static void no_copy_gets_repaired_bytes_with_the_old_attrs(void **state)
+{
+    (void)state;
+    for (int copied = 0; copied < 2; copied++) {
+        struct scene s;
+        begin(&s, false);
+        assert_int_equal(copied ? copy(&s.b, s.body, "before") : 0, 0);
+        assert_int_equal(repair(&s, 2, false), 0);
+        assert_int_equal(copy(&s.b, s.body, "racing"), ERR_PRECONDITION);
+        assert_int_equal(number(&s.b, GARBAGE), !copied);
+        assert_int_equal(number(&s.b, REPAIRED), 1);
+        assert_int_equal(number(&s.b, "SELECT count(*) FROM body"), 1 + copied);
+        end(&s);
+    }
+}
+
+static void assert_golden(const char *path, const struct buf *all)
+{
+    struct buf golden = {0};
+
+    if (getenv("GOLDEN_WRITE") != NULL) {
+        assert_int_equal(fs_write(path, all->data, all->len, 0644, NULL), 0);
+    }
+    assert_int_equal(fs_read(path, 1 << 20, &golden, NULL), 0);
+    assert_int_equal(golden.len, all->len);
+    assert_memory_equal(golden.data, all->data, all->len);
+    buf_free(&golden);
+}
+
+static void a_repair_is_that_of_the_golden_file(void **state)
+{
+    uint8_t from[LOCAL], to[LOCAL];
+    const struct command_place p = {.bucket = "b",
+                                    .key = "k",
+                                    .version = 5,
+                                    .body = 6,
+                                    .read_attrs = attrs,
+                                    .attrs = attrs,
+                                    .part = 7,
+                                    .read_manifest = local(1, from),
+                                    .manifest = local(2, to)};
+    struct buf all = {0};
+    struct command c;
+
+    (void)state;
+    command_move_repair(&all, &p, "salt", true, 4);
+    assert_int_equal(command_decode(all.data, all.len, &c, NULL), 0);
+    assert_int_equal(format_of_options(&c), META_FORMAT_MOVE_REPAIR);
+    assert_true(c.begin && c.number == 7 && c.check.len == 4);
+    for (size_t len = 0; len < all.len; len++) {
+        assert_int_not_equal(command_decode(all.data, len, &c, NULL), 0);
+    }
+    command_move_repair(&all, &p, NULL, false, 8);
+    assert_golden("tests/golden/commands-move-v9.bin", &all);
+    buf_free(&all);
+}
+
 static int set_class(struct base *b, const char *read, const char *document)
 {
     command_class_put(&b->command, "VAULT", "far", read, document, 1);
@@ -341,7 +434,6 @@ static void a_class_keeps_its_remote(void **state)
 
 static void the_commands_are_those_of_the_golden_file(void **state)
 {
-    static const char path[] = "tests/golden/commands-away-v8.bin";
     const struct meta_away plain = {.id = {2},
                                     .bytes = 100,
                                     .place = "move/b",
@@ -354,7 +446,7 @@ static void the_commands_are_those_of_the_golden_file(void **state)
                                     .object_bytes = 120,
                                     .has_md5 = true,
                                     .md5 = {3}};
-    struct buf all = {0}, golden = {0}, manifest = {0};
+    struct buf all = {0}, manifest = {0};
     struct meta_away a = sealed(1);
     uint8_t bytes[LOCAL];
     struct command_place p = {.bucket = "b",
@@ -374,14 +466,8 @@ static void the_commands_are_those_of_the_golden_file(void **state)
     command_version_place(&all, &p, 4);
     command_class_put(&all, "VAULT", "far", "one", "two", 8);
     command_away_encode(&plain, &all);
-    if (getenv("GOLDEN_WRITE") != NULL) {
-        assert_int_equal(fs_write(path, all.data, all.len, 0644, NULL), 0);
-    }
-    assert_int_equal(fs_read(path, 1 << 20, &golden, NULL), 0);
-    assert_int_equal(golden.len, all.len);
-    assert_memory_equal(golden.data, all.data, all.len);
+    assert_golden("tests/golden/commands-away-v8.bin", &all);
     buf_free(&all);
-    buf_free(&golden);
     buf_free(&manifest);
 }
 
@@ -396,6 +482,9 @@ int main(void)
         cmocka_unit_test(a_held_version_does_not_leave),
         cmocka_unit_test(plain_bytes_are_counted_and_never_deleted),
         cmocka_unit_test(older_servers_get_no_such_manifest),
+        cmocka_unit_test(only_proven_bytes_repair_a_held_version),
+        cmocka_unit_test(no_copy_gets_repaired_bytes_with_the_old_attrs),
+        cmocka_unit_test(a_repair_is_that_of_the_golden_file),
         cmocka_unit_test(a_class_keeps_its_remote),
         cmocka_unit_test(the_commands_are_those_of_the_golden_file),
     };
