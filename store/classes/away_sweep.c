@@ -3,12 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alarm.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "meta/meta.h"
 #include "meta/read/meta_away.h"
+#include "store/classes/class_tidy.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/objects/away_get.h"
@@ -181,33 +183,65 @@ static int compare_if_due(struct sweep *s, const struct storage_class *c,
 
 /* ---- the round ---- */
 
-/* Returns true if @rc is a failure, and logs it. */
+/* Its subject is the place of the class in the list. */
+static const struct alarm_kind remote_alarm = {
+    "class-remote-failing",
+    "Data of a storage class cannot be deleted from its remote store, or "
+    "compared with it.",
+    "Check the remote's address, access key and bucket. Godwit keeps trying."};
+
+/* Returns true if @rc is a failure, and reports it. */
 static bool failed(const struct sweep *s, const struct storage_class *c,
-                   const char *what, int rc, const struct err *err)
+                   size_t place, const char *what, int rc,
+                   const struct err *err)
 {
     if (rc != 0 && job_goes_on(s->job)) {
         log_line(LOG_WARN, what, "class", c->name, "err", err->text, NULL);
+        alarm_raise(&remote_alarm, place, "The class %s at %s: %s: %s.",
+                    c->name, c->remote, what, err->text);
     }
     return rc != 0;
 }
 
 static void sweep_class(struct sweep *s, const struct storage_class *c,
-                        unsigned *rests)
+                        size_t place)
 {
+    unsigned *rests = &s->rests[place];
     struct err err = {{0}};
 
     if (*rests > 0) {
         --*rests;
         return;
     }
-    if (failed(s, c, "could not delete unused data from a remote",
+    if (failed(s, c, place, "could not delete unused data from a remote",
                delete_unused(s, c, &err), &err)) {
         *rests = REST_ROUNDS;
     }
-    if (failed(s, c, "could not compare a remote with the catalogue",
+    if (failed(s, c, place, "could not compare a remote with the catalogue",
                compare_if_due(s, c, &err), &err)) {
         *rests = REST_ROUNDS;
     }
+    if (*rests == 0) {
+        alarm_clear(&remote_alarm, place);
+    }
+}
+
+static void sweep_classes(struct sweep *s)
+{
+    struct classes all = {0};
+
+    if (store_leads(s->store) && store_may_delete(s->store, NULL) &&
+        classes_read(s->store, true, &all, NULL) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < META_CLASSES_MAX && job_goes_on(s->job); i++) {
+        if (i < all.count && class_is_remote(&all.items[i])) {
+            sweep_class(s, &all.items[i], i);
+        } else {
+            alarm_clear(&remote_alarm, i);
+        }
+    }
+    classes_free(&all);
 }
 
 static uint64_t sweep_round(void *state)
@@ -215,18 +249,11 @@ static uint64_t sweep_round(void *state)
     struct sweep *s = state;
     uint64_t interval = s->store->options->gc_interval_ms;
     struct meta_away_count count;
-    struct classes all = {0};
 
-    away_loss_show(s->store); /* first, because a comparison can take hours */
-    if (store_leads(s->store) && store_may_delete(s->store, NULL) &&
-        classes_read(s->store, true, &all, NULL) == 0) {
-        for (size_t i = 0; i < all.count && job_goes_on(s->job); i++) {
-            if (class_is_remote(&all.items[i])) {
-                sweep_class(s, &all.items[i], &s->rests[i]);
-            }
-        }
-        classes_free(&all);
-    }
+    /* These come first, because a comparison can take hours. */
+    away_loss_show(s->store);
+    class_show_trouble(s->store);
+    sweep_classes(s);
     if (meta_away_count(s->store->meta, NULL, true, &count, NULL) == 0) {
         metric_set(s->bytes, (int64_t)count.bytes);
         metric_set(s->missing, (int64_t)count.missing);

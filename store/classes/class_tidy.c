@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alarm.h"
 #include "base/log.h"
 #include "meta/read/meta_away.h"
 #include "store/classes/away_sweep.h"
@@ -158,4 +159,32 @@ void class_note_trouble(struct store *store, const struct storage_class *c,
     if ((c->trouble[0] == '\0') != (trouble[0] == '\0')) {
         class_update(store, c->name, set_trouble, trouble, NULL);
     }
+}
+
+void class_show_trouble(struct store *store)
+{
+    static const struct alarm_kind alarm = {
+        "class-transition-failing",
+        "Objects cannot be moved to or from a storage class.",
+        "Remove the cause that godwit class ls shows. The objects stay where "
+        "they are, and Godwit keeps trying."};
+    struct classes all = {0};
+    struct buf says = {0};
+    int rc = classes_read(store, true, &all, NULL);
+
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        const struct storage_class *c = &all.items[i];
+        if (c->trouble[0] != '\0') {
+            buf_printf(&says, "%s%s (%s)", says.len > 0 ? ", " : "", c->name,
+                       c->trouble);
+        }
+    }
+    if (says.len > 0) {
+        alarm_raise(&alarm, 0, "Transitions fail for %s.",
+                    (const char *)says.data);
+    } else if (rc == 0) {
+        alarm_clear(&alarm, 0);
+    }
+    buf_free(&says);
+    classes_free(&all);
 }

@@ -36,5 +36,7 @@ void class_tidy(struct store *store, struct job *job,
  * string clears the reason. */
 void class_note_trouble(struct store *store, const struct storage_class *c,
                         const char *trouble);
+/* Raises or clears the alarm for the trouble that the classes have recorded. */
+void class_show_trouble(struct store *store);
 
 #endif

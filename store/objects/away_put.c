@@ -336,7 +336,9 @@ int away_delete_key(struct s3_client *client, const char *bucket,
         const char *version;
         rc = s3_client_head_object(client, bucket, key, &info, err);
         if (rc != 0) {
-            return rc == ERR_NO_KEY ? 0 : rc;
+            return rc == ERR_NO_KEY
+                       ? away_confirm_absent(client, bucket, key, NULL, err)
+                       : rc;
         }
         version = http_response_header(&info.response, "x-amz-version-id");
         more = version != NULL;

@@ -215,6 +215,32 @@ void away_client_put(struct store *store, struct s3_client *client)
     pthread_mutex_unlock(&store->away->mutex);
 }
 
+static int discard(void *arg, const void *p, size_t len, struct err *err)
+{
+    (void)arg;
+    (void)p;
+    (void)len;
+    (void)err;
+    return 0;
+}
+
+int away_confirm_absent(struct s3_client *client, const char *bucket,
+                        const char *key, const char *version, struct err *err)
+{
+    const struct s3_get get = {.bucket = bucket,
+                               .key = key,
+                               .version = version,
+                               .length = 1,
+                               .sink = discard};
+    int rc = s3_client_get_object(client, &get, err);
+
+    if (rc == 0) {
+        return err_set(err, ERR_IO,
+                       "HEAD reports an object as missing, but GET returns it");
+    }
+    return rc == ERR_NO_KEY ? 0 : rc;
+}
+
 /* ---- threads ---- */
 
 /* Finds the entry of @name, or adds it. The mutex is held. */

@@ -37,6 +37,12 @@ int away_client_get(struct store *store, const char *remote,
                     struct s3_client **out, struct err *err);
 void away_client_put(struct store *store, struct s3_client *client);
 
+/* Returns 0 if the remote says that it has no such key or @version, which may
+ * be NULL. The 404 of a HEAD does not show that, because it has no error code:
+ * a missing bucket and a proxy without a route give the same answer. */
+int away_confirm_absent(struct s3_client *client, const char *bucket,
+                        const char *key, const char *version, struct err *err);
+
 /* Returns the threads for reads from @remote. */
 struct workers *away_workers(struct store *store, const char *remote);
 /* One of the store's shared worker threads calls this function before it waits

@@ -193,8 +193,12 @@ def test_an_upload_without_an_etag_is_no_success(store, vault):
                         StorageClass="VAULT")
     wait(lambda: "without an ETag" in store.state()["trouble"])
     assert store.where("k") == ({"4+2"}, 0)
+    wait(lambda: alarms(store.server) == {"class-transition-failing"})
+    status = store.server.cli("status", check=False)
+    assert status.returncode == 1 and b"VAULT (upload to far" in status.stdout
     vault.etags = True
     wait(lambda: store.where("k") == (set(), 1) and len(vault.objects) == 1)
+    wait(lambda: not alarms(store.server))
 
 
 def test_what_a_read_finds_is_reported_until_the_bytes_are_right(store, vault):
@@ -317,6 +321,22 @@ def test_remote_bytes_go_after_their_version_and_its_keep_time(store, vault):
     wait(lambda: store.state()["to_delete"] == 0)
     assert not vault.objects
     store.verify()
+
+
+@pytest.mark.parametrize("code", ["NoSuchBucket", "NotFound"])
+def test_a_missing_bucket_is_no_deletion(store, vault, code):
+    store.put_away("k", blob(SIZE))
+    store.put_away("lost", blob(SIZE))
+    vault.objects.popitem()
+    vault.absent = code
+    for key in "k", "lost":
+        store.s3.delete_object(Bucket="photos", Key=key)
+    wait(lambda: alarms(store.server) == {"class-remote-failing"} or not store.state()["to_delete"])
+    assert store.state()["to_delete"] == 2
+    assert code.encode() in store.server.cli("status", check=False).stdout
+    vault.absent = None
+    wait(lambda: store.state()["to_delete"] == 0 and not alarms(store.server))
+    assert not vault.objects
 
 
 def test_a_backup_reads_what_was_deleted_and_an_erasure_leaves_no_key(

@@ -14,6 +14,7 @@ class Vault(http.server.ThreadingHTTPServer):
     corrupt: it stores one wrong byte of each upload, and answers 200
     etags:   if false, it stores each upload, and answers 200 without an ETag
     down:    it answers 503
+    absent:  the error code with which it answers 404 to everything
     frozen:  keys that cannot be read; thawing has those that were asked for
     tiering: its objects are in Intelligent-Tiering, whose restores take no Days
     reads:   while this event is cleared, GET requests wait; waiting counts them
@@ -28,7 +29,7 @@ class Vault(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.objects, self.frozen, self.thawing = {}, set(), set()
         self.corrupt = self.down = self.tiering = False
-        self.etags, self.forward = True, None
+        self.etags, self.forward, self.absent = True, None, None
         self.reads = threading.Event()
         self.reads.set()
         self.waiting, self.seen = [], []
@@ -75,6 +76,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         data = vault.objects.get(key)
         if vault.down or len(body) < length:
             self.error(503, "ServiceUnavailable")
+        elif vault.absent:
+            self.error(404, vault.absent)
         elif vault.forward:
             self.relay(body)
         elif url.path == "/":
