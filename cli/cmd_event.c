@@ -108,7 +108,7 @@ static void print_refused(const char *item)
 
     printf("%s  %s  %s  s3://%s/", id,
            cli_time(json_u64(item, "time_ms"), when), event, bucket);
-    cli_print_name(key);
+    cli_print_name(json_true(item, "erased") ? "(erased)" : key);
     printf("\n    %s\n", reason);
     free(id);
     free(event);

@@ -652,7 +652,8 @@ paths:
                         event: {type: string}
                         time_ms: {$ref: "#/components/schemas/Ms"}
                         bucket: {type: string}
-                        key: {type: string}
+                        key: {type: string, description: Missing if the object was erased}
+                        erased: {type: boolean}
                         refused_ms: {$ref: "#/components/schemas/Ms"}
                         reason: {type: string}
         "404": {$ref: "#/components/responses/Error"}

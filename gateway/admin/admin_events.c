@@ -16,6 +16,7 @@
 #include "meta/command/command_task.h"
 #include "meta/read/meta_event.h"
 #include "policy/json_tree.h"
+#include "store/events/event_erased.h"
 #include "store/events/event_password.h"
 #include "store/events/event_process.h"
 #include "store/events/event_sender.h"
@@ -427,60 +428,95 @@ static bool count_refused(struct request *r, const char *name, uint64_t *out)
 }
 
 struct listing {
-    struct buf *out;
-    unsigned partition;
+    unsigned partition; /* that is being read */
     size_t count;
+    struct refusal {
+        unsigned partition;
+        uint64_t number, time_ms;
+        enum event_type type;
+        char *reason;
+    } refusals[LISTED_MAX];
+    struct event_object objects[LISTED_MAX];
 };
 
-static void put_bytes(struct buf *b, const char *name,
-                      const struct command_bytes *value)
-{
-    char *text = mem_strndup((const char *)value->p, value->len);
-
-    put_json_member(b, name, text, false);
-    free(text);
-}
-
-static void show_refused(void *arg, const struct meta_refused_event *refused)
+static void add_refused(void *arg, const struct meta_refused_event *refused)
 {
     struct listing *l = arg;
+    struct refusal *r = &l->refusals[l->count];
+    struct event_object *o = &l->objects[l->count++];
     struct event e;
 
-    buf_printf(l->out, "%s{\"id\":\"" META_REFUSED_ID "\",",
-               l->count++ > 0 ? "," : "", l->partition,
-               (unsigned long long)refused->event.number);
+    *r = (struct refusal){.partition = l->partition,
+                          .number = refused->event.number,
+                          .time_ms = refused->time_ms,
+                          .reason = mem_strdup(refused->reason)};
     if (event_read(refused->event.content, refused->event.len, &e)) {
-        put_json_member(l->out, "event", event_name(e.type), false);
-        put_json_u64(l->out, "time_ms", e.time_ms, false);
-        put_bytes(l->out, "bucket", &e.bucket);
-        put_bytes(l->out, "key", &e.key);
+        r->type = e.type;
+        o->time_ms = e.time_ms;
+        o->bucket = mem_strndup((const char *)e.bucket.p, e.bucket.len);
+        o->key = mem_strndup((const char *)e.key.p, e.key.len);
     }
-    put_json_u64(l->out, "refused_ms", refused->time_ms, false);
-    put_json_member(l->out, "reason", refused->reason, true);
-    buf_char(l->out, '}');
+}
+
+/* A broker's reason may quote the event, and so the name of an erased key. */
+static void show_refused(struct buf *b, const struct refusal *r,
+                         const struct event_object *o)
+{
+    buf_printf(b, "{\"id\":\"" META_REFUSED_ID "\",", r->partition,
+               (unsigned long long)r->number);
+    if (o->key != NULL) {
+        put_json_member(b, "event", event_name(r->type), false);
+        put_json_u64(b, "time_ms", o->time_ms, false);
+        put_json_member(b, "bucket", o->bucket, false);
+    }
+    if (o->key != NULL && !o->erased) {
+        put_json_member(b, "key", o->key, false);
+    }
+    put_json_bool(b, "erased", o->erased, false);
+    put_json_u64(b, "refused_ms", r->time_ms, false);
+    put_json_member(b, "reason",
+                    o->erased ? "the target refused it" : r->reason, true);
+    buf_char(b, '}');
+}
+
+static int put_refused(struct meta *m, const char *name, struct buf *out,
+                       struct err *err)
+{
+    struct listing *l = mem_alloc(sizeof *l);
+    int rc = 0;
+
+    for (; rc == 0 && l->partition < meta_partitions(m); l->partition++) {
+        rc = meta_refused_events(meta_partition(m, l->partition), name, 0,
+                                 LISTED_MAX - l->count, add_refused, l, err);
+    }
+    rc = rc == 0 ? event_find_erased(m, l->objects, l->count, err) : rc;
+    for (size_t i = 0; i < l->count; i++) {
+        buf_str(out, i > 0 ? "," : "");
+        show_refused(out, &l->refusals[i], &l->objects[i]);
+        free(l->refusals[i].reason);
+        free(l->objects[i].bucket);
+        free(l->objects[i].key);
+    }
+    free(l);
+    return rc;
 }
 
 void admin_events_refused(struct request *r)
 {
     const char *name = request_param(r, "name");
-    struct listing l = {.out = &r->reply_body};
-    struct meta *m = r->store->meta;
+    struct buf *out = &r->reply_body;
     struct err err = {{0}};
     uint64_t total = 0;
-    int rc = 0;
+    int rc;
 
     if (!count_refused(r, name, &total)) {
         return;
     }
-    buf_printf(l.out, "{\"total\":%llu,\"refused\":[",
-               (unsigned long long)total);
-    for (; rc == 0 && l.partition < meta_partitions(m); l.partition++) {
-        rc = meta_refused_events(meta_partition(m, l.partition), name, 0,
-                                 LISTED_MAX - l.count, show_refused, &l, &err);
-    }
-    buf_str(l.out, "]}\n");
+    buf_printf(out, "{\"total\":%llu,\"refused\":[", (unsigned long long)total);
+    rc = put_refused(r->store->meta, name, out, &err);
+    buf_str(out, "]}\n");
     if (rc != 0) {
-        buf_clear(l.out);
+        buf_clear(out);
         reply_err(r, rc, &err);
     } else {
         reply_json(r);

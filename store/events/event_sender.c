@@ -23,10 +23,10 @@
 #include "meta/read/meta_event.h"
 #include "meta/read/meta_user.h"
 #include "store/events/event_alarms.h"
+#include "store/events/event_batch.h"
 #include "store/events/event_holds.h"
 #include "store/events/event_process.h"
 #include "store/events/event_record.h"
-#include "store/identity/access.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
@@ -34,7 +34,11 @@
 
 /* Threads of one target, which its partitions share. */
 #define SENDERS_MAX 4
-#define BATCH_MAX 100   /* events of a message */
+#define BATCH_MAX 100 /* events of a message */
+/* After this many failures in a row, a later event is tried. It is one of the
+ * first WINDOW_MAX, which are read for each attempt. */
+#define SUSPECT_FAILS 4
+#define WINDOW_MAX 1000
 #define LOOK_MS 1000    /* who leads may have changed */
 #define CONNECT_MS 5000 /* ... and the next are the target's */
 #define ANSWER_MS 10000
@@ -66,7 +70,7 @@ struct lane {
     unsigned fails;   /* in a row */
     uint64_t next_ms; /* not before */
     /* The most events of the next message. It starts again at 1 when the target
-     * calls a message invalid, until the event that is the cause goes alone. */
+     * refuses a message, until the event that may be the cause goes alone. */
     size_t batch_max;
     bool requeue; /* an operator has asked to retry refused events */
     /* The revision and the time for which the holds are settled. */
@@ -113,58 +117,6 @@ int event_url_check(const char *url, struct err *err)
         http_endpoint_free(&parsed);
     }
     return rc == 0 ? 0 : err_wrap(err, ERR_BAD_INPUT, "url");
-}
-
-/* Returns the owner of the event's bucket, or "" if the bucket is gone. The
- * caller frees it. */
-static char *owner_of(struct store *store, const struct event *e)
-{
-    char *name = mem_strndup((const char *)e->bucket.p, e->bucket.len);
-    struct access_bucket *b = NULL;
-    char *owner;
-
-    access_bucket(store, name, &b, NULL);
-    owner = mem_strdup(b != NULL ? b->account_name : "");
-    access_bucket_free(b);
-    free(name);
-    return owner;
-}
-
-static void put_record(struct store *store, struct buf *body,
-                       const struct event *e, uint64_t number)
-{
-    char *owner = owner_of(store, e);
-
-    event_record(body, e, number, store->region, owner);
-    free(owner);
-}
-
-/* The message of the first events, and how many it has. A test goes alone. */
-static size_t compose(struct store *store, const struct meta_event *list,
-                      size_t count, struct buf *body)
-{
-    size_t taken = 0;
-
-    buf_str(body, "{\"Records\":[");
-    for (size_t i = 0; i < count; i++) {
-        struct event e;
-        if (!event_read(list[i].content, list[i].len, &e)) {
-            continue; /* of a later program: it is not ours to send */
-        }
-        if (e.type == EVENT_TEST && taken > 0) {
-            buf_str(body, "]}");
-            return i;
-        }
-        if (e.type == EVENT_TEST) {
-            buf_clear(body);
-            event_test_message(body, &e);
-            return i + 1;
-        }
-        buf_str(body, taken++ > 0 ? "," : "");
-        put_record(store, body, &e, list[i].number);
-    }
-    buf_str(body, "]}");
-    return count;
 }
 
 static void sign(const char *secret, const struct buf *body, char out[128])
@@ -251,6 +203,7 @@ static int post(struct lane *l, const struct buf *body, int *status,
 struct delivery {
     size_t taken; /* from the start, that the target has accepted */
     bool invalid; /* it works, but does not take one of the others */
+    bool suspect; /* it has refused, and may or may not work */
 };
 
 /* Endpoints also answer 400 to a wrong signature, and to HTTP on a port for
@@ -276,7 +229,8 @@ static int send_by_http(struct lane *l, const struct meta_event *list,
                         size_t count, struct delivery *out, struct err *err)
 {
     struct buf body = {0};
-    size_t composed = compose(l->sender->store, list, count, &body);
+    size_t composed =
+        event_batch_for_http(l->sender->store, list, count, &body);
     int status = 0;
     int rc = post(l, &body, &status, err);
 
@@ -284,31 +238,35 @@ static int send_by_http(struct lane *l, const struct meta_event *list,
     out->invalid = status == 413 /* Content Too Large */ ||
                    status == 422 /* Unprocessable Content */ ||
                    (status == 400 && (count > 1 || takes_test(l, list)));
+    out->suspect = rc != 0 && !out->invalid && status != 0 &&
+                   status != 429 /* Too Many Requests */ &&
+                   status != 503 /* Service Unavailable */;
     buf_free(&body);
     return rc;
 }
 
-/* ---- a batch for a broker ---- */
-
-/* Fills @batch, and sets @places[i] to the index in @list of its message i. A
- * test event gets no message, because MinIO's consumers do not expect one; it
- * only makes the sender connect. */
-static void compose_batch(struct store *store, const struct meta_event *list,
-                          size_t count, struct protocol_batch *batch,
-                          size_t *places)
+/* The target has refused the first of @count events again and again, with @rc.
+ * That event is to blame only if the target accepts a later one, and then still
+ * refuses it. A test event would not show that: an endpoint whose database is
+ * down may accept it. The later event stays in the queue, and is sent again. */
+static int try_later_event(struct lane *l, const struct meta_event *list,
+                           size_t count, int rc, struct delivery *out,
+                           struct err *err)
 {
-    for (size_t i = 0; i < count; i++) {
-        struct event e;
-        if (event_read(list[i].content, list[i].len, &e) &&
-            e.type != EVENT_TEST) {
-            char *owner = owner_of(store, &e);
-            places[batch->count] = i;
-            event_broker_message(&batch->messages[batch->count++], &e,
-                                 list[i].number, store->region, owner);
-            free(owner);
-        }
+    const struct meta_event *later = event_batch_overtaker(list, count);
+    struct delivery d;
+
+    if (later == NULL ||
+        meta_format(l->sender->store->meta) < META_FORMAT_REFUSED ||
+        send_by_http(l, later, 1, &d, &(struct err){{0}}) != 0) {
+        return rc;
     }
+    rc = send_by_http(l, list, 1, out, err);
+    out->invalid = out->invalid || out->suspect;
+    return rc;
 }
+
+/* ---- a batch for a broker ---- */
 
 static bool sender_stops(void *sender)
 {
@@ -335,7 +293,7 @@ static int send_to_broker(struct lane *l, const struct meta_event *list,
                                  &l->process, err);
     }
     if (rc == 0) {
-        compose_batch(s->store, list, count, &batch, places);
+        event_batch_for_broker(s->store, list, count, &batch, places);
         rc = event_process_send(l->process, &batch, &confirmed, err);
         out->invalid = rc == ERR_BAD_INPUT;
     }
@@ -471,15 +429,22 @@ static int settle(struct lane *l, struct err *err)
     return rc;
 }
 
+static bool suspects_first(const struct lane *l)
+{
+    return l->batch_max == 1 && l->fails >= SUSPECT_FAILS;
+}
+
 /* Reads the first events that may be sent. If the rights keep changing, it
  * takes those of the last check, so that no load can stop the events. */
 static int read_events(struct lane *l, struct meta_event **list, size_t *count,
                        struct err *err)
 {
+    size_t max = suspects_first(l) ? WINDOW_MAX : l->batch_max;
+
     for (int tries = 1;; tries++) {
         int rc = is_settled(l) ? 0 : settle(l, err);
         if (rc == 0) {
-            rc = meta_events(l->part, l->name, l->batch_max, list, count, err);
+            rc = meta_events(l->part, l->name, max, list, count, err);
         }
         if (rc != 0 || tries == SETTLE_TRIES ||
             l->settled == meta_access_revision(l->sender->store->meta)) {
@@ -492,8 +457,9 @@ static int read_events(struct lane *l, struct meta_event **list, size_t *count,
 }
 
 /* Sends one message, and tells the catalogue what became of its events. */
-static int deliver(struct lane *l, const struct meta_event *list, size_t count)
+static int deliver(struct lane *l, const struct meta_event *list, size_t read)
 {
+    size_t count = read < l->batch_max ? read : l->batch_max;
     struct delivery d = {.taken = 0};
     struct err err = {{0}};
     int told = 0;
@@ -501,6 +467,9 @@ static int deliver(struct lane *l, const struct meta_event *list, size_t count)
                  ? send_to_broker(l, list, count, &d, &err)
                  : send_by_http(l, list, count, &d, &err);
 
+    if (d.suspect && suspects_first(l)) {
+        rc = try_later_event(l, list, read, rc, &d, &err);
+    }
     /* A new leader may have released events with lower numbers. */
     if (d.taken > 0 && leads(l->sender, l->part)) {
         told = tell(l, list[d.taken - 1].number, "", NULL);
@@ -509,6 +478,8 @@ static int deliver(struct lane *l, const struct meta_event *list, size_t count)
     if (d.invalid) {
         l->batch_max = 1;
         rc = count > 1 ? 0 : set_aside(l, list->number, &err);
+    } else if (d.suspect) {
+        l->batch_max = 1;
     } else if (rc == 0) {
         l->batch_max =
             2 * l->batch_max < BATCH_MAX ? 2 * l->batch_max : BATCH_MAX;

@@ -14,10 +14,12 @@ from receiver import Receiver
 
 
 class Picky(Receiver):
-    """It answers `status` to the messages that contain `word`."""
-    word, status = b"wrong-", 422
+    """It answers `status` to the messages that contain `word`, until one contains `cure`."""
+    word, status, cure = b"wrong-", 422, None
 
     def take(self, path, headers, body):
+        if self.cure and self.cure in body:
+            self.word = None
         self.script = [self.status] if self.word and self.word in body else []
         return super().take(path, headers, body)
 
@@ -49,6 +51,52 @@ def test_one_event_of_a_batch_is_set_aside(make_server, hook, status):
     assert hook.keys() == ["a", "b", "c", "d", "a", "e"]
     assert [(e["key"], e["reason"]) for e in flow.refused()] == \
         [("wrong-1", f"it answered {status}")]
+
+
+def test_a_500_is_an_events_fault_only_if_a_later_one_is_accepted(make_server, hook):
+    flow = flow_to(make_server("--partitions", "1"), hook, "inbox")
+    hook.word, hook.status = b'"wrong-1","size":0', 500
+    flow.server.cli("job", "pause", "events")
+    flow.put(6, keys=["a", "wrong-1", "wrong-1", "b", "b", "b"])
+    flow.server.cli("job", "resume", "events")
+    flow.drained()
+    assert [(e["key"], e["reason"]) for e in flow.refused()] == [("wrong-1", "it answered 500")]
+    assert [(r["s3"]["object"]["key"], r["s3"]["object"]["size"]) for r in hook.records()] == \
+        [("a", 0), ("b", 0), ("wrong-1", 1), ("b", 0), ("b", 1), ("b", 2)]
+
+
+def test_an_outage_that_ends_sets_nothing_aside(make_server, hook):
+    """It ends with the request that tries a later event, and never affects test events."""
+    flow = flow_to(make_server("--partitions", "1"), hook, "inbox")
+    hook.word, hook.status, hook.cure = b"Records", 500, b'"later"'
+    flow.put(1, keys=["first"])
+    flow.fails("it answered 500")
+    flow.put(1, keys=["later"])
+    flow.drained()
+    assert hook.keys() == ["later", "first", "later"] and not flow.refused()
+
+
+def test_the_names_of_erased_objects_are_not_shown(make_server, hook):
+    flow = flow_to(make_server("--partitions", "2"), hook, "inbox")
+    flow.configure("<QueueConfiguration><Queue>arn:aws:sqs:::inbox</Queue><Event>s3:ObjectCreated:*"
+                   "</Event><Event>s3:ObjectRemoved:*</Event></QueueConfiguration>")
+    s3 = flow.server.client()
+    for key in "wrong-ann", "wrong-bob/deleted", "wrong-carol", "wrong-kept":
+        s3.put_object(Bucket="inbox", Key=key, Body=b"1", Metadata={"patient": key})
+    s3.delete_object(Bucket="inbox", Key="wrong-bob/deleted")
+    flow.drained()
+    for words in (["s3://inbox/wrong-ann"], ["s3://inbox/wrong-bob/", "--recursive"],
+                  ["s3://inbox", "--subject", "patient=wrong-carol"]):
+        flow.server.cli("erase", *words, "--wait")
+    flow.drained()
+    assert sorted(e.get("key", "") for e in flow.refused()) == [""] * 6 + ["wrong-kept"]
+    printed = flow.server.cli("event", "refused", "inbox").stdout
+    assert printed.count(b"wrong-") == 1 and printed.count(b"(erased)") == 6
+
+    hook.word = None  # the target must still learn of the deletions
+    flow.server.cli("event", "retry", "inbox", "all")
+    flow.drained()
+    assert ("ObjectRemoved:Delete", "wrong-ann") in hook.names()
 
 
 def test_an_operator_retries_and_drops(make_server, hook):

@@ -1,0 +1,116 @@
+#include "store/events/event_batch.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "events/protocol.h"
+#include "meta/read/meta_event.h"
+#include "store/events/event_record.h"
+#include "store/identity/access.h"
+#include "store/store.h"
+
+/* Returns the owner of the event's bucket, or "" if the bucket is gone. The
+ * caller frees it. */
+static char *owner_of(struct store *store, const struct event *e)
+{
+    char *name = mem_strndup((const char *)e->bucket.p, e->bucket.len);
+    struct access_bucket *b = NULL;
+    char *owner;
+
+    access_bucket(store, name, &b, NULL);
+    owner = mem_strdup(b != NULL ? b->account_name : "");
+    access_bucket_free(b);
+    free(name);
+    return owner;
+}
+
+static void put_record(struct store *store, struct buf *body,
+                       const struct event *e, uint64_t number)
+{
+    char *owner = owner_of(store, e);
+
+    event_record(body, e, number, store->region, owner);
+    free(owner);
+}
+
+size_t event_batch_for_http(struct store *store, const struct meta_event *list,
+                            size_t count, struct buf *body)
+{
+    size_t taken = 0;
+
+    buf_str(body, "{\"Records\":[");
+    for (size_t i = 0; i < count; i++) {
+        struct event e;
+        if (!event_read(list[i].content, list[i].len, &e)) {
+            continue; /* of a later program: it is not ours to send */
+        }
+        if (e.type == EVENT_TEST && taken > 0) {
+            buf_str(body, "]}");
+            return i;
+        }
+        if (e.type == EVENT_TEST) {
+            buf_clear(body);
+            event_test_message(body, &e);
+            return i + 1;
+        }
+        buf_str(body, taken++ > 0 ? "," : "");
+        put_record(store, body, &e, list[i].number);
+    }
+    buf_str(body, "]}");
+    return count;
+}
+
+void event_batch_for_broker(struct store *store, const struct meta_event *list,
+                            size_t count, struct protocol_batch *batch,
+                            size_t *places)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct event e;
+        if (event_read(list[i].content, list[i].len, &e) &&
+            e.type != EVENT_TEST) {
+            char *owner = owner_of(store, &e);
+            places[batch->count] = i;
+            event_broker_message(&batch->messages[batch->count++], &e,
+                                 list[i].number, store->region, owner);
+            free(owner);
+        }
+    }
+}
+
+static bool same(const struct command_bytes *a, const struct command_bytes *b)
+{
+    return a->len == b->len && (a->len == 0 || memcmp(a->p, b->p, a->len) == 0);
+}
+
+/* Returns the index of the first event of the object that @list[at] is about,
+ * or 0 if it is about none. */
+static size_t first_of_object(const struct meta_event *list, size_t at)
+{
+    struct event e, other;
+
+    if (!event_read(list[at].content, list[at].len, &e) ||
+        e.type == EVENT_TEST) {
+        return 0;
+    }
+    for (size_t i = 0; i < at; i++) {
+        if (event_read(list[i].content, list[i].len, &other) &&
+            same(&other.key, &e.key) && same(&other.bucket, &e.bucket)) {
+            return i;
+        }
+    }
+    return at;
+}
+
+const struct meta_event *event_batch_overtaker(const struct meta_event *list,
+                                               size_t count)
+{
+    size_t start = (size_t)rng_u64(), first = 0;
+
+    for (size_t i = 0; i < count && first == 0; i++) {
+        first = first_of_object(list, (start % count + i) % count);
+    }
+    return first > 0 ? &list[first] : NULL;
+}
