@@ -82,3 +82,17 @@ uint64_t move_erasures_find(const struct move_erasures *e, const char *key,
     buf_free(&attrs);
     return id;
 }
+
+bool move_erasures_may_cover(const struct move_erasures *e, const char *key,
+                             uint64_t name, uint64_t time_ms)
+{
+    for (size_t i = 0; i < e->count; i++) {
+        const struct meta_erase *one = &e->list[i];
+        if ((one->selector == META_ERASE_SUBJECT ||
+             one->selector == META_ERASE_DEVICE) &&
+            time_ms <= one->created_ms) {
+            return true;
+        }
+    }
+    return move_erasures_find(e, key, name, time_ms, NULL) != 0;
+}

@@ -37,5 +37,8 @@ int move_erasures_first(struct meta *m, const char *bucket, uint64_t *first,
 uint64_t move_erasures_find(const struct move_erasures *e, const char *key,
                             uint64_t name, uint64_t time_ms,
                             const struct move_facts *facts);
+/* Returns true if move_erasures_find can find an erasure with some facts. */
+bool move_erasures_may_cover(const struct move_erasures *e, const char *key,
+                             uint64_t name, uint64_t time_ms);
 
 #endif

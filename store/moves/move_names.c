@@ -10,6 +10,7 @@
 #include "meta/meta_record.h"
 #include "meta/read/meta_link.h"
 #include "meta/read/meta_timeline.h"
+#include "store/documents/s3_attrs.h"
 #include "store/jobs/jobs.h"
 #include "store/moves/move_page.h"
 #include "store/objects/sse.h"
@@ -126,7 +127,7 @@ static int refresh(const struct move_key *k, const struct move_pair *pair,
     if (rc == 0) {
         differ = move_facts_differ(&v->facts, &here);
     }
-    if (rc == 0 && amends && o.is_moved && move_is_described(v, pair->here) &&
+    if (rc == 0 && amends && o.is_moved &&
         (differ & (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)) != 0) {
         rc = move_amend(k, pair, &o, &v->facts, err);
         differ &= ~(unsigned)MOVE_OTHER_HEADERS;
@@ -142,6 +143,83 @@ static int refresh(const struct move_key *k, const struct move_pair *pair,
     move_facts_free(&here);
     meta_object_free(&o);
     return rc;
+}
+
+/* Returns why the old store's lack of a version does not show that a client has
+ * deleted it, or NULL. A restored catalogue may have forgotten the switch. */
+static const char *why_keep(const struct move_page *p)
+{
+    const struct move_state *s = p->state;
+    struct meta_remote remote = {0};
+    bool same =
+        s->start_url[0] == '\0' ||
+        (meta_remote_get(p->store->meta, s->remote, &remote, NULL) == 0 &&
+         strcmp(remote.url, s->start_url) == 0);
+
+    meta_remote_free(&remote);
+    if (meta_point_now(p->store->meta, 0).era > s->started_ms) {
+        return "the catalogue was restored";
+    }
+    if (!store_may_delete(p->store, NULL)) {
+        return "deletion is paused";
+    }
+    return same ? NULL : "the remote has another address";
+}
+
+/* Sets *@may if nothing is lost by replacing @o. Bytes that were fetched are
+ * given up only while a deletion in the old store would remove them too. The
+ * target of a link would not take the same id a second time. */
+static int may_replace(const struct move_key *k, const struct meta_object *o,
+                       bool *may, struct err *err)
+{
+    const struct move_page *p = k->page;
+    unsigned changed = 0;
+    bool away = false;
+    int rc = move_key_changed(k, o, &changed, err);
+
+    rc = rc == 0 ? move_is_away(p->store, o, &away, err) : rc;
+    *may = rc == 0 && o->is_moved && changed == 0 &&
+           !s3_attrs_has_acl(o->attrs, o->attrs_len) &&
+           (away || p->others != MOVE_NO_OTHERS) && !p->is_linked &&
+           why_keep(p) == NULL;
+    return rc;
+}
+
+/* The old store has another size or ETag than the version here of that id. */
+static int replace(const struct move_key *k, const struct move_pair *pair,
+                   const struct move_version *v, struct move_tally *t,
+                   struct err *err)
+{
+    struct move_pair absent = *pair;
+    struct meta_object o = {0};
+    bool may = false;
+    int rc;
+
+    if (pair->name == META_VERSION_NULL) {
+        return take(k, pair, v, t, err);
+    }
+    rc = move_key_read(k, pair->here, true, &o, err);
+    rc = rc == 0 ? may_replace(k, &o, &may, err) : rc;
+    meta_object_free(&o);
+    if (may) {
+        rc = move_remove(k, pair->here, err);
+    }
+    if (rc == ERR_RETAINED || (rc == 0 && !may)) {
+        t->count[MOVE_DIFFERENT]++;
+        return 0;
+    }
+    absent.here = NULL;
+    return rc == 0 ? take(k, &absent, v, t, err) : rc;
+}
+
+/* Returns true if the listing or a new proof casts doubt on the size or ETag of
+ * a version that is here. */
+static bool is_doubted(const struct move_state *s, const struct move_pair *pair)
+{
+    return pair->standing == MOVE_IS_HERE && !pair->there->is_marker &&
+           (!move_is_alike(pair->there, pair->here) ||
+            (s->proof.done_ms >= s->last.began_ms &&
+             s->proof.tally.count[MOVE_DIFFERENT] > 0));
 }
 
 enum look { LOOK_NOT, LOOK_AT_LISTING, LOOK_BY_REQUEST };
@@ -177,16 +255,21 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
 {
     enum look look = how_to_look(k->page, pair);
     bool here = pair->standing == MOVE_IS_HERE;
-    bool listed = look == LOOK_AT_LISTING;
+    bool doubted = is_doubted(k->page->state, pair);
+    bool listed = look == LOOK_AT_LISTING && !doubted, erased;
     struct move_version v = {0};
     int rc;
 
-    if (pair->standing == MOVE_IS_DELETED ||
-        pair->standing == MOVE_IS_CHANGED) {
-        t->count[pair->here == NULL ? MOVE_DELETED : MOVE_CHANGED]++;
+    if (pair->standing == MOVE_IS_CHANGED) {
+        t->count[MOVE_CHANGED]++;
         return 0;
     }
-    if (look == LOOK_NOT) {
+    if (pair->standing == MOVE_IS_DELETED) {
+        rc = move_ask_erased(k, pair, &erased, err);
+        t->count[MOVE_DELETED] += rc == 0;
+        return rc;
+    }
+    if (look == LOOK_NOT && !doubted) {
         t->count[MOVE_EQUAL] += here;
         return here ? 0 : take(k, pair, NULL, t, err);
     }
@@ -197,7 +280,11 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
                pair->here->modified_ms >= v.modified_ms;
     }
     note_left_out(k, &v.facts, t);
-    if (rc == 0 && here) {
+    if (rc == 0 && here && !listed && !move_is_described(&v, pair->here)) {
+        rc = replace(k, pair, &v, t, err);
+    } else if (rc == 0 && look == LOOK_NOT) {
+        t->count[MOVE_EQUAL]++;
+    } else if (rc == 0 && here) {
         rc = refresh(k, pair, &v, listed, t, err);
     } else if (rc == 0) {
         t->count[MOVE_LISTED] += listed;
@@ -205,27 +292,6 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
     }
     move_facts_free(&v.facts);
     return rc == ERR_NO_KEY ? 0 : rc; /* it was deleted meanwhile */
-}
-
-/* Returns why the old store's lack of a version does not show that a client has
- * deleted it, or NULL. A restored catalogue may have forgotten the switch. */
-static const char *why_keep(const struct move_page *p)
-{
-    const struct move_state *s = p->state;
-    struct meta_remote remote = {0};
-    bool same =
-        s->start_url[0] == '\0' ||
-        (meta_remote_get(p->store->meta, s->remote, &remote, NULL) == 0 &&
-         strcmp(remote.url, s->start_url) == 0);
-
-    meta_remote_free(&remote);
-    if (meta_point_now(p->store->meta, 0).era > s->started_ms) {
-        return "the catalogue was restored";
-    }
-    if (!store_may_delete(p->store, NULL)) {
-        return "deletion is paused";
-    }
-    return same ? NULL : "the remote has another address";
 }
 
 /* A listing that omits a version is not enough to remove it. */

@@ -78,6 +78,11 @@ bool move_page_run(struct move_page *p);
 int move_key_read(const struct move_key *k, const struct meta_list_entry *e,
                   bool with_content, struct meta_object *out, struct err *err);
 
+/* Sets *@set to those of MOVE_OTHER_TAGS and MOVE_OTHER_HOLD that a client has
+ * changed of the key's version @o. */
+int move_key_changed(const struct move_key *k, const struct meta_object *o,
+                     unsigned *set, struct err *err);
+
 /* ---- move_pairs.c ---- */
 
 /* Reads the versions of @name here, and pairs the @count versions at @there,
@@ -86,7 +91,9 @@ int move_key_pair(const struct move_page *p, const char *name,
                   const struct s3_version *there, size_t count,
                   struct move_key *out, struct err *err);
 void move_key_free(struct move_key *k);
-/* Returns true if both have the same size and ETag. */
+/* These return true if both have the same size and ETag. */
+bool move_is_alike(const struct s3_version *there,
+                   const struct meta_list_entry *here);
 bool move_is_described(const struct move_version *there,
                        const struct meta_list_entry *here);
 /* Sets *@erased if an erasure covers the version of @pair, which is not here.
@@ -95,6 +102,15 @@ bool move_is_described(const struct move_version *there,
  * it may then be neither brought nor dropped. */
 int move_is_erased(const struct move_key *k, const struct move_pair *pair,
                    const struct move_version *v, bool *erased, struct err *err);
+/* Like move_is_erased, but asks the old store for the description if it
+ * matters. It does for a version that was erased here, because the old store
+ * may have locked it after it was copied. */
+int move_ask_erased(const struct move_key *k, const struct move_pair *pair,
+                    bool *erased, struct err *err);
+/* Returns ERR_EXISTS if the delete marker of @pair would hide an object that
+ * was written here. Gives the ETag of the key's @current object, or "". */
+int move_judge_marker(const struct move_key *k, const struct move_pair *pair,
+                      char current[META_ETAG_MAX + 1], struct err *err);
 
 /* ---- move_take.c ---- */
 
@@ -106,7 +122,7 @@ int move_locate(const struct move_key *k, const struct s3_version *there,
 
 /* Stores the version of @pair, which @v describes, with the time @time_ms and
  * its bytes away. @v is NULL for a delete marker. Returns ERR_EXISTS if it is
- * here or was deleted. */
+ * here or was deleted, or if move_judge_marker does. */
 int move_take(const struct move_key *k, const struct move_pair *pair,
               const struct move_version *v, uint64_t time_ms, struct err *err);
 /* Gives the version here the tags, hold and retention of @there, as far as the
@@ -120,7 +136,7 @@ int move_update(const struct move_key *k, const struct move_pair *pair,
 int move_amend(const struct move_key *k, const struct move_pair *pair,
                const struct meta_object *o, const struct move_facts *there,
                struct err *err);
-/* Removes the version @e, which the old store has deleted. */
+/* Removes the version @e, which the old store has deleted or replaced. */
 int move_remove(const struct move_key *k, const struct meta_list_entry *e,
                 struct err *err);
 /* Aborts the uploads that an interrupted move_take has left in @bucket. */

@@ -7,12 +7,15 @@
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "meta/meta_move.h"
+#include "meta/read/meta_link.h"
 #include "store/moves/move_page.h"
 #include "store/store.h"
 
 #define PAGE_FIRST 16 /* entries; most keys have fewer versions */
 #define PAGE 1000
 #define OWN_ID_LEN 16 /* of a version that a Godwit has made */
+/* A pass stamps with the bare time, and a client with that time shifted. */
+#define CLIENT_STAMP_MIN ((uint64_t)REPLICA_TIME_MAX)
 
 static int read_here(const struct move_page *p, const char *name,
                      struct meta_list *all, struct err *err)
@@ -59,8 +62,8 @@ static void name_pair(struct move_pair *pair)
     version_id_parse(pair->id, &pair->name, &why);
 }
 
-static bool is_alike(const struct s3_version *there,
-                     const struct meta_list_entry *here)
+bool move_is_alike(const struct s3_version *there,
+                   const struct meta_list_entry *here)
 {
     return there->is_marker == here->is_marker &&
            (there->is_marker || (there->size == here->size_bytes &&
@@ -78,7 +81,7 @@ bool move_is_described(const struct move_version *there,
 static bool is_copy(const struct move_pair *pair,
                     const struct meta_list_entry *e)
 {
-    return e->is_replica && is_alike(pair->there, e) &&
+    return e->is_replica && move_is_alike(pair->there, e) &&
            e->modified_ms >= pair->there->time_ms;
 }
 
@@ -112,7 +115,7 @@ static void pair_by_name(struct move_key *k, struct move_pair *pair, size_t *at)
                          : e->is_replica && replaced ? MOVE_IS_STALE
                                                      : MOVE_IS_CHANGED;
     } else if (e->is_replica ||
-               (is_alike(pair->there, e) &&
+               (move_is_alike(pair->there, e) &&
                 e->modified_ms / 1000 == pair->time_ms / 1000)) {
         pair->standing = MOVE_IS_HERE;
     } else {
@@ -154,6 +157,48 @@ int move_is_erased(const struct move_key *k, const struct move_pair *pair,
     *erased = id != 0 &&
               (f != NULL || pair->there->is_marker || !k->page->source.locked);
     return 0;
+}
+
+int move_ask_erased(const struct move_key *k, const struct move_pair *pair,
+                    bool *erased, struct err *err)
+{
+    const struct move_page *p = k->page;
+    bool deleted = pair->standing == MOVE_IS_DELETED;
+    struct move_version v = {0};
+    int rc;
+
+    *erased = false;
+    if (pair->there->is_marker) {
+        return move_is_erased(k, pair, NULL, erased, err);
+    }
+    if ((deleted && !p->source.locked) ||
+        !move_erasures_may_cover(&p->erasures, k->name, pair->name,
+                                 pair->there->time_ms)) {
+        return 0;
+    }
+    rc = move_source_describe(&p->source, pair->there, false, &v, err);
+    if (rc == 0) {
+        rc = move_is_erased(k, pair, &v, erased, err);
+    }
+    move_facts_free(&v.facts);
+    /* Deleting a version here is the way out if the old store has lost it. */
+    return deleted && (rc == ERR_NO_KEY || rc == ERR_BAD_INPUT) ? 0 : rc;
+}
+
+int move_judge_marker(const struct move_key *k, const struct move_pair *pair,
+                      char current[META_ETAG_MAX + 1], struct err *err)
+{
+    struct meta_object o = {0};
+    int rc = meta_object_get(k->page->store->meta, k->page->bucket, k->name,
+                             false, &o, err);
+
+    strcpy(current, rc == 0 ? o.etag : "");
+    if (rc == 0 && !o.is_marker && !o.is_moved &&
+        o.modified_ms <= pair->time_ms) {
+        rc = ERR_EXISTS;
+    }
+    meta_object_free(&o);
+    return rc == ERR_NO_KEY ? 0 : rc;
 }
 
 static int judge_absent(struct move_key *k, struct move_pair *pair,
@@ -231,4 +276,16 @@ int move_key_read(const struct move_key *k, const struct meta_list_entry *e,
         rc = ERR_NO_VERSION;
     }
     return rc == ERR_NO_VERSION ? ERR_NO_KEY : rc;
+}
+
+int move_key_changed(const struct move_key *k, const struct meta_object *o,
+                     unsigned *set, struct err *err)
+{
+    struct meta_replica r = {0};
+    int rc = meta_replica_of(k->page->store->meta, k->page->bucket, k->name,
+                             o->number, o->modified_ms, &r, err);
+
+    *set = (r.tags_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_TAGS : 0) |
+           (r.hold_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_HOLD : 0);
+    return rc;
 }

@@ -18,8 +18,6 @@
 
 #define THREADS 16
 #define THREADS_BYTES 4 /* each holds buffers of the pool */
-/* A pass stamps with the bare time, and a client with that time shifted. */
-#define CLIENT_STAMP_MIN ((uint64_t)REPLICA_TIME_MAX)
 
 #define OTHER_METADATA (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)
 #define REPAIRS_MAX 2 /* of a version: its bytes, then its metadata */
@@ -49,17 +47,11 @@ static bool is_encrypted(const struct meta_object *o)
 static int judge_facts(const struct move_key *k, const struct meta_object *o,
                        unsigned differ, struct verdict *out, struct err *err)
 {
-    struct meta_replica r = {0};
-    int rc = differ == 0
-                 ? 0
-                 : meta_replica_of(k->page->store->meta, k->page->bucket,
-                                   k->name, o->number, o->modified_ms, &r, err);
+    unsigned changed = 0;
+    int rc = differ == 0 ? 0 : move_key_changed(k, o, &changed, err);
 
     out->kind = differ == 0 ? MOVE_EQUAL : MOVE_CHANGED;
-    differ &=
-        ~(unsigned)(MOVE_STRICTER_LOCK |
-                    (r.tags_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_TAGS : 0) |
-                    (r.hold_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_HOLD : 0));
+    differ &= ~(MOVE_STRICTER_LOCK | changed);
     out->faults = differ;
     if ((differ & OTHER_METADATA) != 0) {
         out->why = move_state_lacks_headers(k->page->state)
@@ -208,26 +200,28 @@ static const char *judge_entry(const struct move_pair *pair,
                : NULL;
 }
 
-/* Sets *@erased if the version is not here because an erasure covers it. */
-static int judge_erased(const struct move_key *k, const struct move_pair *pair,
-                        bool *erased, struct err *err)
+/* Sets *@standing to that of @pair, after all reasons for which a pass leaves
+ * a version out. */
+static int judge_standing(const struct move_key *k,
+                          const struct move_pair *pair,
+                          enum move_standing *standing, struct err *err)
 {
-    struct move_version v = {0};
+    char etag[META_ETAG_MAX + 1];
+    bool erased = false;
     int rc;
 
-    if (k->page->erasures.count == 0 ||
-        (pair->standing != MOVE_IS_ABSENT && pair->standing != MOVE_IS_STALE)) {
+    *standing = pair->standing;
+    if (*standing == MOVE_IS_HERE || *standing == MOVE_IS_CHANGED) {
         return 0;
     }
-    if (pair->there->is_marker) {
-        return move_is_erased(k, pair, NULL, erased, err);
+    rc = move_ask_erased(k, pair, &erased, err);
+    if (rc != 0 || erased || *standing == MOVE_IS_DELETED) {
+        *standing = MOVE_IS_DELETED;
+        return rc;
     }
-    rc = move_source_describe(&k->page->source, pair->there, false, &v, err);
-    if (rc == 0) {
-        rc = move_is_erased(k, pair, &v, erased, err);
-    }
-    move_facts_free(&v.facts);
-    return rc;
+    rc = pair->there->is_marker ? move_judge_marker(k, pair, etag, err) : 0;
+    *standing = rc == ERR_EXISTS ? MOVE_IS_CHANGED : *standing;
+    return rc == ERR_EXISTS ? 0 : rc;
 }
 
 static int visit_key(const struct move_key *k, struct move_tally *t,
@@ -242,15 +236,15 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
     for (size_t i = 0; rc == 0 && i < k->count; i++) {
         const struct move_pair *pair = &k->pairs[i];
         struct verdict v = {.kind = MOVE_EQUAL};
-        bool erased = false;
-        rc = judge_erased(k, pair, &erased, err);
-        if (rc != 0 || erased || pair->standing == MOVE_IS_DELETED) {
+        enum move_standing standing;
+        rc = judge_standing(k, pair, &standing, err);
+        if (rc != 0 || standing == MOVE_IS_DELETED) {
             v.kind = MOVE_DELETED;
-        } else if (pair->standing == MOVE_IS_ABSENT) {
+        } else if (standing == MOVE_IS_ABSENT) {
             move_tally_problem(t, MOVE_MISSING, k->name,
                                "a version is missing");
             continue;
-        } else if (pair->standing == MOVE_IS_CHANGED) {
+        } else if (standing == MOVE_IS_CHANGED) {
             v.kind = MOVE_CHANGED;
         } else {
             v.why = judge_entry(pair, older);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_about.h"
+#include "store/objects/away_remote.h"
 
 /* All versions of a key are held in memory, at about 200 bytes each. */
 #define KEY_VERSIONS_MAX 1000000
@@ -686,10 +687,13 @@ int move_source_lacks(const struct move_source *s, const char *key,
     struct s3_info info;
     int rc = s3_client_head_version(s->client, s->bucket, key, id, &info, err);
 
-    *lacks = rc == ERR_NO_KEY;
+    *lacks = false;
     if (rc == 0) {
         s3_info_free(&info);
+    } else if (rc == ERR_NO_KEY) {
+        rc = away_confirm_absent(s->client, s->bucket, key, id, err);
+        *lacks = rc == 0;
     }
     /* A delete marker that exists is answered with 405. */
-    return rc == ERR_NO_KEY || rc == ERR_BAD_INPUT ? 0 : rc;
+    return rc == ERR_BAD_INPUT ? 0 : rc;
 }

@@ -221,22 +221,44 @@ static int take_object(struct taking *t, const struct s3_version *there,
     return rc;
 }
 
+/* The condition stops the marker if a client writes after the check. */
+static int take_marker(struct taking *t, const struct move_pair *pair,
+                       struct err *err)
+{
+    char etag[META_ETAG_MAX + 1];
+    struct meta_condition unchanged = {NULL, "*"};
+    struct buf command = {0};
+    int rc = move_judge_marker(t->key, pair, etag, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (etag[0] != '\0') {
+        unchanged = (struct meta_condition){etag, NULL};
+    }
+    t->more.replica.how = REPLICA_MARKER;
+    command_object_delete(&command, t->bucket, t->key->name, &unchanged,
+                          store_date_ms(t->store));
+    rc = propose(t->key, &command, &t->more, err);
+    return rc == ERR_PRECONDITION || rc == ERR_NO_KEY
+               ? err_set(err, ERR_BUSY,
+                         "the object was changed or erased while its delete "
+                         "marker was being imported")
+               : rc;
+}
+
 int move_take(const struct move_key *k, const struct move_pair *pair,
               const struct move_version *v, uint64_t time_ms, struct err *err)
 {
     struct taking t = {
         .key = k, .v = v, .store = k->page->store, .bucket = k->page->bucket};
-    struct buf command = {0};
     int rc = name_version(k, pair->id, time_ms, &t.more.replica, err);
 
     t.more.replica.stamp = k->page->erasures.next;
     if (rc == 0 && v != NULL) {
         rc = take_object(&t, pair->there, err);
     } else if (rc == 0) {
-        t.more.replica.how = REPLICA_MARKER;
-        command_object_delete(&command, t.bucket, k->name, NULL,
-                              store_date_ms(t.store));
-        rc = propose(k, &command, &t.more, err);
+        rc = take_marker(&t, pair, err);
     }
     if (rc == ERR_PRECONDITION) {
         return err_set(err, rc,

@@ -161,7 +161,7 @@ class OldStore:
     def of_object(self, key, query, headers):
         found = [v for v in self.versions.get(key, []) if v.id == query.get("versionId", v.id)]
         if not found or found[-1].body is None:
-            return 405 if found else 404, {}, ""
+            return (405, {}, "") if found else (404, {}, "<Error><Code>NoSuchKey</Code></Error>")
         v = found[-1]
         if self.denied & set(query):
             return 403, {}, ""
