@@ -570,6 +570,26 @@ static int check_list(const char *json, struct err *err)
     return rc;
 }
 
+static void print_replicas(const char *json)
+{
+    char *replicas = json_text(json, "replicas");
+
+    if (replicas[0] != '\0' && strcmp(replicas, "none") != 0) {
+        fputs("Erasure of replicas: ", stdout);
+        cli_print_name(replicas);
+        putchar('\n');
+    }
+    for (const char *item = json_item(json, "replicas_may_remain", 0);
+         item != NULL; item = json_next(item)) {
+        char *name = json_text(item, "");
+        fputs("Replicas may remain in: ", stdout);
+        cli_print_name(name);
+        putchar('\n');
+        free(name);
+    }
+    free(replicas);
+}
+
 static void print_receipt(const char *json, const char *key)
 {
     char *requested = json_text(json, "requested");
@@ -594,6 +614,7 @@ static void print_receipt(const char *json, const char *key)
             "of the object still uses them: %zu\n",
             shared);
     }
+    print_replicas(json);
     if (json_is(json, "old_store", "not erased")) {
         printf(
             "The bucket was moved here from another store. The objects were "

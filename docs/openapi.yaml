@@ -1374,6 +1374,7 @@ paths:
             is "not erased" if the bucket was ever moved in from another store, "none" if it never
             was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
             "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
+            docs/LINKS.md explains its members replicas and replicas_may_remain.
           content:
             application/jose: {}
             application/json:

@@ -89,7 +89,9 @@ uint32_t format_of_options(const struct command *c)
     if (c->type == COMMAND_BUCKET_RECORD && c->number == META_CONFIG_POLICY) {
         format = META_FORMAT_ACCOUNTS;
     }
-    if (c->type == COMMAND_BUCKET_RECORD && c->number == META_RECORD_CHECK) {
+    if (c->type == COMMAND_BUCKET_RECORD &&
+        (c->number == META_RECORD_CHECK ||
+         c->number == META_RECORD_DESTINATIONS)) {
         format = META_FORMAT_MEND;
     }
     if (c->replica.name != 0) {

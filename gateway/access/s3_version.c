@@ -11,6 +11,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
 #include "meta/command/command_link.h"
+#include "meta/read/meta_timeline.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
@@ -244,10 +245,12 @@ static void reply_site(struct request *r, const struct meta_bucket *bucket)
 }
 
 /* Gets the value of REPLICA_BACKLOG_HEADER, or NULL if none is to be sent. */
-static int read_backlog(struct request *r, const char **out, struct err *err)
+static int read_backlog(struct request *r, const char **out, bool *restored,
+                        struct err *err)
 {
     const char *age = request_header(r, REPLICA_AGE_HEADER);
-    uint64_t age_ms;
+    uint64_t age_ms, era = meta_point_now(r->store->meta, 0).era;
+    uint64_t now_ms = store_date_ms(r->store);
     bool owes;
     int rc;
 
@@ -259,6 +262,7 @@ static int read_backlog(struct request *r, const char **out, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        REPLICA_AGE_HEADER ": must be a number of milliseconds");
     }
+    *restored = era != 0 && (era >= now_ms || now_ms - era <= age_ms);
     rc = link_erasure_backlog(r->store, r->bucket, age_ms, &owes, err);
     if (rc == 0) {
         *out = owes ? "1" : "0";
@@ -273,6 +277,7 @@ void s3_get_bucket_versioning(struct request *r)
     const struct meta_config *c = &bucket.config[META_CONFIG_VERSIONING];
     struct err err = {{0}};
     const char *backlog = NULL;
+    bool restored = false;
     struct buf *b;
     int rc;
 
@@ -282,7 +287,7 @@ void s3_get_bucket_versioning(struct request *r)
     }
     rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
     if (rc == 0) {
-        rc = read_backlog(r, &backlog, &err);
+        rc = read_backlog(r, &backlog, &restored, &err);
     }
     if (rc != 0) {
         reply_err(r, rc, &err);
@@ -297,6 +302,11 @@ void s3_get_bucket_versioning(struct request *r)
         reply_site(r, &bucket);
         if (backlog != NULL) {
             reply_header_text(r, REPLICA_BACKLOG_HEADER, backlog);
+            reply_header(r, REPLICA_CLOCK_HEADER, "%llu",
+                         (unsigned long long)store_date_ms(r->store));
+        }
+        if (restored) {
+            reply_header_text(r, REPLICA_RESTORED_HEADER, "1");
         }
     }
     meta_bucket_free(&bucket);

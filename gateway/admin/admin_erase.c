@@ -27,7 +27,7 @@
 #include "store/jobs/eraser.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
-#include "store/links/link_erasure.h"
+#include "store/links/link_receipt.h"
 #include "store/moves/move.h"
 #include "store/store.h"
 
@@ -506,7 +506,8 @@ static void put_time(struct buf *b, const char *name, uint64_t ms, bool last)
 }
 
 static void receipt_json(struct buf *b, const struct meta_erase *e,
-                         const struct cleanness *c, const char *replicas,
+                         const struct cleanness *c,
+                         const struct link_receipt *links,
                          const char *old_store, const struct meta_erased *list,
                          size_t count)
 {
@@ -518,7 +519,13 @@ static void receipt_json(struct buf *b, const struct meta_erase *e,
     buf_char(b, ',');
     put_json_bool(b, "in_backups", c->root_entry <= e->entry, false);
     put_json_member(b, "drives", drives[drives_of(e, c)], false);
-    put_json_member(b, "replicas", replicas, false);
+    put_json_member(b, "replicas", links->replicas, false);
+    buf_str(b, "\"replicas_may_remain\":[");
+    for (size_t i = 0; i < links->may_remain.count; i++) {
+        buf_str(b, i > 0 ? "," : "");
+        put_json_text(b, links->may_remain.items[i].name);
+    }
+    buf_str(b, "],");
     put_json_member(b, "old_store", old_store, false);
     buf_str(b, "\"servers\":[");
     for (size_t i = 0; i < c->server_count; i++) {
@@ -563,7 +570,8 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
     struct buf payload = {0};
     struct err err = {{0}};
     uint8_t seed[JWS_KEY];
-    const char *replicas, *old_store;
+    struct link_receipt links;
+    const char *old_store;
     size_t count = 0;
     int rc;
 
@@ -575,7 +583,7 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
                     (unsigned long long)e->id);
         return;
     }
-    rc = link_erasure_replicas(r->store, e, &replicas, &err);
+    rc = link_receipt_of(r->store, e, &links, &err);
     if (rc == 0) {
         rc = move_old_copies(r->store, e, &old_store, &err);
     }
@@ -584,16 +592,15 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
     }
     if (rc != 0) {
         reply_err(r, rc, &err);
-        return;
-    }
-    if (receipt_seed(r, seed)) {
-        receipt_json(&payload, e, c, replicas, old_store, list, count);
+    } else if (receipt_seed(r, seed)) {
+        receipt_json(&payload, e, c, &links, old_store, list, count);
         reply(r, 200);
         reply_header(r, "Content-Type", "application/jose");
         jws_sign(seed, payload.data, payload.len, &r->reply_body);
         buf_char(&r->reply_body, '\n');
         mem_wipe(seed, sizeof seed);
     }
+    link_destinations_free(&links.may_remain);
     buf_free(&payload);
     meta_erased_free(list, count);
 }

@@ -19,6 +19,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
 #include "store/links/link_check.h"
+#include "store/links/link_destinations.h"
 #include "store/links/link_remote.h"
 #include "store/objects/link_status.h"
 #include "store/sites/site_state.h"
@@ -283,6 +284,26 @@ static bool is_backlog_gone(struct linking *l)
     return rc == 0 && owed == 0;
 }
 
+/* Rules count as changed if earlier ones may have sent other keys to the same
+ * bucket, so that all erasures are sent there. */
+static int set_edition(struct linking *l, struct err *err)
+{
+    struct store *store = l->request->store;
+    const struct meta_config *c = &l->bucket.config[META_CONFIG_REPLICATION];
+    char *name = link_destination_name(l->remote.url, l->rules.bucket);
+    struct link_destinations earlier;
+    int rc = link_destinations_get(store, l->request->bucket, &earlier, err);
+
+    if (meta_format(store->meta) >= META_FORMAT_BACKLOG &&
+        (is_same_target(l) || link_destinations_have(&earlier, name))) {
+        command_link_succeed(l->value->data,
+                             is_same_target(l) ? c->value : l->value->data);
+    }
+    link_destinations_free(&earlier);
+    free(name);
+    return rc;
+}
+
 static bool prepare_link(struct linking *l)
 {
     struct request *r = l->request;
@@ -297,20 +318,15 @@ static bool prepare_link(struct linking *l)
         (l->rules.options.both && l->back == 0 && !link_back(l))) {
         return false;
     }
-    rc = meta_share_names(r->store->meta, r->bucket, l->site, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return false;
-    }
     command_link_set_since(l->value->data, is_same_target(l)
                                                ? l->before.since_ms
                                                : store_date_ms(r->store));
-    if (is_same_target(l) &&
-        meta_format(r->store->meta) >= META_FORMAT_BACKLOG) {
-        command_link_succeed(l->value->data,
-                             l->bucket.config[META_CONFIG_REPLICATION].value);
+    rc = meta_share_names(r->store->meta, r->bucket, l->site, &err);
+    rc = rc == 0 ? set_edition(l, &err) : rc;
+    if (rc != 0) {
+        reply_err(r, rc, &err);
     }
-    return true;
+    return rc == 0;
 }
 
 bool s3_link_fits(struct request *r, struct buf *value)

@@ -45,6 +45,10 @@ struct meta_bucket;
  * else "0". */
 #define REPLICA_AGE_HEADER "x-amz-godwit-age"
 #define REPLICA_BACKLOG_HEADER "x-godwit-backlog"
+/* These two come with that answer: the site's time in milliseconds, and "1" if
+ * it has been restored from a backup within that age. */
+#define REPLICA_CLOCK_HEADER "x-godwit-clock"
+#define REPLICA_RESTORED_HEADER "x-godwit-restored"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
 /* These are the two response bodies for a request that replicates a change to

@@ -10,9 +10,9 @@
 #include "meta/command/command_mend.h"
 #include "meta/meta.h"
 #include "meta/meta_record.h"
-#include "meta/read/meta_link.h"
 #include "meta/read/meta_timeline.h"
 #include "store/jobs/jobs.h"
+#include "store/links/link_destinations.h"
 #include "store/store.h"
 
 #define RECORD_FORMAT 1
@@ -170,15 +170,9 @@ int link_check_new_link(struct store *store, const char *bucket,
 {
     const struct link_check_order order = {
         .bucket = bucket, .since_ms = since_ms, .and_back = true};
-    struct meta_link *list = NULL;
-    size_t count = 0;
-    bool before = false;
-    int rc = meta_links(meta_partition(store->meta, 0), &list, &count, err);
+    bool before;
+    int rc = link_was_linked(store, bucket, &before, err);
 
-    for (size_t i = 0; i < count; i++) {
-        before = before || strcmp(list[i].bucket, bucket) == 0;
-    }
-    meta_links_free(list, count);
     return before && meta_format(store->meta) >= META_FORMAT_MEND
                ? link_check_start(store, &order, NULL, err)
                : rc;

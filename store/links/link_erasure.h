@@ -16,6 +16,7 @@
 struct err;
 struct meta_erase;
 struct meta_list_entry;
+struct s3_replication;
 struct store;
 
 /* Sets *@covered to whether an erasure covers the replica @e, which is arriving
@@ -25,14 +26,13 @@ int link_erasure_covers(struct store *store, const char *bucket,
                         const struct meta_list_entry *e, bool *covered,
                         struct err *err);
 
-/* Sets *@out to the field "replicas" of the receipt for @e (docs/LINKS.md). It
- * asks the other sites, which takes a few seconds at most. */
-int link_erasure_replicas(struct store *store, const struct meta_erase *e,
-                          const char **out, struct err *err);
+/* Returns true if the link with @rules replicates the erasure @e. */
+bool link_erasure_is_carried(const struct s3_replication *rules,
+                             const struct meta_erase *e);
 
-/* Answers that question of another site: sets *@owes to whether @bucket has yet
- * to send a version that is at least @age_ms old. Returns ERR_PRECONDITION if
- * the bucket is not linked. */
+/* Answers another site's link_receipt_of: sets *@owes to whether @bucket has
+ * yet to send a version that is at least @age_ms old. Returns ERR_PRECONDITION
+ * if the bucket is not linked. */
 int link_erasure_backlog(struct store *store, const char *bucket,
                          uint64_t age_ms, bool *owes, struct err *err);
 

@@ -40,6 +40,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
+#include "store/links/link_destinations.h"
 #include "store/links/link_result.h"
 #include "store/links/link_ring.h"
 #include "store/links/link_transfer.h"
@@ -77,6 +78,7 @@ struct lane {
     struct s3_replication rules;
     uint64_t digest;      /* of the rules and the remote: read_target */
     uint64_t revision;    /* of the catalogue when that was read */
+    uint32_t format;      /* of the cluster, likewise */
     uint64_t term, begun; /* others may have sent what is older */
     struct link_shared shared;
 
@@ -444,6 +446,7 @@ static int follow_target(struct lane *l, bool linked, bool running,
                          struct err *err)
 {
     uint64_t revision = meta_access_revision(l->sender->store->meta);
+    uint32_t format = meta_format(l->sender->store->meta);
     struct target t;
     int rc;
 
@@ -453,15 +456,20 @@ static int follow_target(struct lane *l, bool linked, bool running,
         }
         return l->client != NULL ? ERR_BUSY : 0;
     }
-    if (l->client != NULL && l->revision == revision) {
+    if (l->client != NULL && l->revision == revision && l->format == format) {
         return 0;
     }
     rc = read_target(l, &t, err);
+    if (rc == 0) {
+        rc = link_destinations_note(l->sender->store, l->bucket, &t.rules,
+                                    t.remote.url, err);
+    }
     if (rc == 0 && (l->client == NULL || t.digest != l->digest)) {
         rc = running ? ERR_BUSY : open_target(l, &t, err);
     }
     if (rc == 0) {
         l->revision = revision;
+        l->format = format;
     }
     target_free(&t);
     return rc;

@@ -11,6 +11,7 @@ class CutLine:
     cut_after: None, or bytes of a request after which the line is cut
     down: connections are refused at once
     plain: the server does not say that it is a Godwit
+    change: None, or a function that each piece of an answer goes through
     open: while this event is cleared, PUT requests wait; waiting counts them
     requests: the first line of each PUT request
     """
@@ -23,6 +24,7 @@ class CutLine:
         self.cuts = 0
         self.down = False
         self.plain = False
+        self.change = None
         self.open = threading.Event()
         self.open.set()
         self.waiting = 0
@@ -83,6 +85,8 @@ class CutLine:
                 if answers and self.plain:
                     data = data.replace(b"x-godwit-site", b"x-hidden-name")
                     data = data.replace(b"Server: Godwit", b"Server: Hidden")
+                if answers and self.change is not None:
+                    data = self.change(data)
                 if data.startswith(b"PUT"):
                     self.requests.append(data.partition(b"\r")[0])
                 if data.startswith(b"PUT") and not self.open.is_set():

@@ -1,13 +1,26 @@
 """Two stores that can be linked in either direction, with a new bucket for each test."""
 import base64
 import contextlib
+import glob
 import itertools
 import json
 import os
+import shutil
 
 from cut_line import CutLine
-from server import Server
+from server import Server, run_godwit
 from util import eventually
+
+
+def restore(server, path):
+    server.stop()
+    result = run_godwit("catalogue", "restore", "--data", server.data, "--from", str(path),
+                        "--force")
+    assert result.returncode == 0, result
+    server.start()
+    server.cli("catalogue", "resume", "--yes")
+    for folder in glob.glob(os.path.join(server.data, "meta.aside-*")):
+        shutil.rmtree(folder)
 
 
 class End:
@@ -83,14 +96,14 @@ class End:
         return [row["Key"] for row in self.rows(kind)]
 
     def erase(self, *what):
-        """Returns a function that gets the field "replicas" of the receipt."""
+        """Returns a function that gets a field of the receipt."""
         self.cli("erase", *what, "--wait")
         number = max(erasure["id"] for erasure in json.loads(
             self.cli("erase", "ls", "--json").stdout)["erasures"])
 
-        def replicas():
+        def replicas(field="replicas"):
             payload = self.cli("receipt", "get", str(number)).stdout.split(b".")[1]
-            return json.loads(base64.urlsafe_b64decode(payload + b"=="))["replicas"]
+            return json.loads(base64.urlsafe_b64decode(payload + b"=="))[field]
         return replicas
 
 

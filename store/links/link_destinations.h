@@ -1,0 +1,54 @@
+/* link_destinations.h: remembers every destination that a bucket has replicated
+ * to.
+ *
+ * Replicas stay where they are when a link is removed, or when it or its remote
+ * is led elsewhere. An erasure's receipt must name those destinations. So the
+ * sender notes each in a record of the bucket (docs/DISK.md) before it sends
+ * anything there.
+ *
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_LINK_DESTINATIONS_H
+#define GODWIT_STORE_LINK_DESTINATIONS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct err;
+struct s3_replication;
+struct store;
+
+struct link_destination {
+    char *name;        /* link_destination_name */
+    uint64_t since_ms; /* of the first link that led there */
+};
+struct link_destinations {
+    struct link_destination *items;
+    size_t count;
+};
+
+/* Returns "URL/BUCKET", which the caller frees. */
+char *link_destination_name(const char *url, const char *bucket);
+
+/* Notes that @bucket replicates by @rules to the store at @url. It does nothing
+ * until all servers are upgraded. */
+int link_destinations_note(struct store *store, const char *bucket,
+                           const struct s3_replication *rules, const char *url,
+                           struct err *err);
+/* Free @out with link_destinations_free, even after a failure. */
+int link_destinations_get(struct store *store, const char *bucket,
+                          struct link_destinations *out, struct err *err);
+bool link_destinations_have(const struct link_destinations *p,
+                            const char *name);
+/* Adds a copy of @name, unless it is there already. */
+void link_destinations_add(struct link_destinations *p, const char *name,
+                           uint64_t since_ms);
+void link_destinations_free(struct link_destinations *p);
+
+/* Sets *@was to whether @bucket has ever had a link, even one that an earlier
+ * release has removed. */
+int link_was_linked(struct store *store, const char *bucket, bool *was,
+                    struct err *err);
+
+#endif

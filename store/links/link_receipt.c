@@ -1,0 +1,344 @@
+#include "store/links/link_receipt.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/text.h"
+#include "client/s3_client.h"
+#include "meta/meta.h"
+#include "meta/read/meta_erase.h"
+#include "meta/read/meta_link.h"
+#include "meta/read/meta_timeline.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/jobs/erase_walk.h"
+#include "store/keys/remote.h"
+#include "store/links/link_erasure.h"
+#include "store/store.h"
+
+#define DATE_STEP_MS 1000 /* of the header Date */
+#define ASK_MS 5000       /* that a receipt waits for one answer of a remote */
+#define LIST_MS 20000     /* for all pages of a listing */
+
+/* Of two verdicts, the later one in this list counts. */
+enum verdict { NONE, CONFIRMED, UNKNOWN, INCOMPLETE, PENDING, VERDICTS };
+
+/* A present destination of the bucket. */
+struct site {
+    char *name;               /* link_destination_name */
+    struct s3_client *client; /* NULL if its secret cannot be read */
+    bool restored;            /* from a backup, since the request */
+    enum verdict verdict;
+};
+
+struct inquiry {
+    struct store *store;
+    const struct meta_erase *e;
+    struct s3_replication rules; /* zeroed if the bucket is not linked */
+    struct site sites[META_QUEUES];
+    size_t count;
+    bool receives;    /* another site replicates to the bucket */
+    uint64_t lead_ms; /* by which another site's clock may be ahead */
+};
+
+static enum verdict worse(enum verdict a, enum verdict b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t ended_ms(const struct meta_erase *e)
+{
+    return e->done_ms > e->created_ms ? e->done_ms : e->created_ms;
+}
+
+/* ---- what a remote says ---- */
+
+/* If the clock of the site that sent @r is certainly ahead, this raises
+ * *@lead_ms to the most that it can be. The request left at @asked_ms. */
+static void note_lead(const struct http_response *r, uint64_t asked_ms,
+                      uint64_t *lead_ms)
+{
+    const char *exact = http_response_header(r, REPLICA_CLOCK_HEADER);
+    const char *date = http_response_header(r, "date");
+    uint64_t there_ms;
+    bool told = exact != NULL
+                    ? text_u64(exact, &there_ms)
+                    : date != NULL && text_parse_http_date(date, &there_ms);
+
+    if (told && there_ms > clock_real_ms()) {
+        uint64_t most_ms =
+            there_ms + (exact != NULL ? 1 : DATE_STEP_MS) - asked_ms;
+        *lead_ms = most_ms > *lead_ms ? most_ms : *lead_ms;
+    }
+}
+
+/* A remote whose link is not known to go both ways has a backlog only if it
+ * says so. */
+static void ask(struct inquiry *q, struct site *s)
+{
+    const char *const pairs[] = {"versioning", "", NULL};
+    uint64_t now_ms = store_date_ms(q->store), asked_ms = clock_real_ms();
+    uint64_t created_ms = q->e->created_ms;
+    bool waits = q->e->selector != META_ERASE_POLICY;
+    bool both = waits && q->rules.options.both;
+    char age[24];
+    const struct http_header header = {REPLICA_AGE_HEADER, age};
+    const struct s3_put p = {
+        .bucket = q->rules.bucket, .headers = &header, .header_count = 1};
+    struct http_response r = {0};
+    struct err err = {{0}};
+    const char *backlog;
+
+    snprintf(
+        age, sizeof age, "%llu",
+        (unsigned long long)(now_ms > created_ms ? now_ms - created_ms : 0));
+    if (s->client == NULL ||
+        s3_client_call(s->client, "GET", &p, pairs, &r, &err) != 0) {
+        s->verdict = both ? PENDING : UNKNOWN;
+        return;
+    }
+    backlog = http_response_header(&r, REPLICA_BACKLOG_HEADER);
+    s->restored = http_response_header(&r, REPLICA_RESTORED_HEADER) != NULL;
+    s->verdict = backlog == NULL ? (both ? UNKNOWN : CONFIRMED)
+                 : waits && strcmp(backlog, "0") != 0 ? PENDING
+                                                      : CONFIRMED;
+    if (waits && (both || backlog != NULL)) {
+        note_lead(&r, asked_ms, &q->lead_ms);
+        q->receives = true;
+    }
+    http_response_free(&r);
+}
+
+/* ---- what a remote lists ---- */
+
+static bool has_keys(const struct meta_erase *e)
+{
+    return e->selector == META_ERASE_KEY || e->selector == META_ERASE_PREFIX;
+}
+
+/* A remote is not told of keys that the link has never covered. */
+static bool may_have_keys(const struct inquiry *q)
+{
+    bool may = s3_replication_removes(&q->rules, q->e->key, true);
+
+    for (size_t i = 0;
+         i < q->rules.count && q->e->selector == META_ERASE_PREFIX; i++) {
+        may = may || text_starts(q->rules.rules[i].prefix, q->e->key);
+    }
+    return may;
+}
+
+static bool is_left(const struct inquiry *q, const struct s3_version *v)
+{
+    const struct meta_list_entry entry = {.name = v->key};
+
+    return !v->is_marker && v->time_ms <= q->e->created_ms &&
+           erase_selects(q->e, &entry) &&
+           s3_replication_removes(&q->rules, v->key, true);
+}
+
+/* Looks for a version that is older than the request. */
+static enum verdict search(const struct inquiry *q, const struct site *s)
+{
+    uint64_t end_ms = clock_mono_ms() + LIST_MS;
+    struct s3_versions page = {.count = 0};
+    enum verdict verdict = NONE;
+
+    while (verdict == NONE) {
+        const struct s3_list_versions l = {.bucket = q->rules.bucket,
+                                           .prefix = q->e->key,
+                                           .after_key = page.next_key,
+                                           .after_version = page.next_version};
+        struct s3_versions next;
+        struct err err = {{0}};
+        if (clock_mono_ms() >= end_ms ||
+            s3_client_list_versions(s->client, &l, &next, &err) != 0) {
+            verdict = UNKNOWN;
+            break;
+        }
+        s3_versions_free(&page);
+        page = next;
+        if (page.next_key == NULL || (q->e->selector == META_ERASE_KEY &&
+                                      strcmp(page.next_key, q->e->key) != 0)) {
+            verdict = CONFIRMED;
+        }
+        for (size_t i = 0; i < page.count; i++) {
+            verdict = is_left(q, &page.items[i]) ? INCOMPLETE : verdict;
+        }
+    }
+    s3_versions_free(&page);
+    return verdict;
+}
+
+/* ---- what has arrived here ---- */
+
+static bool is_found(void *found)
+{
+    return *(bool *)found;
+}
+
+static int see_left(void *found, const struct meta_list_entry *e,
+                    enum meta_erased_how how, struct err *err)
+{
+    (void)how;
+    (void)err;
+    *(bool *)found = *(bool *)found || (e->is_replica && !e->is_marker);
+    return 0;
+}
+
+/* Looks for a replica that is dated before the request, and was not erased on
+ * arrival: it was already on its way, or came without its age. */
+static int find_left(const struct inquiry *q, bool *found, struct err *err)
+{
+    struct meta_erase by_time = *q->e;
+    int rc;
+
+    by_time.created_ms += q->lead_ms;
+    by_time.places = NULL;
+    by_time.version = q->e->selector == META_ERASE_VERSION ? q->e->version : 0;
+    rc = erase_walk(&(struct erase_walk){.store = q->store,
+                                         .erase = &by_time,
+                                         .stopping = is_found,
+                                         .version = see_left,
+                                         .arg = found},
+                    err);
+    return *found ? 0 : rc;
+}
+
+/* ---- the present link ---- */
+
+static int open_site(struct inquiry *q, const char *name, struct err *err)
+{
+    struct meta_remote remote = {.name = NULL};
+    int rc = meta_remote_get(q->store->meta, name, &remote, err);
+
+    if (rc == 0) {
+        struct site *s = &q->sites[q->count++];
+        struct err ignored = {{0}};
+        s->name = link_destination_name(remote.url, q->rules.bucket);
+        s->verdict = UNKNOWN;
+        remote_client(q->store, &remote, ASK_MS, &s->client, &ignored);
+    }
+    meta_remote_free(&remote);
+    return rc;
+}
+
+/* The order matters: a version leaves the other site's backlog only when it is
+ * here, or when this site owes its erasure. A bucket's erasures are confirmed
+ * together. A restore may have lost what was owed. */
+static int judge_sites(struct inquiry *q, struct err *err)
+{
+    const struct meta_erase *e = q->e;
+    uint64_t restored_ms = meta_point_now(q->store->meta, 0).era;
+    bool spans = e->created_ms < restored_ms && e->done_ms >= restored_ms;
+    bool owes = false, left = false;
+    enum verdict all;
+    int rc = 0;
+
+    for (size_t i = 0; i < q->count; i++) {
+        ask(q, &q->sites[i]);
+    }
+    if (q->receives) {
+        rc = find_left(q, &left, err);
+    }
+    if (rc == 0) {
+        rc = meta_owes_erasure(q->store->meta, e->bucket, &owes, err);
+    }
+    all = owes ? PENDING : left ? INCOMPLETE : spans ? UNKNOWN : CONFIRMED;
+    for (size_t i = 0; i < q->count && rc == 0; i++) {
+        struct site *s = &q->sites[i];
+        s->verdict = worse(s->verdict, all);
+        if (s->verdict == CONFIRMED) {
+            s->verdict = !has_keys(e) ? (s->restored ? UNKNOWN : CONFIRMED)
+                         : may_have_keys(q) ? search(q, s)
+                                            : CONFIRMED;
+        }
+    }
+    return rc;
+}
+
+static int judge_link(struct inquiry *q, struct err *err)
+{
+    int rc;
+
+    if (q->rules.count == 0 || q->rules.since_ms > ended_ms(q->e)) {
+        return 0;
+    }
+    rc = open_site(q, q->rules.remote, err);
+    if (rc == 0 && q->rules.options.previous[0] != '\0') {
+        rc = open_site(q, q->rules.options.previous, err);
+    }
+    return rc == 0 && link_erasure_is_carried(&q->rules, q->e)
+               ? judge_sites(q, err)
+               : rc;
+}
+
+/* ---- all destinations ---- */
+
+static bool is_present(const struct inquiry *q, const char *name)
+{
+    for (size_t i = 0; i < q->count; i++) {
+        if (strcmp(q->sites[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An earlier release has not noted where its links led. */
+static int judge_earlier(const struct inquiry *q, struct link_receipt *out,
+                         enum verdict *verdict, struct err *err)
+{
+    struct link_destinations all;
+    bool unnoted = false;
+    int rc = link_destinations_get(q->store, q->e->bucket, &all, err);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct link_destination *d = &all.items[i];
+        if (d->since_ms <= ended_ms(q->e) && !is_present(q, d->name)) {
+            link_destinations_add(&out->may_remain, d->name, d->since_ms);
+        }
+    }
+    if (rc == 0 && all.count == 0 && q->rules.count == 0) {
+        rc = link_was_linked(q->store, q->e->bucket, &unnoted, err);
+    }
+    *verdict = unnoted || out->may_remain.count > 0 ? UNKNOWN : NONE;
+    link_destinations_free(&all);
+    return rc;
+}
+
+int link_receipt_of(struct store *store, const struct meta_erase *e,
+                    struct link_receipt *out, struct err *err)
+{
+    static const char *const words[VERDICTS] = {"none", "confirmed", "unknown",
+                                                "incomplete", "pending"};
+    struct inquiry q = {.store = store, .e = e};
+    struct meta_bucket bucket = {0};
+    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
+    enum verdict verdict = UNKNOWN;
+    int rc = meta_bucket_get(store->meta, e->bucket, &bucket, err);
+
+    out->may_remain = (struct link_destinations){.count = 0};
+    /* A later bucket of that name tells nothing about the erased one. */
+    if (rc == 0 && bucket.created_ms <= e->created_ms) {
+        s3_replication_read(c->value, c->len, &q.rules);
+        rc = judge_link(&q, err);
+        rc = rc == 0 ? judge_earlier(&q, out, &verdict, err) : rc;
+    }
+    for (size_t i = 0; i < q.count; i++) {
+        struct site *s = &q.sites[i];
+        verdict = worse(verdict, s->verdict);
+        if (s->verdict != CONFIRMED) {
+            link_destinations_add(&out->may_remain, s->name, q.rules.since_ms);
+        }
+        s3_client_free(s->client);
+        free(s->name);
+    }
+    out->replicas = words[rc == 0 ? verdict : UNKNOWN];
+    s3_replication_free(&q.rules);
+    meta_bucket_free(&bucket);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
