@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
+#include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_check.h"
 
@@ -311,6 +312,28 @@ static int write_rules(const struct options *o, struct s3_client *client,
     return rc;
 }
 
+static int remove_link(struct s3_client *client, const char *bucket,
+                       struct err *err)
+{
+    const char *const pairs[] = {"replication", NULL, NULL};
+    const struct s3_put p = {.bucket = bucket};
+    struct http_response response = {0};
+    int rc = s3_client_call(client, "DELETE", &p, pairs, &response, err);
+    const char *kept =
+        rc == 0 ? http_response_header(&response, REPLICA_WAY_BACK_HEADER)
+                : NULL;
+
+    if (kept != NULL) {
+        fprintf(stderr,
+                "godwit link: the link is removed here, but its other half "
+                "may still be in place (%s). This store refuses its changes; "
+                "run godwit link rm there too\n",
+                kept);
+    }
+    http_response_free(&response);
+    return rc;
+}
+
 /* Links @bucket to @to, or unlinks it if that is NULL. */
 static int set_link(const struct options *o, const char *bucket, const char *to,
                     struct err *err)
@@ -325,7 +348,7 @@ static int set_link(const struct options *o, const char *bucket, const char *to,
     if (to != NULL) {
         rc = write_rules(o, client, bucket, to, &rules, err);
     } else {
-        rc = s3_client_delete_document(client, bucket, "replication", err);
+        rc = remove_link(client, bucket, err);
     }
     if (rc == 0 && to != NULL) {
         rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
@@ -378,8 +401,8 @@ const struct cli_command cli_link = {
     "if differences are left. The server also runs it once a day, and after a "
     "restore.\n\n"
     "rm ends the replication and discards its backlog. It deletes no object. "
-    "If the link was made with --both, rm ends both directions, but the other "
-    "store keeps its backlog: run rm there too.\n\n"
+    "If the link was made with --both, rm also removes the other store's "
+    "half, or warns that it could not.\n\n"
     "ls shows for each linked bucket how many changes are waiting, the age of "
     "the oldest, how many have failed, and one reason for a failure. The "
     "column EXISTING says \"walking\" while the objects that predate the link "

@@ -233,13 +233,20 @@ static bool fits(struct request *r, const struct config *c, struct buf *value)
 static void set_config(struct request *r, const struct config *c,
                        const struct buf *value, int status)
 {
+    bool is_link = c->kind == META_CONFIG_REPLICATION;
+    struct meta_bucket before = {0};
     struct err err = {{0}};
-    int rc;
+    int rc =
+        is_link ? meta_bucket_get(r->store->meta, r->bucket, &before, &err) : 0;
 
     command_bucket_config(&r->command, r->bucket, c->kind,
                           value->data != NULL ? value->data : (uint8_t *)"",
                           value->len);
-    rc = request_propose_wait(r, NULL, &err);
+    rc = rc == 0 ? request_propose_wait(r, NULL, &err) : rc;
+    if (rc == 0 && is_link) {
+        s3_link_changed(r, &before, value);
+    }
+    meta_bucket_free(&before);
     if (rc == 0 && c->kind == META_CONFIG_LIFECYCLE && value->len > 0) {
         reply_header(r, SMALLEST, SMALLEST_ALL);
     }

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/mem.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "client/http_client.h"
 #include "gateway/access/s3_task.h"
@@ -18,6 +18,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
+#include "store/links/link_back.h"
 #include "store/links/link_check.h"
 #include "store/links/link_destinations.h"
 #include "store/links/link_remote.h"
@@ -28,8 +29,7 @@
 #include "store/tasks/grantees.h"
 
 #define STATUS "x-amz-replication-status"
-#define BACK "back-to-" /* and a site, in the place of a remote's name */
-#define DRAIN_MS 5000   /* that a request waits for the backlog */
+#define DRAIN_MS 5000 /* that a request waits for the backlog */
 #define DRAIN_LOOK_MS 50
 #define GROUP_KEEPS_IT                                                       \
     "this cluster is in a site group, which manages the replication of its " \
@@ -131,7 +131,8 @@ static void redirect(struct linking *l, const char *remote)
 }
 
 /* The other Godwit does not know what it is called here, so its rules name its
- * site. This finds the remote that leads there. */
+ * site. This finds the remote that leads there. If several do, the one counts
+ * that the bucket already uses. */
 static bool find_way_back(struct linking *l)
 {
     struct store *store = l->request->store;
@@ -141,14 +142,15 @@ static bool find_way_back(struct linking *l)
     bool found = false;
 
     meta_remotes(store->meta, &list, &count, NULL);
-    for (size_t i = 0; i < count && !found; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct remote_bucket there;
         struct err err = {{0}};
-        found = may_use(l, &list[i]) &&
-                remote_try_bucket(store, &list[i], l->rules.bucket, &there,
-                                  &err) == 0 &&
-                there.site == l->back;
-        if (found) {
+        if ((!found || strcmp(list[i].name, l->before.remote) == 0) &&
+            may_use(l, &list[i]) &&
+            remote_try_bucket(store, &list[i], l->rules.bucket, &there, &err) ==
+                0 &&
+            there.site == l->back) {
+            found = true;
             redirect(l, list[i].name);
         } else if (strstr(err.text, HTTP_BAD_CERTIFICATE) != NULL) {
             err_set(&untrusted, ERR_UNAVAILABLE,
@@ -168,9 +170,7 @@ static bool find_way_back(struct linking *l)
             "the destination store");
     }
     return l->before.count == 0 || is_same_target(l) ||
-           refuse(l,
-                  "the destination bucket is already linked to a different "
-                  "bucket");
+           refuse(l, LINK_BACK_ELSEWHERE);
 }
 
 /* A remote can lead back to this store, where the author's own rights count. */
@@ -226,26 +226,45 @@ static bool judge_remote(struct linking *l)
     return rc == 0 && judge_loop(l, there.site);
 }
 
+/* A half that is left of a removed link has gone on queueing changes, deletions
+ * included. The new link must not carry them, whichever side has that half. */
+static int drop_lone_half(struct linking *l, const struct link_back *back,
+                          struct err *err)
+{
+    struct request *r = l->request;
+    uint64_t owed = 0, failed;
+    bool exists = true;
+    int rc;
+
+    if (!l->before.options.both) {
+        return link_back_remove(back, err);
+    }
+    rc = is_same_target(l) ? link_back_exists(back, &exists, err) : 0;
+    if (rc == 0 && !exists) {
+        rc = site_bucket_owes(r->store, r->bucket, &owed, &failed, err);
+    }
+    return rc == 0 && owed > 0
+               ? err_set(err, ERR_PRECONDITION,
+                         "the other store has removed this link; run godwit "
+                         "link rm here too, to discard its backlog")
+               : rc;
+}
+
 /* Gives the remote bucket the same rules, with this bucket as destination. */
 static bool link_back(struct linking *l)
 {
     struct request *r = l->request;
-    char *name = mem_printf(BACK "%llu", (unsigned long long)l->site);
-    struct buf document = {0};
+    const struct link_back back = {r->store, &l->remote, l->rules.bucket,
+                                   r->bucket, l->site};
     struct err err = {{0}};
-    int rc;
+    int rc = drop_lone_half(l, &back, &err);
 
-    s3_replication_redirect(l->value, name, r->bucket, &document);
-    rc = remote_put_rules(r->store, &l->remote, l->rules.bucket,
-                          (char *)document.data, &err);
+    rc = rc == 0 ? link_back_put(&back, l->value, &err) : rc;
     if (rc != 0) {
-        reply_error(
-            r, S3_InvalidRequest,
-            "%s refuses to create the link in the reverse direction: %s",
-            l->rules.remote, err.text);
+        reply_error(r, S3_InvalidRequest,
+                    "%s cannot create the link in the reverse direction: %s",
+                    l->rules.remote, err.text);
     }
-    buf_free(&document);
-    free(name);
     return rc == 0;
 }
 
@@ -310,8 +329,8 @@ static bool prepare_link(struct linking *l)
     struct err err = {{0}};
     int rc;
 
-    if (l->rules.options.both && text_starts(l->rules.remote, BACK)) {
-        text_u64(l->rules.remote + strlen(BACK), &l->back);
+    if (l->rules.options.both && text_starts(l->rules.remote, LINK_BACK_TO)) {
+        text_u64(l->rules.remote + strlen(LINK_BACK_TO), &l->back);
     }
     if (!judge_bucket(l) || !is_backlog_gone(l) ||
         (l->back != 0 && !find_way_back(l)) || !judge_remote(l) ||
@@ -365,6 +384,81 @@ bool s3_link_fits(struct request *r, struct buf *value)
     meta_remote_free(&l.remote);
     meta_bucket_free(&l.bucket);
     return good && s3_task_sign_link(r, value, l.loops);
+}
+
+/* ---- unlinking ---- */
+
+static int site_of(struct store *store, const struct s3_replication *rules,
+                   uint64_t *site, struct err *err)
+{
+    struct meta_remote remote = {0};
+    struct remote_bucket there = {.site = 0};
+    int rc = meta_remote_get(store->meta, rules->remote, &remote, err);
+
+    if (rc == 0) {
+        rc = remote_try_bucket(store, &remote, rules->bucket, &there, err);
+    }
+    *site = there.site;
+    meta_remote_free(&remote);
+    return rc;
+}
+
+/* Two remotes can lead to the same store. */
+static int is_still_both(struct store *store, const struct s3_replication *was,
+                         const struct s3_replication *now, bool *is,
+                         struct err *err)
+{
+    uint64_t old_site = 0, new_site = 0;
+    int rc = 0;
+
+    *is = now->options.both && strcmp(was->bucket, now->bucket) == 0;
+    if (*is && strcmp(was->remote, now->remote) != 0) {
+        rc = site_of(store, was, &old_site, err);
+        rc = rc == 0 ? site_of(store, now, &new_site, err) : rc;
+        *is = old_site == new_site;
+    }
+    return rc;
+}
+
+static void report_way_back(struct request *r, const struct s3_replication *was,
+                            struct err *err)
+{
+    for (char *c = err->text; *c != '\0'; c++) {
+        *c = *c >= ' ' && *c <= '~' ? *c : '?';
+    }
+    reply_header(r, REPLICA_WAY_BACK_HEADER, "%s/%s: %.200s", was->remote,
+                 was->bucket, err->text);
+    log_errf(LOG_WARN, "the other half of a two-way link was not removed",
+             "%s/%s: %s", was->remote, was->bucket, err->text);
+}
+
+void s3_link_changed(struct request *r, const struct meta_bucket *before,
+                     const struct buf *value)
+{
+    const struct meta_config *c = &before->config[META_CONFIG_REPLICATION];
+    struct s3_replication was, now;
+    struct meta_remote remote = {0};
+    const struct link_back back = {r->store, &remote, was.bucket, r->bucket,
+                                   replica_site(r->store->cluster_id, before)};
+    struct err err = {{0}};
+    bool stays = true;
+    int rc = 0;
+
+    s3_replication_read(c->value, c->len, &was);
+    s3_replication_read(value->data, value->len, &now);
+    if (was.options.both) {
+        rc = is_still_both(r->store, &was, &now, &stays, &err);
+    }
+    if (rc == 0 && !stays) {
+        rc = meta_remote_get(r->store->meta, was.remote, &remote, &err);
+        rc = rc == 0 ? link_back_remove(&back, &err) : rc;
+    }
+    if (rc != 0) {
+        report_way_back(r, &was, &err);
+    }
+    meta_remote_free(&remote);
+    s3_replication_free(&was);
+    s3_replication_free(&now);
 }
 
 /* ---- in a site group ---- */

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 struct buf;
+struct meta_bucket;
 struct meta_object;
 struct request;
 
@@ -16,6 +17,12 @@ struct request;
  * other store. A bucket that is linked there already stays so since then.
  * Appends the author to @value. False: a reply was made. */
 bool s3_link_fits(struct request *r, struct buf *value);
+
+/* Call it when the bucket that was @before has got the rules @value, which are
+ * empty if its link was removed. If that ends a two-way link, it removes the
+ * other half, or else adds REPLICA_WAY_BACK_HEADER to the reply. */
+void s3_link_changed(struct request *r, const struct meta_bucket *before,
+                     const struct buf *value);
 
 /* These return false, after an error reply, if a site group forbids removing
  * the bucket's link, or deleting the bucket. An empty bucket may be deleted

@@ -49,6 +49,9 @@ struct meta_bucket;
  * it has been restored from a backup within that age. */
 #define REPLICA_CLOCK_HEADER "x-godwit-clock"
 #define REPLICA_RESTORED_HEADER "x-godwit-restored"
+/* In the answer to a request that ends a two-way link: the other half could not
+ * be removed. Its value is "REMOTE/BUCKET: REASON". */
+#define REPLICA_WAY_BACK_HEADER "x-godwit-way-back"
 #define REPLICA_SUBRESOURCE "godwit-replica"
 #define REPLICA_SITE_HEADER "x-godwit-site" /* in GetBucketVersioning */
 /* These are the two response bodies for a request that replicates a change to

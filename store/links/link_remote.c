@@ -11,8 +11,7 @@
 #include "store/documents/replica_name.h"
 #include "store/keys/remote.h"
 
-#define TRY_MS 5000    /* that somebody waits for an answer */
-#define RULES_MS 45000 /* the other store may try several remotes */
+#define TRY_MS 5000 /* that somebody waits for an answer */
 
 const char *remote_kind_name(enum remote_kind kind)
 {
@@ -102,19 +101,5 @@ int remote_try_bucket(struct store *store, const struct meta_remote *r,
                      "Destination bucket must have versioning enabled.");
     }
     s3_client_free(client);
-    return rc;
-}
-
-int remote_put_rules(struct store *store, const struct meta_remote *r,
-                     const char *bucket, const char *document, struct err *err)
-{
-    struct s3_client *client;
-    int rc = remote_client(store, r, RULES_MS, &client, err);
-
-    if (rc == 0) {
-        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
-                                    document, err);
-        s3_client_free(client);
-    }
     return rc;
 }

@@ -44,8 +44,5 @@ int remote_ask_bucket(struct s3_client *client, const char *bucket,
 int remote_try_bucket(struct store *store, const struct meta_remote *r,
                       const char *bucket, struct remote_bucket *out,
                       struct err *err);
-/* Calls PutBucketReplication for the remote @bucket. */
-int remote_put_rules(struct store *store, const struct meta_remote *r,
-                     const char *bucket, const char *document, struct err *err);
 
 #endif

@@ -222,7 +222,9 @@ def test_a_link_both_ways_ends_in_both_directions(make_server, tmp):
     a.server.cli(*both)
     version = b.s3.put_object(Bucket="both", Key="k", Body=b"x")["VersionId"]
     settle(a, b)
+    b.line.down = True
     a.server.cli("link", "rm", "both")
+    b.line.down = False
     b.s3.delete_object(Bucket="both", Key="k", VersionId=version)
     b.s3.put_object(Bucket="both", Key="new", Body=b"x")
     eventually(lambda: b.link()["failed"] == 2, timeout=120)
