@@ -348,6 +348,23 @@ static bool prepare_link(struct linking *l)
     return rc == 0;
 }
 
+/* Godwit's own client knows all elements, so it means what it leaves out. */
+static bool keep_extensions(struct linking *l)
+{
+    const struct meta_config *c = &l->bucket.config[META_CONFIG_REPLICATION];
+    const char *agent = request_header(l->request, "user-agent");
+
+    if (!is_same_target(l) ||
+        (agent != NULL && text_starts(agent, "godwit/"))) {
+        return true;
+    }
+    s3_replication_keep_extensions(l->value, c->value, c->len);
+    s3_replication_free(&l->rules);
+    return (l->value->len <= META_CONFIG_MAX &&
+            s3_replication_read(l->value->data, l->value->len, &l->rules)) ||
+           refuse(l, "the document is too long");
+}
+
 bool s3_link_fits(struct request *r, struct buf *value)
 {
     struct linking l = {.request = r, .value = value};
@@ -368,7 +385,7 @@ bool s3_link_fits(struct request *r, struct buf *value)
     l.site = replica_site(r->store->cluster_id, &l.bucket);
     s3_replication_read(c->value, c->len, &l.before);
     CHECK(s3_replication_read(value->data, value->len, &l.rules));
-    good = prepare_link(&l);
+    good = keep_extensions(&l) && prepare_link(&l);
     /* The other side asks for the check of the way back, once it is linked. */
     if (good && l.back == 0 && !is_same_target(&l)) {
         rc = link_check_new_link(r->store, r->bucket,

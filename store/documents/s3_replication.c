@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -536,6 +537,94 @@ void s3_replication_redirect(const struct buf *value, const char *remote,
     }
     buf_str(out, at);
     free(document);
+}
+
+/* ---- what an SDK has dropped ---- */
+
+static struct s3_node *tree_of(const void *value, size_t len)
+{
+    struct command_bytes remote;
+    size_t begin = command_link_remote(value, len, &remote);
+    const uint8_t *document = (const uint8_t *)value + begin;
+    struct s3_node *root;
+
+    CHECK(s3_tree_read(document, config_document_len(document, len - begin),
+                       ROOT, &root, NULL) == 0);
+    return root;
+}
+
+static bool has_extensions(const struct s3_node *root)
+{
+    bool has = s3_node_child(root, "Godwit") != NULL;
+
+    for (const struct s3_node *n = root->first; n != NULL; n = n->next) {
+        has = has || s3_node_child(n, "DeleteReplication") != NULL;
+    }
+    return has;
+}
+
+static const char *id_of(const struct s3_node *rule)
+{
+    const struct s3_node *id = s3_node_child(rule, "ID");
+
+    return id != NULL ? id->text : "";
+}
+
+/* A rule without an ID is recognized only if it is the only rule. */
+static const struct s3_node *same_rule(const struct s3_node *root,
+                                       const struct s3_node *rule, bool alone)
+{
+    const struct s3_node *n = s3_node_child(root, "Rule");
+
+    if (id_of(rule)[0] == '\0' && (!alone || s3_node_again(n) != NULL)) {
+        return NULL;
+    }
+    while (n != NULL && strcmp(id_of(n), id_of(rule)) != 0) {
+        n = s3_node_again(n);
+    }
+    return n;
+}
+
+/* Appends a copy of @n, unless that is NULL. */
+static void append_copy(struct s3_node *parent, const struct s3_node *n)
+{
+    struct s3_node *copy;
+
+    if (n == NULL) {
+        return;
+    }
+    copy = mem_calloc(1, sizeof *copy);
+    copy->name = mem_strdup(n->name);
+    copy->text = mem_strdup(n->text);
+    for (const struct s3_node *c = n->first; c != NULL; c = c->next) {
+        append_copy(copy, c);
+    }
+    *(parent->last != NULL ? &parent->last->next : &parent->first) = copy;
+    parent->last = copy;
+    parent->children++;
+}
+
+void s3_replication_keep_extensions(struct buf *value, const void *before,
+                                    size_t before_len)
+{
+    struct s3_node *root = tree_of(value->data, value->len);
+    struct s3_node *old = tree_of(before, before_len);
+    bool alone = s3_node_again(s3_node_child(root, "Rule")) == NULL;
+    struct command_bytes remote;
+
+    if (!has_extensions(root) && has_extensions(old)) {
+        for (struct s3_node *n = root->first; n != NULL; n = n->next) {
+            const struct s3_node *was =
+                strcmp(n->name, "Rule") == 0 ? same_rule(old, n, alone) : NULL;
+            append_copy(n, was != NULL ? s3_node_child(was, "DeleteReplication")
+                                       : NULL);
+        }
+        append_copy(root, s3_node_child(old, "Godwit"));
+        value->len = command_link_remote(value->data, value->len, &remote);
+        s3_tree_write(root, value);
+    }
+    s3_tree_free(root);
+    s3_tree_free(old);
 }
 
 /* ---- which ---- */

@@ -127,6 +127,11 @@ void s3_replication_write(const struct s3_link_plan *plan, struct buf *out);
  * destination changed to the bucket @bucket at the remote @remote. */
 void s3_replication_redirect(const struct buf *value, const char *remote,
                              const char *bucket, struct buf *out);
+/* AWS's SDKs drop the elements <Godwit> and <DeleteReplication> from what they
+ * read. If the valid configuration @value has neither, this gives it those of
+ * the valid one @before. Rules are matched by their IDs. */
+void s3_replication_keep_extensions(struct buf *value, const void *before,
+                                    size_t before_len);
 
 /* Parses a range of hours, such as "22-6", into from_hour and to_hour of @out.
  * Returns false if @text is invalid. */
