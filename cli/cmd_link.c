@@ -66,7 +66,7 @@ static char *check_text(const char *link)
     uint64_t now_ms = clock_real_ms();
     uint64_t minutes = (now_ms > ended_ms ? now_ms - ended_ms : 0) / 60000;
 
-    if (json_u64(link, "check.number") == 0) {
+    if (json_u64(link, "check.number") == 0 || json_true(link, "disabled")) {
         return mem_strdup("-");
     }
     if (!json_is(link, "check.state", "idle")) {
@@ -112,7 +112,9 @@ static void show(const char *item)
            (unsigned long long)json_u64(item, "owed"),
            cli_size(json_u64(item, "owed_bytes"), true, size), age,
            (unsigned long long)json_u64(item, "failed"), existing, check,
-           forbidden[0] != '\0'        ? forbidden
+           forbidden[0] != '\0' ? forbidden
+           : json_true(item, "disabled") && trouble[0] == '\0'
+               ? "all rules are disabled"
            : json_true(item, "paused") ? "outside its hours"
                                        : trouble);
     free(check);

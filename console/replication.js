@@ -11,7 +11,7 @@ import { moves } from "./moves.js";
  * @typedef {Record<string, string>} Remote
  * @typedef {{bucket: string, remote: string, target: string, existing: string, trouble: string,
  *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean,
- *   forbidden?: string, check?: Check}} Link
+ *   forbidden?: string, disabled?: boolean, check?: Check}} Link
  * @typedef {{state: string, trouble: string, ended_ms: number, different: number,
  *   withheld: number, pending: number, uncompared: number, hidden: number}} Check
  */
@@ -56,6 +56,7 @@ function state(l) {
   if (l.failed > 0) {
     return [badge("bad", "failing"), h("small", {}, ` ${some(l.failed, "change")}: ${l.trouble}`)];
   }
+  if (l.disabled) return badge("warn", "all rules are disabled");
   if (l.paused) return badge("warn", "outside its hours");
   if (l.existing === "walking") return badge("warn", "copying existing objects");
   return l.owed > 0 ? [badge("warn", "sending"), h("small", {},

@@ -900,6 +900,7 @@ paths:
               schema: {type: object, required: [number], properties: {number: {type: integer}}}
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
         "501": {$ref: "#/components/responses/Error"}
   /-/moves:
     get:
@@ -2110,6 +2111,7 @@ components:
         both: {type: boolean, description: "It goes both ways, and ends on both sides"}
         rate: {type: integer, description: "Bytes a second; 0: no limit"}
         paused: {type: boolean, description: "It is outside its hours"}
+        disabled: {type: boolean, description: "All its rules are disabled"}
         existing: {type: string, enum: ["", walking, done], description: "What was there before the link; empty: it stays"}
         check: {$ref: "#/components/schemas/LinkCheck"}
     LinkCheck:

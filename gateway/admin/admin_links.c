@@ -61,6 +61,7 @@ static void show_link(void *request, const struct link_backlog *l)
     put_json_u64(b, "rate", rules->options.rate, false);
     put_json_bool(b, "paused",
                   !s3_link_is_open(&rules->options, clock_real_ms()), false);
+    put_json_bool(b, "disabled", rules->disabled, false);
     show_check(b, l->check);
     put_json_member(b, "existing",
                     rules->walk == 0 ? ""
@@ -90,7 +91,7 @@ void admin_links(struct request *r)
 
 struct wanted {
     struct link_check_order order;
-    bool linked;
+    bool linked, disabled;
 };
 
 static void note_link(void *wanted, const struct link_backlog *l)
@@ -99,6 +100,7 @@ static void note_link(void *wanted, const struct link_backlog *l)
 
     w->order.since_ms = l->rules->since_ms;
     w->linked = true;
+    w->disabled = l->rules->disabled;
 }
 
 void admin_link_check(struct request *r)
@@ -121,6 +123,10 @@ void admin_link_check(struct request *r)
     if (rc == 0 && !w.linked) {
         reply_error(r, S3_NotFound, "bucket: there is no linked bucket %.64s",
                     w.order.bucket);
+        return;
+    }
+    if (rc == 0 && w.disabled) {
+        reply_error(r, S3_PreconditionFailed, "bucket: " LINK_CHECK_DISABLED);
         return;
     }
     rc = rc == 0 ? link_check_start(r->store, &w.order, &check, &err) : rc;

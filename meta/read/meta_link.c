@@ -1,5 +1,6 @@
 #include "meta/read/meta_link.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -282,6 +283,35 @@ int meta_owed_parked(struct meta *one, uint64_t id, uint64_t parked, size_t max,
         free(*out);
         *out = NULL;
     }
+    return rc;
+}
+
+int meta_owed_failed(struct meta *one, uint64_t id, size_t max,
+                     struct meta_failed **out, size_t *count, struct err *err)
+{
+    struct meta_db *db;
+    struct query q;
+    int rc = meta_read_begin(one, &db, err);
+
+    *out = NULL;
+    *count = 0;
+    if (rc != 0) {
+        return rc;
+    }
+    q = query_open(db, err,
+                   "SELECT key, version, number, what, size, since, fails,"
+                   " trouble FROM owed INDEXED BY owed_failed"
+                   " WHERE bucket = ?1 AND trouble <> '' AND next < 1 << 62");
+    bind_u64(q.row, 1, id);
+    *out = mem_calloc(max, sizeof **out);
+    for (; *count < max && query_next(&q); (*count)++) {
+        struct meta_failed *f = &(*out)[*count];
+        owed_row(q.row, &f->row);
+        snprintf(f->trouble, sizeof f->trouble, "%s",
+                 (const char *)sqlite3_column_text(q.row, 7));
+    }
+    rc = query_close(&q);
+    meta_read_end(one, db);
     return rc;
 }
 

@@ -93,6 +93,16 @@ int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
 int meta_owed_parked(struct meta *one, uint64_t id, uint64_t parked, size_t max,
                      struct meta_owed **out, size_t *count, struct err *err);
 
+struct meta_failed {
+    struct meta_owed row;
+    char trouble[META_OWED_TROUBLE_MAX + 1];
+};
+/* Like meta_owed, but lists the changes that have failed and wait for their
+ * next attempt. The caller frees the keys and the array even after a failure.
+ */
+int meta_owed_failed(struct meta *one, uint64_t id, size_t max,
+                     struct meta_failed **out, size_t *count, struct err *err);
+
 enum meta_owed_state { META_OWED_NOTHING, META_OWED_PENDING, META_OWED_FAILED };
 /* Returns the replication state of the version with the number @version. The
  * state says whether any queue holds a pending or a failed change for that

@@ -443,6 +443,10 @@ bool s3_replication_read(const void *value, size_t len,
     }
     out->ordered = command_link_is_ordered(value, len);
     out->since_ms = command_link_since(value);
+    out->disabled = true;
+    for (size_t i = 0; i < out->count; i++) {
+        out->disabled = out->disabled && !out->rules[i].enabled;
+    }
     out->existing = wants_existing(out);
     out->changed = command_link_edition(value) != 0;
     if (out->existing || out->changed) { /* other rules are another walk */

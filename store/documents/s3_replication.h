@@ -83,6 +83,7 @@ struct s3_replication {
     char bucket[META_BUCKET_MAX + 1];
     bool ordered;      /* command_link_is_ordered */
     uint64_t since_ms; /* when replication was set up for the bucket */
+    bool disabled;     /* all rules are */
     bool existing;     /* an enabled rule asks for existing objects */
     bool changed;      /* these are not the first rules of the link */
     /* In either case the bucket must be scanned, for existing objects or for

@@ -23,6 +23,8 @@ struct store;
 
 /* Well within the time for which a Godwit remembers removals. */
 #define LINK_CHECK_EVERY_MS ((uint64_t)86400000)
+#define LINK_CHECK_DISABLED \
+    "all rules of the link are disabled, so nothing can be compared"
 
 enum link_stage {
     LINK_IDLE,
@@ -46,8 +48,8 @@ enum link_stage {
       "deleted them")                                                         \
     X(PENDING, "pending", "not compared, because they are in the backlog")    \
     X(UNCOMPARED, "uncompared",                                               \
-      "not compared in full, for a reason in the "                            \
-      "server's log")                                                         \
+      "not compared in full, because their rule is disabled or for a "        \
+      "reason in the server's log")                                           \
     X(HIDDEN, "hidden", "hidden by a delete marker that only the remote has") \
     X(ONLY_THERE, "only_there", "only at the remote")
 

@@ -24,6 +24,8 @@
 #include "store/keys/remote.h"
 #include "store/links/link_backlog.h"
 #include "store/links/link_compare.h"
+#include "store/links/link_result.h"
+#include "store/links/link_retry.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 
@@ -32,6 +34,8 @@
 #define WAIT_MAX_MS 5000
 #define AGAIN_MIN_MS 1000 /* after a failure; it doubles */
 #define AGAIN_MAX_MS 60000
+/* A link whose remote takes nothing tries only one change in that time. */
+#define RETRY_WAIT_MS (2 * LINK_OUTAGE_AGAIN_MAX_MS)
 #define STALL_MS 60000
 #define REST_PER_WORK 20 /* without a check, the job takes 5% of a core */
 #define NUMBER_TEXT 24
@@ -43,8 +47,9 @@ struct place {
     uint64_t since_ms, step; /* of the record that the rest belongs to */
     char *after;
     uint64_t next_ms;
-    unsigned fails, waits; /* turns in a row */
-    bool seen;             /* by the round at hand */
+    uint64_t retry_until_ms; /* 0: failed changes were not retried yet */
+    unsigned fails, waits;   /* turns in a row */
+    bool seen;               /* by the round at hand */
 };
 
 struct checker {
@@ -104,7 +109,9 @@ static int open_link(struct turn *t, struct err *err)
     struct link_comparison *c = &t->comparison;
     struct store *store = t->checker->store;
     struct meta_bucket bucket = {0};
-    int rc = task_check_link(store, t->link->bucket, err);
+    int rc = rules->disabled
+                 ? err_set(err, ERR_PRECONDITION, LINK_CHECK_DISABLED)
+                 : task_check_link(store, t->link->bucket, err);
 
     if (rc == 0) {
         rc = meta_bucket_get(store->meta, t->link->bucket, &bucket, err);
@@ -155,6 +162,27 @@ static bool asks_back(const struct turn *t)
 static bool is_open(const struct link_backlog *b)
 {
     return s3_link_is_open(&b->rules->options, clock_real_ms());
+}
+
+/* Has the failed changes tried again before the comparison, and waits a while
+ * for that. Their reasons may be gone. */
+static int retry_failed(struct turn *t, struct err *err)
+{
+    struct checker *k = t->checker;
+    struct place *p = t->place;
+    int rc = 0;
+
+    if (t->link->failed == 0 || t->state.stage != LINK_COMPARING ||
+        p->after != NULL || !is_open(t->link)) {
+        return 0;
+    }
+    if (p->retry_until_ms == 0) {
+        rc = link_retry(k->store->meta, k->job, p->bucket, err);
+        p->retry_until_ms = rc == 0 ? clock_mono_ms() + RETRY_WAIT_MS : 0;
+    }
+    return rc == 0 && clock_mono_ms() < p->retry_until_ms
+               ? link_retry_waits(k->store->meta, p->bucket, &t->waits, err)
+               : rc;
 }
 
 static int compare(struct turn *t, struct err *err)
@@ -343,7 +371,8 @@ static void take_turn(struct checker *k, const struct link_backlog *b,
 
     link_shared_init(&t.shared);
     rc = open_link(&t, &err);
-    if (rc == 0) {
+    rc = rc == 0 ? retry_failed(&t, &err) : rc;
+    if (rc == 0 && !t.waits) {
         rc = t.state.stage == LINK_SENDING   ? await_queue(&t, &err)
              : t.state.stage == LINK_WAITING ? await_other_side(&t, &err)
                                              : compare(&t, &err);
@@ -372,7 +401,7 @@ static struct place *place_of(struct checker *k, const struct link_backlog *b)
         p->after = NULL;
         p->since_ms = b->check->since_ms;
         p->step = b->check->step;
-        p->next_ms = p->fails = p->waits = 0;
+        p->next_ms = p->retry_until_ms = p->fails = p->waits = 0;
     }
     p->seen = true;
     return p;
@@ -403,6 +432,7 @@ static bool is_due(const struct checker *k, const struct link_backlog *b)
 
     return meta_point_now(k->store->meta, 0).era > c->era ||
            (c->stage == LINK_IDLE && is_open(b) && !b->walking &&
+            !b->rules->disabled &&
             clock_real_ms() >= last_ms + LINK_CHECK_EVERY_MS);
 }
 

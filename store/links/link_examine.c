@@ -21,6 +21,7 @@
 struct finding {
     struct meta_traits traits;
     const struct s3_replication_rule *rule; /* NULL: it is not replicated */
+    bool paused;                            /* only a disabled rule covers it */
     enum link_count count;                  /* LINK_COMPARED: it is equal */
     unsigned what;                          /* that must be sent */
     bool expect;                            /* link_ask_to_expect */
@@ -106,6 +107,9 @@ static int find_rule(struct examination *x, size_t i, struct err *err)
         (rule->existing || e->modified_ms >= t->rules->since_ms)) {
         f->rule = rule;
     }
+    f->paused = rc == 0 && rule == NULL &&
+                s3_replication_covers(t->rules, x->key, o.tags, o.tags_len,
+                                      e->is_marker) == S3_COVER_PAUSED;
     meta_object_free(&o);
     return is_gone(rc) ? 0 : rc;
 }
@@ -477,6 +481,7 @@ int link_examine(struct link_comparison *c, struct link_pairs *p,
         if (f->rule != NULL && rc == 0) {
             report(&x, i);
         }
+        c->counts[LINK_UNCOMPARED] += f->paused;
     }
     if (rc == 0) {
         report_rest(&x);

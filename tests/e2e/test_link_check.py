@@ -5,7 +5,6 @@ differ raise alarms.
 Method: two stores, each with the other as a remote. A line that hides the second
 store's name makes a plain S3 store of it, and counts what is written.
 """
-import glob
 import itertools
 import json
 import os
@@ -14,6 +13,7 @@ import shutil
 import pytest
 
 from cut_line import CutLine
+from link_ends import restore
 from mistakes import alarms
 from server import Server, run_godwit
 from site_group import Site, settle
@@ -89,17 +89,6 @@ class Side:
 
     def back_up(self, path):
         self.cli("catalogue", "backup", "--output", str(path))
-
-
-def restore(server, path):
-    server.stop()
-    result = run_godwit("catalogue", "restore", "--data", server.data, "--from", str(path),
-                        "--force")
-    assert result.returncode == 0, result
-    server.start()
-    server.cli("catalogue", "resume", "--yes")
-    for folder in glob.glob(os.path.join(server.data, "meta.aside-*")):
-        shutil.rmtree(folder)
 
 
 @pytest.fixture(scope="module")
@@ -342,6 +331,46 @@ def test_an_unreachable_remote_raises_alarms(sides):
         there.lines["godwit"].down = False
     here.drain()
     eventually(lambda: not {"link-failing", "link-unchecked"} & alarms(here.server))
+
+
+def test_a_check_tries_failed_changes_at_once(sides):
+    """Without that, the retry would come in a second or more, and after the check's end."""
+    here, there = sides
+    here.link("godwit")
+    there.cli("limit", "set", f"s3://{there.bucket}", "--bytes", "1")
+    here.put("key", b"too much")
+    eventually(lambda: here.server.log().count(f"{here.bucket}/key: QuotaExceeded") > 0)
+    for _ in range(2):
+        result = here.cli("link", "check", here.bucket, check=False)
+        assert result.returncode != 0 and b"QuotaExceeded" in result.stderr
+    there.cli("limit", "rm", f"s3://{there.bucket}")
+    assert here.check() == {} and there.rows() == here.rows()
+    assert here.state()["check"]["pending"] == 0
+
+
+def test_a_check_does_not_vouch_for_disabled_rules(sides):
+    here, _ = sides
+
+    def set_rules(*statuses):
+        here.s3.put_bucket_replication(Bucket=here.bucket, ReplicationConfiguration={
+            "Role": "", "Rules": [
+                {"Status": status, "Prefix": prefix,
+                 "Destination": {"Bucket": f"arn:aws:s3:godwit::{here.bucket}"}}
+                for prefix, status in zip("ab", statuses)]})
+        here.drain()
+
+    set_rules("Enabled", "Enabled")
+    here.put("a")
+    here.put("b")
+    here.drain()
+    assert here.check() == {}
+    set_rules("Disabled", "Disabled")
+    result = here.cli("link", "check", here.bucket, check=False)
+    assert result.returncode != 0 and b"all rules of the link are disabled" in result.stderr
+    assert here.state()["disabled"] and b"all rules are disabled" in here.cli("link", "ls").stdout
+    set_rules("Enabled", "Disabled")
+    assert here.check() == {"uncompared": 1}
+    assert b" partial " in here.cli("link", "ls").stdout
 
 
 def test_a_two_way_link_stays_so_when_its_limits_change(sides):
