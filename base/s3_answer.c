@@ -9,6 +9,9 @@
 #define MD5_BYTES 16
 #define TAG_MAX 48
 
+static const char other_checksum[] = "with the checksum of other bytes";
+static const char other_etag[] = "with the ETag of other bytes";
+
 /* ---- documents ---- */
 
 const char *s3_answer_element(const char *from, const char *end,
@@ -122,9 +125,7 @@ static const char *upload_flaw(const struct s3_answer *a,
     uint8_t md5[MD5_BYTES];
 
     if (e->crc64nvme != NULL && crc != NULL && *crc != '\0') {
-        return strcmp(crc, e->crc64nvme) == 0
-                   ? NULL
-                   : "with the checksum of other bytes";
+        return strcmp(crc, e->crc64nvme) == 0 ? NULL : other_checksum;
     }
     if (etag == NULL || *etag == '\0') {
         return "without an ETag";
@@ -132,9 +133,7 @@ static const char *upload_flaw(const struct s3_answer *a,
     etag += *etag == '"';
     if (e->md5 != NULL && !hides_md5(a) &&
         text_unhex(etag, strcspn(etag, "\""), md5, sizeof md5)) {
-        return memcmp(md5, e->md5, sizeof md5) == 0
-                   ? NULL
-                   : "with the ETag of other bytes";
+        return memcmp(md5, e->md5, sizeof md5) == 0 ? NULL : other_etag;
     }
     return has_body ? "with a page that is not an S3 answer" : NULL;
 }
@@ -234,6 +233,7 @@ struct s3_outcome s3_answer_classify(const struct s3_answer *a,
     }
     if (a->status / 100 == 2 && o.code[0] == '\0') {
         o.flaw = find_flaw(a, e, document);
+        o.mismatch = o.flaw == other_checksum || o.flaw == other_etag;
         if (o.flaw == NULL) {
             return o;
         }

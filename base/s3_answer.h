@@ -56,6 +56,7 @@ struct s3_outcome {
     /* Why a 2xx without an error code does not count, such as "without an
      * ETag"; otherwise NULL. */
     const char *flaw;
+    bool mismatch; /* the flaw is the ETag or checksum of other bytes */
 };
 
 struct s3_outcome s3_answer_classify(const struct s3_answer *a,

@@ -197,7 +197,8 @@ static int read_answer(const struct s3_client *c, struct s3_call *k,
         rc = ERR_IO; /* callers take ERR_BAD_INPUT for a final refusal */
     }
     if (o.flaw != NULL) {
-        return err_set(err, rc, "the server answered %d %s", r->status, o.flaw);
+        return err_set(err, o.mismatch ? ERR_MISMATCH : rc,
+                       "the server answered %d %s", r->status, o.flaw);
     }
     if (o.code[0] == '\0') {
         return err_set(err, rc, "the server answered %d (%s)", r->status,
@@ -348,6 +349,69 @@ static int digest_body(const struct s3_client *c, const struct s3_call *k,
         out[i] = (uint8_t)(crc >> (56 - 8 * i));
     }
     text_base64(out, 8, h->crc);
+    return rc;
+}
+
+static int md5_of(const struct s3_body *b, uint8_t out[DIGEST_MAX],
+                  struct err *err)
+{
+    uint8_t *piece = mem_realloc(NULL, PIECE);
+    struct digest md5 = {0};
+    size_t len = 0;
+    int rc = 0;
+
+    digest_init(&md5, DIGEST_MD5);
+    for (uint64_t at = 0; at < b->size && rc == 0; at += len) {
+        rc = read_at(b, at, piece, PIECE, &len, err);
+        if (rc == 0) {
+            digest_update(&md5, piece, len);
+        }
+    }
+    digest_final(&md5, out);
+    free(piece);
+    return rc;
+}
+
+/* Returns true if only the body's MD5 can tell whether @r confirms @k. That is
+ * so if @r would be refused with one MD5 or another. */
+static bool needs_md5(const struct s3_call *k, const struct http_response *r)
+{
+    static const uint8_t guesses[2][DIGEST_MAX] = {{0}, {1}};
+    const struct s3_answer a = {r->status, r->body.data, r->body.len, header_of,
+                                r};
+    const char *etag = http_response_header(r, "etag");
+    struct s3_expected e = k->expected;
+    bool needs = false;
+
+    if (!e.stored || etag == NULL) {
+        return false;
+    }
+    etag += etag[0] == '"';
+    if (k->body->etag != NULL && strlen(k->body->etag) == strcspn(etag, "\"") &&
+        text_starts(etag, k->body->etag)) {
+        return false;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        e.md5 = guesses[i];
+        needs = needs || s3_answer_classify(&a, &e).mismatch;
+    }
+    return needs;
+}
+
+/* An MD5 takes far longer than the checksum, which most stores repeat. So the
+ * body is read again for it, and only when it is needed. */
+static int judge_answer(const struct s3_client *c, struct s3_call *k,
+                        const struct http_response *r, struct err *err)
+{
+    uint8_t md5[DIGEST_MAX];
+    int rc = 0;
+
+    if (needs_md5(k, r)) {
+        rc = md5_of(k->body, md5, err);
+        k->expected.md5 = md5;
+    }
+    rc = rc == 0 ? read_answer(c, k, r, err) : rc;
+    k->expected.md5 = NULL;
     return rc;
 }
 
@@ -513,7 +577,7 @@ int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
         k->status = 0;
         k->verdict = S3_VERDICT_DONE;
         rc = attempt(c, k, &h, &o, r, err);
-        if (rc == 0 && (rc = read_answer(c, k, r, err)) != 0) {
+        if (rc == 0 && (rc = judge_answer(c, k, r, err)) != 0) {
             http_response_free(r);
         }
         if (rc == 0) {

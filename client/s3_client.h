@@ -5,6 +5,10 @@
  * is checked against the stored checksum. Over plain HTTP, the signature covers
  * the SHA-256 of a small body. All other bodies are sent as UNSIGNED-PAYLOAD.
  *
+ * An upload counts only if the answer repeats that checksum, or else has the
+ * body's MD5 as its ETag. Any ETag counts if the answer says that the object is
+ * under SSE-KMS or SSE-C, or if it does not have the form of an MD5.
+ *
  * The client retries a request in three cases: the request never reached the
  * server; the answer asks for a retry, or is a 200 that does not show success
  * (base/s3_answer.h); or the request is idempotent and got no answer. The
@@ -193,6 +197,9 @@ struct s3_body {
      * what that attempt sent. */
     void (*progress)(void *arg, int64_t bytes);
     void *progress_arg;
+    /* An ETag, without quotes, that confirms an upload although it may not be
+     * the body's MD5; or NULL. */
+    const char *etag;
 };
 
 struct s3_put {

@@ -18,7 +18,7 @@
 #include "store/objects/store_get.h"
 #include "store/store.h"
 
-#define HEADERS_MAX 90 /* of HTTP_HEADERS_MAX; the client adds some */
+#define HEADERS_MAX HTTP_HEADERS_MAX /* the remote may take fewer */
 #define LOCK "x-amz-object-lock-"
 #define NAP_US 100000     /* a wait for the rate limit can end this often */
 #define PIECES_A_SECOND 4 /* at least, so that no connection seems idle */
@@ -297,6 +297,7 @@ static int put_whole(const struct link_transfer *t, const struct meta_object *o,
     p->body = s->sealed ? sealed_body_of(s, o->manifest, o->manifest_len,
                                          o->size_bytes)
                         : body_of(s, 0, o->size_bytes);
+    p->body.etag = o->etag;
     rc = s3_client_put_object(t->client, p, &etag, err);
     if (rc == 0 && !s->naming->replica) {
         rc = judge_etag(t, etag, s->hashing ? s->etag : o->etag, err);
