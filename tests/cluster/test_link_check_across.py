@@ -1,0 +1,133 @@
+"""Goal: `godwit link check` comes to its end across a change of leader, and works with a
+peer that runs release 0.2.0. So does the removal of a two-way link.
+"""
+import base64
+import json
+import os
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+
+from cluster import ACCESS, SECRET, Cluster
+from cut_line import CutLine
+from release import V0_2
+from server import Server
+from users import code
+from util import eventually
+
+BUCKET = {"Bucket": "photos"}
+
+
+class Released(Server):
+    def command(self, *more):
+        return [V0_2.program(), *super().command(*more)[1:]]
+
+
+def add_remote(store, url, keys, folder):
+    with open(os.path.join(folder, "secret"), "w") as file:
+        file.write(keys[1])
+    done = store.cli("remote", "add", "dr", "--url", url, "--access-key", keys[0],
+                     "--secret-file", file.name)
+    assert done.returncode == 0, done.stderr
+
+
+def put(s3, key):
+    return {**BUCKET, "Key": key,
+            "VersionId": s3.put_object(**BUCKET, Key=key, Body=b"x")["VersionId"]}
+
+
+def keys_of(s3):
+    return [row["Key"] for row in s3.list_object_versions(**BUCKET).get("Versions", [])]
+
+
+def link_of(store):
+    """Returns None while the cluster has no leader."""
+    done = store.cli("link", "ls", "--json")
+    return json.loads(done.stdout)["links"][0] if done.returncode == 0 else None
+
+
+def drain(store):
+    eventually(lambda: (link := link_of(store)) and link["owed"] == 0 and
+               link["existing"] == "done" and link["check"]["state"] == "idle", timeout=120)
+
+
+def test_a_check_outlasts_its_leader(tmp_path, monkeypatch):
+    """The leader dies while the line holds back the first version that the check has queued.
+    A link allows plain HTTP only on loopback."""
+    monkeypatch.setenv("GODWIT_LOOPBACK", "1")
+    with closing(Server()) as there, Cluster(3) as three:
+        line, leader = CutLine(there.port), three.leader()
+        other = next(member for member in three.members if member is not leader)
+        near, far = there.client(ACCESS, SECRET, endpoint=other.endpoint), there.client()
+        for s3 in near, far:
+            s3.create_bucket(**BUCKET, ObjectLockEnabledForBucket=True)
+        add_remote(other, f"http://127.0.0.1:{line.port}", there.credentials, tmp_path)
+        assert other.cli("link", "add", "photos", "dr").returncode == 0
+        versions = [put(near, key) for key in "abc"]
+        drain(other)
+        for version in versions[:2]:
+            far.delete_object(**version)
+        line.open.clear()
+        with ThreadPoolExecutor() as pool:
+            running = pool.submit(other.cli, "link", "check", "photos", "--json", timeout=300)
+            eventually(lambda: line.waiting > 0, timeout=120)
+            leader.kill9()
+            three.leader()
+            line.open.set()
+            done = running.result()
+        line.close()
+        assert done.returncode == 0, done.stderr
+        assert (json.loads(done.stdout)["different"], keys_of(far)) == (0, ["a", "b", "c"])
+
+
+@pytest.fixture
+def old_peer(tmp_path):
+    if V0_2.why_not() is not None:
+        pytest.skip(V0_2.why_not())
+    with closing(Server()) as here, closing(Released()) as there:
+        for store, other in (here, there), (there, here):
+            store.client().create_bucket(**BUCKET, ObjectLockEnabledForBucket=True)
+            add_remote(store, other.endpoint, other.credentials, tmp_path)
+        yield here, there
+
+
+def check(store, *flags):
+    found = json.loads(store.cli("link", "check", "photos", "--json", *flags, check=False).stdout)
+    return {name: found[name] for name in ("sent", "different", "withheld") if found[name]}
+
+
+def test_a_one_way_link_to_release_0_2_is_mended(old_peer):
+    """That release refuses a replica whose deletion it remembers, until its bucket is gone."""
+    here, there = old_peer
+    near, far = here.client(), there.client()
+    here.cli("link", "add", "photos", "dr")
+    lost, kept = put(near, "lost"), put(near, "kept")
+    drain(here)
+    assert check(here) == {}
+    far.delete_object(**lost)
+    assert (check(here), keys_of(far)) == ({"sent": 1, "different": 1}, ["kept"])
+    far.delete_object(**kept)
+    far.delete_bucket(**BUCKET)
+    far.create_bucket(**BUCKET, ObjectLockEnabledForBucket=True)
+    assert (check(here), keys_of(far)) == ({"sent": 2}, ["kept", "lost"])
+    here.cli("erase", "s3://photos/kept", "--wait")
+    drain(here)
+    receipt = here.cli("receipt", "get", "1").stdout.split(b".")[1]
+    assert json.loads(base64.urlsafe_b64decode(receipt + b"=="))["replicas"] == "confirmed"
+
+
+def test_a_two_way_link_to_release_0_2_is_checked_and_removed(old_peer):
+    here, there = old_peer
+    near, far = here.client(), there.client()
+    here.cli("link", "add", "photos", "dr", "--both")
+    put(near, "ours")
+    deleted = put(far, "theirs")
+    eventually(lambda: keys_of(near) == keys_of(far) == ["ours", "theirs"], timeout=120)
+    drain(here)
+    assert check(here) == {}
+    there.cli("job", "pause", "links")
+    far.delete_object(**deleted)
+    assert (check(here), keys_of(far)) == ({"withheld": 1}, ["ours"])
+    assert here.cli("link", "rm", "photos").stderr == b""
+    assert code(far.get_bucket_replication, **BUCKET) == "ReplicationConfigurationNotFoundError"
