@@ -6,10 +6,12 @@
  * HEAD for the wrong key. Only its listing shows the truth, so a plain store is
  * tried once for each unusual form of key, with an object that is then deleted.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
@@ -22,14 +24,15 @@
 enum form { LEADING, EMPTY, DOT, DOTS, BACKSLASH, FOLDER, FORMS };
 
 static const struct {
-    const char *probe, *words;
+    const char *tail; /* of the probe's key */
+    const char *words;
 } forms[FORMS] = {
-    [LEADING] = {"/" PROBE, "a key that begins with a slash"},
-    [EMPTY] = {PROBE "//e", "a key with two slashes in a row"},
-    [DOT] = {PROBE "/./d", "a key with the segment \".\""},
-    [DOTS] = {PROBE "/up/../u", "a key with the segment \"..\""},
-    [BACKSLASH] = {PROBE "\\b", "a key with a backslash"},
-    [FOLDER] = {PROBE "-f/", "the bytes of a key that ends with a slash"}};
+    [LEADING] = {"", "a key that begins with a slash"},
+    [EMPTY] = {"//e", "a key with two slashes in a row"},
+    [DOT] = {"/./d", "a key with the segment \".\""},
+    [DOTS] = {"/up/../u", "a key with the segment \"..\""},
+    [BACKSLASH] = {"\\b", "a key with a backslash"},
+    [FOLDER] = {"-f/", "the bytes of a key that ends with a slash"}};
 
 /* Returns a bit for each form that the key has. */
 static unsigned forms_of(const char *key, uint64_t size_bytes)
@@ -82,10 +85,16 @@ static int collect(const struct link_transfer *t, const char *prefix,
     return rc;
 }
 
+/* The probe is named after the owed key, so that the senders of other buckets
+ * and partitions do not delete it. */
 static int try_form(const struct link_transfer *t, enum form form, bool *kept,
                     struct err *err)
 {
-    const char *probe = forms[form].probe;
+    uint64_t id = command_replica_key(t->owed->key, strlen(t->owed->key)) ^
+                  t->shared->own_site;
+    char *name = mem_printf(PROBE "-%016llx", (unsigned long long)id);
+    char *probe = mem_printf("%s%s%s", form == LEADING ? "/" : "", name,
+                             forms[form].tail);
     const struct s3_put p = {.bucket = t->rules->bucket,
                              .key = probe,
                              .body = {.data = "?", .size = 1}};
@@ -93,16 +102,18 @@ static int try_form(const struct link_transfer *t, enum form form, bool *kept,
 
     *kept = false;
     if (rc == 0) {
-        rc = collect(t, PROBE, probe, kept, err);
+        rc = collect(t, name, probe, kept, err);
     }
     if (rc == 0 && form == LEADING) {
         rc = collect(t, probe, probe, kept, err);
     }
+    free(name);
+    free(probe);
     return rc == ERR_BAD_INPUT ? 0 : rc;
 }
 
-/* Transfers take turns, or one would delete the probe of another. The sender of
- * another partition still can, so a refusal holds only for a while. */
+/* Transfers take turns, so that each form is tried once. A remote can change,
+ * so a refusal holds only for a while. */
 static int is_kept(const struct link_transfer *t, enum form form, bool *kept,
                    struct err *err)
 {
