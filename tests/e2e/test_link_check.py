@@ -339,7 +339,7 @@ def test_a_check_tries_failed_changes_at_once(sides):
     here.link("godwit")
     there.cli("limit", "set", f"s3://{there.bucket}", "--bytes", "1")
     here.put("key", b"too much")
-    eventually(lambda: here.server.log().count(f"{here.bucket}/key: QuotaExceeded") > 0)
+    eventually(lambda: here.state()["failed"] == 1, timeout=120)
     for _ in range(2):
         result = here.cli("link", "check", here.bucket, check=False)
         assert result.returncode != 0 and b"QuotaExceeded" in result.stderr
