@@ -56,7 +56,8 @@ void admin_remotes(struct request *r)
 
 /* ---- adding ---- */
 
-/* It stands in the place of a region in an ARN. False: a reply was made. */
+/* A name stands in the place of a region in an ARN. Whoever can change the
+ * remote of a site receives all secret keys. False: a reply was made. */
 static bool check_name(struct request *r, const char *name)
 {
     size_t len = name != NULL ? strlen(name) : 0;
@@ -70,7 +71,7 @@ static bool check_name(struct request *r, const char *name)
                     "name: must have 1 to %d letters, digits or hyphens",
                     META_REMOTE_NAME_MAX);
     }
-    return good;
+    return good && (!site_is_remote_name(name) || admin_may_manage_sites(r));
 }
 
 /* A member of the body, of at most @max bytes. NULL: a reply was made. */
@@ -214,15 +215,14 @@ void admin_remote_put(struct request *r)
 static void trust(struct request *r, const struct json_node *root,
                   struct meta_remote remote)
 {
-    bool is_site = text_starts(remote.name, SITE_REMOTE_PREFIX) &&
+    bool is_site = site_is_remote_name(remote.name) &&
                    text_starts(remote.access_key, SITE_KEY_PREFIX);
     enum remote_kind kind = REMOTE_PLAIN;
     struct err err = {{0}};
     struct buf ca = {0};
     int rc;
 
-    if ((is_site && !admin_may_manage_sites(r)) ||
-        !read_ca(r, root, &remote, &ca)) {
+    if (!read_ca(r, root, &remote, &ca)) {
         buf_free(&ca);
         return;
     }

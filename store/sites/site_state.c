@@ -74,13 +74,23 @@ static bool fits(const char *text, size_t min, size_t max)
     return strlen(text) >= min && strlen(text) <= max;
 }
 
+static bool is_id(const char *id)
+{
+    return strlen(id) == SITE_ID_TEXT - 1 &&
+           strspn(id, "0123456789abcdef") == SITE_ID_TEXT - 1;
+}
+
+bool site_is_remote_name(const char *name)
+{
+    return text_starts(name, SITE_REMOTE_PREFIX) &&
+           is_id(name + strlen(SITE_REMOTE_PREFIX));
+}
+
 bool site_read(const struct site_item *item, struct site *out)
 {
     const char *id = item->name + strlen("site\n");
 
-    if (site_kind_of(item->name) != SITE_SITE ||
-        strlen(id) != SITE_ID_TEXT - 1 ||
-        strspn(id, "0123456789abcdef") != SITE_ID_TEXT - 1) {
+    if (site_kind_of(item->name) != SITE_SITE || !is_id(id)) {
         return false;
     }
     memcpy(out->id, id, SITE_ID_TEXT);

@@ -98,6 +98,8 @@ struct site {
 /* Parses an item that describes a site. Returns false if it is not valid; @out
  * then needs no freeing. */
 bool site_read(const struct site_item *item, struct site *out);
+/* Returns true if @name has the form of the name of a site's remote. */
+bool site_is_remote_name(const char *name);
 /* Appends to @out an item that describes a new site. The function generates a
  * random id and a random secret for the site. */
 void site_make(const char *cluster, const char *url, const char *region,

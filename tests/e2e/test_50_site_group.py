@@ -208,6 +208,26 @@ def test_a_new_bucket_is_versioned_at_once_and_replicas_keep_their_master_key(si
     assert a.s3.head_object(**where)["SSEKMSKeyId"].endswith("wages")
 
 
+def test_only_root_changes_the_remote_of_a_site(sites, tmp_path):
+    """The sites send each other all secret keys by these remotes."""
+    a, b, _ = sites
+    passing = {"AWS_ACCESS_KEY_ID": "FORADAY", "AWS_SECRET_ACCESS_KEY": "secret-for-a-day"}
+    a.cli("key", "add", "root", "--access-key", "FORADAY", "--secret-key", "secret-for-a-day",
+          "--expires", "1d")
+    before = json.loads(a.cli("remote", "ls", "--json").stdout)
+    name = before["remotes"][0]["name"]
+    key, secret = b.server.credentials
+    (tmp_path / "secret").write_text(secret)
+    elsewhere = ("--url", b.server.endpoint, "--access-key", key,
+                 "--secret-file", str(tmp_path / "secret"))
+    for command in (("add", name, *elsewhere), ("rm", name), ("trust", name, "--system-ca")):
+        said = a.cli("remote", *command, check=False, env=passing)
+        assert b"permanent access key" in said.stderr, command
+    assert json.loads(a.cli("remote", "ls", "--json").stdout) == before
+    a.cli("remote", "add", "site-b", *elsewhere, env=passing)
+    a.cli("remote", "rm", "site-b", env=passing)
+
+
 def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):
     """R12."""
     a, b, c = sites
