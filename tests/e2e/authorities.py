@@ -21,10 +21,17 @@ class Holder:
         self.key = ec.generate_private_key(ec.SECP256R1())
         self.name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
         self.serial = x509.random_serial_number()
+        is_ca = name != "server"
+        # Python 3.13 refuses a chain without the key's usage and identifiers.
         self.pem = (
             x509.CertificateBuilder(issuer.name, self.name, self.key.public_key(), self.serial,
                                     day(-1), day(1))
-            .add_extension(x509.BasicConstraints(name != "server", None), True)
+            .add_extension(x509.BasicConstraints(is_ca, None), True)
+            .add_extension(x509.KeyUsage(True, False, False, False, False, is_ca, is_ca,
+                                         False, False), True)
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(self.key.public_key()), False)
+            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(
+                issuer.key.public_key()), False)
             .add_extension(x509.SubjectAlternativeName(
                 [x509.DNSName(host) if host
                  else x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]), False)
