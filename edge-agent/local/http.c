@@ -290,6 +290,8 @@ static void refuse(struct connection *c, int status, const char *why)
 
 /* ---- input ---- */
 
+#define GO_ON "HTTP/1.1 100 Continue\r\n\r\n"
+
 /* @more: bytes of the body are here already. */
 static void start_exchange(struct connection *c, bool more)
 {
@@ -302,10 +304,15 @@ static void start_exchange(struct connection *c, bool more)
     c->phase = BODY;
     c->open = true;
     due_in(c, HTTP_STALL_MS);
+    /* Without this, boto3 takes the status of an empty upload for that of the
+     * connection's next one. */
+    if (h->expect_continue && c->body_done) {
+        buf_str(&c->out, GO_ON);
+    }
     c->server->handler.begin(c->server->handler.arg, &c->x);
     if (!c->dead && !c->answered && h->expect_continue && !c->body_done &&
         !more) {
-        buf_str(&c->out, "HTTP/1.1 100 Continue\r\n\r\n");
+        buf_str(&c->out, GO_ON);
     }
 }
 

@@ -215,6 +215,14 @@ static bool is_strange_page(const struct request *r, const char *type)
             strcasestr(type, "xml") != NULL);
 }
 
+/* libmicrohttpd 1.0 sends no "100 Continue" if the body is empty. boto3 would
+ * then take this answer's status for that of the connection's next upload. */
+static bool expects_nothing(const struct request *r)
+{
+    return r->content_length == 0 && request_header(r, "expect") != NULL &&
+           request_header(r, "transfer-encoding") == NULL;
+}
+
 typedef void (*add_header)(void *arg, const char *name, const char *value);
 
 static void add_headers(struct request *r, add_header add, void *arg)
@@ -241,7 +249,8 @@ static void add_headers(struct request *r, add_header add, void *arg)
         add(arg, "x-amz-request-id", r->id);
         add(arg, "Server", "Godwit");
     }
-    if (r->at == REQUEST_ENDING || atomic_load(&r->store->leaving)) {
+    if (r->at == REQUEST_ENDING || atomic_load(&r->store->leaving) ||
+        expects_nothing(r)) {
         add(arg, "Connection", "close");
     }
 }

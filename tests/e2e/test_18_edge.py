@@ -263,6 +263,10 @@ def test_bad_http_is_answered_and_changes_nothing(make_agent):
         assert s.recv(1000).startswith(b"HTTP/1.1 200")
         s.sendall(head % b"%zz")
         assert s.recv(1000).startswith(b"HTTP/1.1 400")
+    # boto3 needs it before the answer to an empty upload, too.
+    with socket.create_connection(("127.0.0.1", a.port), 10) as s:
+        s.sendall(head.replace(b"Length: 3", b"Length: 0") % b"empty")
+        assert s.recv(1000).startswith(b"HTTP/1.1 100 Continue\r\n\r\n")
 
 
 def test_who_sends_no_more_is_still_answered(make_agent):
