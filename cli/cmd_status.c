@@ -117,15 +117,31 @@ static bool print_moves(uint64_t moves, uint64_t eta_s)
     return moves == 0;
 }
 
+/* Returns the width of the servers' column @member. */
+static int column_width(const char *json, const char *member, size_t least)
+{
+    size_t count = json_count(json, "cluster.servers");
+
+    for (size_t i = 0; i < count; i++) {
+        char *text = json_text(json_item(json, "cluster.servers", i), member);
+        size_t len = text != NULL ? strlen(text) : 0;
+        least = len > least ? len : least;
+        free(text);
+    }
+    return (int)least;
+}
+
 /* A line for each server; gives how many are not heard. */
 static size_t print_servers(const char *json)
 {
     size_t count = json_count(json, "cluster.servers");
     uint64_t leader = json_u64(json, "catalogue.leader");
+    int zones = column_width(json, "zone", 10);
+    int addresses = column_width(json, "address", 22);
     size_t bad = 0;
 
-    printf("\n%-7s %-20s %-10s %-9s %-10s %-22s %s\n", "SERVER", "NAME", "ZONE",
-           "STATE", "CATALOGUE", "ADDRESS", "ENDPOINT");
+    printf("\n%-7s %-20s %-*s %-9s %-10s %-*s %s\n", "SERVER", "NAME", zones,
+           "ZONE", "STATE", "CATALOGUE", addresses, "ADDRESS", "ENDPOINT");
     for (size_t i = 0; i < count; i++) {
         const char *s = json_item(json, "cluster.servers", i);
         char *name = json_text(s, "name"), *zone = json_text(s, "zone");
@@ -137,9 +153,9 @@ static size_t print_servers(const char *json)
         const char *now = heard                     ? state
                           : json_true(s, "awaited") ? "awaited"
                                                     : "SILENT";
-        printf("%-7llu %-20s %-10s %-9s %-10s %-22s %s\n",
-               (unsigned long long)id, name, zone, now,
-               id == leader ? "leads" : role, address, endpoint);
+        printf("%-7llu %-20s %-*s %-9s %-10s %-*s %s\n", (unsigned long long)id,
+               name, zones, zone, now, id == leader ? "leads" : role, addresses,
+               address, endpoint);
         bad += !heard;
         free(name);
         free(zone);

@@ -378,6 +378,27 @@ static void on_layout(void *arg)
     cluster_wake(arg);
 }
 
+/* Nobody can connect to a wildcard address, so such an endpoint gets the host
+ * at which the other servers reach this one. */
+static char *reachable_endpoint(const struct cluster *c, const char *endpoint)
+{
+    const char *slashes = strstr(endpoint, "://");
+    char *named;
+
+    if (slashes == NULL || strchr(slashes + 3, ':') == NULL ||
+        !is_wildcard(slashes + 3)) {
+        return mem_strdup(endpoint);
+    }
+    named = mem_printf("%.*s://%.*s%s", (int)(slashes - endpoint), endpoint,
+                       (int)(strrchr(c->address, ':') - c->address), c->address,
+                       strrchr(endpoint, ':'));
+    if (strlen(named) > META_ADDRESS_MAX) {
+        free(named);
+        return mem_strdup(endpoint);
+    }
+    return named;
+}
+
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
                    const char *endpoint)
 {
@@ -386,7 +407,7 @@ void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
     c->meta = m;
     c->workers = workers;
     free(c->endpoint);
-    c->endpoint = mem_strdup(endpoint);
+    c->endpoint = reachable_endpoint(c, endpoint);
     cluster_serve_joins(c);
     cluster_serve_pings(c);
     net_start(c->net);

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "crypto/sigv4.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
@@ -31,6 +32,19 @@ bool gateway_is_https(const struct gateway *g)
     return g->tls != NULL || g->store->options->tls_cert != NULL;
 }
 
+/* The URL at which this machine reaches a port that listens at @address. */
+static char *local_url(const char *scheme, const char *address)
+{
+    const char *port = strrchr(address, ':');
+
+    if (text_starts(address, "0.0.0.0:")) {
+        return mem_printf("%s://127.0.0.1%s", scheme, port);
+    }
+    return text_starts(address, "[::]:")
+               ? mem_printf("%s://[::1]%s", scheme, port)
+               : mem_printf("%s://%s", scheme, address);
+}
+
 static int start_http(struct gateway *g, struct err *err)
 {
     const char *scheme;
@@ -54,8 +68,7 @@ static int start_http(struct gateway *g, struct err *err)
     }
     scheme = gateway_is_https(g) ? "https" : "http";
     g->endpoint = mem_printf("%s://%s", scheme, http_address(g->http, false));
-    g->admin_endpoint =
-        mem_printf("%s://%s", scheme, http_address(g->http, true));
+    g->admin_endpoint = local_url(scheme, http_address(g->http, true));
     return 0;
 }
 

@@ -1,0 +1,20 @@
+"""Goal: `status` shows addresses that one can connect to, also where a server listens
+on all its addresses, as in a container."""
+from cluster import Cluster
+from server import environment
+from util import eventually
+
+
+def test_status_shows_no_wildcard_address():
+    with Cluster(1, start=False) as c:
+        [member] = c.members
+        member.more = ["--listen", f"0.0.0.0:{member.port}"]
+        member.start()
+        eventually(lambda: member.status()["cluster"]["servers"][0]["endpoint"] == member.endpoint)
+        assert "0.0.0.0" not in member.cli("status").stdout
+        inside = member.host.spawn([member.command()[0], "status", "--data", member.data],
+                                   f"{member.folder}/status", environment())
+        inside.popen.wait(120)
+        member.host.processes.remove(inside)
+        with open(f"{member.folder}/status", encoding="utf-8") as file:
+            assert file.read().startswith(f"http://127.0.0.1:{member.port}  godwit ")
