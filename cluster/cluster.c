@@ -135,6 +135,7 @@ static void cluster_free(struct cluster *c)
     pthread_mutex_destroy(&c->following);
     pthread_mutex_destroy(&c->mutex);
     free(c->master_key_path);
+    free(c->join_secret_path);
     free(c->address);
     free(c->name);
     free(c->zone);
@@ -254,12 +255,8 @@ static bool can_be_called(const char *address)
            !is_wildcard(address);
 }
 
-int cluster_open(const struct cluster_options *o, struct cluster **out,
-                 struct err *err)
+static int check_options(const struct cluster_options *o, struct err *err)
 {
-    struct cluster *c;
-    int rc;
-
     if (strrchr(o->listen, ':') == NULL) {
         return err_set(err, ERR_BAD_INPUT, "cluster: %s is not ADDR:PORT",
                        o->listen);
@@ -294,6 +291,18 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
         return err_set(err, ERR_BAD_INPUT, "cluster: more than %d drives",
                        CLUSTER_DRIVES_MAX);
     }
+    return 0;
+}
+
+int cluster_open(const struct cluster_options *o, struct cluster **out,
+                 struct err *err)
+{
+    struct cluster *c;
+    int rc = check_options(o, err);
+
+    if (rc != 0) {
+        return rc;
+    }
     c = mem_alloc(sizeof *c);
     c->surveyor = cluster_surveyor_new();
     CHECK(pthread_mutex_init(&c->following, NULL) == 0);
@@ -306,6 +315,8 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
     c->roles = o->roles;
     c->master_key_path =
         o->master_key_path != NULL ? mem_strdup(o->master_key_path) : NULL;
+    c->join_secret_path =
+        o->join_secret_path != NULL ? mem_strdup(o->join_secret_path) : NULL;
     c->policy = o->policy;
     c->repair_after_ms = o->repair_after_ms;
     c->give_credentials = o->give_credentials;

@@ -73,7 +73,9 @@ struct cluster_options {
     /* The address of a cluster member through which to join, or NULL. */
     const char *join;
     const char *token; /* for the first join */
-    const char *name;  /* server name; NULL: the host name */
+    /* The file with the secret that admits servers (gather.h), or NULL. */
+    const char *join_secret_path;
+    const char *name; /* server name; NULL: the host name */
     const char *zone;
     uint32_t roles;
     size_t drive_count;

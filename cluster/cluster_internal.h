@@ -75,7 +75,8 @@ struct cluster {
     struct workers *workers;
     void (*give_credentials)(void *arg, struct cluster_keys out[CLUSTER_KEYS]);
     void *credentials_arg;
-    char *master_key_path; /* NULL: what comes is not kept */
+    char *master_key_path;  /* NULL: what comes is not kept */
+    char *join_secret_path; /* NULL: only tokens admit a server */
     struct cluster_root_keys root_keys;
     struct surveyor *surveyor;
 
@@ -155,6 +156,18 @@ void cluster_name_drives(struct cluster *c, const struct meta_registry *r);
 /* Empty folders in the places of drives learn which drives they are to be: the
  * same, or a new one where it was removed. The keeper; @r is the own copy. */
 void cluster_place_drives(struct cluster *c, const struct meta_registry *r);
+
+/* ---- gather.c ---- */
+
+/* A member's answer to JOIN_ASK. */
+int gather_answer(struct cluster *c, struct net_request *r, struct buf *out,
+                  struct err *err);
+/* Returns true if @t was derived from this server's join secret. */
+bool gather_is_token(const struct cluster *c, const struct pki_token *t);
+/* Removes the member whose name and address the new server of @q has, if there
+ * is one. Returns ERR_UNAVAILABLE while that is not safe. */
+int gather_make_room(struct cluster *c, const struct join_question *q,
+                     struct err *err);
 
 /* ---- join.c ---- */
 

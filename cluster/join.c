@@ -19,6 +19,7 @@
 #include "meta/meta.h"
 
 #define JOIN_TIMEOUT_MS 15000
+#define VOUCH_MS 300000 /* for the two commands of one join */
 #define SERVERS_FILE_MAX ((size_t)4 << 20)
 #define GIVEN_MAX 2048         /* servers in an answer, within NET_HEAD_MAX */
 #define FORMAT_PREVIOUS_KEYS 3 /* meta/format.h: who has it reads them */
@@ -278,14 +279,43 @@ static int check_token(const struct ca_cert *ca, const struct pki_token *t,
                          "the token belongs to another cluster");
 }
 
-static int read_token(const struct ca_cert *ca, const char *text,
+/* The catalogue admits servers only by tokens. So a server that has proved the
+ * join secret gets a token, which never leaves this process. */
+static int vouch(struct cluster *c, const struct join_question *q,
+                 struct pki_token *out, struct err *err)
+{
+    char *text = NULL;
+    int rc = gather_make_room(c, q, err);
+
+    if (rc == 0) {
+        rc = cluster_token_create(c, clock_real_ms() + VOUCH_MS, 1,
+                                  "join secret", NULL, &text, err);
+    }
+    if (rc == 0) {
+        rc = pki_token_parse(text, out, err);
+        mem_wipe(text, strlen(text));
+    }
+    free(text);
+    return rc;
+}
+
+static int read_token(struct cluster *c, const struct ca_cert *ca,
+                      const struct join_question *q,
                       uint8_t hash[META_TOKEN_HASH], struct err *err)
 {
     struct pki_token t;
-    int rc = pki_token_parse(text, &t, err);
+    int rc = pki_token_parse(q->token, &t, err);
 
     if (rc == 0) {
         rc = check_token(ca, &t, err);
+    }
+    if (rc == 0 && c->identity.ca_key.len == 0) {
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "this server lacks the private key of the cluster's CA; "
+                     "join through a server that has the role \"meta\"");
+    }
+    if (rc == 0 && gather_is_token(c, &t)) {
+        rc = vouch(c, q, &t, err);
     }
     if (rc == 0) {
         digest_of(DIGEST_SHA256, t.secret, sizeof t.secret, hash);
@@ -392,12 +422,7 @@ static int let_in(struct cluster *c, const struct net_request *r,
     if (rc != 0) {
         return rc;
     }
-    rc = read_token(ca, q.token, hash, err);
-    if (rc == 0 && c->identity.ca_key.len == 0) {
-        rc = err_set(err, ERR_UNAVAILABLE,
-                     "this server lacks the private key of the cluster's CA; "
-                     "join through a server that has the role \"meta\"");
-    }
+    rc = read_token(c, ca, &q, hash, err);
     if (rc == 0) {
         rc = propose(c, &q, hash, &a.server, err);
     }
@@ -455,6 +480,10 @@ static void on_join(void *arg, struct net_request *r)
 
     if (r->type == JOIN_RENEW) {
         cluster_answer_ended(c, r);
+        return;
+    }
+    if (r->type == JOIN_ASK) {
+        cluster_answer(c, r, gather_answer);
         return;
     }
     if (r->type != JOIN_TYPE) {

@@ -37,6 +37,7 @@ struct err;
 
 #define JOIN_TYPE 1
 #define JOIN_RENEW 2
+#define JOIN_ASK 3 /* gather.h */
 #define JOIN_NAME_MAX 63
 #define JOIN_ADDRESS_MAX 255
 #define JOIN_TOKEN_MAX 128

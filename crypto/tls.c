@@ -26,7 +26,7 @@
 struct tls_context {
     SSL_CTX *ctx;
     uint8_t cluster[PKI_CLUSTER_ID];
-    bool stranger;
+    bool stranger, unverified;
     uint8_t pin[PKI_FINGERPRINT];
 };
 
@@ -34,7 +34,7 @@ struct tls_stream {
     uint32_t magic;
     SSL *ssl;
     struct tls_wire wire;
-    bool server, stranger;
+    bool server, stranger, unverified;
     uint8_t cluster[PKI_CLUSTER_ID];
     uint8_t pin[PKI_FINGERPRINT];
     bool ready, failed;
@@ -195,6 +195,16 @@ int tls_context_stranger(const uint8_t ca[PKI_FINGERPRINT],
     return 0;
 }
 
+struct tls_context *tls_context_unverified(void)
+{
+    struct tls_context *c = mem_alloc(sizeof *c);
+
+    c->ctx = new_ctx();
+    c->stranger = true;
+    c->unverified = true;
+    return c;
+}
+
 void tls_context_free(struct tls_context *c)
 {
     if (c != NULL) {
@@ -236,6 +246,9 @@ static int on_verify(X509_STORE_CTX *ctx, void *arg)
     struct tls_stream *s = SSL_get_app_data(ssl);
 
     (void)arg;
+    if (s->unverified) {
+        return 1;
+    }
     X509_STORE_CTX_set_verify_cb(ctx, x509_dates);
     return s->stranger ? verify_pinned(ctx, s) : X509_verify_cert(ctx);
 }
@@ -283,6 +296,7 @@ struct tls_stream *tls_stream_new(struct tls_context *c, bool server)
     s->magic = STREAM_MAGIC;
     s->server = server;
     s->stranger = c->stranger;
+    s->unverified = c->unverified && !server;
     memcpy(s->cluster, c->cluster, sizeof s->cluster);
     memcpy(s->pin, c->pin, sizeof s->pin);
     s->ssl = SSL_new(c->ctx);

@@ -46,6 +46,9 @@ int tls_context_new(const struct buf *ca, const struct buf *cert,
  * its own certificate. */
 int tls_context_stranger(const uint8_t ca[PKI_FINGERPRINT],
                          struct tls_context **out, struct err *err);
+/* Creates a client context that accepts any cluster's server. Send no secret
+ * through it, and believe only answers that prove themselves. */
+struct tls_context *tls_context_unverified(void);
 /* Creates a client context that trusts the CA @ca but presents no certificate.
  * A server whose certificate is no longer valid uses such a context to ask the
  * cluster for a new certificate. */

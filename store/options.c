@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "meta/command/command_cluster.h"
 #include "policy/condition.h"
 #include "store/keys/root_source.h"
 
@@ -65,6 +66,13 @@ const struct config_row server_table[] = {
     ROW("token-file", STRING, token_file, NULL, 0, 0, "FILE",
         "File with the join token; safer than --token, which other local users "
         "can see."),
+    ROW("peer", LIST, peer, NULL, 0, 0, "ADDR:PORT",
+        "Instead of --join: the address of each server of the cluster, in the "
+        "same order on all. The first creates the cluster once all others "
+        "have answered that they are new."),
+    ROW("join-secret-file", STRING, join_secret_file, NULL, 0, 0, "FILE",
+        "For --peer: file with at least 32 random characters, the same on all "
+        "servers. Whoever has them can join the cluster."),
     ROW("zone", STRING, zone, "default", 0, 0, "NAME",
         "The server's failure domain, such as a rack. Shards are spread over "
         "zones."),
@@ -201,12 +209,41 @@ static int check_port(const char *field, const char *address, struct err *err)
                    "%s: %s: the port must be from 1 to 65535", field, address);
 }
 
+static int check_peers(const struct server_options *o, struct err *err)
+{
+    if ((o->peer.count > 0) != (o->join_secret_file != NULL)) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "peer and join-secret-file: these options must be used together");
+    }
+    if (o->peer.count > 0 && o->cluster == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "peer: requires --cluster");
+    }
+    if (o->peer.count > 0 &&
+        (o->join != NULL || o->token != NULL || o->token_file != NULL)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "peer: use either --peer or --join with a token");
+    }
+    for (size_t i = 0; i < o->peer.count; i++) {
+        const char *peer = o->peer.items[i];
+        if (strchr(peer, ':') == NULL || strchr(peer, ',') != NULL ||
+            strlen(peer) > META_ADDRESS_MAX) {
+            return err_set(err, ERR_BAD_INPUT, "peer: %s is not one ADDR:PORT",
+                           peer);
+        }
+        if (check_port("peer", peer, err) != 0) {
+            return ERR_BAD_INPUT;
+        }
+    }
+    return 0;
+}
+
 static int check_addresses(const struct server_options *o, struct err *err)
 {
     if (check_port("listen", o->listen, err) != 0 ||
         check_port("admin-listen", o->admin_listen, err) != 0 ||
         check_port("cluster", o->cluster, err) != 0 ||
-        check_port("join", o->join, err) != 0) {
+        check_port("join", o->join, err) != 0 || check_peers(o, err) != 0) {
         return ERR_BAD_INPUT;
     }
     if (o->cluster == NULL && o->advertise != NULL) {

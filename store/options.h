@@ -60,6 +60,8 @@ struct server_options {
     char *join;
     char *token;
     char *token_file;
+    struct config_list peer;
+    char *join_secret_file;
     char *zone;
     char *name;
     char *roles;

@@ -18,6 +18,7 @@
 #include "base/workers.h"
 #include "client/credentials.h"
 #include "cluster/cluster.h"
+#include "cluster/gather.h"
 #include "erasure/map_label.h"
 #include "meta/command/partition.h"
 #include "meta/format.h"
@@ -463,14 +464,18 @@ static int read_token(const struct server_options *o, struct buf *out,
     return rc == 0 || !store_is_member(o) ? rc : 0;
 }
 
-static int open_cluster(struct store *store, struct err *err)
+static int enter_cluster(void *arg, const char *join, const char *token,
+                         struct err *err)
 {
+    struct store *store = arg;
     const struct server_options *o = store->options;
     struct drive_paths p = drive_paths(store);
     struct cluster_options co = {.data = o->data,
                                  .listen = o->cluster,
                                  .advertise = o->advertise,
-                                 .join = o->join,
+                                 .join = join,
+                                 .token = token,
+                                 .join_secret_path = o->join_secret_file,
                                  .name = o->name,
                                  .zone = o->zone,
                                  .roles = store->roles,
@@ -482,14 +487,13 @@ static int open_cluster(struct store *store, struct err *err)
                                  .arg = store};
     char *master_key = root_source_own(store);
     bool own = store_read_cluster(store, NULL) == 0;
-    struct buf token = {0};
     int rc = 0;
 
     if (p.count > CLUSTER_DRIVES_MAX) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "drive: a server may have at most %d drives",
                      CLUSTER_DRIVES_MAX);
-    } else if (own && o->join != NULL && !store_is_member(o)) {
+    } else if (own && join != NULL && !store_is_member(o)) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "join: %s already holds a standalone store; join with an "
                      "empty folder",
@@ -497,21 +501,16 @@ static int open_cluster(struct store *store, struct err *err)
     } else {
         weigh_drives(&p, co.weights);
         store->partitions = own ? store->partitions : (unsigned)o->partitions;
-        rc = own || o->join != NULL || store_is_member(o)
+        rc = own || join != NULL || store_is_member(o)
                  ? 0
                  : load_cluster(store, err);
     }
     if (rc == 0) {
-        rc = read_token(o, &token, err);
-    }
-    if (rc == 0) {
-        co.token = (const char *)token.data;
         memcpy(co.cluster_id, store->cluster_id, sizeof co.cluster_id);
         co.partitions = store->partitions;
         co.master_key_path = master_key;
         rc = cluster_open(&co, &store->cluster, err);
     }
-    buf_wipe(&token);
     if (rc == 0 && cluster_founds(store->cluster)) { /* nobody has a copy */
         rc = drive_set_check_catalogue(store, err);
     }
@@ -532,6 +531,32 @@ static int open_cluster(struct store *store, struct err *err)
     }
     free(master_key);
     drive_paths_free(&p);
+    return rc;
+}
+
+static int open_cluster(struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    struct buf token = {0};
+    int rc;
+
+    if (o->peer.count > 0 && !store_is_member(o)) {
+        struct gather_options go = {
+            .secret_path = o->join_secret_file,
+            .peers = o->peer.items,
+            .peer_count = o->peer.count,
+            .listen = o->cluster,
+            .address = o->advertise != NULL ? o->advertise : o->cluster,
+            .has_store = store_read_cluster(store, NULL) != ERR_NOT_FOUND,
+            .enter = enter_cluster,
+            .arg = store};
+        return gather(&go, err);
+    }
+    rc = read_token(o, &token, err);
+    if (rc == 0) {
+        rc = enter_cluster(store, o->join, (const char *)token.data, err);
+    }
+    buf_wipe(&token);
     return rc;
 }
 
