@@ -21,14 +21,15 @@ from netlab import Process
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 PROGRAMS = ("godwit", "godwit-edge", "aws", "curl", "make", "openssl", "sudo",
             "sudoedit", "podman", "kubectl", "export", "s3fs", "rclone", "age",
-            "printf", "busctl")
+            "printf", "busctl", "docker", "helm")
 COMMAND = re.compile(r"([A-Z_]+=\S+ )*(build/)?(%s)( |$)" % "|".join(PROGRAMS))
 # What the first hour may use beside Godwit: every Debian has these.
 BARE = ("cat", "cmp", "mkdir", "rm", "sleep", "tail")
 
 # Commands that begin like this install software, or need systemd, FUSE, containers
 # or NetworkManager. tests/fresh runs them; test_60_documented.py runs all others.
-NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount", "busctl")
+NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount", "busctl",
+                     "docker", "helm")
 
 # The operator's pages. Tests name them together, because they follow a day's work across pages.
 OPERATING = ("OPERATE.md", "MONITOR.md", "FAILURES.md", "BACKUP.md", "UPGRADE.md", "ENCRYPT.md",

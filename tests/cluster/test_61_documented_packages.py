@@ -19,6 +19,8 @@ from server import GODWIT, Server, environment, free_port, run_godwit
 from util import eventually
 
 docs = Documents()
+CREATE_TOKEN = "kubectl exec godwit-0 -- godwit token"
+CREATE_SECRET = "kubectl create secret generic godwit-token"
 
 
 def read(path: str) -> str:
@@ -56,7 +58,7 @@ def test_the_service_reads_the_file_that_is_edited():
 
 def test_podman_commands_match_the_image():
     build, run, inside = map(words, ("podman build", "podman run", "podman exec"))
-    image = read(after(build, "-f"))
+    image = read(f"{build[-1]}/Dockerfile").split("\nFROM ")[-1]
     arguments = json.loads(re.search(r"^CMD (.*)", image, re.M)[1])
     data = after(arguments, "--data")
     assert run[-1] == after(build, "-t")
@@ -76,7 +78,7 @@ def test_podman_commands_match_the_image():
 
 
 def test_kubectl_commands_match_the_manifest():
-    apply, inside, secret = map(words, ("kubectl apply", "kubectl exec", "kubectl create"))
+    apply, inside, secret = map(words, ("kubectl apply", CREATE_TOKEN, CREATE_SECRET))
     [servers] = [document for document in yaml.safe_load_all(read(after(apply, "-f")))
                  if document["kind"] == "StatefulSet"]
     pod = servers["spec"]["template"]["spec"]
@@ -93,7 +95,7 @@ def test_kubectl_commands_match_the_manifest():
 
 
 def test_the_token_of_a_pod_becomes_a_secret(tmp_path):
-    inside = docs.take("CONTAINERS.md", "kubectl exec").split(" -- godwit ")[1]
+    inside = docs.take("CONTAINERS.md", CREATE_TOKEN).split(" -- godwit ")[1]
     server = Server(flags=["--cluster", f"127.0.0.1:{free_port()}"])
     try:
         shell(f"{shlex.quote(os.path.abspath(GODWIT))} " +
@@ -103,7 +105,7 @@ def test_the_token_of_a_pod_becomes_a_secret(tmp_path):
         if not shutil.which("kubectl"):
             pytest.skip("kubectl is not installed")
         # Some builds of kubectl ask a server for its version even in a dry run.
-        create = docs.take("CONTAINERS.md", "kubectl create").replace(
+        create = docs.take("CONTAINERS.md", CREATE_SECRET).replace(
             " && ", f" --dry-run=client -o json --server {server.endpoint} && ")
         secret = json.loads(shell(create, tmp_path, KUBECONFIG=os.devnull, HOME=str(tmp_path)))
     finally:

@@ -1,8 +1,8 @@
 """A real Kubernetes cluster with one node, which is a virtual machine.
 
 The control plane would be too slow on an emulated processor, so it runs on the
-host's loopback interface. The node runs the kubelet, containerd and CoreDNS. There
-is no kube-proxy, so only headless services work.
+host's loopback interface, and so do kubectl and helm. The node runs the kubelet,
+containerd and CoreDNS. There is no kube-proxy, so only headless services work.
 """
 import contextlib
 import json
@@ -13,13 +13,16 @@ import subprocess
 from collections.abc import Iterator
 
 from debian import run
+from documented import ROOT
+from images import PAUSE
 from server import free_port
+from util import eventually
 from virtual import GUEST, HOST, VirtualMachine
 
-ON_NODE = ("kubelet", "kubectl", "coredns")
-PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", *ON_NODE)
+ON_NODE = ("kubelet", "coredns")
+PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl",
+            "helm", *ON_NODE)
 NODE = "localhost"  # the API server reaches the kubelet by this name, at a forwarded port
-PAUSE = "localhost/pause:latest"
 
 
 def kubeconfig(server: str, token: str) -> str:
@@ -54,21 +57,24 @@ def control_plane(folder: str) -> Iterator[str]:
         "--service-cluster-ip-range=10.96.0.0/24 --kubelet-preferred-address-types=Hostname",
         f"kube-controller-manager {client} --root-ca-file=crt",
         f"kube-scheduler {client}"]
+    ready = "kubectl --kubeconfig=kubeconfig --cache-dir=cache get --raw /readyz".split()
     with contextlib.ExitStack() as stack:
         for argv in map(str.split, commands):
             log = stack.enter_context(open(f"{folder}/{argv[0]}.log", "wb"))
             process = stack.enter_context(subprocess.Popen(argv, cwd=folder, stdout=log, stderr=log))
             stack.callback(process.kill)
+            if argv[0] == "kube-apiserver":  # its clients give up after ten seconds
+                eventually(lambda: subprocess.run(ready, cwd=folder, capture_output=True,
+                                                  check=False).returncode == 0, 600, every=1)
         yield kubeconfig(f"https://{HOST}:{port}", token)
 
 
 def start_node(machine: VirtualMachine, config: str) -> None:
-    """Makes @machine a node of the cluster that @config names, with kubectl for its user."""
+    """Makes @machine a node of the cluster that @config names."""
     for program in ON_NODE:
         folder = os.path.dirname(shutil.which(program))
         machine.receive(folder, ["--dereference", program], "sudo tar -xC /usr/local/bin")
     machine.write("/etc/kubeconfig", config)
-    machine.sh("install -D /etc/kubeconfig ~/.kube/config")
     machine.write("/etc/containerd/config.toml", f"""version = 2
         [plugins."io.containerd.grpc.v1.cri"]
         sandbox_image = "{PAUSE}"
@@ -97,22 +103,57 @@ def start_node(machine: VirtualMachine, config: str) -> None:
                "sudo systemd-run -u coredns coredns -conf /etc/Corefile; "
                "sudo systemd-run -u kubelet kubelet --config /etc/kubelet.json "
                f"--kubeconfig /etc/kubeconfig --hostname-override {NODE}")
-    machine.until(f"kubectl wait --for condition=Ready node/{NODE}")
 
 
-def add_volume(machine: VirtualMachine, name: str) -> None:
-    """Offers a new ext4 file system as a persistent volume, as a cloud would."""
-    path = f"/volumes/{name}"
-    machine.sh(f"sudo mkdir -p {path}; sudo mkfs.ext4 -q {path}.img 8G; "
-               f"sudo mount {path}.img {path}")
-    machine.sh("kubectl create -f -", typed=json.dumps({
-        "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
-        "spec": {"capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"],
-                 "local": {"path": path},
-                 "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
-                     {"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}}}))
+class Kubernetes:
+    """The operator's shell in @folder, which control_plane has filled; and the @node."""
 
+    def __init__(self, folder: str, node: VirtualMachine):
+        self.folder, self.node, self.volumes = folder, node, 0
+        os.symlink(f"{ROOT}/packaging", f"{folder}/packaging")
 
-def lose_volume(machine: VirtualMachine, name: str) -> None:
-    """After this, no new pod can mount the volume."""
-    machine.sh(f"sudo umount -l /volumes/{name}; sudo rmdir /volumes/{name}")
+    def argv(self, command: str) -> list[str]:
+        return ["env", "-iC", self.folder, f"PATH={os.environ['PATH']}", f"HOME={self.folder}",
+                f"KUBECONFIG={self.folder}/kubeconfig", "bash", "-eo", "pipefail", "-c", command]
+
+    def sh(self, command: str, typed: str = "") -> str:
+        return run(self.argv(command), typed=typed)
+
+    def attempt(self, command: str) -> subprocess.CompletedProcess:
+        return subprocess.run(self.argv(command), stdin=subprocess.DEVNULL, text=True,
+                              capture_output=True, timeout=600, check=False)
+
+    def until(self, command: str) -> None:
+        eventually(lambda: self.attempt(command).returncode == 0, 1200, every=3, what=command)
+
+    def add_volumes(self, count: int) -> None:
+        """Offers new ext4 file systems as persistent volumes, as a cloud would."""
+        for _ in range(count):
+            self.volumes += 1
+            name = f"disk{self.volumes}"
+            path = f"/volumes/{name}"
+            self.node.sh(f"sudo sh -ec 'mkdir -p {path}; mkfs.ext4 -q {path}.img 8G; "
+                         f"mount {path}.img {path}'")
+            self.sh("kubectl create -f -", typed=json.dumps({
+                "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
+                "spec": {"capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"],
+                         "local": {"path": path},
+                         "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
+                             {"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}}}))
+
+    def lose_volume(self, claim: str) -> None:
+        """After this, no new pod can mount the volume."""
+        name = self.sh(f"kubectl get pvc/{claim} -o jsonpath={{.spec.volumeName}}")
+        self.node.sh(f"sudo umount -l /volumes/{name}; sudo rmdir /volumes/{name}")
+
+    def uids(self, names: str) -> set[str]:
+        return set(self.sh(f"kubectl get {names} -o jsonpath={{..metadata.uid}}").split())
+
+    def wait_until_gone(self, uids: set[str]) -> None:
+        """kubectl would wait for the names to vanish, but a StatefulSet reuses them."""
+        eventually(lambda: not uids & self.uids("pods,pvc"), 1200, every=3, what="the deletion")
+
+    def delete(self, names: str) -> None:
+        old = self.uids(names)
+        self.sh(f"kubectl delete --wait=false {names}")
+        self.wait_until_gone(old)

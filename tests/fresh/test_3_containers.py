@@ -1,111 +1,319 @@
-"""Goal: the manual's commands for podman and Kubernetes start a store that keeps its
-objects. Method: an ordinary user types them in a virtual machine, which also becomes
-the node of a real Kubernetes cluster. A minimal Debian stands in for the base image,
-so that no registry is needed. Each test continues where the previous one ended.
+"""Goal: the manual's commands for podman, Compose, Helm and Kubernetes start a store that
+keeps its objects. Method: an ordinary user runs the images in a virtual machine, which
+also becomes the node of a real Kubernetes cluster. Docker's Compose talks to podman.
+Each test continues where the previous one ended.
 """
+import json
+import os
 import re
 import shutil
+import subprocess
 
 import pytest
 
-import debian
+import images
 import kube
+from documented import ROOT
 from reference import read
+from util import eventually
 
+PAGE = "CONTAINERS.md"
 DATA = "/var/lib/godwit"
-BASE = re.search(r"^FROM (\S+)", read("packaging/container/Containerfile"), re.M)[1]
 CLIENT = f"env AWS_SHARED_CREDENTIALS_FILE={DATA}/credentials godwit"
-needs_kubernetes = pytest.mark.skipif(not all(map(shutil.which, kube.PROGRAMS)),
-                                      reason=f"PATH must have {', '.join(kube.PROGRAMS)}")
+CHART = "packaging/helm/godwit"
+needs_compose = pytest.mark.skipif(not shutil.which("docker-compose"),
+                                   reason="PATH must have docker-compose")
 
 
-def test_podman_builds_and_runs_the_image(docs, machine):
-    left_out = [f"--exclude=./{folder}/*" for folder in (
-        "dev", "usr/share/doc", "usr/share/locale", "usr/share/man", "var/lib/apt/lists")]
-    machine.receive(debian.minimal().root, [*left_out, "."], f"podman import - {BASE}")
-    for command in "podman build", "podman run":
-        machine.sh(docs.take("CONTAINERS.md", command))
-    machine.until("podman healthcheck run godwit")
-    machine.sh(docs.take("CONTAINERS.md", "podman exec") + " > credentials")
-    machine.sh("sudo apt install ./build/godwit_*.deb", typed="y\n")
-    outside = "AWS_SHARED_CREDENTIALS_FILE=credentials godwit"
-    machine.sh(f"{outside} mb notes; {outside} cp /etc/os-release s3://notes/first")
+# ---- the images ----
 
-    machine.sh("podman stop godwit")
-    assert machine.sh("podman inspect -f '{{.State.ExitCode}}' godwit") == "0\n"
-    machine.sh("podman rm godwit; " + docs.take("CONTAINERS.md", "podman run"))
-    machine.until(f"{outside} cat s3://notes/first | cmp /etc/os-release")
-    machine.sh("podman stop godwit")
+@pytest.fixture(scope="module")
+def built(docs):
+    images.import_base()
+    images.sh(docs.take(PAGE, "podman build"))
+    images.sh("podman build --format docker -t godwit-edge --target edge .; podman image prune -f")
 
 
 @pytest.fixture(scope="module")
-def node(machine, tmp_path_factory):
-    with kube.control_plane(str(tmp_path_factory.mktemp("kubernetes"))) as config:
+def podman(built, machine):
+    machine.sh("sudo apt-get install -y -q --no-install-recommends netavark aardvark-dns")
+    images.send("godwit godwit-edge", machine, "podman load")
+    return machine
+
+
+def test_the_images_name_their_version_and_commit(podman):
+    version = re.search(r"^VERSION := (\S+)", read("Makefile"), re.M)[1]
+    is_clone = os.path.isdir(f"{ROOT}/.git")
+    commit = images.sh("packaging/commit.sh").strip() if is_clone else "unknown"
+    for image in "godwit", "godwit-edge":
+        said = podman.sh(f"podman run --rm --network none {image} --version")
+        assert version in said and commit in said
+
+
+def test_the_build_command_of_release_0_2_makes_the_same_image(built):
+    images.sh("podman build --format docker -t old -f packaging/container/Containerfile .")
+    layers = images.sh("podman inspect -f {{.RootFS.Layers}} old godwit; podman rmi old")
+    assert layers.splitlines()[0] == layers.splitlines()[1]
+
+
+def test_podman_runs_the_image(docs, podman):
+    podman.sh(docs.take(PAGE, "podman run"))
+    podman.until("podman healthcheck run godwit")
+    inside = podman.sh("podman exec godwit sh -c 'id -u; ldd /usr/lib/godwit/*'")
+    assert inside.startswith("100\n") and "librdkafka" in inside and "not found" not in inside
+    podman.sh(docs.take(PAGE, "podman exec") + " > credentials")
+    outside = ("podman run --rm -i --network host -v ./credentials:/keys:ro "
+               "-e AWS_SHARED_CREDENTIALS_FILE=/keys godwit")
+    podman.sh(f"{outside} mb notes; {outside} cp - s3://notes/first < /etc/os-release")
+
+    podman.sh("podman stop godwit")
+    assert podman.sh("podman inspect -f '{{.State.ExitCode}}' godwit") == "0\n"
+    podman.sh("podman rm godwit; " + docs.take(PAGE, "podman run"))
+    podman.until(f"{outside} cat s3://notes/first | cmp /etc/os-release")
+    podman.sh("podman stop godwit")
+
+
+# ---- Compose ----
+
+@pytest.fixture(scope="module")
+def compose(podman):
+    podman.receive(os.path.dirname(shutil.which("docker-compose")),
+                   ["--dereference", "docker-compose"], "sudo tar -xC /usr/local/bin")
+    podman.receive(ROOT, ["compose.yaml"])
+    podman.write("/usr/local/bin/docker", "#!/bin/sh\nshift\nDOCKER_HOST=unix://$XDG_RUNTIME_DIR/"
+                 'podman/podman.sock exec docker-compose "$@"\n', "755")
+    podman.sh("systemctl --user start podman.socket")
+    return podman
+
+
+@needs_compose
+def test_compose_starts_one_server(docs, compose):
+    compose.sh(docs.take(PAGE, "docker compose up"))
+    compose.until(docs.take(PAGE, "docker compose exec") + " | grep aws_secret_access_key")
+    compose.until("exec 3<>/dev/tcp/127.0.0.1/9000; printf 'GET /-/ready HTTP/1.0\\r\\n\\r\\n' >&3; "
+                  "grep ^ready <&3")
+    compose.sh(docs.take(PAGE, "docker compose down"))
+
+
+@needs_compose
+def test_compose_carries_an_object_from_the_device_to_the_cluster(docs, compose):
+    project = "docker compose -p godwit-cluster"
+    up, down = docs.take(PAGE, "docker compose -f"), docs.take(PAGE, f"{project} down")
+    arrived = docs.take(PAGE, f"{project} exec server2") + " | cmp /etc/os-release"
+    compose.sh(up)
+    compose.until(docs.take(PAGE, f"{project} exec device"))
+    compose.until(arrived)
+    compose.until(f"{project} exec server3 godwit status | grep 'https://server1:9000'")
+
+    compose.sh(f"{down}; {up}")
+    compose.until(f"{project} exec device godwit-edge put /etc/os-release again")
+    compose.until(arrived.replace("device/os-release", "device/again"))
+    compose.sh(arrived)
+    assert not re.search(r"gw[je]1\.", compose.sh(f"{project} logs"))
+    compose.sh(down)
+
+
+# ---- Kubernetes ----
+
+@pytest.fixture(scope="module")
+def k8s(built, machine, tmp_path_factory):
+    if not all(map(shutil.which, kube.PROGRAMS)):
+        pytest.skip(f"PATH must have {', '.join(kube.PROGRAMS)}")
+    folder = str(tmp_path_factory.mktemp("kubernetes"))
+    with kube.control_plane(folder) as config:
         kube.start_node(machine, config)
-        machine.sh(f"mkdir empty; podman build -t {kube.PAUSE} -f - empty",
-                   typed=f'FROM {BASE}\nENTRYPOINT ["sleep", "infinity"]\n')
-        machine.sh(f"podman save -m godwit {kube.PAUSE} | sudo ctr -n k8s.io images import -")
-        for number in range(4):
-            kube.add_volume(machine, f"disk{number}")
-        yield machine
+        images.send(f"godwit {images.PAUSE}", machine, "sudo ctr -n k8s.io images import -")
+        cluster = kube.Kubernetes(folder, machine)
+        cluster.until(f"kubectl wait --for condition=Ready node/{kube.NODE}")
+        cluster.sh("head -c 1000000 /dev/urandom > object")
+        yield cluster
 
 
-def wait_for_three_servers(node):
-    node.until("kubectl wait --for jsonpath={.status.readyReplicas}=3 statefulset/godwit")
-    node.until(f"kubectl exec godwit-0 -- godwit status --data {DATA}")
-    listed = node.sh(f"kubectl exec godwit-0 -- godwit node list --data {DATA}")
-    assert sorted(re.findall(r"\b(godwit-\d) ", listed)) == ["godwit-0", "godwit-1", "godwit-2"]
+def wait_for_servers(k8s, count, name="godwit") -> dict[str, dict]:
+    """Returns the servers by name, once `status` finds nothing wrong."""
+    k8s.until(f"kubectl wait --for jsonpath={{.status.readyReplicas}}={count} statefulset/{name}")
+    k8s.until(f"kubectl exec {name}-0 -- godwit status --data {DATA}")
+    status = json.loads(k8s.sh(f"kubectl exec {name}-0 -- godwit status --json --data {DATA}"))
+    servers = status["cluster"]["servers"]
+    assert sorted(server["name"] for server in servers) == [f"{name}-{n}" for n in range(count)]
+    return {server["name"]: server for server in servers}
 
 
-def every_pod_reads_the_object(node):
-    for number in range(3):
-        node.sh(f"kubectl exec godwit-{number} -- {CLIENT} cat s3://notes/program | "
-                "cmp /usr/bin/godwit")
+def put_the_object(k8s, name="godwit", client="godwit"):
+    """It is encrypted, so that nobody can read it without the root key."""
+    inside = f"kubectl exec -i {name}-1 -- {client}"
+    k8s.sh(f"{inside} mb notes; {inside} policy template encrypted notes > policy; "
+           f"cat policy | {inside} policy apply /dev/stdin")
+    k8s.sh(f"{inside} cp - s3://notes/object < object")
 
 
-def delete(node, names):
-    """kubectl itself would wait for the names to vanish, but the StatefulSet reuses them."""
-    old = node.sh(f"kubectl get {names} -o jsonpath={{..metadata.uid}}").split()
-    node.sh(f"kubectl delete --wait=false {names}")
-    node.until("ids=$(kubectl get pods,pvc -o jsonpath={..metadata.uid}); "
-               f"! grep -E '{'|'.join(old)}' <<< $ids")
+def every_pod_reads_the_object(k8s, count, name="godwit", client="godwit"):
+    for number in range(count):
+        k8s.sh(f"kubectl exec {name}-{number} -- {client} cat s3://notes/object | cmp object")
 
 
-def put_a_token_into_the_secret(docs, node, pod="godwit-0"):
-    node.sh(docs.take("CONTAINERS.md", "kubectl exec").replace("godwit-0", pod))
-    node.sh(docs.take("CONTAINERS.md", "kubectl create"))
+def keys(k8s, pod) -> str:
+    return k8s.sh(f"kubectl exec {pod} -- cat {DATA}/master.key {DATA}/credentials")
 
 
-@needs_kubernetes
-def test_three_pods_become_a_cluster(docs, node):
-    node.sh(docs.take("CONTAINERS.md", "kubectl apply"))
-    node.until("kubectl wait --for condition=Ready pod/godwit-0")
-    put_a_token_into_the_secret(docs, node)
-    wait_for_three_servers(node)
-    node.sh(f"kubectl exec godwit-1 -- {CLIENT} mb notes; "
-            f"kubectl exec godwit-1 -- {CLIENT} cp /usr/bin/godwit s3://notes/program")
-    every_pod_reads_the_object(node)
-    addresses = node.sh("kubectl get endpointslices -l kubernetes.io/service-name=godwit "
-                        "-o jsonpath={..addresses[*]}")
+def test_helm_installs_a_cluster(docs, k8s):
+    k8s.add_volumes(3)
+    k8s.sh(docs.take(PAGE, "helm install godwit"))
+    servers = wait_for_servers(k8s, 3)
+    assert servers["godwit-2"]["endpoint"] == "http://godwit-2.godwit-servers.default.svc:9000"
+    k8s.until(docs.take(PAGE, "kubectl exec godwit-0 -- godwit status") + " > status")
+    assert "0.0.0.0" not in k8s.sh("cat status")
+    put_the_object(k8s)
+    every_pod_reads_the_object(k8s, 3)
+    assert keys(k8s, "godwit-0") == keys(k8s, "godwit-2")
+    k8s.until("kubectl wait --for jsonpath={.status.disruptionsAllowed}=1 pdb/godwit")
+
+
+def test_the_first_pod_rejoins_after_its_volume_is_lost(docs, k8s):
+    old = k8s.uids("pvc/data-godwit-0 pod/godwit-0")
+    k8s.add_volumes(1)
+    k8s.lose_volume("data-godwit-0")
+    k8s.sh(docs.take(PAGE, "kubectl delete"))
+    k8s.wait_until_gone(old)
+    assert wait_for_servers(k8s, 3)["godwit-0"]["id"] == 4
+    every_pod_reads_the_object(k8s, 3)
+    assert keys(k8s, "godwit-0") == keys(k8s, "godwit-1")
+
+
+def test_an_upgrade_restarts_one_server_at_a_time(k8s):
+    join_secret = "kubectl get secret/godwit-join -o jsonpath={.data}"
+    before, old = (keys(k8s, "godwit-0"), k8s.sh(join_secret)), k8s.uids("pods")
+    k8s.node.sh("sudo ctr -n k8s.io images tag localhost/godwit:latest localhost/godwit:next")
+    k8s.sh(f"helm upgrade godwit {CHART} --set image=localhost/godwit:next,minReadySeconds=5")
+    counts = []
+
+    def is_done():
+        pods = json.loads(k8s.sh("kubectl get pods -o json"))["items"]
+        counts.append(sum("deletionTimestamp" not in pod["metadata"] and
+                          pod["status"]["phase"] == "Running" for pod in pods))
+        return counts[-1] == 3 and not old & {pod["metadata"]["uid"] for pod in pods}
+
+    eventually(is_done, 1800, every=3, what="the upgrade")
+    assert min(counts) == 2
+    wait_for_servers(k8s, 3)
+    every_pod_reads_the_object(k8s, 3)
+    assert (keys(k8s, "godwit-0"), k8s.sh(join_secret)) == before
+
+
+def test_the_store_outlives_helm_uninstall(docs, k8s):
+    before, claims, pods = keys(k8s, "godwit-0"), k8s.uids("pvc"), k8s.uids("pods")
+    k8s.sh(docs.take(PAGE, "helm uninstall"))
+    k8s.wait_until_gone(pods)
+    k8s.sh(docs.take(PAGE, "helm install godwit"))
+    wait_for_servers(k8s, 3)
+    every_pod_reads_the_object(k8s, 3)
+    assert (keys(k8s, "godwit-0"), k8s.uids("pvc")) == (before, claims)
+
+
+def test_a_new_server_joins_and_is_not_dropped_by_mistake(docs, k8s):
+    pods = k8s.uids("pods")
+    k8s.add_volumes(1)
+    k8s.sh(docs.take(PAGE, "helm upgrade"))
+    wait_for_servers(k8s, 4)
+    every_pod_reads_the_object(k8s, 4)
+    assert "4 servers run" in k8s.attempt(f"helm upgrade godwit {CHART}").stderr
+    assert pods < k8s.uids("pods")
+    k8s.sh("helm uninstall godwit")
+    k8s.delete("pods,pvc --all")
+
+
+# What Kubernetes needs to store a ServiceMonitor without the Prometheus operator.
+MONITOR_KIND = {
+    "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+    "metadata": {"name": "servicemonitors.monitoring.coreos.com"},
+    "spec": {"group": "monitoring.coreos.com", "scope": "Namespaced",
+             "names": {"plural": "servicemonitors", "kind": "ServiceMonitor"},
+             "versions": [{"name": "v1", "served": True, "storage": True, "schema": {
+                 "openAPIV3Schema": {"type": "object",
+                                     "x-kubernetes-preserve-unknown-fields": True}}}]}}
+
+
+def test_helm_uses_existing_secrets_tls_and_a_volume_for_each_drive(docs, k8s):
+    k8s.add_volumes(6)
+    k8s.sh("kubectl create -f -", typed=json.dumps(MONITOR_KIND))
+    secrets = [os.urandom(size).hex() for size in (20, 32)]
+    k8s.sh("cat > keys.env",
+           typed="accessKeyId=ROOTOFTHETEST\nsecretAccessKey={}\nrootKey={}\n".format(*secrets))
+    k8s.sh("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout tls.key -out tls.crt "
+           "-addext subjectAltName=DNS:store-0.store-servers; "
+           "kubectl create secret tls own --cert tls.crt --key tls.key")
+    k8s.sh(docs.take(PAGE, "kubectl create secret generic keys"))
+    k8s.sh(docs.take(PAGE, "helm install store") + ",tls.enabled=true,tls.existingSecret=own,"
+           "drives.count=1,drives.size=1Gi,options.ec=2+1,serviceMonitor.enabled=true,"
+           "ingress.enabled=true,ingress.hosts[0]=s3.example.org,ingress.tlsSecret=own")
+    assert wait_for_servers(k8s, 3, "store")["store-0"]["endpoint"].startswith("https://store-0.")
+    put_the_object(k8s, "store")
+    every_pod_reads_the_object(k8s, 3, "store")
+    k8s.sh("kubectl exec store-1 -- godwit ls --endpoint https://store-0.store-servers:9000 "
+           "--ca /secrets/tls/tls.crt s3://notes")
+    stored = k8s.sh(f"kubectl exec store-1 -- ls {DATA}").split()
+    assert "meta" in stored and not {"master.key", "credentials", "drives"} & set(stored)
+
+    monitor = json.loads(k8s.sh("kubectl get servicemonitor/store -o json"))["spec"]
+    labels = ",".join(map("=".join, monitor["selector"]["matchLabels"].items()))
+    [endpoint] = monitor["endpoints"]
+    assert k8s.sh(f"kubectl get services -l {labels} -o name") == "service/store-servers\n"
+    assert (endpoint["scheme"], endpoint["port"]) == ("https", "s3")
+    assert k8s.sh("kubectl get ingress/store -o jsonpath={..service.name}") == "store"
+
+    shown = k8s.sh("kubectl get pods,configmaps -o yaml; kubectl logs store-0; kubectl logs store-1")
+    secrets.append(k8s.sh("kubectl get secret/store-join -o jsonpath={.data.joinSecret} | base64 -d"))
+    assert not any(secret in shown for secret in secrets)
+    refused = k8s.attempt(f"helm upgrade store {CHART} --reuse-values --set existingSecrets.rootKey=")
+    assert "the servers need the secret keys" in refused.stderr
+    k8s.sh("helm uninstall store; kubectl get secret/keys")
+    k8s.delete("pods,pvc --all")
+
+
+@pytest.mark.skipif(not shutil.which("helm"), reason="PATH must have helm")
+@pytest.mark.parametrize("value, message", [
+    ("replicas=2", "replicas"), ("replica=5", "replica"), ("storage.size=100GB", "size"),
+    ("drives.count=1", "needs six drives"), ("tls.existingSecret=own", "require tls.enabled"),
+    ("ingress.enabled=true", "ingress.hosts"), ("options.join=a:1", "the chart controls")])
+def test_helm_names_a_wrong_value(value, message):
+    done = subprocess.run(["helm", "template", "godwit", f"{ROOT}/{CHART}", "--set", value],
+                          capture_output=True, text=True, timeout=600, check=False)
+    assert done.returncode != 0 and message in done.stderr
+
+
+# ---- Kubernetes without Helm ----
+
+def put_a_token_into_the_secret(docs, k8s, pod="godwit-0"):
+    k8s.sh(docs.take(PAGE, "kubectl exec godwit-0 -- godwit token").replace("godwit-0", pod))
+    k8s.sh(docs.take(PAGE, "kubectl create secret generic godwit-token"))
+
+
+def test_three_pods_become_a_cluster(docs, k8s):
+    k8s.add_volumes(4)
+    k8s.sh(docs.take(PAGE, "kubectl apply"))
+    k8s.until("kubectl wait --for condition=Ready pod/godwit-0")
+    put_a_token_into_the_secret(docs, k8s)
+    wait_for_servers(k8s, 3)
+    put_the_object(k8s, client=CLIENT)
+    every_pod_reads_the_object(k8s, 3, client=CLIENT)
+    addresses = k8s.sh("kubectl get endpointslices -l kubernetes.io/service-name=godwit "
+                       "-o jsonpath={..addresses[*]}")
     assert len(addresses.split()) == 3
 
 
-@needs_kubernetes
-def test_deleted_pods_return_with_new_addresses_and_need_no_token(node):
-    node.sh("kubectl delete secret godwit-token")
-    delete(node, "pods -l app=godwit")
-    wait_for_three_servers(node)
-    every_pod_reads_the_object(node)
-    assert node.sh(f"kubectl exec godwit-0 -- stat -c %a {DATA}/master.key") == "600\n"
+def test_deleted_pods_return_with_new_addresses_and_need_no_token(k8s):
+    k8s.sh("kubectl delete secret godwit-token")
+    k8s.delete("pods -l app=godwit")
+    wait_for_servers(k8s, 3)
+    every_pod_reads_the_object(k8s, 3, client=CLIENT)
+    assert k8s.sh(f"kubectl exec godwit-0 -- stat -c %a {DATA}/master.key") == "600\n"
 
 
-@needs_kubernetes
-def test_the_first_pod_is_replaced_after_its_volume_is_lost(docs, node):
-    volume = node.sh("kubectl get pvc/data-godwit-0 -o jsonpath={.spec.volumeName}")
-    kube.lose_volume(node, volume)
-    delete(node, "pod/godwit-0")
-    node.until(f"kubectl exec godwit-1 -- godwit node remove 1 --force --data {DATA}")
-    put_a_token_into_the_secret(docs, node, "godwit-1")
-    delete(node, "pvc/data-godwit-0 pod/godwit-0")
-    wait_for_three_servers(node)
-    every_pod_reads_the_object(node)
+def test_the_first_pod_is_replaced_by_hand_after_its_volume_is_lost(docs, k8s):
+    k8s.lose_volume("data-godwit-0")
+    k8s.delete("pod/godwit-0")
+    k8s.until(f"kubectl exec godwit-1 -- godwit node remove godwit-0 --force --data {DATA}")
+    put_a_token_into_the_secret(docs, k8s, "godwit-1")
+    k8s.delete("pvc/data-godwit-0 pod/godwit-0")
+    wait_for_servers(k8s, 3)
+    every_pod_reads_the_object(k8s, 3, client=CLIENT)

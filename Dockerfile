@@ -1,0 +1,55 @@
+# Images of the server and of the agent, compiled from this tree (docs/CONTAINERS.md):
+#
+#     docker build -t godwit .
+#     docker build -t godwit-edge --target edge .
+#
+# podman needs --format docker to keep the health checks.
+ARG BASE=docker.io/library/debian:12-slim
+
+FROM ${BASE} AS build
+WORKDIR /src
+COPY packaging/deps.sh packaging/deps.txt packaging/
+RUN packaging/deps.sh build events image
+COPY . .
+# For --version, if the tree has no .git folder.
+ARG GODWIT_COMMIT
+RUN make -s -j"$(nproc)" all events-built \
+ && make -s install-godwit install-godwit-events PREFIX=/usr DESTDIR=/out/server \
+ && make -s install-godwit-edge PREFIX=/usr DESTDIR=/out/edge \
+ && strip --strip-unneeded /out/*/usr/bin/* /out/server/usr/lib/godwit/* \
+ && packaging/container/libraries.sh /out/server >/out/server.packages \
+ && packaging/container/libraries.sh /out/edge >/out/edge.packages
+
+FROM ${BASE} AS base
+# The volumes of earlier images belong to these numbers.
+RUN groupadd --gid 101 godwit \
+ && useradd --system --uid 100 --gid 101 --home-dir /var/lib/godwit godwit \
+ && install -d -m 700 -o godwit -g godwit /var/lib/godwit /var/lib/godwit-edge /etc/godwit
+
+FROM base AS edge
+COPY --from=build /out/edge.packages /tmp/packages
+RUN apt-get update -q \
+ && xargs apt-get install -y -q --no-install-recommends ca-certificates </tmp/packages \
+ && rm -rf /tmp/packages /var/lib/apt/lists/*
+COPY --from=build /out/edge/ /
+USER 100:101
+VOLUME /var/lib/godwit-edge
+HEALTHCHECK --interval=30s CMD ["/usr/bin/godwit-edge", "status"]
+ENTRYPOINT ["/usr/bin/godwit-edge"]
+CMD ["run", "--listen", "127.0.0.1:9080"]
+
+# The last stage is the default.
+FROM base AS server
+COPY --from=build /out/server.packages /tmp/packages
+RUN apt-get update -q \
+ && xargs apt-get install -y -q --no-install-recommends ca-certificates </tmp/packages \
+ && rm -rf /tmp/packages /var/lib/apt/lists/*
+COPY --from=build /out/server/ /
+USER 100:101
+VOLUME /var/lib/godwit
+# 9000: S3. 9100: servers of a cluster among themselves.
+EXPOSE 9000 9100
+HEALTHCHECK --interval=10s --start-period=30s \
+    CMD ["/usr/bin/godwit", "status", "--data", "/var/lib/godwit"]
+ENTRYPOINT ["/usr/bin/godwit"]
+CMD ["server", "--data", "/var/lib/godwit", "--listen", "0.0.0.0:9000"]
