@@ -33,6 +33,11 @@ struct loss_kind {
 #define VERSION_NAME                                                         \
     "(SELECT name FROM bucket b WHERE b.id = bucket) || '/' || CAST(key AS " \
     "TEXT)"
+/* Where the data of a version lies. Kind 2 is COMMAND_MANIFEST. */
+#define MANIFESTS                                                             \
+    "coalesce((SELECT content FROM body b WHERE b.id = body AND kind = 2),"   \
+    " (SELECT group_concat(hex(content)) FROM (SELECT body AS owner, content" \
+    " FROM part WHERE kind = 2) WHERE owner = body))"
 #define CODES                                             \
     "(SELECT name, code, 1 AS uses FROM device UNION ALL" \
     " SELECT name, code, uses FROM device_group)"
@@ -107,10 +112,14 @@ static const struct loss_kind kinds[] = {
               "lock <> 0 OR flags & 4 OR flags >> 16"),
      NO_VERSION("lock >= ?4 AND retain >= ?5 AND flags & 4 >= ?6 & 4"
                 " AND flags >> 16 >= ?6 >> 16")},
-    {"versions that get their old ACL or tags back", OF_NEWER, true,
+    {"versions that get their old storage class, ACL or tags back", OF_NEWER,
+     true,
      VERSIONS(VERSION_NAME ", bucket, key, seq, modified, attrs, tags", "true"),
      VERSIONS("1", SAME_VERSION " AND modified = ?4"
                                 " AND (attrs <> ?5 OR tags <> ?6)")},
+    {"versions whose data has moved, and may be unreadable", OF_NEWER, true,
+     VERSIONS(VERSION_NAME ", bucket, key, seq, modified, " MANIFESTS, "true"),
+     VERSIONS("1", SAME_VERSION " AND modified = ?4 AND " MANIFESTS " <> ?5")},
     {"new versions that are lost", OF_NEWER, true,
      VERSIONS("NULL, bucket, key, seq, modified", "true"),
      NO_VERSION("modified = ?4")},

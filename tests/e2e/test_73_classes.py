@@ -124,6 +124,19 @@ def store(make_server, tmp, vault):
     return Store(make_server(*QUICK), tmp, vault.url)
 
 
+def test_a_restore_names_the_objects_that_have_moved_since(store, tmp):
+    for key in "cold", "warm":
+        store.s3.put_object(Bucket="photos", Key=key, Body=blob(SIZE))
+    store.server.cli("catalogue", "backup", "--output", f"{tmp}/backup")
+    store.rules({"Filter": {"Prefix": "cold"},
+                 "Transitions": [{"Days": 0, "StorageClass": "VAULT"}]})
+    wait(lambda: store.where("cold") == (set(), 1))
+    store.server.stop()
+    said = run_godwit("catalogue", "restore", "--data", store.server.data, "--from",
+                      f"{tmp}/backup", "--dry-run").stdout
+    assert "may be unreadable: 1 (photos/cold)" in said, said
+
+
 def test_objects_move_out_unseen_and_read_back(store, vault):
     s3 = store.s3
     store.server.cli("bucket", "set", "photos", "--compression", "zstd")

@@ -231,7 +231,7 @@ def test_it_names_the_rights_that_come_back(tmp):
                           "--dry-run").stdout
     for line in ("old kind back: 1 (col)", "old rights back: 1 (dev)", "work again: 2 (dev, cams)",
                  "event targets that are as before: 1 (hook)", "limits that are lost or as before: 1",
-                 "audit settings that are as before", "old ACL or tags back: 1 (bkt/public)"):
+                 "audit settings that are as before", "ACL or tags back: 1 (bkt/public)"):
         assert line in said, said
 
 
