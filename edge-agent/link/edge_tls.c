@@ -30,6 +30,9 @@
 
 #define FILE_MAX ((size_t)1 << 20)
 #define WHY_MAX 160
+#define WHY_FOREIGN                                                            \
+    ", so the server is an impostor, belongs to another cluster, lacks --tls " \
+    "auto, or is behind a TLS proxy"
 /* RFC 5280, section 4.2.1.6: iPAddress is [7] in GeneralName. */
 #define SAN_IP (MBEDTLS_ASN1_CONTEXT_SPECIFIC | 7)
 
@@ -310,10 +313,10 @@ static const char *why_refused(uint32_t flags)
         const char *why;
     } rows[] = {
         {MBEDTLS_X509_BADCERT_NOT_TRUSTED,
-         "its certificate is not signed by the trusted CA, so the server is an "
-         "impostor, or belongs to another cluster"},
+         "its certificate is not signed by the trusted CA" WHY_FOREIGN},
         {MBEDTLS_X509_BADCERT_CN_MISMATCH,
-         "its certificate does not name the host of the gateway's URL"},
+         "its certificate does not name the host of the gateway's URL; see the "
+         "server's --tls-name"},
         {MBEDTLS_X509_BADCERT_EXPIRED,
          "its certificate has expired according to this device's clock"},
         {MBEDTLS_X509_BADCERT_EXT_KEY_USAGE | MBEDTLS_X509_BADCERT_KEY_USAGE,
@@ -508,10 +511,9 @@ int edge_tls_peer_find(struct edge_tls *s,
             return 0;
         }
     }
-    return err_set(
-        err, ERR_DENIED,
-        "the server's CA certificate does not match the enrolment code, so the "
-        "server is an impostor, or belongs to another cluster");
+    return err_set(err, ERR_DENIED,
+                   "the server's CA certificate does not match the enrolment "
+                   "code" WHY_FOREIGN);
 }
 
 /* ---- keys and certificates ---- */
