@@ -528,15 +528,17 @@ static int bad_certificate(struct exchange *x, long verdict)
     const struct http_client *c = x->client;
     const char *hint = trust_hint(c, verdict);
     /* Only curl knows about a wrong host name. */
+    bool misnamed = verdict == X509_V_OK || verdict == X509_V_ERR_UNSPECIFIED;
     const char *reason =
-        verdict != X509_V_OK && verdict != X509_V_ERR_UNSPECIFIED
-            ? X509_verify_cert_error_string(verdict)
-            : x->reason;
+        misnamed ? x->reason : X509_verify_cert_error_string(verdict);
 
     if (c->to_remote) {
         return err_set(x->err, ERR_UNAVAILABLE,
                        "connect %s" HTTP_BAD_CERTIFICATE "%s", c->url,
                        hint != NULL ? hint : reason);
+    }
+    if (misnamed) {
+        hint = "use one of the certificate's names in --endpoint";
     }
     return err_set(x->err, ERR_DENIED,
                    "connect %s" HTTP_BAD_CERTIFICATE "%s%s%s", c->url, reason,

@@ -153,6 +153,20 @@ bool tls_cert_is_shown(enum tls_source source)
     return atomic_load(&current[source]) != NULL;
 }
 
+static uint64_t to_ms(time_t t)
+{
+    return t > 0 ? (uint64_t)t * 1000 : 0;
+}
+
+void tls_cert_validity(enum tls_source source, uint64_t *from_ms,
+                       uint64_t *until_ms)
+{
+    const struct shown *s = atomic_load(&current[source]);
+
+    *from_ms = to_ms(gnutls_x509_crt_get_activation_time(s->names));
+    *until_ms = to_ms(gnutls_x509_crt_get_expiration_time(s->names));
+}
+
 /* ---- to whom ---- */
 
 /* The session's choice stands in the pointer for a database of sessions, which

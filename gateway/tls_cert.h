@@ -29,6 +29,9 @@ int tls_cert_show(enum tls_source source, const struct buf *chain,
                   const struct buf *key, struct err *err);
 /* Is there one to show? Without any, no handshake succeeds. */
 bool tls_cert_is_shown(enum tls_source source);
+/* Gets the times between which the certificate that is shown is valid. */
+void tls_cert_validity(enum tls_source source, uint64_t *from_ms,
+                       uint64_t *until_ms);
 /* For MHD_OPTION_HTTPS_CERT_CALLBACK. */
 void *tls_cert_callback(void);
 /* Lets a new gnutls_session_t choose between both sources. Without this call it

@@ -4,10 +4,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/alarm.h"
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "crypto/digest.h"
 #include "gateway/tls_cert.h"
@@ -15,9 +18,18 @@
 
 #define LOOK_MS 5000
 #define PEM_MAX ((size_t)1 << 20)
+/* Automatic renewal begins earlier than either limit. */
+#define WARNING_MAX_MS ((uint64_t)14 * 86400 * 1000)
+#define WARNING_SHARE 10 /* the last tenth of its life */
+
+static const struct alarm_kind expiring = {
+    "certificate-expiring",
+    "The certificate of --tls-cert expires soon, or is not valid now.",
+    "Put a new certificate into its file, or correct the server's clock."};
 
 struct tls_files {
     const char *cert, *key;
+    bool reloads;
     /* Of what was last looked at, good or not; the thread's once it runs. */
     uint8_t digest[DIGEST_MAX];
     struct err why; /* it was refused; "": it was not */
@@ -58,9 +70,8 @@ static int load(struct tls_files *f, bool *changed, struct err *err)
     return rc;
 }
 
-static uint64_t look(void *arg, bool asked)
+static void reload(struct tls_files *f, bool asked)
 {
-    struct tls_files *f = arg;
     struct err err = {{0}};
     bool changed;
     int rc = load(f, &changed, &err);
@@ -78,7 +89,24 @@ static uint64_t look(void *arg, bool asked)
                  "%s", err.text);
     }
     f->why = err;
-    return LOOK_MS;
+}
+
+static void check_validity(const struct tls_files *f)
+{
+    uint64_t now = clock_real_ms(), from, until, warning;
+    char texts[2][TEXT_TIME_MAX];
+
+    tls_cert_validity(TLS_OPERATOR, &from, &until);
+    warning = (until - from) / WARNING_SHARE;
+    warning = warning < WARNING_MAX_MS ? warning : WARNING_MAX_MS;
+    if (now >= from && now + warning < until) {
+        alarm_clear(&expiring, 0);
+    } else {
+        alarm_raise(&expiring, 0,
+                    "The one in use, from %s, is valid from %s until %s.",
+                    f->cert, text_iso8601(from, texts[0]),
+                    text_iso8601(until, texts[1]));
+    }
 }
 
 int tls_files_open(const struct server_options *o, struct tls_files **out,
@@ -108,11 +136,21 @@ static bool can_be_read_again(const char *path)
     return stat(path, &st) != 0 || S_ISREG(st.st_mode);
 }
 
+static uint64_t look(void *arg, bool asked)
+{
+    struct tls_files *f = arg;
+
+    if (f->reloads) {
+        reload(f, asked);
+    }
+    check_validity(f);
+    return LOOK_MS;
+}
+
 void tls_files_start(struct tls_files *f)
 {
-    if (can_be_read_again(f->cert) && can_be_read_again(f->key)) {
-        tls_cert_keep(TLS_OPERATOR, look, f);
-    }
+    f->reloads = can_be_read_again(f->cert) && can_be_read_again(f->key);
+    tls_cert_keep(TLS_OPERATOR, look, f);
 }
 
 void tls_files_free(struct tls_files *f)

@@ -16,7 +16,7 @@ def day(offset):
 class Holder:
     """A key and its certificate."""
 
-    def __init__(self, name, issuer=None, host=None):
+    def __init__(self, name, issuer=None, host=None, valid=(-1, 1)):
         issuer = issuer or self
         self.key = ec.generate_private_key(ec.SECP256R1())
         self.name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
@@ -25,7 +25,7 @@ class Holder:
         # Python 3.13 refuses a chain without the key's usage and identifiers.
         self.pem = (
             x509.CertificateBuilder(issuer.name, self.name, self.key.public_key(), self.serial,
-                                    day(-1), day(1))
+                                    *map(day, valid))
             .add_extension(x509.BasicConstraints(is_ca, None), True)
             .add_extension(x509.KeyUsage(True, False, False, False, False, is_ca, is_ca,
                                          False, False), True)

@@ -11,6 +11,9 @@ import pytest
 import edge_agent
 import edge_device
 import util
+from authorities import Holder
+from mistakes import alarms
+from server import run_godwit
 
 
 def issue(folder):
@@ -57,6 +60,28 @@ def test_clients_get_the_certificate_of_the_name_that_they_ask_for(store, tmp_pa
     util.eventually(lambda: is_trusted(store, "localhost", tmp_path / "cert.pem"))
     assert is_trusted(store, "127.0.0.1", store.tls_ca)
     util.run(edge_agent.GODWIT, "user", "ls", "--data", store.data)
+
+
+def test_a_certificate_that_ends_soon_or_is_not_valid_raises_an_alarm(store, tmp_path):
+    add_certificate(store, tmp_path)
+    for valid, raised in (((-9, -1), True), ((-80, 10), False), ((-85, 5), True),
+                          ((-700, 20), False), ((1, 90), True)):
+        holder = Holder("server", host="localhost", valid=valid)
+        (tmp_path / "cert.pem").write_bytes(holder.pem)
+        (tmp_path / "key.pem").write_bytes(holder.key_bytes())
+        store.process.send_signal(signal.SIGHUP)
+        util.eventually(lambda: ("certificate-expiring" in alarms(store)) == raised)
+
+
+def test_a_wrong_name_is_told_with_advice_that_works(make_server, tmp_path):
+    issue(tmp_path)
+    cert = str(tmp_path / "cert.pem")
+    s = make_server("--tls-cert", cert, "--tls-key", str(tmp_path / "key.pem"), start=False)
+    s.start(wait=False)
+    ask = ("user", "ls", "--data", s.data, "--ca", cert)
+    util.eventually(lambda: run_godwit(
+        *ask, "--endpoint", f"https://localhost:{s.port}").returncode == 0)
+    assert "certificate's names in --endpoint" in run_godwit(*ask).stderr
 
 
 def test_devices_deliver_and_enrol_under_the_same_name(store, tmp_path):
