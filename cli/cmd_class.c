@@ -78,6 +78,7 @@ static void print_class(const char *item)
 {
     char *name = json_text(item, "name"), *state = json_text(item, "state");
     char *trouble = json_text(item, "trouble");
+    char *unread = json_text(item, "read_trouble");
     size_t len;
     bool remote = json_find(item, "remote", &len) != NULL;
     char *place = place_of(item, remote);
@@ -95,6 +96,10 @@ static void print_class(const char *item)
     if (trouble[0] != '\0') {
         printf("  moves are failing: %s\n", trouble);
     }
+    if (unread[0] != '\0') {
+        printf("  reads are failing: %s\n", unread);
+    }
+    free(unread);
     free(name);
     free(state);
     free(trouble);
@@ -122,7 +127,8 @@ static int list(const struct options *o, struct err *err)
     return rc;
 }
 
-/* Sends a change, and prints the server's warning if there is one. */
+/* Sends a change, and prints the server's warning if there is one. The warning
+ * of a check is an error, because it says that the remote cannot be listed. */
 static int order(const struct options *o, const char *method, const char *path,
                  const char *const *pairs, struct err *err)
 {
@@ -131,7 +137,12 @@ static int order(const struct options *o, const char *method, const char *path,
 
     if (rc == 0 && !json_is((const char *)json.data, "warning", "")) {
         char *warning = json_text((const char *)json.data, "warning");
-        fprintf(stderr, "warning: %s\n", warning);
+        if (strcmp(path, "/-/classes/check") == 0) {
+            rc = err_set(err, ERR_PRECONDITION, "%s; the server keeps trying",
+                         warning);
+        } else {
+            fprintf(stderr, "warning: %s\n", warning);
+        }
         free(warning);
     }
     buf_free(&json);

@@ -55,6 +55,7 @@ void move_report_row(const char *move)
     char *bucket = json_text(move, "bucket");
     char *remote = json_text(move, "remote");
     char *state = json_text(move, "state");
+    char *unread = json_text(move, "read_trouble");
     char size[24], away[24];
 
     pass = pass != NULL ? pass : "{}";
@@ -76,12 +77,14 @@ void move_report_row(const char *move)
         move_report_left_out(left_out);
         free(left_out);
     }
+    print_lines("Objects that are not fetched yet cannot be read: ", unread);
     move_report_lines(move, "pass.trouble");
     move_report_lines(pass, "problems");
     move_report_lines(move, "fetched.problems");
     free(bucket);
     free(remote);
     free(state);
+    free(unread);
 }
 
 static void print_text(const char *json, const char *path, const char *after)

@@ -6,13 +6,14 @@ import { size, some } from "./format.js";
 
 /**
  * @typedef {{name: string, state: string, trouble: string, remote?: string, bucket: string,
- *   bytes: number, missing: number}} StorageClass
+ *   read_trouble?: string, bytes: number, missing: number}} StorageClass
  */
 
 /** @param {StorageClass} c */
 function state(c) {
   if (c.missing > 0) return badge("bad", `${some(c.missing, "object")} missing`);
-  return c.trouble ? [badge("bad", "failing"), h("small", {}, ` ${c.trouble}`)]
+  const trouble = c.read_trouble || c.trouble;
+  return trouble ? [badge("bad", "failing"), h("small", {}, ` ${trouble}`)]
     : badge(c.state === "open" ? "good" : "warn", c.state);
 }
 

@@ -7,13 +7,13 @@ import { count, size } from "./format.js";
 /**
  * @typedef {{versions: number, done_ms: number, problems: string, trouble: string}} Pass
  * @typedef {{bucket: string, remote: string, state: string, away_bytes: number,
- *   pass: Pass, last: Pass, fetched: Pass}} Move
+ *   read_trouble: string, pass: Pass, last: Pass, fetched: Pass}} Move
  */
 
 /** @param {Move} m */
 function row(m) {
   const pass = m.last.done_ms ? m.last : m.pass;
-  const trouble = m.pass.trouble || pass.problems || m.fetched.problems;
+  const trouble = m.read_trouble || m.pass.trouble || pass.problems || m.fetched.problems;
   const note = trouble.split("\n")[0] || (m.state === "ready" ? "clients may be switched" : "");
   return [[h("b", {}, m.bucket), h("small", {}, ` from ${m.remote}`)],
     [badge(trouble ? "bad" : m.last.done_ms ? "good" : "warn", m.state), h("small", {}, ` ${note}`)],

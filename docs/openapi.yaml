@@ -1004,6 +1004,7 @@ paths:
                       properties:
                         state: {enum: [open, emptying, empty]}
                         trouble: {type: string, description: "Why moves are failing, or empty"}
+                        read_trouble: {type: string, description: "Why this server's reads from the remote are failing, or empty"}
                       oneOf:
                         - required: [ec, drives, label]
                         - required: [remote, bucket, prefix, piece_bytes, keep_ms, read_max, check_ms, checked_ms, runs, bytes, to_delete, missing]
@@ -1062,7 +1063,14 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: The comparison is requested
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  warning: {type: string, description: "Why the remote cannot be listed now; the server keeps trying"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
   /-/site:
@@ -2186,6 +2194,7 @@ components:
         last: {$ref: "#/components/schemas/MoveWalk", description: "The last complete pass"}
         proof: {$ref: "#/components/schemas/MoveWalk"}
         left_out: {type: string, description: "A line for each setting or property that is not copied"}
+        read_trouble: {type: string, description: "Why data cannot be read from the old store, or empty"}
         proof_bytes: {type: boolean}
         start_url: {type: string, description: "The old store's address when the move started"}
         proof_url: {type: string, description: "The address of the store that the proof compares"}

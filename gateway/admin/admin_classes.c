@@ -12,9 +12,11 @@
 #include "gateway/http/request.h"
 #include "meta/read/meta_away.h"
 #include "policy/store_policy.h"
+#include "store/classes/away_sweep.h"
 #include "store/classes/class_tidy.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/documents/s3_names.h"
+#include "store/objects/away_outage.h"
 #include "store/objects/away_put.h"
 #include "store/objects/storage_class.h"
 #include "store/open/labels.h"
@@ -47,6 +49,9 @@ void admin_classes(struct request *r)
         buf_str(b, i > 0 ? ",{" : "{");
         class_put_members(c, b);
         if (class_is_remote(c)) {
+            char why[ERR_TEXT_SIZE];
+            away_outage_why(c->name, why);
+            put_json_member(b, "read_trouble", why, false);
             rc = meta_away_count(r->store->meta, c->name, false, &count, &err);
             put_json_u64(b, "runs", count.runs, false);
             put_json_u64(b, "bytes", count.bytes, false);
@@ -309,15 +314,21 @@ static int empty(struct request *r, struct storage_class *c,
     return take_settings(r, c, &out->err);
 }
 
+/* The comparison is requested even if the remote fails now. */
 static int check(struct request *r, struct storage_class *c,
                  struct outcome *out)
 {
-    (void)r;
+    struct err why = {{0}};
+
+    if (!class_is_remote(c)) {
+        return err_set(&out->err, ERR_BUCKET_STATE,
+                       "the class %s does not use a remote store", c->name);
+    }
     c->checked_ms = 0;
-    return class_is_remote(c)
-               ? 0
-               : err_set(&out->err, ERR_BUCKET_STATE,
-                         "the class %s does not use a remote store", c->name);
+    snprintf(out->warning, sizeof out->warning, "%.*s",
+             (int)sizeof out->warning - 1,
+             away_try_listing(r->store, c, &why) == 0 ? "" : why.text);
+    return 0;
 }
 
 struct search {

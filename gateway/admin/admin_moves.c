@@ -17,6 +17,7 @@
 #include "store/keys/remote.h"
 #include "store/keys/secret.h"
 #include "store/moves/move.h"
+#include "store/moves/move_trouble.h"
 #include "store/store.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
@@ -30,6 +31,9 @@ static int put_move(struct request *r, const struct meta_record *record,
     int rc = move_away(r->store, record->bucket, &away, err);
 
     if (rc == 0 && move_state_read(record->value, record->len, &s)) {
+        if (s.read_trouble[0] == '\0') {
+            move_read_trouble(record->bucket, s.read_trouble);
+        }
         buf_str(b, *first ? "{" : ",{");
         put_json_member(b, "bucket", record->bucket, false);
         put_json_member(b, "state", move_state_name(&s), false);

@@ -107,6 +107,21 @@ static int next_piece(struct comparison *c, struct err *err)
     return rc;
 }
 
+int away_try_listing(struct store *store, const struct storage_class *c,
+                     struct err *err)
+{
+    const struct s3_list list = {
+        .bucket = c->bucket, .prefix = c->prefix, .max_keys = 1};
+    struct s3_client *client = NULL;
+    struct s3_page page = {0};
+    int rc = away_client_get(store, c->remote, &client, err);
+
+    rc = rc == 0 ? s3_client_list_objects(client, &list, &page, err) : rc;
+    s3_page_free(&page);
+    away_client_put(store, client);
+    return rc;
+}
+
 /* ---- differences ---- */
 
 /* A row is made before its pieces are uploaded. So a piece that has no row

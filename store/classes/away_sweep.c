@@ -13,8 +13,10 @@
 #include "store/classes/class_tidy.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
+#include "store/moves/move_trouble.h"
 #include "store/objects/away_get.h"
 #include "store/objects/away_loss.h"
+#include "store/objects/away_outage.h"
 #include "store/objects/away_put.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/storage_class.h"
@@ -253,6 +255,8 @@ static uint64_t sweep_round(void *state)
     /* These come first, because a comparison can take hours. */
     away_loss_show(s->store);
     class_show_trouble(s->store);
+    away_outage_retry(s->store);
+    move_show_trouble(s->store);
     sweep_classes(s);
     if (meta_away_count(s->store->meta, NULL, true, &count, NULL) == 0) {
         metric_set(s->bytes, (int64_t)count.bytes);

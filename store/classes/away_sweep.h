@@ -2,7 +2,7 @@
  *
  * On the leader it deletes the bytes that no version has needed for the class's
  * keep time, and compares each bucket with the catalogue when that is due. On
- * every server it updates the metrics of bytes that are away.
+ * every server it updates the metrics and alarms of bytes that are away.
  *
  * Threads: any that is allowed to block.
  */
@@ -21,6 +21,11 @@ struct store;
 /* Has the bytes of @place deleted that got the @state before @before_ms. */
 int away_doom(struct store *store, const char *place,
               enum meta_away_state state, uint64_t before_ms, struct err *err);
+
+/* Returns 0 if the bucket of the remote class @c can be listed. It is in
+ * away_compare.c. */
+int away_try_listing(struct store *store, const struct storage_class *c,
+                     struct err *err);
 
 /* Lists the bucket of the remote class @c. It records which bytes the remote
  * has lost or has again, reads those again that are known to be damaged, and

@@ -137,6 +137,7 @@ void move_state_members(const struct move_state *s, struct buf *out)
     put_json_member(out, "start_url", s->start_url, false);
     put_json_member(out, "proof_url", s->proof_url, false);
     put_json_member(out, "left_out", s->left_out, false);
+    put_json_member(out, "read_trouble", s->read_trouble, false);
     buf_str(out, "\"fetched\":{");
     move_tally_members(&s->fetched, out);
     buf_char(out, '}');
@@ -211,6 +212,8 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     json_copy(json, "start_url", out->start_url, sizeof out->start_url);
     json_copy(json, "proof_url", out->proof_url, sizeof out->proof_url);
     json_copy(json, "left_out", out->left_out, sizeof out->left_out);
+    json_copy(json, "read_trouble", out->read_trouble,
+              sizeof out->read_trouble);
     take_tally(member(json, "fetched"), &out->fetched);
     free(json);
     return out->started_ms != 0;
@@ -220,12 +223,15 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
 
 const char *move_state_name(const struct move_state *s)
 {
-    return s->order >= MOVE_END                   ? "ending"
-           : s->order == MOVE_SWITCH              ? "switching"
-           : s->switched_ms != 0                  ? "switched"
-           : s->last.done_ms == 0                 ? "listing"
-           : s->last.tally.count[MOVE_FAILED] > 0 ? "incomplete"
-                                                  : "ready";
+    bool fails = s->last.tally.count[MOVE_FAILED] > 0 ||
+                 s->pass.trouble[0] != '\0' || s->read_trouble[0] != '\0';
+
+    return s->order >= MOVE_END      ? "ending"
+           : s->order == MOVE_SWITCH ? "switching"
+           : s->switched_ms != 0     ? "switched"
+           : s->last.done_ms == 0    ? "listing"
+           : fails                   ? "incomplete"
+                                     : "ready";
 }
 
 /* What the first pass finds here may be from a page that was interrupted. */

@@ -9,11 +9,12 @@
  *
  *     listing -> ready -> switched -> (no record)
  *
- * A move is ready once a pass has finished without a failure. The operator may
- * then switch the clients to this store. If the bucket was empty when the move
- * started, deletions are copied too: until the switch, each pass removes the
- * versions that were deleted in the old store. The move's state is stored as
- * JSON in the bucket's record META_RECORD_MOVE.
+ * A move is ready once a pass has finished without a failure, for as long as
+ * the old store answers. The operator may then switch the clients to this
+ * store. If the bucket was empty when the move started, deletions are copied
+ * too: until the switch, each pass removes the versions that were deleted in
+ * the old store. The move's state is stored as JSON in the bucket's record
+ * META_RECORD_MOVE.
  *
  * If the old store is MinIO, the first pass creates versions from the bucket
  * listing alone, and counts them as MOVE_LISTED. The listing omits the Expires
@@ -139,6 +140,8 @@ struct move_state {
     /* The results of the last finished attempt to fetch the objects' bytes from
      * the old store. */
     struct move_tally fetched;
+    /* Why the leader cannot read objects' bytes from the old store, or "". */
+    char read_trouble[ERR_TEXT_SIZE];
     /* A line for each setting or property that the move does not copy. */
     char left_out[MOVE_PROBLEMS_SIZE];
 };

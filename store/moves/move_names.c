@@ -13,6 +13,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/jobs/jobs.h"
 #include "store/moves/move_page.h"
+#include "store/moves/move_trouble.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
@@ -422,6 +423,24 @@ static void count_move(struct names *n, const char *bucket,
                                    (s->pass.trouble[0] != '\0');
 }
 
+static bool set_read_trouble(void *why, struct move_state *s)
+{
+    strcpy(s->read_trouble, why);
+    return true;
+}
+
+/* Lets the other servers know. If this fails, the next round tries again. */
+static void share_read_trouble(struct move_job *j, const char *bucket,
+                               const struct move_state *s)
+{
+    char why[ERR_TEXT_SIZE];
+
+    move_read_trouble(bucket, why);
+    if (strcmp(why, s->read_trouble) != 0) {
+        move_job_save(j, bucket, s, set_read_trouble, why, NULL);
+    }
+}
+
 static bool step(struct move_job *j, const char *bucket,
                  const struct move_state *s)
 {
@@ -437,6 +456,7 @@ static bool step(struct move_job *j, const char *bucket,
     int rc;
 
     count_move((struct names *)j, bucket, s);
+    share_read_trouble(j, bucket, s);
     if (s->order == MOVE_ENDING) {
         rc = end(j, bucket, &err);
     } else if (s->order == MOVE_END && s->force) {

@@ -15,6 +15,7 @@
 #include "store/keys/master_keys.h"
 #include "store/objects/away.h"
 #include "store/objects/away_loss.h"
+#include "store/objects/away_outage.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/sse.h"
 #include "store/objects/storage_class.h"
@@ -151,6 +152,10 @@ static int fetch(struct fetch *f, struct err *err)
                g->window.len);
     if (g->a.sealed && g->reader != AWAY_FOR_STORE) {
         away_spend(g->store, g->a.place, g->window.len);
+    }
+    /* A transition that fails has an alarm of its own. */
+    if (!g->a.sealed || g->reader != AWAY_FOR_STORE) {
+        away_outage_note(g->store, &g->a, &f->get, rc, err);
     }
     g->absent = rc == ERR_NO_KEY || rc == ERR_NO_BUCKET;
     return rc == 0 ? 0 : meaning_of(rc, err);

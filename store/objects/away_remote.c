@@ -224,15 +224,24 @@ static int discard(void *arg, const void *p, size_t len, struct err *err)
     return 0;
 }
 
-int away_confirm_absent(struct s3_client *client, const char *bucket,
-                        const char *key, const char *version, struct err *err)
+int away_read_byte(struct s3_client *client, const char *bucket,
+                   const char *key, const char *version, uint64_t offset,
+                   struct err *err)
 {
     const struct s3_get get = {.bucket = bucket,
                                .key = key,
                                .version = version,
+                               .offset = offset,
                                .length = 1,
                                .sink = discard};
-    int rc = s3_client_get_object(client, &get, err);
+
+    return s3_client_get_object(client, &get, err);
+}
+
+int away_confirm_absent(struct s3_client *client, const char *bucket,
+                        const char *key, const char *version, struct err *err)
+{
+    int rc = away_read_byte(client, bucket, key, version, 0, err);
 
     if (rc == 0) {
         return err_set(err, ERR_IO,

@@ -37,6 +37,12 @@ int away_client_get(struct store *store, const char *remote,
                     struct s3_client **out, struct err *err);
 void away_client_put(struct store *store, struct s3_client *client);
 
+/* Asks for one byte of an object, and discards it. @version may be NULL.
+ * The errors are those of s3_client_get_object. */
+int away_read_byte(struct s3_client *client, const char *bucket,
+                   const char *key, const char *version, uint64_t offset,
+                   struct err *err);
+
 /* Returns 0 if the remote says that it has no such key or @version, which may
  * be NULL. The 404 of a HEAD does not show that, because it has no error code:
  * a missing bucket and a proxy without a route give the same answer. */
