@@ -166,7 +166,8 @@ def test_tls_needs_a_trusted_certificate_for_the_host(store, raw, office, startt
     url = office.url if starttls else office.tls_url
     stem, lists = office.ca.removesuffix(".pem"), tmp_path / "lists.pem"
     assert Session(raw, use(url, "--ca", write_revocations(stem, lists, []))).may() == "get"
-    assert "revocation" in refusal(use(url, "--ca", write_revocations(stem, lists, [office.ca])))[1]
+    revoked = write_revocations(stem, lists, [office.certificate])
+    assert "revocation" in refusal(use(url, "--ca", revoked))[1]
     for reply in (use(url, "--ca", ""),
                   use(url, "--ca", write_certificate(str(tmp_path / "other"))),
                   use(url.replace("127.0.0.1", "localhost"), "--ca", office.ca)):

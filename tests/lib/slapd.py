@@ -50,19 +50,29 @@ access to * by dn.exact="{reader}" read by anonymous auth by * none
 """
 
 
-def write_certificate(stem):
-    """A self-signed certificate for 127.0.0.1, in STEM.pem and STEM.key."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "test")])
+def read(name):
+    with open(name, "rb") as file:
+        return file.read()
+
+
+def write_certificate(stem, issuer=None):
+    """A certificate for 127.0.0.1, in STEM.pem and STEM.key. It is self-signed, unless
+    @issuer is the stem of an authority."""
+    signer = key = ec.generate_private_key(ec.SECP256R1())
+    above = name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME,
+                                                 "server" if issuer else "test")])
+    if issuer:
+        signer = serialization.load_pem_private_key(read(issuer + ".key"), None)
+        above = x509.load_pem_x509_certificate(read(issuer + ".pem")).subject
     now = datetime.datetime.now(datetime.timezone.utc)
     day = datetime.timedelta(days=1)
     certificate = (
-        x509.CertificateBuilder(name, name, key.public_key(),
+        x509.CertificateBuilder(above, name, key.public_key(),
                                 x509.random_serial_number(), now - day, now + day)
-        .add_extension(x509.BasicConstraints(True, None), True)
+        .add_extension(x509.BasicConstraints(not issuer, None), True)
         .add_extension(x509.SubjectAlternativeName(
             [x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]), False)
-        .sign(key, hashes.SHA256()))
+        .sign(signer, hashes.SHA256()))
     pem = serialization.Encoding.PEM
     with open(stem + ".pem", "wb") as file:
         file.write(certificate.public_bytes(pem))
@@ -75,10 +85,6 @@ def write_certificate(stem):
 def write_revocations(stem, path, revoked, days_left=1):
     """Writes the certificate of write_certificate to @path, followed by its authority's
     revocation list, which names the certificates in the files @revoked."""
-    def read(name):
-        with open(name, "rb") as file:
-            return file.read()
-
     now = datetime.datetime.now(datetime.timezone.utc)
     then = now - datetime.timedelta(days=2)
     authority = read(stem + ".pem")
@@ -129,7 +135,9 @@ class Slapd:
         self.ports = port, tls_port
         self.url = f"ldap://127.0.0.1:{port}"
         self.tls_url = f"ldaps://127.0.0.1:{tls_port}"
-        self.ca = write_certificate(f"{self.folder}/server")
+        # OpenSSL 3.5 does not look for a self-signed certificate in revocation lists.
+        self.ca = write_certificate(f"{self.folder}/ca")
+        self.certificate = write_certificate(f"{self.folder}/server", f"{self.folder}/ca")
         self.password_file = f"{self.folder}/password"
         with open(self.password_file, "w") as file:
             file.write(READER_PASSWORD + "\n")
