@@ -91,6 +91,8 @@ class MockKafka:
         call("destroy", self.client)
 
     def set_topic_error(self, topic, code):
+        """Like Kafka, it then lists no partitions. librdkafka 2.8 crashes otherwise."""
+        assert call("mock_topic_create", self.cluster, topic.encode(), 0, 1) == 0
         call("mock_topic_set_error", self.cluster, topic.encode(), code)
 
     def refuse_produce(self, code, times):

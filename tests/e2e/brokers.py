@@ -340,6 +340,7 @@ tls {{ cert_file: "{self.cert}", key_file: "{self.cert}", ca_file: "{self.ca}"
     def api(self):
         """Gives a function that calls JetStream's API."""
         context = ssl.create_default_context(cafile=self.ca)
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the default from Python 3.13
         context.load_cert_chain(self.client)
         plain = socket.create_connection(("127.0.0.1", self.port), PATIENCE)
         with plain.makefile("rb") as greeting:
