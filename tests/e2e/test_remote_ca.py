@@ -220,6 +220,8 @@ def test_links_classes_and_moves_follow_a_new_ca(make, tmp_path):
     assert here.trusted() == {"dr": ["CN=other", "CN=root"]}
     here.gets("old", "k")
     here.run("move", "switch", "dr", "old")
+    eventually(lambda: json.loads(here.raw().request("GET", path="/-/moves").body)
+               ["moves"][0]["away_bytes"] == 0, 120)
     here.run("move", "prove", "dr", "old", "--bytes", "--proofs", str(tmp_path))
 
 

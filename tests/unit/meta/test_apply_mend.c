@@ -92,7 +92,8 @@ static void a_known_version_returns_only_when_expected(void **state)
 
 static void nothing_is_queued_behind_a_newer_version(void **state)
 {
-    const struct command_remote r = {"dr", "https://x", "r", "key", "s", 1, ""};
+    const struct command_remote r = {"dr", "https://x", "r", "key",
+                                     "s",  1,           "",  NULL};
     const struct command_more plain = {.locked = false};
     struct command_again again = {.key = "k", .what = META_OWED_NEW};
     struct buf rules = {0};

@@ -34,7 +34,8 @@ static uint64_t site_id(unsigned i)
 
 static void begin(struct base *b)
 {
-    const struct command_remote r = {"dr", "https://x", "r", "key", "s", 1, ""};
+    const struct command_remote r = {"dr", "https://x", "r", "key",
+                                     "s",  1,           "",  NULL};
     struct command_more locked = {.locked = true};
     struct buf value = {0};
 
