@@ -1,0 +1,465 @@
+/* Opens the store of a server that belongs to a cluster (store/open/open.h). */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/latch.h"
+#include "base/log.h"
+#include "base/text_file.h"
+#include "base/workers.h"
+#include "client/credentials.h"
+#include "cluster/cluster.h"
+#include "cluster/gather.h"
+#include "meta/format.h"
+#include "meta/meta.h"
+#include "meta/read/meta_cluster.h"
+#include "object/drives.h"
+#include "store/identity/access.h"
+#include "store/identity/credentials.h"
+#include "store/keys/master_keys.h"
+#include "store/keys/root_change.h"
+#include "store/keys/root_source.h"
+#include "store/open/drive_set.h"
+#include "store/open/layout.h"
+#include "store/open/open.h"
+#include "store/open/parts.h"
+#include "store/store.h"
+
+#define TOKEN_FILE_MAX 4096
+#define JOIN_QUEUE_MAX 64
+#define RETRY_MS 200
+#define SAY_AGAIN_MS 30000
+
+static void weigh_drives(const struct drive_paths *p, uint32_t *weights)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        fs_mkdirs(p->items[i], NULL);
+    }
+    for (size_t i = 0; i < p->count; i++) {
+        weights[i] = drives_weigh((const char *const *)p->items, p->count, i);
+    }
+}
+
+/* The root credentials of a cluster, unless the environment says others. */
+static int keep_credentials(void *arg,
+                            const struct cluster_keys keys[CLUSTER_KEYS],
+                            struct err *err)
+{
+    const struct store *store = arg;
+    const char *said = getenv("GODWIT_ACCESS_KEY_ID");
+    struct credentials c[CLUSTER_KEYS] = {{.access_key = NULL}};
+    size_t count = 0;
+
+    for (; count < CLUSTER_KEYS && keys[count].access_key != NULL; count++) {
+        c[count].access_key = keys[count].access_key;
+        c[count].secret_key = keys[count].secret_key;
+    }
+    return said == NULL || *said == '\0'
+               ? credentials_save(store->options->data, c, count, err)
+               : 0;
+}
+
+static void give_credentials(void *arg, struct cluster_keys out[CLUSTER_KEYS])
+{
+    const struct store *store = arg;
+    struct credentials c[ACCESS_ROOT_KEYS];
+    size_t count = access_root_keys(store->access, c);
+
+    _Static_assert(ACCESS_ROOT_KEYS == CLUSTER_KEYS, "all of them are given");
+    for (size_t i = 0; i < count; i++) {
+        out[i] = (struct cluster_keys){c[i].access_key, c[i].secret_key};
+    }
+}
+
+/* The token to join with, if one was said. A member needs none any more, and
+ * its file may be gone. */
+static int read_token(const struct server_options *o, struct buf *out,
+                      struct err *err)
+{
+    int rc;
+
+    if (o->token != NULL) {
+        buf_str(out, o->token);
+    }
+    if (o->token_file == NULL) {
+        return 0;
+    }
+    rc = text_file_value(o->token_file, TOKEN_FILE_MAX, out, err);
+    return rc == 0 || !store_is_member(o) ? rc : 0;
+}
+
+static int enter_cluster(void *arg, const char *join, const char *token,
+                         struct err *err)
+{
+    struct store *store = arg;
+    const struct server_options *o = store->options;
+    struct drive_paths p = drive_paths(store);
+    struct cluster_options co = {.data = o->data,
+                                 .listen = o->cluster,
+                                 .advertise = o->advertise,
+                                 .join = join,
+                                 .token = token,
+                                 .join_secret_path = o->join_secret_file,
+                                 .name = o->name,
+                                 .zone = o->zone,
+                                 .roles = store->roles,
+                                 .policy = store->policy,
+                                 .repair_after_ms = o->repair_after_ms,
+                                 .drive_count = p.count,
+                                 .keep_credentials = keep_credentials,
+                                 .give_credentials = give_credentials,
+                                 .arg = store};
+    char *master_key = root_source_own(store);
+    bool own = store_read_cluster(store, NULL) == 0;
+    int rc = 0;
+
+    if (p.count > CLUSTER_DRIVES_MAX) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "drive: a server may have at most %d drives",
+                     CLUSTER_DRIVES_MAX);
+    } else if (own && join != NULL && !store_is_member(o)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "join: %s already holds a standalone store; join with an "
+                     "empty folder",
+                     o->data);
+    } else {
+        weigh_drives(&p, co.weights);
+        store->partitions = own ? store->partitions : (unsigned)o->partitions;
+        rc = own || join != NULL || store_is_member(o)
+                 ? 0
+                 : parts_load_cluster(store, err);
+    }
+    if (rc == 0) {
+        memcpy(co.cluster_id, store->cluster_id, sizeof co.cluster_id);
+        co.partitions = store->partitions;
+        co.master_key_path = master_key;
+        rc = cluster_open(&co, &store->cluster, err);
+    }
+    if (rc == 0 && cluster_founds(store->cluster)) { /* nobody has a copy */
+        rc = drive_set_check_catalogue(store, err);
+    }
+    if (rc == 0 && !own) {
+        memcpy(store->cluster_id, cluster_id(store->cluster),
+               sizeof store->cluster_id);
+        store->partitions = cluster_partitions(store->cluster);
+        rc = store_write_cluster(store, err);
+    } else if (rc == 0 && memcmp(store->cluster_id, cluster_id(store->cluster),
+                                 sizeof store->cluster_id) != 0) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "%s: its entries \"cluster\" and \"identity\" belong to "
+                     "different clusters",
+                     o->data);
+    }
+    if (rc == 0) {
+        rc = parts_check_partitions(store, err);
+    }
+    free(master_key);
+    drive_paths_free(&p);
+    return rc;
+}
+
+static int open_cluster(struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    struct buf token = {0};
+    int rc;
+
+    if (o->peer.count > 0 && !store_is_member(o)) {
+        struct gather_options go = {
+            .secret_path = o->join_secret_file,
+            .peers = o->peer.items,
+            .peer_count = o->peer.count,
+            .listen = o->cluster,
+            .address = o->advertise != NULL ? o->advertise : o->cluster,
+            .has_store = store_read_cluster(store, NULL) != ERR_NOT_FOUND,
+            .enter = enter_cluster,
+            .arg = store};
+        return gather(&go, err);
+    }
+    rc = read_token(o, &token, err);
+    if (rc == 0) {
+        rc = enter_cluster(store, o->join, (const char *)token.data, err);
+    }
+    buf_wipe(&token);
+    return rc;
+}
+
+/* Without those at the end that were removed, which need not be named. */
+static size_t drives_in_use(const struct meta_registry *r, const uint16_t *ids,
+                            size_t count)
+{
+    for (; count > 0; count--) {
+        size_t i = 0;
+        while (i < r->drive_count && r->drives[i].id != ids[count - 1]) {
+            i++;
+        }
+        if (i < r->drive_count && r->drives[i].state != META_DRIVE_REMOVED) {
+            break;
+        }
+    }
+    return count;
+}
+
+/* Other servers rebuild what this one's drives have lost. But if it has no
+ * record of its drives, empty ones more likely mean forgotten options. */
+static int check_member_drives(struct store *store,
+                               const struct meta_registry *r, struct err *err)
+{
+    const struct server_options *o = store->options;
+    uint16_t ids[CLUSTER_DRIVES_MAX];
+    struct drive_paths given = drive_paths(store), recorded = {0};
+    size_t had = 0;
+    int rc = cluster_stopped_drives(o->data, ids, &had, err);
+
+    had = drives_in_use(r, ids, had);
+    if (rc == 0) {
+        rc = drive_paths_recorded(o->data, &recorded, err);
+    }
+    if (rc == 0 && given.count < had && !o->accept_new_drives) {
+        rc = err_set(
+            err, ERR_PRECONDITION,
+            "drive: this server has %zu drives, not %zu: pass its usual "
+            "--drive or --drives options. To run without the others, "
+            "add --accept-new-drives",
+            had, given.count);
+    } else if (rc == 0 && cluster_founds(store->cluster)) {
+        rc = layout_check_empty(store, had, err);
+    } else if (rc == 0 && recorded.count == 0 && had > 1) {
+        rc = drive_set_check_empty(store, had, had - 1, err);
+    }
+    drive_paths_free(&recorded);
+    drive_paths_free(&given);
+    return rc;
+}
+
+/* Checks the server against its own copy of the registry, if it has one. That
+ * may be too old to know the cluster's format; then the others will tell
+ * (cluster/keeper.c). */
+static int check_registry(struct store *store, struct err *err)
+{
+    struct meta_registry r = {0};
+    int rc = meta_registry_local(store->meta, &r, NULL);
+
+    if (rc != 0) {
+        rc = 0;
+    } else if (memcmp(r.cluster.id, store->cluster_id, sizeof r.cluster.id) !=
+               0) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "%s/meta: this catalogue belongs to a different cluster",
+                     store->options->data);
+    } else if (format_of_cluster(&r) > format_own()) {
+        rc = err_set(err, ERR_VERSION, "godwit %s: %s", format_program(),
+                     command_refusal_text(COMMAND_REFUSED_OLDER));
+    } else {
+        rc = check_member_drives(store, &r, err);
+    }
+    meta_registry_free(&r);
+    if (rc == 0 && cluster_founds(store->cluster)) {
+        rc = layout_check_new(store, err);
+    }
+    return rc;
+}
+
+int store_open_member(struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    uint16_t ids[CLUSTER_DRIVES_MAX];
+    struct shard_store_stats *found;
+    bool again = store_is_member(o);
+    int rc = cluster_roles_parse(o->roles, &store->roles, err);
+
+    if (rc != 0 || (rc = parts_choose_policy(store, err)) != 0 ||
+        (!again && (rc = drive_set_check_catalogue(store, err)) != 0) ||
+        (rc = store_lock(store, err)) != 0 ||
+        (rc = drive_set_check_paths(store, err)) != 0 ||
+        (rc = open_cluster(store, err)) != 0) {
+        return rc;
+    }
+    parts_start_workers(store);
+    cluster_drive_ids(store->cluster, ids, NULL); /* others: open_late_drives */
+    /* A drive may have been removed since, and a new disk be in its place. */
+    rc = parts_open_drives(store, ids, again, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = master_keys_load(store, cluster_founds(store->cluster), err);
+    if (rc != 0) {
+        return rc;
+    }
+    root_change_serve(store);
+    found = parts_look_at_drives(store);
+    drives_serve(store->drives, cluster_net(store->cluster));
+    cluster_use_drives(store->cluster, store->drives);
+    store->cluster_workers = workers_new("join", 2, JOIN_QUEUE_MAX);
+    rc = parts_open_meta(store, err);
+    if (rc == 0) {
+        parts_warn_of_empty_drives(store, found);
+    }
+    free(found);
+    if (rc == 0) {
+        rc = check_registry(store, err);
+    }
+    return rc == 0 ? drive_paths_record(store, err) : rc;
+}
+
+static int open_own_drives(struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    uint16_t ids[CLUSTER_DRIVES_MAX];
+    struct drive_paths p = drive_paths(store);
+    struct meta_registry r = {0};
+    size_t count = 0, given = p.count;
+    int rc = cluster_stopped_drives(o->data, ids, &count, err);
+
+    drive_paths_free(&p);
+    if (rc == 0) {
+        rc = meta_registry_local(store->meta, &r, err);
+    }
+    if (rc == 0 && (given > count || given < drives_in_use(&r, ids, count))) {
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "drive: this server has %zu drives, not %zu: pass the same --drive "
+            "or --drives options that the server is started with",
+            count, given);
+    }
+    meta_registry_free(&r);
+    return rc == 0 ? parts_open_drives(store, ids, false, err) : rc;
+}
+
+int store_open_stopped(struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    struct map_list maps = {0};
+    struct buf layout = {0};
+    uint32_t epoch;
+    int rc = cluster_roles_parse(o->roles, &store->roles, err);
+
+    if (rc != 0 || (rc = parts_choose_policy(store, err)) != 0 ||
+        (rc = store_lock(store, err)) != 0 ||
+        (rc = drive_set_check_paths(store, err)) != 0 ||
+        (rc = store_read_cluster(store, err)) != 0) {
+        return rc;
+    }
+    store->look_only = true;
+    parts_start_workers(store);
+    if ((rc = parts_open_meta(store, err)) != 0 ||
+        (rc = open_own_drives(store, err)) != 0) {
+        return rc;
+    }
+    rc = meta_layout(store->meta, &epoch, &layout, err);
+    if (rc == 0) {
+        rc = map_list_decode(layout.data, layout.len, &maps, err);
+    }
+    if (rc == 0) {
+        rc = parts_open_objects(store, &maps, err);
+        map_list_free(&maps);
+    }
+    buf_free(&layout);
+    return rc;
+}
+
+void store_start_member(struct store *store, const char *endpoint)
+{
+    cluster_start(store->cluster, store->meta, store->cluster_workers,
+                  endpoint);
+}
+
+/* Drives that this server did not have when it joined have no id before the
+ * catalogue has given them one. */
+static int open_late_drives(struct store *store, struct err *err)
+{
+    struct drive_paths p = drive_paths(store);
+    struct shard_store_options shared = parts_drive_options(store);
+    uint16_t ids[CLUSTER_DRIVES_MAX];
+    int rc = cluster_drive_ids(store->cluster, ids, err);
+
+    for (size_t i = 0; i < p.count && rc == 0; i++) {
+        if (!drives_has(store->drives, p.items[i])) {
+            rc = drives_add(store->drives, p.items[i], ids[i], &shared, err);
+        }
+    }
+    drive_paths_free(&p);
+    return rc;
+}
+
+/* The objects can be opened once the catalogue answers and somebody who leads
+ * has made a layout. */
+static int open_when_led(struct store *store,
+                         int (*check)(struct store *store, struct err *err),
+                         struct err *err)
+{
+    struct map_list maps = {0};
+    struct meta_registry r = {0};
+    int rc = meta_registry_get(store->meta, &r, err);
+
+    if (rc == 0 && store->partitions > 1) {
+        rc = meta_barrier(store->meta, err);
+    }
+    if (rc == 0) {
+        rc = open_late_drives(store, err);
+    }
+    if (rc != 0) {
+        meta_registry_free(&r);
+        return rc;
+    }
+    cluster_learn_drives(store->cluster, &r);
+    meta_use_format(store->meta, format_of_cluster(&r));
+    if (r.epoch == 0) {
+        rc =
+            err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");
+    } else if ((rc = check(store, err)) == 0) {
+        rc = map_list_decode(r.layout.data, r.layout.len, &maps, err);
+    }
+    meta_registry_free(&r);
+    if (rc == 0) {
+        rc = layout_check_policy(store, maps.maps[0].policy, NULL);
+        if (rc != 0) {
+            char text[EC_POLICY_TEXT_MAX];
+            log_errf(
+                LOG_WARN, "ec", "the cluster uses the erasure code %s, not %s",
+                ec_policy_text(maps.maps[0].policy, text), store->options->ec);
+        }
+        rc = parts_open_objects(store, &maps, err);
+        map_list_free(&maps);
+    }
+    return rc;
+}
+
+bool store_pause_opening(struct store *store, uint64_t ms)
+{
+    bool goes_on;
+
+    pthread_mutex_lock(&store->opener_mutex);
+    if (!store->stopping) {
+        latch_cond_wait(&store->opener_cond, &store->opener_mutex, ms);
+    }
+    goes_on = !store->stopping;
+    pthread_mutex_unlock(&store->opener_mutex);
+    return goes_on;
+}
+
+bool store_wait_member(struct store *store,
+                       int (*check)(struct store *store, struct err *err))
+{
+    uint64_t said_ms = 0;
+    struct err err = {{0}};
+
+    for (;;) {
+        uint64_t now = clock_mono_ms();
+        int rc = open_when_led(store, check, &err);
+        if (rc == 0) {
+            cluster_use_objects(store->cluster, store->objects);
+            return true;
+        }
+        if (now - said_ms > SAY_AGAIN_MS) {
+            log_errf(LOG_INFO, "not ready yet", "%s", err.text);
+            said_ms = now;
+        }
+        if (!store_pause_opening(store, RETRY_MS)) {
+            return false;
+        }
+    }
+}
