@@ -451,10 +451,13 @@ static int refuse(const struct issuer *i, int rc, struct err *err)
 static void source_of(const struct record_row *p, char out[RECORD_ROW_HASH + 1])
 {
     char trust[RECORD_ROW_HASH + 1];
+    char *who = mem_printf("%s %s %llu", provider_url(p), p->record.id,
+                           (unsigned long long)p->stored.created_ms);
 
     record_row_hash(record_row_text(p, PROVIDER_CA),
                     record_row_text(p, PROVIDER_JWKS), trust);
-    record_row_hash(provider_url(p), trust, out);
+    record_row_hash(who, trust, out);
+    free(who);
 }
 
 /* Judges @t, which may be NULL, and fetches the keys first if that is needed.

@@ -8,8 +8,9 @@
  *
  * The key set is fetched again after an hour, and whenever a token uses an
  * unknown key, but at most once every ISSUER_PAUSE_MS. While the provider is
- * unreachable, cached keys stay valid for a day. One thread fetches the keys,
- * and at most ISSUER_WAITING_MAX other threads wait for it.
+ * unreachable, cached keys stay valid for a day. A provider that is removed and
+ * added again has no cached keys. One thread fetches the keys, and at most
+ * ISSUER_WAITING_MAX other threads wait for it.
  *
  * Source: OpenID Connect Discovery 1.0; RFC 7517 (key sets). Threads: any.
  */

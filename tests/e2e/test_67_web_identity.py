@@ -273,6 +273,19 @@ def test_a_new_key_works_at_its_first_token(store, issuer, role):
     assert len(issuer.asked) <= asked + 2 * fetches
 
 
+def test_a_provider_that_is_added_again_has_none_of_its_old_keys(
+        store, root, issuer, role):
+    stolen = issuer.token()
+    assume(store, role, stolen)
+    issuer.rotate()
+    root.delete_open_id_connect_provider(OpenIDConnectProviderArn=issuer.arn)
+    root.create_open_id_connect_provider(
+        Url=issuer.url, ClientIDList=["godwit"], ThumbprintList=THUMBPRINTS)
+    with refused(400, "InvalidIdentityToken"):
+        assume(store, role, stolen)
+    assume(store, role, issuer.token())
+
+
 def test_known_keys_are_good_while_the_provider_is_silent(store, issuer, role):
     assume(store, role, issuer.token())
     issuer.hangs.clear()
