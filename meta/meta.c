@@ -76,6 +76,7 @@ static struct meta *meta_new(const struct meta_options *options,
     m->address =
         mem_strdup(options->address != NULL ? options->address : "self");
     m->join = options->join;
+    atomic_store(&m->export_clean, options->exports ? 0 : UINT64_MAX);
     m->witnessed = options->witnessed[partition];
     m->trailing_entries = options->trailing_entries != 0
                               ? options->trailing_entries
@@ -85,6 +86,7 @@ static struct meta *meta_new(const struct meta_options *options,
                               : SNAPSHOT_ENTRIES;
     CHECK(pthread_mutex_init(&m->queue_mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&m->apply_mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&m->export_mutex, NULL) == 0);
     CHECK(pthread_cond_init(&m->apply_more, NULL) == 0);
     CHECK(pthread_cond_init(&m->apply_done, NULL) == 0);
     m->queue_tail = &m->queue;
@@ -115,6 +117,7 @@ static void meta_free(struct meta *m)
     loop_free(m->loop);
     pthread_cond_destroy(&m->apply_done);
     pthread_cond_destroy(&m->apply_more);
+    pthread_mutex_destroy(&m->export_mutex);
     pthread_mutex_destroy(&m->apply_mutex);
     pthread_mutex_destroy(&m->queue_mutex);
     meta_copy_free(m->copy);
@@ -133,7 +136,7 @@ static void meta_free(struct meta *m)
 static void forget_backups(const struct meta *m)
 {
     static const char *const names[] = {"backup.out", "backup.db", "shrink.db",
-                                        "shrink.old"};
+                                        "shrink.old", META_EXPORT_FILE};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         char *path = mem_printf("%s/%s", m->dir, names[i]);

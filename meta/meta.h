@@ -76,6 +76,8 @@ struct meta_options {
      * only. The log is not opened, nothing may be proposed, and @net must be
      * NULL. */
     bool look_only;
+    /* If set, erasures also wait for meta_export_clean (meta_export.h). */
+    bool exports;
 };
 
 /* Opens or creates the catalogue. On a standalone server, the call returns once

@@ -87,8 +87,8 @@ static int copy_pages(struct meta_db *in, sqlite3 *out, struct meta_readers *r)
     return done;
 }
 
-static int copy_from(struct meta_db *in, const char *to, struct meta_readers *r,
-                     struct err *err)
+int meta_backup_copy_open(struct meta_db *in, const char *to,
+                          struct meta_readers *r, struct err *err)
 {
     sqlite3 *out = NULL;
     bool began = false;
@@ -130,7 +130,7 @@ int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
 
     if (rc == 0) {
         sqlite3_progress_handler(in.sqlite, LOOK_EVERY, has_ended, r);
-        rc = copy_from(&in, to, r, err);
+        rc = meta_backup_copy_open(&in, to, r, err);
         meta_db_close(&in);
     }
     return rc;
@@ -302,7 +302,7 @@ int meta_backup_open(struct meta_db *db, const char *temp_path,
     b->info = *who;
     b->info.format = META_FORMAT;
     b->info.made_ms = clock_real_ms();
-    rc = copy_from(db, temp_path, r, err);
+    rc = meta_backup_copy_open(db, temp_path, r, err);
     if (rc == 0) {
         rc = look_at(temp_path, &b->info.applied, &b->info.era, err);
     }
@@ -324,27 +324,34 @@ int meta_backup_open(struct meta_db *db, const char *temp_path,
     return 0;
 }
 
+int meta_backup_check_room(struct meta *m, struct err *err)
+{
+    uint64_t free_bytes, size_bytes;
+    struct meta_stats stats;
+
+    meta_stats(m, &stats);
+    if (fs_space(m->dir, &free_bytes, &size_bytes, NULL) == 0 &&
+        free_bytes < stats.database_bytes + m->reserve_bytes) {
+        return err_set(err, ERR_FULL,
+                       "%s: %llu MiB free: no room for a copy of the catalogue",
+                       m->dir, (unsigned long long)free_bytes >> 20);
+    }
+    return 0;
+}
+
 static int backup_one(struct meta *m, const struct meta_backup_info *who,
                       const uint8_t *root, struct meta_backup **out,
                       struct err *err)
 {
     char *temp = mem_printf("%s/backup.out", m->dir);
-    uint64_t free_bytes, size_bytes;
-    struct meta_stats stats;
     struct meta_db *db = NULL;
-    int rc = 0;
+    int rc;
 
-    meta_stats(m, &stats);
     if (atomic_exchange(&m->backing_up, true)) {
         free(temp);
         return err_set(err, ERR_BUSY, "another backup is being made");
     }
-    if (fs_space(m->dir, &free_bytes, &size_bytes, NULL) == 0 &&
-        free_bytes < stats.database_bytes + m->reserve_bytes) {
-        rc = err_set(err, ERR_FULL,
-                     "%s: %llu MiB free: no room for a copy of the catalogue",
-                     m->dir, (unsigned long long)free_bytes >> 20);
-    }
+    rc = meta_backup_check_room(m, err);
     if (rc == 0) {
         rc = meta_read_begin(m, &db, err);
     }

@@ -83,6 +83,11 @@ struct meta_backup_info {
  * copy cannot be interrupted. */
 int meta_backup_copy(const char *from, const char *to, struct meta_readers *r,
                      struct err *err);
+/* The same for the open database @in, which may be in a read transaction. */
+int meta_backup_copy_open(struct meta_db *in, const char *to,
+                          struct meta_readers *r, struct err *err);
+/* Returns ERR_FULL if the disk of the partition @m has no room for a copy. */
+int meta_backup_check_room(struct meta *m, struct err *err);
 /* Gets the index of the last Raft log entry that was applied to the database
  * file at @path. */
 int meta_backup_applied(const char *path, uint64_t *out, struct err *err);

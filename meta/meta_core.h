@@ -34,6 +34,7 @@
 #include "meta/raft/raft_store.h"
 
 #define META_MAGIC 0x6174656du
+#define META_EXPORT_FILE "export.out" /* while meta_export_base runs */
 /* Bytes logged and not yet applied; above it nothing more is proposed. */
 #define META_BEHIND_BYTES_MAX (16u << 20)
 
@@ -113,6 +114,8 @@ struct meta {
     atomic_bool filling; /* the reserve */
     atomic_uint format;  /* of the cluster (meta/format.h) */
     atomic_bool backing_up;
+    pthread_mutex_t export_mutex;  /* guards META_EXPORT_FILE */
+    _Atomic uint64_t export_clean; /* meta_export_clean */
 
     /* The loop's. */
     struct loop *loop;

@@ -29,6 +29,7 @@
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_timeline.h"
 #include "meta/restore/replay.h"
+#include "meta/restore/source.h"
 #include "meta/restore/survey.h"
 
 #define TERM 1 /* of a new era, so it may begin again */
@@ -45,8 +46,15 @@ static int finish(struct meta_db *db, int rc, struct err *err)
     return rc;
 }
 
-/* Bring the database at @path up to the end of the log in @dir. */
-static int replay(const char *path, const char *dir, unsigned partition,
+/* Where the entries are that a database lacks. */
+struct sequel {
+    const char *dir; /* of a log; NULL: in @source */
+    const struct meta_source *source;
+    uint64_t *as_of_ms; /* as in replay_source */
+};
+
+/* Bring the database at @path up to the end of @sequel. */
+static int replay(const char *path, struct sequel sequel, unsigned partition,
                   uint64_t *entries, struct err *err)
 {
     struct meta_db db;
@@ -62,7 +70,10 @@ static int replay(const char *path, const char *dir, unsigned partition,
         rc = meta_apply_begin(&apply, err);
     }
     if (rc == 0) {
-        rc = replay_log(&apply, dir, true, entries, err);
+        rc = sequel.dir != NULL
+                 ? replay_log(&apply, sequel.dir, true, entries, err)
+                 : replay_source(&apply, sequel.source, entries,
+                                 sequel.as_of_ms, err);
     }
     if (rc == 0) {
         rc = meta_apply_commit(&apply, err);
@@ -151,6 +162,11 @@ static int compare_drives(struct meta_rebuild *r, struct meta_db *db,
     return query_close(&q);
 }
 
+static bool is_backup(const struct meta_rebuild *r)
+{
+    return r->from != NULL && r->source == NULL;
+}
+
 /* A catalogue that is being built. */
 struct making {
     char *dir;
@@ -197,7 +213,7 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
                                     .as_of_ms = m->as_of_ms[partition],
                                     .now_ms = clock_real_ms(),
                                     .server = r->member ? r->server : 0,
-                                    .recovered = r->from == NULL};
+                                    .recovered = !is_backup(r)};
     struct meta_db db;
     struct meta_apply apply;
     int rc = meta_db_open(&db, path, META_DB_WRITER, err);
@@ -213,7 +229,7 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
         rc = rc == 0 ? meta_apply_commit(&apply, err) : rc;
         *index = apply.state.applied;
     }
-    if (rc == 0 && r->from != NULL) {
+    if (rc == 0 && is_backup(r)) {
         rc = meta_last_backup_restored(&db, start.as_of_ms, err);
     }
     return finish(&db, rc, err); /* the WAL goes into the file */
@@ -456,6 +472,19 @@ static int fill_from_backup(struct meta_rebuild *r, struct making *m,
     return rc;
 }
 
+static int fill_from_source(struct meta_rebuild *r, struct making *m,
+                            unsigned partition, const char *path,
+                            struct err *err)
+{
+    const struct sequel sequel = {.source = r->source,
+                                  .as_of_ms = &m->as_of_ms[partition]};
+    int rc = r->source->base(r->source->arg, partition, UINT64_MAX, path,
+                             sequel.as_of_ms, err);
+
+    r->partitions = r->source->partitions;
+    return rc == 0 ? replay(path, sequel, partition, &r->log_unread, err) : rc;
+}
+
 static int fill_from_own(struct meta_rebuild *r, unsigned partition,
                          const char *path, struct err *err)
 {
@@ -473,7 +502,8 @@ static int fill_from_own(struct meta_rebuild *r, unsigned partition,
         rc = meta_backup_copy(db, path, NULL, err);
     }
     if (rc == 0) {
-        rc = replay(path, dir, partition, &r->log_unread, err);
+        rc = replay(path, (struct sequel){.dir = dir}, partition,
+                    &r->log_unread, err);
     }
     free(db);
     free(dir);
@@ -490,8 +520,9 @@ static int fill(struct meta_rebuild *r, struct making *m, struct err *err)
         char *path = mem_printf("%s/" CATALOGUE_FILE, dir);
         rc = fs_mkdirs(dir, err);
         if (rc == 0) {
-            rc = r->from != NULL ? fill_from_backup(r, m, i, path, err)
-                                 : fill_from_own(r, i, path, err);
+            rc = r->source != NULL ? fill_from_source(r, m, i, path, err)
+                 : r->from != NULL ? fill_from_backup(r, m, i, path, err)
+                                   : fill_from_own(r, i, path, err);
         }
         if (rc == 0) {
             rc = inspect_database(r, m, i, path, err);
@@ -524,7 +555,8 @@ static int survey_all(const struct meta_rebuild *r, struct survey *s,
     if (r->behind && !s->found_current) {
         buf_str(&s->report, "The drives have seen later changes.\n");
     }
-    if (r->from != NULL && !s->found_current) {
+    if ((is_backup(r) || (r->source != NULL && r->behind)) &&
+        !s->found_current) {
         buf_printf(
             &s->report,
             "No catalogue here shows what happened after %s. Later "
@@ -651,7 +683,8 @@ static int backup_one(const char *dir, const struct meta_backup_info *who,
         rc = meta_backup_copy(db, full, NULL, err);
     }
     if (rc == 0 && log) {
-        rc = replay(full, dir, who->partition, &entries, err);
+        rc = replay(full, (struct sequel){.dir = dir}, who->partition, &entries,
+                    err);
     }
     if (rc == 0) {
         rc = meta_db_open(&in, log ? full : db, META_DB_READER, err);

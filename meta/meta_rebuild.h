@@ -23,6 +23,7 @@
 struct err;
 struct meta_master_key;
 struct meta_point;
+struct meta_source;
 
 /* What decrypts secret keys, so that a key is not taken as changed because it
  * was encrypted. @read returns false unless it can do so with @master. */
@@ -43,6 +44,8 @@ struct meta_rebuild {
     bool member;
     /* The path of a backup, or NULL to rebuild from the catalogue in @dir. */
     const char *from;
+    /* If set, it is read instead of a backup, and @from is only its name. */
+    const struct meta_source *source;
     struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
     /* Allows an existing catalogue in @dir to be renamed and replaced. */
     bool replace;

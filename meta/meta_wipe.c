@@ -146,6 +146,7 @@ static void tell(struct meta *m, bool again)
 static bool copies_are_clean(struct meta *m)
 {
     return !meta_damaged(m) && !atomic_load(&m->backing_up) &&
+           atomic_load(&m->export_clean) >= m->forgetting &&
            meta_shrink_idle(m->shrink) &&
            (m->copy == NULL || meta_copy_wiped(m->copy, m->forgetting));
 }

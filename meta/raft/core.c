@@ -516,6 +516,11 @@ struct raft_entry *raft_core_entry(const struct raft_core *c, uint64_t index)
     return e != NULL ? *e : NULL;
 }
 
+uint64_t raft_core_term(const struct raft_core *c, uint64_t index)
+{
+    return core_log_term(&c->log, index);
+}
+
 /* ---- its life ---- */
 
 struct raft_core *raft_core_new(const struct raft_core_options *options,

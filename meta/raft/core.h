@@ -239,6 +239,9 @@ const struct raft_servers *raft_core_servers(const struct raft_core *c);
 uint64_t raft_core_match(const struct raft_core *c, uint64_t server);
 /* NULL: it is not in memory. */
 struct raft_entry *raft_core_entry(const struct raft_core *c, uint64_t index);
+/* The term of the entry at @index, which may be the one before the first in
+ * memory. 0: it is not known. */
+uint64_t raft_core_term(const struct raft_core *c, uint64_t index);
 /* Fill @out for a snapshot of @index, but for its data; the caller closes it.
  * False: there can be none, as @index is not applied, or is let go of. */
 bool raft_core_base(const struct raft_core *c, uint64_t index,

@@ -25,6 +25,7 @@
  * small file; with what the file system needs beside it. */
 #define SEGMENT_BYTES ((uint64_t)5 << 18)
 #define FILE_BYTES ((uint64_t)1 << 16)
+#define TAP_BYTES ((size_t)4 << 20) /* of old entries, given at a time */
 #define QUEUE_MAX 65536 /* jobs; the core bounds what is in flight */
 
 struct job;
@@ -33,6 +34,7 @@ struct raft_store {
     unsigned magic;
     char *snapshot_path;
     struct raft_log *log; /* the writer's once it runs */
+    struct raft_tap *tap; /* the writer's; or NULL */
     struct workers *writer, *keeper;
     struct loop *loop;
     int (*make_durable)(void *arg, uint64_t index, struct err *err);
@@ -72,6 +74,8 @@ struct job {
     struct raft_entry **entries;
     size_t count;
     struct raft_vote *vote;
+    struct raft_tap *tap;
+    bool tapped; /* an append is run again if the disk had no room */
     uint64_t term, index, cut;
     uint64_t bytes; /* of entries that a snapshot lets go of */
     struct buf file;
@@ -139,7 +143,7 @@ static void job_start(struct workers *w, struct job *j)
 
     if (w == s->writer) { /* what is appended next joins an append alone */
         pthread_mutex_lock(&s->mutex);
-        s->open = j->count > 0 ? j : NULL;
+        s->open = j->count > 0 && j->tap == NULL ? j : NULL;
         pthread_mutex_unlock(&s->mutex);
     }
     j->work.fn = job_run;
@@ -178,6 +182,22 @@ void raft_store_save(struct raft_store *s, const struct raft_vote *v)
 
 /* ---- entries ---- */
 
+/* The caller frees the result. */
+static struct raft_log_entry *list_entries(const struct job *j)
+{
+    struct raft_log_entry *list = mem_calloc(j->count + 1, sizeof *list);
+
+    for (size_t i = 0; i < j->count; i++) {
+        const struct raft_entry *e = j->entries[i];
+        list[i] = (struct raft_log_entry){.term = e->term,
+                                          .index = e->index,
+                                          .type = e->type,
+                                          .data = e->data,
+                                          .len = e->len};
+    }
+    return list;
+}
+
 static int append_run(struct job *j, struct err *err)
 {
     struct raft_store *s = j->store;
@@ -189,16 +209,15 @@ static int append_run(struct job *j, struct err *err)
         s->open = NULL; /* nobody joins any more */
     }
     pthread_mutex_unlock(&s->mutex);
-    list = mem_calloc(j->count, sizeof *list);
-    for (size_t i = 0; i < j->count; i++) {
-        const struct raft_entry *e = j->entries[i];
-        list[i] = (struct raft_log_entry){.term = e->term,
-                                          .index = e->index,
-                                          .type = e->type,
-                                          .data = e->data,
-                                          .len = e->len};
+    list = list_entries(j);
+    if (s->tap != NULL && !j->tapped) {
+        j->tapped = true;
+        s->tap->append(s->tap, list, j->count);
     }
     rc = raft_log_append(s->log, list, j->count, err);
+    if (s->tap != NULL && rc == 0) {
+        s->tap->wait(s->tap);
+    }
     free(list);
     return rc;
 }
@@ -215,8 +234,8 @@ static void append_done(struct job *j)
 static void add_entries(struct job *j, struct raft_entry *const *entries,
                         size_t count)
 {
-    j->entries = mem_realloc(j->entries,
-                             (j->count + count) * sizeof(struct raft_entry *));
+    j->entries = mem_realloc(
+        j->entries, (j->count + count + 1) * sizeof(struct raft_entry *));
     for (size_t i = 0; i < count; i++) {
         j->entries[j->count++] = raft_entry_ref(entries[i]);
     }
@@ -243,6 +262,40 @@ void raft_store_append(struct raft_store *s, struct raft_entry *const *entries,
     }
     j = job_new(s, "raft: log write", append_run, append_done);
     j->term = term;
+    add_entries(j, entries, count);
+    job_start(s->writer, j);
+}
+
+static int tap_run(struct job *j, struct err *err)
+{
+    struct raft_log_entry *list = list_entries(j);
+    size_t first = 0, bytes = 0;
+
+    (void)err;
+    j->store->tap = j->tap;
+    j->tap->restart(j->tap, (struct raft_point){j->index, j->term});
+    for (size_t i = 0; i < j->count; i++) {
+        bytes += list[i].len;
+        if (bytes >= TAP_BYTES || i + 1 == j->count) {
+            j->tap->append(j->tap, list + first, i + 1 - first);
+            j->tap->wait(j->tap);
+            first = i + 1;
+            bytes = 0;
+        }
+    }
+    free(list);
+    return 0;
+}
+
+void raft_store_tap(struct raft_store *s, struct raft_tap *tap,
+                    struct raft_point after, struct raft_entry *const *entries,
+                    size_t count)
+{
+    struct job *j = job_new(s, "raft: tap", tap_run, NULL);
+
+    j->tap = tap;
+    j->index = after.index;
+    j->term = after.term;
     add_entries(j, entries, count);
     job_start(s->writer, j);
 }

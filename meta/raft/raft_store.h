@@ -24,6 +24,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/raft/raft_tap.h"
+
 struct err;
 struct loop;
 struct raft_base;
@@ -71,6 +73,12 @@ void raft_store_append(struct raft_store *s, struct raft_entry *const *entries,
 void raft_store_install(struct raft_store *s, const struct raft_base *base);
 void raft_store_put(struct raft_store *s, const struct raft_base *base,
                     uint64_t cut);
+
+/* Restarts @tap once all that was asked before is done. It then gets @entries,
+ * which are those of the log that follow @after, and all later ones. */
+void raft_store_tap(struct raft_store *s, struct raft_tap *tap,
+                    struct raft_point after, struct raft_entry *const *entries,
+                    size_t count);
 
 /* ---- how it is ---- */
 

@@ -10,6 +10,7 @@
 #include "meta/raft/raft_entry.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
+#include "meta/restore/source.h"
 
 #define BATCH_BYTES (4u << 20)
 
@@ -18,6 +19,7 @@ struct replay {
     bool commits;
     uint64_t entries;
     size_t bytes;
+    uint64_t as_of_ms;
 };
 
 static int replay_entry(void *arg, const struct raft_log_entry *e,
@@ -43,6 +45,27 @@ static int replay_entry(void *arg, const struct raft_log_entry *e,
             rc = meta_apply_begin(r->apply, err);
         }
     }
+    return rc;
+}
+
+static int replay_dated(void *arg, const struct raft_log_entry *e,
+                        uint64_t logged_ms, struct err *err)
+{
+    struct replay *r = arg;
+
+    r->as_of_ms = logged_ms > r->as_of_ms ? logged_ms : r->as_of_ms;
+    return replay_entry(r, e, err);
+}
+
+int replay_source(struct meta_apply *apply, const struct meta_source *source,
+                  uint64_t *entries, uint64_t *as_of_ms, struct err *err)
+{
+    struct replay r = {.apply = apply, .commits = true, .as_of_ms = *as_of_ms};
+    int rc = source->entries(source->arg, apply->partition,
+                             apply->state.applied, replay_dated, &r, err);
+
+    *entries += r.entries;
+    *as_of_ms = r.as_of_ms;
     return rc;
 }
 

@@ -1,4 +1,4 @@
-/* replay.h: applies the Raft log of a stopped server to a database.
+/* replay.h: applies a stopped server's Raft log, or a copy, to a database.
  *
  * Threads: one.
  */
@@ -10,6 +10,7 @@
 
 struct err;
 struct meta_apply;
+struct meta_source;
 
 #define CATALOGUE_FILE "catalogue.db"
 #define SNAPSHOT_FILE "snapshot"
@@ -21,5 +22,9 @@ struct meta_apply;
  * ERR_CORRUPT if the log begins after the first entry that is needed. */
 int replay_log(struct meta_apply *apply, const char *dir, bool commits,
                uint64_t *entries, struct err *err);
+/* The same with commits, for the entries of @source. Raises *@as_of_ms to the
+ * time of the last one. */
+int replay_source(struct meta_apply *apply, const struct meta_source *source,
+                  uint64_t *entries, uint64_t *as_of_ms, struct err *err);
 
 #endif

@@ -1,0 +1,33 @@
+/* source.h: a catalogue that was kept elsewhere as bases and log entries
+ * (meta/meta_export.h), as a rebuild reads it.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_SOURCE_H
+#define GODWIT_META_SOURCE_H
+
+#include <stdint.h>
+
+struct err;
+struct raft_log_entry;
+
+/* @logged_ms is when a server logged @e, by that server's clock. An error ends
+ * the reading, and is passed on. */
+typedef int meta_source_fn(void *arg, const struct raft_log_entry *e,
+                           uint64_t logged_ms, struct err *err);
+
+struct meta_source {
+    void *arg;
+    unsigned partitions;
+    /* Writes to the new file @path the newest base of @partition that was made
+     * by @until_ms, and sets *@made_ms. If there is none, it returns
+     * ERR_NOT_FOUND, and says how far the source goes back. */
+    int (*base)(void *arg, unsigned partition, uint64_t until_ms,
+                const char *path, uint64_t *made_ms, struct err *err);
+    /* Calls @fn for the entries after the index @after that continue the base
+     * that was written last: in order, and up to the first gap. */
+    int (*entries)(void *arg, unsigned partition, uint64_t after,
+                   meta_source_fn *fn, void *fn_arg, struct err *err);
+};
+
+#endif
