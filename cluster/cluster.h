@@ -79,6 +79,9 @@ struct cluster_options {
     const char *zone;
     uint32_t roles;
     size_t drive_count;
+    /* For each line of DATA/identity/drives, the line that comes in its place
+     * from now on; or NULL. The first @drive_count drives are in use. */
+    const uint8_t *places;
     uint32_t weights[CLUSTER_DRIVES_MAX]; /* MiB */
     /* The id that the cluster gets if this server founds it. */
     uint8_t cluster_id[16];
@@ -188,10 +191,13 @@ int cluster_save_root_keys(struct cluster *c, struct err *err);
 
 void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
                    const char *endpoint);
-/* Gets the ids of this server's drives, in the order in which they are
- * configured. Returns ERR_NOT_FOUND if a drive was added after the server
+/* Gets the ids of this server's drives, in the order of their
+ * places. Returns ERR_NOT_FOUND if a drive was added after the server
  * joined and has no id yet (JOIN_NO_DRIVE). */
 int cluster_drive_ids(struct cluster *c, uint16_t *ids, struct err *err);
+/* Writes down the order of the drives, if the option @places changed it. Call
+ * it before cluster_start, once the start can no longer be refused. */
+int cluster_keep_places(struct cluster *c, struct err *err);
 /* Reads the drive ids from the data folder of a server that is not running.
  * There are at most CLUSTER_DRIVES_MAX ids. */
 int cluster_stopped_drives(const char *data, uint16_t *ids, size_t *count,

@@ -63,6 +63,7 @@ struct cluster {
     uint16_t drive_count;
     /* Those beyond drive_count stood in earlier options. */
     uint16_t drives_drawn;
+    bool reordered; /* since they were read */
     struct command_drive drives[CLUSTER_DRIVES_MAX];
     uint16_t drive_ids[CLUSTER_DRIVES_MAX]; /* or JOIN_NO_DRIVE */
     /* A removed drive, whose place waits for its new one; or JOIN_NO_DRIVE. The

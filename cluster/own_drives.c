@@ -1,5 +1,5 @@
-/* DATA/identity/drives: for each drive of this server, in the order of its
- * options, a line with its uuid in hex and its id in the cluster as soon as
+/* DATA/identity/drives: for each drive of this server,
+ * a line with its uuid in hex and its id in the cluster as soon as
  * that is known; both are drawn anew for a new disk in the place of a removed
  * drive:
  *
@@ -90,6 +90,29 @@ static int save(const struct cluster *c, const char *path, struct err *err)
     return rc;
 }
 
+static void reorder(struct cluster *c, const uint8_t *places)
+{
+    struct command_drive drives[CLUSTER_DRIVES_MAX];
+    uint16_t ids[CLUSTER_DRIVES_MAX];
+
+    memcpy(drives, c->drives, sizeof drives);
+    memcpy(ids, c->drive_ids, sizeof ids);
+    for (unsigned i = 0; i < c->drives_drawn; i++) {
+        c->drives[i] = drives[places[i]];
+        c->drive_ids[i] = ids[places[i]];
+        c->reordered = c->reordered || places[i] != i;
+    }
+}
+
+int cluster_keep_places(struct cluster *c, struct err *err)
+{
+    char *path = path_of(c);
+    int rc = c->reordered ? save(c, path, err) : 0;
+
+    free(path);
+    return err_is_no_room(rc) ? 0 : rc; /* the next start finds them again */
+}
+
 int cluster_load_drives(struct cluster *c, const struct cluster_options *o,
                         struct err *err)
 {
@@ -101,6 +124,9 @@ int cluster_load_drives(struct cluster *c, const struct cluster_options *o,
         rc = parse(c, path, &text, err);
     } else if (rc == ERR_NOT_FOUND) {
         rc = 0;
+    }
+    if (rc == 0 && o->places != NULL) {
+        reorder(c, o->places);
     }
     c->drive_count = (uint16_t)o->drive_count;
     for (unsigned i = 0; i < c->drive_count; i++) {

@@ -41,8 +41,7 @@ const struct config_row server_table[] = {
     ROW("drives", UINT, drives, "6", 1, 64, "N",
         "Number of drives under DIR/drives, if no --drive is given."),
     ROW("drive", LIST, drive, NULL, 0, 0, "PATH",
-        "A drive: a folder on its own disk. Always list drives in the same "
-        "order."),
+        "A drive: a folder on its own disk. The order does not matter."),
     ROW("accept-new-drives", BOOL, accept_new_drives, NULL, 0, 0, NULL,
         "Start although the drives are not the ones that the server had. Pass "
         "it for one start only."),

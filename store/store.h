@@ -26,6 +26,7 @@ struct away;
 struct bucket_rules;
 struct bundler;
 struct cluster;
+struct drive_order;
 struct drives;
 struct eraser;
 struct err;
@@ -72,6 +73,7 @@ struct store {
     struct pool *pool;
     struct workers *workers;
     struct meta *meta;
+    struct drive_order *drive_order; /* which folder is which drive */
     struct drives *drives;
     struct object_store *objects;
     struct bucket_rules *rules;

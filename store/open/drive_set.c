@@ -12,7 +12,9 @@
 #include "cluster/cluster.h"
 #include "meta/meta_rebuild.h"
 #include "object/drives.h"
+#include "store/open/drive_order.h"
 #include "store/open/mounts.h"
+#include "store/open/open.h"
 #include "store/store.h"
 
 #define FILE_MAX ((size_t)1 << 20)
@@ -24,7 +26,7 @@ static void add(struct drive_paths *p, char *path)
     p->items[p->count++] = path;
 }
 
-/* Returns the folder of drive @i: below DATA if it is relative. */
+/* Returns the folder of option @i: below DATA if it is relative. */
 static char *folder_of(const struct server_options *o, size_t i)
 {
     char *here, *path;
@@ -64,14 +66,21 @@ static size_t count_drives(const struct store *store)
     return o->drive.count > 0 ? o->drive.count : (size_t)o->drives;
 }
 
+/* Returns which of the options names the @i-th drive. */
+static size_t option_of(const struct store *store, size_t i)
+{
+    return store->drive_order != NULL ? store->drive_order->folders[i] : i;
+}
+
 struct drive_paths drive_paths(const struct store *store)
 {
     const struct server_options *o = store->options;
     struct drive_paths p = {0};
 
     for (size_t i = 0; i < count_drives(store); i++) {
-        add(&p, o->drive.count > 0 ? mem_strdup(o->drive.items[i])
-                                   : resolve(o->data, folder_of(o, i)));
+        size_t n = option_of(store, i);
+        add(&p, o->drive.count > 0 ? mem_strdup(o->drive.items[n])
+                                   : resolve(o->data, folder_of(o, n)));
     }
     return p;
 }
@@ -121,7 +130,7 @@ int drive_paths_record(const struct store *store, struct err *err)
     int rc = load(o->data, &before, err);
 
     for (size_t i = 0; i < count_drives(store); i++) {
-        char *folder = folder_of(o, i);
+        char *folder = folder_of(o, option_of(store, i));
         buf_append(&now, folder, strlen(folder) + 1);
         free(folder);
     }
@@ -193,44 +202,113 @@ int drive_set_check_catalogue(const struct store *store, struct err *err)
     return rc;
 }
 
-static int check_path(const char *before, const char *now, struct err *err)
+static bool is_same_folder(const char *a, const char *b)
 {
-    struct drive_peek old, given;
+    return strcmp(a, b) == 0 || fs_same_file(a, b);
+}
 
-    if (strcmp(before, now) == 0 || fs_same_file(before, now)) {
+/* Returns the index of @folder in @p, or DRIVE_ORDER_NONE. */
+static uint16_t find_folder(const struct drive_paths *p, const char *folder)
+{
+    for (size_t i = 0; i < p->count && i < DRIVES_MAX; i++) {
+        if (is_same_folder(p->items[i], folder)) {
+            return (uint16_t)i;
+        }
+    }
+    return DRIVE_ORDER_NONE;
+}
+
+/* Checks the folder @f, which takes the place that @before had. */
+static int check_path(const char *before, const struct drive_folder *f,
+                      const struct drive_paths *given, struct err *err)
+{
+    struct drive_peek old;
+    bool left_out;
+
+    if (is_same_folder(before, f->path)) {
         return 0;
     }
     drive_peek(before, &old, NULL);
-    drive_peek(now, &given, NULL);
-    if (given.is_empty) {
+    left_out = old.is_drive && find_folder(given, before) == DRIVE_ORDER_NONE;
+    /* Disks may have changed their mount points, an empty one among them. */
+    if (f->peek.is_empty && (f->last_place == DRIVE_ORDER_NONE || left_out)) {
         return err_set(
             err, ERR_PRECONDITION,
             "drive: this server had a drive in %s, but was given the "
             "empty folder %s: pass its usual --drive options. " IF_MEANT,
-            before, now);
+            before, f->path);
     }
-    if (old.is_drive && given.is_drive && old.id == given.id &&
-        memcmp(old.cluster, given.cluster, sizeof old.cluster) == 0) {
+    if (left_out && f->peek.is_drive && old.id == f->peek.id &&
+        memcmp(old.cluster, f->peek.cluster, sizeof old.cluster) == 0) {
         return err_set(err, ERR_PRECONDITION,
                        "drive: this server's drive is still in %s, so %s is a "
                        "copy, which may be out of date. " IF_MEANT,
-                       before, now);
+                       before, f->path);
     }
     return 0;
 }
 
-int drive_set_check_paths(const struct store *store, struct err *err)
+static int arrange(struct store *store, const struct drive_places *places,
+                   const struct drive_paths *before, struct err *err)
 {
     const struct server_options *o = store->options;
-    struct drive_paths before = {0};
-    int rc =
-        o->accept_new_drives ? 0 : drive_paths_recorded(o->data, &before, err);
+    struct drive_folder folders[DRIVES_MAX] = {{0}};
+    struct drive_paths given = {0};
+    struct drive_order order;
+    int rc;
 
-    for (size_t i = 0; i < before.count && i < count_drives(store) && rc == 0;
-         i++) {
-        char *now = resolve(o->data, folder_of(o, i));
-        rc = check_path(before.items[i], now, err);
-        free(now);
+    for (size_t i = 0; i < count_drives(store); i++) {
+        add(&given, resolve(o->data, folder_of(o, i)));
+        folders[i].path = given.items[i];
+        folders[i].last_place = find_folder(before, given.items[i]);
+        drive_peek(given.items[i], &folders[i].peek, NULL);
+    }
+    rc = drive_order_decide(places, folders, given.count, &order, err);
+    for (size_t i = 0; i < given.count && rc == 0; i++) {
+        if (order.places[i] < before->count && !o->accept_new_drives) {
+            rc = check_path(before->items[order.places[i]],
+                            &folders[order.folders[i]], &given, err);
+        }
+    }
+    if (rc == 0) {
+        free(store->drive_order);
+        store->drive_order = mem_alloc(sizeof order);
+        *store->drive_order = order;
+    }
+    drive_paths_free(&given);
+    return rc;
+}
+
+int drive_set_arrange(struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    struct drive_places places = {.count = count_drives(store)};
+    struct drive_paths before = {0};
+    int rc = 0;
+
+    if (places.count > DRIVES_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "drive: a server may have at most %d drives",
+                       DRIVES_MAX);
+    }
+    if (store_read_cluster(store, NULL) == 0) {
+        places.cluster = store->cluster_id;
+    }
+    if (store_is_member(o)) {
+        places.count = 0;
+        rc = cluster_stopped_drives(o->data, places.ids, &places.count, err);
+        rc = rc == ERR_NOT_FOUND ? 0 : rc;
+    } else {
+        for (size_t i = 0; i < places.count; i++) {
+            places.ids[i] =
+                places.cluster != NULL ? (uint16_t)i : DRIVE_ORDER_NONE;
+        }
+    }
+    if (rc == 0) {
+        rc = drive_paths_recorded(o->data, &before, err);
+    }
+    if (rc == 0) {
+        rc = arrange(store, &places, &before, err);
     }
     drive_paths_free(&before);
     return rc;

@@ -21,13 +21,20 @@ struct drive_paths {
     size_t count;
 };
 
-/* Returns the folders that the options name. */
+/* Decides which folder is which drive (drive_order.h), and sets
+ * @store->drive_order. It also checks that each folder at a new path is the
+ * drive that was at the old one. It changes no file, and its errors give
+ * advice. */
+int drive_set_arrange(struct store *store, struct err *err);
+
+/* Returns the folders that the options name. After drive_set_arrange they are
+ * in the order of the server's drives. */
 struct drive_paths drive_paths(const struct store *store);
 /* Gets the folders of the last start in @data; none if they were not recorded.
  */
 int drive_paths_recorded(const char *data, struct drive_paths *out,
                          struct err *err);
-/* Records the folders that the options name. */
+/* Records the folders, in the order of drive_paths. */
 int drive_paths_record(const struct store *store, struct err *err);
 void drive_paths_free(struct drive_paths *p);
 
@@ -35,9 +42,6 @@ void drive_paths_free(struct drive_paths *p);
 
 /* Checks that DATA has a catalogue if the drives have been used with one. */
 int drive_set_check_catalogue(const struct store *store, struct err *err);
-/* Checks that each folder at a new path is the drive that was at the old one.
- */
-int drive_set_check_paths(const struct store *store, struct err *err);
 /* Checks that at most @max of the first @had folders are empty. */
 int drive_set_check_empty(const struct store *store, size_t had, size_t max,
                           struct err *err);

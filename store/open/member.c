@@ -22,6 +22,7 @@
 #include "store/keys/master_keys.h"
 #include "store/keys/root_change.h"
 #include "store/keys/root_source.h"
+#include "store/open/drive_order.h"
 #include "store/open/drive_set.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
@@ -97,30 +98,28 @@ static int enter_cluster(void *arg, const char *join, const char *token,
     struct store *store = arg;
     const struct server_options *o = store->options;
     struct drive_paths p = drive_paths(store);
-    struct cluster_options co = {.data = o->data,
-                                 .listen = o->cluster,
-                                 .advertise = o->advertise,
-                                 .join = join,
-                                 .token = token,
-                                 .join_secret_path = o->join_secret_file,
-                                 .name = o->name,
-                                 .zone = o->zone,
-                                 .roles = store->roles,
-                                 .policy = store->policy,
-                                 .repair_after_ms = o->repair_after_ms,
-                                 .drive_count = p.count,
-                                 .keep_credentials = keep_credentials,
-                                 .give_credentials = give_credentials,
-                                 .arg = store};
+    struct cluster_options co = {
+        .data = o->data,
+        .listen = o->cluster,
+        .advertise = o->advertise,
+        .join = join,
+        .token = token,
+        .join_secret_path = o->join_secret_file,
+        .name = o->name,
+        .zone = o->zone,
+        .roles = store->roles,
+        .policy = store->policy,
+        .repair_after_ms = o->repair_after_ms,
+        .drive_count = p.count,
+        .places = store_is_member(o) ? store->drive_order->places : NULL,
+        .keep_credentials = keep_credentials,
+        .give_credentials = give_credentials,
+        .arg = store};
     char *master_key = root_source_own(store);
     bool own = store_read_cluster(store, NULL) == 0;
     int rc = 0;
 
-    if (p.count > CLUSTER_DRIVES_MAX) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "drive: a server may have at most %d drives",
-                     CLUSTER_DRIVES_MAX);
-    } else if (own && join != NULL && !store_is_member(o)) {
+    if (own && join != NULL && !store_is_member(o)) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "join: %s already holds a standalone store; join with an "
                      "empty folder",
@@ -188,9 +187,12 @@ static int open_cluster(struct store *store, struct err *err)
 }
 
 /* Without those at the end that were removed, which need not be named. */
-static size_t drives_in_use(const struct meta_registry *r, const uint16_t *ids,
-                            size_t count)
+static size_t drives_in_use(const struct meta_registry *r,
+                            const struct drive_order *order)
 {
+    const uint16_t *ids = order->ids;
+    size_t count = order->count;
+
     for (; count > 0; count--) {
         size_t i = 0;
         while (i < r->drive_count && r->drives[i].id != ids[count - 1]) {
@@ -209,15 +211,10 @@ static int check_member_drives(struct store *store,
                                const struct meta_registry *r, struct err *err)
 {
     const struct server_options *o = store->options;
-    uint16_t ids[CLUSTER_DRIVES_MAX];
     struct drive_paths given = drive_paths(store), recorded = {0};
-    size_t had = 0;
-    int rc = cluster_stopped_drives(o->data, ids, &had, err);
+    size_t had = drives_in_use(r, store->drive_order);
+    int rc = drive_paths_recorded(o->data, &recorded, err);
 
-    had = drives_in_use(r, ids, had);
-    if (rc == 0) {
-        rc = drive_paths_recorded(o->data, &recorded, err);
-    }
     if (rc == 0 && given.count < had && !o->accept_new_drives) {
         rc = err_set(
             err, ERR_PRECONDITION,
@@ -274,7 +271,7 @@ int store_open_member(struct store *store, struct err *err)
     if (rc != 0 || (rc = parts_choose_policy(store, err)) != 0 ||
         (!again && (rc = drive_set_check_catalogue(store, err)) != 0) ||
         (rc = store_lock(store, err)) != 0 ||
-        (rc = drive_set_check_paths(store, err)) != 0 ||
+        (rc = drive_set_arrange(store, err)) != 0 ||
         (rc = open_cluster(store, err)) != 0) {
         return rc;
     }
@@ -302,6 +299,9 @@ int store_open_member(struct store *store, struct err *err)
     if (rc == 0) {
         rc = check_registry(store, err);
     }
+    if (rc == 0) {
+        rc = cluster_keep_places(store->cluster, err);
+    }
     return rc == 0 ? drive_paths_record(store, err) : rc;
 }
 
@@ -318,7 +318,8 @@ static int open_own_drives(struct store *store, struct err *err)
     if (rc == 0) {
         rc = meta_registry_local(store->meta, &r, err);
     }
-    if (rc == 0 && (given > count || given < drives_in_use(&r, ids, count))) {
+    if (rc == 0 &&
+        (given > count || given < drives_in_use(&r, store->drive_order))) {
         rc = err_set(
             err, ERR_BAD_INPUT,
             "drive: this server has %zu drives, not %zu: pass the same --drive "
@@ -326,7 +327,9 @@ static int open_own_drives(struct store *store, struct err *err)
             count, given);
     }
     meta_registry_free(&r);
-    return rc == 0 ? parts_open_drives(store, ids, false, err) : rc;
+    return rc == 0
+               ? parts_open_drives(store, store->drive_order->ids, false, err)
+               : rc;
 }
 
 int store_open_stopped(struct store *store, struct err *err)
@@ -339,7 +342,7 @@ int store_open_stopped(struct store *store, struct err *err)
 
     if (rc != 0 || (rc = parts_choose_policy(store, err)) != 0 ||
         (rc = store_lock(store, err)) != 0 ||
-        (rc = drive_set_check_paths(store, err)) != 0 ||
+        (rc = drive_set_arrange(store, err)) != 0 ||
         (rc = store_read_cluster(store, err)) != 0) {
         return rc;
     }

@@ -373,7 +373,7 @@ int store_open_alone(struct store *store, struct err *err)
     if ((rc = parts_choose_policy(store, err)) != 0 ||
         (rc = drive_set_check_catalogue(store, err)) != 0 ||
         (rc = store_lock(store, err)) != 0 ||
-        (rc = drive_set_check_paths(store, err)) != 0 ||
+        (rc = drive_set_arrange(store, err)) != 0 ||
         (rc = parts_load_cluster(store, err)) != 0) {
         return rc;
     }
@@ -408,6 +408,7 @@ void store_close(struct store *store)
     }
     cluster_close(store->cluster);
     drives_close(store->drives);
+    free(store->drive_order);
     pool_free(store->pool);
     if (store->lock_fd >= 0) {
         close(store->lock_fd);

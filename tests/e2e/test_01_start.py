@@ -247,7 +247,7 @@ def test_starts_with_other_drive_counts_and_codes(make_server, tmp):
         1 << 20)
 
 
-def test_drives_of_another_store_or_in_another_order_are_refused(make_server):
+def test_drives_of_another_store_are_refused(make_server):
     s = make_server()
     t = make_server()
     s.stop()

@@ -260,6 +260,10 @@ def test_other_drives_are_refused_unless_they_are_meant(make_server, tmp, drives
     assert "--accept-new-drives" in refused(typo)
     copy_folder(drives[1], tmp + "/copy")
     assert "is a copy" in refused([drives[0], tmp + "/copy"] + drives[2:])
+    assert "is a copy" in refused([tmp + "/copy", drives[0]] + drives[2:])
+    assert "both hold drive 1" in refused(drives[:5] + [tmp + "/copy"])
+    assert "drives" in refused(drives[1:])
+    assert "--accept-new-drives" in refused(typo[::-1])
     for drive in drives[:3]:
         shutil.move(drive, drive + ".away")
     assert "3 of this server's drives are empty" in refused(drives)
@@ -275,3 +279,39 @@ def test_other_drives_are_refused_unless_they_are_meant(make_server, tmp, drives
     assert_has(s.start(), bodies)
     s.flags.pop()
     assert_has(s.restart(), bodies)
+
+
+def drive_ids(folders):
+    ids = []
+    for folder in folders:
+        with open(folder + "/drive", "rb") as file:
+            ids.append(int.from_bytes(file.read()[6:8], "little"))
+    return ids
+
+
+@pytest.mark.parametrize("cluster", (False, True))
+def test_the_order_of_the_drives_does_not_matter(make_server, tmp, drives, cluster):
+    more = ["--cluster", f"127.0.0.1:{free_port()}"] * cluster
+    s = make_server(*more, *drive_flags(drives))
+    assert s.raw().request("PUT", "bkt").status == 200
+    bodies = fill(s, "k")
+
+    def start(folders):
+        s.flags = more + drive_flags(folders)
+        assert_has(s.start(), bodies)
+        s.stop()
+
+    s.stop()
+    start(drives[::-1])
+    result = run_godwit("verify", "--data", s.data, *drive_flags(drives[3:] + drives[:3]))
+    assert result.returncode == 0, result
+    # Two disks change their mount points, and one of them is new.
+    shutil.rmtree(drives[0])
+    shutil.move(drives[1], drives[0])
+    os.mkdir(drives[1])
+    start(drives)
+    # There is no record of the paths, and another folder is missing.
+    os.remove(s.data + "/drive-paths")
+    shutil.rmtree(drives[4])
+    start(drives[::-1])
+    assert drive_ids(drives[i] for i in (0, 2, 3, 5)) == [1, 2, 3, 5]
