@@ -66,6 +66,14 @@ struct cluster_keys {
  * function returns ERR_BAD_INPUT with a message that names the role. */
 int cluster_roles_parse(const char *text, uint32_t *out, struct err *err);
 
+/* The drives that a server without a data folder has found in its folders. */
+struct cluster_held {
+    bool any;
+    uint8_t cluster[16];
+    uint16_t ids[CLUSTER_DRIVES_MAX]; /* 0xffff: the folder holds none */
+    bool may_lack; /* the server is meant to run without some of its drives */
+};
+
 struct cluster_options {
     const char *data;
     const char *listen;    /* address of the cluster port */
@@ -83,6 +91,8 @@ struct cluster_options {
      * from now on; or NULL. The first @drive_count drives are in use. */
     const uint8_t *places;
     uint32_t weights[CLUSTER_DRIVES_MAX]; /* MiB */
+    /* With any of these, a join is a return (cluster/returning.h). */
+    struct cluster_held held;
     /* The id that the cluster gets if this server founds it. */
     uint8_t cluster_id[16];
     /* The number of catalogue partitions. If it is 0, the server uses the

@@ -151,6 +151,10 @@ int cluster_load_drives(struct cluster *c, const struct cluster_options *o,
 /* Take the ids (drive_count of them), and save them. */
 int cluster_know_drives(struct cluster *c, const uint16_t *ids,
                         struct err *err);
+/* Like cluster_know_drives, for the @count ids of the answer to a join. Those
+ * beyond drive_count have no folder now. */
+int cluster_take_drives(struct cluster *c, const uint16_t *ids, uint16_t count,
+                        struct err *err);
 /* Those that came after the join: learn their ids from the registry, or have
  * them added to it. The keeper. */
 void cluster_name_drives(struct cluster *c, const struct meta_registry *r);
@@ -311,6 +315,9 @@ void *cluster_keeper_main(void *arg);
 /* cluster_is_starting, by the times of struct cluster. Pure. */
 bool cluster_start_lasts(uint64_t start_ms, uint64_t leader_ms,
                          uint64_t now_ms);
+/* Returns false if @server does not answer, and has not for some seconds. It
+ * blocks for that long. Any thread. */
+bool cluster_may_run(struct cluster *c, uint32_t server);
 void cluster_serve_pings(struct cluster *c);
 /* There is something to look at. Any thread. */
 void cluster_wake(struct cluster *c);

@@ -334,7 +334,7 @@ int gather(const struct gather_options *o, struct err *err)
     struct err said = {{0}};
     int rc = check(o, err);
 
-    if (rc == 0 && !is_first(o)) {
+    if (rc == 0 && !is_first(o) && !o->has_drives) {
         rc = listen_as_new(&l, err);
     }
     for (size_t number = 0; rc == 0; number++) {

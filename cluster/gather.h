@@ -6,8 +6,10 @@
  * answered that it is new, too. Silence is no evidence: a first peer that has
  * lost its folder waits for the others, and never creates a second store.
  *
- * A new server that has the name and address of a member takes its place, if
- * `godwit node remove --force` would remove that member.
+ * A server that still has drives returns with them (returning.h), and never
+ * answers that it is new. One with empty drives that has the name and address
+ * of a member takes its place, if `godwit node remove --force` would remove
+ * that member.
  *
  * The secret's file is read at each use, so it can be replaced at any time.
  * docs/WIRE.md, "Joining", gives the messages.
@@ -29,6 +31,7 @@ struct gather_options {
     const char *listen;  /* of this server's cluster port */
     const char *address; /* at which its peers reach that port */
     bool has_store;      /* its folder holds a standalone store */
+    bool has_drives;     /* of a store, but no data folder to go with them */
     /* Opens the cluster: joins through @join with @token or, if both are NULL,
      * creates it. It is called again after an error that may pass. */
     int (*enter)(void *arg, const char *join, const char *token,

@@ -71,6 +71,7 @@ static int read_cert(struct identity *id, struct err *err)
     }
     memcpy(id->cluster, own.cluster, sizeof id->cluster);
     id->server = own.server;
+    id->generation = own.generation;
     id->from_s = own.not_before_s;
     id->until_s = own.not_after_s;
     return 0;

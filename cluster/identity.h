@@ -44,7 +44,8 @@ struct tls_context;
 struct identity {
     char *dir;
     uint8_t cluster[PKI_CLUSTER_ID];
-    uint32_t server; /* 0: not joined yet */
+    uint32_t server;     /* 0: not joined yet */
+    uint64_t generation; /* of its key */
     struct buf ca_cert, ca_first, ca_key, key, request, cert;
     uint64_t from_s, until_s; /* validity of the certificate */
     struct buf https_key, https_cert;

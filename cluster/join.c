@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster_internal.h"
+#include "cluster/returning.h"
 #include "crypto/digest.h"
 #include "crypto/root_key.h"
 #include "crypto/tls.h"
@@ -153,13 +154,13 @@ static int take_answer(struct cluster *c, const struct cluster_options *o,
         mem_diff(ca.fingerprint, token->ca, sizeof ca.fingerprint) != 0) {
         rc = err_set(err, ERR_DENIED, "the answer comes from another cluster");
     }
-    if (rc == 0 && a.drive_count != c->drive_count) {
+    if (rc == 0 && a.drive_count < c->drive_count) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "the join response lists %u drives instead of %u",
                      a.drive_count, c->drive_count);
     }
     if (rc == 0) {
-        rc = cluster_know_drives(c, a.drives, err);
+        rc = cluster_take_drives(c, a.drives, a.drive_count, err);
     }
     if (rc == 0) {
         c->partitions = a.partitions;
@@ -209,7 +210,7 @@ static int ask(struct cluster *c, const struct cluster_options *o,
 {
     struct tls_context *tls;
     struct net_call call = {.service = NET_JOIN,
-                            .type = JOIN_TYPE,
+                            .type = o->held.any ? JOIN_RETURN : JOIN_TYPE,
                             .head = question->data,
                             .head_len = question->len,
                             .timeout_ms = JOIN_TIMEOUT_MS};
@@ -221,6 +222,12 @@ static int ask(struct cluster *c, const struct cluster_options *o,
     rc = cluster_call_outside(tls, o->join, &call);
     if (rc == 0) {
         rc = take_answer(c, o, token, &call.reply_head, err);
+    } else if (rc == ERR_UNSUPPORTED && o->held.any) {
+        err_set(err, rc,
+                "join through %s: its release cannot take back a server with "
+                "its drives: remove the lost server, and join with empty "
+                "drives",
+                o->join);
     } else {
         err_set(err, rc, "join through %s: %s%s", o->join, call.err.text,
                 was_heard(rc) ? ""
@@ -242,7 +249,8 @@ int cluster_join(struct cluster *c, const struct cluster_options *o,
                               .endpoint = c->endpoint,
                               .zone = c->zone,
                               .roles = c->roles,
-                              .drive_count = c->drive_count};
+                              .drive_count = c->drive_count,
+                              .held = o->held};
     struct buf question = {0};
     struct pki_token t;
     int rc;
@@ -285,7 +293,7 @@ static int vouch(struct cluster *c, const struct join_question *q,
                  struct pki_token *out, struct err *err)
 {
     char *text = NULL;
-    int rc = gather_make_room(c, q, err);
+    int rc = q->held.any ? 0 : gather_make_room(c, q, err);
 
     if (rc == 0) {
         rc = cluster_token_create(c, clock_real_ms() + VOUCH_MS, 1,
@@ -341,9 +349,54 @@ int cluster_propose(struct cluster *c, struct buf *command,
     return rc;
 }
 
+/* Whoever has no token learns nothing about the servers. The command checks the
+ * token again, in full. */
+static int check_listed(struct cluster *c, const uint8_t hash[META_TOKEN_HASH],
+                        struct err *err)
+{
+    struct meta_token *tokens = NULL;
+    size_t count = 0, i = 0;
+    int rc = meta_token_list(c->meta, &tokens, &count, err);
+
+    while (i < count && mem_diff(tokens[i].hash, hash, META_TOKEN_HASH) != 0) {
+        i++;
+    }
+    free(tokens);
+    return rc == 0 && i == count
+               ? err_set(err, ERR_DENIED, "%s",
+                         command_refusal_text(COMMAND_REFUSED_TOKEN_UNKNOWN))
+               : rc;
+}
+
+/* Sets the server and the drives of @a. */
+static int judge_return(struct cluster *c, const struct join_question *q,
+                        const uint8_t hash[META_TOKEN_HASH],
+                        struct join_answer *a, struct err *err)
+{
+    struct meta_registry r = {0};
+    int rc = check_listed(c, hash, err);
+
+    if (rc == 0) {
+        rc = meta_registry_get(c->meta, &r, err);
+    }
+    if (rc == 0) {
+        rc = returning_judge(&r, q, a, err);
+    }
+    meta_registry_free(&r);
+    if (rc == 0 && cluster_may_run(c, a->server)) {
+        rc = err_set(err, ERR_BUSY,
+                     "the drives belong to server %u, which is still running, "
+                     "so they may be copies: stop that server, or join with "
+                     "empty drives",
+                     a->server);
+    }
+    return rc;
+}
+
+/* A join sets *@server, and a return sets *@generation. */
 static int propose(struct cluster *c, const struct join_question *q,
                    const uint8_t hash[META_TOKEN_HASH], uint32_t *server,
-                   struct err *err)
+                   uint64_t *generation, struct err *err)
 {
     uint8_t fingerprint[META_FINGERPRINT];
     struct command_server s = {.name = q->name,
@@ -360,9 +413,15 @@ static int propose(struct cluster *c, const struct join_question *q,
     int rc;
 
     digest_of(DIGEST_SHA256, q->request.data, q->request.len, fingerprint);
-    command_server_join(&command, hash, &s, clock_real_ms());
-    rc = cluster_propose(c, &command, NULL, &p, err);
-    *server = (uint32_t)p.body;
+    if (q->held.any) {
+        command_server_return(&command, hash, *server, &s, clock_real_ms());
+        rc = cluster_propose(c, &command, NULL, &p, err);
+        *generation = p.body;
+    } else {
+        command_server_join(&command, hash, &s, clock_real_ms());
+        rc = cluster_propose(c, &command, NULL, &p, err);
+        *server = (uint32_t)p.body;
+    }
     return rc;
 }
 
@@ -417,21 +476,25 @@ static int let_in(struct cluster *c, const struct net_request *r,
     struct join_question q;
     struct join_answer a = {0};
     uint8_t hash[META_TOKEN_HASH];
+    uint64_t generation = 0;
     int rc = join_question_decode(r->head, r->head_len, &q, err);
 
     if (rc != 0) {
         return rc;
     }
     rc = read_token(c, ca, &q, hash, err);
-    if (rc == 0) {
-        rc = propose(c, &q, hash, &a.server, err);
+    if (rc == 0 && q.held.any) {
+        rc = judge_return(c, &q, hash, &a, err);
     }
     if (rc == 0) {
-        rc = pki_issue(&c->identity.ca_key, &ca->pem, q.request.data,
-                       q.request.len, a.server, clock_real_ms() / 1000, &a.cert,
-                       err);
+        rc = propose(c, &q, hash, &a.server, &generation, err);
     }
     if (rc == 0) {
+        rc = pki_issue_generation(&c->identity.ca_key, &ca->pem, q.request.data,
+                                  q.request.len, a.server, generation,
+                                  clock_real_ms() / 1000, &a.cert, err);
+    }
+    if (rc == 0 && !q.held.any) {
         rc = give_drives(c, &q, &a, err);
     }
     if (rc == 0) {
@@ -454,9 +517,12 @@ static int let_in(struct cluster *c, const struct net_request *r,
         }
         join_answer_encode(&a, out);
         net_peer(c->net, a.server, q.address);
+        net_void_keys(c->net, a.server, generation);
         cluster_wake(c);
-        log_errf(LOG_INFO, "server joined", "%s at %s is server %u", q.name,
-                 q.address, a.server);
+        log_errf(
+            LOG_INFO,
+            q.held.any ? "server returned with its drives" : "server joined",
+            "%s at %s is server %u", q.name, q.address, a.server);
     }
     join_answer_free(&a);
     join_question_free(&q);
@@ -486,7 +552,7 @@ static void on_join(void *arg, struct net_request *r)
         cluster_answer(c, r, gather_answer);
         return;
     }
-    if (r->type != JOIN_TYPE) {
+    if (r->type != JOIN_TYPE && r->type != JOIN_RETURN) {
         net_reply(c->net, r, ERR_UNSUPPORTED, "unknown request type", NULL, 0,
                   NULL, 0, NULL, NULL);
         return;

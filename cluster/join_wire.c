@@ -72,6 +72,30 @@ void join_question_encode(const struct join_question *q, struct buf *out)
         put_bytes(out, q->drives[i].uuid, META_DRIVE_UUID);
     }
     put_pem(out, &q->request);
+    if (q->held.any) {
+        put_bytes(out, q->held.cluster, sizeof q->held.cluster);
+        put_u8(out, q->held.may_lack);
+        for (unsigned i = 0; i < q->drive_count; i++) {
+            put_u16(out, q->held.ids[i]);
+        }
+    }
+}
+
+static void decode_held(struct wire_reader *r, struct join_question *q)
+{
+    const uint8_t *cluster = get_bytes(r, sizeof q->held.cluster);
+    uint8_t may_lack = get_u8(r);
+
+    if (cluster == NULL || may_lack > 1) {
+        wire_fail(r);
+        return;
+    }
+    q->held.any = true;
+    q->held.may_lack = may_lack == 1;
+    memcpy(q->held.cluster, cluster, sizeof q->held.cluster);
+    for (unsigned i = 0; i < q->drive_count; i++) {
+        q->held.ids[i] = get_u16(r);
+    }
 }
 
 static int decode_question(struct wire_reader *r, struct join_question *q,
@@ -111,6 +135,9 @@ static int decode_question(struct wire_reader *r, struct join_question *q,
         memcpy(q->drives[i].uuid, uuid, META_DRIVE_UUID);
     }
     get_pem(r, &q->request);
+    if (wire_ok(r) && r->left > 0) {
+        decode_held(r, q);
+    }
     return wire_done(r) ? 0 : bad("join", "request", err);
 }
 

@@ -21,6 +21,12 @@
  *         question  the request of its join, PEM
  *         answer    its certificate, PEM
  *
+ *     NET_JOIN 4 RETURN, of a server that has only its drives left
+ *         question  as JOIN, then 16 bytes cluster id, u8 1 if drives may be
+ *                   left out, and for each drive the u16 id that its folder
+ *                   holds (0xffff: none)
+ *         answer    as JOIN; the drives that were left out follow the others
+ *
  * Decoded texts are the caller's: join_*_free. Threads: any.
  */
 #ifndef GODWIT_CLUSTER_JOIN_WIRE_H
@@ -37,7 +43,8 @@ struct err;
 
 #define JOIN_TYPE 1
 #define JOIN_RENEW 2
-#define JOIN_ASK 3 /* gather.h */
+#define JOIN_ASK 3    /* gather.h */
+#define JOIN_RETURN 4 /* returning.h */
 #define JOIN_NAME_MAX 63
 #define JOIN_ADDRESS_MAX 255
 #define JOIN_TOKEN_MAX 128
@@ -52,6 +59,7 @@ struct join_question {
     uint16_t drive_count;
     struct command_drive drives[JOIN_DRIVES_MAX];
     struct buf request;
+    struct cluster_held held;
 };
 
 struct join_server {
@@ -64,7 +72,7 @@ struct join_answer {
     struct buf ca_cert, ca_key, cert;
     struct buf master_key; /* crypto/root_key.h: one or more; or empty */
     struct cluster_keys keys[CLUSTER_KEYS];
-    uint16_t drive_count; /* as many as were asked for */
+    uint16_t drive_count; /* at least as many as were asked for */
     uint16_t drives[JOIN_DRIVES_MAX];
     uint16_t server_count;
     struct join_server *servers;

@@ -125,7 +125,8 @@ static void set_removed(struct cluster *c, bool removed)
     if (removed) {
         log_line(LOG_ERROR, "this server was removed from the cluster", "err",
                  "it no longer serves requests. Stop it; to add it again, use "
-                 "an empty folder and a new token",
+                 "an empty folder and a new token. If it has returned with "
+                 "another data folder, this one is void",
                  NULL);
     } else {
         log_line(LOG_INFO, "this server is a member of the cluster again",
@@ -295,6 +296,31 @@ bool cluster_awaits(struct cluster *c, uint32_t server)
     return awaited;
 }
 
+bool cluster_may_run(struct cluster *c, uint32_t server)
+{
+    uint64_t until_ms = clock_mono_ms() + HEARD_MS + PING_TIMEOUT_MS;
+
+    while (server != c->identity.server && clock_mono_ms() < until_ms &&
+           cluster_goes_on(c)) {
+        struct net_call call = {.service = NET_CLUSTER,
+                                .type = PING_TYPE,
+                                .head = c->ping.data,
+                                .head_len = c->ping.len,
+                                .timeout_ms = PING_TIMEOUT_MS};
+        int rc = net_call_wait(c->net, server, &call);
+        buf_free(&call.reply_head);
+        buf_free(&call.reply_body);
+        if (rc == 0) {
+            break;
+        }
+        if (!cluster_hears(c, server) && !cluster_awaits(c, server)) {
+            return false;
+        }
+        clock_sleep_ms(ROUND_MS);
+    }
+    return true;
+}
+
 void cluster_version(struct cluster *c, uint32_t server,
                      char out[CLUSTER_VERSION_MAX + 1])
 {
@@ -371,6 +397,7 @@ static void take_server(struct cluster *c, const struct meta_server *s)
     p = peer_of(c, s->id);
     if (s->state != META_SERVER_REMOVED) {
         cluster_meet(c, s->id, s->address);
+        net_void_keys(c->net, s->id, s->key_generation);
     } else if (!p->removed) {
         pthread_mutex_lock(&c->mutex);
         p->removed = true;

@@ -5,6 +5,7 @@
  *
  *     4f3c...  (32 digits) 17
  *
+ * A uuid matters only until the id is known.
  * So a start need not ask the catalogue, which this server may yet have to get.
  */
 #include <stdio.h>
@@ -182,6 +183,17 @@ int cluster_know_drives(struct cluster *c, const uint16_t *ids, struct err *err)
     pthread_mutex_unlock(&c->mutex);
     free(path);
     return rc;
+}
+
+int cluster_take_drives(struct cluster *c, const uint16_t *ids, uint16_t count,
+                        struct err *err)
+{
+    for (unsigned i = c->drive_count; i < count; i++) {
+        rng_bytes(c->drives[i].uuid, META_DRIVE_UUID);
+        c->drive_ids[i] = ids[i];
+    }
+    c->drives_drawn = count;
+    return cluster_know_drives(c, ids, err);
 }
 
 /* Only the keeper changes the ids while it runs. */

@@ -34,12 +34,14 @@
 /* ---- the one that gives ---- */
 
 static int give(struct cluster *c, const struct meta_server *to,
-                const struct net_request *r, struct buf *cert, struct err *err)
+                uint64_t generation, const struct net_request *r,
+                struct buf *cert, struct err *err)
 {
     int rc =
         to->state != META_SERVER_REMOVED
-            ? pki_issue(&c->identity.ca_key, &cluster_ca(c)->pem, r->head,
-                        r->head_len, to->id, clock_real_ms() / 1000, cert, err)
+            ? pki_issue_generation(&c->identity.ca_key, &cluster_ca(c)->pem,
+                                   r->head, r->head_len, to->id, generation,
+                                   clock_real_ms() / 1000, cert, err)
             : err_set(err, ERR_DENIED, "server %u was removed", to->id);
 
     if (rc == 0) {
@@ -72,7 +74,7 @@ static int give_caller(struct cluster *c, struct net_request *r,
     if (rc == ERR_NOT_FOUND) {
         rc = err_set(err, ERR_DENIED, "there is no server %u", r->server);
     }
-    return rc == 0 ? give(c, &row, r, cert, err) : rc;
+    return rc == 0 ? give(c, &row, r->key_generation, r, cert, err) : rc;
 }
 
 void cluster_answer_renewal(struct cluster *c, struct net_request *r)
@@ -103,7 +105,7 @@ static int give_ended(struct cluster *c, struct net_request *r,
     }
     rc =
         i < count
-            ? give(c, &servers[i], r, cert, err)
+            ? give(c, &servers[i], servers[i].key_generation, r, cert, err)
             : err_set(
                   err, ERR_DENIED,
                   "the key in the request belongs to no server of the cluster");
@@ -179,8 +181,9 @@ static int obtain(struct cluster *c, const struct peer *from, struct buf *cert,
     }
     rc = pki_request_again(&id->key, &request, err);
     if (rc == 0 && from == NULL) {
-        rc = pki_issue(&id->ca_key, &id->ca_cert, request.data, request.len,
-                       id->server, clock_real_ms() / 1000, cert, err);
+        rc = pki_issue_generation(&id->ca_key, &id->ca_cert, request.data,
+                                  request.len, id->server, id->generation,
+                                  clock_real_ms() / 1000, cert, err);
     } else if (rc == 0) {
         rc = cluster_ask(c, from->id, CLUSTER_RENEW, &request, cert, err);
     }

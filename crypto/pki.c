@@ -421,11 +421,25 @@ int pki_issue(const struct buf *ca_key, const struct buf *ca_cert,
               const void *request, size_t request_len, uint32_t server,
               uint64_t now_s, struct buf *cert, struct err *err)
 {
+    return pki_issue_generation(ca_key, ca_cert, request, request_len, server,
+                                0, now_s, cert, err);
+}
+
+int pki_issue_generation(const struct buf *ca_key, const struct buf *ca_cert,
+                         const void *request, size_t request_len,
+                         uint32_t server, uint64_t generation, uint64_t now_s,
+                         struct buf *cert, struct err *err)
+{
     struct wanted want = {.days = PKI_CERT_DAYS,
                           .purpose = "serverAuth,clientAuth"};
 
     CHECK(server > 0);
-    snprintf(want.cn, sizeof want.cn, NAME_PREFIX "%u", server);
+    if (generation == 0) {
+        snprintf(want.cn, sizeof want.cn, NAME_PREFIX "%u", server);
+    } else {
+        snprintf(want.cn, sizeof want.cn, NAME_PREFIX "%u-%llu", server,
+                 (unsigned long long)generation);
+    }
     return issue_to(ca_key, ca_cert, request, request_len, &want, now_s, cert,
                     err);
 }
@@ -523,21 +537,29 @@ static bool read_time(const ASN1_TIME *t, uint64_t *out)
     return at >= 0;
 }
 
+/* "ID", or "ID-GENERATION". */
+static bool read_server(const char *text, struct pki_cert *out)
+{
+    size_t len = strcspn(text, "-");
+    uint64_t id;
+
+    if (!text_u64_n(text, len, &id) || id == 0 || id > UINT32_MAX) {
+        return false;
+    }
+    out->server = (uint32_t)id;
+    return text[len] == '\0' ||
+           (text_u64(text + len + 1, &out->generation) && out->generation > 0);
+}
+
 /* What its common name says that it is. */
 static bool read_kind(const char *cn, struct pki_cert *out)
 {
-    uint64_t id;
-
     if (strcmp(cn, "ca") == 0) {
         out->ca = true;
     } else if (strcmp(cn, HTTPS_NAME) == 0) {
         out->https = true;
     } else if (text_starts(cn, NAME_PREFIX)) {
-        if (!text_u64(cn + strlen(NAME_PREFIX), &id) || id == 0 ||
-            id > UINT32_MAX) {
-            return false;
-        }
-        out->server = (uint32_t)id;
+        return read_server(cn + strlen(NAME_PREFIX), out);
     } else if (!text_starts(cn, DEVICE_PREFIX) ||
                !text_u64(cn + strlen(DEVICE_PREFIX), &out->device) ||
                out->device == 0) {

@@ -92,6 +92,13 @@ int pki_issue(const struct buf *ca_key, const struct buf *ca_cert,
               const void *request, size_t request_len, uint32_t server,
               uint64_t now_s, struct buf *cert, struct err *err);
 
+/* Like pki_issue, for a server whose key has this @generation. It is 0 until
+ * the server loses its key, and rises with each new one. */
+int pki_issue_generation(const struct buf *ca_key, const struct buf *ca_cert,
+                         const void *request, size_t request_len,
+                         uint32_t server, uint64_t generation, uint64_t now_s,
+                         struct buf *cert, struct err *err);
+
 /* Like pki_issue, but issues the certificate of the device @number, which must
  * be greater than 0. */
 int pki_issue_device(const struct buf *ca_key, const struct buf *ca_cert,
@@ -131,7 +138,8 @@ bool pki_name_ok(const char *name);
 
 struct pki_cert {
     uint8_t cluster[PKI_CLUSTER_ID];
-    uint32_t server; /* server id; 0 if not a server's certificate */
+    uint32_t server;     /* server id; 0 if not a server's certificate */
+    uint64_t generation; /* of the server's key */
     uint64_t not_before_s, not_after_s;
     uint8_t fingerprint[PKI_FINGERPRINT]; /* SHA-256 of the DER */
     /* The device number, or 0 if this is not a device's certificate. */

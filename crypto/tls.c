@@ -39,7 +39,7 @@ struct tls_stream {
     uint8_t pin[PKI_FINGERPRINT];
     bool ready, failed;
     uint32_t peer;
-    uint64_t peer_until_s;
+    uint64_t peer_generation, peer_until_s;
 };
 
 static int on_verify(X509_STORE_CTX *ctx, void *arg);
@@ -282,6 +282,7 @@ static int know_peer(struct tls_stream *s, struct err *err)
         return err_set(err, ERR_DENIED, "the peer belongs to another cluster");
     }
     s->peer = info.server;
+    s->peer_generation = info.generation;
     s->peer_until_s = info.not_after_s;
     return 0;
 }
@@ -469,6 +470,11 @@ bool tls_ready(const struct tls_stream *s)
 uint32_t tls_peer(const struct tls_stream *s)
 {
     return s->peer;
+}
+
+uint64_t tls_peer_generation(const struct tls_stream *s)
+{
+    return s->peer_generation;
 }
 
 uint64_t tls_peer_until(const struct tls_stream *s)

@@ -98,6 +98,8 @@ bool tls_ready(const struct tls_stream *s); /* the handshake is done */
 /* Returns the peer's server id after the handshake, or 0 if the peer presented
  * no certificate. */
 uint32_t tls_peer(const struct tls_stream *s);
+/* Returns the generation of the peer's key (crypto/pki.h). */
+uint64_t tls_peer_generation(const struct tls_stream *s);
 /* Returns when the peer's certificate expires, in seconds since 1970, or 0 if
  * it has no certificate. */
 uint64_t tls_peer_until(const struct tls_stream *s);

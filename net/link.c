@@ -446,6 +446,15 @@ static bool on_ready(struct link *l)
         link_fail(l, "the server was removed from the cluster");
         return false;
     }
+    l->key_generation = tls_peer_generation(l->tls);
+    if (server != 0 && peer_key_is_void(l->net, server, l->key_generation)) {
+        if (l->peer != NULL) {
+            atomic_fetch_add(&l->net->refused, 1);
+            link_fail(l, "it uses a key that the server has replaced");
+            return false;
+        }
+        server = 0; /* the refusal of its requests tells it so */
+    }
     l->state = LINK_OPEN;
     atomic_fetch_add(&l->net->links_open, 1);
     if (server != 0) {

@@ -110,6 +110,7 @@ void net_incoming(struct link *l, const struct frame *f, uint8_t *head,
     in->body = body;
     in->request =
         (struct net_request){.server = l->server,
+                             .key_generation = l->key_generation,
                              .service = f->service,
                              .type = f->type,
                              .wants_reply = f->kind == FRAME_REQUEST,

@@ -119,6 +119,9 @@ void net_peer(struct net *n, uint32_t server, const char *address);
  * from that server fail with ERR_DENIED. This error tells the server that it
  * has been removed. */
 void net_forbid(struct net *n, uint32_t server);
+/* Voids the keys of @server that are older than @generation (crypto/pki.h), and
+ * ends their connections. Whoever uses one counts as having no certificate. */
+void net_void_keys(struct net *n, uint32_t server, uint64_t generation);
 
 /* ---- calls ---- */
 
@@ -181,7 +184,8 @@ void net_send(struct net *n, uint32_t server, uint8_t service, uint8_t type,
 /* ---- serving ---- */
 
 struct net_request {
-    uint32_t server; /* the sender's id; 0 if it is not authenticated */
+    uint32_t server;         /* the sender's id; 0 if it is not authenticated */
+    uint64_t key_generation; /* of the sender's certificate */
     uint8_t service, type;
     /* False for a one-way message. The handler must still call net_reply, to
      * free the request. */

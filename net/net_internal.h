@@ -108,6 +108,7 @@ struct link {
     uint32_t events;
     struct tls_stream *tls;
     uint32_t server;         /* proven; 0: a stranger */
+    uint64_t key_generation; /* of its certificate */
     struct process *process; /* of that server; NULL: it has not said which */
     bool greeting; /* outbound: nothing is sent until the hello is answered */
     uint64_t probed_ms; /* when a probe was sent, if nothing came since; or 0 */
@@ -166,6 +167,7 @@ struct peer {
     uint64_t backoff_ms;
     struct err why;
     bool forbidden;
+    uint64_t key_generation; /* older keys are void */
     struct list_node node;
 };
 
@@ -236,6 +238,7 @@ struct peer *peer_find(struct net *n, uint32_t id);
 /* Returns a new peer for whichever server is at @address. */
 struct peer *peer_at(struct net *n, const char *address);
 bool peer_is_forbidden(struct net *n, uint32_t server);
+bool peer_key_is_void(struct net *n, uint32_t server, uint64_t generation);
 /* Returns the link in @slot, which it opens if there is none. Call it on the
  * lane of that slot. Returns ERR_DENIED for a removed server, and otherwise
  * ERR_UNAVAILABLE. */

@@ -18,6 +18,7 @@ struct errand {
     struct peer *peer;
     uint32_t generation; /* of the peer when it was posted */
     bool forbidden;
+    uint64_t key_generation;
 };
 
 /* The caller holds the mutex, so no later call overtakes the errand. */
@@ -31,6 +32,7 @@ static void post_errands(struct net *n, struct peer *p,
         e->peer = p;
         e->generation = p->generation;
         e->forbidden = p->forbidden;
+        e->key_generation = p->key_generation;
         if (!lane_post(e->lane, &e->call)) {
             free(e);
         }
@@ -92,6 +94,18 @@ bool peer_is_forbidden(struct net *n, uint32_t server)
     return forbidden;
 }
 
+bool peer_key_is_void(struct net *n, uint32_t server, uint64_t generation)
+{
+    const struct peer *p;
+    bool is;
+
+    pthread_mutex_lock(&n->mutex);
+    p = find_locked(n, server);
+    is = p != NULL && generation < p->key_generation;
+    pthread_mutex_unlock(&n->mutex);
+    return is;
+}
+
 void peer_free_all(struct net *n)
 {
     for (struct list_node *node; (node = list_pop(&n->peers)) != NULL;) {
@@ -106,6 +120,9 @@ void peer_free_all(struct net *n)
 
 static bool must_end(const struct link *l, const struct errand *e)
 {
+    if (l->server == e->peer->id && l->key_generation < e->key_generation) {
+        return true;
+    }
     if (l->peer == e->peer) {
         return l->dial.generation < e->generation;
     }
@@ -120,7 +137,7 @@ static void on_end_links(struct loop_call *call)
 
     err_set(&why, 0, "%s",
             e->forbidden ? "the server was removed from the cluster"
-                         : "the server's address has changed");
+                         : "the server's address or key has changed");
     for (struct list_node *node = links->next; node != links;) {
         struct link *l = LIST_OF(node, struct link, node);
         node = node->next;
@@ -167,6 +184,20 @@ void net_forbid(struct net *n, uint32_t server)
     p = p != NULL ? p : add_locked(n, server, "");
     p->forbidden = true;
     end_links_locked(n, p);
+    pthread_mutex_unlock(&n->mutex);
+}
+
+void net_void_keys(struct net *n, uint32_t server, uint64_t generation)
+{
+    struct peer *p;
+
+    pthread_mutex_lock(&n->mutex);
+    p = find_locked(n, server);
+    p = p != NULL ? p : add_locked(n, server, "");
+    if (generation > p->key_generation) {
+        p->key_generation = generation;
+        post_errands(n, p, on_end_links);
+    }
     pthread_mutex_unlock(&n->mutex);
 }
 

@@ -272,7 +272,8 @@ static void put_detail(struct buf *b, const struct command *c)
             buf_printf(b, "server=%u state=%s", c->server, states[c->state]);
             break;
         case COMMAND_SERVER_REMOVE:
-            buf_printf(b, "server=%u", c->server);
+        case COMMAND_SERVER_RETURN:
+            buf_printf(b, "%sserver=%u", b->len > 0 ? " " : "", c->server);
             break;
         case COMMAND_DRIVE_STATE:
             buf_printf(b, "drive=%u state=%s", c->drive, states[c->state]);

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "meta/apply/apply_registry.h"
+#include "meta/db/query.h"
 
 /* The id in the first column of the row that @p names. */
 static int find_id(struct step *s, enum meta_statement name, const void *p,
@@ -496,6 +497,79 @@ int apply_server_update(struct step *s)
         rc = server_change(s, zone);
     }
     return rc == 0 ? registry_write(s, &r) : rc;
+}
+
+/* Sets the step's answer to the generation of the server's key. */
+static int answer_generation(struct step *s)
+{
+    struct query q = query_open(
+        s->db, s->err, "SELECT generation FROM server_key WHERE server = ?1");
+
+    bind_u64(q.row, 1, s->c->server);
+    s->body = query_next(&q) ? column_u64(q.row, 0) : 0;
+    return query_close(&q);
+}
+
+static int server_rekey(struct step *s)
+{
+    const struct command *c = s->c;
+    struct query q = query_open(
+        s->db, s->err,
+        "UPDATE server SET fingerprint = ?2, token = ?3 WHERE id = ?1");
+    int rc;
+
+    bind_u64(q.row, 1, c->server);
+    bind_bytes(q.row, 2, c->fingerprint, META_FINGERPRINT);
+    bind_bytes(q.row, 3, c->token, META_TOKEN_HASH);
+    rc = query_run(&q);
+    if (rc != 0) {
+        return rc;
+    }
+    q = query_open(s->db, s->err,
+                   "INSERT INTO server_key VALUES (?1, max(?2, 1))"
+                   " ON CONFLICT (server) DO UPDATE"
+                   " SET generation = max(generation + 1, ?2)");
+    bind_u64(q.row, 1, c->server);
+    bind_u64(q.row, 2, c->time_ms);
+    return query_run(&q);
+}
+
+static int judge_return(struct step *s, const struct known *k)
+{
+    int rc = judge_token(s, k);
+
+    if (rc == 0 && s->status == 0 && k->v.there && k->v.id != s->c->server) {
+        registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_KEY_TAKEN);
+    }
+    if (rc == 0 && s->status == 0) {
+        rc = judge_format(s);
+    }
+    return rc == 0 && s->status == 0 ? judge_address(s, s->c->server) : rc;
+}
+
+int apply_server_return(struct step *s)
+{
+    struct registry r;
+    struct server_row v;
+    struct known known;
+    int rc = registry_server_open(s, &r, &v);
+
+    if (rc == 0 && s->status == 0) {
+        rc = known_find(s, &known);
+    }
+    if (rc == 0 && s->status == 0) {
+        rc = judge_return(s, &known);
+    }
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    if (!known.v.there &&
+        ((rc = token_run(s, STMT_TOKEN_USE)) != 0 ||
+         (rc = server_change(s, 0)) != 0 || (rc = server_rekey(s)) != 0 ||
+         (rc = registry_write(s, &r)) != 0)) {
+        return rc;
+    }
+    return answer_generation(s);
 }
 
 int apply_server_state(struct step *s)

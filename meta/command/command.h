@@ -584,34 +584,35 @@ void command_layout_change(struct buf *out, uint32_t epoch, uint64_t revision,
 /* The reasons why the catalogue can refuse a change to the registry, which
  * lists the cluster's servers, drives and join tokens. Each row has a reason's
  * name, its encoded value and its message. */
-#define COMMAND_REGISTRY_REFUSALS(X)                                          \
-    X(NO_CLUSTER, 1, "this server has not created or joined a cluster yet")   \
-    X(CLUSTER_DIFFERS, 2, "a different cluster was already created here")     \
-    X(TOKEN_UNKNOWN, 3, "the join token is not known")                        \
-    X(TOKEN_EXPIRED, 4, "the join token has expired")                         \
-    X(TOKEN_USED_UP, 5, "the join token is used up")                          \
-    X(TOKEN_EXISTS, 6, "the join token exists already")                       \
-    X(TOKENS_MAX, 7, "too many join tokens")                                  \
-    X(IDENTITY_REMOVED, 8,                                                    \
-      "this server was removed; it needs a new identity to join")             \
-    X(NAME_TAKEN, 9, "another server has this name")                          \
-    X(ADDRESS_TAKEN, 10, "another server has this address")                   \
-    X(SERVERS_MAX, 11, "too many servers")                                    \
-    X(ZONES_MAX, 12, "too many zones")                                        \
-    X(SERVER_UNKNOWN, 13, "there is no such server")                          \
-    X(SERVER_REMOVED, 14, "the server was removed")                           \
-    X(SERVER_HAS_DRIVES, 15, "the server has drives that are not removed")    \
-    X(LAST_META, 16, "no other server keeps the catalogue")                   \
-    X(NOT_A_NODE, 17,                                                         \
-      "the server does not have the role \"node\", so it cannot have drives") \
-    X(DRIVE_TAKEN, 18, "the drive belongs to another server, or was removed") \
-    X(DRIVES_MAX, 19, "too many drives")                                      \
-    X(DRIVE_UNKNOWN, 20, "there is no such drive")                            \
-    X(DRIVE_REMOVED, 21, "the drive was removed")                             \
-    X(LAYOUT_CHANGED, 22, "the data layout was changed concurrently")         \
-    X(REGISTRY_CHANGED, 23, "servers or drives were changed concurrently")    \
-    X(OLDER, 29,                                                              \
-      "the cluster's other servers have a newer Godwit by now: upgrade this " \
+#define COMMAND_REGISTRY_REFUSALS(X)                                           \
+    X(NO_CLUSTER, 1, "this server has not created or joined a cluster yet")    \
+    X(CLUSTER_DIFFERS, 2, "a different cluster was already created here")      \
+    X(TOKEN_UNKNOWN, 3, "the join token is not known")                         \
+    X(TOKEN_EXPIRED, 4, "the join token has expired")                          \
+    X(TOKEN_USED_UP, 5, "the join token is used up")                           \
+    X(TOKEN_EXISTS, 6, "the join token exists already")                        \
+    X(TOKENS_MAX, 7, "too many join tokens")                                   \
+    X(IDENTITY_REMOVED, 8,                                                     \
+      "this server was removed; it needs a new identity to join")              \
+    X(NAME_TAKEN, 9, "another server has this name")                           \
+    X(ADDRESS_TAKEN, 10, "another server has this address")                    \
+    X(SERVERS_MAX, 11, "too many servers")                                     \
+    X(ZONES_MAX, 12, "too many zones")                                         \
+    X(SERVER_UNKNOWN, 13, "there is no such server")                           \
+    X(SERVER_REMOVED, 14, "the server was removed")                            \
+    X(SERVER_HAS_DRIVES, 15, "the server has drives that are not removed")     \
+    X(LAST_META, 16, "no other server keeps the catalogue")                    \
+    X(NOT_A_NODE, 17,                                                          \
+      "the server does not have the role \"node\", so it cannot have drives")  \
+    X(DRIVE_TAKEN, 18, "the drive belongs to another server, or was removed")  \
+    X(DRIVES_MAX, 19, "too many drives")                                       \
+    X(DRIVE_UNKNOWN, 20, "there is no such drive")                             \
+    X(DRIVE_REMOVED, 21, "the drive was removed")                              \
+    X(LAYOUT_CHANGED, 22, "the data layout was changed concurrently")          \
+    X(REGISTRY_CHANGED, 23, "servers or drives were changed concurrently")     \
+    X(KEY_TAKEN, 60, "another server has this key: join with an empty folder") \
+    X(OLDER, 29,                                                               \
+      "the cluster's other servers have a newer Godwit by now: upgrade this "  \
       "server to their version")
 /* The reasons why a bucket's policy can refuse a command
  * (meta/apply/apply_policy.c). */

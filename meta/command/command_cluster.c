@@ -85,6 +85,20 @@ void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
     put_server(out, server);
 }
 
+void command_server_return(struct buf *out,
+                           const uint8_t token[META_TOKEN_HASH], uint32_t id,
+                           const struct command_server *server,
+                           uint64_t time_ms)
+{
+    command_put_head(out, COMMAND_SERVER_RETURN);
+    put_bytes(out, token, META_TOKEN_HASH);
+    put_u64(out, time_ms);
+    put_u32(out, id);
+    put_text(out, server->address);
+    put_bytes(out, server->fingerprint, META_FINGERPRINT);
+    put_u32(out, server->format);
+}
+
 void command_server_update(struct buf *out, uint32_t server,
                            const struct command_server_update *update)
 {
@@ -347,6 +361,16 @@ static void take_token_create(struct decoder *d, struct command *c)
     take_note(d, c);
 }
 
+static void take_server_return(struct decoder *d, struct command *c)
+{
+    c->token = take_id(d, "token", META_TOKEN_HASH);
+    decode_time(d, c);
+    take_server_id(d, c);
+    c->address = take_word(d, "address", 1, META_ADDRESS_MAX, false, is_graph);
+    c->fingerprint = take_id(d, "fingerprint", META_FINGERPRINT);
+    c->format = take_number(d, "format", 1, UINT32_MAX);
+}
+
 static void take_server_update(struct decoder *d, struct command *c)
 {
     take_server_id(d, c);
@@ -419,6 +443,9 @@ void decode_cluster(struct decoder *d, struct command *c)
             c->token = take_id(d, "token", META_TOKEN_HASH);
             decode_time(d, c);
             take_server(d, c);
+            break;
+        case COMMAND_SERVER_RETURN:
+            take_server_return(d, c);
             break;
         case COMMAND_SERVER_UPDATE:
             take_server_update(d, c);

@@ -112,6 +112,19 @@ void command_token_revoke(struct buf *out, const uint8_t hash[META_TOKEN_HASH]);
 void command_server_join(struct buf *out, const uint8_t token[META_TOKEN_HASH],
                          const struct command_server *server, uint64_t time_ms);
 
+/* Gives the server @id, which has lost its key, the fingerprint, address and
+ * format of @server. It uses @token as a join does. The answer is the new key's
+ * generation, which is higher than all before, and at least @time_ms, so that
+ * it also rises after a restore. Repeating the command changes nothing.
+ *
+ * Fails as command_server_join does; with ERR_NOT_FOUND for an unknown server;
+ * with ERR_PRECONDITION if it was removed; with ERR_EXISTS if the key is
+ * another server's. */
+void command_server_return(struct buf *out,
+                           const uint8_t token[META_TOKEN_HASH], uint32_t id,
+                           const struct command_server *server,
+                           uint64_t time_ms);
+
 /* New values for a server. NULL or 0 leaves a field unchanged. */
 struct command_server_update {
     const char *address, *endpoint, *zone;

@@ -27,6 +27,7 @@
     X(TOKEN_CREATE, 14, 1, cluster, token_create)             \
     X(TOKEN_REVOKE, 15, 1, cluster, token_revoke)             \
     X(SERVER_JOIN, 16, 1, cluster, server_join)               \
+    X(SERVER_RETURN, 230, 9, cluster, server_return)          \
     X(SERVER_UPDATE, 17, 1, cluster, server_update)           \
     X(SERVER_STATE, 18, 1, cluster, server_state)             \
     X(SERVER_REMOVE, 19, 1, cluster, server_remove)           \

@@ -485,6 +485,12 @@ static const char *const secrets =
     "CREATE TABLE secrets ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), entry INTEGER NOT NULL) STRICT;";
 
+/* Format 13. The servers that have replaced a lost key (cluster/returning.h).
+ */
+static const char *const server_keys =
+    "CREATE TABLE server_key ("
+    " server INTEGER PRIMARY KEY, generation INTEGER NOT NULL) STRICT;";
+
 /* Format 13. meta/apply/apply_retention.c. */
 static const char *const retention_stamps =
     "CREATE TABLE retention_stamp ("
@@ -512,7 +518,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
     {&timelines, &backups, &purges, &account_terms, &tasks, &refused, &secrets,
-     &retention_stamps, &remote_cas}};
+     &retention_stamps, &remote_cas, &server_keys}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -31,10 +31,10 @@
     "SELECT id, user, secret, created, terms, used, service" \
     " FROM access_key LEFT JOIN key_terms USING (id)"
 
-#define SERVER_COLUMNS                                            \
-    "SELECT s.id, s.name, s.address, s.endpoint, z.name, s.zone," \
-    " s.roles, s.state, s.joined, s.fingerprint, s.format"        \
-    " FROM server s JOIN zone z ON z.id = s.zone"
+#define SERVER_COLUMNS                                                    \
+    "SELECT s.id, s.name, address, endpoint, z.name, zone, roles, state," \
+    " joined, fingerprint, format, generation FROM server s JOIN zone z"  \
+    " ON z.id = s.zone LEFT JOIN server_key k ON k.server = s.id"
 
 #define REPLICA_KEY "bucket, key, modified, site, origin"
 #define REPLICA_AT \

@@ -46,6 +46,7 @@ static void read_server(sqlite3_stmt *s, void *row)
     v->joined_ms = column_u64(s, 8);
     copy_id(s, 9, v->fingerprint, sizeof v->fingerprint);
     v->format = (uint32_t)column_u64(s, 10);
+    v->key_generation = column_u64(s, 11);
 }
 
 static void read_drive(sqlite3_stmt *s, void *row)

@@ -39,6 +39,7 @@ struct meta_server {
     uint64_t joined_ms;
     uint8_t fingerprint[META_FINGERPRINT];
     uint32_t format;
+    uint64_t key_generation; /* 0 until it has replaced a lost key */
 };
 
 struct meta_drive {

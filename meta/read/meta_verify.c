@@ -330,6 +330,7 @@ static const char *const dumps[] = {
     "SELECT 'event_users', * FROM event_users ORDER BY target",
     "SELECT 'event_hold', * FROM event_hold ORDER BY target, bucket",
     "SELECT 'event_held', * FROM event_held ORDER BY target, bucket, number",
+    "SELECT 'server_key', * FROM server_key ORDER BY server",
     "SELECT 'remote', * FROM remote ORDER BY name",
     "SELECT 'remote_ca', * FROM remote_ca ORDER BY remote",
     "SELECT 'link', * FROM link ORDER BY bucket",

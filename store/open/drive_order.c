@@ -35,6 +35,12 @@ static int check_drive(const struct seating *s, size_t folder, struct err *err)
     }
     for (size_t i = 0; i < folder; i++) {
         const struct drive_folder *other = &s->folders[i];
+        if (other->peek.is_drive && memcmp(other->peek.cluster, f->peek.cluster,
+                                           sizeof f->peek.cluster) != 0) {
+            return err_set(err, ERR_MISMATCH,
+                           "drive: %s and %s are drives of different clusters",
+                           other->path, f->path);
+        }
         if (other->peek.is_drive && other->peek.id == f->peek.id) {
             return err_set(err, ERR_MISMATCH,
                            "drive: %s and %s both hold drive %u, so one is a "

@@ -156,6 +156,31 @@ static bool has_file(const char *data, const char *name)
     return has;
 }
 
+bool drive_set_is_bare(const struct store *store)
+{
+    const struct server_options *o = store->options;
+
+    return !store_is_member(o) && !has_file(o->data, "cluster") &&
+           !has_file(o->data, "meta");
+}
+
+void drive_set_held(const struct store *store, struct cluster_held *out)
+{
+    struct drive_paths p = drive_paths(store);
+
+    *out = (struct cluster_held){.may_lack = store->options->accept_new_drives};
+    for (size_t i = 0; i < p.count && i < CLUSTER_DRIVES_MAX; i++) {
+        struct drive_peek drive;
+        drive_peek(p.items[i], &drive, NULL);
+        out->ids[i] = drive.is_drive ? drive.id : DRIVE_ORDER_NONE;
+        if (drive.is_drive) {
+            out->any = true;
+            memcpy(out->cluster, drive.cluster, sizeof out->cluster);
+        }
+    }
+    drive_paths_free(&p);
+}
+
 static int refuse_catalogue(const char *data, const char *drive,
                             struct err *err)
 {

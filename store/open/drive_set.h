@@ -11,8 +11,10 @@
 #ifndef GODWIT_STORE_DRIVE_SET_H
 #define GODWIT_STORE_DRIVE_SET_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
+struct cluster_held;
 struct err;
 struct store;
 
@@ -37,6 +39,11 @@ int drive_paths_recorded(const char *data, struct drive_paths *out,
 /* Records the folders, in the order of drive_paths. */
 int drive_paths_record(const struct store *store, struct err *err);
 void drive_paths_free(struct drive_paths *p);
+
+/* Returns true if DATA holds no part of a store. */
+bool drive_set_is_bare(const struct store *store);
+/* Gets the drives that the folders hold, in the order of drive_paths. */
+void drive_set_held(const struct store *store, struct cluster_held *out);
 
 /* These checks change no file, and return ERR_PRECONDITION with advice. */
 

@@ -92,6 +92,30 @@ static int read_token(const struct server_options *o, struct buf *out,
     return rc == 0 || !store_is_member(o) ? rc : 0;
 }
 
+/* Returns true if a join could bring back the server that the drives had. */
+static bool may_return(const struct store *store)
+{
+    const struct server_options *o = store->options;
+
+    return (o->join != NULL || o->peer.count > 0) && drive_set_is_bare(store);
+}
+
+/* Checks that a server which does not join may use its drives. */
+static int check_founding(const struct store *store, struct err *err)
+{
+    int rc = drive_set_check_catalogue(store, err);
+    struct err why;
+
+    if (rc == ERR_PRECONDITION && err != NULL && drive_set_is_bare(store)) {
+        why = *err;
+        err_set(err, rc,
+                "if other servers of the cluster still run, add --join "
+                "ADDR:PORT --token TOKEN. Otherwise: %s",
+                why.text);
+    }
+    return rc;
+}
+
 static int enter_cluster(void *arg, const char *join, const char *token,
                          struct err *err)
 {
@@ -124,7 +148,11 @@ static int enter_cluster(void *arg, const char *join, const char *token,
                      "join: %s already holds a standalone store; join with an "
                      "empty folder",
                      o->data);
-    } else {
+    } else if (may_return(store)) {
+        drive_set_held(store, &co.held);
+        rc = join == NULL ? check_founding(store, err) : 0;
+    }
+    if (rc == 0) {
         weigh_drives(&p, co.weights);
         store->partitions = own ? store->partitions : (unsigned)o->partitions;
         rc = own || join != NULL || store_is_member(o)
@@ -164,8 +192,10 @@ static int open_cluster(struct store *store, struct err *err)
 {
     const struct server_options *o = store->options;
     struct buf token = {0};
+    struct cluster_held held;
     int rc;
 
+    drive_set_held(store, &held);
     if (o->peer.count > 0 && !store_is_member(o)) {
         struct gather_options go = {
             .secret_path = o->join_secret_file,
@@ -174,6 +204,7 @@ static int open_cluster(struct store *store, struct err *err)
             .listen = o->cluster,
             .address = o->advertise != NULL ? o->advertise : o->cluster,
             .has_store = store_read_cluster(store, NULL) != ERR_NOT_FOUND,
+            .has_drives = held.any,
             .enter = enter_cluster,
             .arg = store};
         return gather(&go, err);
@@ -269,7 +300,8 @@ int store_open_member(struct store *store, struct err *err)
     int rc = cluster_roles_parse(o->roles, &store->roles, err);
 
     if (rc != 0 || (rc = parts_choose_policy(store, err)) != 0 ||
-        (!again && (rc = drive_set_check_catalogue(store, err)) != 0) ||
+        (!again && !may_return(store) &&
+         (rc = check_founding(store, err)) != 0) ||
         (rc = store_lock(store, err)) != 0 ||
         (rc = drive_set_arrange(store, err)) != 0 ||
         (rc = open_cluster(store, err)) != 0) {

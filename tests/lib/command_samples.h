@@ -70,6 +70,9 @@ static inline void encode_cluster(int type, struct buf *out)
         case COMMAND_SERVER_JOIN:
             command_server_join(out, token, &server, 23);
             break;
+        case COMMAND_SERVER_RETURN:
+            command_server_return(out, token, 7, &server, 23);
+            break;
         case COMMAND_SERVER_UPDATE:
             command_server_update(out, 7, &update);
             break;

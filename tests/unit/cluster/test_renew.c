@@ -12,8 +12,10 @@
 #include <sys/socket.h>
 
 #include "cluster/identity.h"
+#include "crypto/digest.h"
 #include "crypto/tls.h"
 #include "meta/command/command.h"
+#include "meta/format.h"
 #include "tests/lib/ca_dates.h"
 #include "tests/lib/cluster_world.h"
 #include "tests/lib/system_clock.h"
@@ -468,6 +470,66 @@ static void who_has_none_any_more_gets_one_all_the_same(void **state)
     assert_int_equal(saved_until(c), until);
 }
 
+/* Gives the stopped @s a new key, as a return did @days ago. Returns the key's
+ * generation. */
+static uint64_t replace_key(const struct site *s, struct site *founder,
+                            uint64_t days)
+{
+    uint8_t hash[DIGEST_MAX] = {1}, fingerprint[DIGEST_MAX];
+    const struct command_server row = {.address = s->listen,
+                                       .fingerprint = fingerprint,
+                                       .format = format_own()};
+    struct buf command = {0}, cert = {0};
+    struct meta_proposal p = {0};
+    struct identity own, ca;
+
+    assert_int_equal(identity_load(s->data, &own, NULL), 0);
+    assert_int_equal(identity_load(founder->data, &ca, NULL), 0);
+    buf_free(&own.request);
+    assert_int_equal(identity_request(&own, NULL), 0);
+    digest_of(DIGEST_SHA256, own.request.data, own.request.len, fingerprint);
+    hash[1] = (uint8_t)own.server;
+    command_token_create(&command, hash, 1, 100, "", 1);
+    assert_int_equal(meta_propose_wait(founder->meta, &command, NULL, NULL), 0);
+    buf_clear(&command);
+    command_server_return(&command, hash, own.server, &row, 50);
+    meta_use_format(founder->meta, format_own());
+    assert_int_equal(meta_propose_wait(founder->meta, &command, &p, NULL), 0);
+    assert_int_equal(
+        pki_issue_generation(&ca.ca_key, &ca.ca_cert, own.request.data,
+                             own.request.len, own.server, p.body,
+                             true_now_s() - days * DAY_S, &cert, NULL),
+        0);
+    assert_int_equal(identity_renew(&own, &cert, NULL), 0);
+    buf_free(&command);
+    buf_free(&cert);
+    identity_free(&own);
+    identity_free(&ca);
+    return p.body;
+}
+
+/* Server 2 renews by itself, 3 asks, and the certificate of 4 has ended. */
+static void a_renewal_keeps_the_generation_of_the_key(void **state)
+{
+    struct world *w = *state;
+
+    w->sites[3].roles = w->sites[4].roles = CLUSTER_ROLE_NODE;
+    found(w);
+    join(w, 2, 4, 1);
+    for (int i = 2; i <= 4; i++) {
+        struct site *s = &w->sites[i];
+        struct identity id;
+        stop(s);
+        assert_int_equal(replace_key(s, &w->sites[1], i < 4 ? 61 : 91), 50);
+        must_start(s, NULL, NULL);
+        await_new(s);
+        assert_int_equal(identity_load(s->data, &id, NULL), 0);
+        assert_int_equal(id.generation, 50);
+        identity_free(&id);
+        must_call_anew(s, &w->sites[1]);
+    }
+}
+
 /* What @from gets to its request for a certificate from server @to. */
 static int ask(struct site *from, uint32_t to, const void *p, size_t len,
                struct pki_cert *out, struct err *why)
@@ -621,6 +683,7 @@ int main(void)
         TEST(a_cluster_exchanges_a_ca_that_is_not_good),
         TEST(who_has_no_ca_key_gets_one_from_another),
         TEST(who_has_none_any_more_gets_one_all_the_same),
+        TEST(a_renewal_keeps_the_generation_of_the_key),
         TEST(a_certificate_is_for_who_asks_and_for_members_only),
         TEST(what_fails_is_said_once_an_hour_and_louder_at_the_end),
         TEST(a_founder_that_cannot_save_says_so_and_tries_again),

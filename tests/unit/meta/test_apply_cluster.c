@@ -829,6 +829,36 @@ static void only_the_living_are_counted(void **state)
 
 /* ---- reasons ---- */
 
+static int return_as(struct base *b, unsigned token, uint32_t id, unsigned key)
+{
+    command_server_return(&b->command, id_of(token), id,
+                          &ask_of(key, 0)->server, 50);
+    return go(b);
+}
+
+static void each_return_gives_a_key_of_a_higher_generation(void **state)
+{
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    assert_int_equal(init(&b, 1), 0);
+    assert_int_equal(token(&b, 1, 3), 0);
+    assert_int_equal(join(&b, 1, ask_of(2, 1)), 0);
+    REFUSED(&b, return_as(&b, 9, 2, 7), ERR_DENIED, TOKEN_UNKNOWN);
+    REFUSED(&b, return_as(&b, 1, 2, 1), ERR_EXISTS, KEY_TAKEN);
+    assert_int_equal(return_as(&b, 1, 2, 7), 0);
+    assert_int_equal(b.body, 50);
+    for (int repeat = 0; repeat < 2; repeat++) {
+        assert_int_equal(return_as(&b, 1, 2, 8), 0);
+        assert_int_equal(b.body, 51);
+    }
+    REFUSED(&b, return_as(&b, 1, 2, 7), ERR_DENIED, TOKEN_USED_UP);
+    assert_int_equal(server_remove(&b, 2, true), 0);
+    REFUSED(&b, return_as(&b, 1, 2, 8), ERR_PRECONDITION, SERVER_REMOVED);
+    base_close(&b);
+}
+
 static void every_reason_was_given_above(void **state)
 {
     (void)state;
@@ -872,6 +902,7 @@ int main(void)
         cmocka_unit_test(a_server_has_a_bounded_number_of_drives),
         cmocka_unit_test(ids_end_where_placement_ends),
         cmocka_unit_test(only_the_living_are_counted),
+        cmocka_unit_test(each_return_gives_a_key_of_a_higher_generation),
         cmocka_unit_test(every_reason_was_given_above),
     };
 

@@ -27,6 +27,7 @@
 #define GOLDEN_BACKUP "tests/golden/commands-backup-v9.bin"
 #define GOLDEN_PURGE "tests/golden/commands-purge-v9.bin"
 #define GOLDEN_REMOTE_CA "tests/golden/commands-remote-ca-v9.bin"
+#define GOLDEN_RETURN "tests/golden/commands-return-v9.bin"
 #define GOLDEN_LINK "tests/golden/commands-link-v5.bin"
 #define GOLDEN_MORE "tests/golden/commands-more-v1.bin"
 #define FIRST_CLUSTER 13
@@ -126,6 +127,7 @@ static void the_golden_files_are_written_and_read_the_same(void **state)
     assert_golden(GOLDEN_PURGE, COMMAND_PURGE_ASK, COMMAND_PURGE_TELL);
     assert_golden(GOLDEN_REMOTE_CA, COMMAND_REMOTE_PUT_CA,
                   COMMAND_REMOTE_PUT_CA);
+    assert_golden(GOLDEN_RETURN, COMMAND_SERVER_RETURN, COMMAND_SERVER_RETURN);
     assert_golden(GOLDEN_LINK, COMMAND_REMOTE_PUT, COMMAND_OWED_WALK);
 }
 
