@@ -28,6 +28,7 @@
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_timeline.h"
+#include "meta/restore/going_back.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/source.h"
 #include "meta/restore/survey.h"
@@ -50,7 +51,7 @@ static int finish(struct meta_db *db, int rc, struct err *err)
 struct sequel {
     const char *dir; /* of a log; NULL: in @source */
     const struct meta_source *source;
-    uint64_t *as_of_ms; /* as in replay_source */
+    uint64_t until_ms, *as_of_ms; /* as in replay_source */
 };
 
 /* Bring the database at @path up to the end of @sequel. */
@@ -72,8 +73,8 @@ static int replay(const char *path, struct sequel sequel, unsigned partition,
     if (rc == 0) {
         rc = sequel.dir != NULL
                  ? replay_log(&apply, sequel.dir, true, entries, err)
-                 : replay_source(&apply, sequel.source, entries,
-                                 sequel.as_of_ms, err);
+                 : replay_source(&apply, sequel.source, sequel.until_ms,
+                                 entries, sequel.as_of_ms, err);
     }
     if (rc == 0) {
         rc = meta_apply_commit(&apply, err);
@@ -476,9 +477,11 @@ static int fill_from_source(struct meta_rebuild *r, struct making *m,
                             unsigned partition, const char *path,
                             struct err *err)
 {
-    const struct sequel sequel = {.source = r->source,
-                                  .as_of_ms = &m->as_of_ms[partition]};
-    int rc = r->source->base(r->source->arg, partition, UINT64_MAX, path,
+    const struct sequel sequel = {
+        .source = r->source,
+        .until_ms = r->until_ms != 0 ? r->until_ms : UINT64_MAX,
+        .as_of_ms = &m->as_of_ms[partition]};
+    int rc = r->source->base(r->source->arg, partition, sequel.until_ms, path,
                              sequel.as_of_ms, err);
 
     r->partitions = r->source->partitions;
@@ -535,6 +538,93 @@ static int fill(struct meta_rebuild *r, struct making *m, struct err *err)
     return rc;
 }
 
+/* A folder of our own making that did not come to be a catalogue. */
+static void remove_one(const char *dir)
+{
+    char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
+    char *snapshot = mem_printf("%s/" SNAPSHOT_FILE, dir);
+
+    db_files_remove(db);
+    unlink(snapshot);
+    free(snapshot);
+    free(db);
+    rmdir(dir); /* with a log in it stays; the next run sets it aside */
+}
+
+static void remove_made(const char *made, unsigned partitions)
+{
+    for (unsigned i = partitions > 0 ? partitions : 1; i-- > 0;) {
+        char *dir = meta_partition_dir(made, i);
+        remove_one(dir);
+        free(dir);
+    }
+}
+
+/* ---- going back ---- */
+
+/* The source's newest state, which shows what came after @until_ms. */
+struct newest {
+    struct meta_rebuild rebuild;
+    struct making making;
+};
+
+static int fill_newest(const struct meta_rebuild *r, struct newest *n,
+                       struct err *err)
+{
+    int rc;
+
+    n->rebuild = *r;
+    n->rebuild.until_ms = 0;
+    n->rebuild.behind = false;
+    n->making.dir = mem_printf("%s.newest", r->dir);
+    remove_made(n->making.dir, r->partitions);
+    rc = make_folder(n->making.dir, r->dir, err);
+    return rc == 0 ? fill(&n->rebuild, &n->making, err) : rc;
+}
+
+static void free_newest(struct newest *n)
+{
+    if (n->making.dir != NULL) {
+        remove_made(n->making.dir, n->rebuild.partitions);
+    }
+    free(n->making.dir);
+    free(n->making.address);
+    free(n);
+}
+
+static bool is_own(const struct survey *s, const char *dir)
+{
+    return strcmp(dir, s->made) == 0 ||
+           (s->newest != NULL && strcmp(dir, s->newest) == 0);
+}
+
+/* The survey reports the catalogues here that cannot be read. */
+static int go_back(const struct meta_rebuild *r, const struct survey *s,
+                   struct going_back *g, struct err *err)
+{
+    struct asides found = {0};
+    int rc = list_asides(r->dir, &found, err);
+
+    g->made = s->made;
+    g->partitions = r->partitions;
+    if (rc == 0) {
+        rc = going_back_add(g, s->newest, true, err);
+    }
+    if (rc == 0) {
+        going_back_add(g, r->dir, true, NULL);
+    }
+    for (size_t i = 0; i < found.count && rc == 0; i++) {
+        if (!is_own(s, found.paths[i])) {
+            going_back_add(g, found.paths[i], false, NULL);
+        }
+    }
+    asides_free(&found);
+    return rc;
+}
+
+/* ---- the verdict, and the result ---- */
+
+/* @r is the rebuild that reaches furthest. */
 static int survey_all(const struct meta_rebuild *r, struct survey *s,
                       struct err *err)
 {
@@ -546,16 +636,20 @@ static int survey_all(const struct meta_rebuild *r, struct survey *s,
         survey_add(s, r->dir);
     }
     for (size_t i = 0; i < found.count; i++) {
-        if (strcmp(found.paths[i], s->made) != 0) {
+        if (!is_own(s, found.paths[i])) {
             survey_add(s, found.paths[i]);
         }
     }
     asides_free(&found);
+    if (s->newest != NULL) {
+        survey_add_newest(s, r->from);
+    }
     text_iso8601(r->made_ms, when);
     if (r->behind && !s->found_current) {
         buf_str(&s->report, "The drives have seen later changes.\n");
     }
-    if ((is_backup(r) || (r->source != NULL && r->behind)) &&
+    if ((is_backup(r) ||
+         (r->source != NULL && (r->behind || r->seen_count == 0))) &&
         !s->found_current) {
         buf_printf(
             &s->report,
@@ -589,6 +683,40 @@ static int complete(const struct meta_rebuild *r, const struct making *m,
     return rc == 0 ? fs_sync_dir(m->dir, err) : rc;
 }
 
+/* Tells the operator what would be undone, and whether that is allowed. */
+static int review(const struct meta_rebuild *r, struct survey *s,
+                  struct err *err)
+{
+    struct newest *n = mem_alloc(sizeof *n);
+    struct going_back g = {0};
+    bool back = r->until_ms != 0;
+    int rc = back ? fill_newest(r, n, err) : 0;
+
+    s->newest = n->making.dir;
+    if (rc == 0 && back) {
+        rc = go_back(r, s, &g, err);
+    }
+    if (rc == 0) {
+        rc = survey_all(back ? &n->rebuild : r, s, err);
+    }
+    s->newest = NULL;
+    free_newest(n);
+    if (rc == 0) {
+        int refusal;
+        if (back) {
+            going_back_print(&g, &s->report);
+        }
+        buf_str(&s->report, "");
+        if (r->confirm != NULL) {
+            rc = r->confirm(r, (const char *)s->report.data, err);
+        }
+        refusal = back ? going_back_judge(&g, r->incomplete, err) : 0;
+        rc = refusal != 0 ? refusal : rc;
+    }
+    going_back_free(&g);
+    return rc;
+}
+
 static int build(struct meta_rebuild *r, struct making *m, struct err *err)
 {
     struct survey s = {.made = m->dir, .keys = r->keys, .used = m->used};
@@ -596,11 +724,7 @@ static int build(struct meta_rebuild *r, struct making *m, struct err *err)
 
     s.partitions = r->partitions;
     if (rc == 0) {
-        rc = survey_all(r, &s, err);
-    }
-    if (rc == 0 && r->confirm != NULL) {
-        rc = r->confirm(r, s.report.len > 0 ? (const char *)s.report.data : "",
-                        err);
+        rc = review(r, &s, err);
     }
     if (rc == 0 && r->exists && !r->replace) {
         rc = err_set(err, ERR_EXISTS, "%s: already has a catalogue", r->dir);
@@ -613,28 +737,6 @@ static int build(struct meta_rebuild *r, struct making *m, struct err *err)
     }
     survey_free(&s);
     return rc;
-}
-
-/* A folder of our own making that did not come to be a catalogue. */
-static void remove_one(const char *dir)
-{
-    char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
-    char *snapshot = mem_printf("%s/" SNAPSHOT_FILE, dir);
-
-    db_files_remove(db);
-    unlink(snapshot);
-    free(snapshot);
-    free(db);
-    rmdir(dir); /* with a log in it stays; the next run sets it aside */
-}
-
-static void remove_made(const char *made, unsigned partitions)
-{
-    for (unsigned i = partitions > 0 ? partitions : 1; i-- > 0;) {
-        char *dir = meta_partition_dir(made, i);
-        remove_one(dir);
-        free(dir);
-    }
 }
 
 int meta_rebuild(struct meta_rebuild *r, struct err *err)

@@ -46,6 +46,11 @@ struct meta_rebuild {
     const char *from;
     /* If set, it is read instead of a backup, and @from is only its name. */
     const struct meta_source *source;
+    /* Unless 0, the @source is read only up to this time. The rebuild then
+     * fails with ERR_PRECONDITION, after @confirm, where going_back.h says so.
+     */
+    uint64_t until_ms;
+    bool incomplete;               /* as in going_back_judge */
     struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
     /* Allows an existing catalogue in @dir to be renamed and replaced. */
     bool replace;
@@ -57,8 +62,8 @@ struct meta_rebuild {
     const struct meta_point *seen;
     size_t seen_count;
     /* If set, this is called before anything changes, with lines that say what
-     * would be undone. An error ends the rebuild. The outputs are set by then,
-     * except for @aside. */
+     * would be undone. An error ends the rebuild, but a refusal of @until_ms is
+     * returned in its place. The outputs are set by then, except for @aside. */
     int (*confirm)(const struct meta_rebuild *r, const char *report,
                    struct err *err);
     void *arg;

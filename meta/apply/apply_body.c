@@ -121,7 +121,12 @@ uint64_t apply_released_ms(const struct step *s)
 {
     const struct meta_state *state = &s->a->state;
 
-    return state->latest_ms > state->clock_ms ? state->clock_ms : s->c->time_ms;
+    /* A command has the time at which its request began. The delay of what a
+     * long upload replaces must not run from then. */
+    bool is_stale = timeline_has_begun(s) && s->c->time_ms < state->clock_ms;
+
+    return is_stale || state->latest_ms > state->clock_ms ? state->clock_ms
+                                                          : s->c->time_ms;
 }
 
 int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)

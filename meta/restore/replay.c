@@ -19,7 +19,8 @@ struct replay {
     bool commits;
     uint64_t entries;
     size_t bytes;
-    uint64_t as_of_ms;
+    uint64_t as_of_ms, until_ms;
+    bool ended; /* an entry was later than @until_ms */
 };
 
 static int replay_entry(void *arg, const struct raft_log_entry *e,
@@ -53,20 +54,28 @@ static int replay_dated(void *arg, const struct raft_log_entry *e,
 {
     struct replay *r = arg;
 
+    if (logged_ms > r->until_ms) {
+        r->ended = true;
+        return ERR_CLOSED;
+    }
     r->as_of_ms = logged_ms > r->as_of_ms ? logged_ms : r->as_of_ms;
     return replay_entry(r, e, err);
 }
 
 int replay_source(struct meta_apply *apply, const struct meta_source *source,
-                  uint64_t *entries, uint64_t *as_of_ms, struct err *err)
+                  uint64_t until_ms, uint64_t *entries, uint64_t *as_of_ms,
+                  struct err *err)
 {
-    struct replay r = {.apply = apply, .commits = true, .as_of_ms = *as_of_ms};
+    struct replay r = {.apply = apply,
+                       .commits = true,
+                       .as_of_ms = *as_of_ms,
+                       .until_ms = until_ms};
     int rc = source->entries(source->arg, apply->partition,
                              apply->state.applied, replay_dated, &r, err);
 
     *entries += r.entries;
     *as_of_ms = r.as_of_ms;
-    return rc;
+    return r.ended ? 0 : rc;
 }
 
 static int snapshot_index(const char *dir, uint64_t *out, struct err *err)

@@ -22,9 +22,10 @@ struct meta_source;
  * ERR_CORRUPT if the log begins after the first entry that is needed. */
 int replay_log(struct meta_apply *apply, const char *dir, bool commits,
                uint64_t *entries, struct err *err);
-/* The same with commits, for the entries of @source. Raises *@as_of_ms to the
- * time of the last one. */
+/* The same with commits, for the entries that @source has logged by @until_ms.
+ * Raises *@as_of_ms to the time of the last one. */
 int replay_source(struct meta_apply *apply, const struct meta_source *source,
-                  uint64_t *entries, uint64_t *as_of_ms, struct err *err);
+                  uint64_t until_ms, uint64_t *entries, uint64_t *as_of_ms,
+                  struct err *err);
 
 #endif

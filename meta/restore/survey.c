@@ -1,6 +1,7 @@
 #include "meta/restore/survey.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -12,7 +13,7 @@
 
 /* What one survivor has shown so far. */
 struct visit {
-    const char *dir;
+    const char *dir, *name;
     size_t first_erasure;
     uint64_t by_policy;
     struct losses losses;
@@ -118,32 +119,46 @@ static void report(struct survey *s, const struct visit *v)
 
     print_erasures(s, v, &lines);
     losses_print(&v->losses, &lines);
-    if (lines.len > 0) {
-        buf_printf(&s->report, "%s has changes that this undoes:\n%s", v->dir,
+    if (lines.len > 0 &&
+        (v->dir != s->newest || s->report.len == 0 ||
+         strstr((char *)s->report.data, (char *)lines.data) == NULL)) {
+        buf_printf(&s->report, "%s has changes that this undoes:\n%s", v->name,
                    (const char *)lines.data);
     }
     if (v->trouble.text[0] != '\0') {
-        buf_printf(&s->report, "%s cannot be read in full: %s\n", v->dir,
+        buf_printf(&s->report, "%s cannot be read in full: %s\n", v->name,
                    v->trouble.text);
     } else if (v->foreign) {
         buf_printf(&s->report, "%s is the catalogue of another store\n",
-                   v->dir);
-    } else {
+                   v->name);
+    } else if (v->dir != s->newest) {
         s->found_current = s->found_current || v->continues;
     }
     buf_free(&lines);
 }
 
-void survey_add(struct survey *s, const char *dir)
+static void add(struct survey *s, const char *dir, const char *name)
 {
-    struct visit v = {
-        .dir = dir, .first_erasure = s->erasures.count, .losses.keys = s->keys};
+    struct visit v = {.dir = dir,
+                      .name = name,
+                      .first_erasure = s->erasures.count,
+                      .losses.keys = s->keys};
 
     for (unsigned i = 0; i < s->partitions && !v.foreign; i++) {
         visit_partition(s, &v, i);
     }
     report(s, &v);
     losses_free(&v.losses);
+}
+
+void survey_add(struct survey *s, const char *dir)
+{
+    add(s, dir, dir);
+}
+
+void survey_add_newest(struct survey *s, const char *name)
+{
+    add(s, s->newest, name);
 }
 
 void survey_free(struct survey *s)

@@ -15,6 +15,7 @@ struct survey {
     /* The folder of each partition of the new catalogue is below @made. NULL if
      * there is none, as when a server rejoins. */
     const char *made;
+    const char *newest; /* the folder for survey_add_newest, or NULL */
     unsigned partitions;
     struct meta_rebuild_keys keys;
     /* The results, which start zeroed: */
@@ -27,6 +28,9 @@ struct survey {
 /* Adds what the catalogue in the folder @dir has. What cannot be read is
  * reported, and is no error. */
 void survey_add(struct survey *s, const char *dir);
+/* Adds the newest state of the source that is called @name. Call it last. It
+ * repeats no list of the report, and does not set @found_current. */
+void survey_add_newest(struct survey *s, const char *name);
 void survey_free(struct survey *s);
 
 #endif

@@ -1,0 +1,355 @@
+#include "meta/restore/going_back.h"
+
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/apply/apply_step.h"
+#include "meta/command/command_away.h"
+#include "meta/db/query.h"
+#include "meta/meta_groups.h"
+#include "meta/read/meta_erase.h"
+#include "meta/restore/replay.h"
+#include "meta/restore/survivor.h"
+
+#define NAMES_MAX 20
+#define NAME_BYTES_MAX 200
+
+/* ---- locks ---- */
+
+/* One version in one catalogue. */
+struct side {
+    struct step step;
+    uint64_t bucket;
+    struct version_row row;
+};
+
+static struct command_bytes column_bytes(sqlite3_stmt *row, int at)
+{
+    const uint8_t *p = sqlite3_column_blob(row, at);
+
+    return (struct command_bytes){p, (size_t)sqlite3_column_bytes(row, at)};
+}
+
+/* @row has the bucket's name, the key, the flags and the number. */
+static int find(struct survivor *in, sqlite3_stmt *row, struct side *out,
+                struct err *err)
+{
+    static const struct command none;
+    const struct command_bytes name = column_bytes(row, 0);
+    const struct command_bytes key = column_bytes(row, 1);
+    struct step *s = &out->step;
+    int rc;
+
+    *out = (struct side){
+        .step = {.a = &in->apply, .db = &in->db, .c = &none, .err = err}};
+    rc = step_bucket(s, &name, &out->bucket);
+    if (rc != 0 || s->status == ERR_NO_BUCKET) {
+        return rc;
+    }
+    rc = version_find_number(
+        s, out->bucket, &key,
+        version_name_in_row(column_u64(row, 2), column_u64(row, 3), 0),
+        &out->row);
+    return rc == 0 ? policy_see(s, out->bucket, &key, &out->row) : rc;
+}
+
+/* Both are judged by the later catalogue's clock. */
+static bool is_weaker(const struct version_row *then, const struct side *now)
+{
+    bool weaker = false;
+
+    for (int bypass = 0; bypass < 2; bypass++) {
+        uint64_t had_ms, has_ms;
+        enum version_kept had = version_kept(&now->step, then, bypass, &had_ms);
+        enum version_kept has =
+            version_kept(&now->step, &now->row, bypass, &has_ms);
+        weaker = weaker || had_ms < has_ms ||
+                 (has == VERSION_ON_HOLD && had != VERSION_ON_HOLD);
+    }
+    return weaker;
+}
+
+/* Returns @then with the locks of @now, and with its own legal hold. */
+static struct version_row with_locks(struct version_row then,
+                                     const struct version_row *now)
+{
+    then.flags =
+        (then.flags & VERSION_FLAGS) |
+        (now->flags & (~VERSION_FLAGS | VERSION_HELD | VERSION_HOLD_SAID));
+    then.lock = now->lock;
+    then.retain_ms = now->retain_ms;
+    return then;
+}
+
+static void note_unlocked(struct going_back *g, sqlite3_stmt *row)
+{
+    size_t at = g->names.len;
+
+    if (g->unlocked < NAMES_MAX) {
+        buf_printf(&g->names, "%s%s/%.*s", at > 0 ? ", " : "",
+                   sqlite3_column_text(row, 0), NAME_BYTES_MAX,
+                   sqlite3_column_text(row, 1));
+    } else if (g->unlocked == NAMES_MAX) {
+        buf_str(&g->names, " and more");
+    }
+    for (; at < g->names.len; at++) { /* a name must not begin a line */
+        g->names.data[at] = g->names.data[at] < ' ' ? '?' : g->names.data[at];
+    }
+    g->unlocked++;
+}
+
+static int keep_lock(struct going_back *g, struct survivor *later,
+                     struct survivor *made, sqlite3_stmt *row, struct err *err)
+{
+    const struct command_bytes key = column_bytes(row, 1);
+    struct version_row locked;
+    struct side now, then;
+    int rc = find(later, row, &now, err);
+
+    if (rc != 0 || (rc = find(made, row, &then, err)) != 0) {
+        return rc;
+    }
+    if (!then.row.there || then.row.body != now.row.body ||
+        then.row.modified_ms != now.row.modified_ms) {
+        then.row = (struct version_row){.there = false};
+    }
+    if (!is_weaker(&then.row, &now)) {
+        return 0;
+    }
+    locked = with_locks(then.row, &now.row);
+    /* A bucket without Object Lock would not respect the lock. */
+    if (!locked.there || is_weaker(&locked, &now) ||
+        (now.step.bucket_flags & ~then.step.bucket_flags & BUCKET_LOCKED) !=
+            0) {
+        note_unlocked(g, row);
+        return 0;
+    }
+    g->carried++;
+    return version_write(&then.step, then.bucket, &key, &locked, NULL);
+}
+
+#define MAY_BE_KEPT(table)                                                \
+    "SELECT b.name, key, v.flags, seq FROM " table                        \
+    " v JOIN bucket b ON b.id = v.bucket WHERE lock <> 0 OR v.flags & ?1" \
+    " OR b.flags & ?2"
+
+static int keep_locks(struct going_back *g, struct survivor *later,
+                      struct survivor *made, struct err *err)
+{
+    struct query q =
+        query_open(&later->db, err,
+                   MAY_BE_KEPT("version") " UNION ALL " MAY_BE_KEPT("history"));
+    /* survivor_open may have left a transaction open. */
+    int rc = sqlite3_get_autocommit(made->db.sqlite)
+                 ? meta_apply_begin(&made->apply, err)
+                 : 0;
+
+    bind_u64(q.row, 1, (INT64_MAX & ~VERSION_FLAGS) | VERSION_HELD);
+    bind_u64(q.row, 2, BUCKET_RULED);
+    while (rc == 0 && query_next(&q)) {
+        rc = keep_lock(g, later, made, q.row, err);
+    }
+    rc = query_close(&q) != 0 ? q.status : rc;
+    return rc == 0 ? meta_apply_commit(&made->apply, err) : rc;
+}
+
+/* ---- erasures, and data that is gone ---- */
+
+static bool take_number(void *out, sqlite3_stmt *row)
+{
+    *(uint64_t *)out = column_u64(row, 0);
+    return true;
+}
+
+static bool count_row(void *count, sqlite3_stmt *row)
+{
+    (void)row;
+    ++*(uint64_t *)count;
+    return true;
+}
+
+_Static_assert(META_ERASE_DONE == 3 && META_AWAY_DOOMED == 4,
+               "they are in the queries below");
+
+/* One that finishes also wipes all deleted data, even if it has found nothing.
+ */
+static int find_erasure(struct going_back *g, struct meta_db *later,
+                        struct meta_db *made, struct err *err)
+{
+    return survivor_join(
+        later,
+        "SELECT id, id, created, versions, state = 3 FROM erasure"
+        " WHERE versions > 0 OR state = 3 ORDER BY id",
+        made,
+        "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM erasure WHERE id = ?1"
+        " AND created = ?2 AND versions >= ?3 AND (state = 3) >= ?4)",
+        take_number, &g->erasure, err);
+}
+
+/* A run has a row until its shards are deleted. */
+static int find_collected(struct going_back *g, struct meta_db *later,
+                          struct meta_db *made, uint64_t *count,
+                          struct err *err)
+{
+    static const char *const epoch = "SELECT max(epoch) FROM layout";
+    uint64_t then = 0, now = 0;
+    int rc =
+        survivor_join(made, "SELECT 0, hi, lo FROM run WHERE refs > 0", later,
+                      "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM run"
+                      " WHERE hi = ?1 AND lo = ?2)",
+                      count_row, count, err);
+
+    if (rc == 0) {
+        rc = survivor_join(made, "SELECT 0, place, id FROM away WHERE refs > 0",
+                           later,
+                           "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM away"
+                           " WHERE place = ?1 AND id = ?2 AND state <> 4)",
+                           count_row, count, err);
+    }
+    rc = rc == 0 ? query_number(made, epoch, &then, err) : rc;
+    rc = rc == 0 ? query_number(later, epoch, &now, err) : rc;
+    g->moved = g->moved || then != now;
+    return rc;
+}
+
+/* ---- one later catalogue ---- */
+
+struct visit {
+    const char *dir;
+    bool is_present, foreign, continues;
+    uint64_t collected;
+};
+
+static int compare(struct going_back *g, struct visit *v, unsigned partition,
+                   struct survivor *later, struct survivor *made,
+                   struct err *err)
+{
+    bool continues = survivor_continues(later, &made->db);
+    int rc;
+
+    v->foreign = partition == 0 && !survivor_is_related(later, &made->db);
+    v->continues = v->continues && continues && !v->foreign;
+    if (v->foreign || !(continues || v->is_present)) {
+        return 0;
+    }
+    rc = find_erasure(g, &later->db, &made->db, err);
+    if (rc == 0 && continues) {
+        rc = find_collected(g, &later->db, &made->db, &v->collected, err);
+    }
+    return rc == 0 ? keep_locks(g, later, made, err) : rc;
+}
+
+static int visit_partition(struct going_back *g, struct visit *v,
+                           unsigned partition, struct err *err)
+{
+    char *dir = meta_partition_dir(v->dir, partition);
+    char *made_dir = meta_partition_dir(g->made, partition);
+    struct survivor later, made;
+    int rc = survivor_open(&later, dir, partition, NULL, err);
+
+    if (rc == 0) {
+        rc = survivor_open(&made, made_dir, partition, NULL, err);
+        if (rc == 0) {
+            rc = compare(g, v, partition, &later, &made, err);
+            survivor_close(&made);
+        }
+        survivor_close(&later);
+    } else {
+        rc = ERR_NOT_FOUND;
+    }
+    free(made_dir);
+    free(dir);
+    return rc;
+}
+
+int going_back_add(struct going_back *g, const char *dir, bool is_present,
+                   struct err *err)
+{
+    struct visit v = {.dir = dir, .is_present = is_present, .continues = true};
+    bool was_refused = g->unlocked > 0;
+    struct going_back own = {.made = g->made};
+    int rc = 0;
+
+    for (unsigned i = 0; i < g->partitions && rc == 0 && !v.foreign; i++) {
+        rc = visit_partition(&own, &v, i, err);
+    }
+    /* Most catalogues say the same, so their findings are not added up. */
+    if (!was_refused && own.unlocked > 0) {
+        g->unlocked = own.unlocked;
+        buf_append(&g->names, own.names.data, own.names.len);
+    }
+    g->carried += own.carried;
+    g->erasure = own.erasure > g->erasure ? own.erasure : g->erasure;
+    g->collected = v.collected > g->collected ? v.collected : g->collected;
+    g->moved = g->moved || own.moved;
+    g->compared = g->compared || (rc == 0 && v.continues);
+    going_back_free(&own);
+    return rc;
+}
+
+void going_back_print(const struct going_back *g, struct buf *out)
+{
+    if (g->carried > 0) {
+        buf_printf(out,
+                   "Versions that keep a later retention or legal hold: %llu\n",
+                   (unsigned long long)g->carried);
+    }
+    if (g->unlocked > 0) {
+        buf_printf(out,
+                   "Versions whose retention or legal hold cannot be kept: "
+                   "%llu (%s)\n",
+                   (unsigned long long)g->unlocked,
+                   (const char *)g->names.data);
+    }
+    if (g->collected > 0) {
+        buf_printf(out,
+                   "Objects, parts or shared chunks of that time whose data "
+                   "has already been deleted: %llu\n",
+                   (unsigned long long)g->collected);
+    }
+    if (g->moved) {
+        buf_str(out,
+                "The layout of the drives has changed since, so shards may not "
+                "be where they were.\n");
+    }
+    if (!g->compared) {
+        buf_str(out,
+                "No catalogue here continues the one of that time, so nothing "
+                "shows whether its data is still on the drives.\n");
+    }
+}
+
+int going_back_judge(const struct going_back *g, bool incomplete,
+                     struct err *err)
+{
+    if (g->erasure != 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "--until: erasure %llu was carried out after that time, "
+                       "and is never undone: choose a later time",
+                       (unsigned long long)g->erasure);
+    }
+    if (g->unlocked > 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "--until: this would end the retention or legal hold of "
+                       "%llu versions that were written, or whose bucket got "
+                       "its lock or policy, after that time: choose a later "
+                       "time",
+                       (unsigned long long)g->unlocked);
+    }
+    if (!incomplete && (g->collected > 0 || g->moved || !g->compared)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "--until: %s: choose a later time, or add --incomplete "
+                       "to accept objects that cannot be read",
+                       g->collected > 0
+                           ? "data of that time has been deleted, because it "
+                             "is kept only for --gc-delay"
+                           : "data of that time may have moved or be gone");
+    }
+    return 0;
+}
+
+void going_back_free(struct going_back *g)
+{
+    buf_free(&g->names);
+}

@@ -1,0 +1,47 @@
+/* going_back.h: judges a restore to an earlier moment, by the catalogues that
+ * know what came later.
+ *
+ * Such a restore is a choice, and not the last resort that a backup is. So it
+ * must not end a retention or a legal hold, and must not undo an erasure. Locks
+ * of versions that the earlier state has are carried over. Anything else is a
+ * reason to refuse.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_GOING_BACK_H
+#define GODWIT_META_GOING_BACK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+
+struct err;
+
+struct going_back {
+    const char *made; /* the folder of the earlier state, which may change */
+    unsigned partitions;
+    /* The results, which start zeroed: */
+    uint64_t carried;  /* versions that got a later lock */
+    uint64_t unlocked; /* versions that would lose their protection */
+    struct buf names;  /* of the first few of those */
+    uint64_t erasure;  /* the number of one that would be undone, or 0 */
+    bool compared;     /* a catalogue continues the earlier state, and shows: */
+    uint64_t collected; /* runs of the earlier state that were deleted since */
+    bool moved;         /* the layout has changed since */
+};
+
+/* Compares with the catalogue in @dir. Unless it @is_present, it counts only if
+ * it continues the earlier state. Returns ERR_NOT_FOUND if it cannot be opened.
+ */
+int going_back_add(struct going_back *g, const char *dir, bool is_present,
+                   struct err *err);
+/* Appends lines for the operator. */
+void going_back_print(const struct going_back *g, struct buf *out);
+/* Returns ERR_PRECONDITION, with the reason, if the restore must not be done.
+ * With @incomplete, data that is gone is no reason. */
+int going_back_judge(const struct going_back *g, bool incomplete,
+                     struct err *err);
+void going_back_free(struct going_back *g);
+
+#endif
