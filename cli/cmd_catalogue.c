@@ -8,10 +8,13 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
 #include "cli/cli.h"
+#include "cli/follow.h"
+#include "cli/moment.h"
 #include "client/s3_client.h"
 #include "gateway/gateway.h"
 #include "meta/meta_backup.h"
@@ -26,16 +29,26 @@ struct options {
     char *data, *output, *from;
     char *master_key, *master_key_passphrase, *master_key_command;
     bool force, yes, dry_run;
+    char *until;
+    bool incomplete, stop;
 };
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "data", STRING, data, NULL, 0, 0, "DIR",
             "The data folder of the local server. Without it, backup, "
-            "shrink and resume use the server at --endpoint."),
+            "follow, shrink and resume use the server at --endpoint."),
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
             "backup: write the backup to this new file."),
     CLI_ROW(struct options, "from", STRING, from, NULL, 0, 0, "FILE",
-            "restore: the backup."),
+            "restore: the backup, or s3://BUCKET[/PREFIX] for a followed copy "
+            "in the store at --endpoint."),
+    CLI_ROW(struct options, "until", STRING, until, NULL, 0, 0, "TIME",
+            "restore: go back to this moment, such as \"10m ago\" or "
+            "\"2026-11-23 14:05\". A time without UTC or an offset is local."),
+    CLI_ROW(struct options, "incomplete", BOOL, incomplete, NULL, 0, 0, NULL,
+            "restore --until: go back even if data of that time is gone."),
+    CLI_ROW(struct options, "stop", BOOL, stop, NULL, 0, 0, NULL,
+            "follow: stop copying the catalogue."),
     CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
             "FILE|none",
             "The root key file. It is needed to restore a backup, and to back "
@@ -212,6 +225,9 @@ static int confirm_restore(const struct meta_rebuild *r, const char *report,
     char made[40];
 
     (void)err;
+    if (r->until_ms != 0) {
+        printf("Going back to %s UTC.\n", cli_time(r->until_ms, made));
+    }
     printf("The backup is of %s UTC, log entry %llu.\n",
            cli_time(r->made_ms, made), (unsigned long long)r->applied);
     print_report(*report != '\0' ? report : "No later change is known here.");
@@ -221,6 +237,24 @@ static int confirm_restore(const struct meta_rebuild *r, const char *report,
             "Run this with --dry-run on each of them before you resume.\n");
     }
     return o->dry_run ? ERR_CLOSED : 0;
+}
+
+static int read_until(const struct options *o, struct meta_rebuild *r,
+                      struct err *err)
+{
+    r->incomplete = o->incomplete;
+    if (o->until == NULL) {
+        return o->incomplete
+                   ? err_set(err, ERR_BAD_INPUT, "--incomplete: needs --until")
+                   : 0;
+    }
+    if (o->from != NULL && !cli_is_remote(o->from)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--until: a backup file holds only one moment");
+    }
+    return moment_parse(o->until, clock_real_ms(), &r->until_ms, err) == 0
+               ? 0
+               : err_wrap(err, ERR_BAD_INPUT, "--until");
 }
 
 static int restore(const struct options *o, struct err *err)
@@ -233,11 +267,14 @@ static int restore(const struct options *o, struct err *err)
     char made[40];
     int rc = need(o->data, "--data DIR", err);
 
+    rc = rc == 0 ? read_until(o, &r, err) : rc;
     if (rc == 0) {
         rc = need(o->from, "--from FILE", err);
     }
     if (rc == 0) {
-        rc = store_catalogue_rebuild(&server, &r, err);
+        rc = cli_is_remote(o->from)
+                 ? follow_restore(&o->common, &server, &r, err)
+                 : store_catalogue_rebuild(&server, &r, err);
         if (rc == ERR_EXISTS) {
             err_wrap(err, rc,
                      "add --force to move the existing catalogue aside");
@@ -374,9 +411,16 @@ static int act(void *options, int rest, char **argv, struct err *err)
     struct options *o = options;
     int rc;
 
-    (void)rest;
-    if (o->dry_run && strcmp(argv[1], "restore") != 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "--dry-run: only restore takes it");
+    if ((o->dry_run || o->until != NULL) && strcmp(argv[1], "restore") != 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "%s: only restore takes it",
+                     o->dry_run ? "--dry-run" : "--until");
+    } else if (strcmp(argv[1], "follow") == 0) {
+        rc = follow_run(&o->common, o->data, rest > 1 ? argv[2] : NULL, o->stop,
+                        err);
+    } else if (rest > 1 || o->stop) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "%s: only follow takes it; quote a time that has spaces",
+                     rest > 1 ? argv[2] : "--stop");
     } else if (strcmp(argv[1], "resume") == 0) {
         rc = resume(o, err);
     } else if (strcmp(argv[1], "backup") == 0) {
@@ -390,9 +434,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(argv[1], "rejoin") == 0) {
         rc = rejoin(o, err);
     } else {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "expected backup, shrink, restore, recover, rejoin or resume");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected backup, follow, shrink, restore, recover, "
+                     "rejoin or resume");
     }
     return rc;
 }
@@ -401,16 +445,21 @@ static int run(int argc, char **argv)
 {
     struct options o;
 
-    return cli_do(&cli_catalogue, &o, argc, argv, 1, 1, act);
+    return cli_do(&cli_catalogue, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_catalogue = {
     "catalogue",
-    "backup|shrink|restore|recover|rejoin|resume [options]",
+    "backup|shrink|restore|recover|rejoin|resume [options] | follow "
+    "[REMOTE/BUCKET[/PREFIX]] [options]",
     "back up, shrink, restore or recover the catalogue",
     "backup writes the whole catalogue (buckets, object names and shard "
     "locations, but not the objects' data) to one file with a checksum. It "
     "works on a running server or on a stopped server's folder.\n\n"
+    "follow keeps an encrypted copy of the catalogue in a bucket of a remote, "
+    "at most ten seconds behind. Without a bucket, it shows where. From that "
+    "copy, restore --until goes back to any moment within --gc-delay. It never "
+    "undoes an erasure, and never ends a retention or a legal hold.\n\n"
     "shrink makes a running server return its database's free space to the "
     "disk. This also happens automatically when more than half of the database "
     "is free.\n\n"

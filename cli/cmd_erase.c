@@ -184,6 +184,12 @@ static void print_target(const char *e)
     free(version);
 }
 
+static const char *what_waits(const char *e)
+{
+    return json_is(e, "drives", "pending") ? "the drives are not yet wiped"
+                                           : "the receipt waits";
+}
+
 static void print_unclean(const char *e)
 {
     char *aside = json_text(e, "aside"), *waiting = json_text(e, "waiting");
@@ -199,8 +205,8 @@ static void print_unclean(const char *e)
         printf("; remove the old catalogue %s", aside);
     }
     if (waiting[0] != '\0') {
-        printf("%s the drives are not yet wiped (%s)",
-               servers > 0 ? ";" : ", but", waiting);
+        printf("%s %s (%s)", servers > 0 ? ";" : ", but", what_waits(e),
+               waiting);
     }
     free(waiting);
     free(aside);
@@ -298,7 +304,7 @@ static void print_waiting(const char *e, uint64_t began_ms, char **shown)
 
     if (waiting[0] != '\0' && clock_mono_ms() - began_ms >= USUAL_MS &&
         (*shown == NULL || strcmp(*shown, waiting) != 0)) {
-        fprintf(stderr, "the drives are not yet wiped (%s)\n", waiting);
+        fprintf(stderr, "%s (%s)\n", what_waits(e), waiting);
         free(*shown);
         *shown = waiting;
     } else {
@@ -570,6 +576,18 @@ static int check_list(const char *json, struct err *err)
     return rc;
 }
 
+static void print_places(const char *json, const char *list, const char *lead)
+{
+    for (const char *item = json_item(json, list, 0); item != NULL;
+         item = json_next(item)) {
+        char *name = json_text(item, "");
+        fputs(lead, stdout);
+        cli_print_name(name);
+        putchar('\n');
+        free(name);
+    }
+}
+
 static void print_replicas(const char *json)
 {
     char *replicas = json_text(json, "replicas");
@@ -579,14 +597,9 @@ static void print_replicas(const char *json)
         cli_print_name(replicas);
         putchar('\n');
     }
-    for (const char *item = json_item(json, "replicas_may_remain", 0);
-         item != NULL; item = json_next(item)) {
-        char *name = json_text(item, "");
-        fputs("Replicas may remain in: ", stdout);
-        cli_print_name(name);
-        putchar('\n');
-        free(name);
-    }
+    print_places(json, "replicas_may_remain", "Replicas may remain in: ");
+    print_places(json, "catalogue_copies_may_remain",
+                 "A copy of the catalogue may remain in: ");
     free(replicas);
 }
 

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "cli/cli.h"
+#include "cli/follow.h"
 
 /* An election takes less when a majority is there. */
 #define ELECTION_MS 5000
@@ -492,6 +493,7 @@ static bool print_status(const char *endpoint, const char *json)
            human(json, "catalogue.database_bytes", db_size),
            human(json, "catalogue.database_free_bytes", free_size),
            json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
+    follow_print(json);
     printf("Memory     %s of %s for object data in transit\n",
            human(json, "memory.pool_used", used),
            human(json, "memory.pool_budget", budget));

@@ -133,6 +133,36 @@ paths:
       summary: Let this server's database give back what is free in it
       responses:
         "200": {$ref: "#/components/responses/Done"}
+  /-/catalogue/follow:
+    get:
+      operationId: AdminFollow
+      tags: [cluster]
+      summary: Where a copy of the catalogue is kept up to date
+      responses:
+        "200":
+          description: The place, and how far its copy is behind
+          content:
+            application/json:
+              schema: {type: object, required: [follow], properties: {follow: {$ref: "#/components/schemas/Follow"}}}
+    post:
+      operationId: AdminFollowSet
+      tags: [cluster]
+      summary: Keep an encrypted copy of the catalogue at a remote, in place of any earlier one
+      parameters:
+        - {name: remote, in: query, required: true, description: The caller must be among its users or an administrator of remotes, schema: {type: string}}
+        - {name: path, in: query, required: true, description: BUCKET or BUCKET/PREFIX, schema: {type: string}}
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: AdminFollowStop
+      tags: [cluster]
+      summary: Stop updating the copy, which stays where it is
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "404": {$ref: "#/components/responses/Error"}
   /-/catalogue/resume:
     post:
       operationId: AdminCatalogueResume
@@ -1383,7 +1413,8 @@ paths:
             is "not erased" if the bucket was ever moved in from another store, "none" if it never
             was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
             "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
-            docs/LINKS.md explains its members replicas and replicas_may_remain.
+            docs/LINKS.md explains its members replicas and replicas_may_remain, and
+            docs/ERASE.md its member catalogue_copies_may_remain.
           content:
             application/jose: {}
             application/json:
@@ -1743,6 +1774,7 @@ components:
               drives: {type: array, items: {type: integer}}
         moves_left: {type: integer, description: "On a single server: slots that must still move to other drives"}
         recoding: {$ref: "#/components/schemas/Recoding"}
+        follow: {$ref: "#/components/schemas/Follow"}
         undecided_accounts:
           type: object
           description: Accounts of an earlier release whose policies can grant access to other accounts
@@ -1933,6 +1965,18 @@ components:
                   properties:
                     kind: {enum: [data, parity]}
                     state: {enum: [here, missing, silent]}
+    Follow:
+      type: [object, "null"]
+      description: null if the catalogue is not being followed
+      required: [remote, url, path, since_ms, trouble, state]
+      properties:
+        remote: {type: string}
+        url: {type: string}
+        path: {type: string}
+        since_ms: {type: integer}
+        age_ms: {type: integer, description: The copy has all changes that are older. Only the leader reports it}
+        trouble: {type: string, description: Why the last upload failed}
+        state: {type: string, enum: [starting, following, elsewhere], description: elsewhere means that this server is not the leader}
     Lost:
       type: object
       required: [lost, looked, next]

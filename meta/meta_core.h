@@ -39,6 +39,7 @@
 #define META_BEHIND_BYTES_MAX (16u << 20)
 
 struct db_watch;
+struct meta_fed;
 struct meta_readers;
 struct meta_repair;
 struct meta_shrink;
@@ -65,6 +66,14 @@ struct meta_entry {
     struct meta_proposal *proposals; /* NULL when replayed */
     size_t count;
 };
+
+/* meta_feed.h. Call its two functions with apply_mutex held. */
+struct meta_feed {
+    struct meta_fed *first, *last;
+    size_t bytes, bytes_max;
+};
+void meta_feed_add(struct meta_feed *feed, const struct meta_entry *list);
+void meta_feed_break(struct meta_feed *feed);
 
 /* Who wants to know, on the apply thread, that something was applied. */
 struct meta_watch {
@@ -161,6 +170,7 @@ struct meta {
     atomic_bool stalled;
     uint64_t dropped; /* index of the last entry not applied for that */
     bool has_sums;    /* the database has checksums */
+    struct meta_feed feed;
     struct meta_state shown;
     uint64_t shown_commands, shown_entries;
     _Atomic uint64_t access_revision; /* meta_user.h */

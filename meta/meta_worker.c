@@ -164,7 +164,9 @@ static void finish(struct meta *m, struct meta_entry *list)
     m->behind_bytes -= bytes;
     if (atomic_load(&m->stalled)) {
         m->dropped = last;
+        meta_feed_break(&m->feed);
     } else {
+        meta_feed_add(&m->feed, list);
         m->shown_entries += count;
         show_applied(m);
     }
@@ -307,6 +309,9 @@ static bool take_database(struct meta *m, const char *path, bool shrunk)
     }
     if (rc != 0) {
         meta_stop("catalogue: installing a copy", err.text);
+    }
+    if (!shrunk) {
+        meta_feed_break(&m->feed);
     }
     atomic_store(&m->stalled, false);
     show_applied(m);

@@ -26,6 +26,11 @@ static void put_caller(const struct request *r, bool loops, struct buf *out)
     author_put(out, r->user, r->session, r->auth.access_key, keys, loops);
 }
 
+void s3_task_put_caller(const struct request *r, struct buf *out)
+{
+    put_caller(r, false, out);
+}
+
 int s3_task_caller(const struct request *r, struct author *out, struct err *err)
 {
     struct buf b = {0};

@@ -10,6 +10,8 @@
 
 struct request;
 
+/* Appends the caller to @out, in the stored form of an author. */
+void s3_task_put_caller(const struct request *r, struct buf *out);
 /* Loads the caller as an author. Call author_free in any case. */
 int s3_task_caller(const struct request *r, struct author *out,
                    struct err *err);

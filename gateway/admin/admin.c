@@ -321,6 +321,7 @@ void admin_status(struct request *r)
     redundancy_json(b, store); /* after all that reports slots to move */
     alarms_json(b, store->cluster);
     catalogue_json(b, store->meta);
+    admin_follow_json(store, b);
     traffic_json(b);
     buf_str(b, "\"clock\":");
     timekeeper_json(store, b);

@@ -46,6 +46,11 @@ void admin_register_metrics(struct store *store);
 /* The member "recoding" of /-/status, with a comma behind. */
 void admin_recode_json(struct store *store, struct buf *b);
 
+/* ---- admin_follow.c ---- */
+
+/* Appends the status member "follow", and a comma. */
+void admin_follow_json(struct store *store, struct buf *b);
+
 /* ---- admin_jobs.c ---- */
 
 /* The member "jobs" of /-/status, with a comma behind. */

@@ -100,12 +100,9 @@ static void erase_json(struct buf *b, const struct meta_erase *e,
                        const struct cleanness *c, const uint64_t *shared)
 {
     bool done = e->state == META_ERASE_DONE;
-    bool waits = done && drives_of(e, c) == CLEANNESS_PENDING;
     struct buf waiting = {0};
+    bool waits = done && cleanness_waits(c, e->entry, &waiting);
 
-    if (waits) {
-        cleanness_waiting(c, &waiting);
-    }
     buf_char(b, '{');
     asked_json(b, e);
     buf_char(b, ',');
@@ -525,7 +522,9 @@ static void receipt_json(struct buf *b, const struct meta_erase *e,
         buf_str(b, i > 0 ? "," : "");
         put_json_text(b, links->may_remain.items[i].name);
     }
-    buf_str(b, "],");
+    buf_str(b, "],\"catalogue_copies_may_remain\":");
+    cleanness_put_copies(c, e->entry, b);
+    buf_char(b, ',');
     put_json_member(b, "old_store", old_store, false);
     buf_str(b, "\"servers\":[");
     for (size_t i = 0; i < c->server_count; i++) {
@@ -575,7 +574,7 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
     size_t count = 0;
     int rc;
 
-    if (e->state != META_ERASE_DONE || drives_of(e, c) == CLEANNESS_PENDING ||
+    if (e->state != META_ERASE_DONE || cleanness_waits(c, e->entry, NULL) ||
         !cleanness_all(c, e->entry, e->shares)) {
         reply_error(r, S3_PreconditionFailed,
                     "id: erasure %llu has not yet finished on all servers; "

@@ -290,8 +290,8 @@ void admin_remote_remove(struct request *r)
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_PRECONDITION) {
         reply_error(r, S3_PreconditionFailed,
-                    "%s: the remote is still used by a bucket link, a move or "
-                    "a storage class",
+                    "%s: the remote is still used by a bucket link, a move, "
+                    "a storage class or godwit catalogue follow",
                     name);
     } else if (rc == ERR_NOT_FOUND) {
         reply_error(r, S3_NotFound, "%s: there is no such remote", name);

@@ -268,6 +268,9 @@
     X(AdminLost, NONE, admin_lost)                          \
     X(AdminCatalogue, NONE, admin_catalogue)                \
     X(AdminCatalogueShrink, NONE, admin_catalogue_shrink)   \
+    X(AdminFollow, NONE, admin_follow)                      \
+    X(AdminFollowSet, NONE, admin_follow_set)               \
+    X(AdminFollowStop, NONE, admin_follow_stop)             \
     X(AdminCatalogueResume, NONE, admin_catalogue_resume)   \
     X(AdminTokens, NONE, admin_tokens)                      \
     X(AdminTokenCreate, NONE, admin_token_create)           \

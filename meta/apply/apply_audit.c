@@ -116,6 +116,7 @@ static bool is_change(const struct command *c)
         case COMMAND_BUNDLE_REWRITE:
         case COMMAND_BUNDLE_HOLE:
         case COMMAND_BACKUP_MADE:
+        case COMMAND_FOLLOW_DONE:
         case COMMAND_SECRETS_REPLACE:
         case COMMAND_AWAY_BEGIN:
         case COMMAND_AWAY_CHANGE:
@@ -232,6 +233,7 @@ static void put_detail(struct buf *b, const struct command *c)
     /* Of a server and of a drive. */
     static const char *const states[] = {"up", "draining", "removed"};
     struct command_bytes address = c->type == COMMAND_EVENT_TARGET ||
+                                           c->type == COMMAND_FOLLOW_SET ||
                                            c->type == COMMAND_REMOTE_PUT ||
                                            c->type == COMMAND_REMOTE_PUT_CA
                                        ? without_path(c->address)

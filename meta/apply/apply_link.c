@@ -545,6 +545,9 @@ int apply_remote_remove(struct step *s)
     if (rc == 0 && found && !used) {
         rc = step_has(s, STMT_CLASS_OF_REMOTE, &s->c->name, &used);
     }
+    if (rc == 0 && found && !used) {
+        rc = follow_uses_remote(s, &used);
+    }
     s->status = !found ? ERR_NOT_FOUND : used ? ERR_PRECONDITION : 0;
     if (rc != 0 || s->status != 0) {
         return rc;

@@ -431,6 +431,12 @@ int device_delivered(struct step *s);
 void erase_link(uint8_t digest[32], const struct command_item *item,
                 uint64_t size_bytes, const void *etag, size_t etag_len);
 
+/* ---- apply_follow.c ---- */
+
+/* Finds out whether the active place is at the remote that the command names.
+ */
+int follow_uses_remote(struct step *s, bool *used);
+
 /* ---- apply_task.c ---- */
 
 /* If @bucket has a hold for @target, this adds the encoded event @content to

@@ -73,6 +73,10 @@ void decode_backup(struct decoder *d, struct command *c);
 
 void decode_bundle(struct decoder *d, struct command *c);
 
+/* ---- command_follow.c ---- */
+
+void decode_follow(struct decoder *d, struct command *c);
+
 /* ---- command_purge.c ---- */
 
 void decode_purge(struct decoder *d, struct command *c);

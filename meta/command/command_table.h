@@ -124,6 +124,9 @@
     X(EVENT_DROP, 208, 9, refused, event_drop)                \
     X(SECRETS_REPLACE, 180, 9, secrets, secrets_replace)      \
     X(MOVE_REPAIR, 200, 9, away, version_place)               \
+    X(FOLLOW_SET, 235, 9, follow, follow_set)                 \
+    X(FOLLOW_STOP, 236, 9, follow, follow_stop)               \
+    X(FOLLOW_DONE, 237, 9, follow, follow_done)               \
     X(USAGE_COUNT, 110, 6, usage, usage_count)                \
     X(LIMIT_SET, 111, 6, usage, limit_set)                    \
     X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \

@@ -39,6 +39,7 @@ bool command_is_change(int type)
         case COMMAND_PURGE_ASK:
         case COMMAND_PURGE_TELL:
         case COMMAND_BACKUP_MADE:
+        case COMMAND_FOLLOW_DONE:
         case COMMAND_SECRETS_REPLACE:
         case COMMAND_DUE_RULES:
         case COMMAND_DUE_TIMES:

@@ -503,6 +503,14 @@ static const char *const remote_cas =
     "CREATE TABLE remote_ca (remote TEXT PRIMARY KEY, ca BLOB NOT NULL)"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 13. meta/read/meta_follow.h. */
+static const char *const follows =
+    "CREATE TABLE follow ("
+    " url TEXT NOT NULL, path TEXT NOT NULL, remote TEXT NOT NULL,"
+    " author BLOB NOT NULL, since INTEGER NOT NULL, copied INTEGER NOT NULL,"
+    " wiped INTEGER NOT NULL, whole INTEGER NOT NULL,"
+    " PRIMARY KEY (url, path)) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -518,7 +526,7 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
     {&timelines, &backups, &purges, &account_terms, &tasks, &refused, &secrets,
-     &retention_stamps, &remote_cas, &server_keys}};
+     &retention_stamps, &remote_cas, &server_keys, &follows}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -332,6 +332,7 @@ static const char *const dumps[] = {
     "SELECT 'event_held', * FROM event_held ORDER BY target, bucket, number",
     "SELECT 'server_key', * FROM server_key ORDER BY server",
     "SELECT 'remote', * FROM remote ORDER BY name",
+    "SELECT 'follow', * FROM follow ORDER BY url, path",
     "SELECT 'remote_ca', * FROM remote_ca ORDER BY remote",
     "SELECT 'link', * FROM link ORDER BY bucket",
     "SELECT 'owed', * FROM owed ORDER BY bucket, key, version",

@@ -235,6 +235,14 @@ groups:
           summary: "a remote has lost or damaged {{ $value }} objects or parts (godwit class ls)"
           description: >-
             `godwit explain --lost` names the objects. See docs/CLASSES.md.
+      - alert: GodwitCatalogueCopyBehind
+        expr: max(godwit_catalogue_copy_age_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "the followed copy of the catalogue is {{ $value | humanizeDuration }} behind"
+          description: >-
+            `godwit status` shows the reason. See docs/BACKUP.md.
       - alert: GodwitMoveFailing
         expr: max(godwit_move_failed) > 0
         for: 15m

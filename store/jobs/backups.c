@@ -19,6 +19,7 @@
 #include "object/drives.h"
 #include "store/jobs/bundle_rescue.h"
 #include "store/jobs/bundle_writer.h"
+#include "store/jobs/follower.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/witness.h"
 #include "store/objects/bundle_fill.h"
@@ -82,13 +83,17 @@ static void begin_record(struct backups *b)
                             stopped_backup_record(store, NULL) == 0);
 }
 
-/* The alarm stays as it is while the catalogue cannot be read. */
+/* The alarm stays as it is while the catalogue cannot be read. A followed copy
+ * that is up to date serves as the backup. */
 static void judge_backup(struct store *store)
 {
     struct buf why = {0};
+    struct follower_state copy;
     unsigned spoiled = 0;
 
+    follower_look(&copy);
     if (store_leads(store) &&
+        !(copy.is_whole && copy.age_ms <= FOLLOWER_AGE_MS) &&
         meta_last_backup_spoiled(store->meta, &spoiled, NULL) != 0) {
         return;
     }

@@ -18,6 +18,7 @@ void cleanness_free(struct cleanness *c)
     free(c->aside);
     free(c->servers);
     meta_purge_free(&c->purge);
+    meta_follows_free(&c->follows);
 }
 
 static int find_aside(const struct store *store, char **aside, struct err *err)
@@ -45,6 +46,9 @@ int cleanness_read(struct store *store, struct cleanness *c, struct err *err)
     }
     if (rc == 0) {
         rc = meta_purge_get(store->meta, &c->purge, err);
+    }
+    if (rc == 0) {
+        rc = meta_follows_get(store->meta, &c->follows, err);
     }
     if (rc == 0) {
         rc = find_aside(store, &c->aside, err);
@@ -132,7 +136,7 @@ enum cleanness_drives cleanness_drives(const struct cleanness *c,
                               : CLEANNESS_NOT_WIPED;
 }
 
-void cleanness_waiting(const struct cleanness *c, struct buf *out)
+static void put_purge_waiting(const struct cleanness *c, struct buf *out)
 {
     static const char *const tasks[META_PURGE_TASKS] = {
         [META_PURGE_SETTLE] = "answered",
@@ -155,4 +159,39 @@ void cleanness_waiting(const struct cleanness *c, struct buf *out)
     if (out->len == start) {
         buf_str(out, "the leader's job \"purge\" has not yet finished");
     }
+}
+
+bool cleanness_waits(const struct cleanness *c, uint64_t entry, struct buf *why)
+{
+    const struct meta_follow *at = c->follows.active;
+    bool purging = cleanness_drives(c, entry) == CLEANNESS_PENDING;
+    bool copied = at != NULL && at->wiped < entry;
+
+    if (why != NULL && purging) {
+        put_purge_waiting(c, why);
+    } else if (why != NULL && copied) {
+        buf_printf(why,
+                   "the copy of the catalogue at %s/%s is not yet replaced",
+                   at->remote, at->path);
+    }
+    return purging || copied;
+}
+
+void cleanness_put_copies(const struct cleanness *c, uint64_t entry,
+                          struct buf *out)
+{
+    const char *comma = "";
+
+    buf_char(out, '[');
+    for (size_t i = 0; i < c->follows.count; i++) {
+        const struct meta_follow *at = &c->follows.items[i];
+        if (at->whole < entry) {
+            char *name = mem_printf("%s/%s", at->url, at->path);
+            buf_str(out, comma);
+            put_json_text(out, name);
+            comma = ",";
+            free(name);
+        }
+    }
+    buf_char(out, ']');
 }

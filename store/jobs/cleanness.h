@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/read/meta_follow.h"
 #include "meta/read/meta_purge.h"
 
 struct buf;
@@ -37,6 +38,7 @@ struct cleanness {
      * before that index are unreadable. */
     uint64_t root_entry;
     struct meta_purge purge;
+    struct meta_follows follows;
 };
 
 /* Reads the state of all servers. Call cleanness_free even after a failure. */
@@ -71,7 +73,14 @@ enum cleanness_drives {
  * have been purged from the drives. */
 enum cleanness_drives cleanness_drives(const struct cleanness *c,
                                        uint64_t entry);
-/* Appends a text that says what the purge is waiting for. */
-void cleanness_waiting(const struct cleanness *c, struct buf *out);
+/* Returns true if that erasure waits for the purge, or for the copy of the
+ * catalogue that is being followed. Appends the reason to @why, unless that is
+ * NULL. */
+bool cleanness_waits(const struct cleanness *c, uint64_t entry,
+                     struct buf *why);
+/* Appends a JSON array of the places whose copy of the catalogue may still have
+ * what that erasure has erased. */
+void cleanness_put_copies(const struct cleanness *c, uint64_t entry,
+                          struct buf *out);
 
 #endif

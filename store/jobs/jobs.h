@@ -26,6 +26,7 @@ struct jobs;
     X(recode)      \
     X(bundles)     \
     X(backups)     \
+    X(follow)      \
     X(lifecycle)   \
     X(transition)  \
     X(away)        \

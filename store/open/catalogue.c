@@ -174,8 +174,15 @@ static int restore(struct stopped *s, struct meta_rebuild *r, struct err *err)
     struct meta_backup_info info;
     int rc = 0;
 
-    if (!s->known &&
-        s->server == 0) { /* a new folder becomes of the backup's cluster */
+    /* A new folder becomes of the backup's cluster. */
+    if (r->source != NULL && !s->known && s->server == 0) {
+        memcpy(s->store->cluster_id, r->cluster, sizeof r->cluster);
+    } else if (r->source != NULL && memcmp(s->store->cluster_id, r->cluster,
+                                           sizeof r->cluster) != 0) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "%s: belongs to a different cluster than this data folder",
+                     r->from);
+    } else if (!s->known && s->server == 0) {
         rc = meta_backup_check(r->from, &info, err);
         memcpy(s->store->cluster_id, info.cluster, sizeof info.cluster);
     }

@@ -34,8 +34,8 @@ int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err);
 /* Rebuilds the catalogue from the backup @r->from. If no backup is given, the
  * function rebuilds from this server's copy of the catalogue instead. The
- * caller sets @r->from and @r->replace, and this function fills in the output
- * fields of @r. */
+ * caller sets @r->from and @r->replace, and with @r->source also @r->cluster.
+ * This function fills in the output fields of @r. */
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err);
 /* Renames the catalogue's folder, so that the server fetches a new copy from

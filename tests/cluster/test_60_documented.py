@@ -695,6 +695,35 @@ def test_accounts(machines):
     assert m.run("ACCESS.md", "godwit access can").startswith("yes")
 
 
+def test_follow_the_catalogue(machines):
+    ran.add("follow")
+    m = machines()
+    m.here.update({"/srv/godwit": "D", "https://s3.example.com": "http://127.0.0.1:9300",
+                   "FILE": "D/master.key"})
+    m.host.spawn(["bash", "-c", "exec godwit server --data there --listen 127.0.0.1:9300"],
+                 os.path.join(m.folder, "log-there"), m.env, m.folder)
+    server = m.host.spawn(["bash", "-c", "exec godwit server --data D"],
+                          os.path.join(m.folder, "log-here"), m.env, m.folder)
+    ready(m, "--data there")
+    ready(m, "--data D")
+    keys = secrets(m, "there/credentials")
+    m.env.update(AWS_SHARED_CREDENTIALS_FILE="both", GODWIT_ENDPOINT="http://127.0.0.1:9300")
+    m.sh("(cat there/credentials; sed s/default/offsite/ there/credentials) > both; "
+         "godwit mb s3://catalogues")
+    m.sh(f"echo {keys['aws_secret_access_key']} > secret; godwit remote add offsite --data D "
+         f"--url $GODWIT_ENDPOINT --access-key {keys['aws_access_key_id']} --secret-file secret")
+    start, show, end, restore = docs.section("BACKUP.md", "Follow the catalogue to another store")
+    m.run("BACKUP.md", start)
+    m.until(m.text("BACKUP.md", show, {}) + " | grep behind")
+    now = m.sh("date '+%F %T.%N'").strip()
+    m.run("BACKUP.md", end)
+    stop(server)
+    m.run("BACKUP.md", restore, {"--profile": "--dry-run --profile"})
+    look, back = docs.section("BACKUP.md", "Go back in time")
+    assert "nothing was changed" in m.run("BACKUP.md", look, {"10m ago": "0s ago"})
+    assert "restored as of" in m.run("BACKUP.md", back, {"2026-11-23 14:05": now})
+
+
 def test_nothing_is_left():
     if len(ran) < 10:
         pytest.skip("only some of the tests above ran")

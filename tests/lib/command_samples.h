@@ -17,6 +17,7 @@
 #include "meta/command/command_backup.h"
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
+#include "meta/command/command_follow.h"
 #include "meta/command/command_link.h"
 #include "meta/command/command_purge.h"
 
@@ -217,6 +218,18 @@ static inline void encode(int type, struct buf *out)
             break;
         case COMMAND_PURGE_TELL:
             command_purge_tell(out, 70000, 1ull << 45, "drive 3 is down");
+            break;
+        case COMMAND_FOLLOW_SET:
+            command_follow_set(
+                out, "dr", "https://dr", "bucket/prefix",
+                &(struct buf){.data = (uint8_t *)"ann", .len = 3}, 1ull << 41);
+            break;
+        case COMMAND_FOLLOW_STOP:
+            command_follow_stop(out, 1ull << 41);
+            break;
+        case COMMAND_FOLLOW_DONE:
+            command_follow_done(out, "https://dr", "bucket", 1ull << 41,
+                                1ull << 35, true);
             break;
         case COMMAND_BACKUP_MADE:
             command_backup_made(out, 1ull << 35, 1ull << 41);

@@ -26,6 +26,7 @@
 #define GOLDEN_REWRITE "tests/golden/commands-rewrite-v9.bin"
 #define GOLDEN_BACKUP "tests/golden/commands-backup-v9.bin"
 #define GOLDEN_PURGE "tests/golden/commands-purge-v9.bin"
+#define GOLDEN_FOLLOW "tests/golden/commands-follow-v9.bin"
 #define GOLDEN_REMOTE_CA "tests/golden/commands-remote-ca-v9.bin"
 #define GOLDEN_RETURN "tests/golden/commands-return-v9.bin"
 #define GOLDEN_LINK "tests/golden/commands-link-v5.bin"
@@ -124,6 +125,7 @@ static void the_golden_files_are_written_and_read_the_same(void **state)
     assert_golden(GOLDEN_REWRITE, COMMAND_BUNDLE_REWRITE,
                   COMMAND_BUNDLE_REWRITE);
     assert_golden(GOLDEN_BACKUP, COMMAND_BACKUP_MADE, COMMAND_BACKUP_MADE);
+    assert_golden(GOLDEN_FOLLOW, COMMAND_FOLLOW_SET, COMMAND_FOLLOW_DONE);
     assert_golden(GOLDEN_PURGE, COMMAND_PURGE_ASK, COMMAND_PURGE_TELL);
     assert_golden(GOLDEN_REMOTE_CA, COMMAND_REMOTE_PUT_CA,
                   COMMAND_REMOTE_PUT_CA);

@@ -1,0 +1,109 @@
+#include "store/follow/sweep.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/meta.h"
+#include "meta/read/meta_timeline.h"
+#include "store/store.h"
+
+enum owner { OWN, FOREIGN, OTHER_CLUSTER };
+
+static int find_owner(struct store *store, const struct chain *c, uint64_t era,
+                      enum owner *out, struct err *err)
+{
+    const struct piece_label *l = &c->last;
+    bool passed = c->readable && l->era <= era;
+    int rc = 0;
+
+    if (c->readable &&
+        memcmp(l->cluster, store->cluster_id, sizeof l->cluster) != 0) {
+        *out = OTHER_CLUSTER;
+        return 0;
+    }
+    if (passed && l->era < era && l->written_ms < era) {
+        *out = OWN; /* an era is the time of the restore that began it */
+        return 0;
+    }
+    for (unsigned i = 0; passed && rc == 0 && i < l->partitions; i++) {
+        const struct meta_point point = {i, l->points[i].timeline,
+                                         l->points[i].index, l->era};
+        rc = meta_point_passed(store->meta, &point, &passed, err);
+    }
+    *out = passed ? OWN : FOREIGN;
+    return rc;
+}
+
+/* Returns the time from which a later chain serves in place of chain @i. */
+static uint64_t replaced_ms(const struct chains *all, const enum owner *owners,
+                            size_t i)
+{
+    while (++i < all->count) {
+        if (owners[i] == OWN && all->items[i].complete) {
+            return all->items[i].made_ms;
+        }
+    }
+    return UINT64_MAX;
+}
+
+static int delete_due(struct store *store, struct place *p,
+                      const struct chains *all, const enum owner *owners,
+                      struct sweep *s, struct err *err)
+{
+    uint64_t era = meta_point_now(store->meta, 0).era;
+    int rc = 0;
+
+    for (size_t i = 0; i < all->count && rc == 0; i++) {
+        const struct chain *c = &all->items[i];
+        uint64_t due_ms = replaced_ms(all, owners, i);
+        bool has_erased = c->last.entry < s->erased;
+        if (owners[i] != OWN || strcmp(c->id, s->current) == 0) {
+            continue;
+        }
+        /* The other writer may still need the history that both share. */
+        if (s->foreign[0] != '\0' && c->last.era != era) {
+            continue;
+        }
+        due_ms += due_ms != UINT64_MAX ? store->options->gc_delay_ms : 0;
+        if (has_erased || !c->complete || due_ms <= s->now_ms) {
+            rc = store_may_delete(store, err) ? place_remove(p, c->id, err)
+                                              : ERR_PRECONDITION;
+        } else if (due_ms < s->next_ms) {
+            s->next_ms = due_ms;
+        }
+    }
+    return rc;
+}
+
+int sweep_run(struct store *store, struct place *p, struct sweep *s,
+              struct err *err)
+{
+    uint64_t era = meta_point_now(store->meta, 0).era;
+    struct chains all;
+    int rc = place_chains(p, true, &all, err);
+    enum owner *owners = mem_calloc(all.count + 1, sizeof *owners);
+
+    s->lost = rc == 0;
+    s->foreign[0] = '\0';
+    s->next_ms = UINT64_MAX;
+    for (size_t i = 0; i < all.count && rc == 0; i++) {
+        const struct chain *c = &all.items[i];
+        if (strcmp(c->id, s->current) == 0) {
+            s->lost = !c->readable || !c->complete || c->has_gap;
+            owners[i] = OWN;
+        } else if ((rc = find_owner(store, c, era, &owners[i], err)) == 0 &&
+                   owners[i] == FOREIGN) {
+            strcpy(s->foreign, c->id);
+        }
+    }
+    s->lost = s->lost && rc == 0;
+    if (rc == 0 && !s->lost) {
+        rc = delete_due(store, p, &all, owners, s, err);
+    }
+    s->whole = s->foreign[0] == '\0' && !p->hides_versions;
+    free(owners);
+    free(all.items);
+    return rc;
+}

@@ -1,0 +1,321 @@
+#include "store/open/way_back.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "meta/meta_rebuild.h"
+#include "meta/raft/raft_entry.h"
+#include "meta/raft/raft_log.h"
+#include "meta/restore/source.h"
+#include "store/follow/place.h"
+#include "store/keys/root_source.h"
+#include "store/open/open.h"
+#include "store/open/stopped.h"
+#include "store/store.h"
+
+struct way_back {
+    struct place place;
+    struct chains chains; /* in the end, those of one store that have a head */
+    struct root_keys roots;
+    const struct chain *chain; /* of the base that was written last */
+};
+
+/* Replaces @out by the contents of the piece @name. */
+static int read_piece(struct way_back *w, const char *name, struct buf *out,
+                      struct err *err)
+{
+    struct buf piece = {0};
+    int rc = place_get(&w->place, name, NULL, &piece, err);
+
+    buf_clear(out);
+    if (rc == 0 && (rc = piece_open(&piece, &w->roots, name, out, err)) != 0) {
+        err_wrap(err, rc, "%s%s", w->place.prefix, name);
+    }
+    buf_free(&piece);
+    return rc;
+}
+
+/* ---- the source ---- */
+
+static int append(int fd, const char *path, const struct buf *b,
+                  struct err *err)
+{
+    for (size_t at = 0; at < b->len;) {
+        ssize_t n = write(fd, b->data + at, b->len - at);
+        if (n < 0 && errno != EINTR) {
+            return err_errno(err, "%s: write", path);
+        }
+        at += n > 0 ? (size_t)n : 0;
+    }
+    return 0;
+}
+
+static int copy_base(struct way_back *w, unsigned partition, int fd,
+                     const char *path, struct err *err)
+{
+    char name[PIECE_NAME_MAX];
+    struct buf part = {0};
+    uint64_t size = 0;
+    int rc = read_piece(w, piece_head_name(w->chain->id, name), &part, err);
+
+    if (rc == 0 && part.len / 8 <= partition) {
+        rc = err_set(err, ERR_CORRUPT, "%s: has too few partitions", name);
+    } else if (rc == 0) {
+        size = load_u64(part.data + (size_t)8 * partition);
+    }
+    for (uint64_t n = 0; rc == 0 && n * PIECE_BYTES < size; n++) {
+        piece_base_name(w->chain->id, partition, n, name);
+        rc = read_piece(w, name, &part, err);
+        rc = rc == 0 ? append(fd, path, &part, err) : rc;
+    }
+    buf_wipe(&part);
+    return rc;
+}
+
+static int get_base(void *arg, unsigned partition, uint64_t until_ms,
+                    const char *path, uint64_t *made_ms, struct err *err)
+{
+    struct way_back *w = arg;
+    char when[TEXT_TIME_MAX];
+    int fd, rc;
+
+    w->chain = NULL;
+    for (size_t i = 0; i < w->chains.count; i++) {
+        const struct chain *c = &w->chains.items[i];
+        w->chain = c->made_ms <= until_ms ? c : w->chain;
+    }
+    if (w->chain == NULL) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "--until: the copy goes back only to %s; older states "
+                       "are deleted after --gc-delay, and by an erasure",
+                       text_iso8601(w->chains.items[0].made_ms, when));
+    }
+    if (!w->chain->complete) {
+        return err_set(err, ERR_CORRUPT,
+                       "%s%s: lacks a part of its base; delete this folder to "
+                       "restore from an older one",
+                       w->place.prefix, w->chain->id);
+    }
+    *made_ms = w->chain->made_ms;
+    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return err_errno(err, "%s: open", path);
+    }
+    rc = copy_base(w, partition, fd, path, err);
+    return close(fd) != 0 && rc == 0 ? err_errno(err, "%s: close", path) : rc;
+}
+
+static int give_entries(const struct buf *batch, unsigned partition,
+                        uint64_t after, meta_source_fn *fn, void *fn_arg,
+                        struct err *err)
+{
+    struct wire_reader in;
+    int rc = 0;
+
+    wire_init(&in, batch->data, batch->len);
+    while (rc == 0 && in.left > 0) {
+        struct raft_log_entry e = {.type = RAFT_ENTRY_COMMAND};
+        unsigned of = get_u16(&in);
+        uint64_t logged_ms;
+        e.index = get_u64(&in);
+        logged_ms = get_u64(&in);
+        e.data = get_blob(&in, PIECE_BYTES_MAX, &e.len);
+        if (!wire_ok(&in)) {
+            return err_set(err, ERR_CORRUPT, "a log entry is cut off");
+        }
+        if (of == partition && e.index > after) {
+            void *aligned = mem_dup(e.data, e.len);
+            e.data = aligned;
+            rc = fn(fn_arg, &e, logged_ms, err);
+            free(aligned);
+        }
+    }
+    return rc;
+}
+
+/* Pieces are written in order, so a gap is damage, and not the end. */
+static int get_entries(void *arg, unsigned partition, uint64_t after,
+                       meta_source_fn *fn, void *fn_arg, struct err *err)
+{
+    struct way_back *w = arg;
+    char name[PIECE_NAME_MAX];
+    struct buf batch = {0};
+    int rc = 0;
+
+    for (uint64_t n = 0; n < w->chain->logs && rc == 0; n++) {
+        rc = read_piece(w, piece_log_name(w->chain->id, n, name), &batch, err);
+        if (rc == ERR_NO_KEY || rc == ERR_CORRUPT) {
+            rc = err_wrap(err, ERR_CORRUPT,
+                          "to restore what came before, delete this object and "
+                          "the later ones in its folder");
+        } else if (rc == 0) {
+            rc = give_entries(&batch, partition, after, fn, fn_arg, err);
+        }
+    }
+    buf_wipe(&batch);
+    return rc;
+}
+
+/* ---- whose chains count ---- */
+
+static bool is_of(const struct chain *c, const uint8_t cluster[16])
+{
+    return c->has_head && memcmp(c->last.cluster, cluster, 16) == 0;
+}
+
+/* A passphrase gives another key for each cluster. */
+static int has_key(struct way_back *w, struct store *store, bool *has,
+                   struct err *err)
+{
+    int rc = root_source_is_none(store)
+                 ? err_set(err, ERR_BAD_INPUT, "--master-key: is needed")
+                 : root_source_read(store, &w->roots, err);
+
+    *has = false;
+    for (size_t i = 0; rc == 0 && i < w->chains.count; i++) {
+        const struct chain *c = &w->chains.items[i];
+        for (size_t k = 0; k < w->roots.count; k++) {
+            uint8_t mark[ROOT_MARK];
+            root_key_mark(w->roots.key[k], mark);
+            *has = *has || (is_of(c, store->cluster_id) &&
+                            memcmp(mark, c->last.mark, sizeof mark) == 0);
+        }
+    }
+    return rc == ERR_NOT_FOUND
+               ? err_wrap(err, rc, "pass the root key with --master-key")
+               : rc;
+}
+
+static bool is_first_of_cluster(const struct chains *all, size_t at)
+{
+    for (size_t i = 0; i < at; i++) {
+        if (is_of(&all->items[i], all->items[at].last.cluster)) {
+            return false;
+        }
+    }
+    return all->items[at].has_head;
+}
+
+/* Sets the store's cluster to the one whose copy the root key opens, unless the
+ * data folder is of a cluster already. */
+static int find_cluster(struct way_back *w, struct store *store,
+                        struct err *err)
+{
+    uint8_t found[16] = {0};
+    size_t tried = 0, opened = 0;
+    bool has = false;
+    int rc = store_read_cluster(store, err);
+
+    if (rc != ERR_NOT_FOUND) {
+        return rc == 0 ? has_key(w, store, &has, err) : rc;
+    }
+    for (size_t i = 0; i < w->chains.count; i++) {
+        if (!is_first_of_cluster(&w->chains, i)) {
+            continue;
+        }
+        memcpy(store->cluster_id, w->chains.items[i].last.cluster, 16);
+        if ((rc = has_key(w, store, &has, err)) != 0) {
+            return rc;
+        }
+        tried++;
+        if (has && opened++ == 0) {
+            memcpy(found, store->cluster_id, sizeof found);
+        }
+    }
+    if (opened > 1) {
+        return err_set(err, ERR_MISMATCH,
+                       "has the copies of several stores with this root key");
+    }
+    if (opened == 0) {
+        return tried == 0 ? 0
+                          : err_set(err, ERR_DENIED,
+                                    "was not written with this root key");
+    }
+    memcpy(store->cluster_id, found, sizeof found);
+    return tried > 1 ? has_key(w, store, &has, err) : 0;
+}
+
+/* An era is the time at which it began. */
+static int check_one_writer(const struct way_back *w, struct err *err)
+{
+    const struct chain *newest = &w->chains.items[w->chains.count - 1];
+
+    for (size_t i = 0; i < w->chains.count; i++) {
+        const struct chain *c = &w->chains.items[i];
+        if (c->last.era < newest->last.era &&
+            c->last.written_ms > newest->made_ms) {
+            return err_set(err, ERR_MISMATCH,
+                           "a restored copy of the store wrote the folder %s, "
+                           "while the store went on in %s: delete the folders "
+                           "of the one that you do not want",
+                           newest->id, c->id);
+        }
+    }
+    return 0;
+}
+
+static int choose_chains(struct way_back *w, struct store *store,
+                         struct err *err)
+{
+    struct chains *all = &w->chains;
+    size_t count = 0;
+    int rc = place_chains(&w->place, false, all, err);
+
+    for (size_t i = 0; i < all->count && rc == 0; i++) {
+        if (all->items[i].has_head && !all->items[i].readable) {
+            rc = err_set(err, ERR_CORRUPT,
+                         "%s%s: its head or its last object is damaged, or was "
+                         "written by a later release",
+                         w->place.prefix, all->items[i].id);
+        }
+    }
+    if (rc != 0 || (rc = find_cluster(w, store, err)) != 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < all->count; i++) {
+        if (is_of(&all->items[i], store->cluster_id)) {
+            all->items[count++] = all->items[i];
+        }
+    }
+    all->count = count;
+    return count > 0
+               ? check_one_writer(w, err)
+               : err_set(err, ERR_NOT_FOUND,
+                         "has no complete copy of this store's catalogue");
+}
+
+int way_back_restore(const struct server_options *o, struct s3_client *client,
+                     const char *path, struct meta_rebuild *r, struct err *err)
+{
+    struct store *store = store_new(o);
+    struct way_back w = {.chain = NULL};
+    struct meta_source source = {
+        .arg = &w, .base = get_base, .entries = get_entries};
+    int rc = root_source_check(o, err);
+
+    rc = rc == 0 ? place_init(&w.place, path, err) : rc;
+    w.place.client = client;
+    if (rc == 0 && (rc = choose_chains(&w, store, err)) != 0) {
+        err_wrap(err, rc, "%s", r->from);
+    }
+    memcpy(r->cluster, store->cluster_id, sizeof r->cluster);
+    store_free(store);
+    if (rc == 0) {
+        source.partitions = w.chains.items[0].last.partitions;
+        r->source = &source;
+        rc = store_catalogue_rebuild(o, r, err);
+        r->source = NULL;
+    }
+    mem_wipe(&w.roots, sizeof w.roots);
+    free(w.chains.items);
+    place_free(&w.place);
+    return rc;
+}
