@@ -25,12 +25,11 @@ FROM ${BASE} AS base
 RUN groupadd --gid 101 godwit \
  && useradd --system --uid 100 --gid 101 --home-dir /var/lib/godwit godwit \
  && install -d -m 700 -o godwit -g godwit /var/lib/godwit /var/lib/godwit-edge /etc/godwit
+COPY packaging/container/install.sh /usr/local/sbin/install-packages
 
 FROM base AS edge
 COPY --from=build /out/edge.packages /tmp/packages
-RUN apt-get update -q \
- && xargs apt-get install -y -q --no-install-recommends ca-certificates </tmp/packages \
- && rm -rf /tmp/packages /var/lib/apt/lists/*
+RUN install-packages /tmp/packages
 COPY --from=build /out/edge/ /
 USER 100:101
 VOLUME /var/lib/godwit-edge
@@ -41,9 +40,7 @@ CMD ["run", "--listen", "127.0.0.1:9080"]
 # The last stage is the default.
 FROM base AS server
 COPY --from=build /out/server.packages /tmp/packages
-RUN apt-get update -q \
- && xargs apt-get install -y -q --no-install-recommends ca-certificates </tmp/packages \
- && rm -rf /tmp/packages /var/lib/apt/lists/*
+RUN install-packages /tmp/packages
 COPY --from=build /out/server/ /
 USER 100:101
 VOLUME /var/lib/godwit
