@@ -31,7 +31,9 @@ needs_compose = pytest.mark.skipif(not shutil.which("docker-compose"),
 def built(docs):
     images.import_base()
     images.sh(docs.take(PAGE, "podman build"))
-    images.sh("podman build --format docker -t godwit-edge --target edge .; podman image prune -f")
+    images.sh("podman build --format docker -t godwit-edge --target edge .")
+    yield
+    images.sh("podman image prune -f")  # not earlier: this removes the compiled stage
 
 
 @pytest.fixture(scope="module")
