@@ -37,6 +37,18 @@ OPERATING = ("OPERATE.md", "MONITOR.md", "FAILURES.md", "BACKUP.md", "UPGRADE.md
 GENERATED = ("COMMANDS.md", "AGENT.md")  # they show forms of commands, and no examples
 
 
+# `s3 PATH CURL-OPTION...` sends one signed request, with the settings that godwit has.
+# Tests prepare and check with it, because each start of aws takes a second or more.
+S3_PROGRAM = r"""#!/bin/sh
+path=$1
+shift
+keys=$(sed -n 's/^aws_.*= //p' "$AWS_SHARED_CREDENTIALS_FILE" | paste -sd:)
+exec curl -sS --fail-with-body --aws-sigv4 aws:amz:us-east-1:s3 --user "$keys" \
+    -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@" \
+    "${GODWIT_ENDPOINT:-http://127.0.0.1:9000}/$path"
+"""
+
+
 def pages(document):
     return (document,) if isinstance(document, str) else document
 
@@ -125,14 +137,17 @@ class Machine:
             PATH=f"{build}:{os.environ['PATH']}", AWS_PAGER="",
             HOME=self.folder, AWS_DEFAULT_REGION="us-east-1")
         self.started = 0
+        self.install("s3", S3_PROGRAM)
+
+    def install(self, name, script):
+        path = os.path.join(self.folder, "build", name)
+        with open(path, "w", encoding="utf-8") as f:
+            f.write(script)
+        os.chmod(path, 0o755)
 
     def use_aws(self, endpoint):
         """Let aws ask @endpoint: Debian's does not know AWS_ENDPOINT_URL."""
-        path = os.path.join(self.folder, "build/aws")
-        with open(path, "w", encoding="utf-8") as f:
-            f.write(f"#!/bin/sh\nexec /usr/bin/aws --endpoint-url {endpoint} "
-                    '"$@"\n')
-        os.chmod(path, 0o755)
+        self.install("aws", f'#!/bin/sh\nexec /usr/bin/aws --endpoint-url {endpoint} "$@"\n')
 
     def text(self, document, start, replaced):
         command = self.docs.take(document, start)

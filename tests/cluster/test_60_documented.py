@@ -12,12 +12,15 @@ import pytest
 
 import netlab
 from documented import BARE, NEEDS_OWN_MACHINE, OPERATING, ROOT, Documents, Machine
+from util import eventually
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
                                 reason=str(netlab.why_not()))
 
 docs = Documents()
 ran = set()
+# Makes a command ask the second store of a machine.
+THERE = "AWS_SHARED_CREDENTIALS_FILE=there/credentials GODWIT_ENDPOINT=http://127.0.0.1:9300"
 
 
 @pytest.fixture
@@ -82,6 +85,12 @@ def row(table, name):
              if line.split()[:1] == [name]]
     assert len(found) == 1, f"{name} in:\n{table}"
     return found[0]
+
+
+def columns(table, *names):
+    """For each line of @table, the words below the headings @names."""
+    headings, *lines = [line.split() for line in table.splitlines()]
+    return [tuple(line[headings.index(name)] for name in names) for line in lines]
 
 
 def test_the_first_hour(machines):
@@ -177,8 +186,8 @@ def test_edge(machines, tmp_path):
         m.run("EDGE.md", f"godwit-edge put {put}")
         m.run("EDGE.md", "godwit-edge flush")
         assert json.loads(m.sh(delivered)) == {"reading": number}
-    assert "objects" in m.sh("godwit-edge status")
-    json.loads(m.sh("godwit-edge status --json"))
+    assert row(m.sh("godwit-edge status"), "delivered_objects") == ["3"]
+    assert json.loads(m.sh("godwit-edge status --json"))["objects"] == 0
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         f.write('{"version": 1, "rate": 1000000}')
     with open(os.path.join(ROOT, "docs/EDGE.md"), encoding="utf-8") as f:
@@ -193,6 +202,7 @@ def test_edge(machines, tmp_path):
     m.run("EDGE.md", "godwit edge policy dev42 clear")
     assert '"rate"' not in m.sh("godwit edge policy dev42 show")
     m.run("EDGE.md", "godwit edge enroll dev43", {"age1...": recipient})
+    assert recipient in m.sh("godwit edge show dev43")
     m.sh(f"godwit seal reading.json -r {recipient}; godwit cp --names owner.key "
          "reading.json.sealed s3://sensors/dev43/site/7/a.json")
     assert "a.json" in m.run("EDGE.md", "godwit ls --names")
@@ -208,11 +218,14 @@ def test_edge(machines, tmp_path):
     m.run("EDGE.md", "godwit edge remove dev42")
     assert "dev42" not in m.sh("godwit edge ls")
     assert "reading" in m.sh(delivered)  # its objects stay
+    m.run(OPERATING, "godwit erase s3://sensors --device")
+    m.sh(delivered, ok=False)
+    assert "reading" in m.run("EDGE.md", "godwit cat --names")  # not this device's
     stop(agent)
     agent = m.daemon("EDGE.md", "godwit-edge run --mqtt")
     m.until("godwit-edge status | grep mqtt")
     stop(agent)
-    assert "objects" in m.sh("godwit-edge verify")
+    assert m.sh("godwit-edge verify") == "1 objects, 0 damaged\n"
     # Another store: here it is ours, which speaks S3.
     os.rename(os.path.join(m.folder, "E"), os.path.join(m.folder, "E-old"))
     keys = secrets(m, "S/credentials")
@@ -313,8 +326,9 @@ def test_operate_day_by_day(machines):
     def op(start, replaced=None, ok=True):
         return m.run(OPERATING, start, replaced, ok)
 
-    for start in "godwit status", "godwit drive list", "godwit cluster rebalance":
-        assert op(start).strip(), start
+    assert "24 in all, 0 of them not up" in op("godwit status")
+    assert sorted(columns(op("godwit drive list"), "NODE", "ZONE", "STATE")) == [
+        (str(n), f"rack{n}", "up") for n in (1, 2, 3, 4) for _ in range(6)]
     assert "rack4" in op("godwit node list")
     assert "code 4+2" in op("godwit explain s3://bucket/key")
     assert "can be read" in op("godwit explain --lost")
@@ -360,15 +374,15 @@ def test_operate_day_by_day(machines):
     op("godwit audit export")
     exported = os.path.join(m.folder, "backup",
                             os.listdir(os.path.join(m.folder, "backup"))[0])
-    op("godwit audit verify FILE", {"FILE": exported, "HEX": key})
+    assert "intact" in op("godwit audit verify FILE", {"FILE": exported, "HEX": key})
+    op("godwit audit verify FILE", {"FILE": exported, "HEX": key[::-1]}, ok=False)
     assert os.path.getsize(follow.log) > 0
     follow.kill9()
     # Encryption.
     assert row(op("godwit kms ls"), "s3")[-1] == "enabled"
     op("godwit kms create payroll")
     op("aws s3api put-bucket-encryption")
-    m.until("godwit cp key1 s3://pay/k && aws s3api head-object --bucket pay "
-            "--key k | grep -q payroll")
+    m.until("godwit cp key1 s3://pay/k && s3 pay/k --head | grep payroll")
     op("godwit kms rotate payroll")
     assert row(m.sh("godwit kms ls"), "payroll")[0] == "2"
     assert m.sh("godwit cat s3://pay/k") == "k\n"
@@ -381,9 +395,8 @@ def test_operate_day_by_day(machines):
     op("godwit kms root save")
     m.sh("test $(head -n 1 srv/godwit/master.key) = $(head -n 1 keys/master.key)")
     # Erasures.
-    m.sh("for k in ann/a ann/b k scan; do aws s3api put-object --bucket clinic "
-         "--key $k --body key1 --server-side-encryption AES256 --metadata "
-         "patient=ann; done; godwit mb s3://sensors")
+    m.sh("set -e; for k in ann/a ann/b k scan; do s3 clinic/$k -T key1 "
+         "-H 'x-amz-server-side-encryption: AES256' -H 'x-amz-meta-patient: ann'; done")
     m.sh("godwit cp key1 s3://clinic/other")
 
     def clinic():
@@ -394,13 +407,11 @@ def test_operate_day_by_day(machines):
     assert clinic() == ["a", "b", "k", "other", "scan"]
     op("godwit erase s3://clinic/ann/ --recursive --reason")
     assert clinic() == ["k", "other", "scan"]
-    version = json.loads(m.sh("aws s3api list-object-versions --bucket clinic")
-                         )["Versions"][0]["VersionId"]
+    version = re.search("<VersionId>(.*?)<", m.sh("s3 clinic?versions="))[1]
     op("godwit erase s3://clinic/k --version", {"ID": version})
     m.until("! godwit cat s3://clinic/k")
     op("godwit erase s3://clinic --subject")
     assert clinic() == ["other"]
-    op("godwit erase s3://sensors --device")
     number = re.search(r"^ +(\d+) .*ann/", op("godwit erase ls"), re.M)[1]
     op("godwit receipt key")
     m.until(f"godwit receipt get {number}")
@@ -408,6 +419,8 @@ def test_operate_day_by_day(machines):
     assert "Keys destroyed: 2" in op("godwit receipt verify")
     # Drives and servers go.
     op("godwit node drain 4")
+    op("godwit cluster rebalance")
+    assert json.loads(m.sh("godwit status --json", None))["cluster"]["layout"]["moves_left"] == 0
     m.until("godwit status | grep 'server 4 is empty'")
     op("godwit node remove 4")
     processes[3].term()
@@ -416,9 +429,25 @@ def test_operate_day_by_day(machines):
     op("godwit drive drain 17", {"17": drive})
     m.until_run(OPERATING, "godwit drive remove 17", {"17": drive})
     ready(m)
+    assert "rack4" not in m.sh("godwit node list")
+    left = columns(m.sh("godwit drive list"), "DRIVE", "STATE")
+    assert len(left) == 17 and (drive, "up") not in left
     m.sh("godwit cat s3://bucket/key | cmp - file")
     for process in processes[:3]:
         stop(process)
+
+
+def shrink(m):
+    """Leaves too little of the database unused for it to shrink by itself."""
+    def size():
+        return json.loads(m.sh("godwit status --json", None))["catalogue"]["database_bytes"]
+
+    empty = size()
+    m.sh("set -e; mkdir many; head -c 150000 /dev/urandom | split -b 3000 - many/; "
+         "godwit cp -r many s3://kept/many/; godwit rm -r s3://kept/many/")
+    eventually(lambda: size() > empty + 100000)
+    m.run(OPERATING, "godwit catalogue shrink")
+    eventually(lambda: size() < empty + 100000)
 
 
 def test_operate_the_catalogue(machines):
@@ -426,7 +455,7 @@ def test_operate_the_catalogue(machines):
     made, processes, lines = a_cluster(machines, 3)
     m = made[0]
     m.sh("godwit mb s3://kept; echo kept > file; godwit cp file s3://kept/k")
-    m.run(OPERATING, "godwit catalogue shrink")
+    shrink(m)
     m.run(OPERATING, "godwit catalogue backup --data /srv/godwit")
     m.run(OPERATING, "godwit catalogue backup --endpoint",
           {"FILE": "other-backup"})
@@ -436,7 +465,8 @@ def test_operate_the_catalogue(machines):
     for process in processes:
         stop(process)
     look, restore = docs.section("BACKUP.md", "Restore")[:2]
-    assert "lost: 1 (after)" in m.run(OPERATING, look, {"FILE": backup})
+    for file in backup, "other-backup":
+        assert "lost: 1 (after)" in m.run(OPERATING, look, {"FILE": file})
     m.run(OPERATING, restore, {"FILE": backup})
     for other in made[1:]:
         other.run(OPERATING, "godwit catalogue rejoin")
@@ -571,37 +601,44 @@ def test_links(machines):
         shown = re.search(r"\n    (\{\"Role.*?\}\]\})\n", f.read(), re.S)
     with open(os.path.join(m.folder, "rules.json"), "w") as f:
         f.write(shown.group(1))
-    aws = "aws --endpoint-url http://127.0.0.1:"
-    versions = ("s3api put-bucket-versioning --versioning-configuration "
-                "Status=Enabled --bucket photos")
-    for port, folder in (9000, "D"), (9300, "there"):
-        at = f"AWS_SHARED_CREDENTIALS_FILE={folder}/credentials {aws}{port}"
-        m.sh(f"{at} s3 mb s3://photos && {at} {versions}")
-    m.sh(f"echo before > before; {aws}9000 s3 cp before s3://photos")
+    for at in "", THERE:
+        m.sh(f"{at} godwit mb photos && {at} s3 photos?versioning= -X PUT -d "
+             "'<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>'")
+    m.sh("echo before > before; godwit cp before s3://photos")
     m.run("LINKS.md", "godwit remote add dr", {
         "https://s3.example.org": "http://127.0.0.1:9300",
         "KEY": keys["aws_access_key_id"] + " --secret-file secret"})
     m.run("LINKS.md", "godwit link add")
     assert row(m.run("LINKS.md", "godwit link ls"), "photos")[0] == "dr/photos"
     m.run("LINKS.md", "aws --endpoint-url")
-    assert json.loads(m.sh(f"{aws}9000 s3api get-bucket-replication --bucket photos")
-                      )["ReplicationConfiguration"]["Rules"][0]["ID"] == "all"
-    m.until(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 "
-            "s3 ls s3://photos/before")
+    assert "<ID>all</ID>" in m.sh("s3 photos?replication=")
+    replica = f"{THERE} godwit cat s3://photos/before | cmp - before"
+    m.until(replica)
+    m.run("LINKS.md", "godwit link check")  # after which nothing is on its way
+    for version in re.findall("<VersionId>(.*?)<", m.sh(f"{THERE} s3 photos?versions=")):
+        m.sh(f"{THERE} s3 photos/before?versionId={version} -X DELETE")
     m.run("LINKS.md", "godwit link check")
-    m.sh(f"AWS_SHARED_CREDENTIALS_FILE=there/credentials {aws}9300 s3 cp before s3://photos/old")
+    m.sh(replica)
+    m.sh(f"{THERE} godwit cp before s3://photos/old")
     m.run("MOVE.md", "godwit remote add old", {
         "https://minio.example.org:9000": "http://127.0.0.1:9300",
         "KEY": keys["aws_access_key_id"] + " --secret-file secret"})
     m.sh("godwit link rm photos")
     m.run("MOVE.md", "godwit move start")
     m.until(m.text("MOVE.md", "godwit move status", {}) + " | grep '0 B .*may be switched'")
-    for step in "switch", "prove", "verify", "end":
-        m.run("MOVE.md", f"godwit move {step}")
-    m.sh("godwit cat s3://photos/old | grep before")
+    m.run("MOVE.md", "godwit move switch")
+    assert "may be switched" not in m.sh("godwit move status")
+    assert "2 versions equal, 0 missing, 0 different" in m.run("MOVE.md", "godwit move prove")
+    assert "2 versions equal" in m.run("MOVE.md", "godwit move verify")
+    m.run("MOVE.md", "godwit move end")
+    m.sh("godwit remote rm old")  # which a move would still need
+    m.sh("godwit cat s3://photos/old | cmp - before")
     m.sh(f"cp -r {ROOT}/tests/e2e/minio-export iam-assets")
-    m.run("MOVE.md", "godwit move --users", ok=None)
-    m.sh("godwit user show alice")
+    report = m.run("MOVE.md", "godwit move --users", ok=False)  # it skips some
+    assert "dave: left out, because it is disabled" in report
+    for user, may in ("bob", True), ("dave", False):
+        m.sh(f"AWS_ACCESS_KEY_ID={user} AWS_SECRET_ACCESS_KEY=secret-of-{user} "
+             "godwit cat s3://photos/old", ok=may)
 
 
 def test_websites(machines):
@@ -615,9 +652,8 @@ def test_websites(machines):
         shown = re.search(r"\n    (\{\"Statement\": .*?\}\]\})\n", f.read(), re.S)
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         f.write(shown.group(1))
-    m.sh("aws s3 mb s3://docs && echo a guide > index.html && "
-         "aws s3 cp index.html s3://docs/guide/ && aws s3api put-bucket-policy "
-         "--bucket docs --policy file://policy.json")
+    m.sh("godwit mb docs && echo a guide > index.html && "
+         "godwit cp index.html s3://docs/guide/ && s3 docs?policy= -T policy.json")
     m.run("S3.md", "aws s3 website")
     assert m.run("S3.md", "curl http://docs.web", {
         "curl ": "curl -sf --resolve docs.web.example.net:9000:127.0.0.1 "}) \
@@ -636,9 +672,14 @@ def test_limits(machines):
     assert "NOT FOUND" not in out and "account/science: bytes 5 TiB" in out
     assert m.sh("godwit limit ls") == \
         "s3://photos: bytes 1 TiB, warn-at 80% (0% used)\n"
-    for command in docs.commands["POLICY.md"]:
-        m.run("POLICY.md", command)
+    m.sh("echo cat > cat.jpg; godwit cp cat.jpg s3://photos/")
+    m.run("POLICY.md", "godwit policy template")
+    effect = m.run("POLICY.md", "godwit policy dry-run")
+    assert effect.startswith("of 1 versions") and "1 versions are not sealed" in effect
+    assert "30d" not in m.sh("godwit policy show photos", None)
+    m.run("POLICY.md", "godwit policy apply")
     assert "30d" in m.sh("godwit policy show photos")
+    m.sh("godwit cp cat.jpg s3://photos/new && s3 photos/new --head | grep -i side-encryption")
 
 
 def test_classes(machines):
@@ -651,8 +692,7 @@ def test_classes(machines):
                  m.folder)
     ready(m, "--data there")
     ready(m, "--data D")
-    m.sh("AWS_SHARED_CREDENTIALS_FILE=there/credentials "
-         "godwit mb vault --endpoint http://127.0.0.1:9300")
+    m.sh(f"{THERE} godwit mb vault")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     keys = secrets(m, "there/credentials")
     with open(os.path.join(m.folder, "secret"), "w") as f:
@@ -667,8 +707,13 @@ def test_classes(machines):
     classes = m.run("CLASSES.md", "godwit class ls")
     assert row(classes, "WIDE")[0] == "5+1" and "hdd" in " ".join(row(classes, "COLD"))
     assert row(classes, "VAULT")[0].startswith("aws/vault")
+    m.sh("godwit mb films && head -c 300000 /dev/urandom > film && "
+         "s3 films/film -T film -H 'x-amz-storage-class: VAULT'")
+    m.until("s3 films/film --head | grep -i 'storage-class: VAULT'")
     m.run("CLASSES.md", "godwit class empty")
     m.until("godwit class rm VAULT")
+    assert "VAULT" not in m.sh("s3 films/film --head")
+    m.sh("godwit cat s3://films/film | cmp - film")
 
 
 def test_accounts(machines):
@@ -679,7 +724,8 @@ def test_accounts(machines):
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.run("ACCOUNTS.md", "godwit account add")
     m.run("ACCOUNTS.md", "godwit user add ann")
-    assert "science" in m.run("ACCOUNTS.md", "godwit user ls")
+    users = m.run("ACCOUNTS.md", "godwit user ls")
+    assert (row(users, "science")[-1], row(users, "/ann")[-1]) == ("science", "root")
     made = m.run("ACCOUNTS.md", "godwit key add")
     key = {"GWOLD": re.search(r"access key +(\S+)", made)[1]}
     assert "old key ends" in m.run("ACCOUNTS.md", "godwit key rotate", key)
