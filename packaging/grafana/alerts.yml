@@ -83,8 +83,8 @@ groups:
         annotations:
           summary: "drive {{ $labels.drive }} of {{ $labels.instance }} has failed"
           description: >-
-            `godwit status` shows the reason. Run `godwit drive remove N --force`, then
-            mount a new disk with an empty folder at that drive's path.
+            `godwit status` shows the reason. Mount a new disk with an empty folder at that
+            drive's path (docs/FAILURES.md).
       - alert: GodwitDriveFull
         expr: godwit_drive_full == 1
         for: 5m

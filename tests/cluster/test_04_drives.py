@@ -26,7 +26,7 @@ def test_the_room_of_a_disk_is_counted_once(three):
 
 @pytest.mark.parametrize("when", ["running", "stopped", "before the removal"])
 def test_a_failed_drive_is_removed_and_its_disk_replaced(three, when):
-    """The runbook of a failed drive: a new disk in its place is a new drive."""
+    """A new disk in the place of a removed drive is a new drive."""
     count = fill(three)
     whole(three, count)
     admin, owner = three.members[0], three.members[1]
@@ -84,16 +84,22 @@ def test_a_replaced_disk_waits_until_its_drive_can_be_noted(three):
     three.settle()
 
 
-def test_an_empty_folder_is_the_drive_again_that_was_not_removed(three):
+@pytest.mark.parametrize("when", ["running", "stopped"])
+def test_an_empty_folder_is_the_drive_again_that_was_not_removed(three, when):
+    """The manual's way to replace a failed drive."""
     count = fill(three)
     whole(three, count)
     owner = three.members[1]
     before = drives_of(three, 2)
     folder = os.path.join(owner.data, "drives", "1")
-    owner.stop()
+    if when == "stopped":
+        owner.stop()
     shutil.rmtree(folder)
+    if when == "running":
+        until(lambda: owner.status()["drives"][1]["state"] == "failed", owner.log)
     os.makedirs(folder)
-    owner.start()
+    three.start_all()
+    until(lambda: owner.status()["drives"][1]["state"] == "up", owner.log)
     until(lambda: {d["state"] for d in drives_of(three, 2)} == {"up"},
           lambda: owner.log())
     whole(three, count)
