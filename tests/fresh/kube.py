@@ -14,7 +14,7 @@ from collections.abc import Iterator
 
 from debian import run
 from documented import ROOT
-from images import PAUSE
+from images import PAUSE, send
 from server import free_port
 from util import eventually
 from virtual import GUEST, HOST, VirtualMachine
@@ -70,7 +70,7 @@ def control_plane(folder: str) -> Iterator[str]:
 
 
 def start_node(machine: VirtualMachine, config: str) -> None:
-    """Makes @machine a node of the cluster that @config names."""
+    """Makes @machine a node of the cluster that @config names, and gives it Godwit's image."""
     for program in ON_NODE:
         folder = os.path.dirname(shutil.which(program))
         machine.receive(folder, ["--dereference", program], "sudo tar -xC /usr/local/bin")
@@ -99,8 +99,10 @@ def start_node(machine: VirtualMachine, config: str) -> None:
         }}
     }}
     """)
-    machine.sh("sudo systemctl start containerd; "
-               "sudo systemd-run -u coredns coredns -conf /etc/Corefile; "
+    machine.sh("sudo systemctl start containerd")
+    # Before the kubelet starts, which takes half of an emulated processor.
+    send(f"godwit {PAUSE}", machine, "sudo ctr -n k8s.io images import -")
+    machine.sh("sudo systemd-run -u coredns coredns -conf /etc/Corefile; "
                "sudo systemd-run -u kubelet kubelet --config /etc/kubelet.json "
                f"--kubeconfig /etc/kubeconfig --hostname-override {NODE}")
 

@@ -124,7 +124,6 @@ def k8s(built, machine, tmp_path_factory):
     folder = str(tmp_path_factory.mktemp("kubernetes"))
     with kube.control_plane(folder) as config:
         kube.start_node(machine, config)
-        images.send(f"godwit {images.PAUSE}", machine, "sudo ctr -n k8s.io images import -")
         cluster = kube.Kubernetes(folder, machine)
         cluster.until(f"kubectl wait --for condition=Ready node/{kube.NODE}")
         cluster.sh("head -c 1000000 /dev/urandom > object")

@@ -50,8 +50,9 @@ class VirtualMachine:
                     "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR",
                     "-o", "ControlMaster=auto", "-o", "ControlPersist=60",
                     "-o", f"ControlPath={folder}/ssh-%p", f"{USER}@127.0.0.1"]
+        # One processor: on a busy host, two spend most of their time waiting for each other.
         self.qemu = subprocess.Popen([
-            "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere", "-smp", "2", "-m", "4G",
+            "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere", "-smp", "1", "-m", "4G",
             "-nodefaults", "-display", "none", "-serial", f"file:{folder}/console",
             "-kernel", f"{folder}/vmlinuz", "-initrd", f"{folder}/initrd.img",
             "-append", "root=/dev/vda rw console=ttyS0 mitigations=off",
