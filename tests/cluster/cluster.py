@@ -9,6 +9,8 @@ Command lines are those of the manual: the first server makes the cluster,
 `godwit token create` on it prints a token, and the others join with one
 each. All have the same root credentials by their environment.
 """
+import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -174,7 +176,12 @@ class Member:
             "AWS_SECRET_ACCESS_KEY": SECRET})
 
     def status(self):
-        """What `godwit status --json` prints."""
+        """What `godwit status --json` prints. Tests poll this, and a request costs a tenth
+        of starting the command, so that is run only to retry and to say what is wrong."""
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            reply = self.raw().request("GET", path="/-/status", timeout=5)
+            if reply.status == 200:
+                return json.loads(reply.body)
         result = self.cli("status", "--json")
         assert result.stdout.strip(), f"{self}: {result.stderr}"
         return json.loads(result.stdout)

@@ -52,14 +52,23 @@ def files_with(data, secrets):
     return files_holding(data, [s for text in secrets for s in (text, base64.b64decode(text))])
 
 
+def without_long_zeros(path, keep):
+    """The file's bytes, with each block of zeros cut to @keep bytes. Most of a store's
+    files is zeros, and comparing them is much faster than searching them."""
+    zeros = bytes(1 << 16)
+    with open(path, "rb") as file:
+        return b"".join(zeros[:keep] if block == zeros else block
+                        for block in iter(lambda: file.read(len(zeros)), b""))
+
+
 def files_holding(data, wanted):
     out = set()
+    longest = max(map(len, wanted), default=0)
     for folder, _, names in os.walk(data):
         for name in names:
             path = os.path.join(folder, name)
             try:
-                with open(path, "rb") as file:
-                    content = file.read()
+                content = without_long_zeros(path, longest)
             except FileNotFoundError:
                 continue
             if any(w in content for w in wanted):
