@@ -45,6 +45,7 @@ import xml.etree.ElementTree as tree
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
 sys.path.append(os.path.join(HERE, "cluster"))
+import preloaded  # noqa: E402
 import wall_clock  # noqa: E402
 
 COSTS = os.path.join(HERE, "costs.txt")
@@ -58,6 +59,8 @@ ON_DISK = re.compile(r"e2e/test_(0[24]|51)_|cluster/test_05_|node/test_")
 # No program takes a third of this on a busy machine.
 HUNG_SECONDS = 1500
 UNDER = os.environ.get("UNDER", "").split()
+PYTEST = [sys.executable, "-X", "faulthandler", "-m", "pytest"]
+worker = threading.local()  # has the launcher of this thread
 
 
 @dataclasses.dataclass
@@ -73,25 +76,29 @@ class Result:
 
 
 def run_program(argv: list[str], folder: str, env: dict[str, str],
-                hung_seconds: float) -> tuple[int, str, float, float]:
+                hung_seconds: float,
+                launcher: preloaded.Launcher | None = None) -> tuple[int, str, float, float]:
     """Returns exit status, output, seconds that passed, and seconds of a
     processor. A program that hangs gets SIGABRT, at which Python prints where
-    each of its threads is."""
-    with tempfile.TemporaryFile() as output:
+    each of its threads is. With a @launcher, @argv has only pytest's arguments."""
+    with tempfile.NamedTemporaryFile() as output:
         start = time.monotonic()
-        process = subprocess.Popen(argv, cwd=folder, env=env, stdout=output,
-                                   stderr=output, stdin=subprocess.DEVNULL)
-        alarm = threading.Timer(hung_seconds, os.kill,
-                                [process.pid, signal.SIGABRT])
+        if launcher:
+            pid = launcher.start(argv, folder, env, output.name)
+        else:
+            process = subprocess.Popen(argv, cwd=folder, env=env, stdout=output,
+                                       stderr=output, stdin=subprocess.DEVNULL)
+            pid = process.pid
+        alarm = threading.Timer(hung_seconds, os.kill, [pid, signal.SIGABRT])
         alarm.daemon = True
         alarm.start()
-        _, status, usage = os.wait4(process.pid, 0)
+        status, processor = launcher.wait() if launcher else preloaded.wait_for(pid)
         alarm.cancel()
-        process.returncode = os.waitstatus_to_exitcode(status)
+        if not launcher:
+            process.returncode = status
         seconds = time.monotonic() - start
         output.seek(0)
-        return (process.returncode, output.read().decode(errors="replace"),
-                seconds, usage.ru_utime + usage.ru_stime)
+        return status, output.read().decode(errors="replace"), seconds, processor
 
 
 def short_name(path: str) -> str:
@@ -165,17 +172,27 @@ def run_unit(path: str, folder: str, hung_seconds: float) -> Result:
                   processor, f"exit status {status}\n{shown}")
 
 
+def launcher_for(env: dict[str, str]) -> preloaded.Launcher | None:
+    """This thread's launcher, or None if a program with @env needs a new Python."""
+    if UNDER or "LD_PRELOAD" in env:
+        return None
+    if not hasattr(worker, "launcher"):
+        worker.launcher = preloaded.Launcher()
+    launcher: preloaded.Launcher = worker.launcher
+    return launcher
+
+
 def run_python(path: str, folder: str, arguments: list[str],
                hung_seconds: float) -> Result:
     env = environment(path, folder, PYTHONDONTWRITEBYTECODE="1")
     home, name = os.path.split(os.path.abspath(path))
     result = Result(short_name(path))
     report = os.path.join(folder, "report.xml")
+    argv = ["-q", "-rfE", "--tb=short", "-p", "no:cacheprovider", "-p", "no:xdist",
+            "--durations=5", f"--junitxml={report}", *arguments, name]
+    launcher = launcher_for(env)
     status, result.output, result.seconds, result.processor = run_program(
-        [*UNDER, sys.executable, "-X", "faulthandler", "-m", "pytest", "-q",
-         "-rfE", "--tb=short", "-p", "no:cacheprovider", "-p", "no:xdist",
-         "--durations=5",
-         f"--junitxml={report}", *arguments, name], home, env, hung_seconds)
+        argv if launcher else [*UNDER, *PYTEST, *argv], home, env, hung_seconds, launcher)
     if os.path.exists(report):
         count_cases(report, result)
     no_test = 5  # pytest's exit status, also when the arguments choose none

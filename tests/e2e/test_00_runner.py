@@ -27,6 +27,24 @@ def test_a_program_that_hangs_is_a_failure(tmp_path):
     assert done.stdout.endswith("1 passed, 1 failed\n"), done.stdout
 
 
+def test_a_program_inherits_nothing_from_the_one_before(tmp_path):
+    """All come from one launcher. The second one crashes, which counts as a failure."""
+    for name, end in ("a", "pass"), ("b", "os.kill(os.getpid(), 9)"), ("c", "pass"):
+        (tmp_path / f"test_{name}.py").write_text(f"""
+import os, sys, tempfile
+
+def test_it():
+    assert "TOUCHED" not in os.environ and not hasattr(os, "touched")
+    os.environ["TOUCHED"] = os.touched = "yes"
+    assert tempfile.gettempdir() == os.environ["TMPDIR"]
+    assert os.getcwd() == sys.path[0] == os.path.dirname(__file__)
+    {end}
+""")
+    done = subprocess.run([sys.executable, RUN, "--jobs", "1", *sorted(tmp_path.glob("test_*.py"))],
+                          text=True, capture_output=True)
+    assert done.stdout.endswith("2 passed, 1 failed\n"), done.stdout + done.stderr
+
+
 def test_programs_run_at_another_date(tmp_path):
     """So do their children and their files, and sleeping still works."""
     ahead = time.time() + 3653 * 86400
