@@ -84,7 +84,9 @@ def compose(podman):
     podman.receive(ROOT, ["compose.yaml"])
     podman.write("/usr/local/bin/docker", "#!/bin/sh\nshift\nDOCKER_HOST=unix://$XDG_RUNTIME_DIR/"
                  'podman/podman.sock exec docker-compose "$@"\n', "755")
-    podman.sh("systemctl --user start podman.socket")
+    # Health checks every ten seconds would take all of an emulated processor.
+    podman.sh("systemctl --user set-environment DISABLE_HC_SYSTEMD=true; "
+              "systemctl --user start podman.socket")
     return podman
 
 

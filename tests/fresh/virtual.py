@@ -55,7 +55,8 @@ class VirtualMachine:
             "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere", "-smp", "1", "-m", "4G",
             "-nodefaults", "-display", "none", "-serial", f"file:{folder}/console",
             "-kernel", f"{folder}/vmlinuz", "-initrd", f"{folder}/initrd.img",
-            "-append", "root=/dev/vda rw console=ttyS0 mitigations=off",
+            # With fixed addresses, qemu reuses its translation of a program at each start.
+            "-append", "root=/dev/vda rw console=ttyS0 mitigations=off norandmaps",
             "-drive", f"file={folder}/disk,format=raw,if=virtio,snapshot=on",
             "-device", "virtio-rng-pci", "-nic",
             f"user,model=virtio-net-pci,ipv6=off,net={NETWORK},"
