@@ -219,7 +219,9 @@ def test_a_new_server_joins_and_is_not_dropped_by_mistake(docs, k8s):
     k8s.sh(docs.take(PAGE, "helm upgrade"))
     wait_for_servers(k8s, 4)
     every_pod_reads_the_object(k8s, 4)
-    assert "4 servers run" in k8s.attempt(f"helm upgrade godwit {CHART}").stderr
+    # Helm forgets the earlier values only if it is given new ones.
+    refused = k8s.attempt(f"helm upgrade godwit {CHART} --set image=localhost/godwit:next")
+    assert "4 servers run" in refused.stderr
     assert pods < k8s.uids("pods")
     k8s.sh("helm uninstall godwit")
     k8s.delete("pods,pvc --all")
