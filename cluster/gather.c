@@ -334,7 +334,12 @@ int gather(const struct gather_options *o, struct err *err)
     struct err said = {{0}};
     int rc = check(o, err);
 
-    if (rc == 0 && !is_first(o) && !o->has_drives) {
+    if (rc == 0 && o->has_drives) {
+        log_line(LOG_INFO,
+                 "this server has drives but no data folder; it will return "
+                 "through a peer that has the catalogue",
+                 NULL);
+    } else if (rc == 0 && !is_first(o)) {
         rc = listen_as_new(&l, err);
     }
     for (size_t number = 0; rc == 0; number++) {

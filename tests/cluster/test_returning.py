@@ -142,6 +142,28 @@ def test_weak_evidence_is_refused_and_an_interrupted_return_is_repeated(three):
     assert "used" in refusal(third, *join)
 
 
+def test_a_removed_drive_may_be_left_out_wherever_it_stood():
+    with Cluster(1, start=False) as c:
+        only = c.members[0]
+        use_drives(only, [f"{only.folder}/drive{i}" for i in range(7)])
+        c.start()
+        fill(c)
+        assert only.cli("drive", "drain", "1").returncode == 0
+        eventually(lambda: only.cli("drive", "remove", "1").returncode == 0, 120, every=0.3)
+        only.stop()
+        kept = only.drives[:1:-1] + only.drives[:1]
+        use_drives(only, kept[1:])
+        assert "pass its usual --drive" in refusal(only)
+        use_drives(only, kept)
+        for _ in range(2):
+            only.start()
+            c.settle()
+            assert_whole(c, only)
+            only.stop()
+        done = run_godwit("verify", "--data", only.data, *only.more[2:])
+        assert done.returncode == 0, done
+
+
 def test_the_only_voter_of_two_returns_by_itself_after_a_recovery():
     with Cluster(2, start=False) as c:
         first, second = c.members
