@@ -89,6 +89,9 @@ static const struct loss_kind kinds[] = {
     {"removed or changed event targets that are as before", OF_BACKUP, false,
      "SELECT name, name, url, users FROM " TARGETS,
      NONE(TARGETS " WHERE name = ?1 AND url = ?2 AND users IS ?3")},
+    {"copies of the catalogue that are forgotten, or followed as before",
+     OF_NEWER, false, "SELECT path, url, path, remote FROM follow",
+     NONE("follow WHERE url = ?1 AND path = ?2 AND remote = ?3")},
     {"limits that are lost or as before", OF_NEWER, false,
      "SELECT subject, * FROM limits",
      NONE("limits WHERE (subject, bytes, objects, warn, requests, upload,"

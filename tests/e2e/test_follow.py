@@ -32,7 +32,7 @@ def followed(make_server, far, tmp):
         s = make_server("--gc-delay", delay, "--gc-interval", "50ms", *drives, *flags)
         s.client().create_bucket(Bucket="bkt")
         add_remote(s, far, tmp)
-        s.cli("catalogue", "follow", PLACE)
+        s.cli("catalogue", "follow", PLACE, "--data", s.data)
         await_copy(s)
         return s
     return make
@@ -133,6 +133,20 @@ def test_going_back_undoes_a_deletion_and_keeps_later_locks(followed, far, tmp):
     assert s3.head_object(Bucket="locked", Key="held")["ObjectLockLegalHoldStatus"] == "ON"
 
 
+def test_going_back_is_refused_if_it_ends_a_hold_of_a_policy(followed, far, tmp):
+    s = followed()
+    fill(s, "k", count=1, size=10)
+    before = moment()
+    with open(tmp + "/policy", "w") as file:
+        json.dump({"version": 1, "bucket": "bkt",
+                   "rules": [{"name": "case", "retention": {"hold": True}}]}, file)
+    s.cli("policy", "apply", tmp + "/policy")
+    s.cli("catalogue", "follow", "--stop")  # so only DATA is sure to know
+    s.stop()
+    said = restore(s.data, far, "--until", before, "--force", "--incomplete", ok=False)
+    assert "cannot be kept: 1 (bkt/k0)" in said and "followed as before: 1" in said
+
+
 def test_going_back_says_when_the_data_is_gone(followed, far):
     s = followed(delay="0s")
     fill(s, "large")
@@ -173,7 +187,7 @@ def test_an_erasure_reaches_the_copy_or_the_receipt_says_so(followed, far):
                                         ok=False)
 
 
-def test_a_new_root_key_gets_a_new_base(followed, far, tmp):
+def test_a_new_root_key_and_a_lost_copy_get_a_new_base(followed, far, tmp):
     s = followed()
     s.cli("catalogue", "backup", "--output", tmp + "/backup")
     s.cli("kms", "root", "rotate")
@@ -184,6 +198,9 @@ def test_a_new_root_key_gets_a_new_base(followed, far, tmp):
     eventually(lambda: "backup-needed" in alarms(s))
     s.cli("catalogue", "follow", PLACE)
     await_copy(s)
+    far.cli("rm", "-r", "s3://copies/")
+    s.cli("catalogue", "follow", PLACE)  # which looks at the copy at once
+    eventually(lambda: any(v["Key"].endswith("/head") for v in versions(far)), timeout=60)
     s.stop()
     restore(s.data, far, *lose_data(s, tmp))
     start_again(s, tmp)

@@ -15,6 +15,7 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_timeline.h"
 #include "tests/lib/apply_base.h"
 
 #define YEARS ((uint64_t)3650 * 86400000)
@@ -277,6 +278,23 @@ static void what_was_let_go_in_the_future_is_collected_soon(void **state)
     base_close(&b);
 }
 
+static void a_slow_upload_does_not_shorten_the_delay(void **state)
+{
+    struct base b;
+
+    (void)state;
+    init(&b, 1);
+    command_timeline_begin(&b.command, 1, 1);
+    assert_int_equal(go(&b), 0);
+    command_bucket_create(&b.command, "b", "o", 1);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(vote(&b, 1, (struct command_clock[]){{1, 900}}), 0);
+    put_manifest(&b, 1, 100);
+    put_manifest(&b, 2, 200);
+    assert_int_equal(number(&b, "SELECT since FROM garbage"), 900);
+    base_close(&b);
+}
+
 static void it_is_read_again_with_the_database(void **state)
 {
     struct base b;
@@ -303,6 +321,7 @@ int main(void)
         cmocka_unit_test(it_follows_a_majority_back_and_remembers_the_latest),
         cmocka_unit_test(an_operator_has_the_latest_forgotten),
         cmocka_unit_test(what_was_let_go_in_the_future_is_collected_soon),
+        cmocka_unit_test(a_slow_upload_does_not_shorten_the_delay),
         cmocka_unit_test(it_is_read_again_with_the_database),
     };
 
