@@ -28,9 +28,10 @@ struct options {
     struct cli_options common;
     char *data, *output, *from;
     char *master_key, *master_key_passphrase, *master_key_command;
-    bool force, yes, dry_run;
     char *until;
     bool incomplete, stop;
+    struct config_list drive, other_drive;
+    bool from_drives, force, yes, dry_run;
 };
 
 static const struct config_row table[] = {
@@ -49,6 +50,16 @@ static const struct config_row table[] = {
             "restore --until: go back even if data of that time is gone."),
     CLI_ROW(struct options, "stop", BOOL, stop, NULL, 0, 0, NULL,
             "follow: stop copying the catalogue."),
+    CLI_ROW(struct options, "from-drives", BOOL, from_drives, NULL, 0, 0, NULL,
+            "restore: use the catalogue's mirror on the drives. --until "
+            "without --from does so, too."),
+    CLI_ROW(
+        struct options, "drive", LIST, drive, NULL, 0, 0, "DIR",
+        "restore: a drive of this server; repeat it for each. Default: those "
+        "of its last start."),
+    CLI_ROW(struct options, "other-drive", LIST, other_drive, NULL, 0, 0, "DIR",
+            "restore: a drive of another server of the cluster, or a copy of "
+            "that drive's folder \"catalogue\"; repeat it for each."),
     CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
             "FILE|none",
             "The root key file. It is needed to restore a backup, and to back "
@@ -63,7 +74,8 @@ static const struct config_row table[] = {
             "restore: move an existing catalogue in DIR aside. resume: give up "
             "small objects that have not been found again."),
     CLI_ROW(struct options, "yes", BOOL, yes, NULL, 0, 0, NULL,
-            "recover, rejoin, resume: confirm that you want to proceed."),
+            "recover, rejoin, resume, and restore from a cluster's drives: "
+            "confirm that you want to proceed."),
     CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
             "restore: only say what the restore would undo."),
     CLI_ROWS(struct options),
@@ -81,6 +93,7 @@ static struct server_options of_server(const struct options *o)
 {
     return (struct server_options){
         .data = o->data,
+        .drive = o->drive,
         .master_key = o->master_key,
         .master_key_passphrase = o->master_key_passphrase,
         .master_key_command = o->master_key_command,
@@ -224,17 +237,24 @@ static int confirm_restore(const struct meta_rebuild *r, const char *report,
     const struct options *o = r->arg;
     char made[40];
 
-    (void)err;
     if (r->until_ms != 0) {
         printf("Going back to %s UTC.\n", cli_time(r->until_ms, made));
     }
-    printf("The backup is of %s UTC, log entry %llu.\n",
-           cli_time(r->made_ms, made), (unsigned long long)r->applied);
+    printf("The %s is of %s UTC, log entry %llu.\n",
+           o->from == NULL ? "mirror" : "backup", cli_time(r->made_ms, made),
+           (unsigned long long)r->applied);
     print_report(*report != '\0' ? report : "No later change is known here.");
     if (r->member) {
         printf(
             "Other servers may know of later changes, such as legal holds. "
             "Run this with --dry-run on each of them before you resume.\n");
+    }
+    if (o->from == NULL && r->member && !o->yes && !o->dry_run) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "this makes the server the only voter, and replaces the "
+                       "catalogue of the whole cluster. If only this server "
+                       "has lost its folder, start it with --join and a new "
+                       "token instead. Add --yes to confirm");
     }
     return o->dry_run ? ERR_CLOSED : 0;
 }
@@ -257,6 +277,21 @@ static int read_until(const struct options *o, struct meta_rebuild *r,
                : err_wrap(err, ERR_BAD_INPUT, "--until");
 }
 
+static int check_origin(const struct options *o, struct err *err)
+{
+    if (o->from == NULL && (o->from_drives || o->until != NULL)) {
+        return 0;
+    }
+    if (o->from != NULL && (o->from_drives || o->other_drive.count > 0)) {
+        return err_set(err, ERR_BAD_INPUT, "--from: cannot be used with %s",
+                       o->from_drives ? "--from-drives" : "--other-drive");
+    }
+    return need(o->from, "--from FILE", err) == 0
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "--from FILE is required, or --from-drives");
+}
+
 static int restore(const struct options *o, struct err *err)
 {
     const struct server_options server = of_server(o);
@@ -268,11 +303,11 @@ static int restore(const struct options *o, struct err *err)
     int rc = need(o->data, "--data DIR", err);
 
     rc = rc == 0 ? read_until(o, &r, err) : rc;
+    rc = rc == 0 ? check_origin(o, err) : rc;
     if (rc == 0) {
-        rc = need(o->from, "--from FILE", err);
-    }
-    if (rc == 0) {
-        rc = cli_is_remote(o->from)
+        rc = o->from == NULL ? store_catalogue_from_drives(
+                                   &server, &o->other_drive, &r, err)
+             : cli_is_remote(o->from)
                  ? follow_restore(&o->common, &server, &r, err)
                  : store_catalogue_rebuild(&server, &r, err);
         if (rc == ERR_EXISTS) {
@@ -295,7 +330,8 @@ static int restore(const struct options *o, struct err *err)
         if (r.member) {
             printf(
                 "on each other server: stop it, run godwit catalogue rejoin "
-                "--data DIR --yes, and start it\n");
+                "--data DIR --yes, and start it; one that has lost DIR needs "
+                "--join and a new token instead\n");
         }
         printf(PAUSED_TEXT);
     }
@@ -470,6 +506,9 @@ const struct cli_command cli_catalogue = {
     "Writes "
     "made after the backup are lost, and objects that were deleted after the "
     "backup may be listed again, although their data is gone.\n\n"
+    "restore --from-drives takes the catalogue from its mirror on the drives, "
+    "and loses nothing. It also brings back the files that DIR lacks. A single "
+    "server does this by itself when it starts without a catalogue.\n\n"
     "Use recover when a majority of the voters is permanently lost. Run it on "
     "the remaining server that has the newest copy of the catalogue. That "
     "server becomes the only voter. Acknowledged writes that only the lost "

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/cli.h"
 #include "cli/follow.h"
 
@@ -343,6 +344,41 @@ static bool print_room(const char *json)
     return room;
 }
 
+static void print_mirror(const char *json)
+{
+    char *state = json_text(json, "mirror.state");
+    char *why = json_text(json, "mirror.why");
+    unsigned key = (unsigned)json_u64(json, "mirror.key_drives");
+    char size[TEXT_SIZE_MAX];
+
+    if (strcmp(state, "off") == 0 || text_starts(state, "no-")) {
+        printf("Mirror     none: %s\n",
+               state[0] == 'o' ? "--catalogue-mirror is off, so only a backup "
+                                 "can replace a lost data folder"
+               : strcmp(state, "no-key") == 0 ? "this server has no root key"
+                                              : "this server has no drives");
+    } else if (state[0] != '\0') {
+        printf(
+            "Mirror     %s: %s on %llu drives, of which any %llu bring the "
+            "catalogue back\n",
+            state, human(json, "mirror.bytes", size),
+            (unsigned long long)json_u64(json, "mirror.drives"),
+            (unsigned long long)json_u64(json, "mirror.needed"));
+        printf("           %s (%s)\n",
+               json_true(json, "mirror.waits")
+                   ? "writes wait for the drives"
+                   : "the drives follow within a second",
+               why);
+        printf(
+            key > 0
+                ? "           any %u of the store's drives yield the root key\n"
+                : "           the root key is not on the drives\n",
+            key);
+    }
+    free(state);
+    free(why);
+}
+
 /* What is wrong with the clocks, if anything is. */
 static void print_clock(const char *json)
 {
@@ -494,6 +530,7 @@ static bool print_status(const char *endpoint, const char *json)
            human(json, "catalogue.database_free_bytes", free_size),
            json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
     follow_print(json);
+    print_mirror(json);
     printf("Memory     %s of %s for object data in transit\n",
            human(json, "memory.pool_used", used),
            human(json, "memory.pool_budget", budget));

@@ -1835,6 +1835,18 @@ components:
             checksums: {type: boolean, description: "Whether every page of this server's database has a checksum"}
             no_room: {type: string, description: "Why the catalogue's disk takes only deletes, or nothing; empty when it has room"}
           additionalProperties: {$ref: "#/components/schemas/Count"}
+        mirror:
+          type: object
+          description: The copy of the catalogue on this server's drives
+          required: [state, drives, needed, key_drives, bytes, waits, why]
+          properties:
+            state: {type: string, enum: [kept, writing, failing, "off", no-key, no-drives]}
+            drives: {type: integer, description: "How many drives hold it"}
+            needed: {type: integer, description: "How many of them bring it back"}
+            key_drives: {type: integer, description: "How many of the store's drives yield the root key; 0 if the operator provides that"}
+            bytes: {$ref: "#/components/schemas/Count"}
+            waits: {type: boolean, description: "Whether a write is acknowledged only when the drives have it; otherwise they have it within a second"}
+            why: {type: string, description: "The reason for that"}
         traffic:
           type: object
           description: What S3 was asked for at this server since its start

@@ -7,6 +7,7 @@
 #include "meta/command/command_cluster.h"
 #include "policy/condition.h"
 #include "store/keys/root_source.h"
+#include "store/mirror/plan.h"
 
 #include <stddef.h>
 
@@ -45,6 +46,14 @@ const struct config_row server_table[] = {
     ROW("accept-new-drives", BOOL, accept_new_drives, NULL, 0, 0, NULL,
         "Start although the drives are not the ones that the server had. Pass "
         "it for one start only."),
+    ROW("catalogue-mirror", STRING, catalogue_mirror, "auto", 0, 0,
+        "auto|wait|follow|off",
+        "How the drives keep their copy of the catalogue. With wait, a write "
+        "is "
+        "acknowledged only when they have it; with follow, they have it within "
+        "a second; off removes the copy. The default follows if all folders "
+        "are "
+        "on one disk, or if only the drives rotate, and waits otherwise."),
     ROW("ec", STRING, ec, NULL, 0, 0, "K+M",
         "Erasure code, fixed at the first start; default 4+2. K+M means K data "
         "shards (1-16) and M parity shards (0-6); 1+2 is three copies. K+L+G, "
@@ -299,11 +308,18 @@ static int check_proxies(const struct server_options *o, struct err *err)
 
 int options_check(const struct server_options *o, struct err *err)
 {
+    enum mirror_option mirror;
+
     if (o->data == NULL || o->data[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "data: --data DIR is required");
     }
     if (root_source_check(o, err) != 0) {
         return ERR_BAD_INPUT;
+    }
+    if (!mirror_option_parse(o->catalogue_mirror, &mirror)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "catalogue-mirror: %s is not auto, wait, follow or off",
+                       o->catalogue_mirror);
     }
     if ((o->tls_cert != NULL) != (o->tls_key != NULL)) {
         return err_set(

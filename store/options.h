@@ -25,6 +25,7 @@ struct server_options {
     uint64_t partitions;
     struct config_list drive;
     char *ec;
+    char *catalogue_mirror;
     /* The region that request signatures must name. If it is NULL, they may
      * name any region. See also server_region. */
     char *region;

@@ -27,6 +27,7 @@
 #include "store/jobs/witness.h"
 #include "store/keys/master_keys.h"
 #include "store/limits/rates.h"
+#include "store/mirror/mirror.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/bundle.h"
@@ -48,6 +49,13 @@ bool store_leads(const struct store *store)
 bool store_may_delete(struct store *store, struct err *why)
 {
     return witness_permits(store->witness, why);
+}
+
+void store_keys_changed(struct store *store)
+{
+    if (store->mirror != NULL) {
+        mirror_save_files(store->mirror);
+    }
 }
 
 uint64_t store_date_ms(const struct store *store)
@@ -104,7 +112,7 @@ void store_free(struct store *store)
 
 static int check_history(struct store *store, struct err *err)
 {
-    int rc = witness_begin(store->witness, err);
+    int rc = witness_begin(store->witness, mirror_begin(store->mirror), err);
 
     return rc == 0 && !witness_refuses_changes(store->witness)
                ? erase_again(store, err)
@@ -113,9 +121,11 @@ static int check_history(struct store *store, struct err *err)
 
 int store_open(struct store *store, struct err *err)
 {
-    int rc = store->options->cluster != NULL ? store_open_member(store, err)
-                                             : store_open_alone(store, err);
+    int rc;
 
+    store->mirror = mirror_new(store);
+    rc = store->options->cluster != NULL ? store_open_member(store, err)
+                                         : store_open_alone(store, err);
     if (rc == 0 && store->cluster == NULL) {
         rc = check_history(store, err);
     }

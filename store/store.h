@@ -36,6 +36,7 @@ struct jobs;
 struct lifecycle;
 struct master_keys;
 struct meta;
+struct mirror;
 struct object_store;
 struct pool;
 struct rates;
@@ -88,6 +89,7 @@ struct store {
     struct master_keys *master;
     struct lifecycle *lifecycle;
     struct witness *witness;
+    struct mirror *mirror; /* NULL unless store_open has opened the store */
     /* All background jobs. @eraser, @events and @recode each point to the state
      * of one of these jobs. */
     struct jobs *jobs;
@@ -125,6 +127,8 @@ bool store_leads(const struct store *store);
  * the catalogue cannot be read. @why then gets the reason. The call may wait
  * for the catalogue's leader. */
 bool store_may_delete(struct store *store, struct err *why);
+/* Puts root keys that have just changed on the drives, too. It blocks. */
+void store_keys_changed(struct store *store);
 /* Returns the timestamp for a new object. That is the local time or the
  * cluster's time, whichever is later, because the ages of objects are measured
  * against the cluster's time. */

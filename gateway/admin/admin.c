@@ -23,6 +23,7 @@
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "store/jobs/timekeeper.h"
+#include "store/mirror/mirror.h"
 #include "store/store.h"
 
 /* An election takes about a second, and load balancers need not hear of it. */
@@ -211,6 +212,22 @@ static void catalogue_json(struct buf *b, struct meta *m)
     buf_str(b, "},");
 }
 
+static void mirror_json(struct buf *b, struct mirror *m)
+{
+    struct mirror_status s;
+
+    mirror_status(m, &s);
+    buf_str(b, "\"mirror\":{");
+    put_json_member(b, "state", s.state, false);
+    put_json_u64(b, "drives", s.n, false);
+    put_json_u64(b, "needed", s.k, false);
+    put_json_u64(b, "key_drives", s.key_threshold, false);
+    put_json_u64(b, "bytes", s.bytes, false);
+    put_json_bool(b, "waits", s.waits, false);
+    put_json_member(b, "why", s.why, true);
+    buf_str(b, "},");
+}
+
 static void traffic_json(struct buf *b)
 {
     struct http_traffic t;
@@ -322,6 +339,7 @@ void admin_status(struct request *r)
     alarms_json(b, store->cluster);
     catalogue_json(b, store->meta);
     admin_follow_json(store, b);
+    mirror_json(b, store->mirror);
     traffic_json(b);
     buf_str(b, "\"clock\":");
     timekeeper_json(store, b);

@@ -126,6 +126,7 @@ static bool is_change(const struct command *c)
         case COMMAND_ERASE_SHARE:
         case COMMAND_ERASE_PLACE:
         case COMMAND_ERASE_CLEAN:
+        case COMMAND_SHARES_RENEW:
         case COMMAND_PURGE_ASK:
         case COMMAND_PURGE_TELL:
         case COMMAND_CLOCK_VOTE:

@@ -88,6 +88,10 @@ void decode_secrets(struct decoder *d, struct command *c);
 struct command_bytes decode_secret(struct decoder *d, const char *field,
                                    size_t min, size_t max, bool null_ok);
 
+/* ---- command_shares.c ---- */
+
+void decode_shares(struct decoder *d, struct command *c);
+
 /* ---- command_user.c ---- */
 
 /* The fields of a command of users and keys. */

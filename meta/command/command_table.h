@@ -114,6 +114,7 @@
     X(PURGE_ASK, 161, 9, purge, purge_ask)                    \
     X(PURGE_TELL, 162, 9, purge, purge_tell)                  \
     X(BACKUP_MADE, 163, 9, backup, backup_made)               \
+    X(SHARES_RENEW, 240, 9, shares, shares_renew)             \
     X(ACCOUNT_TERMS, 155, 9, account_terms, account_terms)    \
     X(TARGET_USERS, 170, 9, task, target_users)               \
     X(USERS_FOLLOW, 171, 9, task, users_follow)               \

@@ -36,6 +36,7 @@ bool command_is_change(int type)
         case COMMAND_DEVICE_REPORT:
         case COMMAND_KEY_USED:
         case COMMAND_ERASE_CLEAN:
+        case COMMAND_SHARES_RENEW:
         case COMMAND_PURGE_ASK:
         case COMMAND_PURGE_TELL:
         case COMMAND_BACKUP_MADE:

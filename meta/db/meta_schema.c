@@ -441,6 +441,12 @@ static const char *const backups =
     "CREATE TABLE spoiled ("
     " cause INTEGER PRIMARY KEY, entry INTEGER NOT NULL) STRICT;";
 
+/* Format 13. meta/command/command_shares.h. */
+static const char *const key_shares =
+    "CREATE TABLE key_shares ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), renewals INTEGER NOT NULL) "
+    "STRICT;";
+
 /* Format 13. The present step of the purge, and each server's last answer
  * (meta/command/command_purge.h). */
 static const char *const purges =
@@ -525,8 +531,9 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&fleets, &replicas},
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
-    {&timelines, &backups, &purges, &account_terms, &tasks, &refused, &secrets,
-     &retention_stamps, &remote_cas, &server_keys, &follows}};
+    {&timelines, &backups, &key_shares, &purges, &account_terms, &tasks,
+     &refused, &secrets, &retention_stamps, &remote_cas, &server_keys,
+     &follows}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -26,8 +26,9 @@ static const struct alarm_kind rolled_back_alarm = {
     "catalogue-rolled-back",
     "The catalogue is older than the drives, or belongs to another store, so "
     "the store is read-only.",
-    "Stop the server and put the newest DATA/meta back. If that is lost, stop "
-    "the server and run godwit catalogue recover to go on with this one."};
+    "Stop the server. Put the newest DATA/meta back, or run godwit catalogue "
+    "restore --from-drives --force. If neither is possible, run godwit "
+    "catalogue recover to go on with this one."};
 
 static const struct alarm_kind kept_alarm = {
     "shards-kept",

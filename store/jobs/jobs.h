@@ -20,6 +20,7 @@ struct jobs;
 #define JOBS(X)    \
     X(janitor)     \
     X(witness)     \
+    X(mirror)      \
     X(strays)      \
     X(scrubber)    \
     X(mender)      \

@@ -51,6 +51,7 @@ struct witness {
         recorded; /* the catalogue has every doubt that the drives raise */
     pthread_mutex_t mutex; /* guards all below */
     bool begun;            /* this process has begun a timeline */
+    bool mirror_ahead;
     struct meta_point now[META_PARTITIONS_MAX];
     /* The earliest known point with the same last change. A clean stop leaves
      * it on the drives, so that a start that changed nothing is no history. */
@@ -224,11 +225,11 @@ static void show(struct witness *w)
 
     for (size_t i = 0; i < count; i++) {
         const struct seen_drive *d = &w->drives[i];
-        drives[i] =
-            (struct doubt_drive){.id = drives_id(w->store->drives, i),
-                                 .ahead = marks_evidence(&d->marks) != 0,
-                                 .kept_shards = d->kept_shards,
-                                 .kept_bytes = d->kept_bytes};
+        drives[i] = (struct doubt_drive){
+            .id = drives_id(w->store->drives, i),
+            .ahead = w->mirror_ahead || marks_evidence(&d->marks) != 0,
+            .kept_shards = d->kept_shards,
+            .kept_bytes = d->kept_bytes};
     }
     if (meta_doubts_get(w->store->meta, false, &doubts, NULL) == 0) {
         doubt_alarms_show(&doubts, drives, count, atomic_load(&w->rolled_back));
@@ -281,17 +282,19 @@ static bool is_only_voter(struct meta *meta)
     return voters <= 1 && stats.leader;
 }
 
-int witness_begin(struct witness *w, struct err *err)
+int witness_begin(struct witness *w, bool mirror_ahead, struct err *err)
 {
     struct store *store = w->store;
     bool alone = store->cluster == NULL || is_only_voter(store->meta);
     int rc;
 
     pthread_mutex_lock(&w->mutex);
+    w->mirror_ahead = alone && mirror_ahead;
     rc = read_all_marks(w, err);
     for (size_t i = 0; i < drives_count(store->drives) && rc == 0; i++) {
-        if (alone && marks_show_rollback(&w->drives[i].marks, w->now,
-                                         meta_partitions(store->meta))) {
+        if (alone && (mirror_ahead ||
+                      marks_show_rollback(&w->drives[i].marks, w->now,
+                                          meta_partitions(store->meta)))) {
             atomic_store(&w->rolled_back, true);
             meta_refuse_changes(store->meta, rolled_back_text);
         }

@@ -26,17 +26,6 @@
 static pthread_mutex_t keys_mutex = PTHREAD_MUTEX_INITIALIZER;
 static atomic_uint changing;
 
-/* Returns true if the operator provides the keys, so they must not be stored.
- */
-static bool is_provided(const struct store *store)
-{
-    char *own = root_source_own(store);
-    bool provided = own == NULL && !root_source_is_none(store);
-
-    free(own);
-    return provided;
-}
-
 static int not_stored(const struct store *store, struct err *err)
 {
     char *source = root_source_text(store);
@@ -71,7 +60,7 @@ static void give(void *arg, struct buf *out)
 
 static int give_stored(void *arg, struct buf *out, struct err *err)
 {
-    if (is_provided(arg)) {
+    if (root_source_is_provided(arg)) {
         return err_set(err, ERR_PRECONDITION,
                        "the operator provides its root key, so provide it here "
                        "in the same way");
@@ -90,7 +79,8 @@ static int save(void *arg, struct err *err)
 
     pthread_mutex_lock(&keys_mutex);
     master_keys_roots(arg, &own);
-    if (own.has_current && !is_provided(arg) && !root_file_watch(arg)) {
+    if (own.has_current && !root_source_is_provided(arg) &&
+        !root_file_watch(arg)) {
         rc = root_file_write(arg, &own.keys, err);
         root_file_watch(arg);
     }
@@ -169,8 +159,8 @@ int root_change_take(void *arg, const uint8_t *keys, struct err *err)
 
     pthread_mutex_lock(&keys_mutex);
     master_keys_roots(arg, &old);
-    rc = is_provided(arg) ? take_theirs(arg, &old, keys, err)
-                          : take_ours(arg, &old, keys, err);
+    rc = root_source_is_provided(arg) ? take_theirs(arg, &old, keys, err)
+                                      : take_ours(arg, &old, keys, err);
     pthread_mutex_unlock(&keys_mutex);
     mem_wipe(&old, sizeof old);
     return rc;
@@ -201,7 +191,7 @@ void root_change_end(struct store *store)
     while (own.has_current && !(own.in_use >> (own.keys.count - 1) & 1)) {
         own.keys.count--;
     }
-    if (own.keys.count < count && !is_provided(store) &&
+    if (own.keys.count < count && !root_source_is_provided(store) &&
         atomic_load(&changing) == 0 && root_file_may_write(store, NULL) == 0 &&
         (store->witness == NULL || store_may_delete(store, NULL))) {
         if (root_file_write(store, &own.keys, &err) == 0) {
@@ -221,7 +211,7 @@ int root_save(struct store *store, struct err *err)
 {
     int rc;
 
-    if (is_provided(store)) {
+    if (root_source_is_provided(store)) {
         return not_stored(store, err);
     }
     if (!has(store)) {
@@ -252,7 +242,7 @@ static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
     memcpy(keys + ROOT_KEY, own.keys.key[own.current], ROOT_KEY);
     if (!own.has_current) {
         rc = err_set(err, ERR_PRECONDITION, "this server has no root key");
-    } else if (!is_provided(store)) {
+    } else if (!root_source_is_provided(store)) {
         rng_bytes(keys, ROOT_KEY);
     } else if ((rc = root_source_read(store, &theirs, err)) == 0) {
         memcpy(keys, theirs.key[0], ROOT_KEY);
@@ -344,7 +334,7 @@ int root_may_replace_lost(struct store *store, struct err *err)
                        "that server's option",
                        holder);
     }
-    if (is_provided(store) ||
+    if (root_source_is_provided(store) ||
         (store->roles & (CLUSTER_ROLE_GATEWAY | CLUSTER_ROLE_META)) == 0) {
         return err_set(err, ERR_PRECONDITION,
                        "this server cannot store a root key; ask another one");

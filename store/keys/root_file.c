@@ -78,6 +78,7 @@ int root_file_write(struct store *store, const struct root_keys *keys,
     }
     if (rc == 0) {
         master_keys_use(store, keys);
+        store_keys_changed(store);
     }
     free(path);
     return rc;

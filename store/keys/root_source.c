@@ -43,6 +43,15 @@ bool root_source_is_none(const struct store *store)
            strcmp(store->options->master_key, NONE) == 0;
 }
 
+bool root_source_is_provided(const struct store *store)
+{
+    char *own = root_source_own(store);
+    bool provided = own == NULL && !root_source_is_none(store);
+
+    free(own);
+    return provided;
+}
+
 char *root_source_text(const struct store *store)
 {
     const struct server_options *o = store->options;

@@ -28,6 +28,9 @@ char *root_source_own(const struct store *store);
 /* Returns the path of DATA/master.key, whatever the source. The caller frees
  * it. */
 char *root_source_file(const struct store *store);
+/* Returns true if the operator provides the keys, so they must not be stored.
+ */
+bool root_source_is_provided(const struct store *store);
 bool root_source_is_none(const struct store *store);
 /* Returns a description of where the root keys come from, for use in error
  * messages. The caller frees it. */

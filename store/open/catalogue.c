@@ -13,6 +13,7 @@
 #include "store/keys/root_source.h"
 #include "store/keys/secret.h"
 #include "store/open/drive_set.h"
+#include "store/open/from_drives.h"
 #include "store/open/marks.h"
 #include "store/open/open.h"
 #include "store/open/stopped.h"
@@ -203,14 +204,13 @@ static int restore(struct stopped *s, struct meta_rebuild *r, struct err *err)
     return rc == 0 && !s->known ? store_write_cluster(s->store, err) : rc;
 }
 
-/* Gets the points on the drives of the last start. The caller frees them. */
+/* Gets the points on the drives. The caller frees them. */
 static struct meta_point *read_seen(const struct stopped *s, size_t *count)
 {
     struct meta_point *seen = NULL;
-    struct drive_paths paths = {0};
+    struct drive_paths paths = drive_paths_known(s->store);
 
     *count = 0;
-    drive_paths_recorded(s->options.data, &paths, NULL);
     for (size_t i = 0; i < paths.count; i++) {
         struct drive_peek drive;
         struct buf note = {0};
@@ -228,19 +228,23 @@ static struct meta_point *read_seen(const struct stopped *s, size_t *count)
     return seen;
 }
 
-int store_catalogue_rebuild(const struct server_options *o,
-                            struct meta_rebuild *r, struct err *err)
+/* @others is NULL unless the catalogue comes from the drives. */
+static int rebuild(const struct server_options *o,
+                   const struct config_list *others, struct meta_rebuild *r,
+                   struct err *err)
 {
     struct meta_point *seen;
     struct stopped s;
-    int rc = enter(&s, o, r->from != NULL, err);
+    int rc = enter(&s, o, r->from != NULL || others != NULL, err);
 
     r->dir = s.dir;
     r->server = s.server != 0 ? s.server : 1;
     r->member = s.server != 0;
     r->partitions = s.known ? s.store->partitions : 0;
     r->seen = seen = rc == 0 ? read_seen(&s, &r->seen_count) : NULL;
-    if (rc == 0 && r->from != NULL) {
+    if (rc == 0 && others != NULL) {
+        rc = from_drives_rebuild(s.store, s.known, others, r, err);
+    } else if (rc == 0 && r->from != NULL) {
         rc = restore(&s, r, err);
     } else if (rc == 0) {
         r->replace = true;
@@ -251,6 +255,21 @@ int store_catalogue_rebuild(const struct server_options *o,
     r->dir = NULL;
     leave(&s);
     return rc;
+}
+
+int store_catalogue_rebuild(const struct server_options *o,
+                            struct meta_rebuild *r, struct err *err)
+{
+    return rebuild(o, NULL, r, err);
+}
+
+int store_catalogue_from_drives(const struct server_options *o,
+                                const struct config_list *others,
+                                struct meta_rebuild *r, struct err *err)
+{
+    static const struct config_list none;
+
+    return rebuild(o, others != NULL ? others : &none, r, err);
 }
 
 int store_catalogue_rejoin(const char *data, char **aside, struct err *err)

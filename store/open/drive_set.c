@@ -122,6 +122,28 @@ int drive_paths_recorded(const char *data, struct drive_paths *out,
     return rc;
 }
 
+struct drive_paths drive_paths_known(const struct store *store)
+{
+    const struct server_options *o = store->options;
+    struct drive_paths p = {0};
+    bool inner;
+
+    for (size_t i = 0; i < o->drive.count; i++) {
+        add(&p, mem_strdup(o->drive.items[i]));
+    }
+    if (p.count == 0) {
+        drive_paths_recorded(o->data, &p, NULL);
+    }
+    inner = p.count == 0;
+    for (size_t i = 0; inner && i < DRIVES_MAX; i++) {
+        add(&p, mem_printf("%s/drives/%zu", o->data, i));
+        if (access(p.items[p.count - 1], F_OK) != 0) {
+            free(p.items[--p.count]);
+        }
+    }
+    return p;
+}
+
 int drive_paths_record(const struct store *store, struct err *err)
 {
     const struct server_options *o = store->options;
@@ -189,7 +211,8 @@ static int refuse_catalogue(const char *data, const char *drive,
     meta_find_aside(dir, &aside, NULL);
     err_set(err, ERR_PRECONDITION,
             "%s: the catalogue of this store is missing%s%s: put it back, or "
-            "run \"godwit catalogue restore\" with a backup. The drive %s "
+            "run \"godwit catalogue restore\" with --from-drives or a backup. "
+            "The drive %s "
             "belongs to it",
             dir, aside != NULL ? ", and an old one is in " : "",
             aside != NULL ? aside : "", drive);

@@ -36,6 +36,9 @@ struct drive_paths drive_paths(const struct store *store);
  */
 int drive_paths_recorded(const char *data, struct drive_paths *out,
                          struct err *err);
+/* For a stopped server: returns the folders that --drive names, or else those
+ * of the last start, or else those below DATA/drives. */
+struct drive_paths drive_paths_known(const struct store *store);
 /* Records the folders, in the order of drive_paths. */
 int drive_paths_record(const struct store *store, struct err *err);
 void drive_paths_free(struct drive_paths *p);

@@ -24,6 +24,7 @@
 #include "store/keys/root_source.h"
 #include "store/open/drive_order.h"
 #include "store/open/drive_set.h"
+#include "store/open/from_drives.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
 #include "store/open/parts.h"
@@ -296,9 +297,11 @@ int store_open_member(struct store *store, struct err *err)
     const struct server_options *o = store->options;
     uint16_t ids[CLUSTER_DRIVES_MAX];
     struct shard_store_stats *found;
-    bool again = store_is_member(o);
     int rc = cluster_roles_parse(o->roles, &store->roles, err);
+    bool again;
 
+    rc = rc == 0 ? from_drives_at_start(store, err) : rc;
+    again = store_is_member(o);
     if (rc != 0 || (rc = parts_choose_policy(store, err)) != 0 ||
         (!again && !may_return(store) &&
          (rc = check_founding(store, err)) != 0) ||

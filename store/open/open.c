@@ -22,7 +22,9 @@
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "store/keys/master_keys.h"
+#include "store/mirror/mirror.h"
 #include "store/open/drive_set.h"
+#include "store/open/from_drives.h"
 #include "store/open/layout.h"
 #include "store/open/marks.h"
 #include "store/open/mounts.h"
@@ -300,7 +302,8 @@ int parts_open_meta(struct store *store, struct err *err)
     struct meta_options mo = {.dir = dir,
                               .reserve_bytes = store->options->reserve_bytes,
                               .partitions = store->partitions,
-                              .look_only = store->look_only};
+                              .look_only = store->look_only,
+                              .exports = store->mirror != NULL};
     int rc;
 
     if (store->cluster != NULL) {
@@ -371,6 +374,7 @@ int store_open_alone(struct store *store, struct err *err)
                        o->data);
     }
     if ((rc = parts_choose_policy(store, err)) != 0 ||
+        (rc = from_drives_at_start(store, err)) != 0 ||
         (rc = drive_set_check_catalogue(store, err)) != 0 ||
         (rc = store_lock(store, err)) != 0 ||
         (rc = drive_set_arrange(store, err)) != 0 ||
@@ -406,6 +410,8 @@ void store_close(struct store *store)
     if (store->meta != NULL) {
         meta_close(store->meta);
     }
+    mirror_free(store->mirror);
+    store->mirror = NULL;
     cluster_close(store->cluster);
     drives_close(store->drives);
     free(store->drive_order);

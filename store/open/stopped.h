@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct config_list;
 struct err;
 struct meta_backup_info;
 struct meta_rebuild;
@@ -38,6 +39,11 @@ int store_catalogue_backup(const struct server_options *o, const char *output,
  * This function fills in the output fields of @r. */
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err);
+/* The same from the mirror on the drives, as from_drives.h describes. It also
+ * uses the option --drive, and needs @r->confirm. @others may be NULL. */
+int store_catalogue_from_drives(const struct server_options *o,
+                                const struct config_list *others,
+                                struct meta_rebuild *r, struct err *err);
 /* Renames the catalogue's folder, so that the server fetches a new copy from
  * the other servers at its next start. *@aside receives the new path. */
 int store_catalogue_rejoin(const char *data, char **aside, struct err *err);

@@ -20,6 +20,7 @@
 #include "meta/command/command_follow.h"
 #include "meta/command/command_link.h"
 #include "meta/command/command_purge.h"
+#include "meta/command/command_shares.h"
 
 /* Version 1 has the kinds 1 to this. */
 #define KINDS 23
@@ -230,6 +231,9 @@ static inline void encode(int type, struct buf *out)
         case COMMAND_FOLLOW_DONE:
             command_follow_done(out, "https://dr", "bucket", 1ull << 41,
                                 1ull << 35, true);
+            break;
+        case COMMAND_SHARES_RENEW:
+            command_shares_renew(out);
             break;
         case COMMAND_BACKUP_MADE:
             command_backup_made(out, 1ull << 35, 1ull << 41);

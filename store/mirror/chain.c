@@ -1,0 +1,189 @@
+#include "store/mirror/chain.h"
+
+#include <stdio.h>
+
+#include "base/err.h"
+#include "meta/meta_export.h"
+
+static bool follows_base(const struct chain *c, const struct listed *s)
+{
+    return s->name.kind == STREAM_JOURNAL &&
+           s->name.partition == c->head.name.partition &&
+           s->name.sequence > c->head.name.sequence;
+}
+
+void chain_bytes(const struct chain *c, uint64_t *base, uint64_t *journals)
+{
+    const struct listing *all = &c->folders->listing;
+
+    *base = c->base->fragment_bytes;
+    *journals = 0;
+    for (size_t i = 0; i < all->count; i++) {
+        struct stream_head head;
+        if (follows_base(c, &all->items[i]) &&
+            stream_peek(c->folders, &all->items[i], &head, NULL) == 0 &&
+            head.server == c->head.server && head.era == c->head.era) {
+            *journals += all->items[i].fragment_bytes;
+        }
+    }
+}
+
+static bool next_frame(const struct chain *c, struct stream_reader *r,
+                       const uint8_t **frame, size_t *len)
+{
+    bool more = stream_next(r, frame, len);
+
+    if (more && c->progress != NULL) {
+        c->progress(c->arg, part_bytes(stream_head_of(r), *len));
+    }
+    return more;
+}
+
+/* A journal that cannot be read leaves a gap, which @fn notices. */
+static int each_frame(const struct chain *c,
+                      int (*fn)(void *arg, struct journal_frame *f,
+                                struct err *err),
+                      void *arg, struct err *err)
+{
+    const struct listing *all = &c->folders->listing;
+    int rc = 0;
+
+    for (size_t i = 0; i < all->count && rc == 0; i++) {
+        struct stream_reader *r = NULL;
+        struct journal_frame frame;
+        const uint8_t *p;
+        size_t len;
+        if (follows_base(c, &all->items[i]) &&
+            stream_open(c->folders, &all->items[i], &r, NULL) == 0 &&
+            stream_head_of(r)->server == c->head.server &&
+            stream_head_of(r)->era == c->head.era) {
+            while (rc == 0 && next_frame(c, r, &p, &len) &&
+                   journal_frame_open(&frame, p, len)) {
+                rc = fn(arg, &frame, err);
+            }
+        }
+        stream_reader_free(r);
+    }
+    return rc;
+}
+
+static int add_terms(void *terms, struct journal_frame *f, struct err *err)
+{
+    (void)err;
+    journal_terms_add(terms, f);
+    return 0;
+}
+
+void chain_follow(struct chain *c)
+{
+    c->terms = (struct journal_terms){.last.index = c->head.applied};
+    each_frame(c, add_terms, &c->terms, NULL);
+}
+
+struct giving {
+    const struct journal_terms *terms;
+    uint64_t last;
+    meta_source_fn *fn;
+    void *arg;
+};
+
+static int give_entries(void *arg, struct journal_frame *f, struct err *err)
+{
+    struct giving *g = arg;
+    struct raft_log_entry e;
+    int rc = 0;
+
+    while (rc == 0 && journal_frame_next(f, &e)) {
+        if (e.index == g->last + 1 &&
+            e.term == journal_term_at(g->terms, e.index)) {
+            g->last++;
+            rc = g->fn(g->arg, &e, f->time_ms, err);
+        }
+    }
+    return rc;
+}
+
+int chain_entries(const struct chain *c, uint64_t after, meta_source_fn *fn,
+                  void *arg, struct err *err)
+{
+    struct giving g = {&c->terms, after, fn, arg};
+    int rc = each_frame(c, give_entries, &g, err);
+
+    if (rc == 0 && g.last < c->terms.last.index) {
+        rc = err_set(err, ERR_IO,
+                     "entry %llu could be read only once: a drive is failing",
+                     (unsigned long long)g.last + 1);
+    }
+    return rc;
+}
+
+static int copy_frames(const struct chain *c, struct stream_reader *r,
+                       FILE *out, const char *path, struct err *err)
+{
+    uint64_t written = 0;
+    const uint8_t *p;
+    size_t len;
+
+    for (; next_frame(c, r, &p, &len); written += len) {
+        if (fwrite(p, 1, len, out) != len) {
+            return err_errno(err, "%s: write", path);
+        }
+    }
+    if (written != c->head.bytes) {
+        return err_set(err, ERR_CORRUPT,
+                       "it is damaged on too many drives, after %llu bytes",
+                       (unsigned long long)written);
+    }
+    return fflush(out) == 0 ? 0 : err_errno(err, "%s: write", path);
+}
+
+int chain_write_base(const struct chain *c, const char *path, struct err *err)
+{
+    struct stream_reader *r = NULL;
+    FILE *out = NULL;
+    int rc = stream_open(c->folders, c->base, &r, err);
+
+    if (rc == 0 && (out = fopen(path, "we")) == NULL) {
+        rc = err_errno(err, "%s: open", path);
+    }
+    if (out != NULL) {
+        rc = copy_frames(c, r, out, path, err);
+        fclose(out);
+    }
+    stream_reader_free(r);
+    return rc;
+}
+
+void chain_close(struct chain *c)
+{
+    journal_terms_free(&c->terms);
+}
+
+int journal_read_end(const struct mirror_folders *f, const struct listed *s,
+                     struct journal_end *out, struct err *err)
+{
+    struct raft_point change = {0};
+    struct stream_reader *r;
+    struct journal_frame frame;
+    const uint8_t *p;
+    size_t len;
+    int rc = stream_open(f, s, &r, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    *out = (struct journal_end){.head = *stream_head_of(r)};
+    stream_check_all(r);
+    while (stream_next(r, &p, &len) && journal_frame_open(&frame, p, len)) {
+        struct raft_log_entry e;
+        out->certain = frame.at;
+        out->change = change;
+        while (journal_frame_next(&frame, &e)) {
+            change = meta_export_is_change(&e) ? frame.at : change;
+        }
+        out->last = frame.at;
+    }
+    out->is_whole = stream_was_whole(r);
+    stream_reader_free(r);
+    return 0;
+}

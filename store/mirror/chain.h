@@ -1,0 +1,46 @@
+/* chain.h: a base and the journals that continue it, as found on drives.
+ *
+ * Threads: one at a time; the functions block.
+ */
+#ifndef GODWIT_STORE_MIRROR_CHAIN_H
+#define GODWIT_STORE_MIRROR_CHAIN_H
+
+#include "meta/restore/source.h"
+#include "store/mirror/journal_frame.h"
+#include "store/mirror/stream_reader.h"
+
+struct chain {
+    const struct mirror_folders *folders;
+    const struct listed *base;
+    struct stream_head head;    /* of the base */
+    struct journal_terms terms; /* after chain_follow */
+    /* If set, it is told how many bytes of fragments each frame took. */
+    void (*progress)(void *arg, uint64_t bytes);
+    void *arg;
+};
+
+/* Returns the size of the fragments of the base, and of the later journals. */
+void chain_bytes(const struct chain *c, uint64_t *base, uint64_t *journals);
+/* Finds how far the journals reach. */
+void chain_follow(struct chain *c);
+/* Writes the base to the new file @path. Returns ERR_CORRUPT if it is damaged
+ * on too many drives. */
+int chain_write_base(const struct chain *c, const char *path, struct err *err);
+/* Like meta_source's entries. */
+int chain_entries(const struct chain *c, uint64_t after, meta_source_fn *fn,
+                  void *arg, struct err *err);
+void chain_close(struct chain *c);
+
+/* How a journal ends. A point's index is 0 if there is none. */
+struct journal_end {
+    struct stream_head head;
+    struct raft_point last;
+    /* Before the last frame, which the log itself may never have stored. */
+    struct raft_point certain;
+    struct raft_point change; /* the last one up to @certain */
+    bool is_whole;
+};
+int journal_read_end(const struct mirror_folders *f, const struct listed *s,
+                     struct journal_end *out, struct err *err);
+
+#endif

@@ -1,0 +1,144 @@
+#include "store/mirror/data_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "crypto/root_key.h"
+
+#define FILE_MAX ((size_t)1 << 20)
+#define NAME_BYTES_MAX 300
+#define IDENTITY "identity"
+/* It makes a folder a member's, so it is written after the other files. */
+#define CERTIFICATE "server.crt"
+
+static const char *const top_names[] = {"credentials", "mounts", "cluster"};
+#define TOP_NAMES (sizeof top_names / sizeof top_names[0])
+
+static bool is_identity_file(const char *name)
+{
+    return name[0] != '\0' && name[0] != '.' && strchr(name, '/') == NULL &&
+           strstr(name, ".tmp") == NULL && strcmp(name, "clone") != 0;
+}
+
+static int pack_file(const char *data, const char *name, struct buf *out,
+                     struct err *err)
+{
+    char *path = mem_printf("%s/%s", data, name);
+    struct buf file = {0};
+    int rc = fs_read(path, FILE_MAX, &file, err);
+
+    if (rc == 0) {
+        put_text(out, name);
+        put_blob(out, file.data, file.len);
+    }
+    buf_wipe(&file);
+    free(path);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int takes(const struct dirent *e)
+{
+    return is_identity_file(e->d_name) && e->d_type != DT_DIR &&
+           strcmp(e->d_name, CERTIFICATE) != 0;
+}
+
+static int pack_identity(const char *data, struct buf *out, struct err *err)
+{
+    char *dir = mem_printf("%s/" IDENTITY, data);
+    struct dirent **list = NULL;
+    int count = scandir(dir, &list, takes, alphasort), rc = 0;
+
+    if (count < 0 && errno != ENOENT) {
+        rc = err_errno(err, "%s: scandir", dir);
+    }
+    for (int i = 0; i < count; i++) {
+        char *name = mem_printf(IDENTITY "/%s", list[i]->d_name);
+        rc = rc == 0 ? pack_file(data, name, out, err) : rc;
+        free(name);
+        free(list[i]);
+    }
+    free(list);
+    free(dir);
+    return rc == 0 ? pack_file(data, IDENTITY "/" CERTIFICATE, out, err) : rc;
+}
+
+int data_files_pack(const char *data, const struct root_keys *keys,
+                    struct buf *out, struct err *err)
+{
+    int rc = 0;
+
+    put_blob(out, keys != NULL ? keys->key : NULL,
+             keys != NULL ? keys->count * ROOT_KEY : 0);
+    for (size_t i = 0; i < TOP_NAMES && rc == 0; i++) {
+        rc = pack_file(data, top_names[i], out, err);
+    }
+    return rc == 0 ? pack_identity(data, out, err) : rc;
+}
+
+static void read_keys(struct wire_reader *r, struct root_keys *keys)
+{
+    size_t len = 0;
+    const uint8_t *p = get_blob(r, (size_t)ROOT_KEYS_MAX * ROOT_KEY, &len);
+
+    for (size_t at = 0; p != NULL && keys != NULL && at + ROOT_KEY <= len;
+         at += ROOT_KEY) {
+        root_keys_add(keys, p + at);
+    }
+}
+
+void data_files_keys(const struct buf *frame, struct root_keys *keys)
+{
+    struct wire_reader r;
+
+    wire_init(&r, frame->data, frame->len);
+    read_keys(&r, keys);
+}
+
+static int unpack_file(const char *data, const char *name, const void *p,
+                       size_t len, struct err *err)
+{
+    char *path = mem_printf("%s/%s", data, name);
+    char *dir = mem_printf("%s/" IDENTITY, data);
+    bool inner = text_starts(name, IDENTITY "/");
+    bool known = inner && is_identity_file(name + sizeof IDENTITY);
+    int rc = inner ? fs_mkdirs(dir, err) : 0;
+
+    for (size_t i = 0; i < TOP_NAMES; i++) {
+        known = known || strcmp(name, top_names[i]) == 0;
+    }
+    if (rc == 0 && known && access(path, F_OK) != 0) {
+        rc = fs_write(path, p, len, 0600, err);
+    }
+    free(dir);
+    free(path);
+    return rc;
+}
+
+int data_files_unpack(const struct buf *frame, const char *data,
+                      struct err *err)
+{
+    struct wire_reader r;
+    int rc = 0;
+
+    wire_init(&r, frame->data, frame->len);
+    read_keys(&r, NULL);
+    while (rc == 0 && !wire_done(&r)) {
+        char *name = get_text(&r, NAME_BYTES_MAX);
+        size_t len = 0;
+        const uint8_t *p = get_blob(&r, FILE_MAX, &len);
+        rc = name != NULL && wire_ok(&r)
+                 ? unpack_file(data, name, p, len, err)
+                 : err_set(err, ERR_CORRUPT, "the saved files are invalid");
+        free(name);
+    }
+    return rc;
+}

@@ -1,0 +1,25 @@
+/* data_files.h: the small files of DATA that a server cannot make again, as one
+ * frame: the cluster's id, root's credentials, the identity and the root key.
+ *
+ * Threads: any; the functions block.
+ */
+#ifndef GODWIT_STORE_MIRROR_DATA_FILES_H
+#define GODWIT_STORE_MIRROR_DATA_FILES_H
+
+#include <stddef.h>
+
+struct buf;
+struct err;
+struct root_keys;
+
+/* Appends the files to @out, which the caller wipes. @keys are what
+ * DATA/master.key should have; NULL if the operator provides them. */
+int data_files_pack(const char *data, const struct root_keys *keys,
+                    struct buf *out, struct err *err);
+/* Adds the root keys of a frame to @keys. */
+void data_files_keys(const struct buf *frame, struct root_keys *keys);
+/* Writes the files that @data lacks, except for the root keys. */
+int data_files_unpack(const struct buf *frame, const char *data,
+                      struct err *err);
+
+#endif

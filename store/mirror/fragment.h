@@ -1,0 +1,105 @@
+/* fragment.h: the names and bytes of the mirror's files. docs/DISK.md has them
+ * by offset.
+ *
+ * A *stream* is a sequence of frames. Each frame is encrypted, and then
+ * erasure-coded into n parts, of which any k give it back. A *fragment* is a
+ * file with a head and one part of each frame. The n fragments of a stream have
+ * one name, and are on different drives.
+ *
+ * A stream's key needs the root key and a secret of the stream, which is shared
+ * over the heads. So fewer than k fragments are useless even with the root key,
+ * and overwriting the heads destroys the stream.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_STORE_MIRROR_FRAGMENT_H
+#define GODWIT_STORE_MIRROR_FRAGMENT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "crypto/root_key.h"
+#include "crypto/shares.h"
+
+struct err;
+struct prim_aead;
+
+#define FRAGMENT_HEAD 128
+#define FRAGMENT_NAME_MAX 64
+#define PART_HEAD 8 /* the length of the frame, and a checksum */
+
+/* The numbers are stored. */
+enum stream_kind {
+    STREAM_BASE = 1,    /* a partition's database */
+    STREAM_JOURNAL = 2, /* entries of a partition's log (journal.h) */
+    STREAM_FILES = 3,   /* the small files of DATA (data_files.h) */
+    STREAM_KEY = 4,     /* no frames; the shared secret is the root key */
+};
+
+struct stream_name {
+    enum stream_kind kind;
+    unsigned partition;
+    /* It rises with each stream that a server begins. For STREAM_KEY, it is the
+     * round of the shares. */
+    uint64_t sequence;
+    uint8_t mark[ROOT_MARK]; /* of the root key */
+};
+
+struct stream_head {
+    struct stream_name name;
+    uint8_t cluster[16];
+    uint32_t server; /* 0 without a cluster */
+    unsigned partitions;
+    unsigned k, n;
+    uint64_t era, made_ms;
+    /* For a base, the log index after which its first journal begins. For the
+     * files, the number of servers. */
+    uint64_t index;
+    uint64_t bytes;   /* of all frames of a base or of the files */
+    uint64_t applied; /* the last entry that a base has */
+};
+
+/* Returns a sequence above @last. It has the time, and 12 bits of @random, so
+ * that streams differ even if the drives that know @last are missing. */
+uint64_t stream_sequence(uint64_t last, uint64_t now_ms, uint64_t random);
+uint64_t stream_sequence_ms(uint64_t sequence);
+
+/* A fragment is @unfinished until all fragments of its stream are durable. */
+void fragment_name(const struct stream_name *name, bool unfinished,
+                   char out[FRAGMENT_NAME_MAX]);
+bool fragment_parse_name(const char *text, struct stream_name *out,
+                         bool *unfinished);
+int stream_name_order(const struct stream_name *a, const struct stream_name *b);
+
+void fragment_encode_head(const struct stream_head *h,
+                          const struct share *share,
+                          uint8_t out[FRAGMENT_HEAD]);
+/* Returns ERR_CORRUPT or ERR_VERSION. */
+int fragment_decode_head(const uint8_t bytes[FRAGMENT_HEAD],
+                         struct stream_head *h, struct share *share,
+                         struct err *err);
+
+/* The caller frees the cipher. */
+struct prim_aead *stream_cipher(const struct stream_head *h,
+                                const uint8_t root[ROOT_KEY],
+                                const uint8_t secret[SHARE_BYTES]);
+
+/* Returns the size of each part of a frame of @len bytes, with its head. */
+size_t part_bytes(const struct stream_head *h, size_t len);
+/* Writes the n parts of frame @number to @out, one after the other. */
+void frame_split(const struct stream_head *h, struct prim_aead *cipher,
+                 uint64_t number, const void *p, size_t len, uint8_t *out);
+/* Returns the frame's length according to a part's head. */
+size_t part_frame_len(const uint8_t part[PART_HEAD]);
+/* @part has part_bytes for that length. */
+bool part_is_intact(const struct stream_head *h, unsigned slot, uint64_t number,
+                    const uint8_t *part);
+/* @parts has n elements: k intact parts or more, and otherwise NULL. @out needs
+ * room for k parts. Returns ERR_MISMATCH if the frame was not written with this
+ * key and number. */
+int frame_join(const struct stream_head *h, struct prim_aead *cipher,
+               uint64_t number, const uint8_t *const *parts, size_t len,
+               uint8_t *out, struct err *err);
+
+#endif

@@ -1,0 +1,354 @@
+#include "store/mirror/mirror.h"
+
+#include <stdlib.h>
+
+#include "base/alarm.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/latch.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "meta/meta.h"
+#include "meta/read/meta_erase.h"
+#include "object/drives.h"
+#include "store/keys/master_keys.h"
+#include "store/keys/root_source.h"
+#include "store/mirror/mirror_private.h"
+#include "store/store.h"
+
+#define GLANCE_MS 200
+#define LOOK_MS 1000
+#define SYNC_MS 500
+/* The default of --gc-delay. Nobody stops a store and goes back in so short a
+ * time, so no older base is kept for it. */
+#define SHORT_WINDOW_MS 60000
+
+static const struct alarm_kind mirror_alarm = {
+    "catalogue-mirror",
+    "The drives lack a complete mirror of the catalogue, so they could not "
+    "replace a lost data folder.",
+    "If the mirror is being written, wait. Otherwise make room, or replace the "
+    "drive that is named. Until then, keep a backup of the catalogue."};
+
+/* ---- making and ending ---- */
+
+struct mirror *mirror_new(struct store *store)
+{
+    struct mirror *m = mem_alloc(sizeof *m);
+
+    m->store = store;
+    mirror_option_parse(store->options->catalogue_mirror, &m->option);
+    m->status = (struct mirror_status){.state = "writing", .why = ""};
+    CHECK(pthread_mutex_init(&m->mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&m->files_mutex, NULL) == 0);
+    latch_cond_init(&m->stop);
+    return m;
+}
+
+/* A round may be busy with a base for long, so this has a thread of its own. */
+static void *syncer_main(void *arg)
+{
+    struct mirror *m = arg;
+
+    pthread_setname_np(pthread_self(), "mirror-sync");
+    pthread_mutex_lock(&m->mutex);
+    while (!m->stopping) {
+        latch_cond_wait(&m->stop, &m->mutex, SYNC_MS);
+        for (unsigned i = 0; i < m->part_count; i++) {
+            journal_sync(m->parts[i].journal);
+        }
+    }
+    pthread_mutex_unlock(&m->mutex);
+    return NULL;
+}
+
+void mirror_free(struct mirror *m)
+{
+    if (m == NULL) {
+        return;
+    }
+    if (m->begun) {
+        pthread_mutex_lock(&m->mutex);
+        m->stopping = true;
+        pthread_cond_signal(&m->stop);
+        pthread_mutex_unlock(&m->mutex);
+        pthread_join(m->syncer, NULL);
+    }
+    for (unsigned i = 0; i < m->part_count; i++) {
+        journal_free(m->parts[i].journal);
+    }
+    for (size_t i = 0; i < m->drive_count; i++) {
+        mirror_drive_free(m->drives[i]);
+    }
+    alarm_clear(&mirror_alarm, 0);
+    listing_free(&m->listing);
+    buf_wipe(&m->files);
+    mem_wipe(m->root, sizeof m->root);
+    pthread_cond_destroy(&m->stop);
+    pthread_mutex_destroy(&m->files_mutex);
+    pthread_mutex_destroy(&m->mutex);
+    free(m->parts);
+    free(m);
+}
+
+bool mirror_begin(struct mirror *m)
+{
+    struct store *store = m->store;
+    struct mirror_folders folders;
+    struct master_roots roots;
+
+    if (m->begun) {
+        return m->ahead;
+    }
+    m->begun = true;
+    m->drive_count = drives_count(store->drives);
+    m->part_count = meta_partitions(store->meta);
+    m->parts = mem_calloc(m->part_count, sizeof *m->parts);
+    for (size_t i = 0; i < m->drive_count; i++) {
+        m->drives[i] =
+            mirror_drive_new(drives_path(store->drives, i), (unsigned)i);
+        folders.dirs[i] = mirror_drive_dir(m->drives[i]);
+    }
+    mirror_look(m, NULL, NULL);
+    m->files_own = m->sequence + 1;
+    master_keys_roots(store, &roots);
+    folders.count = m->drive_count;
+    folders.listing = m->listing;
+    folders.roots = &roots.keys;
+    for (unsigned i = 0; i < m->part_count; i++) {
+        m->parts[i].meta = meta_partition(store->meta, i);
+        m->parts[i].journal = journal_new(m->parts[i].meta);
+        mirror_part_begin(m, &m->parts[i], &folders);
+    }
+    mem_wipe(&roots, sizeof roots);
+    m->looked_ms = 0;
+    CHECK(pthread_create(&m->syncer, NULL, syncer_main, m) == 0);
+    return m->ahead;
+}
+
+/* ---- destroying ---- */
+
+static bool is_kept(const struct mirror *m)
+{
+    return m->option != MIRROR_OFF && m->shape.n > 0 &&
+           master_keys_has_root(m->store);
+}
+
+static struct mirror_line line_of(const struct mirror_part *p)
+{
+    struct journal_state journal;
+    uint64_t clean, erased;
+
+    journal_state(p->journal, &journal);
+    meta_erase_own(p->meta, &clean, &erased);
+    return (struct mirror_line){.base = p->base.name.sequence,
+                                .own = p->own,
+                                .journal = journal.stream.name.sequence,
+                                .erasing = erased > clean};
+}
+
+struct doom {
+    struct listing streams;
+    struct listing on_removed_drives;
+};
+
+static void give_doom(struct mirror *m, size_t drive, struct mirror_visit *out,
+                      void *arg)
+{
+    struct doom *d = arg;
+
+    out->doomed = m->removed >> drive & 1 ? &d->on_removed_drives : &d->streams;
+}
+
+static void plan(struct mirror *m, struct mirror_facts *f, struct doom *out)
+{
+    plan_doomed(&m->listing, f, &out->streams);
+    for (size_t i = 0; i < m->listing.count && f->may_delete; i++) {
+        struct listed *s = &m->listing.items[i];
+        if (((s->finished | s->unfinished) & m->removed) != 0) {
+            listing_merge(&out->on_removed_drives, &(struct listing){s, 1});
+        }
+    }
+}
+
+static bool is_empty(const struct doom *d)
+{
+    return d->streams.count + d->on_removed_drives.count == 0;
+}
+
+static void doom_free(struct doom *d)
+{
+    listing_free(&d->streams);
+    listing_free(&d->on_removed_drives);
+}
+
+static void destroy_old(struct mirror *m)
+{
+    uint64_t delay_ms = m->store->options->gc_delay_ms;
+    struct mirror_line *lines = mem_calloc(m->part_count, sizeof *lines);
+    struct doom doom = {{0}, {0}};
+    struct mirror_facts facts = {
+        .partitions = lines,
+        .partition_count = m->part_count,
+        .option = m->option,
+        .has_key = master_keys_has_root(m->store),
+        .stores_key = !root_source_is_provided(m->store),
+        .shares = m->shared != 0 && (m->serving & ~m->shared) == 0 ? &m->shares
+                                                                   : NULL,
+        .now_ms = clock_real_ms(),
+        .window_ms = delay_ms > SHORT_WINDOW_MS ? delay_ms : 0,
+        .may_delete = true};
+
+    for (unsigned i = 0; i < m->part_count; i++) {
+        lines[i] = line_of(&m->parts[i]);
+    }
+    pthread_mutex_lock(&m->files_mutex);
+    facts.files = (struct mirror_line){.base = m->files_head.name.sequence,
+                                       .own = m->files_own};
+    plan(m, &facts, &doom);
+    pthread_mutex_unlock(&m->files_mutex);
+    if (!is_empty(&doom) && !store_may_delete(m->store, NULL)) {
+        doom_free(&doom);
+        facts.may_delete = false;
+        plan(m, &facts, &doom);
+    }
+    if (!is_empty(&doom)) {
+        mirror_look(m, give_doom, &doom);
+    }
+    doom_free(&doom);
+    free(lines);
+}
+
+/* ---- telling ---- */
+
+/* Too few fragments on drives that cannot be reached give nothing away. */
+static void tell_clean(struct mirror *m, const struct mirror_part *p)
+{
+    unsigned absent = (unsigned)m->drive_count -
+                      (unsigned)__builtin_popcountll(m->listed | m->removed);
+    uint64_t base = is_kept(m) ? p->base.name.sequence : UINT64_MAX;
+    bool has_older = is_kept(m) && (base == 0 || absent >= m->shape.k);
+
+    for (size_t i = 0; i < m->listing.count; i++) {
+        const struct stream_name *name = &m->listing.items[i].name;
+        has_older |= name->kind <= STREAM_JOURNAL && name->sequence < base &&
+                     name->partition == (unsigned)(p - m->parts);
+    }
+    meta_export_clean(p->meta, has_older    ? 0
+                               : is_kept(m) ? p->base.index
+                                            : UINT64_MAX);
+}
+
+/* Returns "" if all is well. */
+static struct err find_trouble(struct mirror *m, bool *is_writing)
+{
+    struct err trouble;
+
+    pthread_mutex_lock(&m->files_mutex);
+    trouble = m->files_trouble;
+    pthread_mutex_unlock(&m->files_mutex);
+    if (m->drive_trouble.text[0] != '\0') {
+        trouble = m->drive_trouble;
+    }
+    for (unsigned i = 0; i < m->part_count; i++) {
+        const struct mirror_part *p = &m->parts[i];
+        trouble = p->trouble.text[0] != '\0' ? p->trouble : trouble;
+        *is_writing |= p->base.name.sequence == 0;
+    }
+    return trouble;
+}
+
+static void show(struct mirror *m)
+{
+    bool is_writing = false, kept = is_kept(m);
+    struct err trouble = find_trouble(m, &is_writing);
+    struct mirror_status s = {
+        .state = m->option == MIRROR_OFF   ? "off"
+                 : m->shape.n == 0         ? "no-drives"
+                 : !kept                   ? "no-key"
+                 : trouble.text[0] != '\0' ? "failing"
+                 : is_writing              ? "writing"
+                                           : "kept",
+        .waits = m->pace.wait == JOURNAL_SYNCED,
+        .why = m->pace.why,
+        .k = m->shape.k,
+        .n = m->shape.n,
+        .key_threshold = root_source_is_provided(m->store)
+                             ? 0
+                             : plan_threshold(m->store->policy)};
+
+    for (size_t i = 0; i < m->listing.count; i++) {
+        s.bytes += m->listing.items[i].bytes;
+    }
+    if (kept && (is_writing || trouble.text[0] != '\0')) {
+        alarm_raise(
+            &mirror_alarm, 0, "%s",
+            trouble.text[0] != '\0' ? trouble.text : "It is being written.");
+    } else {
+        alarm_clear(&mirror_alarm, 0);
+    }
+    metric_set(metric_gauge("godwit_catalogue_mirror_bytes", NULL,
+                            "The size of the catalogue's mirror on this "
+                            "server's drives."),
+               (int64_t)s.bytes);
+    pthread_mutex_lock(&m->mutex);
+    m->status = s;
+    pthread_mutex_unlock(&m->mutex);
+}
+
+void mirror_status(struct mirror *m, struct mirror_status *out)
+{
+    pthread_mutex_lock(&m->mutex);
+    *out = m->status;
+    pthread_mutex_unlock(&m->mutex);
+}
+
+/* ---- rounds ---- */
+
+static bool is_due(struct mirror *m)
+{
+    bool due = m->looked_ms == 0 || clock_mono_ms() >= m->looked_ms + LOOK_MS;
+
+    for (unsigned i = 0; i < m->part_count && !due && is_kept(m); i++) {
+        due = mirror_part_is_urgent(&m->parts[i]);
+    }
+    return due;
+}
+
+/* The shares come first, so that nothing is written that they cannot open. */
+static void keep(struct mirror *m, bool brief)
+{
+    bool changed;
+
+    mirror_keep_key(m);
+    changed = mirror_keep_files(m);
+    for (unsigned i = 0; i < m->part_count && m->goes_on(m->arg); i++) {
+        changed |= mirror_part_keep(m, &m->parts[i], brief);
+    }
+    if (changed) {
+        mirror_look(m, NULL, NULL);
+    }
+}
+
+uint64_t mirror_round(struct mirror *m, bool brief, bool (*goes_on)(void *arg),
+                      void *arg)
+{
+    if (!is_due(m)) {
+        return GLANCE_MS;
+    }
+    m->goes_on = goes_on;
+    m->arg = arg;
+    m->drive_trouble.text[0] = '\0';
+    mirror_look(m, NULL, NULL);
+    if (is_kept(m)) {
+        keep(m, brief);
+    }
+    if (goes_on(arg)) {
+        destroy_old(m);
+        for (unsigned i = 0; i < m->part_count; i++) {
+            tell_clean(m, &m->parts[i]);
+        }
+        show(m);
+    }
+    return GLANCE_MS;
+}

@@ -1,0 +1,50 @@
+/* mirror.h: keeps an encrypted copy of the catalogue on this server's drives,
+ * so that they alone bring everything back (promise P3).
+ *
+ * For each partition the drives hold a base, which is a copy of the database,
+ * and journals with the log entries that followed it. They also hold the small
+ * files of DATA, and shares of the root key unless the operator provides it.
+ * A base is never changed. Whenever something is amiss, such as a replaced
+ * drive, an erasure or a long journal, a new base is written, and only then is
+ * the old one destroyed. mirror_reader.h is the way back.
+ *
+ * Threads: one at a time may call mirror_begin and mirror_round; any may call
+ * mirror_save_files and mirror_status.
+ */
+#ifndef GODWIT_STORE_MIRROR_H
+#define GODWIT_STORE_MIRROR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct mirror;
+struct store;
+
+struct mirror *mirror_new(struct store *store);
+/* Syncs what was written. Call it after meta_close. It accepts NULL. */
+void mirror_free(struct mirror *m);
+
+/* Looks at what the drives have, once they and the catalogue are open. It
+ * changes nothing. Returns true if they have changes that the log lacks. */
+bool mirror_begin(struct mirror *m);
+/* Does what is due, and returns the milliseconds until it should be called
+ * again. It gives up when @goes_on returns false. A @brief round leaves out the
+ * base of a large database. */
+uint64_t mirror_round(struct mirror *m, bool brief, bool (*goes_on)(void *arg),
+                      void *arg);
+/* Brings the small files on the drives up to date now. */
+void mirror_save_files(struct mirror *m);
+
+struct mirror_status {
+    /* "kept", "writing" (its first base), "failing", "off", "no-key" or
+     * "no-drives". The fields below are set for the first three. */
+    const char *state;
+    bool waits; /* writes are acknowledged only when the drives have them */
+    const char *why;
+    unsigned k, n;
+    unsigned key_threshold; /* 0: the root key is not on the drives */
+    uint64_t bytes;
+};
+void mirror_status(struct mirror *m, struct mirror_status *out);
+
+#endif

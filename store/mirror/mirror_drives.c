@@ -1,0 +1,162 @@
+/* Which drives serve the mirror, and what they hold. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "cluster/cluster.h"
+#include "object/drives.h"
+#include "store/mirror/mirror_private.h"
+#include "store/store.h"
+
+_Static_assert(DRIVES_MAX <= MIRROR_FOLDERS_MAX, "each drive has a bit");
+
+static unsigned count_bits(uint64_t drives)
+{
+    return (unsigned)__builtin_popcountll(drives);
+}
+
+static void choose_pace(struct mirror *m, uint64_t serving)
+{
+    struct disk disks[MIRROR_FOLDERS_MAX] = {{0}};
+    size_t count = 0;
+
+    for (size_t i = 0; i < m->drive_count; i++) {
+        if (serving >> i & 1) {
+            disks[count++] = disk_of(drives_path(m->store->drives, i));
+        }
+    }
+    m->pace =
+        plan_pace(m->option, disk_of(m->store->options->data), disks, count);
+}
+
+static void note_drives(struct mirror *m, uint64_t full)
+{
+    uint64_t serving = m->listed & ~m->removed;
+    unsigned count = (unsigned)m->drive_count - count_bits(m->removed);
+
+    if (serving != m->serving || m->pace.why == NULL) {
+        choose_pace(m, serving);
+        for (unsigned i = 0; i < m->part_count; i++) {
+            m->parts[i].retry_ms = 0;
+        }
+    }
+    pthread_mutex_lock(&m->mutex);
+    m->serving = serving;
+    m->full = full;
+    m->shape = count > 0 ? plan_shape(m->store->policy, count)
+                         : (struct mirror_shape){0};
+    for (size_t i = 0; i < m->listing.count; i++) {
+        const struct stream_name *name = &m->listing.items[i].name;
+        if (name->kind != STREAM_KEY && name->sequence > m->sequence) {
+            m->sequence = name->sequence;
+        }
+    }
+    pthread_mutex_unlock(&m->mutex);
+}
+
+/* A failed drive is left alone: its folder may be a bare mount point. */
+void mirror_look(struct mirror *m,
+                 void (*visit)(struct mirror *m, size_t drive,
+                               struct mirror_visit *out, void *arg),
+                 void *arg)
+{
+    struct drives *drives = m->store->drives;
+    uint64_t working = 0, full = 0;
+
+    m->removed = m->listed = 0;
+    for (size_t i = 0; i < m->drive_count; i++) {
+        struct mirror_visit v = {.key = NULL};
+        struct shard_store_stats stats;
+        drives_stats(drives, i, &stats);
+        m->removed |= (uint64_t)drives_removed(drives, i) << i;
+        full |= (uint64_t)(stats.state == DRIVE_FULL) << i;
+        if (stats.state != DRIVE_FAILED) {
+            working |= (uint64_t)1 << i;
+            if (visit != NULL) {
+                visit(m, i, &v, arg);
+            }
+            mirror_drive_visit(m->drives[i], &v);
+            mem_wipe(&v, sizeof v);
+        }
+    }
+    listing_free(&m->listing);
+    for (size_t i = 0; i < m->drive_count; i++) {
+        if (working >> i & 1 &&
+            mirror_drive_visited(
+                m->drives[i], &m->listing,
+                m->removed >> i & 1 ? NULL : &m->drive_trouble)) {
+            m->listed |= (uint64_t)1 << i;
+        }
+    }
+    m->looked_ms = clock_mono_ms();
+    note_drives(m, full);
+}
+
+static uint32_t server_of(const struct mirror *m)
+{
+    return m->store->cluster != NULL ? cluster_server(m->store->cluster) : 0;
+}
+
+/* Full drives come last. The mutex is held. */
+static void choose_drives(const struct mirror *m, unsigned attempt,
+                          struct stream_drives *out)
+{
+    const uint64_t ranks[] = {m->serving & ~m->full, m->serving & m->full};
+    unsigned count = 0;
+
+    for (size_t rank = 0; rank < 2; rank++) {
+        for (size_t n = 0; n < m->drive_count && count < m->shape.n; n++) {
+            size_t i = (n + attempt) % m->drive_count;
+            if (ranks[rank] >> i & 1) {
+                out->of[count++] = m->drives[i];
+            }
+        }
+    }
+}
+
+bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
+                unsigned attempt, struct mirror_target *out)
+{
+    struct stream_head *h = &out->head;
+    bool ready;
+
+    *out = (struct mirror_target){
+        .head = {.name = {.kind = kind, .partition = partition},
+                 .server = server_of(m),
+                 .partitions = m->store->partitions,
+                 .made_ms = clock_real_ms()}};
+    memcpy(h->cluster, m->store->cluster_id, sizeof h->cluster);
+    pthread_mutex_lock(&m->mutex);
+    h->k = m->shape.k;
+    h->n = m->shape.n;
+    if (kind != STREAM_KEY) {
+        m->sequence = stream_sequence(m->sequence, h->made_ms, rng_u64());
+        h->name.sequence = m->sequence;
+    }
+    choose_drives(m, attempt, &out->drives);
+    memcpy(out->root, m->root, ROOT_KEY);
+    ready = m->has_root && h->n > 0;
+    pthread_mutex_unlock(&m->mutex);
+    root_key_mark(out->root, h->name.mark);
+    return ready;
+}
+
+bool mirror_is_spread(const struct mirror *m, const struct listed *s)
+{
+    unsigned serving = count_bits(m->serving);
+
+    return s != NULL && count_bits(s->finished & m->serving) >=
+                            (serving < m->shape.n ? serving : m->shape.n);
+}
+
+bool mirror_is_current(const struct mirror *m, const struct stream_head *head)
+{
+    uint8_t mark[ROOT_MARK];
+
+    root_key_mark(m->root, mark);
+    return head->k == m->shape.k && head->n == m->shape.n &&
+           head->server == server_of(m) &&
+           memcmp(head->name.mark, mark, ROOT_MARK) == 0 &&
+           clock_real_ms() < head->made_ms + MIRROR_REWRITE_MS;
+}

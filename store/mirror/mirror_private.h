@@ -1,0 +1,116 @@
+/* mirror_private.h: struct mirror, for the files that run it.
+ *
+ * Threads: the one that runs the rounds, unless a field says otherwise.
+ */
+#ifndef GODWIT_STORE_MIRROR_PRIVATE_H
+#define GODWIT_STORE_MIRROR_PRIVATE_H
+
+#include <pthread.h>
+
+#include "base/buf.h"
+#include "store/mirror/mirror.h"
+#include "store/mirror/plan.h"
+#include "store/mirror/stream_reader.h"
+
+/* Old streams are written again, so that damage does not pile up unseen. */
+#define MIRROR_REWRITE_MS ((uint64_t)7 * 24 * 60 * 60 * 1000)
+
+struct mirror_part {
+    struct meta *meta;
+    struct journal *journal;
+    struct stream_head base; /* its sequence is 0 if there is none */
+    uint64_t own;            /* as in struct mirror_line */
+    /* Found at the start: where the journal goes on, and that it is torn. */
+    struct raft_point resume;
+    bool torn;
+    unsigned failures;
+    uint64_t retry_ms, rested_ms;
+    struct err trouble; /* "" if the last attempt had none */
+};
+
+/* What a new stream needs. It has the root key, so it is wiped. */
+struct mirror_target {
+    struct stream_head head;
+    struct stream_drives drives;
+    uint8_t root[ROOT_KEY];
+};
+
+struct mirror {
+    struct store *store;
+    enum mirror_option option;
+    bool begun, ahead;
+    struct mirror_drive *drives[MIRROR_FOLDERS_MAX];
+    size_t drive_count;
+    struct mirror_part *parts;
+    unsigned part_count;
+    bool (*goes_on)(void *arg);
+    void *arg;
+
+    /* From the last look at the drives; bit i stands for drive i. */
+    uint64_t looked_ms;
+    struct listing listing;
+    uint64_t listed, removed;
+    struct err drive_trouble;
+    struct mirror_pace pace;
+
+    /* The root key's shares. */
+    struct stream_name shares;
+    uint64_t shared;  /* the drives that this process has given them */
+    uint64_t renewed; /* those that have caused a new round, and wait for it */
+
+    /* Any thread, under files_mutex, which is held while they are written. */
+    pthread_mutex_t files_mutex;
+    struct buf files;
+    struct stream_head files_head;
+    uint64_t files_own;
+    struct err files_trouble;
+
+    /* Any thread, under mutex. Only the rounds change the first five. */
+    pthread_mutex_t mutex;
+    uint64_t serving, full; /* drives */
+    struct mirror_shape shape;
+    /* The root key of new streams. It changes only once the drives have its
+     * shares. */
+    uint8_t root[ROOT_KEY];
+    bool has_root;
+    uint64_t sequence; /* the highest */
+    struct mirror_status status;
+    pthread_t syncer;
+    pthread_cond_t stop;
+    bool stopping;
+};
+
+/* ---- mirror_drives.c ---- */
+
+/* Lists the drives. @visit gives what each is to do first, and may be NULL. */
+void mirror_look(struct mirror *m,
+                 void (*visit)(struct mirror *m, size_t drive,
+                               struct mirror_visit *out, void *arg),
+                 void *arg);
+/* Prepares a stream. Each @attempt tries other drives, if there are any.
+ * Returns false if there is no root key or no drive. Any thread. */
+bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
+                unsigned attempt, struct mirror_target *out);
+/* Returns true if @s, which may be NULL, has all fragments that it can have. */
+bool mirror_is_spread(const struct mirror *m, const struct listed *s);
+/* Returns true if a stream with @head would be written in the same way now. */
+bool mirror_is_current(const struct mirror *m, const struct stream_head *head);
+
+/* ---- mirror_part.c ---- */
+
+/* Takes over the partition's chain if the log continues it. */
+void mirror_part_begin(struct mirror *m, struct mirror_part *p,
+                       const struct mirror_folders *folders);
+/* A cheap look: should a round not wait for its time? */
+bool mirror_part_is_urgent(struct mirror_part *p);
+/* Returns true if it has changed anything on the drives. */
+bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief);
+
+/* ---- mirror_keys.c ---- */
+
+/* Takes over the current root key, and keeps its shares on the drives. */
+void mirror_keep_key(struct mirror *m);
+/* Returns true if it has written them. */
+bool mirror_keep_files(struct mirror *m);
+
+#endif

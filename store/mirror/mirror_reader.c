@@ -1,0 +1,369 @@
+#include "store/mirror/mirror_reader.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "store/mirror/chain.h"
+
+#define PROGRESS_MS 2000
+
+struct mirror_reader {
+    struct mirror_folders folders;
+    const struct listed *files;
+    struct stream_head server;
+    struct meta_source source;
+    bool *refused; /* for each stream: it is a base that cannot be read */
+    struct chain chain;
+    /* Of the chain's fragments. */
+    uint64_t done_bytes, total_bytes, said_ms;
+};
+
+/* ---- finding ---- */
+
+static char *folder_in(const char *dir)
+{
+    char *path = mem_printf("%s/" MIRROR_FOLDER, dir);
+
+    if (access(path, F_OK) != 0) {
+        free(path);
+        path = mem_strdup(dir);
+    }
+    return path;
+}
+
+/* Takes the newest files on the folders @own, and checks all folders. */
+static int find_server(struct mirror_reader *r, uint64_t own, struct err *err)
+{
+    const struct listing *all = &r->folders.listing;
+    struct stream_head head;
+
+    for (size_t i = all->count; i-- > 0 && r->files == NULL;) {
+        const struct listed *s = &all->items[i];
+        if (s->name.kind == STREAM_FILES && (s->finished & own) != 0 &&
+            stream_peek(&r->folders, s, &r->server, NULL) == 0) {
+            r->files = s;
+        }
+    }
+    if (r->files == NULL) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "the drives have no mirror of the catalogue");
+    }
+    for (size_t i = 0; i < all->count; i++) {
+        const struct listed *s = &all->items[i];
+        uint64_t in = s->finished | s->unfinished;
+        if (stream_peek(&r->folders, s, &head, NULL) == 0 &&
+            (memcmp(head.cluster, r->server.cluster, sizeof head.cluster) !=
+                 0 ||
+             ((in & own) != 0 && head.server != 0 &&
+              head.server != r->server.server))) {
+            return err_set(
+                err, ERR_MISMATCH, "%s and %s belong to different %s",
+                r->folders.dirs[__builtin_ctzll(r->files->finished & own)],
+                r->folders.dirs[__builtin_ctzll(in)],
+                memcmp(head.cluster, r->server.cluster, sizeof head.cluster) !=
+                        0
+                    ? "stores"
+                    : "servers");
+        }
+    }
+    return 0;
+}
+
+int mirror_reader_open(const char *const *dirs, size_t own_count, size_t count,
+                       struct mirror_reader **out, struct err *err)
+{
+    struct mirror_reader *r;
+    uint64_t own = 0;
+    int rc;
+
+    if (count > MIRROR_FOLDERS_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "drive: give at most %d folders",
+                       MIRROR_FOLDERS_MAX);
+    }
+    r = mem_alloc(sizeof *r);
+    for (size_t i = 0; i < count; i++) {
+        struct err why;
+        own |= (uint64_t)(i < own_count) << i;
+        r->folders.dirs[r->folders.count++] = folder_in(dirs[i]);
+        if (listing_read(&r->folders.listing, r->folders.dirs[i], (unsigned)i,
+                         &why) != 0) {
+            log_errf(LOG_WARN, "a drive cannot be read", "%s", why.text);
+        }
+    }
+    r->refused = mem_calloc(r->folders.listing.count + 1, sizeof *r->refused);
+    rc = find_server(r, own, err);
+    if (rc != 0) {
+        mirror_reader_free(r);
+        return rc;
+    }
+    *out = r;
+    return 0;
+}
+
+void mirror_reader_free(struct mirror_reader *r)
+{
+    if (r == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < r->folders.count; i++) {
+        free((char *)r->folders.dirs[i]);
+    }
+    listing_free(&r->folders.listing);
+    chain_close(&r->chain);
+    free(r->refused);
+    free(r);
+}
+
+const struct stream_head *mirror_reader_server(const struct mirror_reader *r)
+{
+    return &r->server;
+}
+
+/* ---- the root key ---- */
+
+struct found_shares {
+    struct share shares[SHARE_THRESHOLD_MAX];
+    unsigned count, needed;
+};
+
+static void find_shares(const struct mirror_reader *r, const struct listed *s,
+                        struct found_shares *out)
+{
+    *out = (struct found_shares){.needed = SHARE_THRESHOLD_MAX};
+    for (size_t i = 0; i < r->folders.count && out->count < out->needed; i++) {
+        struct share *share = &out->shares[out->count];
+        struct stream_head head;
+        bool is_new = true;
+        int fd;
+        if (fragment_open(r->folders.dirs[i], &s->name, &fd, &head, share,
+                          NULL) != 0) {
+            continue;
+        }
+        close(fd);
+        for (unsigned n = 0; n < out->count; n++) {
+            is_new = is_new && out->shares[n].number != share->number;
+        }
+        out->count += is_new;
+        out->needed = head.k;
+    }
+}
+
+void mirror_reader_add_keys(const struct mirror_reader *r,
+                            struct root_keys *keys)
+{
+    const struct listing *all = &r->folders.listing;
+    uint8_t key[ROOT_KEY], mark[ROOT_MARK];
+    struct found_shares found;
+
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->items[i].name.kind != STREAM_KEY) {
+            continue;
+        }
+        find_shares(r, &all->items[i], &found);
+        shares_combine(found.shares, found.count, key);
+        root_key_mark(key, mark);
+        if (memcmp(mark, all->items[i].name.mark, ROOT_MARK) == 0) {
+            root_keys_add(keys, key);
+        }
+    }
+    mem_wipe(key, sizeof key);
+    mem_wipe(&found, sizeof found);
+}
+
+static int refuse_key(const struct mirror_reader *r, struct err *err)
+{
+    const struct listing *all = &r->folders.listing;
+    unsigned count = 0, needed = 0;
+    struct found_shares found;
+
+    for (size_t i = 0; i < all->count; i++) {
+        const struct stream_name *name = &all->items[i].name;
+        if (name->kind == STREAM_KEY &&
+            memcmp(name->mark, r->files->name.mark, ROOT_MARK) == 0) {
+            find_shares(r, &all->items[i], &found);
+            needed = found.count > count ? found.needed : needed;
+            count = found.count > count ? found.count : count;
+        }
+    }
+    mem_wipe(&found, sizeof found);
+    if (count == 0 || count >= needed) {
+        return err_set(err, ERR_DENIED,
+                       "the mirror needs the store's root key, which was not "
+                       "given: pass it with the same option as before, such as "
+                       "--master-key FILE");
+    }
+    return err_set(err, ERR_DENIED,
+                   "the root key needs the shares of %u drives, but %u %s "
+                   "found: add %s, or put a copy of master.key into the data "
+                   "folder",
+                   needed, count, count == 1 ? "was" : "were",
+                   r->server.server != 0
+                       ? "drives of other servers with --other-drive"
+                       : "the other drives");
+}
+
+int mirror_reader_unlock(struct mirror_reader *r, const struct root_keys *keys,
+                         struct buf *frame, struct err *err)
+{
+    struct stream_reader *files = NULL;
+    const uint8_t *p;
+    size_t len;
+    int rc;
+
+    r->folders.roots = keys;
+    rc = stream_open(&r->folders, r->files, &files, err);
+    if (rc == 0 && stream_next(files, &p, &len)) {
+        buf_append(frame, p, len);
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_CORRUPT, "it is damaged on too many drives");
+    }
+    stream_reader_free(files);
+    if (rc == ERR_DENIED) {
+        return refuse_key(r, err);
+    }
+    return rc == 0 ? 0 : err_wrap(err, rc, "the mirror of the catalogue");
+}
+
+/* ---- the source ---- */
+
+static void progress(void *arg, uint64_t bytes)
+{
+    struct mirror_reader *r = arg;
+    uint64_t now = clock_mono_ms();
+
+    r->done_bytes += bytes;
+    if (now - r->said_ms >= PROGRESS_MS && r->done_bytes <= r->total_bytes) {
+        log_errf(LOG_INFO, "recovering the catalogue",
+                 "partition %u of %u: %u%%", r->chain.head.name.partition + 1,
+                 r->server.partitions,
+                 (unsigned)(r->done_bytes * 100 / r->total_bytes));
+        r->said_ms = now;
+    }
+}
+
+/* Raft's rule for the log that is more up to date, within one era. */
+static bool reaches_further(const struct chain *a, const struct chain *b)
+{
+    if (a->head.era != b->head.era) {
+        return a->head.era > b->head.era;
+    }
+    return a->terms.last.term != b->terms.last.term
+               ? a->terms.last.term > b->terms.last.term
+               : a->terms.last.index > b->terms.last.index;
+}
+
+static bool has_server(const struct buf *servers, uint32_t server)
+{
+    for (size_t at = 0; at < servers->len; at += 4) {
+        if (load_u32(servers->data + at) == server) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void refuse(struct mirror_reader *r, const struct listed *s,
+                   struct err *why)
+{
+    char name[FRAGMENT_NAME_MAX];
+
+    fragment_name(&s->name, false, name);
+    err_wrap(why, ERR_CORRUPT, "%s", name);
+    log_errf(LOG_WARN, "a base of the catalogue cannot be read", "%s",
+             why->text);
+    r->refused[s - r->folders.listing.items] = true;
+}
+
+/* Compares the newest bases of all servers. @err says why there is none. */
+static void choose(struct mirror_reader *r, unsigned partition,
+                   uint64_t until_ms, struct err *err)
+{
+    const struct listing *all = &r->folders.listing;
+    struct buf servers = {0};
+
+    for (size_t i = all->count; i-- > 0;) {
+        struct chain c = {.folders = &r->folders, .base = &all->items[i]};
+        struct stream_reader *base = NULL;
+        char when[TEXT_TIME_MAX];
+        if (c.base->name.kind != STREAM_BASE || c.base->finished == 0 ||
+            c.base->name.partition != partition || r->refused[i] ||
+            stream_peek(&r->folders, c.base, &c.head, err) != 0 ||
+            has_server(&servers, c.head.server)) {
+            continue;
+        }
+        if (c.head.made_ms > until_ms) {
+            err_set(err, ERR_NOT_FOUND, "the mirror goes back only to %s",
+                    text_iso8601(c.head.made_ms, when));
+        } else if (stream_open(&r->folders, c.base, &base, err) != 0) {
+            refuse(r, c.base, err);
+        } else {
+            put_u32(&servers, c.head.server);
+            chain_follow(&c);
+            if (r->chain.base == NULL || reaches_further(&c, &r->chain)) {
+                struct chain worse = r->chain;
+                r->chain = c;
+                c = worse;
+            }
+            chain_close(&c);
+        }
+        stream_reader_free(base);
+    }
+    buf_free(&servers);
+}
+
+static int give_base(void *arg, unsigned partition, uint64_t until_ms,
+                     const char *path, uint64_t *made_ms, struct err *err)
+{
+    struct mirror_reader *r = arg;
+    struct err why = {"the drives have no base of it"};
+    uint64_t base, journals;
+    int rc = ERR_CORRUPT;
+
+    while (rc == ERR_CORRUPT) {
+        chain_close(&r->chain);
+        r->chain.base = NULL;
+        choose(r, partition, until_ms, &why);
+        if (r->chain.base == NULL) {
+            return err_set(err, ERR_NOT_FOUND,
+                           "partition %u of the catalogue: %s", partition,
+                           why.text);
+        }
+        chain_bytes(&r->chain, &base, &journals);
+        r->chain.progress = progress;
+        r->chain.arg = r;
+        r->done_bytes = 0;
+        r->total_bytes = base + journals;
+        rc = chain_write_base(&r->chain, path, &why);
+        if (rc == ERR_CORRUPT) {
+            refuse(r, r->chain.base, &why);
+        }
+    }
+    *made_ms = r->chain.head.made_ms;
+    return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
+}
+
+static int give_entries(void *arg, unsigned partition, uint64_t after,
+                        meta_source_fn *fn, void *fn_arg, struct err *err)
+{
+    const struct mirror_reader *r = arg;
+
+    (void)partition;
+    return chain_entries(&r->chain, after, fn, fn_arg, err);
+}
+
+const struct meta_source *mirror_reader_source(struct mirror_reader *r)
+{
+    r->said_ms = clock_mono_ms();
+    r->source = (struct meta_source){.arg = r,
+                                     .partitions = r->server.partitions,
+                                     .base = give_base,
+                                     .entries = give_entries};
+    return &r->source;
+}

@@ -1,0 +1,35 @@
+/* mirror_reader.h: reads mirrors from the drives of stopped servers.
+ *
+ * Threads: one; the functions block.
+ */
+#ifndef GODWIT_STORE_MIRROR_READER_H
+#define GODWIT_STORE_MIRROR_READER_H
+
+#include "store/mirror/fragment.h"
+
+struct buf;
+struct meta_source;
+struct mirror_reader;
+
+/* Each of @dirs is a drive, or a copy of a drive's mirror folder. The first
+ * @own_count are those of the server that is to be recovered. Returns
+ * ERR_NOT_FOUND if those have no mirror, and ERR_MISMATCH if the folders are of
+ * several stores. */
+int mirror_reader_open(const char *const *dirs, size_t own_count, size_t count,
+                       struct mirror_reader **out, struct err *err);
+void mirror_reader_free(struct mirror_reader *r); /* accepts NULL */
+/* Returns the head of the server's files, which says who it was. */
+const struct stream_head *mirror_reader_server(const struct mirror_reader *r);
+
+/* Adds to @keys the root keys of which enough shares were found. */
+void mirror_reader_add_keys(const struct mirror_reader *r,
+                            struct root_keys *keys);
+/* Decrypts the server's files into @frame (data_files.h), and uses @keys from
+ * now on, which must stay valid. Returns ERR_DENIED if they lack the root key,
+ * and ERR_UNAVAILABLE for too few drives. The message says what to do. */
+int mirror_reader_unlock(struct mirror_reader *r, const struct root_keys *keys,
+                         struct buf *frame, struct err *err);
+/* For each partition, it gives the mirror that reaches furthest. */
+const struct meta_source *mirror_reader_source(struct mirror_reader *r);
+
+#endif

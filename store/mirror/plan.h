@@ -1,0 +1,70 @@
+/* plan.h: what the mirror decides.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_STORE_MIRROR_PLAN_H
+#define GODWIT_STORE_MIRROR_PLAN_H
+
+#include "erasure/geometry.h"
+#include "store/mirror/disk.h"
+#include "store/mirror/folder.h"
+#include "store/mirror/journal.h"
+
+/* ---- the option --catalogue-mirror ---- */
+
+enum mirror_option { MIRROR_AUTO, MIRROR_WAIT, MIRROR_FOLLOW, MIRROR_OFF };
+/* NULL is "auto". */
+bool mirror_option_parse(const char *text, enum mirror_option *out);
+
+struct mirror_pace {
+    enum journal_wait wait;
+    const char *why; /* for the operator */
+};
+struct mirror_pace plan_pace(enum mirror_option option, struct disk data,
+                             const struct disk *drives, size_t count);
+
+/* ---- the erasure code ---- */
+
+struct mirror_shape {
+    unsigned k, n;
+};
+/* Returns the code for a server with @drives. It survives the loss of m drives,
+ * or else of all but one, so that a cluster's mirrors survive m together. */
+struct mirror_shape plan_shape(struct ec_policy policy, unsigned drives);
+/* Returns how many drives yield the root key. One drive alone never does. */
+unsigned plan_threshold(struct ec_policy policy);
+
+/* Returns true if a new base is due because the old one and its journals take
+ * too much room on the drives, or too long to replay. */
+bool plan_is_too_large(struct mirror_shape shape, uint64_t base_bytes,
+                       uint64_t journal_bytes, uint64_t database_bytes);
+
+/* ---- what may be destroyed ---- */
+
+/* The streams of one partition, or those of the files. */
+struct mirror_line {
+    uint64_t base; /* the sequence of the stream that is in force, or 0 */
+    /* Streams before this sequence may have what the catalogue lacks. */
+    uint64_t own;
+    uint64_t journal; /* the one that is being written, or 0 */
+    bool erasing;
+};
+
+struct mirror_facts {
+    const struct mirror_line *partitions;
+    unsigned partition_count;
+    struct mirror_line files;
+    enum mirror_option option;
+    bool has_key;
+    bool stores_key; /* the root key is Godwit's own */
+    /* The shares that all drives in service have; NULL if some lack them. */
+    const struct stream_name *shares;
+    uint64_t now_ms;
+    uint64_t window_ms; /* so far back a restore may want to go */
+    bool may_delete;    /* store_may_delete */
+};
+/* Adds to @out the streams of @all that are no longer needed. */
+void plan_doomed(const struct listing *all, const struct mirror_facts *facts,
+                 struct listing *out);
+
+#endif

@@ -1,0 +1,292 @@
+#include "store/open/from_drives.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "meta/meta_rebuild.h"
+#include "object/drives.h"
+#include "store/keys/root_source.h"
+#include "store/keys/secret.h"
+#include "store/mirror/data_files.h"
+#include "store/mirror/mirror_reader.h"
+#include "store/mirror/plan.h"
+#include "store/open/drive_set.h"
+#include "store/open/open.h"
+#include "store/open/stopped.h"
+#include "store/store.h"
+
+/* ---- the root keys ---- */
+
+/* Gets the keys that the options or DATA/master.key give, and those that the
+ * drives yield. */
+static int gather_keys(const struct store *store,
+                       const struct mirror_reader *found,
+                       struct root_keys *keys, struct err *err)
+{
+    int rc = 0;
+
+    keys->count = 0;
+    if (root_source_is_none(store)) {
+        return err_set(err, ERR_DENIED,
+                       "master-key: the mirror cannot be read with \"none\"");
+    }
+    rc = root_source_read(store, keys, err);
+    if (rc == ERR_NOT_FOUND && !root_source_is_provided(store)) {
+        rc = 0;
+    }
+    mirror_reader_add_keys(found, keys);
+    return rc;
+}
+
+/* DATA/master.key gets the saved keys in their order, and then all others. */
+static int save_keys(const struct store *store, const struct buf *files,
+                     const struct root_keys *more, struct err *err)
+{
+    char *path = root_source_own(store);
+    struct root_keys keys = {.count = 0};
+    int rc = 0;
+
+    data_files_keys(files, &keys);
+    for (size_t i = 0; i < more->count; i++) {
+        root_keys_add(&keys, more->key[i]);
+    }
+    if (path != NULL) {
+        rc = root_keys_save(path, &keys, err);
+    }
+    mem_wipe(&keys, sizeof keys);
+    free(path);
+    return rc;
+}
+
+/* ---- a rebuild ---- */
+
+static int check_unused(const char *dir, struct err *err)
+{
+    char *path = mem_printf("%s/drive", dir);
+    int fd = -1;
+    int rc = access(path, F_OK) == 0 ? fs_lock(path, &fd, NULL) : 0;
+
+    if (fd >= 0) {
+        close(fd);
+    }
+    free(path);
+    return rc == ERR_LOCKED
+               ? err_set(err, rc, "%s: a running server uses this drive", dir)
+               : 0;
+}
+
+static int find_mirrors(const struct drive_paths *own,
+                        const struct config_list *others,
+                        struct mirror_reader **out, struct err *err)
+{
+    size_t count = own->count + (others != NULL ? others->count : 0);
+    const char **dirs = mem_calloc(count + 1, sizeof *dirs);
+    int rc = 0;
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        dirs[i] =
+            i < own->count ? own->items[i] : others->items[i - own->count];
+        rc = i < own->count || access(dirs[i], F_OK) == 0
+                 ? check_unused(dirs[i], err)
+                 : err_errno(err, "other-drive: %s", dirs[i]);
+    }
+    rc = rc == 0 ? mirror_reader_open(dirs, own->count, count, out, err) : rc;
+    free(dirs);
+    return rc;
+}
+
+struct restoring {
+    struct store *store;
+    struct root_keys keys;
+    struct buf files;
+    /* The caller's. */
+    int (*confirm)(const struct meta_rebuild *r, const char *report,
+                   struct err *err);
+    void *arg;
+};
+
+/* The files come before the catalogue. So if a crash comes between, the next
+ * start finds no catalogue, and begins again. */
+static int confirm_and_unpack(const struct meta_rebuild *r, const char *report,
+                              struct err *err)
+{
+    const struct restoring *s = r->arg;
+    struct meta_rebuild asked = *r;
+    int rc;
+
+    asked.arg = s->arg;
+    rc = s->confirm(&asked, report, err);
+    if (rc == 0 && (!r->exists || r->replace)) {
+        rc = save_keys(s->store, &s->files, &s->keys, err);
+        rc = rc == 0
+                 ? data_files_unpack(&s->files, s->store->options->data, err)
+                 : rc;
+    }
+    return rc;
+}
+
+static int take_server(struct store *store, bool known,
+                       const struct stream_head *head, struct meta_rebuild *r,
+                       struct err *err)
+{
+    const char *data = store->options->data;
+
+    if ((known || r->member) &&
+        memcmp(store->cluster_id, head->cluster, sizeof head->cluster) != 0) {
+        return err_set(err, ERR_MISMATCH,
+                       "%s: belongs to a different store than the drives",
+                       data);
+    }
+    if (r->member && r->server != head->server) {
+        return err_set(err, ERR_MISMATCH,
+                       "%s: belongs to server %u, but the drives to server %u",
+                       data, r->server, head->server);
+    }
+    memcpy(store->cluster_id, head->cluster, sizeof head->cluster);
+    memcpy(r->cluster, head->cluster, sizeof head->cluster);
+    r->member = head->server != 0;
+    r->server = r->member ? head->server : 1;
+    return 0;
+}
+
+int from_drives_rebuild(struct store *store, bool known,
+                        const struct config_list *others,
+                        struct meta_rebuild *r, struct err *err)
+{
+    struct restoring s = {.store = store, .confirm = r->confirm, .arg = r->arg};
+    struct drive_paths own = drive_paths_known(store);
+    struct mirror_reader *found = NULL;
+    int rc = find_mirrors(&own, others, &found, err);
+
+    if (rc == 0) {
+        rc = take_server(store, known, mirror_reader_server(found), r, err);
+    }
+    rc = rc == 0 ? gather_keys(store, found, &s.keys, err) : rc;
+    rc = rc == 0 ? mirror_reader_unlock(found, &s.keys, &s.files, err) : rc;
+    if (rc == 0) {
+        data_files_keys(&s.files, &s.keys);
+        r->from = "the drives";
+        r->source = mirror_reader_source(found);
+        r->keys = (struct meta_rebuild_keys){&s.keys, secret_read_offline};
+        r->confirm = confirm_and_unpack;
+        r->arg = &s;
+        rc = meta_rebuild(r, err);
+        r->source = NULL;
+        r->keys.roots = NULL;
+        r->confirm = s.confirm;
+        r->arg = s.arg;
+    }
+    mirror_reader_free(found);
+    drive_paths_free(&own);
+    buf_wipe(&s.files);
+    mem_wipe(&s.keys, sizeof s.keys);
+    return rc;
+}
+
+/* ---- at a start ---- */
+
+static bool has_file(const struct store *store, const char *name)
+{
+    char *path = mem_printf("%s/%s", store->options->data, name);
+    bool has = access(path, F_OK) == 0;
+
+    free(path);
+    return has;
+}
+
+static int log_report(const struct meta_rebuild *r, const char *report,
+                      struct err *err)
+{
+    (void)r;
+    (void)err;
+    while (*report != '\0') {
+        int len = (int)strcspn(report, "\n");
+        log_errf(LOG_WARN, "recovering the catalogue", "%.*s", len, report);
+        report += len + (report[len] != '\0');
+    }
+    return 0;
+}
+
+static int recover_catalogue(const struct store *store, struct err *err)
+{
+    struct meta_rebuild r = {.confirm = log_report};
+    char when[TEXT_TIME_MAX];
+    int rc;
+
+    log_line(LOG_WARN,
+             "the catalogue is missing; recovering it from the drives", "data",
+             store->options->data, NULL);
+    rc = store_catalogue_from_drives(store->options, NULL, &r, err);
+    if (rc == 0) {
+        log_line(LOG_WARN, "the catalogue was recovered from the drives",
+                 "as_of", text_iso8601(r.made_ms, when), NULL);
+    }
+    free(r.aside);
+    return rc == 0
+               ? 0
+               : err_wrap(err, rc, "%s/meta is missing", store->options->data);
+}
+
+/* Without enough shares, the start goes on as it would without a mirror. */
+static int recover_key(const struct store *store, struct mirror_reader *found,
+                       struct err *err)
+{
+    struct root_keys keys = {.count = 0};
+    struct buf files = {0};
+    int rc = 0;
+
+    mirror_reader_add_keys(found, &keys);
+    if (mirror_reader_unlock(found, &keys, &files, NULL) == 0) {
+        rc = save_keys(store, &files, &keys, err);
+        log_line(LOG_WARN, "the root key was missing; the drives gave it back",
+                 NULL);
+    }
+    buf_wipe(&files);
+    mem_wipe(&keys, sizeof keys);
+    return rc;
+}
+
+static bool is_its_store(const struct store *store,
+                         const struct stream_head *head)
+{
+    struct store own = {.options = store->options};
+
+    return store_read_cluster(&own, NULL) == 0 &&
+           memcmp(own.cluster_id, head->cluster, sizeof head->cluster) == 0;
+}
+
+int from_drives_at_start(const struct store *store, struct err *err)
+{
+    const struct server_options *o = store->options;
+    bool has_catalogue =
+        has_file(store, "meta/catalogue.db") || has_file(store, "meta/vote");
+    bool has_key = root_source_is_provided(store) ||
+                   root_source_is_none(store) || has_file(store, "master.key");
+    struct drive_paths own = drive_paths(store);
+    struct mirror_reader *found = NULL;
+    enum mirror_option option;
+    int rc = 0;
+
+    if (mirror_option_parse(o->catalogue_mirror, &option) &&
+        option != MIRROR_OFF && !(has_catalogue && has_key) &&
+        (rc = find_mirrors(&own, NULL, &found, err)) == 0) {
+        const struct stream_head *head = mirror_reader_server(found);
+        if (has_catalogue) {
+            rc = is_its_store(store, head) ? recover_key(store, found, err) : 0;
+        } else if (head->index <= 1 && o->join == NULL) {
+            rc = recover_catalogue(store, err);
+        }
+    } else if (rc == ERR_NOT_FOUND || has_catalogue) {
+        rc = 0;
+    }
+    mirror_reader_free(found);
+    drive_paths_free(&own);
+    return rc;
+}

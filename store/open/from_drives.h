@@ -1,0 +1,29 @@
+/* from_drives.h: brings a data folder back from the mirror on the drives
+ * (store/mirror/mirror.h).
+ *
+ * Threads: one, which holds the folder's lock unless a function says otherwise.
+ */
+#ifndef GODWIT_STORE_FROM_DRIVES_H
+#define GODWIT_STORE_FROM_DRIVES_H
+
+#include <stdbool.h>
+
+struct config_list;
+struct err;
+struct meta_rebuild;
+struct store;
+
+/* Rebuilds the catalogue as @r describes, and first restores the files that the
+ * folder lacks. The drives are those that the options name, or else those of
+ * the last start. @others has drives of other servers. If the folder is @known,
+ * @store has its cluster's id. */
+int from_drives_rebuild(struct store *store, bool known,
+                        const struct config_list *others,
+                        struct meta_rebuild *r, struct err *err);
+
+/* For a starting server, before it takes the lock. If the store has no other
+ * server and has lost its catalogue or its root key, this brings it back. It
+ * does nothing if the drives have no mirror. */
+int from_drives_at_start(const struct store *store, struct err *err);
+
+#endif

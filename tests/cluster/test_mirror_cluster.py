@@ -1,0 +1,86 @@
+"""Goal: a cluster whose servers have all lost their data folders comes back from any four of
+its six drives, and a drive that has left is of no use to a thief. P3.
+
+Method: all servers are killed right after a write. One is restored from the drives, and the
+others return to it."""
+import os
+import shutil
+
+import pytest
+
+from cluster import Cluster, persist
+from mirrored import fragments
+from mistakes import assert_has, fill
+from server import run_godwit
+from util import eventually
+
+SSE = {"x-amz-server-side-encryption": "AES256"}
+
+
+@pytest.fixture
+def three():
+    with Cluster(3, flags=("--partitions", "2"), start=False) as c:
+        for m in c.members:
+            m.drives = [f"{m.folder}/drive{i}" for i in range(2)]
+            m.more = options("--drive", m.drives)
+        c.start()
+        assert c.raw(0).request("PUT", "bkt").status == 200
+        yield c
+
+
+def options(name, folders):
+    return [word for folder in folders for word in (name, folder)]
+
+
+def await_shares(members, other_than=None):
+    """Waits until the drives have one share each, all of one round, and returns its name."""
+    def agreed():
+        found = {tuple(fragments(drive, "key")) for m in members for drive in m.drives}
+        names = found.pop()
+        return not found and len(names) == 1 and names[0] != other_than and names[0]
+
+    return eventually(agreed, timeout=90, what="shares of one round")
+
+
+def restore(m, others, *more):
+    return run_godwit("catalogue", "restore", "--data", m.data, "--from-drives", *m.more,
+                      *options("--other-drive", others), *more)
+
+
+def test_all_data_folders_and_two_drives_are_lost(three):
+    first, second, third = three.members
+    await_shares(three.members)
+    bodies = {**fill(first, "large", 2), **fill(first, "sse", 2, 9000, headers=SSE)}
+    third.stop()  # so that its mirror is behind
+    persist(lambda: first.raw().put("bkt", "led", b""))
+    bodies |= fill(first, "tiny", 8, 600)
+    three.kill_all()
+    for folder in (first.data, second.data, third.data, first.drives[0], second.drives[1]):
+        shutil.rmtree(folder)
+
+    first.may_end = True
+    assert first.spawn().ended() == 1 and "--from-drives" in first.log(1)
+    assert "the shares of 4 drives, but 3 were found" in restore(third, [first.drives[1]]).stderr
+    copied = shutil.copytree(f"{second.drives[0]}/catalogue", f"{third.folder}/copied")
+    assert "Add --yes" in restore(third, [first.drives[1], copied]).stderr
+    assert os.listdir(third.data) == ["lock"]
+    said = restore(third, [first.drives[1], copied], "--yes")
+    assert said.returncode == 0, said
+
+    third.start()
+    for m in first, second:
+        m.start(third.peer_address, third.token())
+    for key, body in bodies.items():
+        assert persist(lambda key=key: first.raw().get("bkt", key)).body == body
+    eventually(lambda: third.cli("catalogue", "resume", "--yes").returncode == 0, timeout=90)
+    three.settle(timeout=120)
+    await_shares(three.members)
+    assert_has(second, bodies)
+
+
+def test_all_servers_renew_their_shares_when_a_drive_is_replaced(three):
+    before, last = await_shares(three.members), three.members[2]
+    last.stop()
+    shutil.rmtree(last.drives[0])
+    last.start()
+    await_shares(three.members, other_than=before)

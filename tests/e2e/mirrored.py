@@ -1,0 +1,62 @@
+"""A server whose drives are outside its data folder, and what can be done to them."""
+import glob
+import os
+import shutil
+
+from mistakes import status
+from server import Server
+from util import eventually
+
+NO_MIRROR = ("--catalogue-mirror", "off")
+
+
+class Mirrored(Server):
+    def __init__(self, folder, *flags, drives=6, start=True):
+        self.drives = [f"{folder}/drive{i}" for i in range(drives)]
+        self.more = list(flags)
+        super().__init__(data=f"{folder}/data", start=start)
+
+    def command(self, *more):
+        self.flags = [*self.more, *self.drive_flags()]
+        return super().command(*more)
+
+    def drive_flags(self, option="--drive"):
+        return [word for drive in self.drives for word in (option, drive)]
+
+    def drive(self, index):
+        return self.drives[index]
+
+    def lose(self, *drives):
+        """Kills the server, and destroys its data folder and these drives."""
+        self.kill9()
+        for folder in (self.data, *(self.drives[i] for i in drives)):
+            shutil.rmtree(folder)
+
+    def resume(self):
+        self.cli("catalogue", "resume", "--yes")
+        self.await_well()
+
+    def await_well(self):
+        eventually(lambda: self.cli("status", check=False).returncode == 0, timeout=90,
+                   what="a status that is well")
+
+
+def fragments(drive, kind=""):
+    """Returns the names of the mirror's files on a drive."""
+    return sorted(map(os.path.basename, glob.glob(f"{drive}/catalogue/{kind}*")))
+
+
+def mirror_bytes(drives):
+    return sum(os.path.getsize(f"{d}/catalogue/{name}") for d in drives for name in fragments(d))
+
+
+def await_one_base(server, other_than=()):
+    """Waits until all drives have the same single base and share, and returns the base."""
+    def settled():
+        found = [(fragments(d, "base"), fragments(d, "key")) for d in server.drives]
+        bases, keys = found[0]
+        return (all(each == found[0] for each in found) and len(bases) == 1 and len(keys) <= 1
+                and not bases[0].endswith(".part") and bases[0] not in other_than
+                and status(server)["mirror"]["state"] == "kept" and bases[0])
+
+    return eventually(settled, timeout=90, what="one base on all drives")
