@@ -160,6 +160,6 @@ class Kubernetes:
         eventually(lambda: not uids & self.uids("pods,pvc"), 1200, every=3, what="the deletion")
 
     def delete(self, names: str) -> None:
-        old = self.uids(names)
+        old = self.uids(names.removesuffix(" --all"))  # `get` does not know this option
         self.sh(f"kubectl delete --wait=false {names}")
         self.wait_until_gone(old)
