@@ -172,7 +172,7 @@ int from_drives_rebuild(struct store *store, bool known,
     rc = rc == 0 ? mirror_reader_unlock(found, &s.keys, &s.files, err) : rc;
     if (rc == 0) {
         data_files_keys(&s.files, &s.keys);
-        r->from = "the drives";
+        r->from = "the mirror";
         r->source = mirror_reader_source(found);
         r->keys = (struct meta_rebuild_keys){&s.keys, secret_read_offline};
         r->confirm = confirm_and_unpack;
