@@ -96,6 +96,7 @@ static int begin_journal(struct mirror *m, struct mirror_part *p,
 
     if (rc == 0) {
         t.head.era = meta_export_era(p->meta);
+        t.drives.together = m->pace.wait == JOURNAL_WRITTEN;
         w = stream_create(&t.head, t.root, &t.drives);
         rc = stream_wait(w, MIRROR_SLOW, err);
     }

@@ -29,6 +29,7 @@ struct fragment {
 
 struct stream_writer {
     struct stream_head head;
+    bool together;
     /* The appending thread's. */
     struct prim_aead *cipher;
     uint64_t frames;
@@ -237,6 +238,8 @@ static bool needs(const struct order *o, const struct fragment *p)
 static void submit(struct order *o)
 {
     struct stream_writer *w = o->w;
+    enum mirror_thread thread = o->thread;
+    bool together = w->together && thread == MIRROR_FAST;
     uint32_t slots = 0;
 
     pthread_mutex_lock(&w->mutex);
@@ -260,7 +263,7 @@ static void submit(struct order *o)
     }
     for (unsigned i = 0; slots >> i != 0; i++) { /* the last one frees @o */
         if (slots >> i & 1) {
-            mirror_drive_run(w->fragments[i].drive, o->thread,
+            mirror_drive_run(w->fragments[together ? 0 : i].drive, thread,
                              &o->errands[i].work);
         }
     }
@@ -275,6 +278,7 @@ struct stream_writer *stream_create(const struct stream_head *head,
     struct order *o;
 
     w->head = *head;
+    w->together = drives->together;
     w->state.name = head->name;
     w->refs = 1;
     CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);

@@ -19,6 +19,9 @@ struct stream_writer;
 /* The drive of each fragment; NULL where there is none. */
 struct stream_drives {
     struct mirror_drive *of[GEOMETRY_SLOTS_MAX];
+    /* The fast thread of the first drive writes for all. Where they share a
+     * disk and nothing is synced, waking a thread costs more than its write. */
+    bool together;
 };
 
 /* Begins to create the fragments, durably, on the slow threads. Only a journal
