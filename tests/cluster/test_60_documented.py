@@ -770,6 +770,51 @@ def test_follow_the_catalogue(machines):
     assert "restored as of" in m.run("BACKUP.md", back, {"2026-11-23 14:05": now})
 
 
+def test_a_lost_data_folder(machines):
+    ran.add("mirror")
+    m = machines(**{"/srv/godwit": "D", "/mnt/": "", "/tmp/": ""})
+
+    def serve(words):
+        return m.host.spawn(["bash", "-c", f"exec godwit server {words}"],
+                            os.path.join(m.folder, "log"), m.env, m.folder)
+
+    alone = "--data D" + "".join(f" --drive {i}" for i in range(6))
+    server = serve(alone)
+    ready(m, "--data D")
+    m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
+    m.sh("godwit mb one")
+    stop(server)
+    m.sh("rm -r D")
+    server = serve(alone)
+    m.until_run("MIRROR.md", "godwit catalogue resume")
+    ready(m, "--data D")
+    stop(server)
+    m.sh("truncate -s 100 D/meta/catalogue.db")
+    m.run("MIRROR.md", "godwit catalogue restore --data /srv/godwit --from-drives --force")
+    server = serve(alone)
+    m.until("godwit ls s3://one")
+    stop(server)
+    m.sh("rm -r D")
+
+    first = "--data D --drive a --drive b --cluster 127.0.0.1:9100"
+    servers = [serve(first)]
+    m.until("godwit token create --data D")
+    for i in 2, 3:
+        servers.append(serve(
+            f"--data D{i} --drive s{i}-a --drive s{i}-b --listen 127.0.0.1:900{i} "
+            f"--cluster 127.0.0.1:910{i} --join 127.0.0.1:9100 "
+            "--token $(godwit token create --data D | awk 'END { print $NF }')"))
+        m.until(f"godwit status --data D{i} | grep 'Mirror  *kept'")
+    m.sh("godwit mb three")
+    m.until("test $(ls [ab]/catalogue s[23]-[ab]/catalogue | grep ^key | sort -u | wc -l) = 1")
+    for server in servers:
+        stop(server)
+    m.sh("rm -r D D2 D3")
+    m.run("MIRROR.md", "godwit catalogue restore --data /srv/godwit --from-drives --drive")
+    serve(first)
+    m.until("godwit ls s3://three")
+
+
 def test_nothing_is_left():
     if len(ran) < 10:
         pytest.skip("only some of the tests above ran")
