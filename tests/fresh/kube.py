@@ -81,10 +81,6 @@ def start_node(machine: VirtualMachine, config: str) -> None:
         cni.bin_dir = "/usr/lib/cni"
         # The node has only the images that a test imports, and asks no registry.
         registry.config_path = "/etc/containerd/registries"
-        # It starts much faster than runc.
-        [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
-        runtime_type = "io.containerd.runc.v2"
-        options.BinaryName = "/usr/bin/crun"
         """)
     machine.write("/etc/containerd/registries/_default/hosts.toml", 'server = "http://127.0.0.1:1"\n')
     machine.write("/etc/cni/net.d/10-pods.conflist", json.dumps({
