@@ -165,7 +165,9 @@ bool meta_export_is_change(const struct raft_log_entry *e)
     if (e->type == RAFT_ENTRY_COMMAND &&
         command_batch_open(&batch, e->data, e->len, NULL) == 0) {
         while (!is && command_batch_next(&batch, &command)) {
-            is = command_is_change(command_peek(command.p, command.len));
+            int type = command_peek(command.p, command.len);
+            /* Every start proposes that one, and all but the first in vain. */
+            is = command_is_change(type) && type != COMMAND_ROOT_ACCOUNT;
         }
     }
     return is;

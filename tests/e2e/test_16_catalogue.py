@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import time
 
+from mirrored import NO_MIRROR
 from server import GODWIT, environment, run_godwit
 from util import blob
 
@@ -70,9 +71,9 @@ def test_a_backup_of_a_running_server_is_restored(make_server, tmp):
     s.start()
 
 
-def test_a_store_whose_catalogue_is_missing_does_not_start(make_server, tmp):
+def test_a_store_without_catalogue_and_mirror_does_not_start(make_server, tmp):
     """An empty one in its place would have all objects collected."""
-    s = make_server()
+    s = make_server(*NO_MIRROR)
     raw = s.raw()
     raw.request("PUT", "bkt")
     body = blob(300_000)

@@ -11,6 +11,7 @@ import signal
 
 import pytest
 
+from mirrored import NO_MIRROR
 from mistakes import (HASTY, LARGE, alarms, assert_has, copy_folder, fill,
                       let_jobs_run, replace_folder, shards, status)
 from s3http import head_bytes
@@ -153,6 +154,7 @@ def test_the_catalogue_of_another_store_deletes_nothing(store, make_server, tmp)
 def test_a_drive_without_marks_keeps_what_the_catalogue_does_not_know(
         store, tmp, drives):
     """So do the drives of an older release."""
+    store.flags += NO_MIRROR
     store.stop()
     copy_folder(store.meta, tmp + "/old")
     fill(store.start(), "new")
@@ -160,6 +162,7 @@ def test_a_drive_without_marks_keeps_what_the_catalogue_does_not_know(
     replace_folder(tmp + "/old", store.meta)
     for drive in drives:
         os.remove(os.path.join(drive, "history"))
+        shutil.rmtree(os.path.join(drive, "catalogue"))
     for _ in range(2):
         store.start()
         let_jobs_run(store)
@@ -213,9 +216,9 @@ def test_a_segment_whose_header_was_zeroed_is_not_taken_for_free(store, drives):
 
 
 @pytest.mark.parametrize("cluster", (False, True))
-def test_a_start_without_the_catalogue_fails_and_leaves_nothing(
+def test_a_start_without_catalogue_and_mirror_fails_and_leaves_nothing(
         make_server, tmp, drives, cluster):
-    flags = drive_flags(drives)
+    flags = [*drive_flags(drives), *NO_MIRROR]
     flags += ["--cluster", f"127.0.0.1:{free_port()}"] * cluster
     s = make_server(*HASTY, *flags)
     assert s.raw().request("PUT", "bkt").status == 200

@@ -210,8 +210,10 @@ def test_the_backup_of_the_catalogue_is_restored(estate, expect):
     estate.start("far", "one")
     eventually(lambda: json.loads(estate.attempt("one", "status --json").stdout)
                ["catalogue"]["checksums"])
-    eventually(lambda: estate.ask("one", "kms root")["secrets"]["clean"], timeout=120)
-    assert catalogue_files_with(estate["one"].data, ["secret-of-spare"]) == set()
     buckets = "small", "tiers", "packed", "linked"
     check_contents(estate.contents("one", *buckets), {
         path: facts for path, facts in expect["contents"]["one"].items() if path.startswith(buckets)})
+    # The mirror from before the restore stays until then.
+    eventually(lambda: estate.attempt("one", "catalogue resume --yes").returncode == 0, timeout=120)
+    eventually(lambda: estate.ask("one", "kms root")["secrets"]["clean"], timeout=120)
+    assert catalogue_files_with(estate["one"].data, ["secret-of-spare"]) == set()

@@ -11,6 +11,7 @@ import shutil
 import pytest
 
 import edge_device
+from mirrored import NO_MIRROR
 from mistakes import (HASTY, LARGE, alarms, asides, assert_has, fill,
                       let_jobs_run, shards, status, undo_restore)
 from server import free_port, run_godwit
@@ -321,7 +322,7 @@ def test_no_identifier_is_given_out_twice(store, tmp):
 
 @pytest.mark.parametrize("cluster", (False, True))
 def test_the_files_that_the_manual_lists_are_enough(make_server, tmp, cluster):
-    s = make_store(make_server, tmp, "--partitions", "2",
+    s = make_store(make_server, tmp, "--partitions", "2", *NO_MIRROR,
                    *["--cluster", f"127.0.0.1:{free_port()}"] * cluster)
     bodies = fill(s, "k", headers=SSE)
     back_up(s)
