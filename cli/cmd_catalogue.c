@@ -47,7 +47,8 @@ static const struct config_row table[] = {
             "restore: go back to this moment, such as \"10m ago\" or "
             "\"2026-11-23 14:05\". A time without UTC or an offset is local."),
     CLI_ROW(struct options, "incomplete", BOOL, incomplete, NULL, 0, 0, NULL,
-            "restore --until: go back even if data of that time is gone."),
+            "restore --until: go back even if data of that time is gone. "
+            "restore --from-drives: do without the mirrors of most servers."),
     CLI_ROW(struct options, "stop", BOOL, stop, NULL, 0, 0, NULL,
             "follow: stop copying the catalogue."),
     CLI_ROW(struct options, "from-drives", BOOL, from_drives, NULL, 0, 0, NULL,
@@ -231,6 +232,28 @@ static void print_report(const char *report)
     fflush(stdout);
 }
 
+/* Without a catalogue, only the mirror knows the later erasures and locks. */
+static int point_to_mirror(const struct meta_rebuild *r,
+                           const struct options *o, struct err *err)
+{
+    const struct server_options server = of_server(o);
+
+    if (o->from == NULL || r->exists || !store_has_mirror(&server)) {
+        return 0;
+    }
+    if (r->until_ms != 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "--until: the drives have a mirror of the catalogue, "
+                       "which may know later erasures and locks: restore with "
+                       "--from-drives first");
+    }
+    printf(
+        "The drives have a mirror of the catalogue, which loses nothing. To "
+        "use it instead, run this command with --from-drives --force before "
+        "you start the server.\n");
+    return 0;
+}
+
 static int confirm_restore(const struct meta_rebuild *r, const char *report,
                            struct err *err)
 {
@@ -241,10 +264,15 @@ static int confirm_restore(const struct meta_rebuild *r, const char *report,
         printf("Going back to %s UTC.\n", cli_time(r->until_ms, made));
     }
     printf("The %s is of %s UTC, log entry %llu.\n",
-           o->from == NULL ? "mirror" : "backup", cli_time(r->made_ms, made),
-           (unsigned long long)r->applied);
+           o->from == NULL          ? "mirror"
+           : cli_is_remote(o->from) ? "copy"
+                                    : "backup",
+           cli_time(r->made_ms, made), (unsigned long long)r->applied);
     print_report(*report != '\0' ? report : "No later change is known here.");
-    if (r->member) {
+    if (point_to_mirror(r, o, err) != 0) {
+        return ERR_PRECONDITION;
+    }
+    if (r->member && (o->from != NULL || r->exists)) {
         printf(
             "Other servers may know of later changes, such as legal holds. "
             "Run this with --dry-run on each of them before you resume.\n");
@@ -264,8 +292,9 @@ static int read_until(const struct options *o, struct meta_rebuild *r,
 {
     r->incomplete = o->incomplete;
     if (o->until == NULL) {
-        return o->incomplete
-                   ? err_set(err, ERR_BAD_INPUT, "--incomplete: needs --until")
+        return o->incomplete && !o->from_drives
+                   ? err_set(err, ERR_BAD_INPUT,
+                             "--incomplete: needs --until or --from-drives")
                    : 0;
     }
     if (o->from != NULL && !cli_is_remote(o->from)) {

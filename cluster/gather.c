@@ -335,10 +335,12 @@ int gather(const struct gather_options *o, struct err *err)
     int rc = check(o, err);
 
     if (rc == 0 && o->has_drives) {
-        log_line(LOG_INFO,
-                 "this server has drives but no data folder; it will return "
-                 "through a peer that has the catalogue",
-                 NULL);
+        log_line(
+            LOG_INFO,
+            "this server has drives but no data folder; it will return "
+            "through a peer that has the catalogue. If no peer has one, run "
+            "\"godwit catalogue restore --from-drives\" for one of them",
+            NULL);
     } else if (rc == 0 && !is_first(o)) {
         rc = listen_as_new(&l, err);
     }

@@ -11,7 +11,8 @@ static const struct alarm_kind restored_alarm = {
     "catalogue-restored",
     "The catalogue was restored or recovered, so deletion is paused.",
     "Check the store. To undo the restore, stop the servers and put the old "
-    "catalogue back. To keep it, start all servers and run godwit catalogue "
+    "catalogue back, if there is one. To keep it, start all servers and run "
+    "godwit catalogue "
     "resume. No space is freed until then."};
 
 static const struct alarm_kind behind_alarm = {

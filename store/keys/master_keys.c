@@ -722,13 +722,14 @@ static int judge_roots(const struct store *store, const struct rows *rows,
 
     for (size_t i = 0; i < k->count && rc == 0; i++) {
         if (k->roots.count == 0) {
-            rc =
-                err_set(err, ERR_NOT_FOUND,
-                        "%s: the root key is missing. Restore it%s. %s", source,
-                        store->cluster != NULL
-                            ? ", or first start a server that has this file"
-                            : "",
-                        if_lost);
+            rc = err_set(err, ERR_NOT_FOUND,
+                         "%s: the root key is missing. Restore it, or pass the "
+                         "option that provides it%s. %s",
+                         source,
+                         store->cluster != NULL
+                             ? ", or first start a server that has this file"
+                             : "",
+                         if_lost);
         } else if (!k->list[i].good &&
                    (k->lost || has_current_mark(k, &rows->items[i]))) {
             rc = err_set(err, ERR_MISMATCH,

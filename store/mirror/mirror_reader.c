@@ -193,6 +193,12 @@ static int refuse_key(const struct mirror_reader *r, struct err *err)
         }
     }
     mem_wipe(&found, sizeof found);
+    if ((count == 0 || count >= needed) && r->folders.roots->count > 0) {
+        return err_set(err, ERR_DENIED,
+                       "the mirror needs the store's root key, but another one "
+                       "was given; if the key was replaced, give the new one, "
+                       "and the old one on a second line");
+    }
     if (count == 0 || count >= needed) {
         return err_set(err, ERR_DENIED,
                        "the mirror needs the store's root key, which was not "
@@ -267,6 +273,26 @@ static bool has_server(const struct buf *servers, uint32_t server)
         }
     }
     return false;
+}
+
+unsigned mirror_reader_count_servers(const struct mirror_reader *r)
+{
+    const struct listing *all = &r->folders.listing;
+    struct buf servers = {0};
+    unsigned count = 0;
+
+    for (size_t i = 0; i < all->count; i++) {
+        struct stream_head head;
+        if (all->items[i].name.kind == STREAM_BASE &&
+            stream_peek(&r->folders, &all->items[i], &head, NULL) == 0 &&
+            (unsigned)__builtin_popcountll(all->items[i].finished) >= head.k &&
+            !has_server(&servers, head.server)) {
+            put_u32(&servers, head.server);
+            count++;
+        }
+    }
+    buf_free(&servers);
+    return count;
 }
 
 static void refuse(struct mirror_reader *r, const struct listed *s,

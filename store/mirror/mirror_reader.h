@@ -21,6 +21,9 @@ void mirror_reader_free(struct mirror_reader *r); /* accepts NULL */
 /* Returns the head of the server's files, which says who it was. */
 const struct stream_head *mirror_reader_server(const struct mirror_reader *r);
 
+/* Returns the number of servers of which a mirror was found. */
+unsigned mirror_reader_count_servers(const struct mirror_reader *r);
+
 /* Adds to @keys the root keys of which enough shares were found. */
 void mirror_reader_add_keys(const struct mirror_reader *r,
                             struct root_keys *keys);

@@ -30,8 +30,11 @@ static int check_drive(const struct seating *s, size_t folder, struct err *err)
 
     if (cluster != NULL &&
         memcmp(f->peek.cluster, cluster, sizeof f->peek.cluster) != 0) {
-        return err_set(err, ERR_MISMATCH,
-                       "drive: %s is a drive of another cluster", f->path);
+        return err_set(
+            err, ERR_MISMATCH,
+            "drive: %s is a drive of another cluster. If a start with the "
+            "wrong options has made the data folder, move that folder away",
+            f->path);
     }
     for (size_t i = 0; i < folder; i++) {
         const struct drive_folder *other = &s->folders[i];
@@ -76,7 +79,8 @@ static int seat_drive(struct seating *s, size_t folder, struct err *err)
         rc = err_set(err, ERR_MISMATCH,
                      "drive: %s holds drive %u, which is not among this "
                      "server's %zu drives: pass all of its usual --drive "
-                     "options, and no others",
+                     "options, and no others. Give an empty folder for each "
+                     "drive that is lost",
                      f->path, (unsigned)f->peek.id, s->places->count);
     }
     return rc;

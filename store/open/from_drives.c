@@ -141,7 +141,8 @@ static int take_server(struct store *store, bool known,
     if ((known || r->member) &&
         memcmp(store->cluster_id, head->cluster, sizeof head->cluster) != 0) {
         return err_set(err, ERR_MISMATCH,
-                       "%s: belongs to a different store than the drives",
+                       "%s: belongs to a different store than the drives. If a "
+                       "start with the wrong options has made it, move it away",
                        data);
     }
     if (r->member && r->server != head->server) {
@@ -154,6 +155,25 @@ static int take_server(struct store *store, bool known,
     r->member = head->server != 0;
     r->server = r->member ? head->server : 1;
     return 0;
+}
+
+/* An acknowledged write is on a majority of the servers, so any majority has
+ * it. Going back in time needs no such proof. */
+static int check_majority(const struct mirror_reader *found,
+                          const struct meta_rebuild *r, struct err *err)
+{
+    uint64_t all = mirror_reader_server(found)->index;
+    unsigned seen = mirror_reader_count_servers(found);
+
+    if (all <= 1 || 2 * (uint64_t)seen > all || r->until_ms != 0 ||
+        r->incomplete) {
+        return 0;
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "these are the mirrors of only %u of %llu servers, and the "
+                   "others may have later writes: add their drives with "
+                   "--other-drive. If those are lost, add --incomplete",
+                   seen, (unsigned long long)all);
 }
 
 int from_drives_rebuild(struct store *store, bool known,
@@ -170,6 +190,7 @@ int from_drives_rebuild(struct store *store, bool known,
     }
     rc = rc == 0 ? gather_keys(store, found, &s.keys, err) : rc;
     rc = rc == 0 ? mirror_reader_unlock(found, &s.keys, &s.files, err) : rc;
+    rc = rc == 0 ? check_majority(found, r, err) : rc;
     if (rc == 0) {
         data_files_keys(&s.files, &s.keys);
         r->from = "the mirror";
@@ -188,6 +209,18 @@ int from_drives_rebuild(struct store *store, bool known,
     buf_wipe(&s.files);
     mem_wipe(&s.keys, sizeof s.keys);
     return rc;
+}
+
+bool store_has_mirror(const struct server_options *o)
+{
+    const struct store store = {.options = o};
+    struct drive_paths own = drive_paths_known(&store);
+    struct mirror_reader *found = NULL;
+    bool has = find_mirrors(&own, NULL, &found, NULL) == 0;
+
+    mirror_reader_free(found);
+    drive_paths_free(&own);
+    return has;
 }
 
 /* ---- at a start ---- */

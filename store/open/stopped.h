@@ -44,6 +44,8 @@ int store_catalogue_rebuild(const struct server_options *o,
 int store_catalogue_from_drives(const struct server_options *o,
                                 const struct config_list *others,
                                 struct meta_rebuild *r, struct err *err);
+/* Returns true if the drives that such a rebuild would read have a mirror. */
+bool store_has_mirror(const struct server_options *o);
 /* Renames the catalogue's folder, so that the server fetches a new copy from
  * the other servers at its next start. *@aside receives the new path. */
 int store_catalogue_rejoin(const char *data, char **aside, struct err *err);

@@ -4,6 +4,7 @@ its six drives, and a drive that has left is of no use to a thief. P3.
 Method: all servers are killed right after a write. One is restored from the drives, and the
 others return to it."""
 import os
+import pathlib
 import shutil
 
 import pytest
@@ -55,6 +56,7 @@ def test_all_data_folders_and_two_drives_are_lost(three):
     persist(lambda: first.raw().put("bkt", "led", b""))
     bodies |= fill(first, "tiny", 8, 600)
     three.kill_all()
+    key = pathlib.Path(first.data, "master.key").read_text()
     for folder in (first.data, second.data, third.data, first.drives[0], second.drives[1]):
         shutil.rmtree(folder)
 
@@ -64,14 +66,19 @@ def test_all_data_folders_and_two_drives_are_lost(three):
     copied = shutil.copytree(f"{second.drives[0]}/catalogue", f"{third.folder}/copied")
     assert "Add --yes" in restore(third, [first.drives[1], copied]).stderr
     assert os.listdir(third.data) == ["lock"]
+    with open(f"{third.data}/master.key", "w") as file:
+        file.write(key)
+    assert "mirrors of only 1 of 3 servers" in restore(third, [], "--yes").stderr
+    assert restore(third, [], "--incomplete", "--dry-run").returncode == 0
+    os.unlink(file.name)
     said = restore(third, [first.drives[1], copied], "--yes")
     assert said.returncode == 0, said
 
     third.start()
     for m in first, second:
         m.start(third.peer_address, third.token())
-    for key, body in bodies.items():
-        assert persist(lambda key=key: first.raw().get("bkt", key)).body == body
+    for name, body in bodies.items():
+        assert persist(lambda name=name: first.raw().get("bkt", name)).body == body
     eventually(lambda: third.cli("catalogue", "resume", "--yes").returncode == 0, timeout=90)
     three.settle(timeout=120)
     await_shares(three.members)

@@ -614,7 +614,7 @@ def test_a_class_at_another_godwit_is_emptied_and_removed(make_server, tmp):
         "VersionId"])["Body"].read() == blob(SIZE, 0)
     store.server.cli("link", "rm", "photos")
 
-    assert "or a storage class" in store.refusal("remote", "rm", "far")
+    assert "a storage class" in store.refusal("remote", "rm", "far")
     assert "class empty" in store.refusal("class", "rm", "VAULT")
     store.server.cli("class", "empty", "VAULT")
     with refused(400, "InvalidStorageClass"):

@@ -252,6 +252,18 @@ def test_the_mirror_outlives_a_restore_from_an_old_backup(store, tmp):
     await_one_base(s, other_than=[base])
 
 
+def test_a_restore_from_a_backup_points_to_the_mirror(store, tmp):
+    s = store()
+    s.cli("catalogue", "backup", "--output", f"{tmp}/backup")
+    bodies = fill_all_sizes(s, "late")
+    s.stop()
+    shutil.rmtree(f"{s.data}/meta")
+    said = run_godwit("catalogue", "restore", "--data", s.data, "--from", f"{tmp}/backup")
+    assert "with --from-drives --force before you start" in said.stdout
+    assert restore(s, "--force").returncode == 0
+    assert_has(s.start(), bodies)
+
+
 def test_drives_in_use_and_those_of_two_stores_are_refused(store, tmp):
     s, other = store(), store(start=False)
     own, other.drives = other.drives, s.drives
