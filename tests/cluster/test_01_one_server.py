@@ -174,6 +174,7 @@ def test_readers_that_go_away_leave_nothing_behind(server):
         assert s3.get("gone", "k").status == 200
 
     ask_and_reset(300)
+    # Requests that pile up may fill the pool of 128 MiB, and the leak took 325 MiB.
     before = data_bytes()
-    ask_and_reset(1000)
-    assert data_bytes() - before < 100 << 10, "KiB"
+    ask_and_reset(1300)
+    assert data_bytes() - before < 228 << 10, "KiB"
