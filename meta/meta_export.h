@@ -32,6 +32,10 @@ int meta_export_base(struct meta *partition, struct meta_base *out,
                      struct err *err);
 /* Returns the era of the database (meta/db/meta_era.h). */
 uint64_t meta_export_era(const struct meta *partition);
+/* Gets the last era that began with the newest state of a copy, or 0. Nobody
+ * chose to go back then, so a catalogue of an earlier era is out of date. */
+int meta_export_recovered(struct meta *partition, uint64_t *era,
+                          struct err *err);
 
 enum meta_log_fit {
     META_LOG_HAS,

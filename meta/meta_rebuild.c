@@ -210,11 +210,13 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
                      unsigned partition, const char *path, uint64_t *index,
                      struct err *err)
 {
-    const struct era_start start = {.used = m->used[partition],
-                                    .as_of_ms = m->as_of_ms[partition],
-                                    .now_ms = clock_real_ms(),
-                                    .server = r->member ? r->server : 0,
-                                    .recovered = !is_backup(r)};
+    const struct era_start start = {
+        .used = m->used[partition],
+        .as_of_ms = m->as_of_ms[partition],
+        .now_ms = clock_real_ms(),
+        .server = r->member ? r->server : 0,
+        .recovered = !is_backup(r),
+        .supersedes = r->source != NULL && r->until_ms == 0};
     struct meta_db db;
     struct meta_apply apply;
     int rc = meta_db_open(&db, path, META_DB_WRITER, err);

@@ -441,6 +441,11 @@ static const char *const backups =
     "CREATE TABLE spoiled ("
     " cause INTEGER PRIMARY KEY, entry INTEGER NOT NULL) STRICT;";
 
+/* Format 13. The last era that began with the newest state of a copy. */
+static const char *const recovered =
+    "CREATE TABLE recovered ("
+    " one INTEGER PRIMARY KEY CHECK (one = 1), era INTEGER NOT NULL) STRICT;";
+
 /* Format 13. meta/command/command_shares.h. */
 static const char *const key_shares =
     "CREATE TABLE key_shares ("
@@ -532,8 +537,8 @@ static const char *const *const steps[META_FORMAT][STEP_MAX] = {
     {&key_terms},
     {&classes, &version_names, &site_items, &moves, &bundles_left},
     {&timelines, &backups, &key_shares, &purges, &account_terms, &tasks,
-     &refused, &secrets, &retention_stamps, &remote_cas, &server_keys,
-     &follows}};
+     &refused, &secrets, &retention_stamps, &remote_cas, &server_keys, &follows,
+     &recovered}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -283,6 +283,7 @@ static const char *const dumps[] = {
     "SELECT 'bundle_left', * FROM bundle_left ORDER BY hi, lo, body",
     "SELECT 'bundle_forgotten', * FROM bundle_forgotten",
     "SELECT 'backup', * FROM backup",
+    "SELECT 'recovered', * FROM recovered",
     "SELECT 'key_shares', * FROM key_shares",
     "SELECT 'spoiled', * FROM spoiled ORDER BY cause",
     "SELECT 'garbage', * FROM garbage ORDER BY id",

@@ -95,6 +95,15 @@ static int record_skipped(struct meta_apply *a, uint64_t first, struct err *err)
     return query_run(&q);
 }
 
+static int record_recovery(struct meta_apply *a, uint64_t era, struct err *err)
+{
+    struct query q = query_open(
+        a->db, err, "INSERT OR REPLACE INTO recovered VALUES (1, ?1)");
+
+    bind_u64(q.row, 1, era);
+    return query_run(&q);
+}
+
 /* Servers of older releases would delete what must be kept, so the registry
  * shuts them out. */
 static int renew_registry(struct meta_apply *a, const struct era_start *s,
@@ -159,6 +168,9 @@ int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
     }
     if (rc == 0) {
         rc = record_skipped(a, first, err);
+    }
+    if (rc == 0 && s->supersedes) {
+        rc = record_recovery(a, era, err);
     }
     if (rc == 0 && a->partition == 0) {
         command_doubt_raise(&command, DOUBT_OF_CATALOGUE, DOUBT_RESTORED, era,

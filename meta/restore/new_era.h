@@ -47,6 +47,7 @@ struct era_start {
     uint64_t now_ms;
     uint32_t server;
     bool recovered;
+    bool supersedes; /* it is meant to have all that earlier eras had */
 };
 
 /* Begins the new era in the open transaction of @apply. The first partition

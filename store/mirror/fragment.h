@@ -54,7 +54,7 @@ struct stream_head {
     unsigned k, n;
     uint64_t era, made_ms;
     /* For a base, the log index after which its first journal begins. For the
-     * files, the number of servers. */
+     * files, the number of servers. For a journal, meta_export_recovered. */
     uint64_t index;
     uint64_t bytes;   /* of all frames of a base or of the files */
     uint64_t applied; /* the last entry that a base has */

@@ -61,6 +61,8 @@ void mirror_part_begin(struct mirror *m, struct mirror_part *p,
     struct stream_head head;
 
     p->own = m->sequence + 1;
+    m->ahead |= last != NULL && stream_peek(folders, last, &head, NULL) == 0 &&
+                head.index > era;
     if (base == NULL || last == NULL ||
         journal_read_end(folders, last, &end, NULL) != 0 ||
         end.head.era != era) {
@@ -91,7 +93,7 @@ static int begin_journal(struct mirror *m, struct mirror_part *p,
     struct stream_writer *w = NULL;
     struct mirror_target t;
     int rc = mirror_aim(m, STREAM_JOURNAL, number_of(m, p), p->failures, &t)
-                 ? 0
+                 ? meta_export_recovered(p->meta, &t.head.index, err)
                  : err_set(err, ERR_UNAVAILABLE, NO_KEY);
 
     if (rc == 0) {
