@@ -80,6 +80,36 @@ void chain_follow(struct chain *c)
     each_frame(c, add_terms, &c->terms, NULL);
 }
 
+static bool is_intact(const struct mirror_folders *f, const struct listed *s)
+{
+    struct stream_reader *r;
+    const uint8_t *p;
+    size_t len;
+    bool whole;
+
+    if (stream_open(f, s, &r, NULL) != 0) {
+        return false;
+    }
+    stream_check_all(r);
+    while (stream_next(r, &p, &len)) {
+    }
+    whole = stream_was_whole(r);
+    stream_reader_free(r);
+    return whole;
+}
+
+bool chain_is_intact(const struct chain *c)
+{
+    const struct listing *all = &c->folders->listing;
+    bool intact = is_intact(c->folders, c->base);
+
+    for (size_t i = 0; i < all->count && intact; i++) {
+        intact = !follows_base(c, &all->items[i]) ||
+                 is_intact(c->folders, &all->items[i]);
+    }
+    return intact;
+}
+
 struct giving {
     const struct journal_terms *terms;
     uint64_t last;

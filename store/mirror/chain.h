@@ -23,6 +23,8 @@ struct chain {
 void chain_bytes(const struct chain *c, uint64_t *base, uint64_t *journals);
 /* Finds how far the journals reach. */
 void chain_follow(struct chain *c);
+/* Reads all fragments, and returns false if any of them is damaged. */
+bool chain_is_intact(const struct chain *c);
 /* Writes the base to the new file @path. Returns ERR_CORRUPT if it is damaged
  * on too many drives. */
 int chain_write_base(const struct chain *c, const char *path, struct err *err);

@@ -134,6 +134,17 @@ static bool is_kept(const struct mirror *m)
            master_keys_has_root(m->store);
 }
 
+static bool are_enough(const struct mirror *m, uint64_t drives)
+{
+    return (unsigned)__builtin_popcountll(drives) >= m->shape.k;
+}
+
+static bool is_shared(const struct mirror *m)
+{
+    return m->shared != 0 && (m->serving & ~m->shared) == 0 &&
+           are_enough(m, m->shared);
+}
+
 static struct mirror_line line_of(const struct mirror_part *p)
 {
     struct journal_state journal;
@@ -141,6 +152,10 @@ static struct mirror_line line_of(const struct mirror_part *p)
 
     journal_state(p->journal, &journal);
     meta_erase_own(p->meta, &clean, &erased);
+    if (p->torn) { /* an older base may be the better one */
+        return (struct mirror_line){.own = UINT64_MAX,
+                                    .erasing = erased > clean};
+    }
     return (struct mirror_line){.base = p->base.name.sequence,
                                 .own = p->own,
                                 .journal = journal.stream.name.sequence,
@@ -193,8 +208,7 @@ static void destroy_old(struct mirror *m)
         .option = m->option,
         .has_key = master_keys_has_root(m->store),
         .stores_key = !root_source_is_provided(m->store),
-        .shares = m->shared != 0 && (m->serving & ~m->shared) == 0 ? &m->shares
-                                                                   : NULL,
+        .shares = is_shared(m) ? &m->shares : NULL,
         .now_ms = clock_real_ms(),
         .window_ms = delay_ms > SHORT_WINDOW_MS ? delay_ms : 0,
         .may_delete = true};
@@ -247,13 +261,24 @@ static struct err find_trouble(struct mirror *m, bool *is_writing)
     pthread_mutex_lock(&m->files_mutex);
     trouble = m->files_trouble;
     pthread_mutex_unlock(&m->files_mutex);
+    if (!are_enough(m, m->serving)) {
+        err_set(&trouble, ERR_UNAVAILABLE,
+                "%u drives are needed, but only %d are in service", m->shape.k,
+                __builtin_popcountll(m->serving));
+    }
     if (m->drive_trouble.text[0] != '\0') {
         trouble = m->drive_trouble;
     }
     for (unsigned i = 0; i < m->part_count; i++) {
         const struct mirror_part *p = &m->parts[i];
+        struct journal_state journal;
+        journal_state(p->journal, &journal);
+        if (journal.flawed > p->base.name.sequence &&
+            journal.flaw.text[0] != '\0') {
+            trouble = journal.flaw;
+        }
         trouble = p->trouble.text[0] != '\0' ? p->trouble : trouble;
-        *is_writing |= p->base.name.sequence == 0;
+        *is_writing |= p->base.name.sequence == 0 || p->torn;
     }
     return trouble;
 }

@@ -50,6 +50,25 @@ static bool log_has(const struct mirror_part *p, struct raft_point point)
     return point.term != 0 && meta_export_find(p->meta, point) == META_LOG_HAS;
 }
 
+/* A large chain would hold the start up. It is only written anew in time. */
+static bool is_damaged(const struct mirror_folders *folders,
+                       const struct listed *base,
+                       const struct stream_head *head, struct raft_point end)
+{
+    struct chain c = {.folders = folders, .base = base, .head = *head};
+    uint64_t base_bytes, journal_bytes;
+    bool damaged;
+
+    chain_bytes(&c, &base_bytes, &journal_bytes);
+    if ((base_bytes + journal_bytes) * head->k > BRIEF_BYTES) {
+        return false;
+    }
+    chain_follow(&c);
+    damaged = c.terms.last.index < end.index || !chain_is_intact(&c);
+    chain_close(&c);
+    return damaged;
+}
+
 void mirror_part_begin(struct mirror *m, struct mirror_part *p,
                        const struct mirror_folders *folders)
 {
@@ -79,10 +98,11 @@ void mirror_part_begin(struct mirror *m, struct mirror_part *p,
     }
     p->base = head;
     p->own = base->name.sequence;
-    p->torn = !end.is_whole;
+    p->torn = !end.is_whole || !mirror_is_spread(m, base);
     for (const struct listed *s = base; s <= last; s++) {
         p->torn |= s->name.partition == base->name.partition && s->uneven;
     }
+    p->torn = p->torn || is_damaged(folders, base, &head, end.last);
 }
 
 /* ---- writing ---- */
@@ -299,8 +319,11 @@ bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief)
     if (p->resume.index != 0) {
         p->torn |= begin_journal(m, p, &p->resume, NULL) != 0;
         p->resume.index = 0;
-        journal_switched(p->journal, SWITCH_LOOK_MS);
-        return true;
+        if (!p->torn) {
+            journal_switched(p->journal, SWITCH_LOOK_MS);
+            return true;
+        }
+        await_switch(m, p, NULL);
     }
     if (!journal_switched(p->journal, 0)) {
         return false;
