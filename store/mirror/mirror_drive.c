@@ -23,7 +23,7 @@ struct mirror_drive {
     bool visiting;
     uint64_t due_ms;
     /* These belong to the slow thread while @visiting is set. */
-    struct work visit;
+    struct work knock, visit;
     struct stream_head key; /* its kind is 0 if there is none */
     struct share share;
     struct listing doomed, found;
@@ -110,6 +110,15 @@ static void run_visit(struct work *work)
     pthread_mutex_unlock(&d->mutex);
 }
 
+/* A drive whose fast thread hangs must not answer, or it would be given new
+ * journals, and clients would wait for each of them. */
+static void run_knock(struct work *work)
+{
+    struct mirror_drive *d = LIST_OF(work, struct mirror_drive, knock);
+
+    mirror_drive_run(d, MIRROR_SLOW, &d->visit);
+}
+
 void mirror_drive_visit(struct mirror_drive *d, const struct mirror_visit *v)
 {
     bool busy;
@@ -130,7 +139,7 @@ void mirror_drive_visit(struct mirror_drive *d, const struct mirror_visit *v)
     if (v->doomed != NULL) {
         listing_merge(&d->doomed, v->doomed);
     }
-    mirror_drive_run(d, MIRROR_SLOW, &d->visit);
+    mirror_drive_run(d, MIRROR_FAST, &d->knock);
 }
 
 bool mirror_drive_visited(struct mirror_drive *d, struct listing *out,
@@ -170,6 +179,7 @@ struct mirror_drive *mirror_drive_new(const char *drive_path, unsigned number)
     /* Each stream bounds what it has waiting. */
     d->threads[MIRROR_FAST] = workers_new("mirror-fast", 1, SIZE_MAX);
     d->threads[MIRROR_SLOW] = workers_new("mirror-slow", 1, SIZE_MAX);
+    d->knock.fn = run_knock;
     d->visit.fn = run_visit;
     CHECK(pthread_mutex_init(&d->mutex, NULL) == 0);
     latch_cond_init(&d->visited);
