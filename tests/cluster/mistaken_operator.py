@@ -5,16 +5,18 @@
 
 A sequence has one to three mistakes. The servers run with each of them, with
 flags that make them delete at once what they think they may, and clients go on
-writing. Then every acknowledged object must be there, with the right bytes.
+writing. The operator then follows the advice of `status`, and every acknowledged
+object must be there, with the right bytes. Data folders and drives that are destroyed
+for good are not put back: the other drives stand in for them.
 
 A write is not counted if its loss is what the operator asked for: while a restore
 is in place that will be undone, or after all folders of all servers were rolled
 back. A mistake never takes the content of more drives than 4+2 can rebuild.
 
 The mistakes stay within two limits that the manual states. A rollback loses more than
-the moment before a crash, which the drives have not noted yet (docs/BACKUP.md). And one
-whole machine goes back only while the others run, for only they can tell
-(docs/FAILURES.md).
+the very last write of a single server, or than the moment before a cluster's crash, which
+the drives have not noted yet (docs/BACKUP.md). And one whole machine goes back only while
+the others run, for only they can tell (docs/FAILURES.md).
 """
 import http.client
 import itertools
@@ -25,8 +27,8 @@ import shutil
 import signal
 import time
 
-from mistakes import (HASTY, asides, copy_folder, let_jobs_run, replace_folder,
-                      status)
+from mirrored import fragments
+from mistakes import HASTY, alarms, asides, copy_folder, let_jobs_run, replace_folder
 from server import Server, free_port, run_godwit, scratch
 from util import blob, eventually
 
@@ -39,10 +41,14 @@ REACTION_S = 3
 UNANSWERED = (OSError, http.client.HTTPException)
 
 
+def options(name, values):
+    return [word for value in values for word in (name, value)]
+
+
 class Machine(Server):
     def __init__(self, folder, drives, flags):
         self.drives = [f"{folder}/drive{i}" for i in range(drives)]
-        self.usual = [*flags, *(x for d in self.drives for x in ("--drive", d))]
+        self.usual = [*flags, *options("--drive", self.drives)]
         super().__init__(data=f"{folder}/data", flags=self.usual, start=False)
         self.folder = folder
         self.meta = f"{self.data}/meta"
@@ -60,6 +66,19 @@ class Machine(Server):
             self.stop()
         self.kill9()
 
+    def join(self, member):
+        token = run_godwit("token", "create", "--data", member.data)
+        assert token.returncode == 0, token
+        self.flags = [*self.usual, "--token", token.stdout.split()[-1], "--join",
+                      member.usual[member.usual.index("--cluster") + 1]]
+        self.start()
+        self.flags = list(self.usual)
+
+    def restore_from_drives(self, *more):
+        said = run_godwit("catalogue", "restore", "--data", self.data, "--from-drives",
+                          "--yes", *options("--drive", self.drives), *more)
+        assert said.returncode == 0, said
+
 
 class World:
     def __init__(self, servers, seed):
@@ -68,6 +87,7 @@ class World:
         self.machines, self.clones, self.story = [], [], []
         self.objects, self.tried = {}, {}
         self.names = 0
+        self.rotten = set()  # drives whose shards may have damage that nobody has met
         self.others_must_run = False
         flags = [*HASTY, "--partitions", self.rng.choice("112")]
         self.clustered = servers > 1 or self.rng.random() < 0.3
@@ -87,12 +107,9 @@ class World:
         m = Machine(f"{self.top}/s{i}", drives, flags)
         self.machines.append(m)
         if i > 0:
-            first = self.machines[0]
-            token = run_godwit("token", "create", "--data", first.data)
-            m.flags += ["--token", token.stdout.split()[-1], "--join",
-                        first.usual[first.usual.index("--cluster") + 1]]
-        m.start()
-        m.flags = list(m.usual)
+            m.join(self.machines[0])
+        else:
+            m.start()
 
     def close(self):
         for m in self.machines + self.clones:
@@ -171,20 +188,26 @@ class World:
         for m in self.machines if everyone else machines:
             m.end(kill=self.rng.random() < 0.5)
 
-    def wait_ready(self):
-        for m in self.machines:
+    def wait_ready(self, machines):
+        for m in machines:
             m.spawn()
-        for m in self.machines:
+        for m in machines:
             m.wait_ready()
 
     def wait_well(self):
         def well(m):
-            if DOUBTS & {alarm["name"] for alarm in status(m)["alarms"]}:
+            raised = alarms(m)
+            if "catalogue-rolled-back" in raised:
+                self.tell("restore from the drives", m)
+                m.stop()
+                m.restore_from_drives("--force")
+                m.start()
+            elif DOUBTS & raised:
                 m.cli("catalogue", "resume", "--yes", check=False)
             self.said = m.cli("status", check=False)
             return self.said.returncode == 0
 
-        self.wait_ready()
+        self.wait_ready(self.machines)
         try:
             eventually(lambda: all(map(well, self.machines)), timeout=90)
         except AssertionError:
@@ -295,8 +318,11 @@ class World:
 
     def flip_drives(self, m):
         for drive in self.some_drives(m):
-            path = os.path.join(drive, self.rng.choice(sorted(
-                set(os.listdir(drive)) - {"drive"})))
+            folder = self.rng.choice((drive, f"{drive}/catalogue"))
+            path = os.path.join(folder, self.rng.choice(sorted(
+                set(os.listdir(folder)) - {"drive", "catalogue"})))
+            if folder == drive:
+                self.rotten.add(drive)
             if size := os.path.getsize(path):
                 flip(path, self.rng.randrange(min(size, 1 << 20)))
         return lambda: None
@@ -313,7 +339,7 @@ class World:
         copy_folder(m.folder, clone.folder)
         if len(self.machines) == 1 or self.rng.random() < 0.5:
             clone.flags = flags + m.usual[-2 * len(m.drives):]
-        self.wait_ready()
+        self.wait_ready(self.machines)
         self.clones.append(clone)
 
         def undo():
@@ -346,6 +372,49 @@ class World:
         undos = [self.wipe_catalogue(m) for m in self.machines]
         return lambda: [undo() for undo in undos]
 
+    # Losses for good. What they return brings the servers back without the folders.
+    def destroy(self, machines):
+        """Destroys their data folders, and up to two drives. Each server keeps one."""
+        lost = set()
+        for m in self.rng.sample(self.machines * 2, 2):
+            drive = self.rng.choice(m.drives)
+            if len(lost | self.rotten | {drive}) <= 2 and set(m.drives) - lost - {drive}:
+                m.end(kill=True)
+                lost.add(drive)
+        self.story.append(f"with {sorted(lost)}")
+        self.rotten -= lost
+        for folder in (*lost, *(m.data for m in machines)):
+            shutil.rmtree(folder)
+            os.mkdir(folder)
+
+    def destroy_data(self, m):
+        def come_back():
+            others = [other for other in self.machines if other is not m]
+            self.wait_ready(others)
+            if others:
+                m.join(self.rng.choice(others))
+
+        self.destroy([m])
+        return come_back
+
+    def destroy_all_data(self, m):
+        def come_back():
+            others = [other for other in self.machines if other is not m]
+            m.restore_from_drives(*options(
+                "--other-drive", [drive for other in others for drive in other.drives]))
+            m.start()
+            for other in others:
+                other.join(m)
+
+        self.destroy(self.machines)
+        return come_back
+
+    def wait_for_shares(self):
+        """After a drive was replaced, each member takes a moment to renew its shares."""
+        eventually(lambda: set.intersection(*(set(fragments(drive, "key"))
+                                              for m in self.machines for drive in m.drives)),
+                   what="shares of one round")
+
     # A sequence.
     def take_snapshots(self):
         """Of running or stopped servers. Each misses some writes."""
@@ -363,26 +432,31 @@ class World:
                 self.wait_well()
         self.wait_well()
         self.write(self.machines, 5)
-        # The first note that follows may have been composed before the snapshots.
-        self.write_until_noted()
-        self.write_until_noted()
+        # The mirror shows all writes but the last. In a cluster only the notes count, and
+        # the first that follows may have been composed before the snapshots.
+        write = self.write_last if len(self.machines) == 1 else self.write_until_noted
+        write()
+        write()
+
+    def write_last(self):
+        assert self.request(self.machines[0], "PUT", "last").status == 200
 
     def write_until_noted(self):
         files = [pathlib.Path(drive, "history")
                  for m in self.machines for drive in m.drives]
         before = {file: file.read_bytes() for file in files}
-        assert self.request(self.machines[0], "PUT", "last").status == 200
+        self.write_last()
         eventually(lambda: all(file.read_bytes() != before[file] for file in files),
                    every=0.02, what="a new note on each drive")
 
-    def choose(self, taken):
+    def choose(self, taken, only=None):
         """Returns a mistake, its server, whether it is made on all servers, and what
         it uses up; or None if earlier mistakes have @taken everything."""
         choices = []
         for (name, uses, everyone), m in itertools.product(MISTAKES, self.machines):
-            if name == "roll_back_machine" and len(self.machines) == 1:
+            if only not in (None, name) or (name in OF_SEVERAL and len(self.machines) == 1):
                 continue
-            if name in ("clone", "flip_catalogue", "roll_back_machine") and taken:
+            if name in ("clone", "flip_catalogue", "roll_back_machine", *FOR_GOOD) and taken:
                 continue  # these need a store that runs
             needs = {use if use == DRIVES else (use, each) for use in uses
                      for each in (self.machines if everyone else [m])}
@@ -390,7 +464,7 @@ class World:
                 choices.append((name, m, everyone, needs))
         return self.rng.choice(choices) if choices else None
 
-    def sequence(self):
+    def sequence(self, first=None):
         self.story = []
         shutil.rmtree(f"{self.top}/spare", ignore_errors=True)
         os.mkdir(f"{self.top}/spare")
@@ -398,18 +472,20 @@ class World:
         self.take_snapshots()
         self.doomed = self.emptied = False
         taken, made = set(), []
-        choice = self.choose(taken)
+        choice = self.choose(taken, first)
         while choice:
             name, m, everyone, needs = choice
             taken |= needs
             self.tell(name, m)
             self.others_must_run = name == "roll_back_machine"
+            if name == "destroy_all_data":
+                self.wait_for_shares()
             self.stop(*(self.machines if everyone else [m]))
             made.append([name, m, everyone, getattr(self, name)(m), False])
             self.doomed |= name in ("restore", "roll_back_everything")
             self.emptied = DRIVES in taken
             self.healed = set()
-            choice = (len(made) < 3 and not self.others_must_run
+            choice = (len(made) < 3 and not self.others_must_run and name not in FOR_GOOD
                       and self.rng.random() < 0.6 and self.choose(taken))
             if not choice or name == "clone" or self.rng.random() < 0.5:
                 self.run_with_mistakes()
@@ -478,5 +554,9 @@ MISTAKES = (
     ("roll_back_catalogues", [CATALOGUE], True),
     ("wipe_catalogues", [CATALOGUE], True),
     ("roll_back_everything", [CATALOGUE, DRIVES], True),
+    ("destroy_data", [CATALOGUE, DRIVES], False),
+    ("destroy_all_data", [CATALOGUE, DRIVES], True),
 )
+FOR_GOOD = ("destroy_data", "destroy_all_data")  # each is the only mistake of its sequence
+OF_SEVERAL = ("roll_back_machine", "destroy_all_data")
 FORGETFUL = {name for name, uses, _ in MISTAKES if CATALOGUE in uses} - {"clone"}

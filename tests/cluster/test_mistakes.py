@@ -1,5 +1,5 @@
 """Goal: whatever an operator does to folders and options, every acknowledged object
-is there once the folders and options are back.
+is there once the folders and options are back, or once the drives have stood in for them.
 
 Method: a few random sequences of mistaken_operator.py. SEED=N chooses others, and
 tests/soak/operator_mistakes.py runs many."""
@@ -12,9 +12,11 @@ from mistaken_operator import World
 SEED = int(os.environ.get("SEED", "1"))
 
 
-@pytest.mark.parametrize("servers, sequences", ((1, 6), (3, 3)))
-def test_every_acknowledged_object_is_there(servers, sequences):
+@pytest.mark.parametrize("servers, firsts", (
+    (1, (None, None, "wipe_data", None, "destroy_data", None)),
+    (3, (None, "destroy_data", None, "destroy_all_data"))), ids=("one", "three"))
+def test_every_acknowledged_object_is_there(servers, firsts):
     with World(servers, SEED) as world:
-        for _ in range(sequences):
-            world.sequence()
+        for first in firsts:
+            world.sequence(first)
         assert world.objects
