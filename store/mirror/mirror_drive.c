@@ -47,8 +47,17 @@ void mirror_drive_run(struct mirror_drive *d, enum mirror_thread thread,
     CHECK(workers_run(d->threads[thread], work));
 }
 
+/* An empty folder may have replaced the drive unnoticed. It must stay empty, or
+ * it is never taken for a new drive. */
 int mirror_drive_make_dir(const struct mirror_drive *d, struct err *err)
 {
+    char *label = mem_printf("%s/drive", d->path);
+    int rc = access(label, F_OK) == 0 ? 0 : err_errno(err, "%s", label);
+
+    free(label);
+    if (rc != 0) {
+        return rc;
+    }
     if (mkdir(d->dir, 0700) == 0) {
         return fs_sync_dir(d->path, err);
     }

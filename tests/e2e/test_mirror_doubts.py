@@ -75,9 +75,10 @@ def test_too_few_drives_are_no_mirror_and_keep_their_shares(s):
         os.rename(drive, f"{drive}.away")
     eventually(lambda: [d["state"] for d in status(s)["drives"]].count("failed") == 3)
     eventually(lambda: status(s)["mirror"]["state"] == "failing")
-    shutil.rmtree(s.drives[3])
+    os.rename(s.drives[3], f"{s.drives[3]}.left")
     os.mkdir(s.drives[3])
     eventually(lambda: fragments(s.drives[3], "key"))
+    assert os.path.exists(f"{s.drives[3]}/drive"), "the mirror has written to a bare folder"
     assert s.stop() == 0
     assert set(shares) <= set(fragments(s.drives[4], "key"))
     for drive in s.drives[:3]:
