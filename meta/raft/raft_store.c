@@ -75,7 +75,8 @@ struct job {
     size_t count;
     struct raft_vote *vote;
     struct raft_tap *tap;
-    bool tapped; /* an append is run again if the disk had no room */
+    uint64_t base_term; /* of a snapshot that is installed */
+    bool tapped;        /* an append is run again if the disk had no room */
     uint64_t term, index, cut;
     uint64_t bytes; /* of entries that a snapshot lets go of */
     struct buf file;
@@ -387,10 +388,14 @@ void raft_store_put(struct raft_store *s, const struct raft_base *base,
     job_start(s->keeper, j);
 }
 
-static int nothing_run(struct job *j, struct err *err)
+static int jump_run(struct job *j, struct err *err)
 {
-    (void)j;
+    struct raft_tap *tap = j->store->tap;
+
     (void)err;
+    if (tap != NULL) {
+        tap->jump(tap, (struct raft_point){j->index, j->base_term});
+    }
     return 0;
 }
 
@@ -414,13 +419,14 @@ static void install_begins(struct job *first)
 /* The log's writer is first done with all that was asked before. */
 void raft_store_install(struct raft_store *s, const struct raft_base *base)
 {
-    struct job *j = job_new(s, "raft: install the leader's snapshot",
-                            nothing_run, install_begins);
+    struct job *j = job_new(s, "raft: install the leader's snapshot", jump_run,
+                            install_begins);
 
     CHECK(s->last < base->index);
     s->last = base->index;
     s->entry_bytes = 0;
     j->index = base->index;
+    j->base_term = base->term;
     raft_snapshot_encode(base, &j->file);
     job_start(s->writer, j);
 }

@@ -2,7 +2,6 @@
  *
  * The entries are not committed yet. As in Raft itself, an entry replaces an
  * earlier one that has its index but another term, and all that followed it.
- * The indexes jump ahead where the member has installed a snapshot.
  *
  * Threads: all callbacks run on the thread that writes the log.
  */
@@ -27,6 +26,9 @@ struct raft_tap {
     /* Called once the log has stored them. They do not count as stored before
      * this returns. */
     void (*wait)(struct raft_tap *t);
+    /* A snapshot that ends at @to replaces the log. The tap does not get its
+     * entries, and those that it has got may differ from them. */
+    void (*jump)(struct raft_tap *t, struct raft_point to);
 };
 
 #endif

@@ -81,6 +81,20 @@ static void on_restart(struct raft_tap *tap, struct raft_point after)
     pthread_mutex_unlock(&j->mutex);
 }
 
+/* The next frame names @to, so a reader does not take it for the sequel of
+ * entries that the snapshot has replaced. */
+static void on_jump(struct raft_tap *tap, struct raft_point to)
+{
+    struct journal *j = LIST_OF(tap, struct journal, tap);
+
+    j->last = to;
+    pthread_mutex_lock(&j->mutex);
+    look_at_stream(j);
+    j->state.flawed = j->state.stream.name.sequence;
+    j->state.flaw.text[0] = '\0'; /* no drive is at fault */
+    pthread_mutex_unlock(&j->mutex);
+}
+
 static void on_append(struct raft_tap *tap,
                       const struct raft_log_entry *entries, size_t count)
 {
@@ -88,13 +102,8 @@ static void on_append(struct raft_tap *tap,
     uint64_t before = entries[0].index - 1;
 
     if (before > j->last.index) {
-        pthread_mutex_lock(&j->mutex);
-        look_at_stream(j);
-        j->state.flawed = j->state.stream.name.sequence;
-        j->state.flaw.text[0] = '\0'; /* no drive is at fault */
-        pthread_mutex_unlock(&j->mutex);
-    }
-    if (before != j->last.index) {
+        on_jump(tap, (struct raft_point){.index = before});
+    } else if (before < j->last.index) {
         j->last = (struct raft_point){.index = before};
     }
     write_frame(j, entries, count);
@@ -116,7 +125,7 @@ struct journal *journal_new(struct meta *partition)
 {
     struct journal *j = mem_alloc(sizeof *j);
 
-    j->tap = (struct raft_tap){on_restart, on_append, on_wait};
+    j->tap = (struct raft_tap){on_restart, on_append, on_wait, on_jump};
     j->partition = partition;
     CHECK(pthread_mutex_init(&j->mutex, NULL) == 0);
     latch_cond_init(&j->switched);
