@@ -1,9 +1,10 @@
 """What Godwit is for, in some ninety seconds: `make demo`.
 
-Three servers, a device, a cable that is pulled, a server that is killed, an
-object that nobody may delete and one that nobody can ever read again. Nothing
-is staged: each line after "$" is a command that runs then and there, and the
-demonstration ends with an error where one does not do what is said of it.
+A data folder that is lost, three servers, a device, a cable that is pulled, a
+server that is killed, an object that nobody may delete and one that nobody can
+ever read again. Nothing is staged: each line after "$" is a command that runs
+then and there, and the demonstration ends with an error where one does not do
+what is said of it.
 
     demo.py [--pace SECONDS] [--keep]      with $GODWIT and $GODWIT_EDGE
 """
@@ -143,6 +144,32 @@ def free_ports(count):
     for s in sockets:
         s.close()
     return ports
+
+
+def a_lost_data_folder(d):
+    d.chapter("One server loses its data folder, and two of its six drives")
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    drives = " ".join(f"--drive disk{i}" for i in range(1, 7))
+    before = dict(d.env)
+    d.env.update(AWS_SHARED_CREDENTIALS_FILE="S/credentials", GODWIT_ENDPOINT=f"http://{address}")
+
+    def start():
+        d.start("S", f"godwit server --data S --listen {address} {drives}")
+        d.until("the server is ready", lambda: d.ask("godwit ls >&2 && echo ready"))
+
+    (d.folder / "photo").write_bytes(os.urandom(1 << 20))
+    start()
+    d.run("godwit mb s3://album")
+    d.run("godwit cp photo s3://album/photo", quiet=True)
+    d.kill("S")
+    d.run("rm -r S disk1 disk2")
+    d.say("The catalogue, the root key and the credentials are gone, and there is no backup.")
+    start()
+    d.run("grep 'was recovered' S.log")
+    d.run("godwit cat s3://album/photo | cmp - photo")
+    d.say("The drives alone brought it back, byte for byte.")
+    d.kill("S")
+    d.env = before
 
 
 def a_cluster(d):
@@ -337,8 +364,8 @@ def main():
     since = time.monotonic()
     status = 1
     try:
-        for part in (a_cluster, a_device, no_link, a_dead_server, retention,
-                     erasure, at_last):
+        for part in (a_lost_data_folder, a_cluster, a_device, no_link,
+                     a_dead_server, retention, erasure, at_last):
             part(d)
         print(paint("1;32", f"\nAll of it happened, in "
                     f"{time.monotonic() - since:.0f} seconds."))

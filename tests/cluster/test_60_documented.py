@@ -115,6 +115,8 @@ def test_the_first_hour(machines):
         assert out.count(f.read()) == 1  # by curl
     assert "\nintact\n" in out  # without two disks
     m.until("godwit status --data ./data")  # which are rebuilt
+    assert "\nrecovered\n" in out  # without the data folder
+    m.sh("grep -q 'recovered from the drives' D.log")
     assert m.sh("godwit explain s3://notes/program --data data | grep -c ' here '") == \
         m.sh("godwit explain s3://notes/program --data data | grep -c ' slot '")
     assert len(re.findall(r"127\.0\.0\.1:910\d .*127\.0\.0\.1:900", out)) >= 3

@@ -18,7 +18,8 @@ def test_the_demonstration():
         env=environment(GODWIT=os.path.abspath(GODWIT),
                         GODWIT_EDGE=os.path.abspath(EDGE)))
     assert result.returncode == 0, result.stdout
-    for shown in ("votes", "150 versions of 150 objects",
+    for shown in ("The drives alone brought it back", "votes",
+                  "150 versions of 150 objects",
                   "A third of its shards are gone; it reads, byte for byte",
                   "AccessDenied", "Keys destroyed: 1",
                   "are intact", "All of it happened"):
