@@ -285,6 +285,7 @@ static struct err find_trouble(struct mirror *m, bool *is_writing)
 
 static void show(struct mirror *m)
 {
+    unsigned serving = (unsigned)__builtin_popcountll(m->serving);
     bool is_writing = false, kept = is_kept(m);
     struct err trouble = find_trouble(m, &is_writing);
     struct mirror_status s = {
@@ -297,7 +298,7 @@ static void show(struct mirror *m)
         .waits = m->pace.wait == JOURNAL_SYNCED,
         .why = m->pace.why,
         .k = m->shape.k,
-        .n = m->shape.n,
+        .n = serving < m->shape.n ? serving : m->shape.n,
         .key_threshold = root_source_is_provided(m->store)
                              ? 0
                              : plan_threshold(m->store->policy)};

@@ -15,6 +15,7 @@ import subprocess
 
 import pytest
 
+from mirrored import NO_MIRROR
 from server import GODWIT, environment
 from traces import keys_in_catalogue
 from util import eventually
@@ -79,6 +80,7 @@ def test_without_the_right_key_nothing_starts(store, tmp):
     path, aside = os.path.join(s.data, "master.key"), os.path.join(tmp, "k")
     assert os.stat(path).st_mode & 0o777 == 0o600
     s.stop()
+    s.flags += NO_MIRROR  # or the drives would give the key back
     os.rename(path, aside)
     assert f"{path}: the root key is missing" in refused(s)
     assert not os.path.exists(path)  # another would open nothing either

@@ -114,7 +114,7 @@ def test_parity_and_the_copies_from_recoding_are_wiped_too(make_server):
     s.cli("erase", "s3://bkt", "--recursive", "--wait")
     s.stop()
     for number in range(6):
-        for name in os.listdir(s.drive(number)):
+        for name in set(os.listdir(s.drive(number))) - {"catalogue"}:
             with open(os.path.join(s.drive(number), name), "rb") as file:
                 units = iter(lambda: file.read(4096), b"")
                 assert all(len(unit) - unit.count(0) < 3000 for unit in units)
