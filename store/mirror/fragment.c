@@ -247,7 +247,7 @@ int frame_join(const struct stream_head *h, struct prim_aead *cipher,
             bodies[i] = out + i * body;
             want |= (uint32_t)(parts[i] == NULL) << i;
         }
-        if (parts[i] != NULL && i < h->k) {
+        if (i < h->k && parts[i] != NULL) {
             memcpy(bodies[i], parts[i] + PART_HEAD, body);
         } else if (parts[i] != NULL) {
             bodies[i] = (uint8_t *)parts[i] + PART_HEAD;

@@ -67,6 +67,8 @@ static int save_keys(const struct store *store, const struct buf *files,
 
 /* ---- a rebuild ---- */
 
+static const struct config_list no_others;
+
 static int check_unused(const char *dir, struct err *err)
 {
     char *path = mem_printf("%s/drive", dir);
@@ -86,7 +88,7 @@ static int find_mirrors(const struct drive_paths *own,
                         const struct config_list *others,
                         struct mirror_reader **out, struct err *err)
 {
-    size_t count = own->count + (others != NULL ? others->count : 0);
+    size_t count = own->count + others->count;
     const char **dirs = mem_calloc(count + 1, sizeof *dirs);
     int rc = 0;
 
@@ -216,7 +218,7 @@ bool store_has_mirror(const struct server_options *o)
     const struct store store = {.options = o};
     struct drive_paths own = drive_paths_known(&store);
     struct mirror_reader *found = NULL;
-    bool has = find_mirrors(&own, NULL, &found, NULL) == 0;
+    bool has = find_mirrors(&own, &no_others, &found, NULL) == 0;
 
     mirror_reader_free(found);
     drive_paths_free(&own);
@@ -309,7 +311,7 @@ int from_drives_at_start(const struct store *store, struct err *err)
 
     if (mirror_option_parse(o->catalogue_mirror, &option) &&
         option != MIRROR_OFF && !(has_catalogue && has_key) &&
-        (rc = find_mirrors(&own, NULL, &found, err)) == 0) {
+        (rc = find_mirrors(&own, &no_others, &found, err)) == 0) {
         const struct stream_head *head = mirror_reader_server(found);
         if (has_catalogue) {
             rc = is_its_store(store, head) ? recover_key(store, found, err) : 0;
