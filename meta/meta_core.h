@@ -124,6 +124,7 @@ struct meta {
     atomic_uint format;  /* of the cluster (meta/format.h) */
     atomic_bool backing_up;
     pthread_mutex_t export_mutex;  /* guards META_EXPORT_FILE */
+    struct raft_tap *_Atomic tap;  /* meta_export_log; or NULL */
     _Atomic uint64_t export_clean; /* meta_export_clean */
 
     /* The loop's. */

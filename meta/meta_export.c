@@ -164,6 +164,7 @@ enum meta_log_fit meta_export_find(struct meta *partition,
 void meta_export_log(struct meta *partition, struct raft_tap *tap,
                      const struct raft_point *from)
 {
+    atomic_store(&partition->tap, tap);
     ask(partition, tap,
         from != NULL ? *from : (struct raft_point){.index = UINT64_MAX});
 }

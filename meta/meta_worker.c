@@ -189,6 +189,8 @@ static void finish(struct meta *m, struct meta_entry *list)
  * next start, without the damaged WAL, would apply the entry after all. */
 static void pass_over(struct meta *m, struct meta_entry *e, struct err *err)
 {
+    struct raft_tap *tap = atomic_load(&m->tap);
+
     if (meta_repair_needs_log(m)) {
         meta_stop("apply", err->text);
     }
@@ -200,6 +202,9 @@ static void pass_over(struct meta *m, struct meta_entry *e, struct err *err)
     }
     fail_proposals(e, err->text);
     e->data = NULL;
+    if (tap != NULL) {
+        tap->pass_over(tap, e->index);
+    }
     if (!commit(m, e, err) || meta_sync_applied(m, err) != 0) {
         meta_stop("apply", err->text);
     }

@@ -3,7 +3,7 @@
  * The entries are not committed yet. As in Raft itself, an entry replaces an
  * earlier one that has its index but another term, and all that followed it.
  *
- * Threads: all callbacks run on the thread that writes the log.
+ * Threads: the one that writes the log, unless a callback says otherwise.
  */
 #ifndef GODWIT_META_RAFT_TAP_H
 #define GODWIT_META_RAFT_TAP_H
@@ -29,6 +29,9 @@ struct raft_tap {
     /* A snapshot that ends at @to replaces the log. The tap does not get its
      * entries, and those that it has got may differ from them. */
     void (*jump)(struct raft_tap *t, struct raft_point to);
+    /* The entry at @index counts as applied, although none of its commands was
+     * carried out (meta_repair.h). Called on the thread that applies. */
+    void (*pass_over)(struct raft_tap *t, uint64_t index);
 };
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "meta/meta_export.h"
+#include "meta/raft/raft_entry.h"
 
 static bool follows_base(const struct chain *c, const struct listed *s)
 {
@@ -124,9 +125,13 @@ static int give_entries(void *arg, struct journal_frame *f, struct err *err)
     int rc = 0;
 
     while (rc == 0 && journal_frame_next(f, &e)) {
-        if (e.index == g->last + 1 &&
+        if (e.index == g->last + 1 && e.type != JOURNAL_VOID &&
             e.term == journal_term_at(g->terms, e.index)) {
             g->last++;
+            if (journal_is_void(g->terms, e.index)) {
+                e.type = RAFT_ENTRY_NOTHING;
+                e.len = 0;
+            }
             rc = g->fn(g->arg, &e, f->time_ms, err);
         }
     }
@@ -205,7 +210,11 @@ int journal_read_end(const struct mirror_folders *f, const struct listed *s,
     *out = (struct journal_end){.head = *stream_head_of(r)};
     stream_check_all(r);
     while (stream_next(r, &p, &len) && journal_frame_open(&frame, p, len)) {
+        struct journal_frame ahead = frame;
         struct raft_log_entry e;
+        if (journal_frame_next(&ahead, &e) && e.type == JOURNAL_VOID) {
+            continue;
+        }
         out->certain = frame.at;
         out->change = change;
         while (journal_frame_next(&frame, &e)) {

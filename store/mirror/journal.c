@@ -51,6 +51,7 @@ static void end_stream(struct journal *j)
     }
 }
 
+/* The mutex is held. */
 static void write_frame(struct journal *j, const struct raft_log_entry *entries,
                         size_t count)
 {
@@ -106,7 +107,9 @@ static void on_append(struct raft_tap *tap,
     } else if (before < j->last.index) {
         j->last = (struct raft_point){.index = before};
     }
+    pthread_mutex_lock(&j->mutex);
     write_frame(j, entries, count);
+    pthread_mutex_unlock(&j->mutex);
     j->last =
         (struct raft_point){entries[count - 1].index, entries[count - 1].term};
 }
@@ -121,11 +124,31 @@ static void on_wait(struct raft_tap *tap)
     }
 }
 
+/* Otherwise a recovery would carry out what the clients were told had failed.
+ */
+static void on_pass_over(struct raft_tap *tap, uint64_t index)
+{
+    struct journal *j = LIST_OF(tap, struct journal, tap);
+    const struct raft_log_entry note = {.type = JOURNAL_VOID, .data = ""};
+    struct buf frame = {0};
+
+    journal_frame_encode(&frame, clock_real_ms(),
+                         (struct raft_point){.index = index - 1}, &note, 1);
+    pthread_mutex_lock(&j->mutex);
+    if (j->stream != NULL) {
+        stream_append(j->stream, MIRROR_FAST, frame.data, frame.len, true);
+        stream_wait(j->stream, MIRROR_FAST, NULL);
+    }
+    pthread_mutex_unlock(&j->mutex);
+    buf_free(&frame);
+}
+
 struct journal *journal_new(struct meta *partition)
 {
     struct journal *j = mem_alloc(sizeof *j);
 
-    j->tap = (struct raft_tap){on_restart, on_append, on_wait, on_jump};
+    j->tap = (struct raft_tap){on_restart, on_append, on_wait, on_jump,
+                               on_pass_over};
     j->partition = partition;
     CHECK(pthread_mutex_init(&j->mutex, NULL) == 0);
     latch_cond_init(&j->switched);

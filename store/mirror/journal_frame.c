@@ -65,6 +65,28 @@ static void add(struct journal_terms *t, struct raft_point at)
     t->last = at;
 }
 
+static void add_void(struct journal_terms *t, uint64_t index)
+{
+    if ((t->void_count & (t->void_count + 1)) == 0) { /* the array is full */
+        t->voids =
+            mem_realloc(t->voids, (2 * t->void_count + 1) * sizeof *t->voids);
+    }
+    t->voids[t->void_count++] = index;
+}
+
+static int order(const void *a, const void *b)
+{
+    uint64_t left = *(const uint64_t *)a, right = *(const uint64_t *)b;
+
+    return (left > right) - (left < right);
+}
+
+bool journal_is_void(const struct journal_terms *t, uint64_t index)
+{
+    return t->void_count > 0 && bsearch(&index, t->voids, t->void_count,
+                                        sizeof index, order) != NULL;
+}
+
 bool journal_terms_add(struct journal_terms *t, struct journal_frame *f)
 {
     uint64_t known = journal_term_at(t, f->at.index);
@@ -79,8 +101,10 @@ bool journal_terms_add(struct journal_terms *t, struct journal_frame *f)
     }
     while (journal_frame_next(f, &e)) {
         /* What is before the log's beginning cannot replace anything. */
-        if (t->count > 0 ? e.index >= t->runs[0].index
-                         : e.index >= t->last.index) {
+        uint64_t first = t->count > 0 ? t->runs[0].index : t->last.index;
+        if (e.type == JOURNAL_VOID) {
+            add_void(t, e.index);
+        } else if (e.index >= first) {
             add(t, f->at);
         }
     }
@@ -90,6 +114,6 @@ bool journal_terms_add(struct journal_terms *t, struct journal_frame *f)
 void journal_terms_free(struct journal_terms *t)
 {
     free(t->runs);
-    t->runs = NULL;
-    t->count = 0;
+    free(t->voids);
+    *t = (struct journal_terms){.last = t->last};
 }

@@ -16,6 +16,9 @@
 
 struct buf;
 
+/* The type of a note that the entry with its index was passed over. */
+#define JOURNAL_VOID 0xffff
+
 /* @before is the entry before the first one; its term is 0 if not known. */
 void journal_frame_encode(struct buf *out, uint64_t time_ms,
                           struct raft_point before,
@@ -34,11 +37,14 @@ struct journal_terms {
     struct raft_point last;
     struct raft_point *runs; /* the first entry of each term */
     size_t count;
+    uint64_t *voids; /* the indexes that were passed over, ascending */
+    size_t void_count;
 };
 /* Appends the rest of @f. Returns false if it does not continue the log. */
 bool journal_terms_add(struct journal_terms *t, struct journal_frame *f);
 /* Returns 0 if it is not known. */
 uint64_t journal_term_at(const struct journal_terms *t, uint64_t index);
+bool journal_is_void(const struct journal_terms *t, uint64_t index);
 void journal_terms_free(struct journal_terms *t);
 
 #endif

@@ -3,12 +3,14 @@ data folder is lost, and one drive reveals nothing. P1, P3, P8.
 
 Method: the server is killed right after a write, and folders are deleted."""
 import base64
+import contextlib
 import datetime
 import itertools
 import json
 import os
 import pathlib
 import shutil
+import sqlite3
 import time
 
 import pytest
@@ -349,3 +351,23 @@ def test_a_mistaken_removal_is_undone_from_the_drives(store):
     said = run_godwit(*back, moment.isoformat(timespec="milliseconds"))
     assert said.returncode == 0, said
     assert_has(s.start(), bodies)
+
+
+def test_writes_that_a_damaged_catalogue_refused_stay_undone(store):
+    s = store()
+    bodies = fill_all_sizes(s, "k")
+    s.restart().stop()
+    path = pathlib.Path(s.data, "meta/catalogue.db")
+    with contextlib.closing(sqlite3.connect(f"file:{path}?immutable=1", uri=True)) as db:
+        (page,), = db.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'version'")
+    with path.open("r+b") as file:
+        file.seek((page - 1) * 4096 + 2000)
+        file.write(b"damage")
+    raw = s.start().raw()
+    assert raw.put("bkt", "k-large0", blob(300_000)).status == 503
+    assert raw.put("bkt", "refused", b"x").status == 503
+    assert raw.delete("bkt", "k-tiny0").status == 503
+    s.kill9()
+    assert restore(s, "--force").returncode == 0
+    assert_has(s.start(), bodies)
+    assert s.raw().get("bkt", "refused").status == 404
