@@ -89,6 +89,7 @@ void mirror_look(struct mirror *m,
             m->listed |= (uint64_t)1 << i;
         }
     }
+    m->working = working;
     m->looked_ms = clock_mono_ms();
     note_drives(m, full);
 }

@@ -98,9 +98,12 @@ void mirror_part_begin(struct mirror *m, struct mirror_part *p,
     }
     p->base = head;
     p->own = base->name.sequence;
-    p->torn = !end.is_whole || !mirror_is_spread(m, base);
+    p->torn = !end.is_whole;
     for (const struct listed *s = base; s <= last; s++) {
-        p->torn |= s->name.partition == base->name.partition && s->uneven;
+        bool in_chain =
+            s == base || (s->name.kind == STREAM_JOURNAL &&
+                          s->name.partition == base->name.partition);
+        p->torn |= in_chain && (s->uneven || !mirror_is_spread(m, s));
     }
     p->torn = p->torn || is_damaged(folders, base, &head, end.last);
 }
@@ -332,6 +335,10 @@ bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief)
     meta_stats(p->meta, &stats);
     h = find_holdings(m, p, &journal);
     faulty = is_flawed(p, &journal) || h.lacks_fragments;
+    if (faulty && !p->torn && stats.database_bytes > BRIEF_BYTES) {
+        p->torn = true; /* the next base takes long, so status says so first */
+        return true;
+    }
     if (faulty && p->failures > 0 && p->trouble.text[0] == '\0' &&
         journal.flawed > p->base.name.sequence) {
         p->trouble = journal.flaw;

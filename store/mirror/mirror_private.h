@@ -49,7 +49,7 @@ struct mirror {
     /* From the last look at the drives; bit i stands for drive i. */
     uint64_t looked_ms;
     struct listing listing;
-    uint64_t listed, removed;
+    uint64_t working, listed, removed;
     struct err drive_trouble;
     struct mirror_pace pace;
 

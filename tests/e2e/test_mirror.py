@@ -371,3 +371,14 @@ def test_writes_that_a_damaged_catalogue_refused_stay_undone(store):
     assert restore(s, "--force").returncode == 0
     assert_has(s.start(), bodies)
     assert s.raw().get("bkt", "refused").status == 404
+
+
+def test_a_journal_that_some_drives_lack_is_replaced_at_the_start(store):
+    s = store()
+    bodies = fill(s.restart(), "early", 2, 100)
+    s.restart().stop()
+    for drive in s.drives[:2]:
+        os.unlink(f"{drive}/catalogue/{fragments(drive, 'journal')[1]}")
+    bodies |= fill(s.start(), "late", 2, 100)
+    s.lose(2, 3)
+    assert_has(s.start(), bodies)
