@@ -4,8 +4,8 @@ usage: GODWIT=build/godwit bench/of_mirror.py puts BEFORE [FOLDER]
        GODWIT=build/godwit bench/of_mirror.py recovery [OBJECTS ...]
 
 BEFORE is a build without the mirror. The servers take turns, each with a new store, and a
-figure is the median of the rounds' ratios. With FOLDER, which should be on another disk, the
-drives are there. Writes markdown.
+figure is the median of the rounds' ratios. With FOLDER, the drives are there, and both
+`wait` and `follow` are measured. Writes markdown.
 """
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def rate(program: str, flags: list[str], size: str, clients: int, apart: str | N
 
 
 def puts(before: str, apart: str | None) -> None:
-    paces = ["wait", "follow"] if apart else ["auto"]
+    paces = ["follow", "wait"] if apart else ["auto"]
     turns = [(before, []), *((GODWIT, ["--catalogue-mirror", pace]) for pace in paces)]
     print("| PUT | clients | before, a second | " + " | ".join(paces) + " |")
     print("|---" * (3 + len(paces)) + "|")
