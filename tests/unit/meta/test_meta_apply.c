@@ -753,10 +753,12 @@ static void random_histories_reach_every_kind_of_outcome(void **state)
         }
         base_close(&b);
     }
+/* No server returns in these histories; test_apply_cluster.c has KEY_TAKEN. */
 #define X(name, value, text)                                           \
     if (refusals[value] == 0 && value != COMMAND_REFUSED_TOKENS_MAX && \
         value != COMMAND_REFUSED_SERVERS_MAX &&                        \
         value != COMMAND_REFUSED_DRIVES_MAX &&                         \
+        value != COMMAND_REFUSED_KEY_TAKEN &&                          \
         value != COMMAND_REFUSED_ZONES_MAX) {                          \
         fail_msg("no %s", #name);                                      \
     }
