@@ -66,6 +66,13 @@ def times_caught_up(member):
     return member.log(100_000).count("this server has caught up")
 
 
+def await_voting(member):
+    """Also a server that has just joined must catch up. Returns how often it has done so."""
+    eventually(lambda: member.log(100_000).count("this server does not vote")
+               == times_caught_up(member), WAIT)
+    return times_caught_up(member)
+
+
 def alarms(member):
     return [alarm["name"] for alarm in member.status()["alarms"]]
 
@@ -78,7 +85,7 @@ def followers(c):
 def test_a_follower_rejoins_and_votes_again(healthy):
     emptied, other = followers(healthy)
     names = put_some(other, "rejoin")
-    before = times_caught_up(emptied)
+    before = await_voting(emptied)
     emptied.stop()
     rejoin(emptied)
     emptied.start()
@@ -175,6 +182,7 @@ def test_servers_rejoin_under_a_leader_of_the_other_release():
         c.start()
         assert c.raw(0).request("PUT", "bkt").status == 200
         names = put_some(new, "mixed")
+        assert await_voting(new) == 1
         for emptied in (new, old):  # the two others are of the other release
             assert_has(emptied, names)
             emptied.stop()
