@@ -152,7 +152,7 @@ err_after_open:
     return rc;
 }
 
-static int write_all(int fd, const void *p, size_t len)
+int fs_write_all(int fd, const void *p, size_t len)
 {
     const uint8_t *from = p;
 
@@ -185,7 +185,7 @@ static int write_new(const char *path, const void *p, size_t len, mode_t mode,
         rc = err_errno(err, "%s: chmod", path);
         goto err_after_open;
     }
-    if (write_all(fd, p, len) != 0) {
+    if (fs_write_all(fd, p, len) != 0) {
         rc = err_errno(err, "%s: write", path);
         goto err_after_open;
     }
@@ -269,7 +269,7 @@ static int write_zeros(int fd, uint64_t bytes)
 
     while (bytes > 0 && rc == 0) {
         size_t n = bytes < ZERO_STEP ? (size_t)bytes : ZERO_STEP;
-        rc = write_all(fd, zeros, n);
+        rc = fs_write_all(fd, zeros, n);
         bytes -= n;
     }
     free(zeros);
@@ -357,6 +357,15 @@ int fs_space(const char *path, uint64_t *free_bytes, uint64_t *size_bytes,
     *free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
     *size_bytes = (uint64_t)st.f_blocks * st.f_frsize;
     return 0;
+}
+
+bool fs_has(const char *dir, const char *name)
+{
+    char *path = mem_printf("%s/%s", dir, name);
+    bool has = access(path, F_OK) == 0;
+
+    free(path);
+    return has;
 }
 
 bool fs_same_file(const char *a, const char *b)

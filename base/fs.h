@@ -24,6 +24,9 @@ int fs_mkdirs(const char *path, struct err *err);
 int fs_read(const char *path, size_t size_max, struct buf *out,
             struct err *err);
 
+/* Writes all @len bytes. Returns 0, or -1 with errno set. */
+int fs_write_all(int fd, const void *p, size_t len);
+
 /* Replaces @path atomically and durably: it writes and syncs a temporary file,
  * renames it, and syncs the folder. */
 int fs_write(const char *path, const void *p, size_t len, mode_t mode,
@@ -58,6 +61,9 @@ int fs_lock(const char *path, int *fd, struct err *err);
  * ERR_READ_ONLY if the file system is mounted read-only. */
 int fs_space(const char *path, uint64_t *free_bytes, uint64_t *size_bytes,
              struct err *err);
+
+/* Returns true if the folder @dir has a file or a folder @name. */
+bool fs_has(const char *dir, const char *name);
 
 /* Returns true if both paths exist and lead to the same file or folder. */
 bool fs_same_file(const char *a, const char *b);

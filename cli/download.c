@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/fs.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/progress.h"
@@ -37,20 +38,7 @@ struct job {
 
 static int write_all(int fd, const void *p, size_t len, struct err *err)
 {
-    const char *at = p;
-
-    while (len > 0) {
-        ssize_t n = write(fd, at, len);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0) {
-            return err_errno(err, "write");
-        }
-        at += n;
-        len -= (size_t)n;
-    }
-    return 0;
+    return fs_write_all(fd, p, len) == 0 ? 0 : err_errno(err, "write");
 }
 
 static int on_bytes(void *arg, const void *p, size_t len, struct err *err)

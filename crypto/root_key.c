@@ -88,6 +88,19 @@ bool root_keys_has(const struct root_keys *keys, const uint8_t key[ROOT_KEY])
     return false;
 }
 
+const uint8_t *root_keys_find(const struct root_keys *keys,
+                              const uint8_t mark[ROOT_MARK])
+{
+    for (size_t i = 0; i < keys->count; i++) {
+        uint8_t own[ROOT_MARK];
+        root_key_mark(keys->key[i], own);
+        if (memcmp(own, mark, ROOT_MARK) == 0) {
+            return keys->key[i];
+        }
+    }
+    return NULL;
+}
+
 void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY])
 {
     if (!root_keys_has(keys, key) && keys->count < ROOT_KEYS_MAX) {

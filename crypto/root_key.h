@@ -64,5 +64,8 @@ int root_keys_save(const char *path, const struct root_keys *keys,
 
 /* Computes a fingerprint that identifies a key without revealing it. */
 void root_key_mark(const uint8_t key[ROOT_KEY], uint8_t out[ROOT_MARK]);
+/* Returns the key that has @mark, or NULL. */
+const uint8_t *root_keys_find(const struct root_keys *keys,
+                              const uint8_t mark[ROOT_MARK]);
 
 #endif

@@ -500,15 +500,7 @@ void meta_backup_free(struct meta_backup *b)
 static int write_all(int fd, const uint8_t *p, size_t n, const char *path,
                      struct err *err)
 {
-    while (n > 0) {
-        ssize_t done = write(fd, p, n);
-        if (done <= 0) {
-            return err_errno(err, "%s: write", path);
-        }
-        p += done;
-        n -= (size_t)done;
-    }
-    return 0;
+    return fs_write_all(fd, p, n) == 0 ? 0 : err_errno(err, "%s: write", path);
 }
 
 /* A new file; *@fd. */

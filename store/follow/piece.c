@@ -156,25 +156,25 @@ int piece_open(const struct buf *piece, const struct root_keys *roots,
                const char *name, struct buf *out, struct err *err)
 {
     struct piece_label label;
+    const uint8_t *root;
+    uint8_t key[PRIM_KEY];
     size_t len = 0;
     int rc = read_label(piece, &label, &len, err);
 
-    for (size_t i = 0; rc == 0 && i < roots->count; i++) {
-        uint8_t mark[ROOT_MARK], key[PRIM_KEY];
-        root_key_mark(roots->key[i], mark);
-        if (memcmp(mark, label.mark, sizeof mark) != 0) {
-            continue;
-        }
-        derive(roots->key[i], piece->data, len, name, key);
-        buf_reserve(out, piece->len);
-        rc = prim_open(PRIM_AES_256_GCM, key, nonce, NULL, 0, piece->data + len,
-                       piece->len - len, out->data + out->len, NULL);
-        mem_wipe(key, sizeof key);
-        out->len += rc == 0 ? piece->len - len - PRIM_TAG : 0;
-        return rc == 0 ? 0 : err_set(err, ERR_CORRUPT, "is damaged");
+    if (rc != 0) {
+        return rc;
     }
-    return rc != 0 ? rc
-                   : err_set(err, ERR_DENIED,
-                             "needs another root key: pass the key of that "
-                             "time, too, in the file of --master-key");
+    root = root_keys_find(roots, label.mark);
+    if (root == NULL) {
+        return err_set(err, ERR_DENIED,
+                       "needs another root key: pass the key of that time, "
+                       "too, in the file of --master-key");
+    }
+    derive(root, piece->data, len, name, key);
+    buf_reserve(out, piece->len);
+    rc = prim_open(PRIM_AES_256_GCM, key, nonce, NULL, 0, piece->data + len,
+                   piece->len - len, out->data + out->len, NULL);
+    mem_wipe(key, sizeof key);
+    out->len += rc == 0 ? piece->len - len - PRIM_TAG : 0;
+    return rc == 0 ? 0 : err_set(err, ERR_CORRUPT, "is damaged");
 }

@@ -81,24 +81,11 @@ static unsigned open_fragments(struct stream_reader *r,
     return count;
 }
 
-static const uint8_t *find_root(const struct root_keys *roots,
-                                const uint8_t mark[ROOT_MARK])
-{
-    for (size_t i = 0; i < roots->count; i++) {
-        uint8_t own[ROOT_MARK];
-        root_key_mark(roots->key[i], own);
-        if (memcmp(own, mark, ROOT_MARK) == 0) {
-            return roots->key[i];
-        }
-    }
-    return NULL;
-}
-
 int stream_open(const struct mirror_folders *f, const struct listed *s,
                 struct stream_reader **out, struct err *err)
 {
     struct stream_reader *r = mem_alloc(sizeof *r);
-    const uint8_t *root = find_root(f->roots, s->name.mark);
+    const uint8_t *root = root_keys_find(f->roots, s->name.mark);
     struct share shares[GEOMETRY_SLOTS_MAX];
     uint8_t secret[SHARE_BYTES];
     unsigned found;

@@ -1,6 +1,5 @@
 #include "store/mirror/stream_writer.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -63,19 +62,6 @@ static bool has_final_name(const struct stream_writer *w)
 
 /* ---- on a drive's thread ---- */
 
-static int write_all(int fd, const uint8_t *p, size_t len)
-{
-    while (len > 0) {
-        ssize_t n = write(fd, p, len);
-        if (n < 0 && errno != EINTR) {
-            return -1;
-        }
-        p += n > 0 ? n : 0;
-        len -= n > 0 ? (size_t)n : 0;
-    }
-    return 0;
-}
-
 static int create(const struct stream_writer *w, struct fragment *p,
                   struct err *err)
 {
@@ -111,7 +97,7 @@ static int take_steps(const struct order *o, size_t slot, struct err *err)
     int rc = o->steps & CREATE ? create(o->w, p, err) : 0;
 
     if (rc == 0 && o->steps & WRITE &&
-        write_all(p->fd, o->bytes + slot * o->size, o->size) != 0) {
+        fs_write_all(p->fd, o->bytes + slot * o->size, o->size) != 0) {
         rc = err_errno(err, "%s: write", dir);
     }
     if (rc == 0 && o->steps & SYNC && fdatasync(p->fd) != 0) {

@@ -169,21 +169,17 @@ int drive_paths_record(const struct store *store, struct err *err)
 
 /* ---- checks ---- */
 
-static bool has_file(const char *data, const char *name)
+bool drive_set_has_catalogue(const char *data)
 {
-    char *path = mem_printf("%s/%s", data, name);
-    bool has = access(path, F_OK) == 0;
-
-    free(path);
-    return has;
+    return fs_has(data, "meta/catalogue.db") || fs_has(data, "meta/vote");
 }
 
 bool drive_set_is_bare(const struct store *store)
 {
     const struct server_options *o = store->options;
 
-    return !store_is_member(o) && !has_file(o->data, "cluster") &&
-           !has_file(o->data, "meta");
+    return !store_is_member(o) && !fs_has(o->data, "cluster") &&
+           !fs_has(o->data, "meta");
 }
 
 void drive_set_held(const struct store *store, struct cluster_held *out)
@@ -224,9 +220,8 @@ static int refuse_catalogue(const char *data, const char *drive,
 int drive_set_check_catalogue(const struct store *store, struct err *err)
 {
     const char *data = store->options->data;
-    bool named = has_file(data, "cluster");
-    bool there =
-        has_file(data, "meta/catalogue.db") || has_file(data, "meta/vote");
+    bool named = fs_has(data, "cluster");
+    bool there = drive_set_has_catalogue(data);
     struct drive_paths p = drive_paths(store);
     char hex[33];
     int rc = 0;

@@ -43,6 +43,7 @@ struct drive_paths drive_paths_known(const struct store *store);
 int drive_paths_record(const struct store *store, struct err *err);
 void drive_paths_free(struct drive_paths *p);
 
+bool drive_set_has_catalogue(const char *data);
 /* Returns true if DATA holds no part of a store. */
 bool drive_set_is_bare(const struct store *store);
 /* Gets the drives that the folders hold, in the order of drive_paths. */

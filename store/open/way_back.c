@@ -1,6 +1,5 @@
 #include "store/open/way_back.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/fs.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
@@ -45,19 +45,6 @@ static int read_piece(struct way_back *w, const char *name, struct buf *out,
 
 /* ---- the source ---- */
 
-static int append(int fd, const char *path, const struct buf *b,
-                  struct err *err)
-{
-    for (size_t at = 0; at < b->len;) {
-        ssize_t n = write(fd, b->data + at, b->len - at);
-        if (n < 0 && errno != EINTR) {
-            return err_errno(err, "%s: write", path);
-        }
-        at += n > 0 ? (size_t)n : 0;
-    }
-    return 0;
-}
-
 static int copy_base(struct way_back *w, unsigned partition, int fd,
                      const char *path, struct err *err)
 {
@@ -74,7 +61,9 @@ static int copy_base(struct way_back *w, unsigned partition, int fd,
     for (uint64_t n = 0; rc == 0 && n * PIECE_BYTES < size; n++) {
         piece_base_name(w->chain->id, partition, n, name);
         rc = read_piece(w, name, &part, err);
-        rc = rc == 0 ? append(fd, path, &part, err) : rc;
+        if (rc == 0 && fs_write_all(fd, part.data, part.len) != 0) {
+            rc = err_errno(err, "%s: write", path);
+        }
     }
     buf_wipe(&part);
     return rc;
@@ -182,12 +171,8 @@ static int has_key(struct way_back *w, struct store *store, bool *has,
     *has = false;
     for (size_t i = 0; rc == 0 && i < w->chains.count; i++) {
         const struct chain *c = &w->chains.items[i];
-        for (size_t k = 0; k < w->roots.count; k++) {
-            uint8_t mark[ROOT_MARK];
-            root_key_mark(w->roots.key[k], mark);
-            *has = *has || (is_of(c, store->cluster_id) &&
-                            memcmp(mark, c->last.mark, sizeof mark) == 0);
-        }
+        *has = *has || (is_of(c, store->cluster_id) &&
+                        root_keys_find(&w->roots, c->last.mark) != NULL);
     }
     return rc == ERR_NOT_FOUND
                ? err_wrap(err, rc, "pass the root key with --master-key")
