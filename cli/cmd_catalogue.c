@@ -48,7 +48,7 @@ static const struct config_row table[] = {
             "\"2026-11-23 14:05\". A time without UTC or an offset is local."),
     CLI_ROW(struct options, "incomplete", BOOL, incomplete, NULL, 0, 0, NULL,
             "restore --until: go back even if data of that time is gone. "
-            "restore --from-drives: do without the mirrors of most servers."),
+            "restore --from-drives: go on although mirrors are missing."),
     CLI_ROW(struct options, "stop", BOOL, stop, NULL, 0, 0, NULL,
             "follow: stop copying the catalogue."),
     CLI_ROW(struct options, "from-drives", BOOL, from_drives, NULL, 0, 0, NULL,

@@ -54,10 +54,12 @@ struct stream_head {
     unsigned k, n;
     uint64_t era, made_ms;
     /* For a base, the log index after which its first journal begins. For the
-     * files, the number of servers. For a journal, meta_export_recovered. */
+     * files, the number of servers, or 0 if it is unknown. For a journal,
+     * meta_export_recovered. */
     uint64_t index;
-    uint64_t bytes;   /* of all frames of a base or of the files */
-    uint64_t applied; /* the last entry that a base has */
+    uint64_t bytes; /* of all frames of a base or of the files */
+    /* For a base, the last entry that it has. For the files, the voters. */
+    uint64_t applied;
 };
 
 /* Returns a sequence above @last. It has the time, and 12 bits of @random, so

@@ -98,11 +98,25 @@ void mirror_keep_key(struct mirror *m)
 
 /* ---- files ---- */
 
-static uint64_t count_servers(const struct mirror *m)
+/* A list of members that lacks this server is from before it joined. */
+static void count_servers(const struct mirror *m, struct stream_head *head)
 {
     struct meta_member members[META_MEMBERS_MAX];
+    size_t count = meta_members(m->store->meta, members);
 
-    return meta_members(m->store->meta, members);
+    head->index = head->applied = 0;
+    for (size_t i = 0; i < count; i++) {
+        head->index = members[i].server == head->server ? count : head->index;
+        head->applied += members[i].role == META_VOTER;
+    }
+}
+
+static bool has_counts(const struct mirror *m, const struct stream_head *head)
+{
+    struct stream_head now = *head;
+
+    count_servers(m, &now);
+    return now.index == head->index && now.applied == head->applied;
 }
 
 static int pack(const struct mirror *m, struct buf *out, struct err *err)
@@ -128,7 +142,7 @@ static int write_files(struct mirror *m, struct buf *frame, struct err *err)
     if (!mirror_aim(m, STREAM_FILES, 0, 0, &t)) {
         return 0;
     }
-    t.head.index = count_servers(m);
+    count_servers(m, &t.head);
     t.head.bytes = frame->len;
     w = stream_create(&t.head, t.root, &t.drives);
     stream_append(w, MIRROR_SLOW, frame->data, frame->len, false);
@@ -168,9 +182,9 @@ bool mirror_keep_files(struct mirror *m)
     bool written;
 
     pthread_mutex_lock(&m->files_mutex);
-    written = save(
-        m, !mirror_is_spread(m, listing_find(&m->listing, &head->name)) ||
-               !mirror_is_current(m, head) || head->index != count_servers(m));
+    written =
+        save(m, !mirror_is_spread(m, listing_find(&m->listing, &head->name)) ||
+                    !mirror_is_current(m, head) || !has_counts(m, head));
     pthread_mutex_unlock(&m->files_mutex);
     return written;
 }

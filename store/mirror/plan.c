@@ -69,6 +69,12 @@ unsigned plan_threshold(struct ec_policy policy)
     return policy.k > 1 ? policy.k : 2;
 }
 
+/* Such a write is on a majority of the voters. */
+bool plan_has_every_write(uint64_t servers, uint64_t voters, unsigned seen)
+{
+    return servers > 0 && seen + voters / 2 >= servers;
+}
+
 bool plan_is_too_large(struct mirror_shape shape, uint64_t base_bytes,
                        uint64_t journal_bytes, uint64_t database_bytes)
 {

@@ -33,6 +33,9 @@ struct mirror_shape {
 struct mirror_shape plan_shape(struct ec_policy policy, unsigned drives);
 /* Returns how many drives yield the root key. One drive alone never does. */
 unsigned plan_threshold(struct ec_policy policy);
+/* Returns true if the mirrors of any @seen of a cluster's @servers include
+ * every acknowledged write. With 0 @servers, their number is unknown. */
+bool plan_has_every_write(uint64_t servers, uint64_t voters, unsigned seen);
 
 /* Returns true if a new base is due because the old one and its journals take
  * too much room on the drives, or too long to replay. */

@@ -159,17 +159,23 @@ static int take_server(struct store *store, bool known,
     return 0;
 }
 
-/* An acknowledged write is on a majority of the servers, so any majority has
- * it. Going back in time needs no such proof. */
+/* Going back in time needs no proof that the latest write was found. */
 static int check_majority(const struct mirror_reader *found,
                           const struct meta_rebuild *r, struct err *err)
 {
-    uint64_t all = mirror_reader_server(found)->index;
+    const struct stream_head *head = mirror_reader_server(found);
+    uint64_t all = head->index;
     unsigned seen = mirror_reader_count_servers(found);
 
-    if (all <= 1 || 2 * (uint64_t)seen > all || r->until_ms != 0 ||
-        r->incomplete) {
+    if (head->server == 0 || r->until_ms != 0 || r->incomplete ||
+        plan_has_every_write(all, head->applied, seen)) {
         return 0;
+    }
+    if (all == 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "this server was still joining, so its mirror does not "
+                       "say how many servers there are: restore another "
+                       "server, or add --incomplete");
     }
     return err_set(err, ERR_PRECONDITION,
                    "these are the mirrors of only %u of %llu servers, and the "
@@ -226,15 +232,6 @@ bool store_has_mirror(const struct server_options *o)
 }
 
 /* ---- at a start ---- */
-
-static bool has_file(const struct store *store, const char *name)
-{
-    char *path = mem_printf("%s/%s", store->options->data, name);
-    bool has = access(path, F_OK) == 0;
-
-    free(path);
-    return has;
-}
 
 static int log_report(const struct meta_rebuild *r, const char *report,
                       struct err *err)
@@ -300,10 +297,9 @@ static bool is_its_store(const struct store *store,
 int from_drives_at_start(const struct store *store, struct err *err)
 {
     const struct server_options *o = store->options;
-    bool has_catalogue =
-        has_file(store, "meta/catalogue.db") || has_file(store, "meta/vote");
+    bool has_catalogue = drive_set_has_catalogue(o->data);
     bool has_key = root_source_is_provided(store) ||
-                   root_source_is_none(store) || has_file(store, "master.key");
+                   root_source_is_none(store) || fs_has(o->data, "master.key");
     struct drive_paths own = drive_paths(store);
     struct mirror_reader *found = NULL;
     enum mirror_option option;
@@ -315,7 +311,7 @@ int from_drives_at_start(const struct store *store, struct err *err)
         const struct stream_head *head = mirror_reader_server(found);
         if (has_catalogue) {
             rc = is_its_store(store, head) ? recover_key(store, found, err) : 0;
-        } else if (head->index <= 1 && o->join == NULL) {
+        } else if (head->server == 0 && o->cluster == NULL) {
             rc = recover_catalogue(store, err);
         }
     } else if (rc == ERR_NOT_FOUND || has_catalogue) {

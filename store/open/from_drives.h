@@ -21,9 +21,10 @@ int from_drives_rebuild(struct store *store, bool known,
                         const struct config_list *others,
                         struct meta_rebuild *r, struct err *err);
 
-/* For a starting server, before it takes the lock. If the store has no other
- * server and has lost its catalogue or its root key, this brings it back. It
- * does nothing if the drives have no mirror. */
+/* For a starting server, before it takes the lock. Brings back a lost root key,
+ * and the lost catalogue of a standalone server. A cluster's mirror may predate
+ * a join, so it never proves that no other server has later writes. Does
+ * nothing if the drives have no mirror. */
 int from_drives_at_start(const struct store *store, struct err *err);
 
 #endif

@@ -11,7 +11,7 @@ import pytest
 
 from cluster import Cluster, persist
 from mirrored import fragments
-from mistakes import assert_has, fill
+from mistakes import alarms, assert_has, fill, replace_folder
 from server import run_godwit
 from util import eventually
 
@@ -83,6 +83,27 @@ def test_all_data_folders_and_two_drives_are_lost(three):
     three.settle(timeout=120)
     await_shares(three.members)
     assert_has(second, bodies)
+
+
+def test_a_mirror_that_knows_no_other_server_does_not_depose_them():
+    """A mirror learns of a new server only after it has joined."""
+    with Cluster(3, flags=("--drives", "2"), start=False) as c:
+        first = c.members[0]
+        mirrors = {f"{first.data}/drives/{i}/catalogue": f"{first.folder}/old{i}" for i in range(2)}
+        first.start().stop()
+        for mirror, old in mirrors.items():
+            shutil.copytree(mirror, old)
+        c.start()
+        assert c.raw(0).request("PUT", "bkt").status == 200
+        bodies = fill(first, "tiny", 4, 600)
+        first.stop()
+        for mirror, old in mirrors.items():
+            replace_folder(old, mirror)
+        assert run_godwit("catalogue", "rejoin", "--data", first.data, "--yes").returncode == 0
+        assert "recovering" not in first.start().log(1000)
+        c.settle()
+        assert_has(first, bodies)
+        assert len(c.live()) == 3 and "catalogue-restored" not in alarms(first)
 
 
 def test_all_servers_renew_their_shares_when_a_drive_is_replaced(three):

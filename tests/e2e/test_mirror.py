@@ -331,10 +331,16 @@ def test_the_mirror_can_be_turned_off_and_on(store):
     assert "catalogue-mirror: yes is not auto, wait, follow or off" in said.stderr
 
 
-def test_the_only_server_of_a_cluster_comes_back_by_itself(store):
+def test_the_only_server_of_a_cluster_comes_back_by_command(store):
     s = store("--cluster", f"127.0.0.1:{free_port()}")
     bodies = fill_all_sizes(s, "k")
     s.lose(1, 2)
+    drives = [word for drive in s.drives for word in ("--drive", drive)]
+    for options in (s.more, []):  # also if --cluster is forgotten
+        said = run_godwit("server", "--data", s.data, "--listen", "127.0.0.1:0", *drives, *options)
+        assert said.returncode == 1 and "--from-drives" in said.stderr, said
+    said = run_godwit("catalogue", "restore", "--data", s.data, "--from-drives", "--yes", *drives)
+    assert said.returncode == 0, said
     assert_has(s.start(), bodies)
     s.resume()
 

@@ -231,6 +231,21 @@ static void the_code_fits_the_drives_and_the_size_its_bound(void **state)
     assert_true(plan_is_too_large(six, MIB, 1500 * MIB, 1000 * MIB));
 }
 
+static void the_missing_servers_must_be_no_majority_of_the_voters(void **state)
+{
+    static const unsigned rows[][3] = {
+        /* servers, voters, mirrors needed */
+        {1, 1, 1}, {2, 1, 2}, {3, 3, 2}, {4, 3, 3}, {5, 5, 3}, {9, 5, 7}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const unsigned *r = rows[i];
+        assert_true(plan_has_every_write(r[0], r[1], r[2]));
+        assert_false(plan_has_every_write(r[0], r[1], r[2] - 1));
+    }
+    assert_false(plan_has_every_write(0, 0, 1));
+}
+
 /* @streams has a letter for each second: a base, an unfinished one, a journal,
  * the files, or a key. Capitals are of another root key. Returns the same text,
  * with a dot for each that is doomed. */
@@ -327,6 +342,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_golden_stream_is_written_and_read_the_same),
         cmocka_unit_test(only_the_mirrors_own_names_are_taken),
+        cmocka_unit_test(the_missing_servers_must_be_no_majority_of_the_voters),
         cmocka_unit_test(a_later_leader_replaces_entries_and_a_repeat_does_not),
         cmocka_unit_test(entries_that_the_base_has_replaced_do_not_count),
         cmocka_unit_test(writes_wait_only_where_that_adds_safety),
