@@ -7,8 +7,8 @@ imagePullSecrets: []  # names of secrets
 
 # Servers: at least 3.
 replicas: 3
-# Set this to lower `replicas`, after you have drained and removed the last servers.
-lastServersRemoved: false
+# To lower `replicas`, drain and remove the last servers, and give the new number here too.
+shrinkTo: 0
 
 # Each server's volume. Kubernetes cannot change these values after the installation.
 storage:

@@ -11,6 +11,9 @@
 {{- if and .Values.ingress.enabled (not .Values.ingress.hosts) }}
 {{- fail "ingress.hosts: name at least one host" }}
 {{- end }}
+{{- if and .Values.shrinkTo (ne (int .Values.shrinkTo) (int .Values.replicas)) }}
+{{- fail "shrinkTo: must equal replicas, or be 0. An earlier upgrade may have left it" }}
+{{- end }}
 {{- range list "data" "listen" "admin-listen" "cluster" "advertise" "name" "zone" "peer" "join" "token" "token-file" "join-secret-file" "drive" "drives" "master-key" "tls" "tls-name" "tls-cert" "tls-key" }}
 {{- if hasKey $.Values.options . }}
 {{- fail (printf "options.%s: the chart controls this option" .) }}
@@ -19,8 +22,8 @@
 
 {{- /* `helm upgrade` forgets the values that it is not given again. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- if and (lt (int $.Values.replicas) (int .spec.replicas)) (not $.Values.lastServersRemoved) }}
-{{- fail (printf "replicas: %v servers run. To have fewer, drain and remove the last ones, and set lastServersRemoved" .spec.replicas) }}
+{{- if and (lt (int $.Values.replicas) (int .spec.replicas)) (not $.Values.shrinkTo) }}
+{{- fail (printf "replicas: %v servers run. To have fewer, drain and remove the last ones, and set shrinkTo as well" .spec.replicas) }}
 {{- end }}
 {{- $notes := .metadata.annotations | default dict }}
 {{- range list "rootCredentials" "rootKey" }}
