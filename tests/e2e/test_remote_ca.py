@@ -219,9 +219,13 @@ def test_links_classes_and_moves_follow_a_new_ca(make, tmp_path):
     here.run("move", "start", "dr", "old", "--remote-ca", str(tmp_path / "two"))
     assert here.trusted() == {"dr": ["CN=other", "CN=root"]}
     here.gets("old", "k")
+
+    def move():
+        return json.loads(here.raw().request("GET", path="/-/moves").body)["moves"][0]
+
+    eventually(lambda: move()["state"] == "ready", 120)
     here.run("move", "switch", "dr", "old")
-    eventually(lambda: json.loads(here.raw().request("GET", path="/-/moves").body)
-               ["moves"][0]["away_bytes"] == 0, 120)
+    eventually(lambda: move()["away_bytes"] == 0, 120)
     here.run("move", "prove", "dr", "old", "--bytes", "--proofs", str(tmp_path))
 
 
