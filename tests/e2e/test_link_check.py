@@ -180,7 +180,7 @@ def test_a_plain_store_gets_no_old_version_after_a_new_one(sides):
         ("all", b"2"), ("newest", b"2"), ("oldest", b"2")]
     assert f"{here.bucket}/oldest" in here.server.log()
     eventually(lambda: "link-differs" in alarms(here.server))
-    assert here.server.metrics()["godwit_link_different"] == 1
+    eventually(lambda: here.server.metrics()["godwit_link_different"] == 1)
     there.lose("oldest")
     assert here.check() == {"sent": 2}
     eventually(lambda: "link-differs" not in alarms(here.server))
