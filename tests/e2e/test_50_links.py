@@ -154,9 +154,8 @@ def test_changes_get_there(pair, plain):
     assert [other.get_object_tagging(Bucket="copy", Key="large",
                                      VersionId=v["VersionId"])["TagSet"]
             for v in there] == [[], [{"Key": "old", "Value": "1"}]]
-    metrics = pair.here.metrics()
-    assert metrics["godwit_link_failed"] == 0
-    assert metrics["godwit_link_sent_total"] >= 12
+    eventually(lambda: pair.here.metrics()["godwit_link_sent_total"] >= 12)
+    assert pair.here.metrics()["godwit_link_failed"] == 0
 
 
 @both_kinds
