@@ -207,7 +207,8 @@ struct delivery {
 };
 
 /* Endpoints also answer 400 to a wrong signature, and to HTTP on a port for
- * TLS. So @refused is to blame only if a test event gets through. */
+ * TLS. So @refused is to blame only if a test event gets through, and it is
+ * then refused once more. */
 static bool takes_test(struct lane *l, const struct meta_event *refused)
 {
     struct buf body = {0};
@@ -233,11 +234,15 @@ static int send_by_http(struct lane *l, const struct meta_event *list,
         event_batch_for_http(l->sender->store, list, count, &body);
     int status = 0;
     int rc = post(l, &body, &status, err);
+    bool works = status == 400 && count == 1 && takes_test(l, list);
 
+    if (works) {
+        rc = post(l, &body, &status, err);
+    }
     out->taken = rc == 0 ? composed : 0;
     out->invalid = status == 413 /* Content Too Large */ ||
                    status == 422 /* Unprocessable Content */ ||
-                   (status == 400 && (count > 1 || takes_test(l, list)));
+                   (status == 400 && (count > 1 || works));
     out->suspect = rc != 0 && !out->invalid && status != 0 &&
                    status != 429 /* Too Many Requests */ &&
                    status != 503 /* Service Unavailable */;

@@ -143,7 +143,7 @@ def test_a_target_that_refuses_everything_keeps_its_queue(server, hook, status):
     wait(lambda: "event-target-failing" in alarms(server), "the alarm is raised")
     told = server.cli("status", check=False)
     assert told.returncode == 1 and f"for all-{status} (it answered".encode() in told.stdout
-    hook.cure = b"Records"  # not between a refusal and the test event that follows it
+    hook.cure = b"TestEvent" if status == 400 else b"Records"  # a test event follows a 400
     flow.drained()
     assert hook.keys() == ["k"] * 3 and not flow.refused()
     wait(lambda: not alarms(server), "the alarm ends")
