@@ -11,6 +11,7 @@ import pytest
 import cluster as cluster_module
 from changing import (all_there, at_rest, drives_of, fill, shards_of, until,
                       whole)
+from drive_loss import destroy
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,
@@ -32,7 +33,7 @@ def test_a_failed_drive_is_removed_and_its_disk_replaced(three, when):
     admin, owner = three.members[0], three.members[1]
     failed = owner.status()["drives"][1]["id"]
     folder = os.path.join(owner.data, "drives", "1")
-    shutil.rmtree(folder)
+    destroy(folder)
     if when == "before the removal":  # what this server's catalogue has missed
         owner.stop()
     until(lambda: admin.cli("drive", "remove", str(failed),
@@ -70,7 +71,7 @@ def test_a_replaced_disk_waits_until_its_drive_can_be_noted(three):
     shutil.copy(noted, noted + ".kept")
     os.remove(noted)
     os.makedirs(os.path.join(noted, "in the way"))
-    shutil.rmtree(folder)
+    destroy(folder)
     until(lambda: three.members[0].cli("drive", "remove", str(failed),
                                        "--force").returncode == 0)
     os.makedirs(folder)
@@ -94,7 +95,7 @@ def test_an_empty_folder_is_the_drive_again_that_was_not_removed(three, when):
     folder = os.path.join(owner.data, "drives", "1")
     if when == "stopped":
         owner.stop()
-    shutil.rmtree(folder)
+    destroy(folder)
     if when == "running":
         until(lambda: owner.status()["drives"][1]["state"] == "failed", owner.log)
     os.makedirs(folder)
@@ -111,7 +112,7 @@ def test_a_drive_lost_while_its_server_runs(three):
     count = fill(three)
     whole(three, count)
     folder = os.path.join(three.members[0].data, "drives", "1")
-    shutil.rmtree(folder)
+    destroy(folder)
     until(lambda: [d for d in drives_of(three, 1) if d["id"] == 1]
           [0]["slots"] == 0, lambda: three.members[0].cli("drive",
                                                           "list").stdout)

@@ -7,7 +7,6 @@ import http.client
 import json
 import os
 import random
-import shutil
 import time
 
 import pytest
@@ -15,6 +14,7 @@ import pytest
 import cluster as cluster_module
 from changing import at_rest, body, drives_of, explain, fill, until, whole
 from cluster import Cluster
+from drive_loss import destroy
 from s3http import head_bytes, read_reply
 
 pytestmark = pytest.mark.skipif(
@@ -99,7 +99,7 @@ def accept_a_loss(three):
     first, _, third = three.members
     third.kill9()
     for drive in "0", "1":  # with the server more than m of many groups
-        shutil.rmtree(os.path.join(first.data, "drives", drive))
+        destroy(os.path.join(first.data, "drives", drive))
     until(lambda: "accept-loss" in
           first.cli("node", "remove", "3", "--force").stderr)
     result = first.cli("node", "remove", "3", "--force", "--accept-loss")

@@ -6,12 +6,12 @@ Method: three servers on loopback, where they may use the remote without TLS.
 """
 import json
 import os
-import shutil
 
 import pytest
 
 import cluster as cluster_module
 from cluster import Cluster, persist
+from drive_loss import destroy
 from util import blob, eventually
 from vault import Vault
 
@@ -133,7 +133,7 @@ def test_labelled_drives_in_a_cluster(monkeypatch):
 
         # One of the class's drives is replaced, and another one is drained.
         folder = os.path.join(second.data, "drives", "2")
-        shutil.rmtree(folder)
+        destroy(folder)
         godwit("drive", "remove", hdds[1], "--force")
         os.makedirs(folder, exist_ok=True)
         wait(lambda: len(first.status()["labels"][0]["drives"]) == 3 and

@@ -15,6 +15,7 @@ import tarfile
 
 import pytest
 
+from drive_loss import destroy
 from util import MIB, blob, eventually
 
 SIZES = (100, 4096, 4097, 65536, 65537, 200000, MIB + 1, 5 * MIB, 9 * MIB)
@@ -211,7 +212,7 @@ def test_a_failed_drive_is_removed_and_its_disk_replaced(make_server, restart):
     assert "drive 2 is healthy" in remove("2")
     assert "no drive 77" in remove("77")
     held = row()["shards"]
-    shutil.rmtree(s.drive(2))
+    destroy(s.drive(2))
     eventually(lambda: row()["state"] == "failed", what="the loss")
     assert "replace the disk" in remove("2")
     if restart:
@@ -228,7 +229,7 @@ def test_a_drive_folder_removed_while_serving(make_server):
     s = make_server()
     client = s.client()
     fill(client)
-    shutil.rmtree(s.drive(2))
+    destroy(s.drive(2))
     check(client)
     fill(client, name="after")
     check(client, name="after")
@@ -365,14 +366,17 @@ def test_verify_reports_damage_and_read_repair_mends_it(make_server):
     eventually(mended, timeout=60, every=1, what="read repair")
 
 
-def test_verify_repair_rebuilds_a_lost_drive(make_server):
+def test_verify_repair_rebuilds_a_lost_drive(make_server, tmp):
     s = make_server()
+    s.stop()
+    shutil.copytree(s.drive(1), f"{tmp}/empty")
+    s.start()
     client = s.client()
     fill(client)
     s.stop()
+    # The drive comes back empty. No server may see that, or it would rebuild it.
     shutil.rmtree(s.drive(1))
-    s.start()  # the drive comes back empty
-    s.stop()
+    shutil.copytree(f"{tmp}/empty", s.drive(1))
     status, said = defects(s)
     assert status != 0, said
     defects(s, "--repair")
