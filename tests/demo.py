@@ -16,13 +16,13 @@ import os
 import pathlib
 import shlex
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "cluster"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent / name) for name in ("cluster", "e2e")]
+from ports import free_port  # noqa: E402
 from relay import Relay  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
@@ -138,17 +138,9 @@ class Demo:
             raise Failed(f"not so: {what}")
 
 
-def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
-
-
 def a_lost_data_folder(d):
     d.chapter("One server loses its data folder, and two of its six drives")
-    address = f"127.0.0.1:{free_ports(1)[0]}"
+    address = f"127.0.0.1:{free_port()}"
     drives = " ".join(f"--drive disk{i}" for i in range(1, 7))
     before = dict(d.env)
     d.env.update(AWS_SHARED_CREDENTIALS_FILE="S/credentials", GODWIT_ENDPOINT=f"http://{address}")
@@ -174,8 +166,8 @@ def a_lost_data_folder(d):
 
 def a_cluster(d):
     d.chapter("A cluster of three servers, one binary, four drives each")
-    s3 = d.s3 = dict(zip("ABC", free_ports(3)))
-    port = dict(zip("ABC", free_ports(3)))
+    s3 = d.s3 = {name: free_port() for name in "ABC"}
+    port = {name: free_port() for name in "ABC"}
     d.server = {
         name: f"godwit server --data {name} --listen 127.0.0.1:{s3[name]} "
               f"--cluster 127.0.0.1:{port[name]} --zone z{name.lower()} --name {name} "
@@ -190,7 +182,7 @@ def a_cluster(d):
         d.start(name, d.server[name] +
                 f" --join 127.0.0.1:{port['A']} --token {token}")
     d.until("three servers vote, and the drives have their shares",
-            lambda: len(servers(d)) == 3 and d.well())
+            lambda: len(voters(d)) == 3 and d.well())
     d.run("godwit status --data A")
     d.env.update(AWS_SHARED_CREDENTIALS_FILE=str(d.folder / "A/credentials"),
                  AWS_CA_BUNDLE=str(d.folder / "A/identity/ca.crt"),
@@ -199,9 +191,9 @@ def a_cluster(d):
     d.aws = f"aws --endpoint-url https://127.0.0.1:{s3['B']}"
 
 
-def servers(d):
-    return [line for line in d.ask("godwit node list --data A").splitlines()
-            if "127.0.0.1:" in line]
+def voters(d):
+    return [line for line in d.ask("godwit status --data A").splitlines()
+            if "127.0.0.1:" in line and (" votes " in line or " leads " in line)]
 
 
 def delivered(d):
@@ -213,7 +205,7 @@ def a_device(d):
     d.chapter("A device: it seals what it takes, before its disk sees it")
     d.link = Relay(("127.0.0.1", d.s3["A"]))
     gateway = f"https://127.0.0.1:{d.link.address[1]}"
-    listen = free_ports(1)[0]
+    listen = free_port()
     d.run("godwit mb s3://sensors")
     d.run(f"{d.aws} s3api put-bucket-versioning --bucket sensors "
           "--versioning-configuration Status=Enabled")

@@ -178,6 +178,9 @@ def test_three_pods_become_a_cluster(pods, tmp_path):
                               check=False)
         return json.loads(done.stdout)["cluster"]
 
+    # A pod is ready before it votes, and the first one is destroyed below.
+    wait(lambda: sum(s["catalogue"] in ("votes", "leads")
+                     for s in status()["servers"]) == 3, pods)
     servers = status()["servers"]
     assert sorted(s["name"] for s in servers) == [p.name for p in pods]
     assert sorted(s["zone"] for s in servers) == [

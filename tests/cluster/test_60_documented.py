@@ -69,6 +69,8 @@ def secrets(machine, path="data/credentials"):
 # What START says in words. Its last block has chosen the device's store.
 AFTER_START = """
 build/godwit cat s3://sensors/dev42/reading.json > stored
+PATH=$ALL
+until test $(build/godwit status --data A | grep -cE ' (votes|leads) ') = 3; do sleep 1; done
 build/godwit status --data A
 kill %2; wait %2
 export AWS_SHARED_CREDENTIALS_FILE=A/credentials GODWIT_ENDPOINT=http://127.0.0.1:9003
@@ -328,7 +330,9 @@ def test_operate_day_by_day(machines):
     def op(start, replaced=None, ok=True):
         return m.run(OPERATING, start, replaced, ok)
 
-    assert "24 in all, 0 of them not up" in op("godwit status")
+    # It exits with 1 while a late shard of that object waits for its repair.
+    m.until(m.text(OPERATING, "godwit status", {}) + " > status")
+    assert "24 in all, 0 of them not up" in m.sh("cat status")
     assert sorted(columns(op("godwit drive list"), "NODE", "ZONE", "STATE")) == [
         (str(n), f"rack{n}", "up") for n in (1, 2, 3, 4) for _ in range(6)]
     assert "rack4" in op("godwit node list")
@@ -378,7 +382,7 @@ def test_operate_day_by_day(machines):
                             os.listdir(os.path.join(m.folder, "backup"))[0])
     assert "intact" in op("godwit audit verify FILE", {"FILE": exported, "HEX": key})
     op("godwit audit verify FILE", {"FILE": exported, "HEX": key[::-1]}, ok=False)
-    assert os.path.getsize(follow.log) > 0
+    eventually(lambda: os.path.getsize(follow.log) > 0, what="entries that are followed")
     follow.kill9()
     # Encryption.
     assert row(op("godwit kms ls"), "s3")[-1] == "enabled"
