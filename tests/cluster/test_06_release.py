@@ -203,7 +203,7 @@ def test_who_was_away_takes_a_copy_of_the_other(
     load.wait_acked(200)
     away.program = other
     away.start()
-    assert "copy taken" in away.log(1000)
+    eventually(lambda: "copy taken" in away.log(1000), what="a copy of the catalogue")
     load.wait_acked(200)
     there[0].kill9()  # so that it counts
     load.wait_acked(200)

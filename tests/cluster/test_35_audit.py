@@ -10,6 +10,7 @@ import pytest
 
 import cluster as cluster_module
 from cluster import ACCESS, Cluster
+from util import eventually
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,
@@ -32,6 +33,13 @@ def deny(c, index, name):
     assert reply.status == 403, reply
 
 
+def logs_all(member):
+    """Returns true if the log has an allowed request to @member."""
+    member.raw().request("HEAD", "bee")
+    return any(e["operation"] == "HeadBucket" and e["server"] == member.number
+               for e in entries(member))
+
+
 def test_servers_write_one_chain_that_survives_the_leader():
     with Cluster(3, flags=["--drives", "4", "--segment-bytes", "16MiB"]) as c:
         reply = c.raw(0).request("PUT", "bee")
@@ -47,11 +55,13 @@ def test_servers_write_one_chain_that_survives_the_leader():
         others = [i for i in range(3) if c.members[i] is not leader]
         c.leader()
         audit(c.members[others[0]], "level", "all")
-        time.sleep(0.5)  # the other one has heard of it
+        eventually(lambda: logs_all(c.members[others[1]]), what="the new level")
         for i in others:
             deny(c, i, f"after {i}")
             assert c.raw(i).request("GET", "bee").status == 200
-        time.sleep(1)
+        eventually(lambda: sum(e["operation"].startswith("ListObjects") or e["denied"]
+                               for e in entries(c.members[others[1]])) >= 7,
+                   what="five denials and two listings")
         got = entries(c.members[others[1]])
         assert {e["key"] for e in got if e["denied"]} == {
             *(f"before {i}" for i in range(3)), *(f"after {i}" for i in others)}
