@@ -135,11 +135,17 @@ def test_without_the_root_key_only_root_gets_in(make_server):
 
 
 def send_key(site, secret):
-    """Acts as another site that has changed a key at a fixed time."""
+    """Acts as another site that has changed a key at a fixed time. Like a site, it sends
+    the item again after SlowDown, which it gets if the receiver is just applying that item."""
+    def taken():
+        reply = site.server.raw().request("POST", path="/-/site/items", body=item)
+        assert reply.status == 200 or reply.code == "SlowDown", reply
+        return reply.status == 200
+
     name, value = b"key\nTIEKEY", b"+ann\n" + secret + b"\n"
     item = b"".join([struct.pack("<I", len(name)), name, struct.pack("<QI", 1000, len(value)),
                      value, b"\0"])
-    assert site.server.raw().request("POST", path="/-/site/items", body=item).status == 200
+    eventually(taken)
 
 
 def test_sites_share_keys_that_each_encrypts_for_itself(make_server):
