@@ -54,8 +54,10 @@ def key_ids(device):
 
 
 def obey(device, version, policy, **more):
+    """The agent that applies the policy has then also seen the settings that came with it."""
+    device.stop()
     device.gateway.order_policy(version, policy, **more)
-    restart(device)
+    device.start()
     device.wait(lambda: device.status()["policy_version"] == version)
 
 
