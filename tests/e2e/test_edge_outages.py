@@ -63,6 +63,7 @@ def test_sources_that_are_down_are_shown_until_they_work(tmp_path):
             os.unlink(no_key)
             del d.flags[-4:]
             d.start()
+            util.eventually(lambda: reported(store)["sources_down"] == 0)
             util.eventually(lambda: status(store).returncode == 0)
             assert "source" not in edge_device.edge(store, "ls")
         finally:
