@@ -225,7 +225,20 @@ class Cluster:
         for member in self.members[1:]:
             member.start(first.peer_address, first.token())
         self.spread()
+        self.await_voters()
         self.settle()
+
+    def await_voters(self, timeout=60):
+        """A server is ready before it votes, and until then no other one may be stopped."""
+        able = sum("--roles" not in m.more for m in self.members)
+        wanted = 5 if able >= 5 else 3 if able >= 3 else 1
+
+        def voters(member):
+            return sum(s["catalogue"] in ("votes", "leads")
+                       for s in member.status()["cluster"]["servers"])
+
+        eventually(lambda: all(voters(m) >= wanted for m in self.members), timeout,
+                   what=f"{wanted} voters")
 
     def spread(self, timeout=60):
         """Wait until every drive has its share: what joined last has none at
