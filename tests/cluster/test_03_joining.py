@@ -285,7 +285,8 @@ def test_a_crowd_of_silent_strangers_goes_away(two):
         eventually(gone, timeout=60, what="the end of the crowd")
     late = two.add("z6")
     late.start(two.members[0].peer_address, two.members[0].token())
-    two.settle()
+    eventually(lambda: late in addresses(two), what="the new server")
+    unharmed(two)
 
 
 def test_s3_does_not_answer_on_the_cluster_port(two):
