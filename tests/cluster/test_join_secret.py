@@ -77,6 +77,7 @@ def test_the_first_creates_the_cluster_only_when_all_others_are_new(new):
     third.spawn()
     for member in new.members:
         member.wait_ready(120)
+    eventually(lambda: len(ids(third)) >= 3)  # status shows the server's own copy
     assert sorted(ids(third).values()) == [1, 2, 3] and ids(third)["pod-1"] == 1
     with open(f"{new.folder}/secret", encoding="ascii") as file:
         secret = file.read().strip()
@@ -89,6 +90,7 @@ def test_an_emptied_first_server_waits_for_the_others_and_replaces_itself(runnin
     shutil.rmtree(first.data)
     os.rename(second.data, second.data + ".unmounted")
     second.spawn()
+    waits_because(second, "waiting for the cluster")
     first.spawn()
     waits_because(first, third.peer_address)
 
