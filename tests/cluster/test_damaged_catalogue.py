@@ -94,6 +94,7 @@ def test_a_member_that_cannot_open_its_database_still_votes(c):
     flip(first, 20, 16)
     os.truncate(second, 5 * PAGE)
     damaged.start()
+    eventually(lambda: replacements(damaged) >= before + 2)
     assert replacements(damaged) == before + 2
     persist(lambda: intact.raw().put("bkt", "two", b"of three"))
     expect_everything(damaged)
