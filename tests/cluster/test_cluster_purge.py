@@ -20,7 +20,9 @@ from util import blob, eventually
 pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
                                 reason=str(cluster_module.why_not()))
 
-FLAGS = ["--drives", "2", "--ec", "2+1", "--segment-bytes", "16MiB", "--gc-delay", "7d"]
+# A put that meets an election can leave orphans, and the receipt waits until they are gone.
+FLAGS = ["--drives", "2", "--ec", "2+1", "--segment-bytes", "16MiB", "--gc-delay", "7d",
+         "--orphan-age", "0s"]
 
 
 def ok(result):
