@@ -31,6 +31,8 @@ def test_the_next_leader_goes_on_with_the_copy(far):
         await_copy(*c.live())
         for key, body in bodies.items():
             persist(lambda key=key, body=body: second.raw().put("bkt", key, body))
+        for member in c.members:  # the uploader may lag in the partition that it does not lead
+            persist(lambda member=member: member.raw().request("GET", "bkt"))
         await_copy(*c.live())
         before = moment()
         assert second.cli("rm", "-r", "s3://bkt/").returncode == 0
