@@ -210,8 +210,8 @@ class World:
         self.wait_ready(self.machines)
         try:
             eventually(lambda: all(map(well, self.machines)), timeout=90)
-        except AssertionError:
-            raise AssertionError(self.said.stdout.decode()) from None
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{self.said.stdout.decode()}") from None
 
     def run_with_mistakes(self):
         everyone = self.machines + self.clones
@@ -424,6 +424,7 @@ class World:
             m.snapshot = self.spare()
             if self.rng.random() < 0.7:
                 m.process.send_signal(signal.SIGSTOP)
+                os.waitpid(m.pid, os.WUNTRACED)  # until all its threads have stopped
                 copy_folder(m.folder, m.snapshot)
                 m.process.send_signal(signal.SIGCONT)
             else:
@@ -432,6 +433,7 @@ class World:
                 self.wait_well()
         self.wait_well()
         self.write(self.machines, 5)
+        self.wait_well()  # only with all six shards does an object survive two drives
         # The mirror shows all writes but the last. In a cluster only the notes count, and
         # the first that follows may have been composed before the snapshots.
         write = self.write_last if len(self.machines) == 1 else self.write_until_noted

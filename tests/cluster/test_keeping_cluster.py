@@ -91,11 +91,14 @@ def test_one_drive_that_knows_better_stops_every_server(c):
     """Everything else was rolled back, so nothing else can tell."""
     first, second, third = c.members
     fill(first, "old")
+    c.settle()
     stop_all(c)
     for member in c.members:
         copy_folder(member.data, member.data + ".old")
     c.start_all()
+    c.settle()
     fill(first, "new")
+    c.settle()  # no shard is missing, so the count shows that none is on a substitute drive
     eventually(lambda: sum(map(shards, c.members)) == 36)
     stop_all(c)
     drive = os.path.join(third.data, "drives", "0")

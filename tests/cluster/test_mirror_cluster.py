@@ -52,6 +52,7 @@ def test_all_data_folders_and_two_drives_are_lost(three):
     first, second, third = three.members
     await_shares(three.members)
     bodies = {**fill(first, "large", 2), **fill(first, "sse", 2, 9000, headers=SSE)}
+    three.settle()  # only with all six shards does an object survive two drives
     third.stop()  # so that its mirror is behind
     persist(lambda: first.raw().put("bkt", "led", b""))
     bodies |= fill(first, "tiny", 8, 600)
