@@ -245,7 +245,10 @@ class History:
         if not os.path.ismount(disk):
             return
         with open(os.path.join(disk, "filler"), "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(disk).free - MIB)
+            # In steps, because the server takes space meanwhile.
+            while (free := shutil.disk_usage(disk).free) > MIB:
+                os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size,
+                                   min(free - MIB, MIB))
         eventually(lambda: self.write(writer, 1) or any(
             drive["state"] == "full" for drive in machine.admin("status")["drives"]), WAIT)
         self.write(writer)
