@@ -172,7 +172,7 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
     versions = {key: dict(Bucket="locked", Key=key, VersionId=s.s3.put_object(
         Bucket="locked", Key=key, Body=b"x")["VersionId"])
         for key in ("held", "retained", "un\x1btouched")}
-    fill(s, "k")
+    fill(s, "person-")
     s.cli("user", "add", "eve", "--access-key", "EVEKEY", "--secret-key",
           "eve-secret")
     s.cli("kms", "create", "payroll")
@@ -186,7 +186,7 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
         "Mode": "COMPLIANCE", "RetainUntilDate": FOR_EVER})
     s.s3.put_bucket_tagging(Bucket="bkt", Tagging={
         "TagSet": [{"Key": "a", "Value": "b"}]})
-    number = erase(s, "s3://bkt/k0")
+    number = erase(s, "s3://bkt/person-0")
     fill(s, "new", 2)
     s.kill9()
     before = sorted(os.listdir(s.data)), sorted(os.listdir(s.data + "/meta"))
@@ -197,7 +197,7 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
                  "legal hold is lost: 2 (", "locked/held", "locked/retained",
                  "new versions that are lost: 2\n", "listed again: 1\n"):
         assert line in said, said
-    assert "touched" not in said and "k0" not in said
+    assert "touched" not in said and "person-0" not in said
     assert restore(s, ok=False) == said.replace("nothing was changed\n", "")
     assert sorted(os.listdir(s.data)) == before[0]
     assert restore(s, "--force").startswith(said.split("nothing was")[0])
