@@ -1,7 +1,6 @@
 """Six drives on one disk report that disk's free space once, also if one has failed."""
 import json
 import os
-import shutil
 
 import pytest
 
@@ -18,7 +17,7 @@ def test_a_failed_drive_adds_no_free_space(make_server, how):
         return json.loads(server.cli("status", "--json").stdout)["drives"]
 
     if how == "is gone":
-        shutil.rmtree(server.drive(2))
+        os.rename(server.drive(2), f"{server.data}/gone")
     else:
         os.unlink(os.path.join(server.drive(2), "drive"))
     eventually(lambda: drives()[2]["state"] == "failed")
