@@ -97,8 +97,9 @@ def test_a_recovery_is_cut(library, tmp):
         scene.cut.arm(step)
         s.start(wait=False)
         eventually(lambda: not s.alive() or s.health("ready") == 200, timeout=90, every=0.01)
+        was_cut = not s.alive()  # asked first, because a server that is ready takes more steps
         count = len(scene.cut.steps())
-        assert s.alive() or count == step
+        assert count == step or not was_cut
         if scene.power_off(step).random() < 0.25:
             shutil.rmtree(s.data)
         scene.check()
