@@ -1,4 +1,5 @@
 """A server whose drives are outside its data folder, and what can be done to them."""
+import contextlib
 import glob
 import os
 import shutil
@@ -47,16 +48,28 @@ def fragments(drive, kind=""):
 
 
 def mirror_bytes(drives):
-    return sum(os.path.getsize(f"{d}/catalogue/{name}") for d in drives for name in fragments(d))
+    total = 0
+    for drive in drives:
+        for name in fragments(drive):
+            with contextlib.suppress(FileNotFoundError):
+                total += os.path.getsize(f"{drive}/catalogue/{name}")
+    return total
+
+
+def has_older_journal(drive, base):
+    """A name is KIND-PARTITION-SEQUENCE-MARK, and all sequences have the same width."""
+    return any(name.split("-")[2] < base.split("-")[2] for name in fragments(drive, "journal"))
 
 
 def await_one_base(server, other_than=()):
-    """Waits until all drives have the same single base and share, and returns the base."""
+    """Waits until all drives have the same single base and share, and no journal of an earlier
+    base. Returns the base."""
     def settled():
         found = [(fragments(d, "base"), fragments(d, "key")) for d in server.drives]
         bases, keys = found[0]
         return (all(each == found[0] for each in found) and len(bases) == 1 and len(keys) <= 1
                 and not bases[0].endswith(".part") and bases[0] not in other_than
+                and not any(has_older_journal(d, bases[0]) for d in server.drives)
                 and status(server)["mirror"]["state"] == "kept" and bases[0])
 
     return eventually(settled, timeout=90, what="one base on all drives")

@@ -288,7 +288,8 @@ def test_overwrites_do_not_fill_the_drives(store):
             break
     await_one_base(s, other_than=[base])
     sizes = status(s)["catalogue"]
-    assert mirror_bytes(s.drives) < 4 * sizes["database_bytes"] + 6 * MIB
+    # What was written while that base was made may call for another.
+    eventually(lambda: mirror_bytes(s.drives) < 4 * sizes["database_bytes"] + 6 * MIB)
     s.lose(2, 3)
     assert_has(s.start(), {"k": body})
 
