@@ -101,14 +101,13 @@ def test_any_two_drives_may_be_lost_too(store, pace):
     bodies = fill_all_sizes(s, "early")
     s.restart(kill=True)
     bodies |= fill(s, "late", 2, 100)
+    acknowledged = status(s)["catalogue"]["applied_index"]
     s.lose()
     for kept in itertools.combinations(s.drives, 4):
         said = restore(s, *(word for drive in kept for word in ("--drive", drive)))
         assert said.returncode == 0 and "undone" not in said.stdout, said
-        entry = said.stdout.split("log entry ")[1].split(".")[0]
-        assert entry == bodies.setdefault(None, entry)
+        assert int(said.stdout.split("log entry ")[1].split(".")[0]) >= acknowledged
         shutil.rmtree(s.data)
-    del bodies[None]
     assert_has(s.start(), bodies)
 
 
