@@ -1,7 +1,9 @@
 """What an operator does to folders by mistake, and what a store then says."""
+import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 
 from util import blob, eventually
@@ -22,6 +24,17 @@ def replace_folder(source, target):
     """Moves @source to the place of @target."""
     shutil.rmtree(target, ignore_errors=True)
     shutil.move(source, target)
+
+
+@contextlib.contextmanager
+def frozen(server):
+    """No thread of the server runs meanwhile, so it sees all changes at once."""
+    server.process.send_signal(signal.SIGSTOP)
+    try:
+        os.waitid(os.P_PID, server.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        yield
+    finally:
+        server.process.send_signal(signal.SIGCONT)
 
 
 def status(server):

@@ -7,12 +7,11 @@ import glob
 import json
 import os
 import shutil
-import signal
 
 import pytest
 
 from mirrored import NO_MIRROR
-from mistakes import (HASTY, LARGE, alarms, assert_has, copy_folder, fill,
+from mistakes import (HASTY, LARGE, alarms, assert_has, copy_folder, fill, frozen,
                       let_jobs_run, replace_folder, shards, status)
 from s3http import head_bytes
 from server import free_port, run_godwit
@@ -48,9 +47,8 @@ def test_a_rolled_back_catalogue_is_read_only_until_the_new_one_is_back(
         store, tmp, running):
     old = fill(store, "old")
     if running:
-        store.process.send_signal(signal.SIGSTOP)
-        copy_folder(store.meta, tmp + "/old")
-        store.process.send_signal(signal.SIGCONT)
+        with frozen(store):
+            copy_folder(store.meta, tmp + "/old")
     else:
         store.stop()
         copy_folder(store.meta, tmp + "/old")

@@ -16,7 +16,7 @@ import time
 import pytest
 
 from mirrored import NO_MIRROR, Mirrored, await_one_base, mirror_bytes, fragments
-from mistakes import alarms, assert_has, copy_folder, fill, replace_folder, status
+from mistakes import alarms, assert_has, copy_folder, fill, frozen, replace_folder, status
 from server import free_port, run_godwit
 from traces import files_holding
 from util import MIB, blob, eventually, refused
@@ -305,9 +305,10 @@ def test_a_clean_restart_keeps_the_base(store):
 
 def test_drives_that_take_no_mirror_raise_an_alarm_until_they_do(store):
     s = store()
-    for drive in s.drives[:3]:
-        os.rename(f"{drive}/catalogue", f"{drive}/moved")
-        os.symlink("nowhere", f"{drive}/catalogue")
+    with frozen(s):
+        for drive in s.drives[:3]:
+            os.rename(f"{drive}/catalogue", f"{drive}/moved")
+            os.symlink("nowhere", f"{drive}/catalogue")
     eventually(lambda: "catalogue-mirror" in alarms(s))
     bodies = fill_all_sizes(s, "k")
     assert s.cli("status", check=False).returncode == 1

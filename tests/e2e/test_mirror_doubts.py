@@ -9,7 +9,7 @@ import shutil
 import pytest
 
 from mirrored import Mirrored, await_one_base, fragments
-from mistakes import alarms, assert_has, copy_folder, fill, replace_folder, status
+from mistakes import alarms, assert_has, copy_folder, fill, frozen, replace_folder, status
 from server import run_godwit
 from util import eventually
 
@@ -71,8 +71,9 @@ def test_a_base_that_few_drives_have_named_does_not_end_the_old_one(s, tmp):
 def test_too_few_drives_are_no_mirror_and_keep_their_shares(s):
     bodies, _ = fill(s, "k", 3, 700), await_one_base(s)
     shares = fragments(s.drives[4], "key")
-    for drive in s.drives[:3]:
-        os.rename(drive, f"{drive}.away")
+    with frozen(s):
+        for drive in s.drives[:3]:
+            os.rename(drive, f"{drive}.away")
     eventually(lambda: [d["state"] for d in status(s)["drives"]].count("failed") == 3)
     eventually(lambda: status(s)["mirror"]["state"] == "failing")
     os.rename(s.drives[3], f"{s.drives[3]}.left")
