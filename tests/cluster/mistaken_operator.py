@@ -82,7 +82,11 @@ class Machine(Server):
 
 class World:
     def __init__(self, servers, seed):
+        # Timing decides how much the clients do, so they have dice of their own. Otherwise
+        # a busy machine would get other mistakes from the same seed.
         self.rng = random.Random(f"{servers}/{seed}")
+        self.dice = random.Random(f"{servers}/{seed}/clients")
+        self.seeds = (f"{servers}/{seed}/{i}" for i in itertools.count())
         self.top = scratch()
         self.machines, self.clones, self.story = [], [], []
         self.objects, self.tried = {}, {}
@@ -132,6 +136,10 @@ class World:
         self.names += 1
         return f"{self.top}/spare/{self.names}"
 
+    def below(self, limit):
+        """Unlike randrange, it takes as much from the generator for any @limit."""
+        return int(self.rng.random() * limit)
+
     def tell(self, what, *machines):
         self.story.append(f"{what} {[os.path.basename(m.folder) for m in machines]}")
 
@@ -150,31 +158,31 @@ class World:
 
     def write(self, machines, count, counted=True):
         for _ in range(count):
-            m = self.rng.choice(machines)
-            if self.objects and self.rng.random() < 0.25:
-                key = self.rng.choice(sorted(self.objects))
+            m = self.dice.choice(machines)
+            if self.objects and self.dice.random() < 0.25:
+                key = self.dice.choice(sorted(self.objects))
                 reply = self.request(m, "DELETE", key)
                 refused = reply is not None and b"read-only" in reply.body
                 if counted and not refused:  # it may have taken effect
                     del self.objects[key]
                 continue
             key = f"k{len(self.tried)}"
-            body = self.tried[key] = blob(self.rng.choice(SIZES), key)
+            body = self.tried[key] = blob(self.dice.choice(SIZES), key)
             reply = self.request(m, "PUT", key, body,
-                                 self.rng.choice(({}, {}, SSE)))
+                                 self.dice.choice(({}, {}, SSE)))
             if counted and reply is not None and reply.status == 200:
                 self.objects[key] = body
 
     def read_some(self, machines):
         """Errors are allowed, wrong bytes never."""
-        for key in self.rng.sample(sorted(self.tried), min(4, len(self.tried))):
-            reply = self.request(self.rng.choice(machines), "GET", key)
+        for key in self.dice.sample(sorted(self.tried), min(4, len(self.tried))):
+            reply = self.request(self.dice.choice(machines), "GET", key)
             if reply is not None and reply.status == 200:
                 assert reply.body == self.tried[key], f"{key} has wrong bytes"
 
     def check(self):
         for key, body in self.objects.items():
-            reply = self.request(self.rng.choice(self.machines), "GET", key)
+            reply = self.request(self.dice.choice(self.machines), "GET", key)
             assert reply is not None and reply.status == 200, (key, reply)
             assert reply.body == body, f"{key} has wrong bytes"
 
@@ -277,7 +285,7 @@ class World:
         if len(self.machines) == 1:
             m.start().stop()  # which leaves no WAL
         path = f"{m.meta}/catalogue.db"
-        at = self.rng.randrange(os.path.getsize(path))
+        at = self.below(os.path.getsize(path))
         damaged = flip(path, at)
         return lambda: (len(self.machines) == 1 and page_at(path, at) == damaged
                         and flip(path, at))
@@ -319,12 +327,14 @@ class World:
     def flip_drives(self, m):
         for drive in self.some_drives(m):
             folder = self.rng.choice((drive, f"{drive}/catalogue"))
-            path = os.path.join(folder, self.rng.choice(sorted(
-                set(os.listdir(folder)) - {"drive", "catalogue"})))
+            names = sorted(set(os.listdir(folder)) - {"drive", "catalogue"})
+            path = os.path.join(folder, names[self.below(len(names))])
             if folder == drive:
                 self.rotten.add(drive)
-            if size := os.path.getsize(path):
-                flip(path, self.rng.randrange(min(size, 1 << 20)))
+            size = os.path.getsize(path)
+            at = self.below(min(size, 1 << 20))
+            if size:
+                flip(path, at)
         return lambda: None
 
     def some_drives(self, m):
@@ -468,6 +478,7 @@ class World:
 
     def sequence(self, first=None):
         self.story = []
+        self.rng.seed(next(self.seeds))
         shutil.rmtree(f"{self.top}/spare", ignore_errors=True)
         os.mkdir(f"{self.top}/spare")
         self.write(self.machines, 5)
