@@ -403,6 +403,8 @@ class World:
             self.wait_ready(others)
             if others:
                 m.join(self.rng.choice(others))
+            elif self.clustered:
+                m.restore_from_drives()
 
         self.destroy([m])
         return come_back
