@@ -3,8 +3,9 @@ import fcntl
 import os
 import socket
 
-# Below those that the system hands out, which could be taken before the server binds one.
-FIRST, COUNT = 20000, 12000
+# Below those that the system hands out, which could be taken before the server binds one,
+# and above those that the stores of the releases have in their archives.
+FIRST, COUNT = 22000, 10000
 
 
 def _next():
