@@ -101,6 +101,8 @@ class Process:
 
     def stop(self):
         self.popen.send_signal(signal.SIGSTOP)
+        if self.popen.returncode is None:  # until all its threads stand still
+            os.waitid(os.P_PID, self.popen.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def go_on(self):
         self.popen.send_signal(signal.SIGCONT)

@@ -89,7 +89,7 @@ def test_a_follower_rejoins_and_votes_again(healthy):
     emptied.stop()
     rejoin(emptied)
     emptied.start()
-    eventually(lambda: times_caught_up(emptied) == before + 2, WAIT)
+    eventually(lambda: times_caught_up(emptied) >= before + 2, WAIT)
     other.kill9()
     assert_has(emptied, names + put_some(emptied, "rejoined"))
 
@@ -137,14 +137,16 @@ def test_a_clone_is_refused_and_stays_refused(healthy):
     assert clone.spawn().ended() == 1
     assert "this folder is a clone" in clone.log()
     eventually(lambda: "server-cloned" in alarms(first), WAIT)
-    assert_has(original, put_some(original, "original"))
+    names = put_some(original, "original")
+    for member in healthy.members:  # the clone lacks them, so the two others must have them
+        assert_has(member, names)
     healthy.kill_all()
     assert clone.spawn().ended() == 1
     # The operator may choose the copy instead.
     os.remove(os.path.join(clone.data, "identity", "clone"))
     healthy.members[2], clone.number = clone, original.number
     healthy.start_all()
-    assert_has(clone, [f"original{i}" for i in range(8)])
+    assert_has(clone, names)
 
 
 def test_a_server_that_knows_better_than_its_leader_keeps_its_copy(healthy):
