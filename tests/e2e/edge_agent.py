@@ -10,6 +10,7 @@ import time
 
 import edge_device
 import seal_reference
+from util import eventually
 
 GODWIT = os.environ["GODWIT"]
 EDGE = os.environ.get("GODWIT_EDGE") or os.path.join(
@@ -57,20 +58,17 @@ class Agent:
     def start(self, wait=True):
         self.log = open(os.path.join(self.folder, "log"), "a+b")
         self.process = subprocess.Popen(self.arguments(), stderr=self.log)
-        for _ in range(600 if wait else 0):
-            if self.process.poll() is not None:
-                raise RuntimeError("the agent ended: " + self.text())
-            try:
-                if self.ask("GET", "/-/ready")[0] == 200:
-                    break
-            except OSError:
-                pass
-            time.sleep(0.01)
-        else:
-            if not wait:
-                return
-            raise RuntimeError("the agent is not ready: " + self.text())
-        self.port = int(re.findall(r"port=(\d+)", self.text())[-1])
+        if wait:
+            eventually(self.is_ready, timeout=60, every=0.01, what="the agent's start")
+            self.port = int(re.findall(r"port=(\d+)", self.text())[-1])
+
+    def is_ready(self):
+        if self.process.poll() is not None:
+            raise RuntimeError("the agent ended: " + self.text())
+        try:
+            return self.ask("GET", "/-/ready")[0] == 200
+        except OSError:
+            return False
 
     def text(self):
         with open(self.log.name, encoding="utf-8", errors="replace") as f:
