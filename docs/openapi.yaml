@@ -1174,6 +1174,8 @@ paths:
       operationId: AdminSiteOffer
       tags: [buckets]
       summary: "Between sites: everything that the group shares, with secret keys"
+      parameters:
+        - {name: stored, in: query, description: "For a site of the group that catches up, and not for a join", schema: {type: boolean}}
       responses:
         "200":
           description: "docs/WIRE.md"

@@ -162,7 +162,11 @@ void admin_site_offer(struct request *r)
     struct buf items = {0};
 
     if (admin_may_manage_sites(r) &&
-        went_well(r, site_offer(r->store, &items, &err), &err)) {
+        went_well(r,
+                  admin_param_is_true(r, "stored")
+                      ? site_offer_stored(r->store, &items, &err)
+                      : site_offer(r->store, &items, &err),
+                  &err)) {
         reply(r, 200);
         reply_header(r, "Content-Type", "application/octet-stream");
         buf_append(&r->reply_body, items.data, items.len);

@@ -13,6 +13,7 @@
 #include "store/jobs/jobs.h"
 #include "store/links/link_backlog.h"
 #include "store/links/link_check.h"
+#include "store/sites/site_group.h"
 #include "store/store.h"
 
 #define LOOK_MS 1000
@@ -134,6 +135,9 @@ static uint64_t alarms_round(void *state)
     if (!store_leads(w->store) ||
         link_backlog_each(w->store, NULL, look_at, &s, NULL) == 0) {
         show(w, &s);
+    }
+    if (!store_leads(w->store)) {
+        site_clear_alarm();
     }
     for (int i = 0; i < TROUBLES; i++) {
         buf_free(&s.texts[i]);

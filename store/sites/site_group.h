@@ -54,6 +54,9 @@ int site_join(struct store *store, const struct site_join *j, struct err *err);
  * conflicts with its own items. Fails if this cluster cannot accept another
  * site, for example because the group is full. */
 int site_offer(struct store *store, struct buf *out, struct err *err);
+/* Appends the stored items in encoded form, for site_catch_up at another
+ * site. */
+int site_offer_stored(struct store *store, struct buf *out, struct err *err);
 /* Prepares for another cluster to join this cluster's site group (step 2
  * above). The function checks that the joining cluster is reachable, and
  * creates an access key for it in this cluster. @p is the encoded item that
@@ -79,6 +82,10 @@ int site_leave(struct store *store, const char *id, bool force,
  * contact the other sites. */
 int site_status(struct store *store, bool alone, struct buf *out,
                 struct err *err);
+
+/* Clears the alarm "site-behind". The job "sites" cannot do that on a server
+ * that has stopped leading. */
+void site_clear_alarm(void);
 
 /* Creates an S3 client for another site of the group. Returns ERR_NOT_FOUND if
  * this cluster has no remote configured for that site. */

@@ -191,8 +191,8 @@ static int judge_ca(const struct site_item *item, struct err *err)
 }
 
 /* A stamp in the future does no harm: later changes are stamped after it. */
-static int decode(const void *p, size_t len, struct site_items *out,
-                  struct err *err)
+int site_decode(const void *p, size_t len, struct site_items *out,
+                struct err *err)
 {
     if (!site_items_decode(p, len, out)) {
         return err_set(err, ERR_BAD_INPUT, "body: is not a list of items");
@@ -228,7 +228,7 @@ static int store_at_once(struct store *store, const struct site_items *items,
 int site_take(struct store *store, const void *p, size_t len, struct err *err)
 {
     struct site_items items = {.count = 0};
-    int rc = decode(p, len, &items, err);
+    int rc = site_decode(p, len, &items, err);
 
     if (rc == 0) {
         rc = store_at_once(store, &items, err);
@@ -269,7 +269,7 @@ static int fetch(struct joining *j, struct err *err)
         rc = s3_client_ask(j->client, "GET", SITE_ITEMS_PATH, NULL, &body, err);
     }
     if (rc == 0) {
-        rc = decode(body.data, body.len, &j->there, err);
+        rc = site_decode(body.data, body.len, &j->there, err);
         site_sort(&j->there);
     }
     buf_wipe(&body);

@@ -214,6 +214,16 @@ int site_set_key(struct store *store, const struct site *site, bool valid,
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err);
 
+/* ---- site_join.c and site_status.c ---- */
+
+/* Decodes and checks the items that another site has sent. */
+int site_decode(const void *p, size_t len, struct site_items *out,
+                struct err *err);
+/* Fetches and stores the items of the site behind @client, unless they have the
+ * same values as those of @s. */
+int site_catch_up(struct store *store, const struct site_state *s,
+                  struct s3_client *client, struct err *err);
+
 /* ---- site_link.c ---- */
 
 /* Returns true if new buckets are created with versioning, because this cluster

@@ -92,10 +92,17 @@ static int report_own(struct store *store, const struct site_state *s,
     return rc;
 }
 
+static int ask_status(struct s3_client *client, struct buf *json,
+                      struct err *err)
+{
+    const char *const pairs[] = {"alone", "true", NULL};
+
+    return s3_client_ask(client, "GET", SITE_PATH, pairs, json, err);
+}
+
 static void report_other(struct store *store, const struct site *site,
                          struct report *out)
 {
-    const char *const pairs[] = {"alone", "true", NULL};
     struct s3_client *client = NULL;
     struct err err = {{0}};
     struct buf json = {0};
@@ -103,7 +110,7 @@ static void report_other(struct store *store, const struct site *site,
     int rc = site_client(store, site, &client, &err);
 
     if (rc == 0) {
-        rc = s3_client_ask(client, "GET", SITE_PATH, pairs, &json, &err);
+        rc = ask_status(client, &json, &err);
     }
     buf_char(&json, '\0');
     trouble = json_text((const char *)json.data, "trouble");
@@ -204,6 +211,60 @@ int site_trust(struct store *store, const char *id, const char *ca,
     site_items_free(&change);
     site_state_free(&s);
     return rc;
+}
+
+/* ---- catching up ---- */
+
+int site_offer_stored(struct store *store, struct buf *out, struct err *err)
+{
+    struct site_state s = {.own = NULL};
+    int rc = site_state_read(store, false, &s, err);
+
+    if (rc == 0 && s.locked) {
+        rc = err_set(err, ERR_PRECONDITION, SITE_LOCKED);
+    }
+    for (size_t i = 0; i < s.stored.count && rc == 0; i++) {
+        site_item_encode(&s.stored.list[i], out);
+    }
+    site_state_free(&s);
+    return rc;
+}
+
+/* Release 0.2.0 ignores the parameter and answers as for a join. It refuses if
+ * the group is full, and adds changes that it has not recorded, and that may be
+ * half made. So the items count only if they have the site's @digest. */
+static int fetch_items(struct store *store, struct s3_client *client,
+                       uint64_t digest, struct err *err)
+{
+    const char *const pairs[] = {"stored", "true", NULL};
+    struct site_items items = {.count = 0};
+    struct buf body = {0};
+    int rc = s3_client_ask(client, "GET", SITE_ITEMS_PATH, pairs, &body, err);
+
+    rc = rc == 0 ? site_decode(body.data, body.len, &items, err) : rc;
+    site_sort(&items);
+    if (rc == 0 && digest_of_items(&items) != digest) {
+        rc = err_set(err, ERR_BUSY, "its users or settings are changing");
+    }
+    rc = rc == 0 ? site_store(store, &items, err) : rc;
+    site_items_free(&items);
+    buf_wipe(&body);
+    return rc;
+}
+
+int site_catch_up(struct store *store, const struct site_state *s,
+                  struct s3_client *client, struct err *err)
+{
+    struct buf json = {0};
+    int rc = ask_status(client, &json, err);
+    uint64_t digest;
+
+    buf_char(&json, '\0');
+    digest = json_u64((const char *)json.data, "digest");
+    buf_free(&json);
+    return rc != 0 || digest == digest_of_items(&s->stored)
+               ? rc
+               : fetch_items(store, client, digest, err);
 }
 
 /* ---- leaving ---- */

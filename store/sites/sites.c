@@ -8,11 +8,16 @@
  *
  * Each step can be repeated, so a crash or a new leader only starts over. An
  * idle group sends one request an hour.
+ *
+ * The other sites do not notice that a restore has lost items that this site
+ * once took. A restore needs a restart, so after each start the job also
+ * fetches their items.
  */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alarm.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
@@ -23,6 +28,7 @@
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
+#include "meta/read/meta_timeline.h"
 #include "meta/read/meta_user.h"
 #include "store/jobs/jobs.h"
 #include "store/sites/site_group.h"
@@ -34,16 +40,23 @@
 #define LOOK_MS 200   /* the same in a group */
 #define AGAIN_MIN_MS 250
 #define AGAIN_MAX_MS 30000
-#define ALL_MS                                                    \
-    3600000 /* a site that was restored from a backup lacks items \
-             */
+#define ALL_MS 3600000 /* a restored site of release 0.2.0 fetches nothing */
 #define SEND_BYTES (512 << 10)
 #define PEERS (2 * SITES_MAX) /* two joins at once can exceed the limit */
+
+static const struct alarm_kind behind_alarm = {
+    "site-behind",
+    "This site was once restored, and may lack users, keys or settings of its "
+    "site group, or still have removed ones.",
+    "See godwit site ls. Bring the other site back, or remove it from the "
+    "group. If it runs release 0.2.0, restart its servers, or wait for up to "
+    "an hour."};
 
 /* What is known of another site, until this server stops. */
 struct peer {
     char id[SITE_ID_TEXT];
     uint64_t sent; /* the highest number of the items that it has taken */
+    bool fetched;  /* this site has had all its items */
     unsigned fails;
     uint64_t next_ms;
 };
@@ -53,6 +66,7 @@ struct sites {
     struct job *job;
     uint64_t revision; /* of the catalogue at the last round */
     bool member;
+    bool caught_up;    /* all sites' items were fetched and applied */
     unsigned fails;    /* rounds in a row that left something undone */
     uint64_t again_ms; /* when to look again even if nothing changes */
     uint64_t all_ms;   /* when to send all items again */
@@ -163,6 +177,63 @@ static size_t send_all(struct sites *s, const struct site_state *state)
         behind += p->sent < newest;
     }
     return behind;
+}
+
+/* ---- catching up ---- */
+
+void site_clear_alarm(void)
+{
+    alarm_clear(&behind_alarm, 0);
+}
+
+static int fetch_from(struct sites *s, const struct site_state *state,
+                      const struct site *site, struct err *err)
+{
+    struct s3_client *client = NULL;
+    int rc = site_client(s->store, site, &client, err);
+
+    set_client(s, client);
+    rc = rc == 0 ? site_catch_up(s->store, state, client, err) : rc;
+    set_client(s, NULL);
+    s3_client_free(client);
+    return rc;
+}
+
+/* Fetches the items of each site once. @unapplied items have failed in this
+ * round. Returns true if another round must follow. */
+static bool catch_up(struct sites *s, const struct site_state *state,
+                     size_t unapplied)
+{
+    bool restored = meta_point_now(s->store->meta, 0).era != 0, again = false;
+    size_t n = 0;
+
+    for (size_t i = 0; i < state->site_count; i++) {
+        const struct site *site = &state->sites[i];
+        struct err err = {"it is unreachable, or refuses this site"};
+        struct peer *p;
+        if (!site->member || site == state->own) {
+            continue;
+        }
+        p = peer_of(s, n++, site);
+        if (p->fetched) {
+            continue;
+        }
+        again = true;
+        p->fetched = p->fails == 0 && job_goes_on(s->job) &&
+                     fetch_from(s, state, site, &err) == 0;
+        if (!p->fetched && restored) {
+            alarm_raise(&behind_alarm, 0,
+                        "The users and settings of %s cannot be fetched: %s.",
+                        site->url, err.text);
+        }
+    }
+    s->caught_up = !again && unapplied == 0;
+    if (!again && unapplied > 0 && restored) {
+        alarm_raise(&behind_alarm, 0,
+                    "Changes of other sites that cannot be applied here: %zu.",
+                    unapplied);
+    }
+    return again;
 }
 
 /* ---- applying ---- */
@@ -302,9 +373,12 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
         rc = site_store(s->store, &record, err);
     }
     if (rc == 0) {
-        *left = apply_all(s, state, &wanted);
-        *left += link_all(s, state, true);
+        size_t unapplied = apply_all(s, state, &wanted);
+        *left = unapplied + link_all(s, state, true);
         *left += send_all(s, state);
+        if (!s->caught_up && catch_up(s, state, unapplied) && *left == 0) {
+            *left = 1;
+        }
         rc = part(s, state, false, err);
     }
     site_items_free(&record);
@@ -325,6 +399,11 @@ static void look(struct sites *s)
                           : settle(s, &state, &left, &err);
     } else if (rc == 0 && state.stored.count > 0) {
         rc = dissolve(s, &state, &err);
+    }
+    /* A cluster that joins later fetches all items then. */
+    s->caught_up = s->caught_up || (rc == 0 && !s->member);
+    if (s->caught_up) {
+        site_clear_alarm();
     }
     if (rc != 0 && state.stored.count > 0) {
         log_errf(LOG_WARN, "could not sync with the site group", "%s",
@@ -347,7 +426,9 @@ static uint64_t sites_round(void *state)
     uint64_t now_ms = clock_mono_ms();
 
     if (now_ms >= s->all_ms) {
-        memset(s->peers, 0, sizeof s->peers);
+        for (size_t i = 0; i < PEERS; i++) {
+            s->peers[i].sent = 0;
+        }
         s->all_ms = now_ms + ALL_MS;
     }
     if (revision != s->revision) {
