@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
+#include "node/drive_identity.h"
 
 #define FILE_NAME "damaged"
 #define RECORD_BYTES 24
@@ -77,9 +78,12 @@ static int append(struct shard_store *s, uint8_t *records, size_t count)
     struct iovec iov = {records, count * RECORD_BYTES};
     struct drive_file *file;
     uint64_t end = 0;
-    int rc =
-        ops->open(ops->data, s->path, FILE_NAME, DRIVE_CREATE, &file, NULL);
+    int rc = drive_identity_check(ops, s->path, s->drive, s->cluster, NULL);
 
+    if (rc == 0) {
+        rc =
+            ops->open(ops->data, s->path, FILE_NAME, DRIVE_CREATE, &file, NULL);
+    }
     if (rc != 0) {
         return rc;
     }

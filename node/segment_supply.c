@@ -145,13 +145,37 @@ static int grow(struct shard_store *s, uint64_t end, bool inner,
     return status;
 }
 
+/* Another disk may have been mounted in the folder's place. Its segments must
+ * not be overwritten, and if it is empty, it must stay so to become a drive. */
+static int create(struct shard_store *s, const char *name,
+                  struct drive_file **file, struct err *err)
+{
+    const struct drive_ops *ops = s->ops;
+    int status = drive_identity_check(ops, s->path, s->drive, s->cluster, err);
+
+    if (status == 0) {
+        status = ops->open(ops->data, s->path, name,
+                           DRIVE_CREATE | DRIVE_DIRECT, file, err);
+    }
+    if (status != 0) {
+        return status;
+    }
+    status = drive_identity_check(ops, s->path, s->drive, s->cluster, err);
+    if (status != 0) {
+        ops->close(ops->data, *file);
+    }
+    if (status == ERR_NOT_FOUND) {
+        ops->unlink(ops->data, s->path, name, NULL);
+    }
+    return status;
+}
+
 static int make_file(struct shard_store *s, const char *name, uint64_t bytes,
                      bool in_bulk, struct err *err)
 {
     const struct drive_ops *ops = s->ops;
     struct drive_file *file;
-    int status = ops->open(ops->data, s->path, name,
-                           DRIVE_CREATE | DRIVE_DIRECT, &file, err);
+    int status = create(s, name, &file, err);
 
     if (status != 0) {
         return status;

@@ -110,6 +110,42 @@ static void a_folder_that_goes_away_fails_and_comes_back(void **state)
     assert_int_equal(shard_get_wait(store, key(1), 0, 9000, out, NULL), 0);
 }
 
+static atomic_bool emptied;
+
+static int open_in_an_emptied_folder(void *arg, const char *dir,
+                                     const char *name, unsigned flags,
+                                     struct drive_file **file, struct err *err)
+{
+    if (strcmp(name, "00000001.seg") == 0 && !atomic_exchange(&emptied, true)) {
+        fake_disk_wipe(disk);
+    }
+    return fake_disk_ops(disk)->open(arg, dir, name, flags, file, err);
+}
+
+/* With a segment in it, the folder could not become a new drive. */
+static void an_emptied_folder_gets_no_segment_of_the_old_drive(void **state)
+{
+    static struct drive_ops ops;
+    struct shard_store_options o = options();
+    uint64_t len = 0;
+
+    (void)state;
+    shard_store_close(store);
+    ops = *o.ops;
+    ops.open = open_in_an_emptied_folder;
+    o.ops = &ops;
+    assert_int_equal(shard_store_open(&o, &store, NULL), 0);
+    for (uint64_t n = 1; !atomic_load(&emptied); n++) {
+        shard_put_wait(store, key(n), data, 9000, NULL);
+    }
+    for (int i = 0; len == 0 && i < SHARD_WAIT_MS / 10; i++) {
+        clock_sleep_ms(10);
+        free(fake_disk_bytes(disk, "drive", &len));
+    }
+    assert_true(len > 0);
+    assert_true(shard_wait_state(store, DRIVE_UP, NULL));
+}
+
 static atomic_bool may_be_made;
 
 /* The second drive is another one. */
@@ -333,6 +369,7 @@ int main(void)
         TEST(a_deleted_segment_is_noticed_without_a_read),
         TEST(damage_stays_known_until_the_shard_is_put_again),
         TEST(a_folder_that_goes_away_fails_and_comes_back),
+        TEST(an_emptied_folder_gets_no_segment_of_the_old_drive),
         TEST(an_empty_folder_is_made_a_drive_only_where_it_may),
         TEST(a_folder_that_comes_back_empty_begins_anew),
         TEST(another_drive_in_its_place_is_not_taken),
