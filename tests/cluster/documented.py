@@ -32,8 +32,8 @@ NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount"
                      "docker", "helm")
 
 # The operator's pages. Tests name them together, because they follow a day's work across pages.
-OPERATING = ("OPERATE.md", "MONITOR.md", "FAILURES.md", "BACKUP.md", "UPGRADE.md", "ENCRYPT.md",
-             "ERASE.md", "AUDIT.md", "ACCOUNTS.md")
+OPERATING = ("OPERATE.md", "HTTPS.md", "SIZING.md", "MONITOR.md", "FAILURES.md", "BACKUP.md",
+             "UPGRADE.md", "ENCRYPT.md", "ERASE.md", "AUDIT.md", "ACCOUNTS.md")
 GENERATED = ("COMMANDS.md", "AGENT.md")  # they show forms of commands, and no examples
 
 
