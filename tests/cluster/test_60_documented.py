@@ -66,18 +66,9 @@ def secrets(machine, path="data/credentials"):
             for name in ("aws_access_key_id", "aws_secret_access_key")}
 
 
-# What START says in words. Its last block has chosen the device's store.
-AFTER_START = """
-build/godwit cat s3://sensors/dev42/reading.json > stored
-PATH=$ALL
-until test $(build/godwit status --data A | grep -cE ' (votes|leads) ') = 3; do sleep 1; done
-build/godwit status --data A
-kill %2; wait %2
-export AWS_SHARED_CREDENTIALS_FILE=A/credentials GODWIT_ENDPOINT=http://127.0.0.1:9003
-until build/godwit mb two || build/godwit ls s3://two; do sleep 1; done
-until build/godwit cp build/godwit-edge s3://two/program; do sleep 1; done
-build/godwit cat s3://two/program | cmp - build/godwit-edge && echo two suffice
-kill $(jobs -p); wait
+CLEAN_UP = "kill $(jobs -p)"
+BEFORE_CLEAN_UP = """build/godwit cat s3://sensors/dev42/reading.json > stored
+cat D.log > recovery.log
 """
 
 
@@ -108,7 +99,7 @@ def test_the_first_hour(machines):
                           m.env, m.folder)
     ready(m, "--data ./data")
     assert m.sh(docs.pasted("README.md")).endswith("README.md\n")
-    out = m.sh(docs.pasted("START.md") + AFTER_START)
+    out = m.sh(docs.pasted("START.md").replace(CLEAN_UP, BEFORE_CLEAN_UP + CLEAN_UP))
     assert "NOT FOUND" not in out
     link = re.search(r"http\S+/notes/README\.md\?X-Amz-Algorithm=\S+", out)[0]
     assert "X-Amz-Expires=3600&" in link
@@ -118,13 +109,14 @@ def test_the_first_hour(machines):
     assert "\nintact\n" in out  # without two disks
     m.until("godwit status --data ./data")  # which are rebuilt
     assert "\nrecovered\n" in out  # without the data folder
-    m.sh("grep -q 'recovered from the drives' D.log")
+    m.sh("grep -q 'recovered from the drives' recovery.log")
     assert m.sh("godwit explain s3://notes/program --data data | grep -c ' here '") == \
         m.sh("godwit explain s3://notes/program --data data | grep -c ' slot '")
     assert len(re.findall(r"127\.0\.0\.1:910\d .*127\.0\.0\.1:900", out)) >= 3
     assert "two suffice\n" in out
     assert '{"celsius": 21.5}\n' in out
     m.sh("test -s stored && ! grep -q celsius stored")
+    assert m.sh("find . -name '*.key' -o -name '*.token'") == "./data/master.key\n"
     # What other pages show of such a store.
     keys = secrets(m)
     variables = m.text("APPS.md", "export AWS_ACCESS_KEY_ID", {
@@ -133,7 +125,7 @@ def test_the_first_hour(machines):
     assert "notes" in m.sh(f"{variables}; cd bare; "
                            "godwit ls --endpoint $AWS_ENDPOINT_URL")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "data/credentials"
-    m.sh("godwit cp reading.json s3://photos/")
+    m.sh("echo {} > reading.json; godwit cp reading.json s3://photos/")
     found = m.run("S3.md", "godwit find s3://photos")
     assert "README.md" in found and "reading.json" not in found
     m.run("EVENTS.md", "godwit event target add")
