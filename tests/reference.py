@@ -132,7 +132,10 @@ def metrics_page(godwit: str) -> str:
 
 
 def help_pages(build: str) -> dict[str, str]:
-    return {"docs/CONFIG.md": server_page(f"{build}/godwit"),
+    server = server_page(f"{build}/godwit")
+    return {"docs/CONFIG.md": server,
+            "packaging/helm/godwit/options.txt": "".join(
+                f"{name}\n" for name in re.findall(r"^- `--([^ `]+)", server, re.M)),
             "docs/COMMANDS.md": commands_page(f"{build}/godwit"),
             "docs/AGENT.md": agent_page(f"{build}/godwit-edge")}
 

@@ -280,7 +280,8 @@ def test_helm_uses_existing_secrets_tls_and_a_volume_for_each_drive(docs, k8s):
     ("replicas=2", "replicas"), ("replica=5", "replica"), ("storage.size=100GB", "size"),
     ("drives.count=1", "needs six drives"), ("tls.existingSecret=own", "require tls.enabled"),
     ("ingress.enabled=true", "ingress.hosts"), ("options.join=a:1", "the chart controls"),
-    ("shrinkTo=4", "must equal replicas")])
+    ("shrinkTo=4", "must equal replicas"), ("options.memroy=1GiB", "no such option"),
+    ("options.memory=256Mi", "as 256MiB")])
 def test_helm_names_a_wrong_value(value, message):
     done = subprocess.run(["helm", "template", "godwit", f"{ROOT}/{CHART}", "--set", value],
                           capture_output=True, text=True, timeout=600, check=False)

@@ -36,7 +36,7 @@ existingSecrets:
 
 tls:
   enabled: false  # serve only HTTPS, with the cluster's own CA; devices need this
-  names: []  # further host names and addresses for that certificate
+  names: []  # further host names and addresses for that certificate, beside ingress.hosts
   existingSecret: ""  # your own certificate, as tls.crt and tls.key, for the names in it
 
 # Further options of `godwit server` (docs/CONFIG.md). Repeat an option with a list.
@@ -57,6 +57,8 @@ ingress:
   className: ""
   hosts: []
   tlsSecret: ""
+  # With tls.enabled, the controller must pass TLS through, which devices need, or speak HTTPS
+  # to the servers. Each controller has its own annotations for that.
   annotations: {}
 
 # Kubernetes evicts only one server at a time.

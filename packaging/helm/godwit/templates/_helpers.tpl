@@ -36,7 +36,8 @@ master-key = /secrets/root-key/rootKey
 {{- if .Values.tls.enabled }}
 tls = auto
 {{- $service := printf "%s.%s" .Release.Name .Release.Namespace }}
-{{- range concat (list .Release.Name $service (print $service ".svc") (print $service ".svc.cluster.local")) .Values.tls.names }}
+{{- $hosts := ternary .Values.ingress.hosts list .Values.ingress.enabled }}
+{{- range concat (list .Release.Name $service (print $service ".svc") (print $service ".svc.cluster.local")) .Values.tls.names $hosts | uniq }}
 tls-name = {{ . }}
 {{- end }}
 {{- end }}

@@ -19,6 +19,14 @@
 {{- fail (printf "options.%s: the chart controls this option" .) }}
 {{- end }}
 {{- end }}
+{{- range $name, $value := .Values.options }}
+{{- if not (has $name ($.Files.Lines "options.txt")) }}
+{{- fail (printf "options.%s: godwit server has no such option" $name) }}
+{{- end }}
+{{- if regexMatch "^[0-9]+[KMGT]i$" (toString $value) }}
+{{- fail (printf "options.%s: Godwit writes this size as %sB" $name $value) }}
+{{- end }}
+{{- end }}
 
 {{- /* `helm upgrade` forgets the values that it is not given again. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
