@@ -16,6 +16,7 @@
 #include "gateway/tls_auto.h"
 #include "gateway/tls_cert.h"
 #include "gateway/tls_files.h"
+#include "meta/read/meta_device.h"
 #include "store/identity/credentials.h"
 #include "store/keys/root_source.h"
 
@@ -43,6 +44,25 @@ static char *local_url(const char *scheme, const char *address)
     return text_starts(address, "[::]:")
                ? mem_printf("%s://[::1]%s", scheme, port)
                : mem_printf("%s://%s", scheme, address);
+}
+
+/* In a cluster, other servers may serve them. */
+static void warn_of_devices(const struct gateway *g)
+{
+    struct meta_device *devices = NULL;
+    size_t count = 0;
+
+    if (g->tls == NULL && g->store->cluster == NULL &&
+        meta_devices_local(g->store->meta, "", 1, &devices, &count, NULL) ==
+            0 &&
+        count > 0) {
+        log_line(
+            LOG_WARN,
+            "this store has devices, which cannot connect without --tls auto",
+            NULL);
+        meta_device_free(devices);
+    }
+    free(devices);
 }
 
 static int start_http(struct gateway *g, struct err *err)
@@ -120,6 +140,7 @@ int gateway_start(const struct server_options *options, struct gateway **out,
         gateway_free(g);
         return rc;
     }
+    warn_of_devices(g);
     store_begin(g->store, g->endpoint);
     if (g->tls != NULL) {
         tls_auto_start(g->tls);

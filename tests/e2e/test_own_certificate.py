@@ -99,6 +99,15 @@ def test_devices_deliver_and_enrol_under_the_same_name(store, tmp_path):
     assert out.returncode == 0, out.stderr
 
 
+def test_a_store_with_devices_warns_without_tls_auto(store, make_server):
+    edge_device.enrolment_code(store, "new", "sensors")
+    assert "cannot connect" not in store.restart().log()
+    store.stop()
+    plain = make_server(data=store.data)
+    util.eventually(lambda: "cannot connect without --tls auto" in plain.log())
+    plain.stop()
+
+
 def test_an_agent_that_is_an_s3_client_gets_the_operators_certificate(store, tmp_path):
     add_certificate(store, tmp_path)
     agent = edge_agent.S3Agent(tmp_path, f"https://localhost:{store.port}", "sensors",
