@@ -161,12 +161,15 @@ enum meta_log_fit meta_export_find(struct meta *partition,
     return ask(partition, NULL, point);
 }
 
-void meta_export_log(struct meta *partition, struct raft_tap *tap,
+bool meta_export_log(struct meta *partition, struct raft_tap *tap,
                      const struct raft_point *from)
 {
+    const struct raft_point nowhere = {.index = UINT64_MAX};
+    enum meta_log_fit fit;
+
     atomic_store(&partition->tap, tap);
-    ask(partition, tap,
-        from != NULL ? *from : (struct raft_point){.index = UINT64_MAX});
+    fit = ask(partition, tap, from != NULL ? *from : nowhere);
+    return from == NULL || fit == META_LOG_HAS;
 }
 
 bool meta_export_is_change(const struct raft_log_entry *e)

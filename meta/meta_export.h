@@ -47,8 +47,9 @@ enum meta_log_fit meta_export_find(struct meta *partition,
 
 /* Soon restarts @tap after the point @from, and gives it all later entries. If
  * @from is NULL or not in the log, it restarts after the last applied entry. A
- * partition has one tap, which must stay valid until meta_close. */
-void meta_export_log(struct meta *partition, struct raft_tap *tap,
+ * partition has one tap, which must stay valid until meta_close. Returns false
+ * if @from is given but not in the log, so that the tap misses entries. */
+bool meta_export_log(struct meta *partition, struct raft_tap *tap,
                      const struct raft_point *from);
 /* Returns true if losing @e would be noticed (command_is_change). It is pure.
  */

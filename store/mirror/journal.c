@@ -168,7 +168,7 @@ void journal_free(struct journal *j)
     free(j);
 }
 
-void journal_switch(struct journal *j, struct stream_writer *w,
+bool journal_switch(struct journal *j, struct stream_writer *w,
                     enum journal_wait wait, const struct raft_point *from)
 {
     pthread_mutex_lock(&j->mutex);
@@ -176,7 +176,7 @@ void journal_switch(struct journal *j, struct stream_writer *w,
     j->next = w;
     j->next_wait = wait;
     pthread_mutex_unlock(&j->mutex);
-    meta_export_log(j->partition, &j->tap, from);
+    return meta_export_log(j->partition, &j->tap, from);
 }
 
 bool journal_switched(struct journal *j, uint64_t ms)

@@ -23,8 +23,8 @@ struct journal *journal_new(struct meta *partition);
 void journal_free(struct journal *j);
 
 /* Takes @w, and soon goes on in it, as meta_export_log describes for @from. No
- * earlier switch may be pending. */
-void journal_switch(struct journal *j, struct stream_writer *w,
+ * earlier switch may be pending. Returns false if that leaves a gap. */
+bool journal_switch(struct journal *j, struct stream_writer *w,
                     enum journal_wait wait, const struct raft_point *from);
 /* Waits up to @ms, and returns true if no switch is pending. */
 bool journal_switched(struct journal *j, uint64_t ms);

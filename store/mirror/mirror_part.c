@@ -130,8 +130,10 @@ static int begin_journal(struct mirror *m, struct mirror_part *p,
         stream_writer_free(w);
         return rc;
     }
-    journal_switch(p->journal, w, m->pace.wait, from);
-    return 0;
+    /* A snapshot may have cut the log since @from was found in it. */
+    return journal_switch(p->journal, w, m->pace.wait, from)
+               ? 0
+               : err_set(err, ERR_NOT_FOUND, "the log has been cut");
 }
 
 static int await_switch(struct mirror *m, struct mirror_part *p,

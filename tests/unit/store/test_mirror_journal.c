@@ -1,6 +1,6 @@
-/* test_mirror_journal.c: the journal of a member that installs a snapshot.
+/* test_mirror_journal.c: the journal when the log does not simply go on.
  *
- * Goal: the mirror never joins two histories.
+ * Goal: the mirror never joins two histories, and knows when it has a gap.
  * Method: the test plays the log's writer, and reads the journal back.
  */
 #include <setjmp.h>
@@ -68,7 +68,7 @@ static void a_snapshot_within_stale_entries_ends_the_journal(void **state)
     j = journal_new(m);
     w = stream_create(&head, roots.key[0], &drives);
     assert_int_equal(stream_wait(w, MIRROR_SLOW, NULL), 0);
-    journal_switch(j, w, JOURNAL_SYNCED, NULL);
+    assert_true(journal_switch(j, w, JOURNAL_SYNCED, NULL));
     assert_true(journal_switched(j, 60000));
     meta_close(m);
 
@@ -91,10 +91,42 @@ static void a_snapshot_within_stale_entries_ends_the_journal(void **state)
     temp_dir_free(top);
 }
 
+/* The stream has no drive, because only the answer matters. */
+static bool resumes(struct journal *j, struct raft_point from)
+{
+    const struct stream_head head = {
+        .name = {STREAM_JOURNAL, 0, 7}, .partitions = 1, .k = 1, .n = 1};
+    const struct stream_drives drives = {.of = {NULL}};
+    const uint8_t root[ROOT_KEY] = {0};
+    bool whole = journal_switch(j, stream_create(&head, root, &drives),
+                                JOURNAL_NO_WAIT, &from);
+
+    assert_true(journal_switched(j, 60000));
+    return whole;
+}
+
+static void a_journal_says_if_the_log_lacks_its_beginning(void **state)
+{
+    char *dir = temp_dir_new();
+    struct meta_options options = {.dir = dir, .log_segment_bytes = 1 << 20};
+    struct journal *j;
+    struct meta *m;
+
+    (void)state;
+    assert_int_equal(meta_open(&options, &m, NULL), 0);
+    j = journal_new(m);
+    assert_false(resumes(j, (struct raft_point){1, OLD_TERM}));
+    assert_false(resumes(j, (struct raft_point){1000, OLD_TERM}));
+    meta_close(m);
+    journal_free(j);
+    temp_dir_free(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_snapshot_within_stale_entries_ends_the_journal),
+        cmocka_unit_test(a_journal_says_if_the_log_lacks_its_beginning),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
