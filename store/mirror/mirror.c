@@ -78,6 +78,9 @@ void mirror_free(struct mirror *m)
         journal_free(m->parts[i].journal);
     }
     for (size_t i = 0; i < m->drive_count; i++) {
+        mirror_drive_stop(m->drives[i]);
+    }
+    for (size_t i = 0; i < m->drive_count; i++) {
         mirror_drive_free(m->drives[i]);
     }
     alarm_clear(&mirror_alarm, 0);

@@ -195,13 +195,19 @@ struct mirror_drive *mirror_drive_new(const char *drive_path, unsigned number)
     return d;
 }
 
+void mirror_drive_stop(struct mirror_drive *d)
+{
+    workers_free(d->threads[MIRROR_FAST]);
+    workers_free(d->threads[MIRROR_SLOW]);
+    d->threads[MIRROR_FAST] = d->threads[MIRROR_SLOW] = NULL;
+}
+
 void mirror_drive_free(struct mirror_drive *d)
 {
     if (d == NULL) {
         return;
     }
-    workers_free(d->threads[MIRROR_FAST]);
-    workers_free(d->threads[MIRROR_SLOW]);
+    mirror_drive_stop(d);
     listing_free(&d->found);
     listing_free(&d->doomed);
     pthread_cond_destroy(&d->visited);

@@ -18,7 +18,10 @@ uint64_t mirror_patience_ms(enum mirror_thread thread);
 
 /* @number is the drive's bit in listings. */
 struct mirror_drive *mirror_drive_new(const char *drive_path, unsigned number);
-/* Waits for all that was begun. It accepts NULL. */
+/* Waits for all that was begun, and ends the threads. They may work for other
+ * drives too, so stop all drives before any is freed. */
+void mirror_drive_stop(struct mirror_drive *d);
+/* Stops the drive if that is still needed. It accepts NULL. */
 void mirror_drive_free(struct mirror_drive *d);
 const char *mirror_drive_dir(const struct mirror_drive *d);
 
