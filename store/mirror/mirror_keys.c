@@ -37,6 +37,24 @@ static bool needs_renewal(const struct mirror *m)
            (have != 0 || m->store->cluster != NULL);
 }
 
+static bool has_leader(const struct mirror *m)
+{
+    struct meta_stats stats;
+
+    meta_stats(m->store->meta, &stats);
+    return stats.leader || stats.leader_server != 0;
+}
+
+/* If this fails, the new drive gets a share of the old round meanwhile, and no
+ * longer shows the need. Without a leader, each try would hold the round up. */
+static void renew_shares(struct mirror *m)
+{
+    if (needs_renewal(m) || (m->owes_renewal && has_leader(m))) {
+        m->owes_renewal = meta_shares_renew(m->store->meta, NULL) != 0;
+        m->renewed = m->owes_renewal ? m->renewed : m->serving;
+    }
+}
+
 static void give_share(struct mirror *m, size_t drive, struct mirror_visit *out,
                        void *target)
 {
@@ -60,9 +78,7 @@ static uint64_t drives_with(const struct mirror *m,
 /* Returns true if as many drives have them as a stream needs. */
 static bool keep_shares(struct mirror *m, struct mirror_target *t)
 {
-    if (needs_renewal(m) && meta_shares_renew(m->store->meta, NULL) == 0) {
-        m->renewed = m->serving;
-    }
+    renew_shares(m);
     if (meta_shares_round(m->store->meta, &t->head.name.sequence, NULL) != 0) {
         return false;
     }
