@@ -349,15 +349,30 @@ static bool is_due(struct mirror *m)
     return due;
 }
 
-/* The shares come first, so that nothing is written that they cannot open. */
+static bool is_renamed(const struct mirror *m)
+{
+    bool renamed = false;
+
+    for (unsigned i = 0; i < m->part_count; i++) {
+        renamed |= m->parts[i].renamed;
+    }
+    return renamed;
+}
+
+/* The shares come first, so that nothing is written that they cannot open. The
+ * files of a cluster's server do not fit the bases of the single server that it
+ * was, so they wait for its own. */
 static void keep(struct mirror *m, bool brief)
 {
-    bool changed;
+    bool files_wait = is_renamed(m), changed;
 
     mirror_keep_key(m);
-    changed = mirror_keep_files(m);
+    changed = !files_wait && mirror_keep_files(m);
     for (unsigned i = 0; i < m->part_count && m->goes_on(m->arg); i++) {
         changed |= mirror_part_keep(m, &m->parts[i], brief);
+    }
+    if (files_wait && !is_renamed(m)) {
+        changed |= mirror_keep_files(m);
     }
     if (changed) {
         mirror_look(m, NULL, NULL);

@@ -94,7 +94,7 @@ void mirror_look(struct mirror *m,
     note_drives(m, full);
 }
 
-static uint32_t server_of(const struct mirror *m)
+uint32_t mirror_server(const struct mirror *m)
 {
     return m->store->cluster != NULL ? cluster_server(m->store->cluster) : 0;
 }
@@ -124,7 +124,7 @@ bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
 
     *out = (struct mirror_target){
         .head = {.name = {.kind = kind, .partition = partition},
-                 .server = server_of(m),
+                 .server = mirror_server(m),
                  .partitions = m->store->partitions,
                  .made_ms = clock_real_ms()}};
     memcpy(h->cluster, m->store->cluster_id, sizeof h->cluster);
@@ -157,7 +157,7 @@ bool mirror_is_current(const struct mirror *m, const struct stream_head *head)
 
     root_key_mark(m->root, mark);
     return head->k == m->shape.k && head->n == m->shape.n &&
-           head->server == server_of(m) &&
+           head->server == mirror_server(m) &&
            memcmp(head->name.mark, mark, ROOT_MARK) == 0 &&
            clock_real_ms() < head->made_ms + MIRROR_REWRITE_MS;
 }

@@ -82,6 +82,8 @@ void mirror_part_begin(struct mirror *m, struct mirror_part *p,
     p->own = m->sequence + 1;
     m->ahead |= last != NULL && stream_peek(folders, last, &head, NULL) == 0 &&
                 head.index > era;
+    p->renamed = base != NULL && stream_peek(folders, base, &head, NULL) == 0 &&
+                 head.server != mirror_server(m);
     if (base == NULL || last == NULL ||
         journal_read_end(folders, last, &end, NULL) != 0 ||
         end.head.era != era) {
@@ -90,7 +92,7 @@ void mirror_part_begin(struct mirror *m, struct mirror_part *p,
     m->ahead |= end.change.index != 0 &&
                 meta_export_find(p->meta, end.change) == META_LOG_LACKS;
     p->resume = log_has(p, end.last) ? end.last : end.certain;
-    if (!log_has(p, p->resume) ||
+    if (p->renamed || !log_has(p, p->resume) ||
         stream_peek(folders, base, &head, NULL) != 0 || head.era != era ||
         last->name.sequence < base->name.sequence) {
         p->resume.index = 0;
@@ -197,7 +199,7 @@ static int write_base(struct mirror *m, struct mirror_part *p,
     stream_state(w, &state);
     if (rc == 0) {
         p->base = t->head;
-        p->torn = false;
+        p->torn = p->renamed = false;
         *err = state.why;
     }
     stream_writer_free(w);

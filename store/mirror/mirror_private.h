@@ -23,6 +23,7 @@ struct mirror_part {
     /* Found at the start: where the journal goes on, and that it is torn. */
     struct raft_point resume;
     bool torn;
+    bool renamed; /* the base on the drives has another server's number */
     unsigned failures;
     uint64_t retry_ms, rested_ms;
     struct err trouble; /* "" if the last attempt had none */
@@ -88,6 +89,8 @@ void mirror_look(struct mirror *m,
                  void (*visit)(struct mirror *m, size_t drive,
                                struct mirror_visit *out, void *arg),
                  void *arg);
+/* Returns this server's number, which is 0 outside a cluster. */
+uint32_t mirror_server(const struct mirror *m);
 /* Prepares a stream. Each @attempt tries other drives, if there are any.
  * Returns false if there is no root key or no drive. Any thread. */
 bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
