@@ -369,11 +369,18 @@ static void print_mirror(const char *json)
                    ? "writes wait for the drives"
                    : "the drives follow within a second",
                why);
-        printf(
-            key > 0
-                ? "           any %u of the store's drives yield the root key\n"
-                : "           the root key is not on the drives\n",
-            key);
+        if (key == 0) {
+            printf("           the root key is not on the drives\n");
+        } else if (json_true(json, "mirror.key_shared")) {
+            printf(
+                "           any %u of the store's drives yield the root key\n",
+                key);
+        } else {
+            printf(
+                "           the root key may take more than %u drives: some "
+                "may lack its newest shares\n",
+                key);
+        }
     }
     free(state);
     free(why);

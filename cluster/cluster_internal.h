@@ -16,6 +16,7 @@
 #include "cluster/cluster.h"
 #include "cluster/identity.h"
 #include "cluster/join_wire.h"
+#include "cluster/key_shares.h"
 #include "meta/read/meta_cluster.h"
 #include "net/net.h"
 #include "object/object_move.h"
@@ -118,6 +119,7 @@ struct cluster {
     struct cluster_progress progress;
     struct object_arrival arrivals[OBJECT_ARRIVALS_MAX]; /* arrivals.c */
     size_t arrival_count;
+    struct key_shares shares; /* root_keys.c */
     bool stopping, started;
     bool replan; /* the mover is to make a new plan */
     bool woken;

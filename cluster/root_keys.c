@@ -1,8 +1,10 @@
 /* Carries root keys (crypto/root_key.h) between servers: a new one before it
  * replaces the old one, and the current ones to a server that has lost them.
- * docs/WIRE.md describes the requests.
+ * It also asks for the round of their shares. docs/WIRE.md describes the
+ * requests.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -10,7 +12,7 @@
 #include "cluster/cluster_internal.h"
 #include "crypto/root_key.h"
 
-enum question { HAS, GIVE, SAVE };
+enum question { HAS, GIVE, SAVE, SHARES };
 
 static bool keeps_keys(const struct meta_server *s)
 {
@@ -58,17 +60,37 @@ static int check_asker(struct cluster *c, uint32_t server, struct err *err)
                                     "meta get the root key");
 }
 
+void cluster_tell_shares(struct cluster *c, const struct key_shares *own)
+{
+    pthread_mutex_lock(&c->mutex);
+    c->shares = *own;
+    pthread_mutex_unlock(&c->mutex);
+}
+
+static void put_shares(struct buf *out, const struct key_shares *s)
+{
+    put_u8(out, (uint8_t)s->state);
+    put_u64(out, s->round);
+    buf_append(out, s->mark, ROOT_MARK);
+}
+
 static int answer_lost(struct cluster *c, struct net_request *r,
                        struct buf *answer, struct err *err)
 {
     const struct cluster_root_keys *keys = &c->root_keys;
     int rc;
 
-    if (r->head_len != 1 || r->head[0] > SAVE || keys->has == NULL) {
+    if (r->head_len != 1 || r->head[0] > SHARES || keys->has == NULL) {
         return malformed(err);
     }
     if (r->head[0] == HAS) {
         put_u8(answer, keys->has(keys->arg));
+        return 0;
+    }
+    if (r->head[0] == SHARES) {
+        pthread_mutex_lock(&c->mutex);
+        put_shares(answer, &c->shares);
+        pthread_mutex_unlock(&c->mutex);
         return 0;
     }
     rc = check_asker(c, r->server, err);
@@ -176,6 +198,35 @@ bool cluster_all_have_root_key(struct cluster *c)
               (ask(c, r.servers[i].id, HAS, &answer, NULL) == 0 &&
                answer.len == 1 && answer.data[0] != 0);
         buf_free(&answer);
+    }
+    meta_registry_free(&r);
+    return all;
+}
+
+static bool has_shares(struct cluster *c, uint32_t server,
+                       const struct key_shares *own)
+{
+    struct buf answer = {0}, same = {0};
+    bool has;
+
+    put_shares(&same, own);
+    has = ask(c, server, SHARES, &answer, NULL) == 0 &&
+          answer.len == same.len &&
+          (answer.data[0] == KEY_SHARES_UNWANTED ||
+           memcmp(answer.data, same.data, same.len) == 0);
+    buf_free(&answer);
+    buf_free(&same);
+    return has;
+}
+
+bool cluster_all_have_shares(struct cluster *c, const struct key_shares *own)
+{
+    struct meta_registry r = {0};
+    bool all = meta_registry_local(c->meta, &r, NULL) == 0;
+
+    for (size_t i = 0; i < r.server_count && all; i++) {
+        all =
+            !is_asked(c, &r.servers[i]) || has_shares(c, r.servers[i].id, own);
     }
     meta_registry_free(&r);
     return all;

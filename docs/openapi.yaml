@@ -1840,12 +1840,13 @@ components:
         mirror:
           type: object
           description: The copy of the catalogue on this server's drives
-          required: [state, drives, needed, key_drives, bytes, waits, why]
+          required: [state, drives, needed, key_drives, key_shared, bytes, waits, why]
           properties:
             state: {type: string, enum: [kept, writing, failing, "off", no-key, no-drives]}
             drives: {type: integer, description: "How many drives hold it"}
             needed: {type: integer, description: "How many of them bring it back"}
             key_drives: {type: integer, description: "How many of the store's drives yield the root key; 0 if the operator provides that"}
+            key_shared: {type: boolean, description: "Whether the drives of all servers that keep shares of the root key are known to have the newest; otherwise it may take more than key_drives"}
             bytes: {$ref: "#/components/schemas/Count"}
             waits: {type: boolean, description: "Whether a write is acknowledged only when the drives have it; otherwise they have it within a second"}
             why: {type: string, description: "The reason for that"}

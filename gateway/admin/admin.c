@@ -222,6 +222,7 @@ static void mirror_json(struct buf *b, struct mirror *m)
     put_json_u64(b, "drives", s.n, false);
     put_json_u64(b, "needed", s.k, false);
     put_json_u64(b, "key_drives", s.key_threshold, false);
+    put_json_bool(b, "key_shared", s.key_shared, false);
     put_json_u64(b, "bytes", s.bytes, false);
     put_json_bool(b, "waits", s.waits, false);
     put_json_member(b, "why", s.why, true);

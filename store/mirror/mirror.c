@@ -1,6 +1,7 @@
 #include "store/mirror/mirror.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/alarm.h"
 #include "base/check.h"
@@ -8,6 +9,7 @@
 #include "base/latch.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "cluster/key_shares.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "object/drives.h"
@@ -145,7 +147,38 @@ static bool are_enough(const struct mirror *m, uint64_t drives)
 static bool is_shared(const struct mirror *m)
 {
     return m->shared != 0 && (m->serving & ~m->shared) == 0 &&
-           are_enough(m, m->shared);
+           are_enough(m, m->shared) &&
+           (m->store->cluster == NULL ||
+            stream_name_order(&m->agreed, &m->shares) == 0);
+}
+
+static enum key_shares_state state_of_shares(const struct mirror *m)
+{
+    if (m->option == MIRROR_OFF || m->shape.n == 0 ||
+        root_source_is_provided(m->store)) {
+        return KEY_SHARES_UNWANTED;
+    }
+    return (size_t)__builtin_popcountll(m->shared | m->removed) ==
+                   m->drive_count
+               ? KEY_SHARES_HELD
+               : KEY_SHARES_LACKING;
+}
+
+/* In a cluster it takes the drives of several servers to yield the root key, so
+ * the old shares are needed until all have the new ones. A start does not wait
+ * for the others' answers. */
+static void compare_shares(struct mirror *m, bool brief)
+{
+    struct key_shares own = {.state = state_of_shares(m),
+                             .round = m->shares.sequence};
+
+    memcpy(own.mark, m->shares.mark, ROOT_MARK);
+    cluster_tell_shares(m->store->cluster, &own);
+    if (!brief && own.state == KEY_SHARES_HELD &&
+        stream_name_order(&m->agreed, &m->shares) != 0 &&
+        cluster_all_have_shares(m->store->cluster, &own)) {
+        m->agreed = m->shares;
+    }
 }
 
 static struct mirror_line line_of(const struct mirror_part *p)
@@ -300,6 +333,7 @@ static void show(struct mirror *m)
                                            : "kept",
         .waits = m->pace.wait == JOURNAL_SYNCED,
         .why = m->pace.why,
+        .key_shared = is_shared(m),
         .k = m->shape.k,
         .n = serving < m->shape.n ? serving : m->shape.n,
         .key_threshold = root_source_is_provided(m->store)
@@ -391,6 +425,9 @@ uint64_t mirror_round(struct mirror *m, bool brief, bool (*goes_on)(void *arg),
     mirror_look(m, NULL, NULL);
     if (is_kept(m)) {
         keep(m, brief);
+    }
+    if (m->store->cluster != NULL && goes_on(arg)) {
+        compare_shares(m, brief);
     }
     if (goes_on(arg)) {
         destroy_old(m);

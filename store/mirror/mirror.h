@@ -43,6 +43,7 @@ struct mirror_status {
     const char *why;
     unsigned k, n;
     unsigned key_threshold; /* 0: the root key is not on the drives */
+    bool key_shared;        /* the drives are known to have its newest shares */
     uint64_t bytes;
 };
 void mirror_status(struct mirror *m, struct mirror_status *out);

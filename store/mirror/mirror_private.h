@@ -56,8 +56,10 @@ struct mirror {
 
     /* The root key's shares. */
     struct stream_name shares;
-    uint64_t shared;   /* the drives that this process has given them */
-    uint64_t renewed;  /* those that have caused a new round, and wait for it */
+    uint64_t shared;  /* the drives that this process has given them */
+    uint64_t renewed; /* those that have caused a new round, and wait for it */
+    /* The last shares that all drives of the cluster were known to have. */
+    struct stream_name agreed;
     bool owes_renewal; /* it was needed, but the catalogue has not taken it */
 
     /* Any thread, under files_mutex, which is held while they are written. */

@@ -60,7 +60,8 @@ struct mirror_facts {
     enum mirror_option option;
     bool has_key;
     bool stores_key; /* the root key is Godwit's own */
-    /* The shares that all drives in service have; NULL if some lack them. */
+    /* The shares that all drives in service have, on all servers; NULL if some
+     * may lack them. */
     const struct stream_name *shares;
     uint64_t now_ms;
     uint64_t window_ms; /* so far back a restore may want to go */

@@ -113,3 +113,21 @@ def test_all_servers_renew_their_shares_when_a_drive_is_replaced(three):
     shutil.rmtree(last.drives[0])
     last.start()
     await_shares(three.members, other_than=before)
+
+
+def test_old_shares_stay_until_a_server_that_was_down_has_the_new_ones(three):
+    first, second, third = three.members
+    old = await_shares(three.members)
+    eventually(lambda: first.status()["mirror"]["key_shared"], timeout=90)
+    third.stop()
+    second.stop()
+    shutil.rmtree(second.drives[1])
+    second.start()
+    # A round destroys what it may before it reports.
+    eventually(lambda: not first.status()["mirror"]["key_shared"], timeout=90)
+    assert set(fragments(first.drives[0], "key")) & set(fragments(third.drives[0], "key"))
+    assert "the root key may take more than 4 drives" in first.cli("status").stdout
+
+    third.start()
+    await_shares(three.members, other_than=old)
+    eventually(lambda: first.status()["mirror"]["key_shared"], timeout=90)
