@@ -138,6 +138,18 @@ static int check_owner(const struct meta_rebuild *r, struct meta_db *db,
     return rc;
 }
 
+static int list_servers(struct meta_db *db, struct buf *out, struct err *err)
+{
+    struct query q =
+        query_open(db, err, "SELECT id FROM server WHERE state <> ?1");
+
+    bind_u64(q.row, 1, META_SERVER_REMOVED);
+    while (query_next(&q)) {
+        put_u32(out, (uint32_t)column_u64(q.row, 0));
+    }
+    return query_close(&q);
+}
+
 /* Adds to @used what the drives have seen of @partition, and notes whether the
  * database lacks any of that. */
 static int compare_drives(struct meta_rebuild *r, struct meta_db *db,
@@ -193,6 +205,9 @@ static int inspect_database(struct meta_rebuild *r, struct making *m,
     if (rc == 0 && partition == 0) {
         r->applied = state.applied;
         rc = check_owner(r, &db, &m->address, err);
+    }
+    if (rc == 0 && partition == 0 && r->servers != NULL) {
+        rc = list_servers(&db, r->servers, err);
     }
     if (rc == 0) {
         rc = compare_drives(r, &db, partition, &m->used[partition], err);
@@ -578,6 +593,7 @@ static int fill_newest(const struct meta_rebuild *r, struct newest *n,
     n->rebuild = *r;
     n->rebuild.until_ms = 0;
     n->rebuild.behind = false;
+    n->rebuild.servers = NULL;
     n->making.dir = mem_printf("%s.newest", r->dir);
     remove_made(n->making.dir, r->partitions);
     rc = make_folder(n->making.dir, r->dir, err);
@@ -730,6 +746,9 @@ static int build(struct meta_rebuild *r, struct making *m, struct err *err)
     }
     if (rc == 0 && r->exists && !r->replace) {
         rc = err_set(err, ERR_EXISTS, "%s: already has a catalogue", r->dir);
+    }
+    if (rc == 0 && r->prepare != NULL) {
+        rc = r->prepare(r, err);
     }
     if (rc == 0) {
         rc = complete(r, m, err);

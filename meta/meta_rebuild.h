@@ -20,6 +20,7 @@
 #include "meta/command/command_secret.h"
 #include "meta/meta_backup.h"
 
+struct buf;
 struct err;
 struct meta_master_key;
 struct meta_point;
@@ -66,7 +67,13 @@ struct meta_rebuild {
      * returned in its place. The outputs are set by then, except for @aside. */
     int (*confirm)(const struct meta_rebuild *r, const char *report,
                    struct err *err);
+    /* If set, this is called once nothing can refuse the rebuild any more, and
+     * before the catalogue is replaced. */
+    int (*prepare)(const struct meta_rebuild *r, struct err *err);
     void *arg;
+    /* If set, it gets a u32 for each server that belongs to the cluster
+     * according to the result. It is filled before @confirm. */
+    struct buf *servers;
     bool exists; /* Output: @dir has a catalogue. */
     bool behind; /* Output: the drives have seen changes that the result lacks.
                   */

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -15,6 +16,7 @@
 #include "object/object_gc.h"
 #include "store/jobs/doubt_alarms.h"
 #include "store/jobs/jobs.h"
+#include "store/mirror/mirror.h"
 #include "store/open/marks.h"
 #include "store/store.h"
 
@@ -136,6 +138,22 @@ static int read_all_marks(struct witness *w, struct err *err)
     return rc;
 }
 
+/* A single server recovers by itself, but must not do so from a stale mirror.
+ */
+static void note_mirror(const struct witness *w, struct seen_drive *d)
+{
+    struct mirror_status mirror;
+
+    mirror_status(w->store->mirror, &mirror);
+    /* Before the mirror's first round, k is 0 and the state is unknown. */
+    if (w->store->cluster == NULL && mirror.k != 0) {
+        /* The changes that were noted last may have met the failure. */
+        d->changed |=
+            !d->marks.unmirrored && strcmp(mirror.state, "failing") == 0;
+        d->marks.unmirrored = strcmp(mirror.state, "kept") != 0;
+    }
+}
+
 static void write_marks(struct witness *w, size_t i, bool last)
 {
     struct seen_drive *d = &w->drives[i];
@@ -147,6 +165,7 @@ static void write_marks(struct witness *w, size_t i, bool last)
     if (!w->begun || d->attachment == 0) {
         return;
     }
+    note_mirror(w, d);
     d->changed |=
         marks_advance(&d->marks, w->now, meta_partitions(w->store->meta));
     if (d->changed || (d->unsynced && sync)) {

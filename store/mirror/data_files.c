@@ -104,7 +104,7 @@ void data_files_keys(const struct buf *frame, struct root_keys *keys)
 }
 
 static int unpack_file(const char *data, const char *name, const void *p,
-                       size_t len, struct err *err)
+                       size_t len, bool replace_identity, struct err *err)
 {
     char *path = mem_printf("%s/%s", data, name);
     char *dir = mem_printf("%s/" IDENTITY, data);
@@ -115,7 +115,8 @@ static int unpack_file(const char *data, const char *name, const void *p,
     for (size_t i = 0; i < TOP_NAMES; i++) {
         known = known || strcmp(name, top_names[i]) == 0;
     }
-    if (rc == 0 && known && access(path, F_OK) != 0) {
+    if (rc == 0 && known &&
+        ((inner && replace_identity) || access(path, F_OK) != 0)) {
         rc = fs_write(path, p, len, 0600, err);
     }
     free(dir);
@@ -124,7 +125,7 @@ static int unpack_file(const char *data, const char *name, const void *p,
 }
 
 int data_files_unpack(const struct buf *frame, const char *data,
-                      struct err *err)
+                      bool replace_identity, struct err *err)
 {
     struct wire_reader r;
     int rc = 0;
@@ -136,7 +137,7 @@ int data_files_unpack(const struct buf *frame, const char *data,
         size_t len = 0;
         const uint8_t *p = get_blob(&r, FILE_MAX, &len);
         rc = name != NULL && wire_ok(&r)
-                 ? unpack_file(data, name, p, len, err)
+                 ? unpack_file(data, name, p, len, replace_identity, err)
                  : err_set(err, ERR_CORRUPT, "the saved files are invalid");
         free(name);
     }

@@ -6,6 +6,7 @@
 #ifndef GODWIT_STORE_MIRROR_DATA_FILES_H
 #define GODWIT_STORE_MIRROR_DATA_FILES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct buf;
@@ -18,8 +19,9 @@ int data_files_pack(const char *data, const struct root_keys *keys,
                     struct buf *out, struct err *err);
 /* Adds the root keys of a frame to @keys. */
 void data_files_keys(const struct buf *frame, struct root_keys *keys);
-/* Writes the files that @data lacks, except for the root keys. */
+/* Writes the files that @data lacks, except for the root keys. With
+ * @replace_identity, it also overwrites the files of the identity. */
 int data_files_unpack(const struct buf *frame, const char *data,
-                      struct err *err);
+                      bool replace_identity, struct err *err);
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/partition.h"
 #include "store/mirror/chain.h"
 
 #define PROGRESS_MS 2000
@@ -21,6 +22,7 @@ struct mirror_reader {
     struct meta_source source;
     bool *refused; /* for each stream: it is a base that cannot be read */
     struct chain chain;
+    uint64_t eras[META_PARTITIONS_MAX]; /* of the bases that were given */
     /* Of the chain's fragments. */
     uint64_t done_bytes, total_bytes, said_ms;
 };
@@ -124,6 +126,30 @@ void mirror_reader_free(struct mirror_reader *r)
 const struct stream_head *mirror_reader_server(const struct mirror_reader *r)
 {
     return &r->server;
+}
+
+static const struct listed *newest_of(const struct mirror_reader *r,
+                                      uint32_t server, enum stream_kind kind,
+                                      unsigned partition,
+                                      struct stream_head *head)
+{
+    const struct listing *all = &r->folders.listing;
+
+    for (size_t i = all->count; i-- > 0;) {
+        const struct listed *s = &all->items[i];
+        if (s->name.kind == kind && s->name.partition == partition &&
+            s->finished != 0 && stream_peek(&r->folders, s, head, NULL) == 0 &&
+            head->server == server) {
+            return s;
+        }
+    }
+    return NULL;
+}
+
+bool mirror_reader_files_of(const struct mirror_reader *r, uint32_t server,
+                            struct stream_head *out)
+{
+    return newest_of(r, server, STREAM_FILES, 0, out) != NULL;
 }
 
 /* ---- the root key ---- */
@@ -275,26 +301,6 @@ static bool has_server(const struct buf *servers, uint32_t server)
     return false;
 }
 
-unsigned mirror_reader_count_servers(const struct mirror_reader *r)
-{
-    const struct listing *all = &r->folders.listing;
-    struct buf servers = {0};
-    unsigned count = 0;
-
-    for (size_t i = 0; i < all->count; i++) {
-        struct stream_head head;
-        if (all->items[i].name.kind == STREAM_BASE &&
-            stream_peek(&r->folders, &all->items[i], &head, NULL) == 0 &&
-            (unsigned)__builtin_popcountll(all->items[i].finished) >= head.k &&
-            !has_server(&servers, head.server)) {
-            put_u32(&servers, head.server);
-            count++;
-        }
-    }
-    buf_free(&servers);
-    return count;
-}
-
 static void refuse(struct mirror_reader *r, const struct listed *s,
                    struct err *why)
 {
@@ -372,6 +378,7 @@ static int give_base(void *arg, unsigned partition, uint64_t until_ms,
         }
     }
     *made_ms = r->chain.head.made_ms;
+    r->eras[partition] = r->chain.head.era;
     return rc == 0 ? 0 : err_set(err, rc, "%s", why.text);
 }
 
@@ -392,4 +399,17 @@ const struct meta_source *mirror_reader_source(struct mirror_reader *r)
                                      .base = give_base,
                                      .entries = give_entries};
     return &r->source;
+}
+
+bool mirror_reader_has_read(const struct mirror_reader *r, uint32_t server)
+{
+    for (unsigned i = 0; i < r->server.partitions; i++) {
+        struct stream_head head;
+        const struct listed *base = newest_of(r, server, STREAM_BASE, i, &head);
+        if (base == NULL || r->refused[base - r->folders.listing.items] ||
+            head.era != r->eras[i]) {
+            return false;
+        }
+    }
+    return true;
 }

@@ -21,8 +21,9 @@ void mirror_reader_free(struct mirror_reader *r); /* accepts NULL */
 /* Returns the head of the server's files, which says who it was. */
 const struct stream_head *mirror_reader_server(const struct mirror_reader *r);
 
-/* Returns the number of servers of which a mirror was found. */
-unsigned mirror_reader_count_servers(const struct mirror_reader *r);
+/* Gets the head of the newest files of any @server, if there are any. */
+bool mirror_reader_files_of(const struct mirror_reader *r, uint32_t server,
+                            struct stream_head *out);
 
 /* Adds to @keys the root keys of which enough shares were found. */
 void mirror_reader_add_keys(const struct mirror_reader *r,
@@ -34,5 +35,9 @@ int mirror_reader_unlock(struct mirror_reader *r, const struct root_keys *keys,
                          struct buf *frame, struct err *err);
 /* For each partition, it gives the mirror that reaches furthest. */
 const struct meta_source *mirror_reader_source(struct mirror_reader *r);
+/* Once the source has given all partitions: returns true if for each of them
+ * the newest base of @server was not refused, and has the era that was given.
+ */
+bool mirror_reader_has_read(const struct mirror_reader *r, uint32_t server);
 
 #endif

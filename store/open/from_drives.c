@@ -10,14 +10,17 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "meta/meta_rebuild.h"
 #include "object/drives.h"
 #include "store/keys/root_source.h"
 #include "store/keys/secret.h"
+#include "store/mirror/census.h"
 #include "store/mirror/data_files.h"
 #include "store/mirror/mirror_reader.h"
 #include "store/mirror/plan.h"
 #include "store/open/drive_set.h"
+#include "store/open/marks.h"
 #include "store/open/open.h"
 #include "store/open/stopped.h"
 #include "store/store.h"
@@ -108,30 +111,64 @@ struct restoring {
     struct store *store;
     struct root_keys keys;
     struct buf files;
+    const struct mirror_reader *found;
     /* The caller's. */
     int (*confirm)(const struct meta_rebuild *r, const char *report,
                    struct err *err);
     void *arg;
 };
 
-/* The files come before the catalogue. So if a crash comes between, the next
- * start finds no catalogue, and begins again. */
-static int confirm_and_unpack(const struct meta_rebuild *r, const char *report,
-                              struct err *err)
+/* Going back in time needs no proof that the latest write was found. */
+static int check_majority(const struct mirror_reader *found,
+                          const struct meta_rebuild *r, struct err *err)
+{
+    const struct stream_head *own = mirror_reader_server(found);
+    size_t count = r->servers->len / 4;
+    struct census_server *all;
+    int rc;
+
+    if (own->server == 0 || r->until_ms != 0 || r->incomplete) {
+        return 0;
+    }
+    all = mem_calloc(count + 1, sizeof *all);
+    for (size_t i = 0; i < count; i++) {
+        uint32_t server = load_u32(r->servers->data + 4 * i);
+        struct stream_head files;
+        all[i].is_read = mirror_reader_has_read(found, server);
+        if (mirror_reader_files_of(found, server, &files)) {
+            all[i].knows = (struct census_size){files.index, files.applied};
+        }
+    }
+    rc = census_judge((struct census_size){own->index, own->applied}, all,
+                      count, err);
+    free(all);
+    return rc;
+}
+
+static int judge_and_confirm(const struct meta_rebuild *r, const char *report,
+                             struct err *err)
 {
     const struct restoring *s = r->arg;
     struct meta_rebuild asked = *r;
-    int rc;
+    int rc = check_majority(s->found, r, err);
 
     asked.arg = s->arg;
-    rc = s->confirm(&asked, report, err);
-    if (rc == 0 && (!r->exists || r->replace)) {
-        rc = save_keys(s->store, &s->files, &s->keys, err);
-        rc = rc == 0
-                 ? data_files_unpack(&s->files, s->store->options->data, err)
-                 : rc;
-    }
-    return rc;
+    return rc == 0 ? s->confirm(&asked, report, err) : rc;
+}
+
+/* The files come before the catalogue. So if a crash comes between, the next
+ * start finds no catalogue, and begins again. */
+static int unpack(const struct meta_rebuild *r, struct err *err)
+{
+    const struct restoring *s = r->arg;
+    const struct server_options *o = s->store->options;
+    /* A join that failed has left a key that the certificate does not fit. */
+    bool replace_identity = r->member && !store_is_member(o);
+    int rc = save_keys(s->store, &s->files, &s->keys, err);
+
+    return rc == 0
+               ? data_files_unpack(&s->files, o->data, replace_identity, err)
+               : rc;
 }
 
 static int take_server(struct store *store, bool known,
@@ -159,31 +196,6 @@ static int take_server(struct store *store, bool known,
     return 0;
 }
 
-/* Going back in time needs no proof that the latest write was found. */
-static int check_majority(const struct mirror_reader *found,
-                          const struct meta_rebuild *r, struct err *err)
-{
-    const struct stream_head *head = mirror_reader_server(found);
-    uint64_t all = head->index;
-    unsigned seen = mirror_reader_count_servers(found);
-
-    if (head->server == 0 || r->until_ms != 0 || r->incomplete ||
-        plan_has_every_write(all, head->applied, seen)) {
-        return 0;
-    }
-    if (all == 0) {
-        return err_set(err, ERR_PRECONDITION,
-                       "this server was still joining, so its mirror does not "
-                       "say how many servers there are: restore another "
-                       "server, or add --incomplete");
-    }
-    return err_set(err, ERR_PRECONDITION,
-                   "these are the mirrors of only %u of %llu servers, and the "
-                   "others may have later writes: add their drives with "
-                   "--other-drive. If those are lost, add --incomplete",
-                   seen, (unsigned long long)all);
-}
-
 int from_drives_rebuild(struct store *store, bool known,
                         const struct config_list *others,
                         struct meta_rebuild *r, struct err *err)
@@ -191,6 +203,7 @@ int from_drives_rebuild(struct store *store, bool known,
     struct restoring s = {.store = store, .confirm = r->confirm, .arg = r->arg};
     struct drive_paths own = drive_paths_known(store);
     struct mirror_reader *found = NULL;
+    struct buf servers = {0};
     int rc = find_mirrors(&own, others, &found, err);
 
     if (rc == 0) {
@@ -198,22 +211,27 @@ int from_drives_rebuild(struct store *store, bool known,
     }
     rc = rc == 0 ? gather_keys(store, found, &s.keys, err) : rc;
     rc = rc == 0 ? mirror_reader_unlock(found, &s.keys, &s.files, err) : rc;
-    rc = rc == 0 ? check_majority(found, r, err) : rc;
     if (rc == 0) {
         data_files_keys(&s.files, &s.keys);
         r->from = "the mirror";
         r->source = mirror_reader_source(found);
         r->keys = (struct meta_rebuild_keys){&s.keys, secret_read_offline};
-        r->confirm = confirm_and_unpack;
+        s.found = found;
+        r->confirm = judge_and_confirm;
+        r->prepare = unpack;
+        r->servers = &servers;
         r->arg = &s;
         rc = meta_rebuild(r, err);
         r->source = NULL;
         r->keys.roots = NULL;
         r->confirm = s.confirm;
+        r->prepare = NULL;
+        r->servers = NULL;
         r->arg = s.arg;
     }
     mirror_reader_free(found);
     drive_paths_free(&own);
+    buf_free(&servers);
     buf_wipe(&s.files);
     mem_wipe(&s.keys, sizeof s.keys);
     return rc;
@@ -233,11 +251,39 @@ bool store_has_mirror(const struct server_options *o)
 
 /* ---- at a start ---- */
 
-static int log_report(const struct meta_rebuild *r, const char *report,
-                      struct err *err)
+static bool was_unmirrored(const struct store *store)
 {
-    (void)r;
-    (void)err;
+    struct drive_paths own = drive_paths(store);
+    bool was = false;
+
+    for (size_t i = 0; i < own.count; i++) {
+        struct drive_peek drive;
+        struct buf note = {0};
+        struct marks marks;
+        drive_peek(own.items[i], &drive, &note);
+        marks_decode(&note, false, &marks);
+        was = was || marks.unmirrored;
+        marks_free(&marks);
+        buf_free(&note);
+    }
+    drive_paths_free(&own);
+    return was;
+}
+
+/* Even a mirror that was kept can be behind the marks: by the last second with
+ * "follow", or by a start that was cut off. That needs no operator. */
+static int confirm_at_start(const struct meta_rebuild *r, const char *report,
+                            struct err *err)
+{
+    const bool *unmirrored = r->arg;
+
+    if (r->behind && *unmirrored) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the mirror on the drives was not kept, and lacks later "
+                       "changes: mount the data folder. If it is lost, run "
+                       "\"godwit catalogue restore --from-drives\" with --data "
+                       "and each --drive");
+    }
     while (*report != '\0') {
         int len = (int)strcspn(report, "\n");
         log_errf(LOG_WARN, "recovering the catalogue", "%.*s", len, report);
@@ -248,7 +294,8 @@ static int log_report(const struct meta_rebuild *r, const char *report,
 
 static int recover_catalogue(const struct store *store, struct err *err)
 {
-    struct meta_rebuild r = {.confirm = log_report};
+    bool unmirrored = was_unmirrored(store);
+    struct meta_rebuild r = {.confirm = confirm_at_start, .arg = &unmirrored};
     char when[TEXT_TIME_MAX];
     int rc;
 

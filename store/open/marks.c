@@ -11,6 +11,8 @@
 
 #define FORMAT_VERSION 1
 
+enum { UNPROVEN = 1, UNMIRRORED = 2 };
+
 static void add(struct marks *m, struct mark mark)
 {
     m->items = mem_realloc(m->items, (m->count + 1) * sizeof *m->items);
@@ -20,13 +22,16 @@ static void add(struct marks *m, struct mark mark)
 void marks_decode(const struct buf *note, bool was_empty, struct marks *out)
 {
     struct wire_reader in;
+    uint8_t flags;
 
     *out = (struct marks){0};
     wire_init(&in, note->data, note->len);
     if (get_u8(&in) != FORMAT_VERSION) {
         wire_fail(&in);
     }
-    out->unproven = get_u8(&in) != 0;
+    flags = get_u8(&in);
+    out->unproven = (flags & UNPROVEN) != 0;
+    out->unmirrored = (flags & UNMIRRORED) != 0;
     out->forgotten = get_u64(&in);
     while (wire_ok(&in) && in.left > 0) {
         struct mark mark = {.point.partition = get_u8(&in)};
@@ -52,7 +57,8 @@ static void put_point(struct buf *out, const struct meta_point *p)
 void marks_encode(const struct marks *m, struct buf *out)
 {
     put_u8(out, FORMAT_VERSION);
-    put_u8(out, m->unproven);
+    put_u8(out,
+           (m->unproven ? UNPROVEN : 0) | (m->unmirrored ? UNMIRRORED : 0));
     put_u64(out, m->forgotten);
     for (size_t i = 0; i < m->count; i++) {
         put_point(out, &m->items[i].point);
@@ -73,7 +79,9 @@ static bool is_same(const struct meta_point *a, const struct meta_point *b)
 
 bool marks_advance(struct marks *m, const struct meta_point *now, size_t count)
 {
-    struct marks next = {.unproven = m->unproven, .forgotten = m->forgotten};
+    struct marks next = {.unproven = m->unproven,
+                         .unmirrored = m->unmirrored,
+                         .forgotten = m->forgotten};
     unsigned lacking[UINT8_MAX + 1] = {0};
     bool changed;
 

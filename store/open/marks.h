@@ -42,6 +42,8 @@ struct marks {
     /* The drive had shards before it had marks, and may still have orphans from
      * that time. */
     bool unproven;
+    /* The points were noted while a single server's mirror was not kept. */
+    bool unmirrored;
     /* The value of meta_runs_forgotten up to which the drive has no orphans. */
     uint64_t forgotten;
     struct mark *items;
