@@ -1,6 +1,6 @@
 #!/bin/sh
 # Lint Python (pyflakes), shell (shellcheck) and the console's JavaScript (tsc, by
-# its JSDoc types). usage: lint.sh
+# its JSDoc types), and refuse imports of test files. usage: lint.sh
 #
 # tests/lint-later.txt names files that have findings. They are let pass until
 # somebody rewrites them for another reason; no file may be added to the list,
@@ -19,6 +19,12 @@ scripts() {
         head -n 1 "$file" | grep -qaE '^#!/bin/(ba|da)?sh' && echo "$file"
     done
 }
+
+# No file is exempt from this rule, not even those of tests/lint-later.txt.
+if sources '*.py' | xargs grep -HnE '^\s*(from|import) +([A-Za-z0-9_., ]*[., ])?test_'; then
+    echo "These lines import a test file. Move the shared code into a fixture module."
+    exit 1
+fi
 
 # Findings as "file:line: what".
 {

@@ -12,8 +12,9 @@ end within --hung-seconds counts as one failure. tests/costs.txt has the order;
 --write-costs renews it.
 
 What tests store lies in memory where there is room for it: on a disk they would
-wait more than half of their time. Those of ON_DISK show that a disk does, too, and
-that what the system has of one in memory is read by the loop: not so of /dev/shm.
+wait more than half of their time. A file with the line ON_DISK = True runs on a disk,
+as do the unit tests of node/. They show that a disk works too, and that the loop reads
+what the system has cached of a disk, which it does not do for /dev/shm.
 
 GODWIT names the server's binary for the Python tests (default: build/godwit).
 With UNDER="qemu-aarch64-static" or UNDER="$PWD/tests/stall.py 50 300", that
@@ -55,7 +56,6 @@ TAIL_BYTES = 12000
 REASON_CHARACTERS = 800
 MEMORY = "/dev/shm"
 MEMORY_BYTES = 6 << 30  # no program takes more than 1.5 GiB, most 0.2
-ON_DISK = re.compile(r"e2e/test_(0[24]|51)_|cluster/test_05_|node/test_")
 # No program takes a third of this on a busy machine.
 HUNG_SECONDS = 1500
 UNDER = os.environ.get("UNDER", "").split()
@@ -115,9 +115,21 @@ def memory_has_room() -> bool:
             and not stat.f_flag & os.ST_NOEXEC)
 
 
+def marker(path: str, pattern: str) -> re.Match[str] | None:
+    """The first line of a file of Python tests that begins with @pattern."""
+    if not (path.endswith(".py") and os.path.exists(path)):
+        return None
+    with open(path, encoding="utf-8") as file:
+        return re.search(f"^{pattern}", file.read(), re.MULTILINE)
+
+
+def needs_disk(path: str) -> bool:
+    return short_name(path).startswith("node/") or bool(marker(path, "ON_DISK = True"))
+
+
 def scratch(path: str) -> tempfile.TemporaryDirectory[str]:
     """A folder for all that a test program writes."""
-    in_memory = memory_has_room() and not ON_DISK.search(short_name(path))
+    in_memory = memory_has_room() and not needs_disk(path)
     return tempfile.TemporaryDirectory(
         prefix=f"gt.{os.getpid()}.", dir=MEMORY if in_memory else None,
         ignore_cleanup_errors=True)
@@ -134,11 +146,9 @@ def start_time(path: str) -> float | None:
     """The time of day at which the test program is to start, or None for now."""
     days = float(os.environ.get("DAYS_AHEAD") or 0)
     now = time.time() + days * 86400
-    if path.endswith(".py") and os.path.exists(path):
-        with open(path, encoding="utf-8") as file:
-            if line := re.search(r'^CLOCK = "(.*)"', file.read(), re.MULTILINE):
-                return (now // 86400 * 86400 + 12 * 3600 if line[1] == "noon" else
-                        datetime.datetime.fromisoformat(line[1]).timestamp())
+    if line := marker(path, 'CLOCK = "(.*)"'):
+        return (now // 86400 * 86400 + 12 * 3600 if line[1] == "noon" else
+                datetime.datetime.fromisoformat(line[1]).timestamp())
     return now if days else None
 
 

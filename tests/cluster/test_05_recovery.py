@@ -17,6 +17,7 @@ import server as server_module
 from cluster import Cluster
 from util import eventually
 
+ON_DISK = True  # for tests/run.py
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,
     reason=str(cluster_module.why_not()))

@@ -13,6 +13,7 @@ import pytest
 
 import cluster as cluster_module
 from cluster import Cluster
+from waiting import until
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,
@@ -27,13 +28,6 @@ def policies(member, bucket, key):
     result = member.cli("explain", f"s3://{bucket}/{key}", "--json")
     assert result.returncode == 0, result.stdout + result.stderr
     return {chunk["ec"] for chunk in json.loads(result.stdout)["chunks"]}
-
-
-def until(what, timeout=120):
-    end = time.monotonic() + timeout
-    while not what():
-        assert time.monotonic() < end
-        time.sleep(0.2)
 
 
 def test_each_bucket_has_its_policy_and_the_mover_sees_to_all():

@@ -6,26 +6,19 @@ for in every file of all three.
 """
 import json
 import random
-import time
 
 import pytest
 
 import cluster as cluster_module
 from cluster import Cluster
 from traces import files_with, keys_in_catalogue
+from waiting import await_true
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,
     reason=str(cluster_module.why_not()))
 
 SEALED = [("x-amz-server-side-encryption", "AES256")]
-
-
-def await_true(check, what, seconds=60):
-    until = time.monotonic() + seconds
-    while not check():
-        assert time.monotonic() < until, what
-        time.sleep(0.2)
 
 
 def keys_of(member, prefix):

@@ -11,8 +11,8 @@ import pytest
 
 import cluster as cluster_module
 from cluster import Cluster
-from test_22_policies import until
-from test_45_policy import example
+from policy_example import example
+from waiting import until
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,

@@ -15,9 +15,9 @@ import pytest
 
 import cluster as cluster_module
 from cluster import Cluster, persist
-from test_08_bad_http import put_head
-from test_29_erase import await_true
+from raw_requests import put_head
 from together import put_together
+from waiting import await_true
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,

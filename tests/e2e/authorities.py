@@ -1,10 +1,14 @@
 """Certificate authorities, and certificates for 127.0.0.1 or a host name."""
 import datetime
 import ipaddress
+import os
 
+import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+
+from util import need, run
 
 PEM = serialization.Encoding.PEM
 
@@ -47,3 +51,32 @@ class Holder:
             made = made.add_revoked_certificate(
                 x509.RevokedCertificateBuilder(holder.serial, day(-2)).build())
         return made.sign(self.key, hashes.SHA256()).public_bytes(PEM)
+
+
+def issue(folder, ca, ca_key, kind="rsa:2048"):
+    """A certificate for 127.0.0.1, and its key."""
+    openssl = need("openssl")
+
+    def path(name):
+        return os.path.join(folder, name)
+
+    options = (["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
+               if kind == "ec" else [kind])
+    run(openssl, "req", "-newkey", *options, "-nodes", "-keyout",
+        path("key.pem"), "-out", path("csr.pem"), "-subj", "/CN=127.0.0.1")
+    with open(path("ext"), "w") as file:
+        file.write("subjectAltName=IP:127.0.0.1,DNS:localhost\n")
+    run(openssl, "x509", "-req", "-in", path("csr.pem"), "-CA", ca, "-CAkey",
+        ca_key, "-CAcreateserial", "-out", path("cert.pem"), "-days", "1",
+        "-extfile", path("ext"))
+    return path("cert.pem"), path("key.pem")
+
+
+@pytest.fixture(scope="module")
+def certificates(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("tls")
+    ca, ca_key = str(folder / "ca.pem"), str(folder / "ca.key")
+    run(need("openssl"), "req", "-x509", "-newkey", "rsa:2048", "-nodes",
+        "-keyout", ca_key, "-out", ca, "-days", "2", "-subj", "/CN=test ca",
+        "-addext", "keyUsage=keyCertSign")
+    return ca, *issue(str(folder), ca, ca_key), ca_key

@@ -8,6 +8,8 @@ import socket
 import subprocess
 import time
 
+import pytest
+
 import edge_device
 import seal_reference
 from util import eventually
@@ -310,3 +312,25 @@ class S3Agent(Agent):
 
     def opened(self, raw):
         return seal_reference.open_envelope(self.own, raw)[1]
+
+
+@pytest.fixture
+def make_agent(tmp_path):
+    agents = []
+
+    def make(*flags):
+        agents.append(Agent(tmp_path, *flags))
+        return agents[-1]
+
+    yield make
+    for a in agents:
+        if a.process.poll() is None:
+            a.process.kill()
+            a.process.wait()
+
+
+def wait_for(what, seconds=20):
+    end = time.monotonic() + seconds
+    while not what():
+        assert time.monotonic() < end, "it does not come"
+        time.sleep(0.05)

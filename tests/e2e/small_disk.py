@@ -2,6 +2,9 @@
 import os
 import subprocess
 
+import pytest
+
+from server import scratch
 from util import MIB, eventually
 
 
@@ -53,3 +56,21 @@ class SmallDisk:
     def close(self):
         eventually(lambda: subprocess.run(
             ["umount", self.path], capture_output=True).returncode == 0)
+
+
+@pytest.fixture
+def make_disk():
+    folder = scratch()
+    disks = []
+
+    def make(mib=256):
+        try:
+            disks.append(SmallDisk(folder, mib))
+        except (OSError, subprocess.CalledProcessError):
+            pytest.skip("no file system can be mounted here")
+        return disks[-1]
+
+    yield make
+    for disk in disks:
+        disk.close()
+    subprocess.run(["rm", "-rf", "--one-file-system", folder])

@@ -11,6 +11,7 @@ import pytest
 from s3http import checksum
 from util import MIB, blob, content_md5, error_field, etag, md5, refused
 
+ON_DISK = True  # for tests/run.py
 SIZES = (0, 1, 4095, 4096, 4097, 65535, 65536, 65537, 131073, MIB,
          4 * 65536 * 3 + 5, 8 * MIB - 1, 8 * MIB, 8 * MIB + 1, 20 * MIB)
 

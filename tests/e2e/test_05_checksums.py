@@ -258,7 +258,7 @@ def test_decoded_length_must_be_true(raw, bucket):
 
 
 def test_part_upload_by_aws_chunked(raw, bucket):
-    from test_04_multipart import complete, create
+    from multipart_calls import complete, create
     upload = create(raw, bucket, "k")
     body = blob(100000)
     reply = raw.put_chunked(

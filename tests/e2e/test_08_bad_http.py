@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+from raw_requests import put_head
 from s3http import head_bytes, read_all, read_reply
 from sigv4 import STREAMING_UNSIGNED_TRAILER, UNSIGNED
 from util import MIB, blob, content_md5, error_field, etag, eventually
@@ -20,14 +21,6 @@ def status_of(data):
     if not data.startswith(b"HTTP/1."):
         return None
     return int(data.split(b" ", 2)[1])
-
-
-def put_head(raw, bucket, key="k", length=None, headers=(), payload=UNSIGNED):
-    """A signed PUT head with this Content-Length, which is not signed."""
-    head = raw.signed_head("PUT", f"/{bucket}/{key}", headers, payload)
-    if length is not None:
-        head.append(("Content-Length", str(length)))
-    return head_bytes("PUT", f"/{bucket}/{key}", head)
 
 
 def refuse(raw, bucket, data, key="k", more=None, statuses=(400,),

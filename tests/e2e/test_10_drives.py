@@ -2,7 +2,6 @@
 writes go on (P3); no wrong byte is ever returned (P5). Method: move drives
 away, remove, freeze and damage them under a running server, then read all."""
 import json
-from contextlib import suppress
 import http.client
 import io
 import itertools
@@ -15,56 +14,9 @@ import tarfile
 
 import pytest
 
+from drive_contents import SIZES, check, damage, defects, fill, segments
 from drive_loss import destroy
 from util import MIB, blob, eventually
-
-SIZES = (100, 4096, 4097, 65536, 65537, 200000, MIB + 1, 5 * MIB, 9 * MIB)
-
-
-def fill(client, sizes=SIZES, bucket="bkt", name="k", seed=0):
-    if bucket not in [b["Name"] for b in client.list_buckets()["Buckets"]]:
-        client.create_bucket(Bucket=bucket)
-    for size in sizes:
-        client.put_object(Bucket=bucket, Key=f"{name}{size}",
-                          Body=blob(size, seed))
-
-
-def check(client, sizes=SIZES, bucket="bkt", name="k", seed=0):
-    for size in sizes:
-        got = client.get_object(Bucket=bucket, Key=f"{name}{size}")
-        assert got["Body"].read() == blob(size, seed), size
-
-
-def segments(drive):
-    """Files of a drive that hold records, by name."""
-    out = []
-    for folder, _, names in os.walk(drive):
-        for path in (os.path.join(folder, n) for n in names):
-            with suppress(FileNotFoundError):  # the server has renamed it
-                if os.path.getsize(path) >= 65536:
-                    out.append(path)
-    return sorted(out)
-
-
-def damage(drive, seed=1, every=65536):
-    """Flip bits in each written block of a drive's segments, in place."""
-    rng = random.Random(seed)
-    flipped = 0
-    for path in segments(drive):
-        with open(path, "r+b") as file:
-            size = os.path.getsize(path)
-            for at in range(0, size, every):
-                file.seek(at)
-                block = file.read(every)
-                if block.count(0) > len(block) * 9 // 10:
-                    continue
-                where = at + rng.randrange(len(block))
-                file.seek(where)
-                byte = file.read(1)
-                file.seek(where)
-                file.write(bytes([byte[0] ^ 0x40]))
-                flipped += 1
-    return flipped
 
 
 def test_any_two_of_six_drives_gone_at_start(make_server):
@@ -331,12 +283,6 @@ def test_too_many_drives_gone_is_an_error_and_never_wrong_bytes(make_server):
         os.rename(s.drive(drive) + ".away", s.drive(drive))
     s.start()
     check(client)
-
-
-def defects(s, *more):
-    """What `godwit verify` reports, as lines, and its status."""
-    result = s.verify(*more, check=False)
-    return result.returncode, result.stdout.decode(errors="replace")
 
 
 def test_verify_reports_damage_and_read_repair_mends_it(make_server):

@@ -12,8 +12,8 @@ import time
 
 import pytest
 
+from multipart_calls import complete_xml, multi_etag
 from s3http import S3
-from test_04_multipart import complete_xml, multi_etag
 from util import blob, etag
 
 KILLS = int(os.environ.get("GODWIT_KILLS", "200"))

@@ -11,37 +11,12 @@ import subprocess
 
 import pytest
 
+import authorities
+from authorities import issue
 from server import Server, run_godwit
 from util import MIB, blob, etag, eventually, need, run
 
-
-def issue(folder, ca, ca_key, kind="rsa:2048"):
-    """A certificate for 127.0.0.1, and its key."""
-    openssl = need("openssl")
-
-    def path(name):
-        return os.path.join(folder, name)
-
-    options = (["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
-               if kind == "ec" else [kind])
-    run(openssl, "req", "-newkey", *options, "-nodes", "-keyout",
-        path("key.pem"), "-out", path("csr.pem"), "-subj", "/CN=127.0.0.1")
-    with open(path("ext"), "w") as file:
-        file.write("subjectAltName=IP:127.0.0.1,DNS:localhost\n")
-    run(openssl, "x509", "-req", "-in", path("csr.pem"), "-CA", ca, "-CAkey",
-        ca_key, "-CAcreateserial", "-out", path("cert.pem"), "-days", "1",
-        "-extfile", path("ext"))
-    return path("cert.pem"), path("key.pem")
-
-
-@pytest.fixture(scope="module")
-def certificates(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("tls")
-    ca, ca_key = str(folder / "ca.pem"), str(folder / "ca.key")
-    run(need("openssl"), "req", "-x509", "-newkey", "rsa:2048", "-nodes",
-        "-keyout", ca_key, "-out", ca, "-days", "2", "-subj", "/CN=test ca",
-        "-addext", "keyUsage=keyCertSign")
-    return ca, *issue(str(folder), ca, ca_key), ca_key
+certificates = authorities.certificates  # a fixture
 
 
 @pytest.fixture(scope="module")

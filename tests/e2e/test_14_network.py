@@ -7,12 +7,12 @@ import threading
 
 import pytest
 
-import test_13_tls
+import authorities
 from nginx import nginx
 from server import free_port
 from util import MIB, blob
 
-certificates = test_13_tls.certificates  # a fixture
+certificates = authorities.certificates  # a fixture
 
 HOST = "store.test:9000"  # which only the proxy knows
 

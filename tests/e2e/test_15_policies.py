@@ -9,8 +9,8 @@ import shutil
 
 import pytest
 
+from drive_contents import check, damage, defects, fill
 from server import run_godwit
-from test_10_drives import check, damage, defects, fill
 from util import MIB, blob
 
 SIZES = (0, 1, 100, 4096, MIB, 8 * MIB + 1)

@@ -18,25 +18,12 @@ import time
 
 import pytest
 
+import edge_agent
 import util
-from edge_agent import EDGE, GODWIT, Agent, Unix
+from edge_agent import EDGE, GODWIT, Unix, wait_for
+from util import MIB
 
-MIB = 1 << 20
-
-
-@pytest.fixture
-def make_agent(tmp_path):
-    agents = []
-
-    def make(*flags):
-        agents.append(Agent(tmp_path, *flags))
-        return agents[-1]
-
-    yield make
-    for a in agents:
-        if a.process.poll() is None:
-            a.process.kill()
-            a.process.wait()
+make_agent = edge_agent.make_agent  # a fixture
 
 
 def test_help_and_version():
@@ -394,13 +381,6 @@ def test_a_bounded_spool_stays_within_its_bound(make_agent):
     s = a.status()
     assert s["objects"] + s["shed_objects"] == 200 and s["objects"] > 40
     assert "bucket/199" not in a.text()
-
-
-def wait_for(what, seconds=20):
-    end = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < end, "it does not come"
-        time.sleep(0.05)
 
 
 def test_small_objects_wait_for_company(make_agent):

@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from raw_requests import form_body, post_form
 from sigv4 import uri_encode
 from util import blob, etag, eventually, md5, need, refused, run
 from year import Year, why_not
@@ -268,25 +269,6 @@ def test_answers_to_pages_say_who_may_read_them(raw, cors):
 
 
 # ---- POST of forms ----
-
-def form_body(fields, content, filename="f.txt", boundary="XbX", tail=""):
-    out = b""
-    for name, value in fields.items():
-        out += (f"--{boundary}\r\nContent-Disposition: form-data; "
-                f'name="{name}"\r\n\r\n{value}\r\n').encode()
-    if content is not None:
-        out += (f"--{boundary}\r\nContent-Disposition: form-data; "
-                f'name="file"; filename="{filename}"\r\n'
-                "Content-Type: text/plain\r\n\r\n").encode()
-        out += content + b"\r\n"
-    return out + f"--{boundary}--\r\n{tail}".encode()
-
-
-def post_form(raw, bucket, fields, content, **more):
-    body = form_body(fields, content, **more)
-    return raw.request(
-        "POST", bucket, sign=False, body=body,
-        extra=[("Content-Type", "multipart/form-data; boundary=XbX")])
 
 
 def signed_form(s3, bucket, key, fields=None, conditions=None):

@@ -1,6 +1,6 @@
 """A device is enrolled by a code, once, and only with the cluster that made the code.
 
-The gateway is the fake of test_25_edge_sync.py.
+The gateway is the fake of edge_gateway.py.
 """
 import datetime
 import json
@@ -9,11 +9,12 @@ import stat
 
 import pytest
 
+import edge_at_gateway
 import edge_gateway
-import test_25_edge_sync
-from test_25_edge_sync import cut, enroll
+from edge_agent import enroll
+from edge_at_gateway import cut
 
-gateway = test_25_edge_sync.gateway
+gateway = edge_at_gateway.gateway
 
 
 def test_a_device_is_enrolled_once_by_a_code(gateway, tmp_path):

@@ -16,47 +16,21 @@ import time
 
 import pytest
 
+import edge_agent
+import edge_at_gateway
 import edge_gateway
-import test_18_edge
 import util
 from edge_agent import FakeDevice as Device, enroll
+from edge_at_gateway import cut, fill
 
-EDGE = test_18_edge.EDGE
+gateway = edge_at_gateway.gateway  # a fixture
+make_device = edge_at_gateway.make_device  # a fixture
+EDGE = edge_agent.EDGE
 KIB = 1024
 MIB = 1 << 20
 
 
-@pytest.fixture
-def gateway(tmp_path):
-    g = edge_gateway.Gateway(tmp_path)
-    yield g
-    g.stop()
-
-
 # ---- delivery ----
-
-@pytest.fixture
-def make_device(tmp_path, gateway):
-    devices = []
-
-    def make(*flags):
-        devices.append(Device(tmp_path, gateway, *flags))
-        return devices[-1]
-
-    yield make
-    for d in devices:
-        if d.process.poll() is None:
-            d.process.kill()
-            d.process.wait()
-
-
-def fill(device, count, size=300, **fields):
-    sent = {}
-    for i in range(count):
-        key = f"inbox/r/{i:05}"
-        sent[key] = util.blob(size + i % 7, seed=i)
-        device.put(key, sent[key], **fields)
-    return sent
 
 
 def test_what_is_put_arrives(make_device, gateway):
@@ -125,11 +99,6 @@ def test_a_put_outside_what_the_cluster_gave_is_refused(make_device, gateway):
 
 
 # ---- a gateway that misbehaves ----
-
-def cut(handler, body):
-    """Not a byte, and the connection is closed."""
-    handler.close_connection = True
-    handler.connection.close()
 
 
 def half(handler, body):

@@ -9,38 +9,17 @@ import subprocess
 import time
 import urllib.parse
 
-import pytest
-
+import edge_at_store
 import edge_device
 import seal_reference
 import util
-from edge_agent import Device, enroll, versioned_bucket
+from edge_agent import enroll
 
+store = edge_at_store.store  # a fixture
+make_device = edge_at_store.make_device  # a fixture
 KIB = 1024
 MIB = 1 << 20
 SIZES = [0, 1, 300, 4096, 65536, 65537, 200 * KIB, 256 * KIB, 3 * MIB + 17]
-
-
-@pytest.fixture(scope="module")
-def store():
-    with edge_device.tls_server() as s:
-        versioned_bucket(s)
-        yield s
-
-
-@pytest.fixture
-def make_device(tmp_path, store):
-    devices = []
-
-    def make(*flags, **more):
-        devices.append(Device(tmp_path, store, *flags, **more))
-        return devices[-1]
-
-    yield make
-    for d in devices:
-        if d.process.poll() is None:
-            d.process.kill()
-            d.process.wait()
 
 
 def test_what_a_device_takes_is_in_the_store(make_device, store, tmp_path):

@@ -19,9 +19,9 @@ import botocore.config
 import pytest
 from botocore.exceptions import ClientError
 
+from raw_requests import post_form
 from server import Server, environment
 from sigv4 import Signer
-from test_21_config import post_form
 from users import KEYS, code, store_with_users
 from util import need, refused, run
 

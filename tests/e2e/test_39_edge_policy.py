@@ -10,15 +10,15 @@ import time
 
 import pytest
 
+import edge_agent
+import edge_at_store
 import edge_device
 import edge_gateway
+import edge_mqtt
 import seal_reference
-import test_18_edge
-import test_25_edge_sync
-import test_26_edge_store
-import test_46_edge_mqtt
-from test_26_edge_store import store  # noqa: F401, a fixture
+from edge_policy import edge, give, refused, wait_for
 
+store = edge_at_store.store  # a fixture
 CLOCK = "noon"  # for tests/run.py: budgets and hours of delivery begin anew at midnight
 KIB = 1024
 MIB = 1 << 20
@@ -26,53 +26,16 @@ MIB = 1 << 20
 
 @pytest.fixture
 def device(tmp_path, store):
-    d = test_26_edge_store.Device(tmp_path, store)
+    d = edge_agent.Device(tmp_path, store)
     yield d
     d.process.kill()
     d.process.wait()
-
-
-def edge(store, *arguments, given=None):
-    path = None
-    if given is not None:
-        path = os.path.join(store.data, "given.json")
-        with open(path, "w", encoding="utf-8") as f:
-            f.write(given if isinstance(given, str) else json.dumps(given))
-        arguments = (*arguments, "--set", path)
-    return store.cli("edge", "policy", *arguments, "--ca", store.tls_ca,
-                     check=False)
-
-
-def wait_for(what, seconds=20):
-    end = time.monotonic() + seconds
-    while not what():
-        assert time.monotonic() < end
-        time.sleep(0.05)
-
-
-def give(device, policy):
-    """Until the device obeys it."""
-    out = edge(device.store, device.name, given=policy)
-    assert out.returncode == 0, out.stderr
-    version = int(out.stdout.split()[-1])
-    device.flush()  # a report comes with it
-    wait_for(lambda: device.status()["policy_version"] == version)
-    return version
 
 
 def show(device):
     out = edge(device.store, device.name, "show")
     assert out.returncode == 0, out.stderr
     return out.stdout.decode()
-
-
-def refused(device, name, body, status, *words, **fields):
-    fields = {k.replace("_", "-"): v for k, v in fields.items()}
-    got, text, _ = device.ask(
-        "PUT", f"/sensors/{device.key(name)}", body, fields)
-    assert got == status, text
-    for word in words:
-        assert word in text.decode()
 
 
 # ---- how it travels ----
@@ -151,7 +114,7 @@ def test_a_policy_counts_from_the_start_without_a_link(device):
 @pytest.fixture
 def fake(tmp_path):
     g = edge_gateway.Gateway(tmp_path)
-    d = test_25_edge_sync.Device(tmp_path, g)
+    d = edge_agent.FakeDevice(tmp_path, g)
     yield d, g
     d.process.kill()
     d.process.wait()
@@ -284,7 +247,7 @@ def test_fields_are_left_out_on_every_way_in(device, tmp_path):
     folder, file, login = (tmp_path / n for n in ("cam", "command", "login"))
     folder.mkdir()
     login.write_text("edge\nsecret\n")
-    broker = test_46_edge_mqtt.Broker(tmp_path)
+    broker = edge_mqtt.Broker(tmp_path)
     try:
         device.stop()
         device.flags = ["--watch", str(folder), "--mqtt-topic", "s/#", "--mqtt",
@@ -495,7 +458,7 @@ def test_what_pays_is_shrunk_and_opens_as_it_was(device):
 
 
 def test_what_was_shrunk_is_read_locally(tmp_path):
-    agent = test_18_edge.Agent(tmp_path, "--local-read", "--zstd")
+    agent = edge_agent.Agent(tmp_path, "--local-read", "--zstd")
     for size in 0, 3000, 64 * KIB, 64 * KIB + 1, 5 << 20:
         body = (b"0123456789abcdef" * (size // 16 + 1))[:size]
         agent.put("box/k", body)
@@ -511,7 +474,7 @@ def test_many_large_texts_at_once_are_all_kept(device):
     text = b"the same again and again\n" * 20000
     parts = []
     for i in range(9):
-        c = test_18_edge.Unix(os.path.join(device.data, "socket"))
+        c = edge_agent.Unix(os.path.join(device.data, "socket"))
         c.putrequest("PUT", f"/sensors/{device.key(str(i))}")
         c.putheader("Content-Length", str(len(text)))
         c.endheaders()

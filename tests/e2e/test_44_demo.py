@@ -4,8 +4,8 @@ import os
 import subprocess
 import sys
 
+from edge_agent import EDGE
 from server import GODWIT, environment
-from test_18_edge import EDGE
 
 DEMO = os.path.join(os.path.dirname(__file__), "..", "demo.py")
 

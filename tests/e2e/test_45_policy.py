@@ -10,21 +10,13 @@ from email.utils import parsedate_to_datetime
 import jsonschema
 import pytest
 
+from policy_example import DOCS, example
 from server import run_godwit
 from util import eventually, refused
 from year import Year, why_not
 
-DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs")
 SSE = {"ServerSideEncryption": "AES256"}
 RECIPIENT = "age13aqvttdk3ujkyjh9kg2w5an6dmy5mq5a84a4uxk3hfhnugfc9p0sy5p2wh"
-
-
-def example(bucket):
-    """The policy of this bucket that the documentation shows."""
-    with open(os.path.join(DOCS, "POLICY.md"), encoding="utf-8") as f:
-        blocks = re.findall(r"(?:^    .*\n)+", f.read(), re.M)
-    found = [json.loads(b) for b in blocks if b.lstrip().startswith("{")]
-    return next(p for p in found if p["bucket"] == bucket)
 
 
 # ---- the document ----

@@ -23,12 +23,16 @@ from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
 import browser as browser_module
+import console_fixtures
 from edge_device import AGE, Device, tls_server
 from private_stores import Private
-from server import Server, free_port
-from test_46_console_served import get
+from raw_requests import get
+from server import free_port
 from util import eventually
 
+axe = console_fixtures.axe  # a fixture
+store = console_fixtures.store  # a fixture
+browser = console_fixtures.browser  # a fixture
 FILM = (  # WebM: one black frame of 16 by 16 pixels
     "GkXfo59ChoEBQveBAULygQRC84EIQoKEd2VibUKHgQRChYECGFOAZwEAAAAAAAFFEU2bdLlNu4tTq4QVSalm"
     "U6yBbk27i1OrhBZUrmtTrIGTTbuLU6uEH0O2dVOsgdRNu4xTq4QcU7trU6yCATPsrgAAAAAAAAAAAAAAAAAA"
@@ -36,27 +40,6 @@ FILM = (  # WebM: one black frame of 16 by 16 pixels
     "Q2hyb21lFlSua7yuuteBAXPFh+dZKbGJUg+DgQFV7oEBhoVWX1ZQOOCdsIEQuoEQU8CBAVWwkFWxgQFVuYEC"
     "VbqBDVW7gQEfQ7Z1AQAAAAAAAFPngQCgzqGjgQAAABACAJ0BKhAAEAAABwiFhYiZhIgBJBAAYGsA/v+6/0B1"
     "oaampO6BAaWfEAIAnQEqEAAQAAAHCIWFiJmEiAEkEABgawD+/7qDABxTu2uNu4uzgQC3hveBAfGB1A==")
-
-
-@pytest.fixture(scope="module")
-def axe():
-    """Fetched while there is a way out."""
-    return browser_module.fetch_axe()
-
-
-@pytest.fixture(scope="module")
-def store(axe):
-    with browser_module.own_network():
-        s = Server(flags=("--cluster", f"127.0.0.1:{free_port()}"))
-        yield s
-        s.close()
-
-
-@pytest.fixture(scope="module")
-def browser(store):
-    b = browser_module.Browser(store.endpoint)
-    yield b
-    b.close()
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ import urllib.request
 
 import pytest
 
+from raw_requests import get
 from s3http import S3
 from server import Server, free_port
 
@@ -22,14 +23,6 @@ def store():
     s = Server()
     yield s
     s.close()
-
-
-def get(store, path, **headers):
-    request = urllib.request.Request(store.endpoint + path, headers=headers)
-    try:
-        return urllib.request.urlopen(request)
-    except urllib.error.HTTPError as error:
-        return error
 
 
 # ---- the files ----

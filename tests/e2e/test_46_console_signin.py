@@ -1,12 +1,12 @@
 """A person signs in to the console with a key, an identity provider or a directory.
 
-The server and the browser are set up as in test_46_console.py.
+The server and the browser are set up by console_fixtures.py.
 """
 import json
 
 import pytest
 
-import test_46_console
+import console_fixtures
 from s3http import S3
 from server import free_port
 from signin import PATIENT
@@ -15,9 +15,9 @@ from util import eventually
 from issuer import Issuer
 from slapd import Slapd, person, person_dn
 
-axe = test_46_console.axe
-store = test_46_console.store
-browser = test_46_console.browser
+axe = console_fixtures.axe
+store = console_fixtures.store
+browser = console_fixtures.browser
 
 
 # ---- keys ----

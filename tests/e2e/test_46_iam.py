@@ -11,6 +11,7 @@ import boto3
 import botocore
 import pytest
 
+from iam_client import document, iam_of
 from users import KEYS, code, store_with_users
 from util import refused
 
@@ -24,14 +25,6 @@ def store():
     s.close()
 
 
-def iam_of(store, key=None, secret=None):
-    keys = (key, secret) if key else store.credentials
-    return boto3.client(
-        "iam", endpoint_url=store.endpoint, region_name="us-east-1",
-        aws_access_key_id=keys[0], aws_secret_access_key=keys[1],
-        config=botocore.config.Config(retries={"total_max_attempts": 1}))
-
-
 @pytest.fixture(scope="module")
 def root(store):
     return iam_of(store)
@@ -40,10 +33,6 @@ def root(store):
 @pytest.fixture(scope="module")
 def alice(store):
     return iam_of(store, *KEYS["alice"])
-
-
-def document(*statements):
-    return json.dumps({"Version": "2012-10-17", "Statement": statements})
 
 
 def key_of(iam, name):

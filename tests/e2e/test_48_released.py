@@ -12,7 +12,7 @@ import tarfile
 
 import pytest
 
-import test_18_edge
+import edge_agent
 from recount import counts, recount
 from server import GODWIT, Server, environment, run_godwit
 from traces import catalogue_files_with
@@ -203,7 +203,7 @@ def test_a_device_goes_on_where_it_was(store, release):
                          env={"GODWIT_CA_BUNDLE": store.tls_ca}, **more).stdout
 
     assert opened("reading.json") == '{"celsius": 21}'
-    edge, data = test_18_edge.EDGE, release.path("edge")
+    edge, data = edge_agent.EDGE, release.path("edge")
     subprocess.run([edge, "verify", "--data", data], check=True)
     settings = release.path("edge/identity/device.json")
     with open(settings) as file:

@@ -11,12 +11,12 @@ import subprocess
 
 import pytest
 
-import test_13_tls
-import test_18_edge
+import authorities
+import edge_agent
 from server import GODWIT, environment, free_port, run_godwit
 from util import run
 
-certificates = test_13_tls.certificates  # a fixture
+certificates = authorities.certificates  # a fixture
 
 SAVED = {
     "mark": lambda s: s.replace("\n", "\r\n").encode("utf-8-sig"),
@@ -178,7 +178,7 @@ def test_what_a_device_reads(server, s3, save, tmp_path):
     access, secret = server.credentials
     keys = save("keys", f"{access}\n{secret}\n")
     token = save("token", "0123456789abcdef\n")
-    agent = test_18_edge.Agent(tmp_path, "--config", save(
+    agent = edge_agent.Agent(tmp_path, "--config", save(
         "edge.conf", f"s3-endpoint = {server.endpoint}\nbucket = {bucket}\n"
         f"access-key-file = {keys}\ntoken-file = {token}\n"))
     try:

@@ -12,10 +12,11 @@ from contextlib import suppress
 
 import pytest
 
+from drive_contents import check, fill, segments
 from s3http import head_bytes
-from test_10_drives import check, fill, segments
 from util import MIB, blob, eventually
 
+ON_DISK = True  # for tests/run.py
 SIZES = (65536, 200000, MIB, MIB + 1, 9 * MIB)
 LARGE = 40 * MIB
 

@@ -9,7 +9,8 @@ import time
 import pytest
 
 import util
-from test_18_edge import MIB, Agent, wait_for
+from edge_agent import Agent, wait_for
+from util import MIB
 
 
 @pytest.fixture

@@ -11,31 +11,14 @@ import time
 
 import pytest
 
+import small_disk
 from s3http import S3
-from server import Server, scratch
-from small_disk import SmallDisk
+from server import Server
 from util import MIB, blob, eventually
 
+make_disk = small_disk.make_disk  # a fixture
 FLAGS = ["--segment-bytes", "4MiB", "--gc-interval", "200ms", "--gc-delay",
          "200ms", "--reserve", "32MiB"]
-
-
-@pytest.fixture
-def make_disk():
-    folder = scratch()
-    disks = []
-
-    def make(mib=256):
-        try:
-            disks.append(SmallDisk(folder, mib))
-        except (OSError, subprocess.CalledProcessError):
-            pytest.skip("no file system can be mounted here")
-        return disks[-1]
-
-    yield make
-    for disk in disks:
-        disk.close()
-    subprocess.run(["rm", "-rf", "--one-file-system", folder])
 
 
 @pytest.fixture

@@ -11,10 +11,10 @@ import unicodedata
 
 import pytest
 
+from iam_client import document, iam_of
 from server import Server, free_port
 from signin import (PATIENT, Session, by_password, code_for, failure, refusal, run_section,
                     sts, with_photos)
-from test_46_iam import document, iam_of
 from util import eventually
 
 from issuer import Issuer

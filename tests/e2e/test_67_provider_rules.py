@@ -11,10 +11,10 @@ import os
 import pytest
 from botocore.credentials import Credentials
 
+from iam_client import document, iam_of
 from server import Server
 from signin import (PATIENT, Documents, Session, by_token, code_for, failure, refusal,
                     run_section, signed_sts, sts, with_photos)
-from test_46_iam import document, iam_of
 from util import eventually
 
 from issuer import Issuer, Key

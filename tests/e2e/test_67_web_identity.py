@@ -13,8 +13,8 @@ import boto3
 import botocore
 import pytest
 
+from iam_client import document, iam_of
 from server import environment
-from test_46_iam import document, iam_of
 from users import KEYS, code, store_with_users
 from util import refused
 

@@ -12,11 +12,11 @@ import pytest
 from botocore.credentials import Credentials
 
 import sealed_body
+from access_keys import DENIED, UNKNOWN, Key, allow, document
+from minio_admin import Admin
 from s3http import S3
 from server import Server, free_port
 from signin import PATIENT, Session, by_password, by_token, refusal, signed_sts, with_photos
-from test_71_keys import DENIED, UNKNOWN, Key, allow, document
-from test_72_minio_admin import Admin
 from users import code
 from util import eventually
 

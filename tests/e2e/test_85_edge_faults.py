@@ -9,21 +9,14 @@ import shutil
 
 import pytest
 
+import edge_at_store
 import edge_device
-import test_26_edge_store
 import util
+from edge_at_store import offline
 
 MIB = 1 << 20
-store = test_26_edge_store.store
-make_device = test_26_edge_store.make_device
-
-
-def offline(device, *flags):
-    """Restarts it so that it delivers only at a flush. Its one hour of delivery
-    is half a day away."""
-    device.stop()
-    device.flags = ["--hours", util.distant_hours(), *flags]
-    device.start()
+store = edge_at_store.store
+make_device = edge_at_store.make_device
 
 
 def shown(device, name):

@@ -13,15 +13,15 @@ import zlib
 import boto3
 import boto3.s3.transfer
 
+import edge_agent
+import edge_at_store
 import edge_device
-import test_18_edge
-import test_26_edge_store
 import util
 
 MIB = 1 << 20
-make_agent = test_18_edge.make_agent
-store = test_26_edge_store.store
-make_device = test_26_edge_store.make_device
+make_agent = edge_agent.make_agent
+store = edge_at_store.store
+make_device = edge_at_store.make_device
 
 
 def b64(digest):

@@ -12,11 +12,12 @@ import threading
 
 import pytest
 
-import test_25_edge_sync
-from test_25_edge_sync import enroll, fill
+import edge_at_gateway
+from edge_agent import enroll
+from edge_at_gateway import fill
 
-gateway = test_25_edge_sync.gateway
-make_device = test_25_edge_sync.make_device
+gateway = edge_at_gateway.gateway
+make_device = edge_at_gateway.make_device
 LOGIN = b"edge", b"p@ss"
 
 

@@ -11,8 +11,8 @@ import pytest
 
 import edge_device
 import util
+from edge_agent import enroll
 from edge_device import AGE, STORED, Item
-from test_25_edge_sync import enroll
 
 
 @pytest.fixture(scope="module")

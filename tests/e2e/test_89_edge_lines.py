@@ -15,15 +15,16 @@ import urllib.parse
 
 import pytest
 
+import edge_agent
+import edge_at_store
 import edge_device
-import test_26_edge_store
 import util
 from edge_agent import EDGE
 from edge_device import AGE
 
 CLOCK = "noon"  # for tests/run.py: the data budget begins anew at midnight
 KIB = 1024
-store = test_26_edge_store.store
+store = edge_at_store.store
 
 
 @pytest.fixture
@@ -31,8 +32,7 @@ def make_device(tmp_path, store):
     devices = []
 
     def make(*flags):
-        devices.append(test_26_edge_store.Device(tmp_path, store, *flags,
-                                                 seal="cluster"))
+        devices.append(edge_agent.Device(tmp_path, store, *flags, seal="cluster"))
         return devices[-1]
 
     yield make

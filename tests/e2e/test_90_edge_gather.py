@@ -9,14 +9,14 @@ import json
 
 import pytest
 
-import test_26_edge_store
-import test_46_edge_mqtt as mqtt
+import edge_at_store
+import edge_mqtt
 import util
-from test_39_edge_policy import give, refused
-from test_85_edge_faults import offline
+from edge_at_store import offline
+from edge_policy import give, refused
 
-store = test_26_edge_store.store
-make_device = test_26_edge_store.make_device
+store = edge_at_store.store
+make_device = edge_at_store.make_device
 
 
 def stored(device, below):
@@ -111,20 +111,20 @@ def subscribe(device, listener):
     """Restarts it with the broker, and so that only a flush delivers."""
     offline(device, "--mqtt", f"mqtt://127.0.0.1:{listener.getsockname()[1]}",
             "--mqtt-topic", "sensors/#")
-    return mqtt.Wire(listener)
+    return edge_mqtt.Wire(listener)
 
 
 def test_a_message_that_is_repeated_after_a_kill_is_gathered_once(make_device):
     d = make_device()
     give(d, {"gather": [{"prefix": "sensors/", "wait": "24h", "count": 3}]})
-    with mqtt.listening() as listener:
+    with edge_mqtt.listening() as listener:
         wire = subscribe(d, listener)
         for i in range(1, 5):
             wire.publish(i, b"%d" % i)
             assert wire.acknowledged() == i
         d.kill()
         d.start()
-        wire = mqtt.Wire(listener)
+        wire = edge_mqtt.Wire(listener)
         for i in range(2, 6):
             wire.publish(i, b"%d" % i, again=True)
             assert wire.acknowledged() == i
@@ -137,14 +137,14 @@ def test_a_message_that_is_repeated_after_a_kill_is_gathered_once(make_device):
 def test_a_delivered_message_is_recognized_after_a_kill(make_device, rules):
     d = make_device()
     give(d, {"gather": rules})
-    with mqtt.listening() as listener:
+    with edge_mqtt.listening() as listener:
         wire = subscribe(d, listener)
         wire.publish(1, b"1")
         assert wire.acknowledged() == 1  # and the broker does not hear it
         d.flush()
         d.kill()
         d.start()
-        wire = mqtt.Wire(listener)
+        wire = edge_mqtt.Wire(listener)
         wire.publish(1, b"1", again=True)
         assert wire.acknowledged() == 1
         d.flush()
@@ -154,13 +154,13 @@ def test_a_delivered_message_is_recognized_after_a_kill(make_device, rules):
 def test_delayed_messages_share_a_write_across_connections(make_device):
     d = make_device()
     give(d, {"gather": [{"wait": "24h", "commit_delay": "1h", "count": 3}]})
-    with mqtt.listening() as listener:
+    with edge_mqtt.listening() as listener:
         wire = subscribe(d, listener)
         wire.publish(1, b"1")
         wire.publish(2, b"2")
         util.eventually(lambda: d.status()["readings_waiting"] == 2)
         wire.socket.close()
-        wire = mqtt.Wire(listener)
+        wire = edge_mqtt.Wire(listener)
         for i in 1, 2, 3:
             wire.publish(i, b"%d" % i, again=True)
         assert [wire.acknowledged() for _ in range(3)] == [1, 2, 3]

@@ -6,77 +6,29 @@ releases are tiny C programs.
 """
 import glob
 import hashlib
-import http.client
 import json
 import os
 import pathlib
-import platform
 import signal
 import socket
 import urllib.parse
 
 import pytest
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
 
+import edge_at_gateway
 import edge_device
-import test_25_edge_sync
 import util
+from edge_agent import EDGE, Agent, enroll
+from edge_at_gateway import cut
 from edge_device import AGE
-from server import GODWIT
-from test_18_edge import EDGE, Agent
-from test_25_edge_sync import cut, enroll
+from edge_updates import ARCH, Offering, Owner, compiled, kill, status_of, the_agent, wait
 
 CLOCK = "noon"  # for tests/run.py: the data budget begins anew at midnight
 
-gateway = test_25_edge_sync.gateway
-make_device = test_25_edge_sync.make_device
-ARCH = {"aarch64": "arm64"}.get(platform.machine(), platform.machine())
+gateway = edge_at_gateway.gateway
+make_device = edge_at_gateway.make_device
 FOREIGN = "arm64" if ARCH == "x86_64" else "x86_64"
 HANGS = "for (;;) pause();"
-
-
-def wait(check):
-    return util.eventually(check, timeout=120, every=0.05)
-
-
-def compiled(path, statements):
-    path.with_suffix(".c").write_text(
-        "#include <signal.h>\n#include <unistd.h>\n"
-        f"int main(int argc, char **argv) {{ {statements} }}\n")
-    util.run("gcc", "-o", str(path), str(path.with_suffix(".c")))
-    return path.read_bytes()
-
-
-def the_agent(*flags):
-    """The statements of a small program that becomes the agent."""
-    added = "".join(f'all[argc++] = "{flag}";' for flag in flags)
-    return ("char *all[99] = {0}; for (int i = 0; i < argc; i++) all[i] = argv[i];"
-            f'{added} return execv("{EDGE}", all);')
-
-
-class Owner:
-    """Holds a signing key."""
-
-    def __init__(self, folder):
-        self.folder = folder
-        self.path = str(folder / "update.key")
-        self.public = util.run(GODWIT, "edge", "keygen", self.path).stdout.strip()
-
-    def sign(self, program, version):
-        name = self.folder / hashlib.md5(program + version.encode()).hexdigest()
-        name.write_bytes(program)
-        util.run(GODWIT, "edge", "sign", str(name), "--key", self.path,
-                 "--version", version, "--output", f"{name}.release")
-        return name.with_suffix(".release").read_bytes()
-
-    def line(self, program, version, arch=ARCH):
-        """The first line of a release, made without Godwit's code."""
-        text = (f"godwit-edge-release-1 {version} {arch} {len(program)} "
-                f"{hashlib.sha256(program).hexdigest()}")
-        with open(self.path, "rb") as file:
-            key = serialization.load_pem_private_key(file.read(), None)
-        return f"{text} {key.sign(text.encode(), ec.ECDSA(hashes.SHA256())).hex()}"
 
 
 @pytest.fixture
@@ -108,14 +60,6 @@ def offer(store, group, release, share=100, **more):
                            str(share), "--release", f"s3://releases/{key}"))["updates"]
 
 
-def status_of(agent):
-    """Returns {} while the agent is being replaced."""
-    try:
-        return agent.status()
-    except (OSError, http.client.HTTPException):
-        return {}
-
-
 def child_of(agent):
     pid = agent.process.pid
     for stat in glob.glob("/proc/[0-9]*/stat"):
@@ -126,13 +70,6 @@ def child_of(agent):
         except (OSError, IndexError):
             continue
     return None
-
-
-def kill(agent):
-    """Kills only the launcher, and waits until its child has followed."""
-    agent.kill()
-    for lock in "lock", "update/lock":
-        util.run("flock", os.path.join(agent.data, lock), "true")
 
 
 def state_of(agent):
@@ -335,28 +272,6 @@ def test_wrong_commands_are_refused(store, owner, tmp_path):
     assert "--update-key: must be" in util.run(
         EDGE, "run", "--data", str(tmp_path / "d"), "--update-key", AGE,
         check=False).stdout
-
-
-class Offering:
-    """Makes the fake gateway offer @line, and serve @program for it."""
-
-    def __init__(self, gateway, line, program):
-        self.gateway, self.line, self.program = gateway, line, program
-        self.offsets, self.limit = [], len(program)
-        gateway.fault = lambda _, path: {"report": self.report, "update": self.piece
-                                         }.get(path.removeprefix("/-/edge/v1/"))
-
-    def report(self, handler, body):
-        self.gateway.reports.append(json.loads(body))
-        handler.answer(204, x_godwit_update=f"1 {self.line}")
-
-    def piece(self, handler, body):
-        asked = dict(urllib.parse.parse_qsl(handler.path))
-        offset = int(asked["offset"])
-        self.offsets.append(offset)
-        if offset >= self.limit:
-            return cut(handler, body)
-        return handler.answer(200, self.program[offset:][:int(asked["bytes"])])
 
 
 def error_of(device):

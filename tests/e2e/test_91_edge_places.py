@@ -13,16 +13,16 @@ import threading
 
 import pytest
 
+import edge_at_store
 import edge_device
-import test_26_edge_store
-import test_66_full_disk
+import small_disk
 import util
+from edge_at_store import offline
 from server import free_port
-from test_85_edge_faults import offline
 
-store = test_26_edge_store.store
-make_device = test_26_edge_store.make_device
-make_disk = test_66_full_disk.make_disk
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+make_disk = small_disk.make_disk
 
 
 class Relay(socketserver.BaseRequestHandler):

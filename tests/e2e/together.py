@@ -4,7 +4,7 @@ import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from test_08_bad_http import put_head
+from raw_requests import put_head
 from util import eventually
 
 GROUP = 24

@@ -33,8 +33,8 @@ sys.path.insert(0, str(ROOT / "tests/e2e"))
 import edge_device  # noqa: E402
 import util  # noqa: E402
 from edge_agent import Device, Unix, versioned_bucket  # noqa: E402
-from test_39_edge_policy import give  # noqa: E402
-from test_46_edge_mqtt import Broker  # noqa: E402
+from edge_mqtt import Broker  # noqa: E402
+from edge_policy import give  # noqa: E402
 
 WRITERS = 4
 SIZES = [0, 1, 300, 300, 1000, 5000, 5000, 70000, 1 << 20]  # batches and parts

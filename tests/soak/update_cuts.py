@@ -17,9 +17,8 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../e2e"))
 import edge_gateway  # noqa: E402
 import util  # noqa: E402
-from test_25_edge_sync import Device  # noqa: E402
-from test_90_edge_updates import (Offering, Owner, compiled, kill, status_of,  # noqa: E402
-                                  the_agent, wait)
+from edge_agent import FakeDevice as Device  # noqa: E402
+from edge_updates import Offering, Owner, compiled, kill, status_of, the_agent, wait  # noqa: E402
 
 CUTTER = r"""
 #include <dlfcn.h>

@@ -1,0 +1,17 @@
+"""A client of the IAM API, and policy documents for it."""
+import json
+
+import boto3
+import botocore.config
+
+
+def iam_of(store, key=None, secret=None):
+    keys = (key, secret) if key else store.credentials
+    return boto3.client(
+        "iam", endpoint_url=store.endpoint, region_name="us-east-1",
+        aws_access_key_id=keys[0], aws_secret_access_key=keys[1],
+        config=botocore.config.Config(retries={"total_max_attempts": 1}))
+
+
+def document(*statements):
+    return json.dumps({"Version": "2012-10-17", "Statement": statements})
