@@ -13,11 +13,11 @@
 
 #include <cmocka.h>
 
-#include "base/fs.h"
 #include "base/wire.h"
 #include "meta/command/command_move.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/golden.h"
 
 #define KEY "the wrapped data key"
 #define STATE "SELECT state FROM away"
@@ -357,19 +357,6 @@ static void no_copy_gets_repaired_bytes_with_the_old_attrs(void **state)
         assert_int_equal(number(&s.b, "SELECT count(*) FROM body"), 1 + copied);
         end(&s);
     }
-}
-
-static void assert_golden(const char *path, const struct buf *all)
-{
-    struct buf golden = {0};
-
-    if (getenv("GOLDEN_WRITE") != NULL) {
-        assert_int_equal(fs_write(path, all->data, all->len, 0644, NULL), 0);
-    }
-    assert_int_equal(fs_read(path, 1 << 20, &golden, NULL), 0);
-    assert_int_equal(golden.len, all->len);
-    assert_memory_equal(golden.data, all->data, all->len);
-    buf_free(&golden);
 }
 
 static void a_repair_is_that_of_the_golden_file(void **state)
