@@ -48,61 +48,66 @@ uint32_t format_of_command(int type)
     }
 }
 
+static uint32_t later(uint32_t a, uint32_t b)
+{
+    return a > b ? a : b;
+}
+
 uint32_t format_of_options(const struct command *c)
 {
     uint32_t format = format_of_command((int)c->type);
 
-    if (c->alone && format < FORMAT_ALONE) {
-        format = FORMAT_ALONE;
+    if (c->alone) {
+        format = later(format, FORMAT_ALONE);
     }
     if (c->type == COMMAND_OBJECT_PUT && c->kind == COMMAND_MANIFEST &&
-        command_is_slice(&c->content) && format < FORMAT_SLICE) {
-        format = FORMAT_SLICE;
+        command_is_slice(&c->content)) {
+        format = later(format, FORMAT_SLICE);
     }
     if (c->type == COMMAND_BUCKET_CONFIG &&
         c->config >= META_CONFIG_REPLICATION) {
-        format = FORMAT_CONFIG;
+        format = later(format, FORMAT_CONFIG);
     }
     if ((c->type == COMMAND_BUCKET_SHADOW && c->owner.p != NULL) ||
         (c->type == COMMAND_OBJECT_PUT && c->upload != NULL)) {
-        format = FORMAT_USAGE;
+        format = later(format, FORMAT_USAGE);
     }
     if (c->type == COMMAND_EVENT_TARGET && event_target_is_broker(c)) {
-        format = FORMAT_BROKER;
+        format = later(format, FORMAT_BROKER);
     }
     if (c->mark != 0) {
-        format = FORMAT_MARK;
+        format = later(format, FORMAT_MARK);
     }
     if (c->replica.site != 0 ||
         (c->type == COMMAND_BUCKET_CONFIG &&
          c->config == META_CONFIG_REPLICATION &&
          command_link_is_ordered(c->content.p, c->content.len))) {
-        format = META_FORMAT_REPLICAS;
+        format = later(format, META_FORMAT_REPLICAS);
     }
     if (c->kind == COMMAND_MANIFEST &&
         command_is_away(c->content.p, c->content.len)) {
-        format = META_FORMAT_AWAY;
+        format = later(format, META_FORMAT_AWAY);
     }
     if (c->type == COMMAND_AWAY_CHANGE && c->state == META_AWAY_DAMAGE) {
-        format = META_FORMAT_DAMAGE;
+        format = later(format, META_FORMAT_DAMAGE);
     }
     if (c->type == COMMAND_BUCKET_RECORD && c->number == META_CONFIG_POLICY) {
-        format = META_FORMAT_ACCOUNTS;
+        format = later(format, META_FORMAT_ACCOUNTS);
     }
     if (c->type == COMMAND_BUCKET_RECORD &&
         (c->number == META_RECORD_CHECK ||
          c->number == META_RECORD_DESTINATIONS)) {
-        format = META_FORMAT_MEND;
+        format = later(format, META_FORMAT_MEND);
     }
     if (c->replica.name != 0) {
-        format = META_FORMAT_IDS;
+        format = later(format, META_FORMAT_IDS);
     }
     if (c->versioned || (c->replica.site != 0 && c->bypass) ||
         (c->type == COMMAND_OWED_TOLD && c->after >= META_OWED_PARKED)) {
-        format = META_FORMAT_BACKLOG;
+        format = later(format, META_FORMAT_BACKLOG);
     }
     if (command_secret_is_encrypted(c->secret.p, c->secret.len)) {
-        format = META_FORMAT_SECRETS;
+        format = later(format, META_FORMAT_SECRETS);
     }
     return format;
 }

@@ -53,6 +53,8 @@ static void an_option_may_need_more_than_its_command(void **state)
     assert_int_equal(format_of_options(&c), 1);
     c.config = META_CONFIG_WEBSITE;
     assert_int_equal(format_of_options(&c), 5);
+    c = (struct command){.type = COMMAND_REPLICA_MARK, .mark = 1};
+    assert_int_equal(format_of_options(&c), 9); /* and never less */
 }
 
 int main(void)
