@@ -10,6 +10,7 @@ import shutil
 import pytest
 
 from drive_contents import check, damage, defects, fill
+from drive_loss import destroy
 from server import run_godwit
 from util import MIB, blob
 
@@ -115,7 +116,7 @@ def test_writes_go_on_with_a_drive_gone(store):
     move_away(s, [drives - 1])
     s.start()
     fill(s.client(), SIZES, name="during")
-    shutil.rmtree(s.drive(0))  # while it serves
+    destroy(s.drive(0))  # while it serves
     fill(s.client(), SIZES, name="after")
     for name in ("k", "during", "after"):
         check(s.client(), SIZES, name=name)

@@ -101,10 +101,11 @@ def test_health_says_how_it_is_and_what_to_do(make_server):
     assert status == 200 and answer["state"] == "ok"
     assert {c["state"] for c in answer["checks"]} == {"ok"}
     assert {c["todo"] for c in answer["checks"]} == {""}
+    assert s.stop() == 0
     shutil.rmtree(s.drive(0))
     with open(s.drive(0), "w"):
         pass  # no folder is to be had there
-    s.restart()
+    s.start()
     status, answer = health({"detail": ""})
     assert (status, answer["state"]) == (200, "warning")
     drives = next(c for c in answer["checks"] if c["name"] == "drives")

@@ -9,6 +9,7 @@ import os
 
 import pytest
 
+from mistakes import frozen
 from s3http import checksum
 from util import blob, etag, md5, need, refused, run
 
@@ -70,7 +71,8 @@ def files_of(s):
 
 
 def found_in(s, marks):
-    return {m for _, data in files_of(s) for m in marks if m in data}
+    with frozen(s):
+        return {m for _, data in files_of(s) for m in marks if m in data}
 
 
 # ---- objects ----

@@ -5,7 +5,6 @@ removed, drives moved away in the middle of an answer; clients that are slow, an
 that go."""
 import os
 import random
-import shutil
 import socket
 import time
 from contextlib import suppress
@@ -13,6 +12,7 @@ from contextlib import suppress
 import pytest
 
 from drive_contents import check, fill, segments
+from drive_loss import destroy
 from s3http import head_bytes
 from util import MIB, blob, eventually
 
@@ -63,14 +63,15 @@ def test_ranges_are_those_of_the_object(store):
 
 def cut_short(drive):
     for path in segments(drive):
-        os.truncate(path, os.path.getsize(path) // 3)
+        with suppress(FileNotFoundError):  # the server has renamed it
+            os.truncate(path, os.path.getsize(path) // 3)
 
 
 def move_away(drive):
     os.rename(drive, drive + ".away")
 
 
-@pytest.mark.parametrize("what", (cut_short, shutil.rmtree, move_away))
+@pytest.mark.parametrize("what", (cut_short, destroy, move_away))
 def test_a_drive_may_go_under_a_read(store, what):
     client = store.client()
     fill(client, (LARGE,))
@@ -120,8 +121,8 @@ def test_who_reads_slowly_gets_all(make_server):
 def test_who_reads_nothing_is_left(make_server):
     s = make_server("--ec", "4+2", "--body-timeout", "1s")
     fill(s.client(), (LARGE,))
-    with ask(s, f"k{LARGE}"):
-        eventually(lambda: s.metrics()["godwit_connections"] == 2)
+    with ask(s, f"k{LARGE}") as sock:
+        assert sock.recv(1, socket.MSG_PEEK)  # the answer has begun
         eventually(lambda: s.metrics()["godwit_connections"] == 1)
 
 
