@@ -300,9 +300,11 @@ def test_what_is_there_is_recoded(recoder):
     etags = {k: client.head_object(Bucket="bkt", Key=k) for k in objects}
     for ec, compression in (("2+2", "off"), ("1+2", "zstd"), ("3+3", "zstd"),
                             ("default", "off")):
+        recoder.cli("job", "pause", "recode")
         recoder.cli("bucket", "set", "bkt", "--ec", ec, "--compression",
                     compression)
         assert show(recoder, "bkt")["recoding"]["wanted"]
+        recoder.cli("job", "resume", "recode")
         check_objects(client, objects)
         recoded(recoder)
         check_objects(client, objects)
@@ -339,8 +341,8 @@ def test_recoding_keeps_to_its_rate(make_server):
     objects = {f"k{i}": blob(MIB, i) for i in range(6)}
     for key, body in objects.items():
         client.put_object(Bucket="bkt", Key=key, Body=body)
-    s.cli("bucket", "set", "bkt", "--ec", "2+2")
     start = time.monotonic()
+    s.cli("bucket", "set", "bkt", "--ec", "2+2")
     recoded(s)
     assert time.monotonic() - start >= 5  # 6 MiB at 1 MiB a second
     check_objects(client, objects)
@@ -392,9 +394,11 @@ def test_recoding_goes_on_after_kill_9(recoder):
     assert b"Recoding   bkt: " in recoder.cli("status").stdout
     recoder.kill9()
     recoder.start()
+    recoder.cli("job", "pause", "recode")
     client = recoder.client()
     done = sum(policies(recoder, "bkt", key) == {"3+3"} for key in objects)
     assert 3 <= done < 24, done
+    recoder.cli("job", "resume", "recode")
     recoded(recoder)
     check_objects(client, objects)
     assert all(policies(recoder, "bkt", k) == {"3+3"} for k in objects)
