@@ -69,10 +69,17 @@ def release(held, refused):
                                          ("--connections-per-ip", True)))
 def test_limits_are_of_the_process(make_server, flag, others):
     s = make_server(flag, "20", "--io-threads", "4")
-    eventually(lambda: s.metrics()["godwit_connections"] == 1)
+    raw = s.raw()
+    watcher = raw.connect()  # it stays open, because one that was closed counts for a while
+
+    def is_alone():
+        page = raw.request("GET", path="/-/metrics", sign=False, connection=watcher).body
+        return b"\ngodwit_connections 1\n" in page
+
     for _ in range(3):
-        held, refused = hold(s, 25, 5)
-        assert len(held) == 20, "not the limit that was given"
+        eventually(is_alone)
+        held, refused = hold(s, 24, 5)
+        assert len([watcher, *held]) == 20, "not the limit that was given"
         for sock in refused:
             answer = whole_answer(sock)
             assert status_of(answer) == 503 and b"SlowDown" in answer
@@ -83,6 +90,7 @@ def test_limits_are_of_the_process(make_server, flag, others):
         release(held, refused)
         eventually(lambda: s.health("ready") == 200)
         assert [s.health("ready") for _ in range(40)] == [200] * 40
+    watcher.close()
     assert s.metrics()["godwit_connections_refused_total"] >= 15
     assert "connections refused" in s.log(1000)
 
