@@ -465,7 +465,7 @@ def test_no_readable_name_comes_in(s3, server, bucket, tmp_path):
         s3.create_multipart_upload(Bucket=bucket, Key="people/ann")
     s3.delete_object(Bucket=bucket, Key="old")
     names = [o["Key"] for o in s3.list_objects_v2(Bucket=bucket)["Contents"]]
-    assert len(names) == 1 and "ann" not in names[0]
+    assert len(names) == 1 and not {"people", "ann"} & set(names[0].split("/"))
 
 
 @pytest.fixture
