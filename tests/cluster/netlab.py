@@ -30,10 +30,14 @@ import subprocess
 import sys
 import time
 
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.append(os.path.join(HERE, "../e2e"))  # also for the child that watches
+
+from ports import free_port  # noqa: E402
+
 _count = 0
 _libc = ctypes.CDLL(None, use_errno=True)
 PR_SET_PDEATHSIG = 1
-HERE = os.path.dirname(os.path.abspath(__file__))
 OUTSIDE = "02:00:00:00:00:00"
 NOWHERE = "02:00:00:00:00:fe"  # a machine that is not there
 
@@ -130,11 +134,7 @@ class Host:
     def port(self, wanted):
         """@wanted where the host has an address of its own, else a free
         one."""
-        if self.namespace:
-            return wanted
-        with socket.socket() as sock:
-            sock.bind(("127.0.0.1", 0))
-            return sock.getsockname()[1]
+        return wanted if self.namespace else free_port()
 
     def __repr__(self):
         return f"host {self.number} ({self.address})"
