@@ -56,7 +56,8 @@ def control_plane(folder: str) -> Iterator[str]:
         "--service-account-key-file=key --service-account-signing-key-file=key "
         "--service-cluster-ip-range=10.96.0.0/24 --kubelet-preferred-address-types=Hostname",
         f"kube-controller-manager {client} --root-ca-file=crt",
-        f"kube-scheduler {client}"]
+        # It can miss that a claim was bound, and would look again only after five minutes.
+        f"kube-scheduler {client} --pod-max-in-unschedulable-pods-duration=15s"]
     ready = "kubectl --kubeconfig=kubeconfig --cache-dir=cache get --raw /readyz".split()
     with contextlib.ExitStack() as stack:
         for argv in map(str.split, commands):
