@@ -56,8 +56,7 @@ def control_plane(folder: str) -> Iterator[str]:
         "--service-account-key-file=key --service-account-signing-key-file=key "
         "--service-cluster-ip-range=10.96.0.0/24 --kubelet-preferred-address-types=Hostname",
         f"kube-controller-manager {client} --root-ca-file=crt",
-        # It can miss that a claim was bound, and would look again only after five minutes.
-        f"kube-scheduler {client} --pod-max-in-unschedulable-pods-duration=15s"]
+        f"kube-scheduler {client}"]
     ready = "kubectl --kubeconfig=kubeconfig --cache-dir=cache get --raw /readyz".split()
     with contextlib.ExitStack() as stack:
         for argv in map(str.split, commands):
@@ -113,7 +112,10 @@ class Kubernetes:
 
     def __init__(self, folder: str, node: VirtualMachine):
         self.folder, self.node, self.volumes = folder, node, 0
-        os.symlink(f"{ROOT}/packaging", f"{folder}/packaging")
+        shutil.copytree(f"{ROOT}/packaging", f"{folder}/packaging")
+        # The node has one processor, on which only two servers would be placed.
+        self.sh("sed -i 's/cpu: 500m/cpu: 100m/' packaging/helm/godwit/values.yaml "
+                "packaging/kubernetes/godwit.yaml")
 
     def argv(self, command: str) -> list[str]:
         return ["env", "-iC", self.folder, f"PATH={os.environ['PATH']}", f"HOME={self.folder}",
