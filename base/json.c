@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -285,20 +286,7 @@ const char *json_next(const char *item)
 
 void put_json_text(struct buf *out, const char *s)
 {
-    buf_char(out, '"');
-    for (; *s != '\0'; s++) {
-        if (*s == '\n') {
-            buf_str(out, "\\n");
-        } else if ((unsigned char)*s < ' ') {
-            buf_printf(out, "\\u%04x", (unsigned char)*s);
-        } else {
-            if (*s == '"' || *s == '\\') {
-                buf_char(out, '\\');
-            }
-            buf_char(out, *s);
-        }
-    }
-    buf_char(out, '"');
+    json_write_quoted(out, s);
 }
 
 void put_json_member(struct buf *b, const char *name, const char *text,
