@@ -6,11 +6,11 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/text_file.h"
 #include "cli/cli.h"
 #include "cli/policy_diff.h"
 #include "cli/policy_template.h"
-#include "policy/json_tree.h"
 #include "policy/store_policy.h"
 
 #define PATH "/-/policy"

@@ -6,9 +6,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "policy/json_tree.h"
 
 static const char *const names[MINIO_FILES] = {
     [MINIO_POLICIES] = "policies",

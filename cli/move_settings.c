@@ -8,9 +8,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
-#include "policy/json_tree.h"
 #include "store/documents/minio_lifecycle.h"
 #include "store/identity/minio_policy.h"
 

@@ -8,12 +8,12 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/minio_export.h"
 #include "client/s3_client.h"
-#include "policy/json_tree.h"
 #include "store/identity/minio_policy.h"
 
 struct mover {

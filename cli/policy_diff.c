@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/json.h"
-#include "policy/json_tree.h"
+#include "base/json_tree.h"
 
 static void put_value(struct buf *b, const struct json_node *n)
 {

@@ -7,9 +7,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 
 #define BYTES_MIN ((uint64_t)4 << 20) /* four segments of the spool */
 #define BYTES_MAX ((uint64_t)60 << 30)

@@ -10,9 +10,9 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 
 #define VALUES_MAX 1024
 #define ARN_PARTS 6

@@ -6,8 +6,8 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
-#include "policy/json_tree.h"
 
 static int compare(const void *a, const void *b)
 {

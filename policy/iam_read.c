@@ -7,10 +7,10 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "policy/condition.h"
 #include "policy/iam_policy.h"
-#include "policy/json_tree.h"
 #include "policy/pattern.h"
 #include "policy/s3_actions.h"
 

@@ -5,9 +5,9 @@
 
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 
 struct editor {
     const char *document;
@@ -30,9 +30,10 @@ static void edit(struct editor *e, const struct json_node *n)
         char *text = e->rename->to != NULL
                          ? mem_strdup(e->rename->to)
                          : mem_printf("%s" IAM_REMOVED, n->text);
-        buf_append(e->out, e->document + e->copied, n->start - e->copied);
+        size_t start = (size_t)(n->raw - e->document);
+        buf_append(e->out, e->document + e->copied, start - e->copied);
         put_json_text(e->out, text);
-        e->copied = n->end;
+        e->copied = start + n->raw_len;
         free(text);
     }
     for (n = n->first; n != NULL; n = n->next) {

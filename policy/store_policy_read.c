@@ -8,11 +8,11 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_take.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/seal_key.h"
-#include "policy/json_take.h"
-#include "policy/json_tree.h"
 #include "policy/metadata.h"
 
 #define VERSIONS_MAX 100000

@@ -8,13 +8,13 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "edge-agent/spool/spool_lane.h"
 #include "fleet/edge_policy.h"
-#include "policy/json_tree.h"
 
 #define INDEX_STEP                                             \
     (16U * 1024) /* bytes of lines for each entry of the index \

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/config.h"
 #include "base/err.h"
-#include "policy/json_tree.h"
+#include "base/json_tree.h"
 
 /* ---- over a document that was read: it is well-formed ---- */
 

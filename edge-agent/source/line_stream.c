@@ -5,9 +5,9 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 
 #define READ_BYTES (8U * 1024)
 #define CLOSING_READS_MAX 64 /* more than a pipe or a socket usually holds */

@@ -7,12 +7,12 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake.h"
-#include "policy/json_tree.h"
 
 #define WRAPPING_MAX 512 /* the time, and the names of members */
 

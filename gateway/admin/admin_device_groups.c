@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "crypto/digest.h"
 #include "crypto/pki.h"
@@ -20,7 +21,6 @@
 #include "gateway/http/request.h"
 #include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
-#include "policy/json_tree.h"
 #include "store/store.h"
 
 #define CODE_USES_MAX 1000000 /* more than one catalogue is meant to hold */

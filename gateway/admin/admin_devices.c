@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/identity.h"
@@ -23,7 +24,6 @@
 #include "gateway/http/request.h"
 #include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
-#include "policy/json_tree.h"
 #include "store/store.h"
 
 #define PAGE 1000

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
@@ -15,7 +16,6 @@
 #include "meta/command/command_refused.h"
 #include "meta/command/command_task.h"
 #include "meta/read/meta_event.h"
-#include "policy/json_tree.h"
 #include "store/events/event_erased.h"
 #include "store/events/event_password.h"
 #include "store/events/event_process.h"

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "gateway/access/sts_person.h"
 #include "gateway/access/sts_web.h"
 #include "gateway/admin/admin.h"
@@ -16,7 +17,6 @@
 #include "gateway/signin/directory.h"
 #include "gateway/signin/provider_settings.h"
 #include "gateway/signin/signin.h"
-#include "policy/json_tree.h"
 #include "store/identity/person.h"
 #include "store/identity/web_token.h"
 

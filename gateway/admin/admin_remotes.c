@@ -5,12 +5,12 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/text.h"
 #include "crypto/ca_bundle.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_link.h"
-#include "policy/json_tree.h"
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
 #include "store/objects/away_put.h"

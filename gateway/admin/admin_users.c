@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/account_life.h"
@@ -20,7 +21,6 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
-#include "policy/json_tree.h"
 #include "store/identity/accounts.h"
 #include "store/identity/person_keys.h"
 #include "store/store.h"

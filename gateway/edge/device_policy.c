@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -19,7 +20,6 @@
 #include "meta/command/command_device.h"
 #include "meta/meta.h"
 #include "meta/read/meta_device.h"
-#include "policy/json_tree.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
 

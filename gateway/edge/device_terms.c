@@ -6,13 +6,13 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "crypto/seal_key.h"
 #include "gateway/s3/edge_open.h"
 #include "meta/command/command_device.h"
 #include "meta/meta.h"
 #include "meta/read/meta_device.h"
-#include "policy/json_tree.h"
 #include "store/store.h"
 
 #define RECIPIENTS_MAX 7 /* one more may be the device's own */

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -29,7 +30,6 @@
 #include "gateway/tls_auto.h"
 #include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
-#include "policy/json_tree.h"
 #include "store/identity/access.h"
 
 #define NAME_KEY_BYTES 6 /* of the key, in the default name of a device */

@@ -6,13 +6,13 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/text.h"
 #include "fleet/habit.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
 #include "meta/read/meta_device.h"
-#include "policy/json_tree.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 

@@ -10,8 +10,8 @@
 #define GODWIT_GATEWAY_MINIO_CALL_H
 
 #include "base/buf.h"
+#include "base/json_tree.h"
 #include "gateway/access/identities.h"
-#include "policy/json_tree.h"
 
 struct minio_call {
     struct request *r;

@@ -6,9 +6,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/text.h"
 #include "gateway/s3/s3_form.h"
-#include "policy/json_tree.h"
 
 struct reader {
     const char *bucket;

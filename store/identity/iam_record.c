@@ -7,10 +7,10 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "policy/iam.h"
-#include "policy/json_tree.h"
 
 #define MANAGED "arn:aws:iam::aws:policy/"
 

@@ -10,13 +10,13 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
 #include "crypto/jwt.h"
-#include "policy/json_tree.h"
 #include "store/identity/provider.h"
 
 #define WHOLE_MS 4000

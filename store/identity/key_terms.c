@@ -6,9 +6,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 
 void key_terms_set(char **member, const char *text)
 {

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "base/json_tree.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 #include "policy/pattern.h"
 
 #define ROW(name, by, scope, traits)        \

@@ -4,9 +4,9 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 #include "store/identity/minio_actions.h"
 
 #define ALL_VALUES "ForAllValues:"

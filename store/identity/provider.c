@@ -8,9 +8,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 #include "store/identity/web_token.h"
 #include "store/keys/secret.h"
 #include "store/store.h"

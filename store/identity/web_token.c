@@ -6,11 +6,11 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
-#include "policy/json_tree.h"
 #include "store/documents/s3_tags.h"
 #include "store/identity/iam_record.h"
 

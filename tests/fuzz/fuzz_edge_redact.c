@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "base/config.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "edge-agent/intake/redact.h"
-#include "policy/json_tree.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

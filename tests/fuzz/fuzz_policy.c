@@ -9,8 +9,8 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "policy/iam.h"
-#include "policy/json_tree.h"
 #include "store/identity/minio_policy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

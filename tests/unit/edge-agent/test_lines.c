@@ -14,12 +14,12 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/source/lines.h"
 #include "edge-agent/source/syslog_message.h"
 #include "edge-agent/source/tail_place.h"
-#include "policy/json_tree.h"
 #include "tests/lib/temp_dir.h"
 
 static void lines_are_cut_between_characters(void **state)

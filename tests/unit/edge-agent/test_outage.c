@@ -12,8 +12,8 @@
 
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/json_tree.h"
 #include "edge-agent/source/outage.h"
-#include "policy/json_tree.h"
 
 static void any_reasons_make_a_short_valid_report(void **state)
 {

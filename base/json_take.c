@@ -1,13 +1,13 @@
-#include "policy/json_take.h"
+#include "base/json_take.h"
 
 #include <stdarg.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "policy/json_tree.h"
 
 #define DAY_MS ((uint64_t)86400000)
 #define YEARS_MAX 100

@@ -14,8 +14,8 @@
 #include <cmocka.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
-#include "policy/json_tree.h"
 
 static int try_read(const char *s, size_t len, struct json_tree **t)
 {
@@ -164,6 +164,52 @@ static void bounds_hold_from_both_sides(void **state)
     free(wide);
 }
 
+static void optional_members_are_found_by_path(void **state)
+{
+    struct json_tree *t = json_tree_of(
+        "{\"ab\":1,\"a\":{\"n\":18446744073709551615,\"s\":\"7\",\"t\":true,"
+        "\"minus\":-1,\"list\": [1, 2,3] }}");
+    const struct json_node *root = json_tree_root(t);
+    const struct json_node *list = json_at(root, "a.list");
+    uint64_t sum = 0;
+
+    (void)state;
+    assert_true(json_u64_or(root, "a.n", 0) == UINT64_MAX);
+    assert_int_equal(json_u64_or(root, "a.s", 5), 5);
+    assert_int_equal(json_u64_or(root, "a.minus", 5), 5);
+    assert_int_equal(json_u64_or(root, "ab.n", 5), 5);
+    assert_string_equal(json_text_or(root, "a.s", ""), "7");
+    assert_null(json_text_or(root, "a.n", NULL));
+    assert_true(json_is_true(root, "a.t"));
+    assert_false(json_is_true(root, "a.s"));
+    assert_true(json_is_text(json_tree_root(NULL), "a", ""));
+    JSON_EACH (item, root, "a.list") {
+        sum += json_u64_or(item, "", 0);
+    }
+    assert_int_equal(sum, 6);
+    assert_null(json_first(root, "a"));
+    assert_int_equal(list->raw_len, 8);
+    assert_memory_equal(list->raw, "[1, 2,3]", 8);
+    json_tree_free(t);
+}
+
+static void lax_reading_takes_what_programs_write(void **state)
+{
+    struct json_tree *t = json_tree_of(
+        "{\"a\":\"\xff\\ud800\\u0041\\udc00\",\"a\":2,\"b\":\"x\\u0000y\"}"
+        "\nrest");
+
+    (void)state;
+    assert_true(json_is_text(json_tree_root(t), "a", "\xff?A?"));
+    assert_true(json_is_text(json_tree_root(t), "b", "x"));
+    json_tree_free(t);
+    assert_null(json_tree_of("{\"a\":1"));
+    assert_null(json_tree_of(NULL));
+    assert_int_equal(json_tree_read_lax("[1,2]", 5, 2, &t, NULL), ERR_LIMIT);
+    assert_int_equal(json_tree_read_lax("[1,2]", 5, 3, &t, NULL), 0);
+    json_tree_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +217,8 @@ int main(void)
         cmocka_unit_test(what_the_rfc_forbids_is_refused),
         cmocka_unit_test(no_part_of_a_document_is_one),
         cmocka_unit_test(bounds_hold_from_both_sides),
+        cmocka_unit_test(optional_members_are_found_by_path),
+        cmocka_unit_test(lax_reading_takes_what_programs_write),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,6 @@
-#include "policy/json_tree.h"
+#include "base/json_tree.h"
 
-#include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,6 +19,8 @@ struct json_tree {
 struct reader {
     const char *p;
     size_t at, len;
+    size_t nodes_max;
+    bool lax;
     struct json_tree *tree;
     struct link {
         size_t first, next;
@@ -27,6 +29,8 @@ struct reader {
     int rc;
 };
 
+#define LAX_DEPTH_MAX \
+    32 /* an answer may wrap a document of the greatest depth */
 #define NO_NODE ((size_t)0) /* 0 is the root, which nothing links to */
 
 /* Columns are counted in bytes, from 1. */
@@ -111,26 +115,30 @@ static void put_utf8(struct json_tree *t, unsigned c)
 static bool read_u(struct reader *r)
 {
     unsigned c, low;
+    size_t after;
 
     if (!hex4(r, &c)) {
         return false;
     }
-    if (c >= 0xd800 && c < 0xdc00) {
-        if (r->len - r->at < 6 || memcmp(r->p + r->at, "\\u", 2) != 0) {
-            return fail(r, "unpaired UTF-16 surrogate");
-        }
+    after = r->at;
+    if (c >= 0xd800 && c < 0xdc00 && r->len - r->at >= 6 &&
+        memcmp(r->p + r->at, "\\u", 2) == 0) {
         r->at += 2;
         if (!hex4(r, &low)) {
             return false;
         }
-        if (low < 0xdc00 || low > 0xdfff) {
+        if (low >= 0xdc00 && low < 0xe000) {
+            c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
+        }
+    }
+    if (c >= 0xd800 && c < 0xe000) {
+        if (!r->lax) {
             return fail(r, "unpaired UTF-16 surrogate");
         }
-        c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
-    } else if (c >= 0xdc00 && c < 0xe000) {
-        return fail(r, "unpaired UTF-16 surrogate");
+        r->at = after;
+        c = '?';
     }
-    if (c == 0) {
+    if (c == 0 && !r->lax) {
         return fail(r, "NUL in a string");
     }
     put_utf8(r->tree, c);
@@ -236,7 +244,7 @@ static bool new_node(struct reader *r, size_t *out)
 {
     struct json_tree *t = r->tree;
 
-    if (t->count == JSON_TREE_NODES_MAX) {
+    if (t->count == r->nodes_max) {
         return over(r, "too many values");
     }
     if (t->count == t->cap) {
@@ -318,7 +326,7 @@ static bool read_items(struct reader *r, size_t node, char end, unsigned depth)
         blanks(r);
         if (peek(r) == end) {
             r->at++;
-            return end != '}' || names_differ(r, node);
+            return end != '}' || r->lax || names_differ(r, node);
         }
         if (peek(r) != ',') {
             return fail(r, "a ',' or the end of a list was expected");
@@ -327,14 +335,10 @@ static bool read_items(struct reader *r, size_t node, char end, unsigned depth)
     }
 }
 
-static bool read_value(struct reader *r, size_t node, unsigned depth)
+static bool read_by_kind(struct reader *r, size_t node, unsigned depth)
 {
     struct json_node *n = &r->tree->nodes[node];
 
-    if (depth > JSON_TREE_DEPTH_MAX) {
-        return over(r, "nested too deeply");
-    }
-    blanks(r);
     switch (peek(r)) {
         case '{':
             n->kind = JSON_OBJECT;
@@ -344,12 +348,7 @@ static bool read_value(struct reader *r, size_t node, unsigned depth)
             return read_items(r, node, ']', depth);
         case '"':
             n->kind = JSON_STRING;
-            n->start = r->at;
-            if (!read_string(r, &n->text)) {
-                return false;
-            }
-            n->end = r->at;
-            return true;
+            return read_string(r, &n->text);
         case 't':
             n->kind = JSON_TRUE;
             return word(r, "true");
@@ -365,11 +364,54 @@ static bool read_value(struct reader *r, size_t node, unsigned depth)
     }
 }
 
+static bool read_value(struct reader *r, size_t node, unsigned depth)
+{
+    size_t start;
+
+    if (depth > (r->lax ? LAX_DEPTH_MAX : JSON_TREE_DEPTH_MAX)) {
+        return over(r, "nested too deeply");
+    }
+    blanks(r);
+    start = r->at;
+    if (!read_by_kind(r, node, depth)) {
+        return false;
+    }
+    r->tree->nodes[node].raw = r->p + start;
+    r->tree->nodes[node].raw_len = r->at - start;
+    return true;
+}
+
+static int read_document(struct reader *r, struct json_tree **out)
+{
+    struct json_tree *t = r->tree = mem_alloc(sizeof *t);
+    size_t root;
+
+    t->text = mem_alloc(r->len + 2); /* a bare number has no quotes */
+    if (new_node(r, &root) && read_value(r, root, 0)) {
+        blanks(r);
+        if (r->at != r->len && !r->lax) {
+            fail(r, "extra text after the value");
+        }
+    }
+    for (size_t i = 0; i < t->count; i++) {
+        struct link l = r->links[i];
+        t->nodes[i].first = l.first != NO_NODE ? &t->nodes[l.first] : NULL;
+        t->nodes[i].next = l.next != NO_NODE ? &t->nodes[l.next] : NULL;
+    }
+    free(r->links);
+    if (r->rc != 0) {
+        json_tree_free(t);
+        return r->rc;
+    }
+    *out = t;
+    return 0;
+}
+
 int json_tree_read(const void *p, size_t len, struct json_tree **out,
                    struct err *err)
 {
-    struct reader r = {.p = p, .len = len, .err = err};
-    size_t root;
+    struct reader r = {
+        .p = p, .len = len, .nodes_max = JSON_TREE_NODES_MAX, .err = err};
 
     if (len > JSON_TREE_BYTES_MAX) {
         return err_set(err, ERR_LIMIT, "JSON: over %d bytes",
@@ -378,28 +420,27 @@ int json_tree_read(const void *p, size_t len, struct json_tree **out,
     if (!text_utf8(p, len)) {
         return err_set(err, ERR_BAD_INPUT, "JSON: not UTF-8");
     }
-    r.tree = mem_alloc(sizeof *r.tree);
-    r.tree->text = mem_alloc(len + 2); /* a bare number has no quotes */
-    if (new_node(&r, &root) && read_value(&r, root, 0)) {
-        blanks(&r);
-        if (r.at != len) {
-            fail(&r, "extra text after the value");
-        }
+    return read_document(&r, out);
+}
+
+int json_tree_read_lax(const void *p, size_t len, size_t nodes_max,
+                       struct json_tree **out, struct err *err)
+{
+    struct reader r = {
+        .p = p, .len = len, .nodes_max = nodes_max, .lax = true, .err = err};
+
+    return read_document(&r, out);
+}
+
+struct json_tree *json_tree_of(const char *text)
+{
+    struct json_tree *t = NULL;
+
+    if (text != NULL) {
+        json_tree_read_lax(text, strlen(text), JSON_TREE_LAX_NODES_MAX, &t,
+                           NULL);
     }
-    for (size_t i = 0; i < r.tree->count; i++) {
-        struct link l = r.links[i];
-        r.tree->nodes[i].first =
-            l.first != NO_NODE ? &r.tree->nodes[l.first] : NULL;
-        r.tree->nodes[i].next =
-            l.next != NO_NODE ? &r.tree->nodes[l.next] : NULL;
-    }
-    free(r.links);
-    if (r.rc != 0) {
-        json_tree_free(r.tree);
-        return r.rc;
-    }
-    *out = r.tree;
-    return 0;
+    return t;
 }
 
 void json_tree_free(struct json_tree *t)
@@ -414,21 +455,27 @@ void json_tree_free(struct json_tree *t)
 
 const struct json_node *json_tree_root(const struct json_tree *t)
 {
-    return t->nodes;
+    return t != NULL ? t->nodes : NULL;
+}
+
+static const struct json_node *find_member(const struct json_node *n,
+                                           const char *name, size_t len)
+{
+    if (n == NULL || n->kind != JSON_OBJECT) {
+        return NULL;
+    }
+    for (const struct json_node *m = n->first; m != NULL; m = m->next) {
+        if (strncmp(m->name, name, len) == 0 && m->name[len] == '\0') {
+            return m;
+        }
+    }
+    return NULL;
 }
 
 const struct json_node *json_tree_member(const struct json_node *n,
                                          const char *name)
 {
-    if (n->kind != JSON_OBJECT) {
-        return NULL;
-    }
-    for (const struct json_node *m = n->first; m != NULL; m = m->next) {
-        if (strcmp(m->name, name) == 0) {
-            return m;
-        }
-    }
-    return NULL;
+    return find_member(n, name, strlen(name));
 }
 
 const struct json_node *json_tree_first(const struct json_node *list)
@@ -440,4 +487,57 @@ const struct json_node *json_tree_next(const struct json_node *list,
                                        const struct json_node *item)
 {
     return list->kind == JSON_ARRAY ? item->next : NULL;
+}
+
+/* ---- optional members ---- */
+
+const struct json_node *json_at(const struct json_node *n, const char *path)
+{
+    while (*path != '\0') {
+        size_t len = strcspn(path, ".");
+        n = find_member(n, path, len);
+        path += len + (path[len] == '.');
+    }
+    return n;
+}
+
+const char *json_text_or(const struct json_node *n, const char *path,
+                         const char *otherwise)
+{
+    n = json_at(n, path);
+    return n != NULL && n->kind == JSON_STRING ? n->text : otherwise;
+}
+
+uint64_t json_u64_or(const struct json_node *n, const char *path,
+                     uint64_t otherwise)
+{
+    uint64_t v;
+
+    n = json_at(n, path);
+    return n != NULL && n->kind == JSON_NUMBER && text_u64(n->text, &v)
+               ? v
+               : otherwise;
+}
+
+bool json_is_true(const struct json_node *n, const char *path)
+{
+    n = json_at(n, path);
+    return n != NULL && n->kind == JSON_TRUE;
+}
+
+bool json_is_text(const struct json_node *n, const char *path, const char *text)
+{
+    return strcmp(json_text_or(n, path, ""), text) == 0;
+}
+
+void json_copy_text(const struct json_node *n, const char *path, char *out,
+                    size_t size)
+{
+    snprintf(out, size, "%s", json_text_or(n, path, ""));
+}
+
+const struct json_node *json_first(const struct json_node *n, const char *path)
+{
+    n = json_at(n, path);
+    return n != NULL && n->kind == JSON_ARRAY ? n->first : NULL;
 }

@@ -4,8 +4,8 @@
  * the error names the field by its path and says what is wanted there, such as
  * "rules[2].retention.minimum: a time, such as ...".
  */
-#ifndef GODWIT_POLICY_JSON_TAKE_H
-#define GODWIT_POLICY_JSON_TAKE_H
+#ifndef GODWIT_BASE_JSON_TAKE_H
+#define GODWIT_BASE_JSON_TAKE_H
 
 #include <stdbool.h>
 #include <stddef.h>
