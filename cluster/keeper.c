@@ -684,7 +684,6 @@ static bool round_of(struct cluster *c)
         }
         cluster_keep_ca(c, &r, &stats);
         cluster_follow(c, &r);
-        meta_use_format(c->meta, format_of_cluster(&r));
         if (r.cluster.revision != c->revision) {
             c->revision = r.cluster.revision;
             save_addresses(c, &r);

@@ -7,7 +7,8 @@
  *
  * - format_of_options returns the format that is needed for a command and its
  *   options. meta_propose refuses the command if that format is higher than the
- *   cluster's.
+ *   cluster's. Only the server that proposes a command checks this. The leader
+ *   does not check it again, because it may learn of a new format later.
  * - The cluster's format never decreases: the catalogue refuses to register a
  *   server that would lower it. That server reports the reason and exits. Until
  *   the last server is upgraded, any server can be rolled back.

@@ -16,7 +16,9 @@
 #include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_era.h"
+#include "meta/db/meta_sql.h"
 #include "meta/db/meta_vfs.h"
+#include "meta/db/query.h"
 #include "meta/disk/meta_reserve.h"
 #include "meta/format.h"
 #include "meta/meta_core.h"
@@ -55,6 +57,28 @@ static void *loop_main(void *arg)
     return NULL;
 }
 
+/* All partitions share one format. */
+static atomic_uint *format_of(struct meta *m)
+{
+    struct meta_groups *all = m->groups != NULL ? m->groups : m->of;
+
+    return all != NULL ? &all->format : &m->format;
+}
+
+int meta_learn_format(struct meta *m, struct err *err)
+{
+    uint64_t lowest = 0;
+    int rc = 0;
+
+    if (m->partition == 0 && meta_format(m) < format_own()) {
+        rc = query_number(&m->db, meta_sql[STMT_SERVER_FORMAT], &lowest, err);
+    }
+    if (rc == 0 && lowest > meta_format(m)) {
+        meta_use_format(m, (uint32_t)lowest);
+    }
+    return rc;
+}
+
 static struct meta *meta_new(const struct meta_options *options,
                              unsigned partition, struct meta_groups *of)
 {
@@ -72,7 +96,9 @@ static struct meta *meta_new(const struct meta_options *options,
                                          : RAFT_LOG_SEGMENT_DEFAULT);
     m->net = options->net;
     m->server = options->net != NULL ? options->server : 1;
-    atomic_store(&m->format, options->net != NULL ? 1 : format_own());
+    if (partition == 0) {
+        meta_use_format(m, options->net != NULL ? 1 : format_own());
+    }
     m->address =
         mem_strdup(options->address != NULL ? options->address : "self");
     m->join = options->join;
@@ -174,6 +200,7 @@ int meta_open_database(struct meta *m, struct err *err)
         atomic_store(&m->clock_ms, m->shown.clock_ms);
         atomic_store(&m->latest_ms, m->shown.latest_ms);
         m->applied = m->apply.state.applied;
+        (void)meta_learn_format(m, NULL); /* or else with the next entry */
         rc = meta_erase_open(m, err);
     }
     return rc;
@@ -429,24 +456,22 @@ void meta_close(struct meta *m)
 
 void meta_use_format(struct meta *m, uint32_t format)
 {
-    for (unsigned i = 0; i < meta_partitions(m); i++) {
-        atomic_store(&meta_partition(m, i)->format, format);
-    }
+    atomic_store(format_of(m), format);
 }
 
 uint32_t meta_format(const struct meta *m)
 {
-    return atomic_load(&(m->groups != NULL ? m->groups->group[0] : m)->format);
+    return atomic_load(format_of((struct meta *)m));
 }
 
 /* 0 when the proposal may go to the log. */
-static int admit(struct meta *m, struct meta_proposal *p)
+static int admit(struct meta *m, struct meta_proposal *p, uint32_t format)
 {
     const char *refused = atomic_load(&m->changes_refused);
     struct command c;
     int rc = command_decode(p->command, p->command_len, &c, &p->err);
 
-    if (rc == 0 && format_of_options(&c) > atomic_load(&m->format)) {
+    if (rc == 0 && format_of_options(&c) > format) {
         return err_set(
             &p->err, ERR_UNSUPPORTED,
             "%s: unavailable until all servers of the cluster are upgraded",
@@ -461,10 +486,16 @@ static int admit(struct meta *m, struct meta_proposal *p)
 
 void meta_propose(struct meta *m, struct meta_proposal *p)
 {
+    CHECK_OBJ(m, META_MAGIC);
+    meta_propose_up_to(m, p, meta_format(m));
+}
+
+void meta_propose_up_to(struct meta *m, struct meta_proposal *p,
+                        uint32_t format)
+{
     bool due = false;
     int rc;
 
-    CHECK_OBJ(m, META_MAGIC);
     if (m->groups != NULL && (m = meta_groups_route(m, p)) == NULL) {
         return;
     }
@@ -474,7 +505,7 @@ void meta_propose(struct meta *m, struct meta_proposal *p)
     p->body = 0;
     p->version = 0;
     p->err.text[0] = '\0';
-    rc = admit(m, p);
+    rc = admit(m, p, format);
     if (rc == 0) {
         pthread_mutex_lock(&m->queue_mutex);
         if (m->closing) {

@@ -96,13 +96,14 @@ int meta_open(const struct meta_options *options, struct meta **out,
 void meta_leave(struct meta *m);
 void meta_close(struct meta *m);
 
-/* Tells the catalogue the cluster's data format, which is the highest format
- * that all servers support (meta/format.h). The catalogue then refuses commands
- * that need a higher format. Before the first call, a server in a cluster uses
- * the oldest format, and a standalone server uses the newest format that this
- * program supports. */
-void meta_use_format(struct meta *m, uint32_t format);
+/* Returns the cluster's data format, which is the highest format that all
+ * servers support (meta/format.h). The catalogue refuses commands that need a
+ * higher format. The value never decreases, and is never behind the registry
+ * that this server can read. Without a registry, a server in a cluster uses the
+ * oldest format. A standalone server uses the newest that it supports. */
 uint32_t meta_format(const struct meta *m);
+/* Sets the format. Outside the catalogue, only tests call this. */
+void meta_use_format(struct meta *m, uint32_t format);
 
 /* ---- partitions ----
  * The functions below route each call to the right partition, or to all. What

@@ -48,6 +48,7 @@ struct meta_shrink;
  * none of them: it has this as groups, and nothing else. */
 struct meta_groups {
     unsigned count;
+    atomic_uint format;      /* of the cluster (meta/format.h) */
     pthread_mutex_t shadows; /* one change of a bucket at a time */
     uint64_t settled;        /* meta_access_revision when all shadows agreed */
     uint64_t settled_id;     /* tickets below are of before */
@@ -121,7 +122,7 @@ struct meta {
     atomic_int room;     /* enum meta_room */
     struct err room_why; /* under apply_mutex */
     atomic_bool filling; /* the reserve */
-    atomic_uint format;  /* of the cluster (meta/format.h) */
+    atomic_uint format;  /* of the cluster, if there are no partitions */
     atomic_bool backing_up;
     pthread_mutex_t export_mutex;  /* guards META_EXPORT_FILE */
     struct raft_tap *_Atomic tap;  /* meta_export_log; or NULL */
@@ -237,6 +238,12 @@ int meta_open_group(const struct meta_options *options, unsigned partition,
 void meta_wait_ready(struct meta *m);
 int meta_open_database(struct meta *m, struct err *err);
 void meta_close_database(struct meta *m);
+/* Raises meta_format to the lowest format of the registry's servers. The apply
+ * thread calls it before each COMMIT, so that no reader is ahead of it. */
+int meta_learn_format(struct meta *m, struct err *err);
+/* Like meta_propose, but accepts commands up to @format. */
+void meta_propose_up_to(struct meta *m, struct meta_proposal *p,
+                        uint32_t format);
 
 /* ---- meta_lead.c ---- */
 

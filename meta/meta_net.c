@@ -13,6 +13,7 @@
 #include "meta/command/command.h"
 #include "meta/db/meta_era.h"
 #include "meta/disk/meta_stop.h"
+#include "meta/format.h"
 #include "meta/meta_net_internal.h"
 
 #define HEAD_BYTES ((size_t)65536) /* of Raft's messages; others are bodies */
@@ -389,8 +390,10 @@ static void serve_propose(struct meta_net *n, struct net_request *r)
         return;
     }
     f->left = count;
+    /* The sender has checked the cluster's format, and may have learnt of a
+     * rise before this server. f may be gone after the last proposal. */
     for (size_t i = 0; i < count; i++) {
-        meta_propose(n->m, &f->proposals[i]); /* f may be gone after the last */
+        meta_propose_up_to(n->m, &f->proposals[i], format_own());
     }
 }
 

@@ -119,6 +119,7 @@ static bool commit(struct meta *m, struct meta_entry *list, struct err *err)
             meta_apply_empty(&m->apply, e->index);
         }
     }
+    rc = rc == 0 ? meta_learn_format(m, err) : rc;
     rc = rc == 0 ? meta_apply_commit(&m->apply, err) : rc;
     if (rc == 0) {
         return true;

@@ -444,7 +444,6 @@ static int open_when_led(struct store *store,
         return rc;
     }
     cluster_learn_drives(store->cluster, &r);
-    meta_use_format(store->meta, format_of_cluster(&r));
     if (r.epoch == 0) {
         rc =
             err_set(err, ERR_UNAVAILABLE, "the cluster has no data layout yet");

@@ -493,7 +493,6 @@ static uint64_t replace_key(const struct site *s, struct site *founder,
     assert_int_equal(meta_propose_wait(founder->meta, &command, NULL, NULL), 0);
     buf_clear(&command);
     command_server_return(&command, hash, own.server, &row, 50);
-    meta_use_format(founder->meta, format_own());
     assert_int_equal(meta_propose_wait(founder->meta, &command, &p, NULL), 0);
     assert_int_equal(
         pki_issue_generation(&ca.ca_key, &ca.ca_cert, own.request.data,

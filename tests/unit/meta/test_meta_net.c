@@ -21,6 +21,7 @@
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "meta/command/command_cluster.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "tests/lib/link_proxy.h"
@@ -800,6 +801,50 @@ static void of_two_voters_the_one_that_remembers_goes_on(void **state)
     must_make(w, second, "by-both");
 }
 
+/* Format 0 allows no command at all. */
+static void the_member_that_is_asked_checks_the_format(void **state)
+{
+    struct world *w = *state;
+    uint32_t lagging = await_leader(w), ahead = lagging % MEMBERS + 1;
+
+    meta_use_format(w->members[lagging].meta, 0);
+    must_make(w, ahead, "allowed");
+    assert_int_equal(make_bucket(w, lagging, "early", NULL), ERR_UNSUPPORTED);
+
+    meta_use_format(w->members[lagging].meta, 1);
+    meta_use_format(w->members[ahead].meta, 0);
+    assert_int_equal(make_bucket(w, ahead, "early", NULL), ERR_UNSUPPORTED);
+    assert_int_equal(see_bucket(w, lagging, "early"), ERR_NO_BUCKET);
+}
+
+static void who_can_read_the_registry_has_its_format(void **state)
+{
+    static const uint8_t cluster[META_CLUSTER_ID], key[META_FINGERPRINT];
+    const struct command_server server = {.name = "one",
+                                          .address = "one:7000",
+                                          .endpoint = "",
+                                          .zone = "west",
+                                          .roles = META_SERVER_META,
+                                          .fingerprint = key,
+                                          .format = 3};
+    struct world *w = *state;
+    struct buf command = {0};
+
+    assert_int_equal(meta_format(w->members[2].meta), 1);
+    command_cluster_init(&command, cluster, &server, 10);
+    ask(w, 1, &command, NULL);
+    buf_free(&command);
+    for (uint32_t on = 1; on <= MEMBERS; on++) {
+        assert_null(barrier_then(w, on));
+        assert_int_equal(meta_format(w->members[on].meta), 3);
+    }
+    for (uint32_t on = 1; on <= MEMBERS; on++) {
+        stop(w, on);
+    }
+    start(w, 2); /* alone, so it applies nothing */
+    assert_int_equal(meta_format(w->members[2].meta), 3);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -807,6 +852,8 @@ int main(void)
         TEST(any_member_writes_and_all_read_it_at_once),
         TEST(after_a_barrier_the_local_copy_has_every_write),
         TEST(any_member_is_told_the_version_that_it_made),
+        TEST(the_member_that_is_asked_checks_the_format),
+        TEST(who_can_read_the_registry_has_its_format),
         TEST(a_lost_leader_is_followed_by_another),
         TEST(without_a_majority_nothing_is_read_or_written),
         TEST(members_are_shown_with_their_roles),
