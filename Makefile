@@ -200,9 +200,11 @@ TESTLIB_OBJ := $(call objs,tests/lib)
 define unit_rules
 $(filter $(B)/tests/unit/$(1)/%,$(UNIT_BIN)): %: %.o $(TESTLIB_OBJ) $(call link_archives,$(1))
 	@echo "  LD    $$@"
-	$$(Q)$$(CC) $$(LDFLAGS) -o $$@ $$^ $(call link_libs,$(1)) -lcmocka -lcrypto
+	$$(Q)$$(CC) $$(LDFLAGS) -o $$@ $$(WHOLE) $$^ $(call link_libs,$(1)) -lcmocka -lcrypto
 endef
 $(foreach f,$(FOLDERS),$(eval $(call unit_rules,$(f))))
+# It checks every SQL statement, so it needs the files that it does not call too.
+$(B)/tests/unit/meta/test_meta_sql: private WHOLE = $(call objs,meta)
 
 MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key seal_name seal age)
 UNIT_BIN += $(MBED_UNIT)

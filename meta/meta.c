@@ -15,10 +15,9 @@
 #include "meta/command/command_timeline.h"
 #include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
+#include "meta/db/lookup.h"
 #include "meta/db/meta_era.h"
-#include "meta/db/meta_sql.h"
 #include "meta/db/meta_vfs.h"
-#include "meta/db/query.h"
 #include "meta/disk/meta_reserve.h"
 #include "meta/format.h"
 #include "meta/meta_core.h"
@@ -71,7 +70,7 @@ int meta_learn_format(struct meta *m, struct err *err)
     int rc = 0;
 
     if (m->partition == 0 && meta_format(m) < format_own()) {
-        rc = query_number(&m->db, meta_sql[STMT_SERVER_FORMAT], &lowest, err);
+        rc = lookup_lowest_format(&m->db, err, &lowest);
     }
     if (rc == 0 && lowest > meta_format(m)) {
         meta_use_format(m, (uint32_t)lowest);
@@ -184,7 +183,7 @@ int meta_open_database(struct meta *m, struct err *err)
         atomic_store(&m->access_revision, m->apply.access_changes);
     }
     if (rc == 0) {
-        rc = meta_db_open(&m->checkpoint_db, m->db_path, META_DB_READER, err);
+        rc = meta_db_open(&m->checkpoint_db, m->db_path, META_DB_BESIDE, err);
     }
     if (rc == 0) {
         rc = meta_era_get(m->db.sqlite, &era, err);

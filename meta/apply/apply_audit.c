@@ -25,54 +25,47 @@ struct log {
 
 static int log_get(struct step *s, struct log *l)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_AUDIT_STATE_GET);
-    bool found;
-    int rc = step_find(s, q, &found);
+    struct query q =
+        step_query(s, SQL("SELECT number, hash, base, level, hash_keys, keep"
+                          " FROM audit_state"));
 
-    if (rc == 0 && (!found || sqlite3_column_bytes(q, 1) != AUDIT_HASH)) {
-        rc = err_set(s->err, ERR_CORRUPT,
-                     "audit log: its state row is missing or damaged");
+    if (!query_next(&q) || sqlite3_column_bytes(q.row, 1) != AUDIT_HASH) {
+        return query_close(&q) != 0
+                   ? q.status
+                   : err_set(s->err, ERR_CORRUPT,
+                             "audit log: its state row is missing or damaged");
     }
-    if (rc == 0) {
-        l->number = column_u64(q, 0);
-        memcpy(l->hash, sqlite3_column_blob(q, 1), AUDIT_HASH);
-        l->base = column_u64(q, 2);
-        l->set = (struct audit_settings){
-            .level = (uint8_t)column_u64(q, 3),
-            .hash_keys = column_u64(q, 4) != 0,
-            .keep_ms = column_u64(q, 5),
-        };
-    }
-    meta_db_done(s->db, STMT_AUDIT_STATE_GET);
-    return rc;
+    l->number = column_u64(q.row, 0);
+    memcpy(l->hash, sqlite3_column_blob(q.row, 1), AUDIT_HASH);
+    l->base = column_u64(q.row, 2);
+    l->set = (struct audit_settings){
+        .level = (uint8_t)column_u64(q.row, 3),
+        .hash_keys = column_u64(q.row, 4) != 0,
+        .keep_ms = column_u64(q.row, 5),
+    };
+    return query_close(&q);
 }
 
 static int log_set(struct step *s, const struct log *l)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_AUDIT_STATE_SET);
-
-    bind_u64(q, 1, l->number);
-    bind_bytes(q, 2, l->hash, AUDIT_HASH);
-    bind_u64(q, 3, l->base);
-    return step_run(s, STMT_AUDIT_STATE_SET, q);
+    return step_run(
+        s, SQL("UPDATE audit_state SET number = ?1, hash = ?2, base = ?3",
+               U64(l->number), BLOB_OF(l->hash, AUDIT_HASH), U64(l->base)));
 }
 
 /* One more entry, of a draft of @len bytes. */
 static int log_add(struct step *s, struct log *l, const void *draft, size_t len)
 {
     uint8_t bytes[AUDIT_HEAD + AUDIT_DRAFT_MAX];
-    sqlite3_stmt *q;
 
     store_u64(bytes, ++l->number);
     store_u64(bytes + 8, s->a->state.latest_ms);
     memcpy(bytes + AUDIT_HEAD, draft, len);
     len += AUDIT_HEAD;
     audit_chain(l->hash, bytes, len);
-    q = meta_db_stmt(s->db, STMT_AUDIT_INSERT);
-    bind_u64(q, 1, l->number);
-    bind_bytes(q, 2, l->hash, AUDIT_HASH);
-    bind_bytes(q, 3, bytes, len);
-    return step_run(s, STMT_AUDIT_INSERT, q);
+    return step_run(s,
+                    SQL("INSERT INTO audit VALUES (?1, ?2, ?3)", U64(l->number),
+                        BLOB_OF(l->hash, AUDIT_HASH), BLOB_OF(bytes, len)));
 }
 
 static int log_add_entry(struct step *s, struct log *l,
@@ -394,14 +387,11 @@ int audit_note_change(struct step *s)
 static int change_settings(struct step *s, struct log *l)
 {
     const struct audit_settings *set = &s->c->audit;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_AUDIT_SETTINGS);
     struct buf detail = {0};
-    int rc;
+    int rc = step_run(
+        s, SQL("UPDATE audit_state SET level = ?1, hash_keys = ?2, keep = ?3",
+               U64(set->level), U64(set->hash_keys), U64(set->keep_ms)));
 
-    bind_u64(q, 1, set->level);
-    bind_u64(q, 2, set->hash_keys);
-    bind_u64(q, 3, set->keep_ms);
-    rc = step_run(s, STMT_AUDIT_SETTINGS, q);
     if (rc == 0) {
         buf_printf(&detail, "level=%s keys=%s keep_ms=%llu",
                    audit_level_name(set->level),
@@ -415,12 +405,36 @@ static int change_settings(struct step *s, struct log *l)
     return rc;
 }
 
-static int cut_below(struct step *s, enum meta_statement name, uint64_t number)
+/* Removes the entries up to @number, and the checkpoints before it. */
+static int cut_below(struct step *s, uint64_t number)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+    return step_run_all(
+        s, SQL("DELETE FROM audit WHERE number <= ?1", U64(number)),
+        SQL("DELETE FROM audit_checkpoint WHERE number < ?1", U64(number)));
+}
 
-    bind_u64(q, 1, number);
-    return step_run(s, name, q);
+static int read_hash(struct step *s, uint64_t number, uint8_t hash[AUDIT_HASH],
+                     bool *found)
+{
+    struct query q = step_query(
+        s, SQL("SELECT hash FROM audit WHERE number = ?1", U64(number)));
+
+    *found = query_next(&q);
+    if (*found && sqlite3_column_bytes(q.row, 0) == AUDIT_HASH) {
+        memcpy(hash, sqlite3_column_blob(q.row, 0), AUDIT_HASH);
+    }
+    return query_close(&q);
+}
+
+static int put_checkpoint(struct step *s, uint64_t number, uint64_t clock_ms,
+                          uint32_t server, const uint8_t *hash,
+                          const uint8_t *key, const uint8_t *signature)
+{
+    return step_run(s, SQL("INSERT OR REPLACE INTO audit_checkpoint"
+                           " VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+                           U64(number), U64(clock_ms), U64(server),
+                           BLOB_OF(hash, AUDIT_HASH), BLOB_OF(key, AUDIT_KEY),
+                           BLOB_OF(signature, AUDIT_SIGNATURE)));
 }
 
 /* All up to entry @upto stands in the first partition: let go of it. What is
@@ -428,38 +442,21 @@ static int cut_below(struct step *s, enum meta_statement name, uint64_t number)
 static int forget(struct step *s, uint64_t upto)
 {
     static const uint8_t nobody[AUDIT_SIGNATURE];
-    uint8_t hash[AUDIT_HASH];
+    uint8_t hash[AUDIT_HASH] = {0};
     struct log l;
-    sqlite3_stmt *q;
     bool found = false;
     int rc = log_get(s, &l);
 
     if (rc != 0 || upto <= l.base) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_AUDIT_HASH_OF);
-    bind_u64(q, 1, upto);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found && sqlite3_column_bytes(q, 0) == AUDIT_HASH) {
-        memcpy(hash, sqlite3_column_blob(q, 0), AUDIT_HASH);
-    }
-    meta_db_done(s->db, STMT_AUDIT_HASH_OF);
+    rc = read_hash(s, upto, hash, &found);
     if (rc != 0 || !found) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_AUDIT_POINT_PUT);
-    bind_u64(q, 1, upto);
-    bind_u64(q, 2, s->a->state.clock_ms);
-    bind_u64(q, 3, 0);
-    bind_bytes(q, 4, hash, AUDIT_HASH);
-    bind_bytes(q, 5, nobody, AUDIT_KEY);
-    bind_bytes(q, 6, nobody, AUDIT_SIGNATURE);
-    rc = step_run(s, STMT_AUDIT_POINT_PUT, q);
+    rc = put_checkpoint(s, upto, s->a->state.clock_ms, 0, hash, nobody, nobody);
     if (rc == 0) {
-        rc = cut_below(s, STMT_AUDIT_CUT, upto);
-    }
-    if (rc == 0) {
-        rc = cut_below(s, STMT_AUDIT_POINT_CUT, upto);
+        rc = cut_below(s, upto);
     }
     l.base = upto;
     return rc == 0 ? log_set(s, &l) : rc;
@@ -496,16 +493,9 @@ int apply_audit_append(struct step *s)
 static int hash_is(struct step *s, uint64_t number, const uint8_t *hash,
                    bool *same)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_AUDIT_HASH_OF);
-    bool found;
-    int rc;
-
-    bind_u64(q, 1, number);
-    rc = step_find(s, q, &found);
-    *same = rc == 0 && found && sqlite3_column_bytes(q, 0) == AUDIT_HASH &&
-            memcmp(sqlite3_column_blob(q, 0), hash, AUDIT_HASH) == 0;
-    meta_db_done(s->db, STMT_AUDIT_HASH_OF);
-    return rc;
+    return step_has(s, same,
+                    SQL("SELECT 1 FROM audit WHERE number = ?1 AND hash = ?2",
+                        U64(number), BLOB_OF(hash, AUDIT_HASH)));
 }
 
 /* Let go of what was kept long enough, up to a checkpoint, which stays: what is
@@ -514,30 +504,20 @@ static int cut(struct step *s, struct log *l)
 {
     uint64_t now = s->a->state.clock_ms, to = 0;
     struct audit_entry e = {.kind = AUDIT_CUT};
-    sqlite3_stmt *q;
-    int rc = 0, step;
+    int rc;
 
     if (l->set.keep_ms == 0 || now <= l->set.keep_ms) {
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_AUDIT_POINT_DUE);
-    bind_u64(q, 1, l->base);
-    bind_u64(q, 2, now - l->set.keep_ms);
-    bind_u64(q, 3, CUTS_MAX);
-    while ((step = sqlite3_step(q)) == SQLITE_ROW) {
-        to = column_u64(q, 0);
+    rc = step_number(
+        s, &to,
+        SQL("SELECT max(number) FROM (SELECT number FROM audit_checkpoint"
+            " WHERE number > ?1 AND clock <= ?2 ORDER BY number LIMIT ?3)",
+            U64(l->base), U64(now - l->set.keep_ms), U64(CUTS_MAX)));
+    if (rc != 0 || to == 0) {
+        return rc;
     }
-    if (step != SQLITE_DONE) {
-        return meta_db_error(s->db, "audit", s->err);
-    }
-    meta_db_done(s->db, STMT_AUDIT_POINT_DUE);
-    if (to == 0) {
-        return 0;
-    }
-    rc = cut_below(s, STMT_AUDIT_CUT, to);
-    if (rc == 0) {
-        rc = cut_below(s, STMT_AUDIT_POINT_CUT, to);
-    }
+    rc = cut_below(s, to);
     l->base = to;
     e.count = to;
     return rc == 0 ? log_add_entry(s, l, &e) : rc;
@@ -546,7 +526,6 @@ static int cut(struct step *s, struct log *l)
 int apply_audit_checkpoint(struct step *s)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q;
     struct log l;
     bool same = false;
     int rc = log_get(s, &l);
@@ -558,14 +537,8 @@ int apply_audit_checkpoint(struct step *s)
         s->status = rc == 0 ? ERR_PRECONDITION : 0;
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_AUDIT_POINT_PUT);
-    bind_u64(q, 1, c->revision);
-    bind_u64(q, 2, c->time_ms);
-    bind_u64(q, 3, c->server);
-    bind_bytes(q, 4, c->code, AUDIT_HASH);
-    bind_bytes(q, 5, c->fingerprint, AUDIT_KEY);
-    bind_bytes(q, 6, c->content.p, AUDIT_SIGNATURE);
-    rc = step_run(s, STMT_AUDIT_POINT_PUT, q);
+    rc = put_checkpoint(s, c->revision, c->time_ms, c->server, c->code,
+                        c->fingerprint, c->content.p);
     if (rc == 0) {
         rc = cut(s, &l);
     }

@@ -31,61 +31,48 @@ static struct away_name name_of(const struct meta_away *a)
                               a->id};
 }
 
-static sqlite3_stmt *statement(struct step *s, enum meta_statement name,
-                               const struct away_name *n)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_text(q, 1, n->place.p, n->place.len);
-    bind_bytes(q, 2, n->id, META_AWAY_ID);
-    return q;
-}
+#define ROW_OF(n) TEXT((n)->place), BLOB_OF((n)->id, META_AWAY_ID)
 
 static int read_row(struct step *s, const struct away_name *n,
                     struct away_row *r)
 {
-    sqlite3_stmt *q = statement(s, STMT_AWAY_GET, n);
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT state, refs, missing FROM away WHERE place = ?1"
+               " AND id = ?2",
+               ROW_OF(n)));
 
-    *r = (struct away_row){.there = false};
-    rc = step_find(s, q, &r->there);
-    if (rc == 0 && r->there) {
-        r->state = (enum meta_away_state)column_u64(q, 0);
-        r->refs = column_u64(q, 1);
-        r->loss = (enum meta_away_loss)column_u64(q, 2);
+    *r = (struct away_row){.there = query_next(&q)};
+    if (r->there) {
+        r->state = (enum meta_away_state)column_u64(q.row, 0);
+        r->refs = column_u64(q.row, 1);
+        r->loss = (enum meta_away_loss)column_u64(q.row, 2);
     }
-    meta_db_done(s->db, STMT_AWAY_GET);
-    return rc;
+    return query_close(&q);
 }
 
 static int add_counts(struct step *s, const struct command_bytes *place,
                       int64_t runs, int64_t bytes, int64_t unused,
                       int64_t missing)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_AWAY_COUNT_ADD);
-
-    bind_text(q, 1, place->p, place->len);
-    sqlite3_bind_int64(q, 2, runs);
-    sqlite3_bind_int64(q, 3, bytes);
-    sqlite3_bind_int64(q, 4, unused);
-    sqlite3_bind_int64(q, 5, missing);
-    return step_run(s, STMT_AWAY_COUNT_ADD, q);
+    return step_run(
+        s, SQL("INSERT INTO away_count VALUES (?1, ?2, ?3, ?4, ?5)"
+               " ON CONFLICT (place) DO UPDATE"
+               " SET runs = runs + ?2, bytes = bytes + ?3,"
+               " unused = unused + ?4, missing = missing + ?5",
+               TEXT(*place), U64(runs), U64(bytes), U64(unused), U64(missing)));
 }
 
 /* Changes the row from @old to @r, and keeps the counts of its place right. */
 static int write_row(struct step *s, const struct away_name *n,
                      const struct away_row *old, const struct away_row *r)
 {
-    sqlite3_stmt *q = statement(s, STMT_AWAY_SET, n);
-    int rc;
+    bool released = old->refs > 0 && r->refs == 0;
+    int rc = step_run(
+        s, SQL("UPDATE away SET state = ?3, refs = ?4, missing = ?5,"
+               " since = ifnull(?6, since) WHERE place = ?1 AND id = ?2",
+               ROW_OF(n), U64(r->state), U64(r->refs), U64(r->loss),
+               NULL_UNLESS(released, U64(apply_released_ms(s)))));
 
-    bind_u64(q, 3, r->state);
-    bind_u64(q, 4, r->refs);
-    bind_u64(q, 5, r->loss);
-    if (old->refs > 0 && r->refs == 0) {
-        bind_u64(q, 6, apply_released_ms(s));
-    }
-    rc = step_run(s, STMT_AWAY_SET, q);
     return rc == 0 ? add_counts(s, &n->place, 0, 0,
                                 (r->refs == 0) - (old->refs == 0),
                                 (r->loss != META_AWAY_INTACT) -
@@ -194,13 +181,9 @@ int apply_away_release(struct step *s, const uint8_t *manifest, size_t len)
 
 int apply_away_judge_copy(struct step *s, uint64_t body)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_AWAY);
     bool away;
-    int rc;
+    int rc = lookup_is_away(s->db, s->err, body, &away);
 
-    bind_u64(q, 1, body);
-    rc = step_find(s, q, &away);
-    meta_db_done(s->db, STMT_BODY_AWAY);
     if (rc == 0 && away) {
         s->status = ERR_PRECONDITION;
     }
@@ -215,7 +198,6 @@ int apply_away_begin(struct step *s)
     struct away_name n;
     struct away_row r;
     struct meta_away a;
-    sqlite3_stmt *q;
     int rc = decode(s, manifest->p, manifest->len, &a);
 
     if (rc != 0) {
@@ -227,11 +209,9 @@ int apply_away_begin(struct step *s)
         s->status = rc == 0 ? ERR_EXISTS : 0;
         return rc;
     }
-    q = statement(s, STMT_AWAY_INSERT, &n);
-    bind_u64(q, 3, META_AWAY_BEGUN);
-    bind_u64(q, 4, apply_released_ms(s));
-    bind_bytes(q, 5, manifest->p, manifest->len);
-    rc = step_run(s, STMT_AWAY_INSERT, q);
+    rc = step_run(s, SQL("INSERT INTO away VALUES (?1, ?2, ?3, 0, 0, ?4, ?5)",
+                         ROW_OF(&n), U64(META_AWAY_BEGUN),
+                         U64(apply_released_ms(s)), BLOB(*manifest)));
     return rc == 0 ? add_counts(s, &n.place, 0, 0, 1, 0) : rc;
 }
 
@@ -257,7 +237,8 @@ static int change_row(struct step *s, const struct away_name *n)
         return rc;
     }
     if (change == META_AWAY_FORGET && old.state == META_AWAY_DOOMED) {
-        rc = step_run(s, STMT_AWAY_REMOVE, statement(s, STMT_AWAY_REMOVE, n));
+        rc = step_run(
+            s, SQL("DELETE FROM away WHERE place = ?1 AND id = ?2", ROW_OF(n)));
         return rc == 0 ? add_counts(s, &n->place, 0, 0, -1, 0) : rc;
     }
     r = old;

@@ -4,38 +4,23 @@
 
 #include "meta/command/command_away.h"
 #include "meta/db/meta_sql.h"
-#include "meta/db/query.h"
 
 #define SPOIL "INSERT OR REPLACE INTO spoiled SELECT ?1, ?2 FROM backup"
 
 int apply_backup_made(struct step *s)
 {
     uint64_t entry = step_entry(s);
-    struct query q =
-        query_open(s->db, s->err,
-                   "INSERT INTO backup VALUES (1, ?1, ?2) ON CONFLICT DO UPDATE"
-                   " SET entry = ?1, made = ?2 WHERE ?1 >= entry AND ?2 > 0");
 
-    bind_u64(q.row, 1, s->c->upto < entry ? s->c->upto : entry);
-    bind_u64(q.row, 2, s->c->time_ms);
-    return query_run(&q);
-}
-
-static struct query spoil(struct step *s, enum meta_spoiled cause,
-                          const char *sql)
-{
-    struct query q = query_open(s->db, s->err, sql);
-
-    bind_u64(q.row, 1, cause);
-    bind_u64(q.row, 2, step_entry(s));
-    return q;
+    return step_run(
+        s,
+        SQL("INSERT INTO backup VALUES (1, ?1, ?2) ON CONFLICT DO UPDATE"
+            " SET entry = ?1, made = ?2 WHERE ?1 >= entry AND ?2 > 0",
+            U64(s->c->upto < entry ? s->c->upto : entry), U64(s->c->time_ms)));
 }
 
 int backup_spoil(struct step *s, enum meta_spoiled cause)
 {
-    struct query q = spoil(s, cause, SPOIL);
-
-    return query_run(&q);
+    return step_run(s, SQL(SPOIL, U64(cause), U64(step_entry(s))));
 }
 
 /* Another store's bytes are never deleted, and a restored copy only comes and
@@ -65,15 +50,11 @@ int backup_see_replaced(struct step *s, const uint8_t *old, size_t old_len)
 /* A backup that is newer than the chunk's end does not name the chunk. */
 int backup_see_deleted(struct step *s, uint64_t hi, uint64_t lo)
 {
-    struct query q = spoil(s, META_SPOILED_CHUNK,
-                           SPOIL
-                           " WHERE EXISTS (SELECT 1 FROM bundle_left"
-                           "  WHERE hi = ?3 AND lo = ?4 AND needed)"
-                           " AND made <= (SELECT since % " META_SQL_KEPT
-                           "  FROM run JOIN garbage ON id = run.garbage"
-                           "  WHERE hi = ?3 AND lo = ?4)");
-
-    bind_u64(q.row, 3, hi);
-    bind_u64(q.row, 4, lo);
-    return query_run(&q);
+    return step_run(
+        s, SQL(SPOIL " WHERE EXISTS (SELECT 1 FROM bundle_left"
+                     "  WHERE hi = ?3 AND lo = ?4 AND needed)"
+                     " AND made <= (SELECT since % " META_SQL_KEPT
+                     "  FROM run JOIN garbage ON id = run.garbage"
+                     "  WHERE hi = ?3 AND lo = ?4)",
+               U64(META_SPOILED_CHUNK), U64(step_entry(s)), U64(hi), U64(lo)));
 }

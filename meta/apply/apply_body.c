@@ -20,20 +20,18 @@ static bool is_sound(const struct run_row *r)
 
 int apply_run_read(struct step *s, const uint8_t *manifest, struct run_row *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_RUN_GET);
+    struct query q;
     int rc;
 
     r->hi = load_u64(manifest + 8);
     r->lo = load_u64(manifest + 16) & ~(uint64_t)APPLY_RUN_LOW_BITS;
-    bind_u64(q, 1, r->hi);
-    bind_u64(q, 2, r->lo);
-    rc = step_find(s, q, &r->there);
-    if (rc != 0) {
-        return rc;
-    }
-    r->refs = r->there ? column_u64(q, 0) : 0;
-    r->garbage = r->there ? column_u64(q, 1) : 0;
-    meta_db_done(s->db, STMT_RUN_GET);
+    q = step_query(
+        s, SQL("SELECT refs, garbage FROM run WHERE hi = ?1 AND lo = ?2",
+               U64(r->hi), U64(r->lo)));
+    r->there = query_next(&q);
+    r->refs = r->there ? column_u64(q.row, 0) : 0;
+    r->garbage = r->there ? column_u64(q.row, 1) : 0;
+    rc = query_close(&q);
     if (r->there && !is_sound(r)) {
         rc = err_set(s->err, ERR_CORRUPT,
                      "run of chunks %016llx%016llx: has %llu references, but "
@@ -47,14 +45,11 @@ int apply_run_read(struct step *s, const uint8_t *manifest, struct run_row *r)
 
 static int run_write(struct step *s, const struct run_row *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_RUN_REFS);
-
     CHECK(is_sound(r));
-    bind_u64(q, 1, r->hi);
-    bind_u64(q, 2, r->lo);
-    bind_u64(q, 3, r->refs);
-    bind_u64(q, 4, r->garbage);
-    return step_run(s, STMT_RUN_REFS, q);
+    return step_run(
+        s,
+        SQL("UPDATE run SET refs = ?3, garbage = ?4 WHERE hi = ?1 AND lo = ?2",
+            U64(r->hi), U64(r->lo), U64(r->refs), U64(r->garbage)));
 }
 
 int apply_manifest_check(struct step *s, const uint8_t *manifest, size_t len)
@@ -85,7 +80,6 @@ int apply_content_check(struct step *s)
 int apply_manifest_keep(struct step *s, const uint8_t *manifest, size_t len)
 {
     struct run_row r;
-    sqlite3_stmt *q;
     int rc;
 
     if (command_is_away(manifest, len)) {
@@ -100,10 +94,8 @@ int apply_manifest_keep(struct step *s, const uint8_t *manifest, size_t len)
         r.refs++;
         return run_write(s, &r);
     }
-    q = meta_db_stmt(s->db, STMT_RUN_INSERT);
-    bind_u64(q, 1, r.hi);
-    bind_u64(q, 2, r.lo);
-    rc = step_run(s, STMT_RUN_INSERT, q);
+    rc = step_run(
+        s, SQL("INSERT INTO run VALUES (?1, ?2, 1, 0)", U64(r.hi), U64(r.lo)));
     return rc == 0 ? bundle_begin(s, manifest, len) : rc;
 }
 
@@ -132,7 +124,6 @@ uint64_t apply_released_ms(const struct step *s)
 int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)
 {
     struct run_row r;
-    sqlite3_stmt *q;
     int rc;
 
     if (command_is_away(manifest, len)) {
@@ -150,10 +141,9 @@ int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)
     }
     r.refs--;
     if (r.refs == 0) {
-        q = meta_db_stmt(s->db, STMT_GARBAGE_INSERT);
-        bind_u64(q, 1, apply_released_ms(s));
-        bind_bytes(q, 2, manifest, len);
-        rc = step_run(s, STMT_GARBAGE_INSERT, q);
+        rc = step_run(
+            s, SQL("INSERT INTO garbage (since, manifest) VALUES (?1, ?2)",
+                   U64(apply_released_ms(s)), BLOB_OF(manifest, len)));
         if (rc != 0) {
             return rc;
         }
@@ -166,7 +156,6 @@ int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len)
 int apply_run_forget(struct step *s, const uint8_t *manifest)
 {
     struct run_row r;
-    sqlite3_stmt *q;
     int rc = apply_run_read(s, manifest, &r);
 
     if (rc != 0 || !r.there) {
@@ -179,80 +168,74 @@ int apply_run_forget(struct step *s, const uint8_t *manifest)
                        (unsigned long long)r.hi, (unsigned long long)r.lo,
                        (unsigned long long)r.refs);
     }
-    q = meta_db_stmt(s->db, STMT_RUN_REMOVE);
-    bind_u64(q, 1, r.hi);
-    bind_u64(q, 2, r.lo);
-    return step_run(s, STMT_RUN_REMOVE, q);
+    return step_run(s, SQL("DELETE FROM run WHERE hi = ?1 AND lo = ?2",
+                           U64(r.hi), U64(r.lo)));
 }
 
 /* ---- bodies ---- */
 
+int apply_part_manifest_release(struct step *s, const uint8_t *manifest,
+                                size_t len)
+{
+    return len < COMMAND_RUN_SIZE
+               ? err_set(s->err, ERR_CORRUPT,
+                         "part: a manifest of %zu bytes is too short", len)
+               : apply_manifest_release(s, manifest, len);
+}
+
 int apply_parts_release(struct step *s, uint64_t body)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_PART_RUNS);
-    bool found;
-    int rc;
+    struct query q = lookup_parts(s->db, s->err, body, 0, META_PARTS_MAX);
 
-    bind_u64(q, 1, body);
-    bind_u64(q, 2, 0);
-    bind_u64(q, 3, META_PARTS_MAX);
-    while ((rc = step_find(s, q, &found)) == 0 && found) {
-        const uint8_t *content = sqlite3_column_blob(q, 1);
-        size_t len = (size_t)sqlite3_column_bytes(q, 1);
-        if (sqlite3_column_int(q, 0) != COMMAND_MANIFEST) {
-            continue;
-        }
-        if (len < COMMAND_RUN_SIZE) {
-            rc = err_set(s->err, ERR_CORRUPT,
-                         "part: a manifest of %zu bytes is too short", len);
-            break;
-        }
-        rc = apply_manifest_release(s, content, len);
-        if (rc != 0) {
-            break;
+    while (query_next(&q)) {
+        struct command_bytes content = column_bytes(q.row, 1);
+        if (column_u64(q.row, 0) == COMMAND_MANIFEST) {
+            q.status = apply_part_manifest_release(s, content.p, content.len);
         }
     }
-    meta_db_done(s->db, STMT_PART_RUNS);
-    if (rc != 0) {
-        return rc;
+    if (query_close(&q) != 0) {
+        return q.status;
     }
-    q = meta_db_stmt(s->db, STMT_PARTS_REMOVE);
-    bind_u64(q, 1, body);
-    return step_run(s, STMT_PARTS_REMOVE, q);
+    return step_run(s, SQL("DELETE FROM part WHERE body = ?1", U64(body)));
+}
+
+int apply_body_names(struct step *s, uint64_t body, uint64_t *count)
+{
+    return step_number(s, count,
+                       SQL("SELECT refs FROM body WHERE id = ?1", U64(body)));
+}
+
+int apply_body_set_manifest(struct step *s, uint64_t body,
+                            const uint8_t *manifest, size_t len)
+{
+    return step_run(s,
+                    SQL("UPDATE body SET kind = 2, content = ?2 WHERE id = ?1",
+                        U64(body), BLOB_OF(manifest, len)));
 }
 
 int apply_body_refs(struct step *s, uint64_t body, int64_t more)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_REFS);
-
-    bind_u64(q, 1, body);
-    CHECK(sqlite3_bind_int64(q, 2, more) == SQLITE_OK);
-    return step_run(s, STMT_BODY_REFS, q);
+    return step_run(s, SQL("UPDATE body SET refs = refs + ?2 WHERE id = ?1",
+                           U64(body), U64(more)));
 }
 
 static int content_release(struct step *s, uint64_t body)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_GET);
+    struct query q = lookup_body(s->db, s->err, body);
+    size_t len = query_next(&q) ? (size_t)sqlite3_column_bytes(q.row, 2) : 0;
     uint8_t *manifest;
-    size_t len;
-    bool found;
     int rc;
 
-    bind_u64(q, 1, body);
-    rc = step_find(s, q, &found);
-    if (rc != 0) {
-        return rc;
+    if (len < COMMAND_RUN_SIZE) {
+        return query_close(&q) != 0
+                   ? q.status
+                   : err_set(s->err, ERR_CORRUPT,
+                             "body %llu: its manifest is missing or too short "
+                             "(%zu bytes)",
+                             (unsigned long long)body, len);
     }
-    len = (size_t)sqlite3_column_bytes(q, 2);
-    if (!found || len < COMMAND_RUN_SIZE) {
-        meta_db_done(s->db, STMT_BODY_GET);
-        return err_set(
-            s->err, ERR_CORRUPT,
-            "body %llu: its manifest is missing or too short (%zu bytes)",
-            (unsigned long long)body, len);
-    }
-    manifest = mem_dup(sqlite3_column_blob(q, 2), len);
-    meta_db_done(s->db, STMT_BODY_GET);
+    manifest = mem_dup(sqlite3_column_blob(q.row, 2), len);
+    query_close(&q);
     rc = apply_manifest_release(s, manifest, len);
     if (rc == 0) {
         rc = bundle_end(s, body, manifest, len);
@@ -264,13 +247,13 @@ static int content_release(struct step *s, uint64_t body)
 
 int apply_body_release(struct step *s, uint64_t body)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_HEAD);
-    uint64_t kind, refs;
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT kind, refs FROM body WHERE id = ?1", U64(body)));
+    bool found = query_next(&q);
+    uint64_t kind = found ? column_u64(q.row, 0) : 0;
+    uint64_t refs = found ? column_u64(q.row, 1) : 0;
+    int rc = query_close(&q);
 
-    bind_u64(q, 1, body);
-    rc = step_find(s, q, &found);
     if (rc != 0) {
         return rc;
     }
@@ -279,9 +262,6 @@ int apply_body_release(struct step *s, uint64_t body)
                        "body %llu: is referenced, but does not exist",
                        (unsigned long long)body);
     }
-    kind = column_u64(q, 0);
-    refs = column_u64(q, 2);
-    meta_db_done(s->db, STMT_BODY_HEAD);
     if (refs == 0) {
         return err_set(s->err, ERR_CORRUPT,
                        "body %llu: is referenced, but its reference count is 0",
@@ -298,88 +278,64 @@ int apply_body_release(struct step *s, uint64_t body)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_TWIN_REMOVE);
-    bind_u64(q, 1, body);
-    rc = step_run(s, STMT_TWIN_REMOVE, q);
-    if (rc != 0) {
-        return rc;
-    }
-    q = meta_db_stmt(s->db, STMT_BODY_REMOVE);
-    bind_u64(q, 1, body);
-    return step_run(s, STMT_BODY_REMOVE, q);
+    return step_run_all(s, SQL("DELETE FROM twin WHERE body = ?1", U64(body)),
+                        SQL("DELETE FROM body WHERE id = ?1", U64(body)));
 }
 
 int apply_body_insert(struct step *s, uint64_t id, unsigned kind,
                       uint64_t parts, const struct command_bytes *content)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_INSERT);
-
-    bind_u64(q, 1, id);
-    bind_u64(q, 2, kind);
-    bind_u64(q, 3, parts);
-    bind_bytes(q, 4, content->p, content->len);
-    return step_run(s, STMT_BODY_INSERT, q);
+    return step_run(s, SQL("INSERT INTO body VALUES (?1, 1, ?2, ?3, ?4)",
+                           U64(id), U64(kind), U64(parts), BLOB(*content)));
 }
 
 _Static_assert(COMMAND_MANIFEST == 2, "in the text of statements, too");
 
 int apply_recoded_row(struct step *s, uint8_t **manifest, size_t *len)
 {
-    bool part = s->c->number > 0;
-    enum meta_statement name = part ? STMT_PART_GET : STMT_BODY_GET;
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    int kind = part ? 6 : 0, content = part ? 7 : 2; /* columns */
-    const uint8_t *p;
-    bool found;
-    int rc;
+    const struct command *c = s->c;
+    struct query q =
+        c->number > 0
+            ? step_query(s, SQL("SELECT kind, number, content FROM part"
+                                " WHERE body = ?1 AND number = ?2",
+                                U64(c->body), U64(c->number)))
+            : lookup_body(s->db, s->err, c->body);
+    bool found = query_next(&q);
 
-    bind_u64(q, 1, s->c->body);
-    if (part) {
-        bind_u64(q, 2, s->c->number);
-    }
-    rc = step_find(s, q, &found);
-    if (rc != 0) {
-        return rc;
-    }
     s->status = ERR_PRECONDITION;
-    if (found && sqlite3_column_int(q, kind) == COMMAND_MANIFEST) {
-        p = sqlite3_column_blob(q, content);
-        *len = (size_t)sqlite3_column_bytes(q, content);
-        if (*len >= COMMAND_RUN_SIZE && load_u64(p + 8) == s->c->run_hi &&
-            (load_u64(p + 16) & ~(uint64_t)APPLY_RUN_LOW_BITS) ==
-                s->c->run_lo) {
+    if (found && column_u64(q.row, 0) == COMMAND_MANIFEST) {
+        const uint8_t *p = sqlite3_column_blob(q.row, 2);
+        *len = (size_t)sqlite3_column_bytes(q.row, 2);
+        if (*len >= COMMAND_RUN_SIZE && load_u64(p + 8) == c->run_hi &&
+            (load_u64(p + 16) & ~(uint64_t)APPLY_RUN_LOW_BITS) == c->run_lo) {
             *manifest = mem_dup(p, *len);
             s->status = 0;
         }
-    } else if (found && sqlite3_column_int(q, kind) == COMMAND_INLINE &&
-               s->c->run_hi == 0 && s->c->run_lo == 0) {
+    } else if (found && column_u64(q.row, 0) == COMMAND_INLINE &&
+               c->run_hi == 0 && c->run_lo == 0) {
         s->status = 0;
     }
-    meta_db_done(s->db, name);
-    return 0;
+    return query_close(&q);
 }
 
 int apply_content_replace(struct step *s, uint64_t body, const uint8_t *old,
                           size_t old_len, bool leaves)
 {
-    bool part = s->c->number > 0;
-    enum meta_statement name = part ? STMT_PART_CONTENT : STMT_BODY_CONTENT;
-    sqlite3_stmt *q;
+    const struct command *c = s->c;
+    bool part = c->number > 0;
     int rc = apply_content_keep(s);
 
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, name);
-    bind_u64(q, 1, body);
-    if (part) {
-        bind_u64(q, 2, s->c->number);
-    }
-    bind_bytes(q, part ? 3 : 2, s->c->content.p, s->c->content.len);
-    if (part && s->c->check.p != NULL) { /* only MOVE_REPAIR has one */
-        bind_text(q, 4, s->c->check.p, s->c->check.len);
-    }
-    rc = step_run(s, name, q);
+    /* Only MOVE_REPAIR has a checksum. */
+    rc = part
+             ? step_run(s, SQL("UPDATE part SET kind = 2, content = ?3,"
+                               " checksum = ifnull(?4, checksum)"
+                               " WHERE body = ?1 AND number = ?2",
+                               U64(body), U64(c->number), BLOB(c->content),
+                               NULL_UNLESS(c->check.p != NULL, TEXT(c->check))))
+             : apply_body_set_manifest(s, body, c->content.p, c->content.len);
     if (rc != 0 || old == NULL) {
         return rc;
     }

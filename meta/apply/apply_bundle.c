@@ -11,6 +11,7 @@
 #include "base/wire.h"
 #include "meta/apply/apply_backup.h"
 #include "meta/command/command_bundle.h"
+#include "meta/db/meta_sql.h"
 
 static bool is_slice(const uint8_t *manifest, size_t len)
 {
@@ -30,25 +31,16 @@ static struct run_id run_of(const uint8_t *manifest)
         load_u64(manifest + 16) & ~(uint64_t)APPLY_RUN_LOW_BITS};
 }
 
-/* Returns the statement @name with @run as its first two parameters. */
-static sqlite3_stmt *of_run(struct step *s, enum meta_statement name,
-                            struct run_id run)
+/* The first two arguments of a statement about a run. */
+#define RUN(run) U64((run).hi), U64((run).lo)
+
+/* Raises the share of the chunk that counts as dead to at least @share. */
+static int raise_hollow(struct step *s, struct run_id run, uint64_t share)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, run.hi);
-    bind_u64(q, 2, run.lo);
-    return q;
-}
-
-/* Runs the statement @name, whose third parameter is @number. */
-static int change(struct step *s, enum meta_statement name, struct run_id run,
-                  uint64_t number)
-{
-    sqlite3_stmt *q = of_run(s, name, run);
-
-    bind_u64(q, 3, number);
-    return step_run(s, name, q);
+    return step_run(s,
+                    SQL("UPDATE hollow SET share = max(share, ?3) WHERE hi = ?1"
+                        " AND lo = ?2",
+                        RUN(run), U64(share)));
 }
 
 int bundle_begin(struct step *s, const uint8_t *manifest, size_t len)
@@ -64,7 +56,8 @@ int bundle_join(struct step *s, uint64_t body, const uint8_t *manifest,
                 size_t len)
 {
     return is_slice(manifest, len)
-               ? change(s, STMT_BUNDLED_PUT, run_of(manifest), body)
+               ? step_run(s, SQL("INSERT INTO bundled VALUES (?1, ?2, ?3)",
+                                 RUN(run_of(manifest)), U64(body)))
                : 0;
 }
 
@@ -84,17 +77,23 @@ int bundle_join(struct step *s, uint64_t body, const uint8_t *manifest,
 static int note_left(struct step *s, struct run_id run, uint64_t body,
                      bool needed)
 {
-    sqlite3_stmt *q = of_run(s, STMT_LEFT_PUT, run);
-
-    bind_u64(q, 3, body);
-    bind_u64(q, 4, needed);
-    return step_run(s, STMT_LEFT_PUT, q);
+    return step_run(
+        s, SQL("INSERT OR REPLACE INTO bundle_left VALUES (?1, ?2, ?3, ?4)",
+               RUN(run), U64(body), U64(needed)));
 }
 
 /* Restores the invariant. Does nothing unless the chunk is garbage. */
 static int judge_kept(struct step *s, struct run_id run)
 {
-    return step_run(s, STMT_KEPT_SET, of_run(s, STMT_KEPT_SET, run));
+    return step_run(
+        s,
+        SQL("UPDATE garbage SET since = since % " META_SQL_KEPT
+            " + " META_SQL_KEPT " * (EXISTS (SELECT 1 FROM bundle_left"
+            " WHERE hi = ?1 AND lo = ?2 AND needed)"
+            " AND NOT EXISTS (SELECT 1 FROM bundle_left"
+            " WHERE hi = ?1 AND lo = ?2 AND body = 0))"
+            " WHERE id = (SELECT garbage FROM run WHERE hi = ?1 AND lo = ?2)",
+            RUN(run)));
 }
 
 /* The chunk is rewritten at once if it is in use, and is never kept. */
@@ -103,7 +102,7 @@ static int note_erased(struct step *s, struct run_id run)
     int rc = note_left(s, run, ERASED_MARK, false);
 
     if (rc == 0) {
-        rc = change(s, STMT_HOLLOW_RAISE, run, META_HOLLOW_ERASED);
+        rc = raise_hollow(s, run, META_HOLLOW_ERASED);
     }
     return rc == 0 ? judge_kept(s, run) : rc;
 }
@@ -112,17 +111,16 @@ static int note_erased(struct step *s, struct run_id run)
 static int find_left(struct step *s, uint64_t body, bool needed,
                      struct run_id *run, bool *found)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LEFT_OF_BODY);
-    int rc;
+    struct query q = step_query(
+        s,
+        SQL("SELECT hi, lo FROM bundle_left WHERE body = ?1 AND needed >= ?2",
+            U64(body), U64(needed)));
 
-    bind_u64(q, 1, body);
-    bind_u64(q, 2, needed);
-    rc = step_find(s, q, found);
-    if (rc == 0 && *found) {
-        *run = (struct run_id){column_u64(q, 0), column_u64(q, 1)};
+    *found = query_next(&q);
+    if (*found) {
+        *run = (struct run_id){column_u64(q.row, 0), column_u64(q.row, 1)};
     }
-    meta_db_done(s->db, STMT_LEFT_OF_BODY);
-    return rc;
+    return query_close(&q);
 }
 
 /* No chunk is kept for @body any more. @ends: the body is deleted. */
@@ -133,7 +131,9 @@ static int release_left(struct step *s, uint64_t body, bool ends)
     int rc;
 
     while ((rc = find_left(s, body, !ends, &run, &found)) == 0 && found) {
-        rc = ends ? change(s, STMT_LEFT_REMOVE, run, body)
+        rc = ends ? step_run(s, SQL("DELETE FROM bundle_left"
+                                    " WHERE hi = ?1 AND lo = ?2 AND body = ?3",
+                                    RUN(run), U64(body)))
                   : note_left(s, run, body, false);
         if (rc == 0) {
             rc = s->erases ? note_erased(s, run) : judge_kept(s, run);
@@ -152,26 +152,29 @@ static int note_hole(struct step *s, const uint8_t *manifest)
 {
     struct run_id run = run_of(manifest);
     struct run_row r;
-    sqlite3_stmt *q;
     int rc = apply_run_read(s, manifest, &r);
 
     if (rc != 0) {
         return rc;
     }
     if (r.refs == 0) {
-        rc =
-            step_run(s, STMT_HOLLOW_REMOVE, of_run(s, STMT_HOLLOW_REMOVE, run));
+        rc = step_run(
+            s, SQL("DELETE FROM hollow WHERE hi = ?1 AND lo = ?2", RUN(run)));
         return rc == 0 ? judge_kept(s, run) : rc;
     }
-    q = of_run(s, STMT_HOLLOW_ADD, run);
-    bind_u64(q, 3, command_slice_get(manifest).bytes);
-    bind_u64(q, 4, command_slice_of(manifest));
-    return step_run(s, STMT_HOLLOW_ADD, q);
+    return step_run(s,
+                    SQL("INSERT INTO hollow VALUES (?1, ?2, ?3, ?3 * 100 / ?4)"
+                        " ON CONFLICT DO UPDATE SET dead = dead + ?3,"
+                        " share = max(share, (dead + ?3) * 100 / ?4)",
+                        RUN(run), U64(command_slice_get(manifest).bytes),
+                        U64(command_slice_of(manifest))));
 }
 
 static int give_up_slice(struct step *s, uint64_t body, const uint8_t *manifest)
 {
-    int rc = change(s, STMT_BUNDLED_REMOVE, run_of(manifest), body);
+    int rc = step_run(
+        s, SQL("DELETE FROM bundled WHERE hi = ?1 AND lo = ?2 AND body = ?3",
+               RUN(run_of(manifest)), U64(body)));
 
     return rc == 0 ? note_hole(s, manifest) : rc;
 }
@@ -197,8 +200,7 @@ int bundle_leave(struct step *s, uint64_t body, const uint8_t *manifest,
     }
     rc = leave_slice(s, body, manifest, false);
     if (rc == 0 && s->c->type == COMMAND_BODY_RECODE) {
-        rc =
-            change(s, STMT_HOLLOW_RAISE, run_of(manifest), META_HOLLOW_RECODED);
+        rc = raise_hollow(s, run_of(manifest), META_HOLLOW_RECODED);
     }
     return rc == 0 ? release_left(s, body, false) : rc;
 }
@@ -225,43 +227,39 @@ int bundle_end(struct step *s, uint64_t body, const uint8_t *manifest,
 
 int bundle_judge_first(struct step *s, const struct command_bytes *manifest)
 {
-    sqlite3_stmt *q;
-    bool found;
-    int rc;
+    struct query q;
 
     /* Nobody but the command itself has the chunk that it moves bodies to. */
     if (!command_is_slice(manifest) || s->c->type == COMMAND_BUNDLE_MOVE ||
         s->c->type == COMMAND_BUNDLE_REWRITE) {
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_FORGOTTEN_GET);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found && load_u64(manifest->p + 8) <= column_u64(q, 0)) {
+    q = step_query(s, SQL("SELECT hi FROM bundle_forgotten"));
+    if (query_next(&q) && load_u64(manifest->p + 8) <= column_u64(q.row, 0)) {
         s->status = ERR_BUSY;
     }
-    meta_db_done(s->db, STMT_FORGOTTEN_GET);
-    return rc;
+    return query_close(&q);
 }
 
 int bundle_forget(struct step *s, const uint8_t *manifest, size_t len)
 {
-    sqlite3_stmt *q;
     int rc;
 
     if (!is_slice(manifest, len)) {
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_FORGOTTEN_SET);
-    bind_u64(q, 1, load_u64(manifest + 8));
-    rc = step_run(s, STMT_FORGOTTEN_SET, q);
+    rc = step_run(s,
+                  SQL("INSERT INTO bundle_forgotten VALUES (1, ?1) ON CONFLICT"
+                      " DO UPDATE SET hi = max(hi, ?1)",
+                      U64(load_u64(manifest + 8))));
     if (rc == 0) {
         rc = backup_see_deleted(s, run_of(manifest).hi, run_of(manifest).lo);
     }
     if (rc != 0) {
         return rc;
     }
-    q = of_run(s, STMT_LEFT_FORGET, run_of(manifest));
-    return step_run(s, STMT_LEFT_FORGET, q);
+    return step_run(s, SQL("DELETE FROM bundle_left WHERE hi = ?1 AND lo = ?2",
+                           RUN(run_of(manifest))));
 }
 
 int apply_bundle_hole(struct step *s)
@@ -276,27 +274,18 @@ int apply_bundle_hole(struct step *s)
 static int find_body(struct step *s, const struct command_bundled *b,
                      uint8_t **manifest, size_t *len)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_GET);
-    const uint8_t *p;
-    bool found;
-    int rc;
+    struct query q = lookup_body(s->db, s->err, b->body);
 
     *manifest = NULL;
-    bind_u64(q, 1, b->body);
-    rc = step_find(s, q, &found);
-    if (rc != 0) {
-        return rc;
-    }
-    if (found && sqlite3_column_int(q, 0) == COMMAND_MANIFEST) {
-        p = sqlite3_column_blob(q, 2);
-        *len = (size_t)sqlite3_column_bytes(q, 2);
+    if (query_next(&q) && column_u64(q.row, 0) == COMMAND_MANIFEST) {
+        const uint8_t *p = sqlite3_column_blob(q.row, 2);
+        *len = (size_t)sqlite3_column_bytes(q.row, 2);
         if (*len >= COMMAND_RUN_SIZE && load_u64(p + 8) == b->run_hi &&
             (load_u64(p + 16) & ~(uint64_t)APPLY_RUN_LOW_BITS) == b->run_lo) {
             *manifest = mem_dup(p, *len);
         }
     }
-    meta_db_done(s->db, STMT_BODY_GET);
-    return 0;
+    return query_close(&q);
 }
 
 /* Let the body have @to, and let go of what it had. */
@@ -304,16 +293,12 @@ static int move_body(struct step *s, uint64_t body, const uint8_t *to,
                      const uint8_t *from, size_t from_len)
 {
     size_t len = s->c->content.len;
-    sqlite3_stmt *q;
     int rc = apply_content_keep(s);
 
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_BODY_CONTENT);
-    bind_u64(q, 1, body);
-    bind_bytes(q, 2, to, len);
-    rc = step_run(s, STMT_BODY_CONTENT, q);
+    rc = apply_body_set_manifest(s, body, to, len);
     if (rc == 0) {
         rc = bundle_join(s, body, to, len);
     }
@@ -337,14 +322,14 @@ struct outcome {
 static int skip_body(struct step *s, const struct command_bundled *b,
                      struct outcome *o)
 {
-    sqlite3_stmt *q =
-        of_run(s, STMT_LEFT_DOUBTFUL, (struct run_id){b->run_hi, b->run_lo});
-    bool doubtful = false;
-    int rc;
+    bool doubtful;
+    int rc = step_has(
+        s, &doubtful,
+        SQL("SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM run WHERE hi = ?1"
+            " AND lo = ?2) OR EXISTS (SELECT 1 FROM bundle_left"
+            " WHERE hi = ?1 AND lo = ?2 AND body IN (0, ?3))",
+            U64(b->run_hi), U64(b->run_lo), U64(b->body)));
 
-    bind_u64(q, 3, b->body);
-    rc = step_find(s, q, &doubtful);
-    meta_db_done(s->db, STMT_LEFT_DOUBTFUL);
     o->skipped_bytes += b->slice.bytes;
     o->must_go = o->must_go || doubtful;
     return rc;

@@ -17,21 +17,21 @@
 static int judge_class(struct step *s)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CLASS_LIST);
-    bool found = true, same = c->value.len == 0, known = true;
+    struct query q = step_query(s, SQL("SELECT name, document FROM class"));
+    bool same = c->value.len == 0, known = true;
     size_t others = 0;
     int rc;
 
-    while ((rc = step_find(s, q, &found)) == 0 && found) {
-        if (column_is(q, 0, &c->name)) {
-            same = column_is(q, 1, &c->value);
+    while (query_next(&q)) {
+        if (column_is(q.row, 0, &c->name)) {
+            same = column_is(q.row, 1, &c->value);
         } else {
             others++;
         }
     }
-    meta_db_done(s->db, STMT_CLASS_LIST);
+    rc = query_close(&q);
     if (rc == 0 && c->field.len > 0) {
-        rc = step_has(s, STMT_REMOTE_GET, &c->field, &known);
+        rc = remote_exists(s, &c->field, &known);
     }
     s->status = !same                        ? ERR_PRECONDITION
                 : !known                     ? ERR_NOT_FOUND
@@ -43,42 +43,25 @@ static int judge_class(struct step *s)
 int apply_class_put(struct step *s)
 {
     const struct command *c = s->c;
-    enum meta_statement name =
-        c->content.len > 0 ? STMT_CLASS_PUT : STMT_CLASS_REMOVE;
-    sqlite3_stmt *q;
     int rc = judge_class(s);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, name);
-    bind_text(q, 1, c->name.p, c->name.len);
-    if (name == STMT_CLASS_PUT) {
-        bind_text(q, 2, c->field.p, c->field.len);
-        bind_text(q, 3, c->content.p, c->content.len);
-    }
-    return step_run(s, name, q);
+    return step_run(
+        s, c->content.len > 0
+               ? SQL("INSERT OR REPLACE INTO class VALUES (?1, ?2, ?3)",
+                     TEXT(c->name), TEXT(c->field), TEXT(c->content))
+               : SQL("DELETE FROM class WHERE name = ?1", TEXT(c->name)));
 }
 
 /* ---- VERSION_PLACE and MOVE_REPAIR ---- */
-
-static sqlite3_stmt *of_version(struct step *s, enum meta_statement name,
-                                uint64_t bucket)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, s->c->key.p, s->c->key.len);
-    return q;
-}
 
 /* Finds the version. The status is ERR_PRECONDITION if it has changed. */
 static int find_unchanged(struct step *s, uint64_t bucket,
                           struct version_row *v)
 {
-    enum meta_statement name;
-    sqlite3_stmt *q;
-    bool found = false;
+    struct query q;
     int rc = version_find(s, bucket, &s->c->key, s->c->version, v);
 
     s->status = ERR_PRECONDITION;
@@ -86,17 +69,12 @@ static int find_unchanged(struct step *s, uint64_t bucket,
         v->body != s->c->body) {
         return rc;
     }
-    name = v->in_history ? STMT_HISTORY_GET : STMT_VERSION_GET;
-    q = of_version(s, name, bucket);
-    if (v->in_history) {
-        bind_u64(q, 3, v->seq);
-    }
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found && column_is(q, VERSION_COLUMN_ATTRS, &s->c->value)) {
+    q = step_version_again(s, bucket, &s->c->key, v);
+    if (query_next(&q) &&
+        column_is(q.row, VERSION_COLUMN_ATTRS, &s->c->value)) {
         s->status = 0;
     }
-    meta_db_done(s->db, name);
-    return rc;
+    return query_close(&q);
 }
 
 /* Checks that the bytes may go from the manifest @old to the command's. */
@@ -131,36 +109,17 @@ static int judge_new_place(struct step *s, uint64_t bucket,
     return rc;
 }
 
-static int clone_rows(struct step *s, enum meta_statement name, uint64_t from)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, from);
-    bind_u64(q, 2, s->id);
-    return step_run(s, name, q);
-}
-
 static int keep_parts(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_PART_RUNS);
-    bool found;
-    int rc;
+    struct query q = lookup_parts(s->db, s->err, s->id, 0, META_PARTS_MAX);
 
-    bind_u64(q, 1, s->id);
-    bind_u64(q, 2, 0);
-    bind_u64(q, 3, META_PARTS_MAX);
-    while ((rc = step_find(s, q, &found)) == 0 && found) {
-        const uint8_t *manifest = sqlite3_column_blob(q, 1);
-        if (sqlite3_column_int(q, 0) == COMMAND_MANIFEST) {
-            rc = apply_manifest_keep(s, manifest,
-                                     (size_t)sqlite3_column_bytes(q, 1));
-        }
-        if (rc != 0) {
-            break;
+    while (query_next(&q)) {
+        struct command_bytes content = column_bytes(q.row, 1);
+        if (column_u64(q.row, 0) == COMMAND_MANIFEST) {
+            q.status = apply_manifest_keep(s, content.p, content.len);
         }
     }
-    meta_db_done(s->db, STMT_PART_RUNS);
-    return rc;
+    return query_close(&q);
 }
 
 /* A copy of the version may be under way with the data key that the old attrs
@@ -179,21 +138,30 @@ static bool changes_key(const struct command *c)
 static int unshare(struct step *s, uint64_t *body, const uint8_t *old,
                    size_t old_len)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BODY_HEAD);
-    bool found, shared;
-    int rc;
+    uint64_t names;
+    int rc = apply_body_names(s, *body, &names);
+    bool shared = names > 1;
 
-    bind_u64(q, 1, *body);
-    rc = step_find(s, q, &found);
-    shared = rc == 0 && found && column_u64(q, 2) > 1;
-    meta_db_done(s->db, STMT_BODY_HEAD);
     if (rc != 0 || (!shared && !changes_key(s->c))) {
         return rc;
     }
-    rc = clone_rows(s, STMT_BODY_CLONE, *body);
-    rc = rc == 0 && shared ? clone_rows(s, STMT_TWIN_INSERT, *body) : rc;
+    rc = step_run(
+        s, SQL("INSERT INTO body SELECT ?2, 1, kind, parts, content FROM body"
+               " WHERE id = ?1",
+               U64(*body), U64(s->id)));
+    if (rc == 0 && shared) {
+        rc = step_run(
+            s,
+            SQL("INSERT OR IGNORE INTO twin VALUES (?2, coalesce((SELECT family"
+                " FROM twin WHERE body = ?1), ?1)), (?1, ?1)",
+                U64(*body), U64(s->id)));
+    }
     if (rc == 0 && s->c->number > 0) {
-        rc = clone_rows(s, STMT_PARTS_CLONE, *body);
+        rc = step_run(
+            s,
+            SQL("INSERT INTO part SELECT ?2, number, offset, size, etag,"
+                " modified, checksum, kind, content FROM part WHERE body = ?1",
+                U64(*body), U64(s->id)));
         rc = rc == 0 ? keep_parts(s) : rc;
     } else if (rc == 0 && old != NULL) {
         rc = apply_manifest_keep(s, old, old_len);
@@ -247,9 +215,7 @@ int apply_version_place(struct step *s)
 {
     const struct command *c = s->c;
     uint64_t bucket, body = c->body;
-    enum meta_statement name;
     struct version_row v = {.there = false};
-    sqlite3_stmt *q;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc == 0 && s->status == 0) {
@@ -261,13 +227,10 @@ int apply_version_place(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    name = v.in_history ? STMT_HISTORY_PLACE : STMT_VERSION_PLACE;
-    q = of_version(s, name, bucket);
-    bind_u64(q, 3, v.seq);
-    bind_u64(q, 4, body);
-    bind_bytes(q, 5, c->attrs.p, c->attrs.len);
     s->body = body;
-    rc = step_run(s, name, q);
+    rc = step_run(s, SQL_UPDATE_VERSION(&v, "body = ?4, attrs = ?5", "",
+                                        U64(bucket), BLOB(c->key), U64(v.seq),
+                                        U64(body), BLOB(c->attrs)));
     if (rc == 0 && event_is_of_class(c->state)) {
         rc = note_event(s, bucket, &v);
     }

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/apply/apply_registry.h"
+#include "meta/db/meta_sql.h"
 
 static int latest_first(const void *a, const void *b)
 {
@@ -26,17 +27,10 @@ static int latest_first(const void *a, const void *b)
 /* Does the server keep the catalogue? */
 static int may_vote(struct step *s, uint32_t server, bool *may)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_SERVER_HEAD);
-    bool found;
-    int rc;
-
-    bind_u64(q, 1, server);
-    rc = step_find(s, q, &found);
-    *may = rc == 0 && found &&
-           sqlite3_column_int(q, 0) != META_SERVER_REMOVED &&
-           (sqlite3_column_int(q, 1) & META_SERVER_META) != 0;
-    meta_db_done(s->db, STMT_SERVER_HEAD);
-    return rc;
+    return step_has(
+        s, may,
+        SQL("SELECT 1 FROM server WHERE id = ?1 AND " SERVER_KEEPS_CATALOGUE,
+            U64(server)));
 }
 
 /* The clocks of those who may vote; *@count of them. */
@@ -61,14 +55,6 @@ static int take_votes(struct step *s, bool alone, uint64_t *clocks,
     return rc;
 }
 
-static int run_with(struct step *s, enum meta_statement name, uint64_t ms)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, ms);
-    return step_run(s, name, q);
-}
-
 /* The latest has a row of its own only while it is another than the time. */
 static int set(struct step *s, uint64_t time_ms, uint64_t latest_ms)
 {
@@ -77,16 +63,21 @@ static int set(struct step *s, uint64_t time_ms, uint64_t latest_ms)
     int rc = 0;
 
     if (time_ms != state->clock_ms) {
-        rc = run_with(s, STMT_CLOCK_SET, time_ms);
+        rc = step_run(s, SQL("INSERT OR REPLACE INTO clock VALUES (1, ?1)",
+                             U64(time_ms)));
     }
     if (rc == 0 && has && !(had && latest_ms == state->latest_ms)) {
-        rc = run_with(s, STMT_CLOCK_LATEST_SET, latest_ms);
+        rc = step_run(s,
+                      SQL("INSERT OR REPLACE INTO clock_latest VALUES (1, ?1)",
+                          U64(latest_ms)));
     } else if (rc == 0 && had && !has) {
-        rc = step_run(s, STMT_CLOCK_LATEST_REMOVE,
-                      meta_db_stmt(s->db, STMT_CLOCK_LATEST_REMOVE));
+        rc = step_run(s, SQL("DELETE FROM clock_latest"));
     }
     if (rc == 0 && time_ms < state->clock_ms) {
-        rc = run_with(s, STMT_GARBAGE_SET_BACK, time_ms);
+        rc = step_run(
+            s, SQL("UPDATE garbage SET since = ?1 + (since & " META_SQL_KEPT
+                   ") WHERE since > ?1 AND since % " META_SQL_KEPT " > ?1",
+                   U64(time_ms)));
     }
     state->clock_ms = time_ms;
     state->latest_ms = latest_ms;
@@ -108,7 +99,9 @@ static int vote(struct step *s, bool follow)
 {
     uint64_t *clocks = mem_calloc((size_t)s->c->count + 1, sizeof *clocks);
     uint64_t electorate, count = 0;
-    int rc = registry_count(s, STMT_SERVER_META_COUNT, 0, &electorate);
+    int rc = step_number(
+        s, &electorate,
+        SQL("SELECT count(*) FROM server WHERE " SERVER_KEEPS_CATALOGUE));
 
     if (rc == 0) {
         rc = take_votes(s, electorate == 0, clocks, &count);
@@ -144,8 +137,12 @@ int apply_clock_set_back(struct step *s)
     uint64_t now = s->a->state.clock_ms;
     int rc = set(s, now, now);
 
-    if (rc == 0) {
-        rc = run_with(s, STMT_UPLOAD_SET_BACK, now);
+    if (rc != 0) {
+        return rc;
     }
-    return rc == 0 ? run_with(s, STMT_TOKEN_SET_BACK, now) : rc;
+    return step_run_all(
+        s, SQL("UPDATE upload SET created = ?1 WHERE created > ?1", U64(now)),
+        SQL("UPDATE token SET expires = ?1 + expires - created,"
+            " created = ?1 WHERE created > ?1",
+            U64(now)));
 }

@@ -3,27 +3,6 @@
 
 #include "base/err.h"
 #include "meta/apply/apply_registry.h"
-#include "meta/db/query.h"
-
-/* The id in the first column of the row that @p names. */
-static int find_id(struct step *s, enum meta_statement name, const void *p,
-                   size_t len, bool text, uint64_t *id, bool *found)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    int rc;
-
-    if (text) {
-        bind_text(q, 1, p, len);
-    } else {
-        bind_bytes(q, 1, p, len);
-    }
-    rc = step_find(s, q, found);
-    if (rc == 0) {
-        *id = *found ? column_u64(q, 0) : 0;
-        meta_db_done(s->db, name);
-    }
-    return rc;
-}
 
 /* ---- zones ---- */
 
@@ -31,11 +10,10 @@ static int find_id(struct step *s, enum meta_statement name, const void *p,
  * be. */
 static int zone_find(struct step *s, const struct registry *r, uint64_t *id)
 {
-    bool found;
-    int rc = find_id(s, STMT_ZONE_ID, s->c->zone.p, s->c->zone.len, true, id,
-                     &found);
+    int rc = step_number(
+        s, id, SQL("SELECT id FROM zone WHERE name = ?1", TEXT(s->c->zone)));
 
-    if (rc == 0 && !found && r->next_zone > META_ZONE_ID_MAX) {
+    if (rc == 0 && *id == 0 && r->next_zone > META_ZONE_ID_MAX) {
         registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_ZONES_MAX);
     }
     return rc;
@@ -43,16 +21,12 @@ static int zone_find(struct step *s, const struct registry *r, uint64_t *id)
 
 static int zone_make(struct step *s, struct registry *r, uint64_t *id)
 {
-    sqlite3_stmt *q;
-
     if (*id != 0) {
         return 0;
     }
     *id = r->next_zone++;
-    q = meta_db_stmt(s->db, STMT_ZONE_INSERT);
-    bind_u64(q, 1, *id);
-    bind_text(q, 2, s->c->zone.p, s->c->zone.len);
-    return step_run(s, STMT_ZONE_INSERT, q);
+    return step_run(
+        s, SQL("INSERT INTO zone VALUES (?1, ?2)", U64(*id), TEXT(s->c->zone)));
 }
 
 /* ---- servers ---- */
@@ -61,11 +35,12 @@ static int zone_make(struct step *s, struct registry *r, uint64_t *id)
 static int judge_address(struct step *s, uint64_t self)
 {
     uint64_t id;
-    bool found;
-    int rc = find_id(s, STMT_SERVER_BY_ADDRESS, s->c->address.p,
-                     s->c->address.len, true, &id, &found);
+    int rc = step_number(
+        s, &id,
+        SQL("SELECT id FROM server WHERE address = ?1 AND state <> 2",
+            TEXT(s->c->address)));
 
-    if (rc == 0 && found && id != self) {
+    if (rc == 0 && id != 0 && id != self) {
         registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_ADDRESS_TAKEN);
     }
     return rc;
@@ -73,10 +48,11 @@ static int judge_address(struct step *s, uint64_t self)
 
 static int judge_name(struct step *s)
 {
-    uint64_t id;
     bool found;
-    int rc = find_id(s, STMT_SERVER_BY_NAME, s->c->name.p, s->c->name.len, true,
-                     &id, &found);
+    int rc =
+        step_has(s, &found,
+                 SQL("SELECT id FROM server WHERE name = ?1 AND state <> 2",
+                     TEXT(s->c->name)));
 
     if (rc == 0 && found) {
         registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_NAME_TAKEN);
@@ -87,14 +63,17 @@ static int judge_name(struct step *s)
 /* Another living server keeps the catalogue. */
 static int judge_other_meta(struct step *s, const struct server_row *v)
 {
-    uint64_t other;
+    bool other;
     int rc;
 
     if ((v->roles & META_SERVER_META) == 0) {
         return 0;
     }
-    rc = registry_count(s, STMT_SERVER_OTHER_META, v->id, &other);
-    if (rc == 0 && other == 0) {
+    rc = step_has(
+        s, &other,
+        SQL("SELECT 1 FROM server WHERE id <> ?1 AND " SERVER_KEEPS_CATALOGUE,
+            U64(v->id)));
+    if (rc == 0 && !other) {
         registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_LAST_META);
     }
     return rc;
@@ -104,7 +83,8 @@ static int judge_other_meta(struct step *s, const struct server_row *v)
 static int judge_servers(struct step *s, const struct registry *r)
 {
     uint64_t living;
-    int rc = registry_count(s, STMT_SERVER_COUNT, 0, &living);
+    int rc = step_number(s, &living,
+                         SQL("SELECT count(*) FROM server WHERE state <> 2"));
 
     if (rc == 0 &&
         (living >= META_SERVERS_MAX || r->next_server > META_SERVER_ID_MAX)) {
@@ -121,11 +101,11 @@ static int judge_uuids(struct step *s)
 
     for (uint32_t i = 0; i < s->c->count && rc == 0 && s->status == 0; i++) {
         struct command_item item;
-        uint64_t id;
         bool found;
         command_item(s->c, &at, &item);
-        rc = find_id(s, STMT_DRIVE_BY_UUID, item.uuid, META_DRIVE_UUID, false,
-                     &id, &found);
+        rc = step_has(s, &found,
+                      SQL("SELECT 1 FROM drive WHERE uuid = ?1",
+                          BLOB_OF(item.uuid, META_DRIVE_UUID)));
         if (rc == 0 && found) {
             registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_DRIVE_TAKEN);
         }
@@ -137,7 +117,7 @@ static int judge_uuids(struct step *s)
 static int judge_format(struct step *s)
 {
     uint64_t lowest;
-    int rc = registry_count(s, STMT_SERVER_FORMAT, 0, &lowest);
+    int rc = lookup_lowest_format(s->db, s->err, &lowest);
 
     if (rc == 0 && s->c->format != 0 && s->c->format < lowest) {
         registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_OLDER);
@@ -179,7 +159,6 @@ static int judge_server(struct step *s, const struct registry *r,
 static int server_insert(struct step *s, struct registry *r, uint64_t zone)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q;
     size_t at = 0;
     int rc = zone_make(s, r, &zone);
 
@@ -187,18 +166,14 @@ static int server_insert(struct step *s, struct registry *r, uint64_t zone)
         return rc;
     }
     s->body = r->next_server++;
-    q = meta_db_stmt(s->db, STMT_SERVER_INSERT);
-    bind_u64(q, 1, s->body);
-    bind_text(q, 2, c->name.p, c->name.len);
-    bind_text(q, 3, c->address.p, c->address.len);
-    bind_text(q, 4, c->endpoint.p, c->endpoint.len);
-    bind_u64(q, 5, zone);
-    bind_u64(q, 6, c->roles);
-    bind_u64(q, 7, c->time_ms);
-    bind_bytes(q, 8, c->fingerprint, META_FINGERPRINT);
-    bind_bytes(q, 9, c->token, c->token != NULL ? META_TOKEN_HASH : 0);
-    bind_u64(q, 10, c->format);
-    rc = step_run(s, STMT_SERVER_INSERT, q);
+    rc = step_run(
+        s, SQL("INSERT INTO server VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, ?7, ?8,"
+               " ?9, ?10)",
+               U64(s->body), TEXT(c->name), TEXT(c->address), TEXT(c->endpoint),
+               U64(zone), U64(c->roles), U64(c->time_ms),
+               BLOB_OF(c->fingerprint, META_FINGERPRINT),
+               BLOB_OF(c->token, c->token != NULL ? META_TOKEN_HASH : 0),
+               U64(c->format)));
     for (uint32_t i = 0; i < c->count && rc == 0; i++) {
         struct command_item item;
         command_item(c, &at, &item);
@@ -217,29 +192,26 @@ struct known {
 
 static int known_find(struct step *s, struct known *k)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_SERVER_BY_KEY);
-    int rc;
+    struct query q = step_query(
+        s,
+        SQL("SELECT id, state, token = ?2 FROM server WHERE fingerprint = ?1",
+            BLOB_OF(s->c->fingerprint, META_FINGERPRINT),
+            NULL_UNLESS(s->c->token != NULL,
+                        BLOB_OF(s->c->token, META_TOKEN_HASH))));
 
-    *k = (struct known){.by_token = false};
-    bind_bytes(q, 1, s->c->fingerprint, META_FINGERPRINT);
-    rc = step_find(s, q, &k->v.there);
-    if (rc == 0 && k->v.there) {
-        k->v.id = column_u64(q, 0);
-        k->v.state = (unsigned)sqlite3_column_int(q, 1);
-        k->by_token = s->c->token != NULL &&
-                      sqlite3_column_bytes(q, 2) == META_TOKEN_HASH &&
-                      memcmp(sqlite3_column_blob(q, 2), s->c->token,
-                             META_TOKEN_HASH) == 0;
-        meta_db_done(s->db, STMT_SERVER_BY_KEY);
+    *k = (struct known){.v.there = query_next(&q)};
+    if (k->v.there) {
+        k->v.id = column_u64(q.row, 0);
+        k->v.state = (unsigned)column_u64(q.row, 1);
+        k->by_token = column_u64(q.row, 2) != 0;
     }
-    return rc;
+    return query_close(&q);
 }
 
 int apply_cluster_init(struct step *s)
 {
     struct registry r;
     struct known known;
-    sqlite3_stmt *q;
     int rc = registry_read(s, &r);
 
     if (rc == 0 && r.there) {
@@ -254,10 +226,9 @@ int apply_cluster_init(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_CLUSTER_INSERT);
-    bind_bytes(q, 1, s->c->cluster, META_CLUSTER_ID);
-    bind_u64(q, 2, s->c->time_ms);
-    rc = step_run(s, STMT_CLUSTER_INSERT, q);
+    rc = step_run(
+        s, SQL("INSERT INTO cluster VALUES (1, ?1, ?2, 0, 1, 0, 1)",
+               BLOB_OF(s->c->cluster, META_CLUSTER_ID), U64(s->c->time_ms)));
     if (rc == 0) {
         rc = registry_read(s, &r);
     }
@@ -273,42 +244,39 @@ struct token_row {
 
 static int token_find(struct step *s, struct token_row *t)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_TOKEN_GET);
-    int rc;
+    struct query q =
+        step_query(s, SQL("SELECT expires, uses FROM token WHERE hash = ?1",
+                          BLOB_OF(s->c->token, META_TOKEN_HASH)));
 
-    bind_bytes(q, 1, s->c->token, META_TOKEN_HASH);
-    rc = step_find(s, q, &t->there);
-    if (rc == 0 && t->there) {
-        t->expires = column_u64(q, 0);
-        t->uses = column_u64(q, 1);
-        meta_db_done(s->db, STMT_TOKEN_GET);
+    t->there = query_next(&q);
+    if (t->there) {
+        t->expires = column_u64(q.row, 0);
+        t->uses = column_u64(q.row, 1);
     }
-    return rc;
+    return query_close(&q);
 }
 
-static int token_run(struct step *s, enum meta_statement name)
+static int token_use(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_bytes(q, 1, s->c->token, META_TOKEN_HASH);
-    return step_run(s, name, q);
+    return step_run(s, SQL("UPDATE token SET uses = uses - 1 WHERE hash = ?1",
+                           BLOB_OF(s->c->token, META_TOKEN_HASH)));
 }
 
 /* Tokens that can not be used any more go when there is no room; until then
  * they tell who comes with one what is wrong with it. */
 static int token_room(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_TOKEN_SWEEP);
+    const struct sql count = SQL("SELECT count(*) FROM token");
     uint64_t n;
-    int rc = registry_count(s, STMT_TOKEN_COUNT, 0, &n);
+    int rc = step_number(s, &n, count);
 
     if (rc != 0 || n < META_TOKENS_MAX) {
         return rc;
     }
-    bind_u64(q, 1, s->c->time_ms);
-    rc = step_run(s, STMT_TOKEN_SWEEP, q);
+    rc = step_run(s, SQL("DELETE FROM token WHERE expires < ?1 OR uses = 0",
+                         U64(s->c->time_ms)));
     if (rc == 0) {
-        rc = registry_count(s, STMT_TOKEN_COUNT, 0, &n);
+        rc = step_number(s, &n, count);
     }
     if (rc == 0 && n >= META_TOKENS_MAX) {
         registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_TOKENS_MAX);
@@ -320,7 +288,6 @@ int apply_token_create(struct step *s)
 {
     struct registry r;
     struct token_row t;
-    sqlite3_stmt *q;
     int rc = registry_open(s, &r);
 
     if (rc == 0 && s->status == 0) {
@@ -335,13 +302,10 @@ int apply_token_create(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_TOKEN_INSERT);
-    bind_bytes(q, 1, s->c->token, META_TOKEN_HASH);
-    bind_u64(q, 2, s->c->time_ms);
-    bind_u64(q, 3, s->c->expires_ms);
-    bind_u64(q, 4, s->c->uses);
-    bind_text(q, 5, s->c->note.p, s->c->note.len);
-    return step_run(s, STMT_TOKEN_INSERT, q);
+    return step_run(
+        s, SQL("INSERT INTO token VALUES (?1, ?2, ?3, ?4, ?5)",
+               BLOB_OF(s->c->token, META_TOKEN_HASH), U64(s->c->time_ms),
+               U64(s->c->expires_ms), U64(s->c->uses), TEXT(s->c->note)));
 }
 
 int apply_token_revoke(struct step *s)
@@ -359,7 +323,8 @@ int apply_token_revoke(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    return token_run(s, STMT_TOKEN_REMOVE);
+    return step_run(s, SQL("DELETE FROM token WHERE hash = ?1",
+                           BLOB_OF(s->c->token, META_TOKEN_HASH)));
 }
 
 /* ---- a server comes ---- */
@@ -413,7 +378,7 @@ int apply_server_join(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = token_run(s, STMT_TOKEN_USE);
+    rc = token_use(s);
     return rc == 0 ? server_insert(s, &r, zone) : rc;
 }
 
@@ -428,7 +393,7 @@ static int judge_roles(struct step *s, const struct server_row *v)
         return 0;
     }
     if ((s->c->roles & META_SERVER_NODE) == 0) {
-        rc = registry_count(s, STMT_DRIVE_COUNT_OF, v->id, &drives);
+        rc = registry_drives_of(s, v->id, &drives);
         if (rc == 0 && drives > 0) {
             registry_refuse(s, ERR_PRECONDITION,
                             COMMAND_REFUSED_SERVER_HAS_DRIVES);
@@ -443,26 +408,19 @@ static int judge_roles(struct step *s, const struct server_row *v)
 static int server_change(struct step *s, uint64_t zone)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_SERVER_UPDATE);
 
-    /* What is not bound is NULL, and stays as it is. */
-    bind_u64(q, 1, c->server);
-    if (c->address.p != NULL) {
-        bind_text(q, 2, c->address.p, c->address.len);
-    }
-    if (c->endpoint.p != NULL) {
-        bind_text(q, 3, c->endpoint.p, c->endpoint.len);
-    }
-    if (c->zone.p != NULL) {
-        bind_u64(q, 4, zone);
-    }
-    if (c->roles != 0) {
-        bind_u64(q, 5, c->roles);
-    }
-    if (c->format != 0) {
-        bind_u64(q, 6, c->format);
-    }
-    return step_run(s, STMT_SERVER_UPDATE, q);
+    /* What is NULL stays as it is. */
+    return step_run(
+        s,
+        SQL("UPDATE server SET address = ifnull(?2, address),"
+            " endpoint = ifnull(?3, endpoint), zone = ifnull(?4, zone),"
+            " roles = ifnull(?5, roles), format = ifnull(?6, format)"
+            " WHERE id = ?1",
+            U64(c->server), NULL_UNLESS(c->address.p != NULL, TEXT(c->address)),
+            NULL_UNLESS(c->endpoint.p != NULL, TEXT(c->endpoint)),
+            NULL_UNLESS(c->zone.p != NULL, U64(zone)),
+            NULL_UNLESS(c->roles != 0, U64(c->roles)),
+            NULL_UNLESS(c->format != 0, U64(c->format))));
 }
 
 int apply_server_update(struct step *s)
@@ -502,36 +460,27 @@ int apply_server_update(struct step *s)
 /* Sets the step's answer to the generation of the server's key. */
 static int answer_generation(struct step *s)
 {
-    struct query q = query_open(
-        s->db, s->err, "SELECT generation FROM server_key WHERE server = ?1");
-
-    bind_u64(q.row, 1, s->c->server);
-    s->body = query_next(&q) ? column_u64(q.row, 0) : 0;
-    return query_close(&q);
+    return step_number(
+        s, &s->body,
+        SQL("SELECT generation FROM server_key WHERE server = ?1",
+            U64(s->c->server)));
 }
 
 static int server_rekey(struct step *s)
 {
     const struct command *c = s->c;
-    struct query q = query_open(
-        s->db, s->err,
-        "UPDATE server SET fingerprint = ?2, token = ?3 WHERE id = ?1");
-    int rc;
+    int rc = step_run(
+        s, SQL("UPDATE server SET fingerprint = ?2, token = ?3 WHERE id = ?1",
+               U64(c->server), BLOB_OF(c->fingerprint, META_FINGERPRINT),
+               BLOB_OF(c->token, META_TOKEN_HASH)));
 
-    bind_u64(q.row, 1, c->server);
-    bind_bytes(q.row, 2, c->fingerprint, META_FINGERPRINT);
-    bind_bytes(q.row, 3, c->token, META_TOKEN_HASH);
-    rc = query_run(&q);
     if (rc != 0) {
         return rc;
     }
-    q = query_open(s->db, s->err,
-                   "INSERT INTO server_key VALUES (?1, max(?2, 1))"
-                   " ON CONFLICT (server) DO UPDATE"
-                   " SET generation = max(generation + 1, ?2)");
-    bind_u64(q.row, 1, c->server);
-    bind_u64(q.row, 2, c->time_ms);
-    return query_run(&q);
+    return step_run(s, SQL("INSERT INTO server_key VALUES (?1, max(?2, 1))"
+                           " ON CONFLICT (server) DO UPDATE"
+                           " SET generation = max(generation + 1, ?2)",
+                           U64(c->server), U64(c->time_ms)));
 }
 
 static int judge_return(struct step *s, const struct known *k)
@@ -564,12 +513,20 @@ int apply_server_return(struct step *s)
         return rc;
     }
     if (!known.v.there &&
-        ((rc = token_run(s, STMT_TOKEN_USE)) != 0 ||
-         (rc = server_change(s, 0)) != 0 || (rc = server_rekey(s)) != 0 ||
-         (rc = registry_write(s, &r)) != 0)) {
+        ((rc = token_use(s)) != 0 || (rc = server_change(s, 0)) != 0 ||
+         (rc = server_rekey(s)) != 0 || (rc = registry_write(s, &r)) != 0)) {
         return rc;
     }
     return answer_generation(s);
+}
+
+static int set_state(struct step *s, const struct registry *r, uint64_t server,
+                     unsigned state)
+{
+    int rc = step_run(s, SQL("UPDATE server SET state = ?2 WHERE id = ?1",
+                             U64(server), U64(state)));
+
+    return rc == 0 ? registry_write(s, r) : rc;
 }
 
 int apply_server_state(struct step *s)
@@ -581,14 +538,13 @@ int apply_server_state(struct step *s)
     if (rc != 0 || s->status != 0 || v.state == s->c->state) {
         return rc;
     }
-    return registry_set_state(s, &r, STMT_SERVER_STATE, v.id, s->c->state);
+    return set_state(s, &r, v.id, s->c->state);
 }
 
 int apply_server_remove(struct step *s)
 {
     struct registry r;
     struct server_row v = {.there = false};
-    sqlite3_stmt *q;
     uint64_t drives = 0;
     int rc = registry_open(s, &r);
 
@@ -598,7 +554,7 @@ int apply_server_remove(struct step *s)
     if (rc != 0 || s->status != 0 || v.state == META_SERVER_REMOVED) {
         return rc;
     }
-    rc = registry_count(s, STMT_DRIVE_COUNT_OF, v.id, &drives);
+    rc = registry_drives_of(s, v.id, &drives);
     if (rc == 0 && drives > 0 && !s->c->force) {
         registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_HAS_DRIVES);
     }
@@ -608,10 +564,8 @@ int apply_server_remove(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_DRIVES_REMOVE);
-    bind_u64(q, 1, v.id);
-    rc = step_run(s, STMT_DRIVES_REMOVE, q);
-    return rc == 0 ? registry_set_state(s, &r, STMT_SERVER_STATE, v.id,
-                                        META_SERVER_REMOVED)
-                   : rc;
+    rc = step_run(
+        s, SQL("UPDATE drive SET state = 2 WHERE server = ?1 AND state <> 2",
+               U64(v.id)));
+    return rc == 0 ? set_state(s, &r, v.id, META_SERVER_REMOVED) : rc;
 }

@@ -11,47 +11,26 @@
 #include "meta/command/command_device.h"
 #include "meta/command/values.h"
 
-/* Is there a row with these bytes in its first parameter? It stays readable
- * until meta_db_done. */
-static int find_bytes(struct step *s, enum meta_statement name, const void *p,
-                      size_t len, bool *found)
+/* Finds the device of the command's name. Its number is 0 until it enrols. */
+static int find_name(struct step *s, bool *found, uint64_t *number)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+    struct query q = step_query(
+        s, SQL("SELECT number FROM device WHERE name = ?1", TEXT(s->c->name)));
 
-    bind_bytes(q, 1, p, len);
-    return step_find(s, q, found);
-}
-
-static int find_name(struct step *s, bool *found)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_GET);
-
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    return step_find(s, q, found);
-}
-
-static int run_number(struct step *s, enum meta_statement name, uint64_t number)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, number);
-    return step_run(s, name, q);
+    *found = query_next(&q);
+    *number = *found ? column_u64(q.row, 0) : 0;
+    return query_close(&q);
 }
 
 /* Removes the rows of a device's deliveries below @floor. */
 static int forget_below(struct step *s, uint64_t number, uint64_t floor)
 {
-    static const enum meta_statement names[] = {STMT_DELIVERED_BELOW,
-                                                STMT_MARK_BELOW};
-    int rc = 0;
-
-    for (size_t i = 0; i < 2 && rc == 0; i++) {
-        sqlite3_stmt *q = meta_db_stmt(s->db, names[i]);
-        bind_u64(q, 1, number);
-        bind_u64(q, 2, floor);
-        rc = step_run(s, names[i], q);
-    }
-    return rc;
+    return step_run_all(
+        s,
+        SQL("DELETE FROM delivered WHERE device = ?1 AND sequence < ?2",
+            U64(number), U64(floor)),
+        SQL("DELETE FROM delivered_mark WHERE device = ?1 AND sequence < ?2",
+            U64(number), U64(floor)));
 }
 
 /* Removes what is known of a number that no device has any more. */
@@ -62,10 +41,9 @@ static int forget(struct step *s, uint64_t number)
     if (number == 0) {
         return 0;
     }
-    rc = run_number(s, STMT_FLOOR_REMOVE, number);
-    if (rc == 0) {
-        rc = run_number(s, STMT_REPORT_REMOVE, number);
-    }
+    rc = step_run_all(
+        s, SQL("DELETE FROM device_floor WHERE number = ?1", U64(number)),
+        SQL("DELETE FROM device_report WHERE number = ?1", U64(number)));
     return rc == 0 ? forget_below(s, number, INT64_MAX) : rc;
 }
 
@@ -74,14 +52,10 @@ static int forget(struct step *s, uint64_t number)
 /* The same in another partition than the first. */
 static int find_floor(struct step *s, uint64_t *floor)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_FLOOR_GET);
-    bool found;
-    int rc;
+    int rc = step_number(s, floor,
+                         SQL("SELECT floor FROM device_floor WHERE number = ?1",
+                             U64(s->c->device)));
 
-    bind_u64(q, 1, s->c->device);
-    rc = step_find(s, q, &found);
-    *floor = rc == 0 && found ? column_u64(q, 0) : 0;
-    meta_db_done(s->db, STMT_FLOOR_GET);
     if (*floor == META_FLOOR_ENDED) {
         s->status = ERR_DENIED;
     }
@@ -91,40 +65,36 @@ static int find_floor(struct step *s, uint64_t *floor)
 /* Does the command's device deliver now, and from where on? */
 static int find_state(struct step *s, uint64_t *floor)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_STATE);
+    struct query q;
     bool found;
-    int rc;
 
     if (s->a->partition != 0) {
         return find_floor(s, floor);
     }
-    bind_u64(q, 1, s->c->device);
-    rc = step_find(s, q, &found);
-    if (rc != 0) {
-        return rc;
-    }
-    if (!found || column_u64(q, 0) != META_DEVICE_ENROLLED) {
+    q = step_query(
+        s, SQL("SELECT d.state, f.floor FROM device d"
+               " LEFT JOIN device_floor f USING (number) WHERE d.number = ?1"
+               " AND d.number <> 0",
+               U64(s->c->device)));
+    found = query_next(&q);
+    if (!found || column_u64(q.row, 0) != META_DEVICE_ENROLLED) {
         s->status = ERR_DENIED;
     }
-    *floor = found ? column_u64(q, 1) : 0; /* NULL gives 0 */
-    meta_db_done(s->db, STMT_DEVICE_STATE);
-    return 0;
+    *floor = found ? column_u64(q.row, 1) : 0; /* NULL gives 0 */
+    return query_close(&q);
 }
 
-static sqlite3_stmt *of_delivery(struct step *s, enum meta_statement name,
-                                 uint64_t sequence)
+static int set_floor(struct step *s, uint64_t floor)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, s->c->device);
-    bind_u64(q, 2, sequence);
-    return q;
+    return step_run(
+        s, SQL("INSERT INTO device_floor VALUES (?1, ?2) ON CONFLICT (number)"
+               " DO UPDATE SET floor = ?2",
+               U64(s->c->device), U64(floor)));
 }
 
 static int raise_floor(struct step *s, uint64_t floor)
 {
-    sqlite3_stmt *q = of_delivery(s, STMT_FLOOR_SET, floor);
-    int rc = step_run(s, STMT_FLOOR_SET, q);
+    int rc = set_floor(s, floor);
 
     return rc == 0 ? forget_below(s, s->c->device, floor) : rc;
 }
@@ -132,17 +102,15 @@ static int raise_floor(struct step *s, uint64_t floor)
 /* The sequence was delivered before: was that the same object? */
 static int judge_repeat(struct step *s)
 {
-    sqlite3_stmt *q = of_delivery(s, STMT_MARK_GET, s->c->sequence);
-    bool found;
-    int rc = step_find(s, q, &found);
+    struct query q =
+        step_query(s, SQL("SELECT mark FROM delivered_mark WHERE device = ?1"
+                          " AND sequence = ?2",
+                          U64(s->c->device), U64(s->c->sequence)));
+    bool differs =
+        query_next(&q) && s->c->mark != 0 && column_u64(q.row, 0) != s->c->mark;
 
-    if (rc == 0) {
-        s->status = found && s->c->mark != 0 && column_u64(q, 0) != s->c->mark
-                        ? ERR_MISMATCH
-                        : ERR_EXISTS;
-    }
-    meta_db_done(s->db, STMT_MARK_GET);
-    return rc;
+    s->status = differs ? ERR_MISMATCH : ERR_EXISTS;
+    return query_close(&q);
 }
 
 int device_judge(struct step *s)
@@ -157,9 +125,10 @@ int device_judge(struct step *s)
     }
     floor = c->floor > floor ? c->floor : floor;
     if (c->sequence >= floor) {
-        sqlite3_stmt *q = of_delivery(s, STMT_DELIVERED_GET, c->sequence);
-        rc = step_find(s, q, &found);
-        meta_db_done(s->db, STMT_DELIVERED_GET);
+        rc = step_has(
+            s, &found,
+            SQL("SELECT 1 FROM delivered WHERE device = ?1 AND sequence = ?2",
+                U64(c->device), U64(c->sequence)));
     }
     if (rc != 0) {
         return rc;
@@ -184,15 +153,15 @@ int device_delivered(struct step *s)
         rc = raise_floor(s, s->c->floor);
     }
     if (rc == 0 && s->c->mark != 0) {
-        sqlite3_stmt *q = of_delivery(s, STMT_MARK_INSERT, s->c->sequence);
-        bind_u64(q, 3, s->c->mark);
-        rc = step_run(s, STMT_MARK_INSERT, q);
+        rc = step_run(
+            s, SQL("INSERT INTO delivered_mark VALUES (?1, ?2, ?3)",
+                   U64(s->c->device), U64(s->c->sequence), U64(s->c->mark)));
     }
     if (rc != 0) {
         return rc;
     }
-    return step_run(s, STMT_DELIVERED_INSERT,
-                    of_delivery(s, STMT_DELIVERED_INSERT, s->c->sequence));
+    return step_run(s, SQL("INSERT INTO delivered VALUES (?1, ?2)",
+                           U64(s->c->device), U64(s->c->sequence)));
 }
 
 /* ---- commands ---- */
@@ -201,53 +170,47 @@ int device_delivered(struct step *s)
 static int insert(struct step *s, const uint8_t *code)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_INSERT);
 
-    bind_text(q, 1, c->name.p, c->name.len);
-    bind_u64(q, 2, c->time_ms);
-    bind_bytes(q, 3, c->content.p, c->content.len);
-    bind_bytes(q, 4, c->settings.p, c->settings.len);
-    if (code != NULL) {
-        bind_bytes(q, 5, code, META_CODE_HASH);
-    }
-    bind_u64(q, 6, code != NULL ? c->expires_ms : 0);
-    return step_run(s, STMT_DEVICE_INSERT, q);
+    return step_run(
+        s,
+        SQL("INSERT INTO device VALUES (?1, 0, 0, ?2, 0, ?3, ?4, ?5, ?6,"
+            " NULL)",
+            TEXT(c->name), U64(c->time_ms), BLOB(c->content), BLOB(c->settings),
+            NULL_UNLESS(code != NULL, BLOB_OF(code, META_CODE_HASH)),
+            U64(code != NULL ? c->expires_ms : 0)));
 }
 
 static int change(struct step *s)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_SET);
-    int rc;
+    int rc = step_run(
+        s, SQL("UPDATE device SET policy = ?2, settings = ?3 WHERE name = ?1",
+               TEXT(c->name), BLOB(c->content), BLOB(c->settings)));
 
-    bind_text(q, 1, c->name.p, c->name.len);
-    bind_bytes(q, 2, c->content.p, c->content.len);
-    bind_bytes(q, 3, c->settings.p, c->settings.len);
-    rc = step_run(s, STMT_DEVICE_SET, q);
     if (rc != 0 || c->code == NULL) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_DEVICE_CODE);
-    bind_text(q, 1, c->name.p, c->name.len);
-    bind_bytes(q, 2, c->code, META_CODE_HASH);
-    bind_u64(q, 3, c->expires_ms);
-    return step_run(s, STMT_DEVICE_CODE, q);
+    return step_run(
+        s, SQL("UPDATE device SET code = ?2, expires = ?3 WHERE name = ?1",
+               TEXT(c->name), BLOB_OF(c->code, META_CODE_HASH),
+               U64(c->expires_ms)));
 }
 
 int apply_device_put(struct step *s)
 {
     const struct command *c = s->c;
     bool found, taken = false;
+    uint64_t number;
     int rc = 0;
 
     if (c->code != NULL) {
-        rc =
-            find_bytes(s, STMT_DEVICE_BY_CODE, c->code, META_CODE_HASH, &taken);
-        meta_db_done(s->db, STMT_DEVICE_BY_CODE);
+        rc = step_has(
+            s, &taken,
+            SQL("SELECT 1 FROM device WHERE code = ?1 AND code IS NOT NULL",
+                BLOB_OF(c->code, META_CODE_HASH)));
     }
     if (rc == 0) {
-        rc = find_name(s, &found);
-        meta_db_done(s->db, STMT_DEVICE_GET);
+        rc = find_name(s, &found, &number);
     }
     if (rc != 0) {
         return rc;
@@ -260,38 +223,31 @@ int apply_device_put(struct step *s)
     return found ? change(s) : insert(s, c->code);
 }
 
-/* Sets the status unless the row of the command's name has the texts whose
- * digest the command carries. They are in the columns @first and @second; a
- * negative @second stands for an empty text. */
-static int judge_seen(struct step *s, enum meta_statement name, int first,
-                      int second)
+/* Sets the status unless @texts returns the two texts whose digest the command
+ * carries. */
+static int judge_seen(struct step *s, struct sql texts)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    uint8_t digest[META_FINGERPRINT];
-    bool found;
-    int rc;
+    struct query q = step_query(s, texts);
 
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && !found) {
-        s->status = ERR_NOT_FOUND;
-    } else if (rc == 0) {
-        command_device_digest(
-            sqlite3_column_blob(q, first),
-            (size_t)sqlite3_column_bytes(q, first),
-            second >= 0 ? sqlite3_column_blob(q, second) : "",
-            second >= 0 ? (size_t)sqlite3_column_bytes(q, second) : 0, digest);
+    if (query_next(&q)) {
+        struct command_bytes a = column_bytes(q.row, 0);
+        struct command_bytes b = column_bytes(q.row, 1);
+        uint8_t digest[META_FINGERPRINT];
+        command_device_digest(a.p, a.len, b.p, b.len, digest);
         if (memcmp(digest, s->c->fingerprint, sizeof digest) != 0) {
             s->status = ERR_PRECONDITION;
         }
+    } else {
+        s->status = ERR_NOT_FOUND;
     }
-    meta_db_done(s->db, name);
-    return rc;
+    return query_close(&q);
 }
 
 int apply_device_put_if(struct step *s)
 {
-    int rc = judge_seen(s, STMT_DEVICE_GET, 5, 6); /* policy, settings */
+    int rc =
+        judge_seen(s, SQL("SELECT policy, settings FROM device WHERE name = ?1",
+                          TEXT(s->c->name)));
 
     return rc == 0 && s->status == 0 ? apply_device_put(s) : rc;
 }
@@ -300,10 +256,11 @@ int apply_device_put_if(struct step *s)
 static int judge_key(struct step *s)
 {
     bool taken;
-    int rc = find_bytes(s, STMT_DEVICE_BY_KEY, s->c->fingerprint,
-                        META_FINGERPRINT, &taken);
+    int rc = step_has(s, &taken,
+                      SQL("SELECT 1 FROM device"
+                          " WHERE fingerprint = ?1 AND fingerprint IS NOT NULL",
+                          BLOB_OF(s->c->fingerprint, META_FINGERPRINT)));
 
-    meta_db_done(s->db, STMT_DEVICE_BY_KEY);
     if (rc == 0 && taken) {
         s->status = ERR_EXISTS;
     }
@@ -313,39 +270,38 @@ static int judge_key(struct step *s)
 /* Enrols the device under a new number, which is the answer's body. */
 static int give_number(struct step *s, const uint8_t *name, size_t name_len)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_ENROLL);
-
     s->a->access_changes++;
     s->body = s->id;
-    bind_text(q, 1, name, name_len);
-    bind_u64(q, 2, s->id);
-    bind_u64(q, 3, META_DEVICE_ENROLLED);
-    bind_u64(q, 4, s->c->time_ms);
-    bind_bytes(q, 5, s->c->fingerprint, META_FINGERPRINT);
-    return step_run(s, STMT_DEVICE_ENROLL, q);
+    return step_run(
+        s,
+        SQL("UPDATE device SET number = ?2, state = ?3, enrolled = ?4,"
+            " fingerprint = ?5, code = NULL, expires = 0 WHERE name = ?1",
+            TEXT_OF(name, name_len), U64(s->id), U64(META_DEVICE_ENROLLED),
+            U64(s->c->time_ms), BLOB_OF(s->c->fingerprint, META_FINGERPRINT)));
 }
 
 int apply_device_enroll(struct step *s)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_BY_CODE);
+    struct query q = step_query(
+        s, SQL("SELECT name, number, expires FROM device WHERE code = ?1"
+               " AND code IS NOT NULL",
+               BLOB_OF(c->code, META_CODE_HASH)));
     char name[META_DEVICE_MAX];
     size_t name_len = 0;
     uint64_t old = 0;
-    bool found;
-    int rc =
-        find_bytes(s, STMT_DEVICE_BY_CODE, c->code, META_CODE_HASH, &found);
+    int rc;
 
-    if (rc == 0 && found) {
-        name_len = (size_t)sqlite3_column_bytes(q, 0);
+    if (query_next(&q)) {
+        name_len = (size_t)sqlite3_column_bytes(q.row, 0);
         name_len = name_len < sizeof name ? name_len : sizeof name;
-        memcpy(name, sqlite3_column_text(q, 0), name_len);
-        old = column_u64(q, 1);
-        s->status = column_u64(q, 2) <= c->time_ms ? ERR_TIMEOUT : 0;
+        memcpy(name, sqlite3_column_text(q.row, 0), name_len);
+        old = column_u64(q.row, 1);
+        s->status = column_u64(q.row, 2) <= c->time_ms ? ERR_TIMEOUT : 0;
     } else {
         s->status = ERR_NOT_FOUND;
     }
-    meta_db_done(s->db, STMT_DEVICE_BY_CODE);
+    rc = query_close(&q);
     if (rc == 0 && s->status == 0) {
         rc = judge_key(s);
     }
@@ -361,7 +317,6 @@ int apply_device_enroll(struct step *s)
 
 int apply_device_key(struct step *s)
 {
-    sqlite3_stmt *q;
     uint64_t floor;
     int rc = find_state(s, &floor);
 
@@ -372,43 +327,34 @@ int apply_device_key(struct step *s)
         return rc;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, STMT_DEVICE_KEY);
-    bind_u64(q, 1, s->c->device);
-    bind_bytes(q, 2, s->c->fingerprint, META_FINGERPRINT);
-    return step_run(s, STMT_DEVICE_KEY, q);
+    return step_run(
+        s,
+        SQL("UPDATE device SET fingerprint = ?2 WHERE number = ?1"
+            " AND number <> 0",
+            U64(s->c->device), BLOB_OF(s->c->fingerprint, META_FINGERPRINT)));
 }
 
 int apply_device_revoke(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_GET);
     bool found;
-    int rc = find_name(s, &found);
+    int rc = find_name(s, &found, &s->version);
 
-    if (rc == 0 && found) {
-        s->version = column_u64(q, 1);
-    }
-    meta_db_done(s->db, STMT_DEVICE_GET);
     if (rc != 0 || !found) {
         s->status = found || rc != 0 ? 0 : ERR_NOT_FOUND;
         return rc;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, STMT_DEVICE_REVOKE);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    bind_u64(q, 2, META_DEVICE_REVOKED);
-    return step_run(s, STMT_DEVICE_REVOKE, q);
+    return step_run(s,
+                    SQL("UPDATE device SET state = ?2, code = NULL, expires = 0"
+                        " WHERE name = ?1",
+                        TEXT(s->c->name), U64(META_DEVICE_REVOKED)));
 }
 
 int apply_device_remove(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_GET);
     bool found;
-    int rc = find_name(s, &found);
+    int rc = find_name(s, &found, &s->version);
 
-    if (rc == 0 && found) {
-        s->version = column_u64(q, 1);
-    }
-    meta_db_done(s->db, STMT_DEVICE_GET);
     if (rc != 0 || !found) {
         s->status = found || rc != 0 ? 0 : ERR_NOT_FOUND;
         return rc;
@@ -418,65 +364,50 @@ int apply_device_remove(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_DEVICE_REMOVE);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    return step_run(s, STMT_DEVICE_REMOVE, q);
+    return step_run(
+        s, SQL("DELETE FROM device WHERE name = ?1", TEXT(s->c->name)));
 }
 
 int apply_device_report(struct step *s)
 {
-    sqlite3_stmt *q;
     uint64_t floor;
     int rc = find_state(s, &floor);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_REPORT_SET);
-    bind_u64(q, 1, s->c->device);
-    bind_u64(q, 2, s->c->time_ms);
-    bind_bytes(q, 3, s->c->content.p, s->c->content.len);
-    return step_run(s, STMT_REPORT_SET, q);
+    return step_run(
+        s, SQL("INSERT INTO device_report VALUES (?1, ?2, ?3)"
+               " ON CONFLICT (number) DO UPDATE SET seen = ?2, report = ?3",
+               U64(s->c->device), U64(s->c->time_ms), BLOB(s->c->content)));
 }
 
 int apply_device_end(struct step *s)
 {
     int rc = raise_floor(s, INT64_MAX); /* forgets what was delivered */
 
-    return rc == 0 ? step_run(s, STMT_FLOOR_SET,
-                              of_delivery(s, STMT_FLOOR_SET, META_FLOOR_ENDED))
-                   : rc;
+    return rc == 0 ? set_floor(s, META_FLOOR_ENDED) : rc;
 }
 
 /* ---- groups ---- */
 
-static sqlite3_stmt *of_group(struct step *s, enum meta_statement name)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    return q;
-}
-
 static int find_group(struct step *s, bool *found)
 {
-    int rc = step_find(s, of_group(s, STMT_DEVICE_GROUP_GET), found);
-
-    meta_db_done(s->db, STMT_DEVICE_GROUP_GET);
-    return rc;
+    return step_has(
+        s, found,
+        SQL("SELECT 1 FROM device_group WHERE name = ?1", TEXT(s->c->name)));
 }
 
 int apply_device_group_put(struct step *s)
 {
     const struct command *c = s->c;
     bool found, taken = false;
-    sqlite3_stmt *q;
     int rc = find_group(s, &found);
 
     if (rc == 0 && c->code != NULL) {
-        rc = find_bytes(s, STMT_DEVICE_GROUP_BY_CODE, c->code, META_CODE_HASH,
-                        &taken);
-        meta_db_done(s->db, STMT_DEVICE_GROUP_BY_CODE);
+        rc = step_has(s, &taken,
+                      SQL("SELECT 1 FROM device_group WHERE code = ?1",
+                          BLOB_OF(c->code, META_CODE_HASH)));
     }
     if (rc != 0) {
         return rc;
@@ -485,23 +416,27 @@ int apply_device_group_put(struct step *s)
         s->status = taken ? ERR_EXISTS : ERR_NOT_FOUND;
         return 0;
     }
-    q = of_group(s, STMT_DEVICE_GROUP_PUT);
-    bind_bytes(q, 2, c->settings.p, c->settings.len);
-    bind_bytes(q, 3, c->content.p, c->content.len);
-    rc = step_run(s, STMT_DEVICE_GROUP_PUT, q);
+    rc = step_run(s,
+                  SQL("INSERT INTO device_group VALUES (?1, ?2, ?3, NULL, 0, 0)"
+                      " ON CONFLICT (name) DO UPDATE"
+                      " SET defaults = iif(length(?2) > 0, ?2, defaults),"
+                      " policy = iif(length(?3) > 0, ?3, policy)",
+                      TEXT(c->name), BLOB(c->settings), BLOB(c->content)));
     if (rc != 0 || c->code == NULL) {
         return rc;
     }
-    q = of_group(s, STMT_DEVICE_GROUP_CODE);
-    bind_bytes(q, 2, c->code, META_CODE_HASH);
-    bind_u64(q, 3, c->expires_ms);
-    bind_u64(q, 4, c->uses);
-    return step_run(s, STMT_DEVICE_GROUP_CODE, q);
+    return step_run(
+        s, SQL("UPDATE device_group SET code = ?2, expires = ?3, uses = ?4"
+               " WHERE name = ?1",
+               TEXT(c->name), BLOB_OF(c->code, META_CODE_HASH),
+               U64(c->expires_ms), U64(c->uses)));
 }
 
 int apply_device_group_if(struct step *s)
 {
-    int rc = judge_seen(s, STMT_DEVICE_GROUP_GET, 1, -1); /* defaults */
+    int rc = judge_seen(
+        s, SQL("SELECT defaults, '' FROM device_group WHERE name = ?1",
+               TEXT(s->c->name)));
 
     return rc == 0 && s->status == 0 ? apply_device_group_put(s) : rc;
 }
@@ -515,32 +450,26 @@ int apply_device_group_drop(struct step *s)
         s->status = rc != 0 ? 0 : ERR_NOT_FOUND;
         return rc;
     }
-    return step_run(s, STMT_DEVICE_GROUP_REMOVE,
-                    of_group(s, STMT_DEVICE_GROUP_REMOVE));
+    return step_run(
+        s, SQL("DELETE FROM device_group WHERE name = ?1", TEXT(s->c->name)));
 }
 
 /* Sets the status if the command's code cannot enrol another device. */
 static int judge_group_code(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DEVICE_GROUP_BY_CODE);
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT expires, uses FROM device_group WHERE code = ?1",
+               BLOB_OF(s->c->code, META_CODE_HASH)));
 
-    bind_bytes(q, 1, s->c->code, META_CODE_HASH);
-    rc = step_find(s, q, &found);
-    if (rc == 0) {
-        s->status = !found                              ? ERR_NOT_FOUND
-                    : column_u64(q, 3) <= s->c->time_ms ? ERR_TIMEOUT
-                    : column_u64(q, 4) == 0             ? ERR_LIMIT
+    s->status = !query_next(&q)                         ? ERR_NOT_FOUND
+                : column_u64(q.row, 0) <= s->c->time_ms ? ERR_TIMEOUT
+                : column_u64(q.row, 1) == 0             ? ERR_LIMIT
                                                         : 0;
-    }
-    meta_db_done(s->db, STMT_DEVICE_GROUP_BY_CODE);
-    return rc;
+    return query_close(&q);
 }
 
 int apply_device_join(struct step *s)
 {
-    sqlite3_stmt *q;
     bool taken = false;
     int rc = judge_group_code(s);
 
@@ -548,16 +477,16 @@ int apply_device_join(struct step *s)
         rc = judge_key(s);
     }
     if (rc == 0 && s->status == 0) {
-        rc = find_name(s, &taken);
-        meta_db_done(s->db, STMT_DEVICE_GET);
+        uint64_t number;
+        rc = find_name(s, &taken, &number);
         s->status = rc == 0 && taken ? ERR_PRECONDITION : 0;
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_DEVICE_GROUP_USE);
-    bind_bytes(q, 1, s->c->code, META_CODE_HASH);
-    rc = step_run(s, STMT_DEVICE_GROUP_USE, q);
+    rc = step_run(s,
+                  SQL("UPDATE device_group SET uses = uses - 1 WHERE code = ?1",
+                      BLOB_OF(s->c->code, META_CODE_HASH)));
     if (rc == 0) {
         rc = insert(s, NULL);
     }

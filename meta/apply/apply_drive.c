@@ -6,21 +6,19 @@
  * for twice. */
 static int drive_again(struct step *s, bool *again)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DRIVE_BY_UUID);
-    int rc;
+    struct query q =
+        step_query(s, SQL("SELECT id, server, state FROM drive WHERE uuid = ?1",
+                          BLOB_OF(s->c->uuid, META_DRIVE_UUID)));
 
-    bind_bytes(q, 1, s->c->uuid, META_DRIVE_UUID);
-    rc = step_find(s, q, again);
-    if (rc != 0 || !*again) {
-        return rc;
+    *again = query_next(&q);
+    if (*again) {
+        s->body = column_u64(q.row, 0);
+        if (column_u64(q.row, 1) != s->c->server ||
+            column_u64(q.row, 2) == META_DRIVE_REMOVED) {
+            registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_DRIVE_TAKEN);
+        }
     }
-    s->body = column_u64(q, 0);
-    if (column_u64(q, 1) != s->c->server ||
-        sqlite3_column_int(q, 2) == META_DRIVE_REMOVED) {
-        registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_DRIVE_TAKEN);
-    }
-    meta_db_done(s->db, STMT_DRIVE_BY_UUID);
-    return 0;
+    return query_close(&q);
 }
 
 int apply_drive_add(struct step *s)
@@ -40,7 +38,7 @@ int apply_drive_add(struct step *s)
     if ((v.roles & META_SERVER_NODE) == 0) {
         return registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_NOT_A_NODE);
     }
-    rc = registry_count(s, STMT_DRIVE_COUNT_OF, v.id, &drives);
+    rc = registry_drives_of(s, v.id, &drives);
     if (rc == 0 && drives >= META_SERVER_DRIVES_MAX) {
         return registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_DRIVES_MAX);
     }
@@ -59,27 +57,21 @@ int apply_drive_add(struct step *s)
 static int drive_open(struct step *s, struct registry *r, unsigned *state,
                       uint64_t *weight)
 {
-    sqlite3_stmt *q;
-    bool found;
+    struct query q;
     int rc = registry_open(s, r);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_DRIVE_HEAD);
-    bind_u64(q, 1, s->c->drive);
-    rc = step_find(s, q, &found);
-    if (rc != 0) {
-        return rc;
-    }
-    if (found) {
-        *state = (unsigned)sqlite3_column_int(q, 0);
-        *weight = column_u64(q, 1);
+    q = step_query(s, SQL("SELECT state, weight FROM drive WHERE id = ?1",
+                          U64(s->c->drive)));
+    if (query_next(&q)) {
+        *state = (unsigned)column_u64(q.row, 0);
+        *weight = column_u64(q.row, 1);
     } else {
         registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_DRIVE_UNKNOWN);
     }
-    meta_db_done(s->db, STMT_DRIVE_HEAD);
-    return 0;
+    return query_close(&q);
 }
 
 int apply_drive_state(struct step *s)
@@ -106,8 +98,9 @@ int apply_drive_state(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    return registry_set_state(s, &r, STMT_DRIVE_STATE, s->c->drive,
-                              s->c->state);
+    rc = step_run(s, SQL("UPDATE drive SET state = ?2 WHERE id = ?1",
+                         U64(s->c->drive), U64(s->c->state)));
+    return rc == 0 ? registry_write(s, &r) : rc;
 }
 
 int apply_drive_weight(struct step *s)
@@ -115,7 +108,6 @@ int apply_drive_weight(struct step *s)
     struct registry r;
     uint64_t weight;
     unsigned state;
-    sqlite3_stmt *q;
     int rc = drive_open(s, &r, &state, &weight);
 
     if (rc == 0 && s->status == 0 && state == META_DRIVE_REMOVED) {
@@ -124,10 +116,8 @@ int apply_drive_weight(struct step *s)
     if (rc != 0 || s->status != 0 || weight == s->c->weight) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_DRIVE_WEIGHT);
-    bind_u64(q, 1, s->c->drive);
-    bind_u64(q, 2, s->c->weight);
-    rc = step_run(s, STMT_DRIVE_WEIGHT, q);
+    rc = step_run(s, SQL("UPDATE drive SET weight = ?2 WHERE id = ?1",
+                         U64(s->c->drive), U64(s->c->weight)));
     return rc == 0 ? registry_write(s, &r) : rc;
 }
 

@@ -18,31 +18,30 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 
-static int run_two(struct step *s, enum meta_statement name, uint64_t bucket,
-                   uint64_t number)
+static int set_rules(struct step *s, uint64_t bucket, uint64_t rules)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+    return step_run(s, SQL("UPDATE bucket SET due = ?2 WHERE id = ?1",
+                           U64(bucket), U64(rules)));
+}
 
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, number);
-    return step_run(s, name, q);
+static int clear_times(struct step *s, uint64_t bucket, uint64_t max)
+{
+    return step_run(
+        s, SQL("DELETE FROM due WHERE bucket = ?1 AND key IN (SELECT key"
+               " FROM due WHERE bucket = ?1 ORDER BY key LIMIT ?2)",
+               U64(bucket), U64(max)));
 }
 
 static int remove_time(struct step *s, uint64_t bucket,
                        const struct command_bytes *key)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DUE_REMOVE);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    return step_run(s, STMT_DUE_REMOVE, q);
+    return step_run(s, SQL("DELETE FROM due WHERE bucket = ?1 AND key = ?2",
+                           U64(bucket), BLOB(*key)));
 }
 
 int due_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
              bool left)
 {
-    sqlite3_stmt *q;
-
     if (s->bucket_due == META_DUE_NONE) {
         return 0;
     }
@@ -55,23 +54,20 @@ int due_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
         return 0;
     }
     s->changed = *key;
-    q = meta_db_stmt(s->db, STMT_CHANGED_PUT);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, version_number(s, s->changes++));
-    bind_bytes(q, 3, key->p, key->len);
-    return step_run(s, STMT_CHANGED_PUT, q);
+    return step_run(s,
+                    SQL("INSERT INTO changed VALUES (?1, ?2, ?3)", U64(bucket),
+                        U64(version_number(s, s->changes++)), BLOB(*key)));
 }
 
 /* Let go of some changes up to number @upto. */
 static int sweep(struct step *s, uint64_t bucket, uint64_t upto, bool *more)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CHANGED_SWEEP);
-    int rc;
+    int rc = step_run(
+        s, SQL("DELETE FROM changed WHERE bucket = ?1"
+               " AND number IN (SELECT number FROM changed WHERE bucket = ?1"
+               " AND number <= ?2 ORDER BY number LIMIT ?3)",
+               U64(bucket), U64(upto), U64(DUE_SWEEP_MAX)));
 
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, upto);
-    bind_u64(q, 3, DUE_SWEEP_MAX);
-    rc = step_run(s, STMT_CHANGED_SWEEP, q);
     *more = rc == 0 && sqlite3_changes(s->db->sqlite) == DUE_SWEEP_MAX;
     return rc;
 }
@@ -83,44 +79,44 @@ int due_forget(struct step *s, uint64_t bucket)
     int rc = sweep(s, bucket, upto, &more);
 
     if (rc == 0 && more) {
-        rc = run_two(s, STMT_DUE_FORGET, bucket, upto);
+        rc = step_run(
+            s, SQL("INSERT INTO due VALUES (-?1, x'', ?2)"
+                   " ON CONFLICT (bucket, key) DO UPDATE SET at = excluded.at",
+                   U64(bucket), U64(upto)));
     }
-    return rc == 0 ? run_two(s, STMT_BUCKET_DUE, bucket, META_DUE_NONE) : rc;
+    return rc == 0 ? set_rules(s, bucket, META_DUE_NONE) : rc;
 }
 
 int due_sweep(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DUE_FORGOTTEN);
-    uint64_t bucket = 0, upto = 0;
-    bool found, more;
-    int rc = step_find(s, q, &found);
+    struct query q = step_query(
+        s, SQL("SELECT -bucket, at FROM due WHERE bucket < 0 ORDER BY bucket"
+               " LIMIT 1"));
+    bool found = query_next(&q), more;
+    uint64_t bucket = found ? column_u64(q.row, 0) : 0;
+    uint64_t upto = found ? column_u64(q.row, 1) : 0;
+    int rc = query_close(&q);
 
-    if (rc == 0 && found) {
-        bucket = column_u64(q, 0);
-        upto = column_u64(q, 1);
-    }
-    meta_db_done(s->db, STMT_DUE_FORGOTTEN);
     if (rc != 0 || !found) {
         return rc;
     }
     rc = sweep(s, bucket, upto, &more);
-    return rc == 0 && !more ? run_two(s, STMT_DUE_CLEAR, -bucket, 1) : rc;
+    return rc == 0 && !more ? clear_times(s, -bucket, 1) : rc;
 }
 
 /* Some of the bucket's times, and with the last the changes; s->body: are there
  * more? */
 static int clear_some(struct step *s, uint64_t bucket)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DUE_ANY);
     bool more;
-    int rc = run_two(s, STMT_DUE_CLEAR, bucket, META_DELETE_MAX);
+    int rc = clear_times(s, bucket, META_DELETE_MAX);
 
     if (rc != 0) {
         return rc;
     }
-    bind_u64(q, 1, bucket);
-    rc = step_find(s, q, &more);
-    meta_db_done(s->db, STMT_DUE_ANY);
+    rc = step_has(
+        s, &more,
+        SQL("SELECT 1 FROM due WHERE bucket = ?1 LIMIT 1", U64(bucket)));
     s->body = rc == 0 && more;
     return rc == 0 && !more ? due_forget(s, bucket) : rc;
 }
@@ -131,20 +127,21 @@ static int clear_some(struct step *s, uint64_t bucket)
 static int see_at(struct step *s, uint64_t bucket, uint64_t position,
                   uint64_t upto)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BUCKET_SEEN);
     bool follows;
-    int rc;
+    int rc =
+        step_has(s, &follows,
+                 SQL("UPDATE bucket SET seen = max(seen, ?2, ?3) WHERE id = ?1"
+                     " AND seen <= ?3 RETURNING 1",
+                     U64(bucket), U64(upto), U64(position)));
 
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, upto);
-    bind_u64(q, 3, position);
-    rc = step_find(s, q, &follows);
-    meta_db_done(s->db, STMT_BUCKET_SEEN);
     if (rc != 0 || !follows) {
         s->status = rc == 0 ? ERR_PRECONDITION : 0;
         return rc;
     }
-    return upto > 0 ? run_two(s, STMT_CHANGED_REMOVE, bucket, upto) : 0;
+    return upto > 0 ? step_run(s, SQL("DELETE FROM changed"
+                                      " WHERE bucket = ?1 AND number <= ?2",
+                                      U64(bucket), U64(upto)))
+                    : 0;
 }
 
 int apply_due_rules(struct step *s)
@@ -165,20 +162,19 @@ int apply_due_rules(struct step *s)
         rc = clear_some(s, bucket);
         rules = s->body != 0 ? META_DUE_FILLING : META_DUE_NONE;
     }
-    return rc == 0 && s->status == 0
-               ? run_two(s, STMT_BUCKET_DUE, bucket, rules)
-               : rc;
+    return rc == 0 && s->status == 0 ? set_rules(s, bucket, rules) : rc;
 }
 
 static int set_time(struct step *s, uint64_t bucket,
                     const struct command_item *item)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DUE_SET);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, item->key.p, item->key.len);
-    bind_u64(q, 3, item->due_ms);
-    return step_run(s, STMT_DUE_SET, q);
+    return step_run(
+        s, SQL("INSERT INTO due SELECT ?1, ?2, ?3 WHERE EXISTS (SELECT 1"
+               " FROM version WHERE bucket = ?1 AND key = ?2)"
+               " OR EXISTS (SELECT 1 FROM history WHERE bucket = ?1"
+               " AND key = ?2) ON CONFLICT (bucket, key) DO UPDATE"
+               " SET at = excluded.at",
+               U64(bucket), BLOB(item->key), U64(item->due_ms)));
 }
 
 int apply_due_times(struct step *s)

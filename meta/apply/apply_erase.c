@@ -37,90 +37,81 @@ static bool is_open(const struct step *s, enum meta_erase_state state)
             (s->c->begin || s->c->type == COMMAND_ERASE_CANCEL));
 }
 
-/* See to it that there is a row, in another partition than the first. @place:
- * below which number the versions are that were there; 0: by the time. */
-static int make_share(struct step *s, uint64_t place)
+int erase_make_share(struct step *s, uint64_t place)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASURE_SHARE);
-
-    bind_u64(q, 1, s->c->request);
-    bind_text(q, 2, s->c->bucket.p, s->c->bucket.len);
-    bind_u64(q, 3, place);
-    return step_run(s, STMT_ERASURE_SHARE, q);
+    return step_run(
+        s, SQL("INSERT OR IGNORE INTO erasure (id, bucket, selector, key,"
+               " version, field, value, reason, who, created, state, versions,"
+               " keys, bytes, held, retained, until, digest, done, entry)"
+               " VALUES (?1, ?2, 0, x'', ?3, '', '', '', '', 0, 1, 0, 0, 0, 0,"
+               " 0, 0, zeroblob(32), 0, 0)",
+               U64(s->c->request), TEXT(s->c->bucket), U64(place)));
 }
 
 int apply_erase_place(struct step *s)
 {
-    return make_share(s, version_number(s, 0));
+    return erase_make_share(s, version_number(s, 0));
 }
 
 /* The command's request, which is open; or a status. */
 static int open_row(struct step *s, struct row *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASURE_GET);
-    bool found;
-    int rc = s->a->partition != 0 ? make_share(s, 0) : 0;
+    struct query q;
+    int rc = s->a->partition != 0 ? erase_make_share(s, 0) : 0;
 
     if (rc != 0) {
         return rc;
     }
     *r = (struct row){.id = s->c->request};
-    bind_u64(q, 1, s->c->request);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found) {
-        r->bucket_len = (size_t)sqlite3_column_bytes(q, 1);
-        memcpy(r->bucket, sqlite3_column_text(q, 1), r->bucket_len);
-        r->state = (enum meta_erase_state)column_u64(q, 10);
-        r->versions = column_u64(q, 11);
-        r->keys = column_u64(q, 12);
-        r->bytes = column_u64(q, 13);
-        r->held = column_u64(q, 14);
-        r->retained = column_u64(q, 15);
-        r->until = column_u64(q, 16);
-        memcpy(r->digest, sqlite3_column_blob(q, 17), META_ERASE_DIGEST);
-        r->done = column_u64(q, 18);
-        r->entry = column_u64(q, 19);
-    }
-    meta_db_done(s->db, STMT_ERASURE_GET);
-    if (rc == 0 && !found) {
+    q = step_query(
+        s, SQL("SELECT bucket, state, versions, keys, bytes, held, retained,"
+               " until, digest, done, entry FROM erasure WHERE id = ?1",
+               U64(r->id)));
+    if (query_next(&q)) {
+        r->bucket_len = (size_t)sqlite3_column_bytes(q.row, 0);
+        memcpy(r->bucket, sqlite3_column_text(q.row, 0), r->bucket_len);
+        r->state = (enum meta_erase_state)column_u64(q.row, 1);
+        r->versions = column_u64(q.row, 2);
+        r->keys = column_u64(q.row, 3);
+        r->bytes = column_u64(q.row, 4);
+        r->held = column_u64(q.row, 5);
+        r->retained = column_u64(q.row, 6);
+        r->until = column_u64(q.row, 7);
+        memcpy(r->digest, sqlite3_column_blob(q.row, 8), META_ERASE_DIGEST);
+        r->done = column_u64(q.row, 9);
+        r->entry = column_u64(q.row, 10);
+        if (!is_open(s, r->state)) {
+            s->status = ERR_PRECONDITION;
+        }
+    } else {
         s->status = ERR_NOT_FOUND;
-    } else if (rc == 0 && !is_open(s, r->state)) {
-        s->status = ERR_PRECONDITION;
     }
-    return rc;
+    return query_close(&q);
 }
 
 static int set_row(struct step *s, const struct row *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASURE_SET);
-
-    bind_u64(q, 1, r->id);
-    bind_u64(q, 2, r->state);
-    bind_u64(q, 3, r->versions);
-    bind_u64(q, 4, r->keys);
-    bind_u64(q, 5, r->bytes);
-    bind_u64(q, 6, r->held);
-    bind_u64(q, 7, r->retained);
-    bind_u64(q, 8, r->until);
-    bind_bytes(q, 9, r->digest, META_ERASE_DIGEST);
-    bind_u64(q, 10, r->done);
-    bind_u64(q, 11, r->entry);
-    return step_run(s, STMT_ERASURE_SET, q);
+    return step_run(
+        s, SQL("UPDATE erasure SET state = ?2, versions = ?3, keys = ?4,"
+               " bytes = ?5, held = ?6, retained = ?7, until = ?8,"
+               " digest = ?9, done = ?10, entry = ?11 WHERE id = ?1",
+               U64(r->id), U64(r->state), U64(r->versions), U64(r->keys),
+               U64(r->bytes), U64(r->held), U64(r->retained), U64(r->until),
+               BLOB_OF(r->digest, META_ERASE_DIGEST), U64(r->done),
+               U64(r->entry)));
 }
 
 /* ---- requests ---- */
 
 static int judge_begin(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASURE_OPEN);
-    uint64_t bucket;
-    bool found;
-    int rc = step_find(s, q, &found);
+    uint64_t bucket, pending;
+    int rc = step_number(
+        s, &pending, SQL("SELECT count(*) FROM erasure WHERE state IN (1, 2)"));
 
-    if (rc == 0 && found && column_u64(q, 0) >= META_ERASE_OPEN_MAX) {
+    if (pending >= META_ERASE_OPEN_MAX) {
         s->status = ERR_LIMIT;
     }
-    meta_db_done(s->db, STMT_ERASURE_OPEN);
     return rc == 0 && s->status == 0 ? step_bucket(s, &s->c->bucket, &bucket)
                                      : rc;
 }
@@ -129,30 +120,23 @@ int apply_erase_begin(struct step *s)
 {
     static const uint8_t zeros[META_ERASE_DIGEST];
     const struct command *c = s->c;
-    sqlite3_stmt *q;
-    bool found;
     int rc = judge_begin(s);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_ERASURE_INSERT);
-    bind_text(q, 1, c->bucket.p, c->bucket.len);
-    bind_u64(q, 2, c->state);
-    bind_bytes(q, 3, c->key.p, c->key.len);
-    bind_u64(q, 4, c->version);
-    bind_text(q, 5, c->field.p, c->field.len);
-    bind_text(q, 6, c->value.p, c->value.len);
-    bind_text(q, 7, c->reason.p, c->reason.len);
-    bind_text(q, 8, c->by.p, c->by.len);
-    bind_u64(q, 9, c->time_ms);
-    bind_bytes(q, 10, zeros, sizeof zeros);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found) {
-        s->body = column_u64(q, 0);
-    }
-    meta_db_done(s->db, STMT_ERASURE_INSERT);
-    return rc;
+    return step_number(
+        s, &s->body,
+        SQL("INSERT INTO erasure (id, bucket, selector, key, version,"
+            " field, value, reason, who, created, state, versions, keys,"
+            " bytes, held, retained, until, digest, done, entry)"
+            " VALUES ((SELECT max(ifnull(max(id), 0),"
+            " (SELECT ifnull(max(erasures), 0) FROM restored)) + 1"
+            " FROM erasure), ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, 1, 0, 0,"
+            " 0, 0, 0, 0, ?10, 0, 0) RETURNING id",
+            TEXT(c->bucket), U64(c->state), BLOB(c->key), U64(c->version),
+            TEXT(c->field), TEXT(c->value), TEXT(c->reason), TEXT(c->by),
+            U64(c->time_ms), BLOB_OF(zeros, sizeof zeros)));
 }
 
 int apply_erase_cancel(struct step *s)
@@ -169,11 +153,10 @@ int apply_erase_cancel(struct step *s)
 
 int apply_erase_clean(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASE_CLEAN_SET);
-
-    bind_u64(q, 1, s->c->server);
-    bind_u64(q, 2, s->c->request);
-    return step_run(s, STMT_ERASE_CLEAN_SET, q);
+    return step_run(
+        s, SQL("INSERT INTO erase_clean VALUES (?1, ?2) ON CONFLICT (server)"
+               " DO UPDATE SET upto = max(upto, excluded.upto)",
+               U64(s->c->server), U64(s->c->request)));
 }
 
 /* ---- a pass ---- */
@@ -223,29 +206,11 @@ void erase_link(uint8_t digest[META_ERASE_DIGEST],
 static int list_it(struct step *s, const struct row *r,
                    const struct command_item *item, const struct version_row *v)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASED_INSERT);
-
-    bind_u64(q, 1, r->id);
-    bind_u64(q, 2, r->versions);
-    bind_bytes(q, 3, item->key.p, item->key.len);
-    bind_u64(q, 4, item->version);
-    bind_u64(q, 5, v->size_bytes);
-    bind_text(q, 6, v->etag, v->etag_len);
-    bind_u64(q, 7, item->how);
-    return step_run(s, STMT_ERASED_INSERT, q);
-}
-
-/* Sets *@found if the query @name returns a row for @body. */
-static int ask_of_body(struct step *s, enum meta_statement name, uint64_t body,
-                       bool *found)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    int rc;
-
-    bind_u64(q, 1, body);
-    rc = step_find(s, q, found);
-    meta_db_done(s->db, name);
-    return rc;
+    return step_run(
+        s,
+        SQL("INSERT INTO erased VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+            U64(r->id), U64(r->versions), BLOB(item->key), U64(item->version),
+            U64(v->size_bytes), TEXT_OF(v->etag, v->etag_len), U64(item->how)));
 }
 
 /* Removes the version, and corrects @item->how to what really happened. */
@@ -253,17 +218,23 @@ static int remove_erased(struct step *s, uint64_t bucket,
                          struct command_item *item, const struct version_row *v)
 {
     bool sees = s->c->sees_copies && item->how != META_ERASED_MARKER;
-    bool away = false, twin = false, shared = false;
+    bool away = false, twin = false;
+    uint64_t names = 0;
     int rc = 0;
 
     /* The version's key does not protect bytes that are in another store. */
     if (item->how == META_ERASED_KEY) {
-        rc = ask_of_body(s, STMT_BODY_AWAY, v->body, &away);
+        rc = lookup_is_away(s->db, s->err, v->body, &away);
     }
     /* A copy that moved to another class has its own bytes, but the same key.
      */
     if (rc == 0 && sees) {
-        rc = ask_of_body(s, STMT_TWIN_OTHER, v->body, &twin);
+        rc = step_has(
+            s, &twin,
+            SQL("SELECT 1 FROM twin WHERE body <> ?1"
+                " AND family = (SELECT family FROM twin WHERE body = ?1)"
+                " LIMIT 1",
+                U64(v->body)));
     }
     if (rc != 0) {
         return rc;
@@ -274,11 +245,11 @@ static int remove_erased(struct step *s, uint64_t bucket,
     s->erases = false;
     /* If the body is still there, a copy has its bytes and their key. */
     if (rc == 0 && sees) {
-        rc = ask_of_body(s, STMT_BODY_HEAD, v->body, &shared);
+        rc = apply_body_names(s, v->body, &names);
     }
-    item->how = shared || twin ? META_ERASED_SHARED
-                : away         ? META_ERASED_BYTES
-                               : item->how;
+    item->how = names > 0 || twin ? META_ERASED_SHARED
+                : away            ? META_ERASED_BYTES
+                                  : item->how;
     return rc;
 }
 

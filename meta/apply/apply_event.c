@@ -12,30 +12,39 @@
 
 /* ---- recording ---- */
 
+int event_target_exists(struct step *s, const struct command_bytes *name,
+                        bool *found)
+{
+    return step_has(
+        s, found,
+        SQL("SELECT 1 FROM event_target WHERE name = ?1", TEXT(*name)));
+}
+
+int event_note_lost(struct step *s, const struct command_bytes *target)
+{
+    return step_run(
+        s, SQL("UPDATE event_target SET lost = lost + 1 WHERE name = ?1",
+               TEXT(*target)));
+}
+
 /* Is there room at the target? If not, one more is lost. A target that was
  * removed hears nothing. */
 static int take_room(struct step *s, const struct command_bytes *target,
                      bool *room)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_EVENT_ROOM);
-    int rc;
+    int rc = step_has(
+        s, room,
+        SQL("UPDATE event_target SET waiting = waiting + 1 WHERE name = ?1"
+            " AND waiting < room RETURNING 1",
+            TEXT(*target)));
 
-    bind_text(q, 1, target->p, target->len);
-    rc = step_find(s, q, room);
-    meta_db_done(s->db, STMT_EVENT_ROOM);
-    if (rc != 0 || *room) {
-        return rc;
-    }
-    q = meta_db_stmt(s->db, STMT_EVENT_LOST);
-    bind_text(q, 1, target->p, target->len);
-    return step_run(s, STMT_EVENT_LOST, q);
+    return rc == 0 && !*room ? event_note_lost(s, target) : rc;
 }
 
 static int record(struct step *s, const struct command_bytes *target,
                   const struct event *e)
 {
     struct buf content = {0};
-    sqlite3_stmt *q;
     bool held, room = false;
     int rc;
 
@@ -47,11 +56,9 @@ static int record(struct step *s, const struct command_bytes *target,
         rc = take_room(s, target, &room);
     }
     if (rc == 0 && room) {
-        q = meta_db_stmt(s->db, STMT_EVENT_INSERT);
-        bind_text(q, 1, target->p, target->len);
-        bind_u64(q, 2, version_number(s, s->events));
-        bind_bytes(q, 3, content.data, content.len);
-        rc = step_run(s, STMT_EVENT_INSERT, q);
+        rc = step_run(s, SQL("INSERT INTO event VALUES (?1, ?2, ?3)",
+                             TEXT(*target), U64(version_number(s, s->events)),
+                             BLOB_OF(content.data, content.len)));
         s->a->events++;
     }
     buf_free(&content);
@@ -96,6 +103,13 @@ static int record_by(struct step *s, const struct event_rules *all,
     return rc;
 }
 
+static bool open_rules(const struct query *q, struct event_rules *rules)
+{
+    struct command_bytes value = column_bytes(q->row, 0);
+
+    return event_rules_open(value.p, value.len, rules);
+}
+
 int event_note(struct step *s, uint64_t bucket, enum event_type type,
                const struct command_bytes *key, uint64_t version,
                uint64_t size_bytes, const struct command_bytes *etag)
@@ -110,10 +124,8 @@ int event_note(struct step *s, uint64_t bucket, enum event_type type,
                       .id = s->version_id};
     struct command_bytes who[4] = {{0}};
     struct event_rules rules;
-    sqlite3_stmt *q;
+    struct query q;
     uint32_t server;
-    bool found;
-    int rc;
 
     if ((s->bucket_flags & BUCKET_TELLS) == 0) {
         return 0;
@@ -128,17 +140,11 @@ int event_note(struct step *s, uint64_t bucket, enum event_type type,
         e.access_key = who[2];
         e.address = who[3];
     }
-    q = meta_db_stmt(s->db, STMT_CONFIG_GET);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, META_CONFIG_NOTIFICATION);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found &&
-        event_rules_open(sqlite3_column_blob(q, 0),
-                         (size_t)sqlite3_column_bytes(q, 0), &rules)) {
-        rc = record_by(s, &rules, &e);
+    q = lookup_config(s->db, s->err, bucket, META_CONFIG_NOTIFICATION);
+    if (query_next(&q) && open_rules(&q, &rules)) {
+        q.status = record_by(s, &rules, &e);
     }
-    meta_db_done(s->db, STMT_CONFIG_GET);
-    return rc;
+    return query_close(&q);
 }
 
 enum event_type event_of_put(const struct command *c)
@@ -185,7 +191,6 @@ int event_config(struct step *s, uint64_t bucket)
     struct event_rules rules = {0}, all;
     struct event_rule rule;
     uint64_t flags = s->bucket_flags & ~(uint64_t)BUCKET_TELLS;
-    sqlite3_stmt *q;
     bool found;
     int rc = 0;
 
@@ -195,7 +200,7 @@ int event_config(struct step *s, uint64_t bucket)
     }
     all = rules;
     while (rc == 0 && event_rules_next(&rules, &rule)) {
-        rc = step_has(s, STMT_EVENT_TARGET_GET, &rule.target, &found);
+        rc = event_target_exists(s, &rule.target, &found);
         if (rc == 0 && !found) {
             s->status = ERR_NOT_FOUND;
             return 0;
@@ -203,10 +208,7 @@ int event_config(struct step *s, uint64_t bucket)
     }
     flags |= all.count > 0 ? BUCKET_TELLS : 0;
     if (rc == 0 && flags != s->bucket_flags) {
-        q = meta_db_stmt(s->db, STMT_BUCKET_FLAGS);
-        bind_u64(q, 1, bucket);
-        bind_u64(q, 2, flags);
-        rc = step_run(s, STMT_BUCKET_FLAGS, q);
+        rc = bucket_set_flags(s, bucket, flags);
     }
     if (rc != 0 || all.count == 0) {
         return rc;
@@ -217,28 +219,15 @@ int event_config(struct step *s, uint64_t bucket)
 
 /* ---- the commands ---- */
 
-/* How many targets there are, and is @name one? */
-static int count_targets(struct step *s, uint64_t *count)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_EVENT_TARGET_COUNT);
-    bool found;
-    int rc = step_find(s, q, &found);
-
-    *count = rc == 0 && found ? column_u64(q, 0) : 0;
-    meta_db_done(s->db, STMT_EVENT_TARGET_COUNT);
-    return rc;
-}
-
 int apply_event_target(struct step *s)
 {
     const struct command *c = s->c;
     uint64_t count;
-    sqlite3_stmt *q;
     bool found;
-    int rc = step_has(s, STMT_EVENT_TARGET_GET, &c->name, &found);
+    int rc = event_target_exists(s, &c->name, &found);
 
     if (rc == 0) {
-        rc = count_targets(s, &count);
+        rc = step_number(s, &count, SQL("SELECT count(*) FROM event_target"));
     }
     if (rc == 0 && !found && count >= META_EVENT_TARGETS_MAX) {
         s->status = ERR_LIMIT;
@@ -248,53 +237,42 @@ int apply_event_target(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_EVENT_TARGET_PUT);
-    bind_text(q, 1, c->name.p, c->name.len);
-    bind_text(q, 2, c->address.p, c->address.len);
-    if (c->secret.p != NULL) { /* else it keeps the one it has */
-        bind_text(q, 3, c->secret.p, c->secret.len);
-    }
-    bind_u64(q, 4, c->revision);
-    bind_u64(q, 5, c->time_ms);
+    /* Without a secret, it keeps the one that it has. */
     s->a->events++;
-    return step_run(s, STMT_EVENT_TARGET_PUT, q);
+    return step_run(
+        s, SQL("INSERT INTO event_target VALUES (?1, ?2, ifnull(?3, ''), ?5,"
+               " ?4, 0, 0, 0, 0, '', 0) ON CONFLICT (name) DO UPDATE"
+               " SET url = ?2, secret = ifnull(?3, secret), room = ?4,"
+               " lost = 0",
+               TEXT(c->name), TEXT(c->address),
+               NULL_UNLESS(c->secret.p != NULL, TEXT(c->secret)),
+               U64(c->revision), U64(c->time_ms)));
 }
 
 /* Does a bucket send to the target? */
 static int is_named(struct step *s, const struct command_bytes *name,
                     bool *named)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_EVENT_CONFIGS);
+    struct query q = bucket_configs_of_kind(s, META_CONFIG_NOTIFICATION);
     struct event_rules rules;
     struct event_rule rule;
-    bool found = true;
-    int rc = 0;
 
     *named = false;
-    bind_u64(q, 1, META_CONFIG_NOTIFICATION);
-    while (rc == 0 && !*named && found) {
-        rc = step_find(s, q, &found);
-        if (rc != 0 || !found ||
-            !event_rules_open(sqlite3_column_blob(q, 0),
-                              (size_t)sqlite3_column_bytes(q, 0), &rules)) {
-            continue;
-        }
-        while (!*named && event_rules_next(&rules, &rule)) {
+    while (!*named && query_next(&q)) {
+        bool readable = open_rules(&q, &rules);
+        while (readable && !*named && event_rules_next(&rules, &rule)) {
             *named = same(&rule.target, name);
         }
     }
-    meta_db_done(s->db, STMT_EVENT_CONFIGS);
-    return rc;
+    return query_close(&q);
 }
 
 static int remove_events(struct step *s, uint64_t upto, uint64_t *count)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_EVENT_REMOVE);
-    int rc;
+    int rc =
+        step_run(s, SQL("DELETE FROM event WHERE target = ?1 AND number <= ?2",
+                        TEXT(s->c->name), U64(upto)));
 
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    bind_u64(q, 2, upto);
-    rc = step_run(s, STMT_EVENT_REMOVE, q);
     *count = rc == 0 ? (uint64_t)sqlite3_changes(s->db->sqlite) : 0;
     return rc;
 }
@@ -302,7 +280,7 @@ static int remove_events(struct step *s, uint64_t upto, uint64_t *count)
 static int judge_remove(struct step *s)
 {
     bool found, named = false;
-    int rc = step_has(s, STMT_EVENT_TARGET_GET, &s->c->name, &found);
+    int rc = event_target_exists(s, &s->c->name, &found);
 
     if (rc == 0 && found) {
         rc = is_named(s, &s->c->name, &named);
@@ -313,7 +291,6 @@ static int judge_remove(struct step *s)
 
 int apply_event_target_remove(struct step *s)
 {
-    sqlite3_stmt *q;
     uint64_t count;
     /* Others than the first partition are told when it was judged there. */
     int rc = s->a->partition == 0 ? judge_remove(s) : 0;
@@ -328,15 +305,13 @@ int apply_event_target_remove(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_EVENT_TARGET_REMOVE);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    return step_run(s, STMT_EVENT_TARGET_REMOVE, q);
+    return step_run(
+        s, SQL("DELETE FROM event_target WHERE name = ?1", TEXT(s->c->name)));
 }
 
 int apply_event_sent(struct step *s)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q;
     uint64_t count = 0;
     int rc = 0;
 
@@ -346,10 +321,10 @@ int apply_event_sent(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_EVENT_TARGET_SET);
-    bind_text(q, 1, c->name.p, c->name.len);
-    bind_u64(q, 2, count);
-    bind_text(q, 3, c->reason.p, c->reason.len);
-    bind_u64(q, 4, c->time_ms);
-    return step_run(s, STMT_EVENT_TARGET_SET, q);
+    return step_run(
+        s, SQL("UPDATE event_target SET waiting = waiting - ?2,"
+               " sent = sent + ?2, sent_at = iif(?2 > 0, ?4, sent_at),"
+               " trouble_since = iif(?3 = '', 0, iif(trouble = '', ?4,"
+               " trouble_since)), trouble = ?3 WHERE name = ?1",
+               TEXT(c->name), U64(count), TEXT(c->reason), U64(c->time_ms)));
 }

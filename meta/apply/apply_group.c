@@ -2,83 +2,65 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 
-/* Step @name with one or two texts: is there a row? */
-static int has(struct step *s, enum meta_statement name,
-               const struct command_bytes *one, const struct command_bytes *two,
-               uint64_t *value)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    bool found;
-    int rc;
-
-    bind_text(q, 1, one->p, one->len);
-    if (two != NULL) {
-        bind_text(q, 2, two->p, two->len);
-    }
-    rc = step_find(s, q, &found);
-    *value = rc == 0 && found ? column_u64(q, 0) : 0;
-    meta_db_done(s->db, name);
-    return rc;
-}
-
-static int run(struct step *s, enum meta_statement name,
-               const struct command_bytes *one, const struct command_bytes *two)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_text(q, 1, one->p, one->len);
-    if (two != NULL) {
-        bind_text(q, 2, two->p, two->len);
-    }
-    return step_run(s, name, q);
-}
-
 int apply_group_put(struct step *s)
 {
-    return apply_policy_put(s, STMT_GROUP_GET, STMT_GROUP_PUT);
+    return principal_put(s, PRINCIPAL_GROUP);
 }
 
 int apply_group_rename(struct step *s)
 {
-    static const enum meta_statement in[] = {STMT_GROUP_RENAME,
-                                             STMT_MEMBERS_RENAME};
+    const struct sql_value from = TEXT(s->c->name), to = TEXT(s->c->owner);
 
-    return apply_rename(s, STMT_GROUP_GET, in, sizeof in / sizeof in[0]);
+    return principal_rename(
+        s, PRINCIPAL_GROUP,
+        SQL_LIST(
+            SQL("UPDATE user_group SET name = ?2 WHERE name = ?1", from, to),
+            SQL("UPDATE group_member SET user_group = ?2 WHERE user_group = ?1",
+                from, to)));
 }
 
 int apply_group_remove(struct step *s)
 {
-    uint64_t found;
-    int rc = has(s, STMT_GROUP_THERE, &s->c->name, NULL, &found);
+    bool found;
+    int rc = principal_exists(s, PRINCIPAL_GROUP, &s->c->name, &found);
 
-    if (rc != 0 || found == 0) {
+    if (rc != 0 || !found) {
         s->status = rc == 0 ? ERR_NOT_FOUND : 0;
         return rc;
     }
     s->a->access_changes++;
-    rc = run(s, STMT_GROUP_EMPTY, &s->c->name, NULL);
-    return rc == 0 ? run(s, STMT_GROUP_REMOVE, &s->c->name, NULL) : rc;
+    return step_run_all(
+        s,
+        SQL("DELETE FROM group_member WHERE user_group = ?1", TEXT(s->c->name)),
+        SQL("DELETE FROM user_group WHERE name = ?1", TEXT(s->c->name)));
 }
 
 int apply_group_member(struct step *s)
 {
     const struct command_bytes *group = &s->c->name, *user = &s->c->by;
-    uint64_t there, known = 0, in = 0, groups = 0;
-    int rc = has(s, STMT_GROUP_THERE, group, NULL, &there);
+    bool there, known = false, in = false;
+    uint64_t groups = 0;
+    int rc = principal_exists(s, PRINCIPAL_GROUP, group, &there);
 
     if (rc == 0) {
-        rc = has(s, STMT_USER_THERE, user, NULL, &known);
+        rc = principal_exists(s, PRINCIPAL_USER, user, &known);
     }
     if (rc == 0) {
-        rc = has(s, STMT_GROUP_HAS, group, user, &in);
+        rc = step_has(s, &in,
+                      SQL("SELECT 1 FROM group_member"
+                          " WHERE user_group = ?1 AND user = ?2",
+                          TEXT(*group), TEXT(*user)));
     }
     if (rc == 0) {
-        rc = has(s, STMT_GROUPS_COUNT, user, NULL, &groups);
+        rc =
+            step_number(s, &groups,
+                        SQL("SELECT count(*) FROM group_member WHERE user = ?1",
+                            TEXT(*user)));
     }
-    if (rc != 0 || (in != 0 && s->c->force)) {
+    if (rc != 0 || (in && s->c->force)) {
         return rc; /* is in already: that is what was asked for */
     }
-    if (there == 0 || known == 0 || (in == 0 && !s->c->force)) {
+    if (!there || !known || (!in && !s->c->force)) {
         s->status = ERR_NOT_FOUND;
     } else if (s->c->force && groups >= META_GROUPS_OF_USER_MAX) {
         s->status = ERR_LIMIT;
@@ -87,6 +69,10 @@ int apply_group_member(struct step *s)
         return 0;
     }
     s->a->access_changes++;
-    return run(s, s->c->force ? STMT_GROUP_JOIN : STMT_GROUP_LEAVE, group,
-               user);
+    return step_run(s, s->c->force
+                           ? SQL("INSERT INTO group_member VALUES (?2, ?1)",
+                                 TEXT(*group), TEXT(*user))
+                           : SQL("DELETE FROM group_member"
+                                 " WHERE user_group = ?1 AND user = ?2",
+                                 TEXT(*group), TEXT(*user)));
 }

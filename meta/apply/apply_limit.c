@@ -9,39 +9,32 @@
 
 int limit_load(struct meta_apply *a, struct err *err)
 {
-    int step = sqlite3_step(meta_db_stmt(a->db, STMT_ALLOWANCE_ANY));
-
-    if (step != SQLITE_ROW && step != SQLITE_DONE) {
-        return meta_db_error(a->db, "allowance", err);
-    }
-    a->usage.limited = step == SQLITE_ROW;
-    meta_db_done(a->db, STMT_ALLOWANCE_ANY);
-    return 0;
+    return sql_has(a->db, err, &a->usage.limited,
+                   SQL("SELECT 1 FROM allowance a WHERE " IS_LIMITED));
 }
 
 int limit_bounds(struct step *s, struct usage_slot *slot)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ALLOWANCE_OF_BUCKET);
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT a.id, subject, subject <> name FROM bucket b"
+               " JOIN allowance a ON subject IN (name, 'account/' || owner)"
+               " WHERE b.id = ?1 AND " IS_LIMITED,
+               U64(slot->bucket)));
 
-    bind_u64(q, 1, slot->bucket);
-    while ((rc = step_find(s, q, &found)) == 0 && found) {
-        const struct command_bytes subject = {
-            sqlite3_column_text(q, 1), (size_t)sqlite3_column_bytes(q, 1)};
-        struct usage_bound *bound = &slot->bound[sqlite3_column_int(q, 2) != 0];
+    while (query_next(&q)) {
+        const struct command_bytes subject = column_bytes(q.row, 1);
+        struct usage_bound *bound = &slot->bound[column_u64(q.row, 2) != 0];
         struct meta_share share;
-        rc = meta_share_on(s->db, &subject, &share, s->err);
-        if (rc != 0) {
+        q.status = meta_share_on(s->db, &subject, &share, s->err);
+        if (q.status != 0) {
             break;
         }
-        bound->id = column_u64(q, 0);
+        bound->id = column_u64(q.row, 0);
         for (int i = 0; i < META_QUOTAS; i++) {
             bound->room[i] = (int64_t)share.allowed[i] - (int64_t)share.used[i];
         }
     }
-    meta_db_done(s->db, STMT_ALLOWANCE_OF_BUCKET);
-    return rc;
+    return query_close(&q);
 }
 
 /* Returns what is left of bound number @which of @slot, after the changes that
@@ -94,7 +87,10 @@ static int judge_subject(struct step *s)
 {
     const struct command_bytes *subject = &s->c->name;
     bool found = memchr(subject->p, '/', subject->len) != NULL;
-    int rc = found ? 0 : step_has(s, STMT_BUCKET_ID, subject, &found);
+    int rc = found ? 0
+                   : step_has(s, &found,
+                              SQL("SELECT 1 FROM bucket WHERE name = ?1",
+                                  TEXT(*subject)));
 
     s->status = found ? 0 : ERR_NO_BUCKET;
     return rc;
@@ -103,32 +99,27 @@ static int judge_subject(struct step *s)
 /* Reads the limits of the subject as the command would leave them. */
 static int merge_limits(struct step *s, uint64_t value[META_LIMIT_KINDS])
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LIMIT_GET);
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT * FROM limits WHERE subject = ?1", TEXT(s->c->name)));
+    bool found = query_next(&q);
 
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    rc = step_find(s, q, &found);
     for (unsigned i = 0; i < META_LIMIT_KINDS; i++) {
         value[i] = command_amount(s->c, i);
         if (value[i] == META_LIMIT_KEEP) {
-            value[i] = found ? column_u64(q, (int)i + 1) : 0;
+            value[i] = found ? column_u64(q.row, (int)i + 1) : 0;
         }
     }
-    meta_db_done(s->db, STMT_LIMIT_GET);
     if (value[META_LIMIT_BYTES] == 0 && value[META_LIMIT_OBJECTS] == 0) {
         uint64_t warn = command_amount(s->c, META_LIMIT_WARN);
         s->status = warn != 0 && warn != META_LIMIT_KEEP ? ERR_BAD_INPUT : 0;
         value[META_LIMIT_WARN] = 0;
     }
-    return rc;
+    return query_close(&q);
 }
 
 int apply_limit_set(struct step *s)
 {
     uint64_t value[META_LIMIT_KINDS], any = 0;
-    enum meta_statement name;
-    sqlite3_stmt *q;
     int rc = judge_subject(s);
 
     if (rc != 0 || s->status != 0) {
@@ -141,23 +132,25 @@ int apply_limit_set(struct step *s)
     for (int i = 0; i < META_LIMIT_KINDS; i++) {
         any |= value[i];
     }
-    name = any != 0 ? STMT_LIMIT_PUT : STMT_LIMIT_REMOVE;
-    q = meta_db_stmt(s->db, name);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    for (int i = 0; i < META_LIMIT_KINDS && any != 0; i++) {
-        bind_u64(q, i + 2, value[i]);
-    }
     s->a->access_changes++;
-    return step_run(s, name, q);
+    if (any == 0) {
+        return step_run(
+            s, SQL("DELETE FROM limits WHERE subject = ?1", TEXT(s->c->name)));
+    }
+    _Static_assert(META_LIMIT_KINDS == 6, "a column for each");
+    return step_run(
+        s, SQL("INSERT OR REPLACE INTO limits"
+               " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+               TEXT(s->c->name), U64(value[0]), U64(value[1]), U64(value[2]),
+               U64(value[3]), U64(value[4]), U64(value[5])));
 }
 
 int apply_allowance(struct step *s)
 {
     const struct command *c = s->c;
     bool lowers = c->type == COMMAND_ALLOWANCE_LOWER;
-    uint64_t held[META_QUOTAS];
+    uint64_t allowed[META_QUOTAS], held[META_QUOTAS];
     struct meta_share share;
-    sqlite3_stmt *q;
     int rc = usage_write(s->a, s->err);
 
     if (rc == 0) {
@@ -174,19 +167,20 @@ int apply_allowance(struct step *s)
         s->status = ERR_PRECONDITION;
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_ALLOWANCE_PUT);
-    bind_text(q, 1, c->name.p, c->name.len);
-    bind_u64(q, 2, c->revision);
     for (unsigned i = 0; i < META_QUOTAS; i++) {
-        uint64_t allowed = command_amount(c, i);
-        if (lowers && allowed > share.allowed[i]) {
-            allowed = share.allowed[i];
+        allowed[i] = command_amount(c, i);
+        if (lowers && allowed[i] > share.allowed[i]) {
+            allowed[i] = share.allowed[i];
         }
-        bind_u64(q, (int)i + 3, allowed);
-        held[i] = allowed > share.used[i] ? allowed : share.used[i];
+        held[i] = allowed[i] > share.used[i] ? allowed[i] : share.used[i];
     }
     s->body = held[META_LIMIT_BYTES];
     s->version = held[META_LIMIT_OBJECTS];
-    rc = step_run(s, STMT_ALLOWANCE_PUT, q);
+    rc = step_run(
+        s, SQL("INSERT INTO allowance VALUES (NULL, ?1, ?2, ?3, ?4)"
+               " ON CONFLICT (subject) DO UPDATE"
+               " SET turn = ?2, bytes = ?3, objects = ?4",
+               TEXT(c->name), U64(c->revision), U64(allowed[META_LIMIT_BYTES]),
+               U64(allowed[META_LIMIT_OBJECTS])));
     return rc == 0 ? limit_load(s->a, s->err) : rc;
 }

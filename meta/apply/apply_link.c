@@ -19,7 +19,6 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_record.h"
-#include "meta/db/query.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
 
@@ -28,31 +27,24 @@ struct owed_row {
     uint64_t number, what, size_bytes, next;
 };
 
-static void bind_row(sqlite3_stmt *q, uint64_t bucket,
-                     const struct command_bytes *key, uint64_t version)
-{
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, version);
-}
+#define OF_ROW " WHERE bucket = ?1 AND key = ?2 AND version = ?3"
 
 static int read_row(struct step *s, uint64_t bucket,
                     const struct command_bytes *key, uint64_t version,
                     struct owed_row *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_GET);
-    int rc;
+    struct query q =
+        step_query(s, SQL("SELECT number, what, size, next FROM owed" OF_ROW,
+                          U64(bucket), BLOB(*key), U64(version)));
 
-    bind_row(q, bucket, key, version);
-    rc = step_find(s, q, &r->there);
-    if (rc == 0 && r->there) {
-        r->number = column_u64(q, 0);
-        r->what = column_u64(q, 1);
-        r->size_bytes = column_u64(q, 2);
-        r->next = column_u64(q, 3);
+    r->there = query_next(&q);
+    if (r->there) {
+        r->number = column_u64(q.row, 0);
+        r->what = column_u64(q.row, 1);
+        r->size_bytes = column_u64(q.row, 2);
+        r->next = column_u64(q.row, 3);
     }
-    meta_db_done(s->db, STMT_OWED_GET);
-    return rc;
+    return query_close(&q);
 }
 
 /* The lowest version of the key above @above that has a row; 0: none has. */
@@ -60,37 +52,31 @@ static int first_of(struct step *s, uint64_t bucket,
                     const struct command_bytes *key, uint64_t above,
                     uint64_t *version, uint64_t *next)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_FIRST);
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT version, next FROM owed WHERE bucket = ?1 AND key = ?2"
+               " AND version > ?3 ORDER BY version LIMIT 1",
+               U64(bucket), BLOB(*key), U64(above)));
+    bool found = query_next(&q);
 
-    bind_row(q, bucket, key, above);
-    rc = step_find(s, q, &found);
-    *version = rc == 0 && found ? column_u64(q, 0) : 0;
-    *next = rc == 0 && found ? column_u64(q, 1) : 0;
-    meta_db_done(s->db, STMT_OWED_FIRST);
-    return rc;
+    *version = found ? column_u64(q.row, 0) : 0;
+    *next = found ? column_u64(q.row, 1) : 0;
+    return query_close(&q);
 }
 
 static int set_next(struct step *s, uint64_t bucket,
                     const struct command_bytes *key, uint64_t version,
                     uint64_t next)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_SET);
-
-    bind_row(q, bucket, key, version);
-    bind_u64(q, 6, next);
-    return step_run(s, STMT_OWED_SET, q);
+    return step_run(s, SQL("UPDATE owed SET next = ?4" OF_ROW, U64(bucket),
+                           BLOB(*key), U64(version), U64(next)));
 }
 
 static int count(struct step *s, uint64_t bucket, int64_t rows, int64_t bytes)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LINK_COUNT);
-
-    bind_u64(q, 1, bucket);
-    sqlite3_bind_int64(q, 2, rows);
-    sqlite3_bind_int64(q, 3, bytes);
-    return step_run(s, STMT_LINK_COUNT, q);
+    return step_run(s,
+                    SQL("UPDATE link SET owed = owed + ?2, bytes = bytes + ?3"
+                        " WHERE bucket = ?1",
+                        U64(bucket), U64(rows), U64(bytes)));
 }
 
 /* The key's first row above @above, if it has one, can be sent from now on. */
@@ -137,11 +123,9 @@ static int remove_row(struct step *s, uint64_t bucket,
                       const struct command_bytes *key, uint64_t version,
                       const struct owed_row *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_REMOVE);
-    int rc;
+    int rc = step_run(s, SQL("DELETE FROM owed" OF_ROW, U64(bucket), BLOB(*key),
+                             U64(version)));
 
-    bind_row(q, bucket, key, version);
-    rc = step_run(s, STMT_OWED_REMOVE, q);
     if (rc == 0) {
         rc = count(s, bucket, -1, -(int64_t)r->size_bytes);
     }
@@ -159,7 +143,6 @@ static int add_row(struct step *s, uint64_t bucket,
 {
     bool apart = timeline_has_begun(s) &&
                  (is_removal(first) || (what & META_OWED_ERASED) != 0);
-    sqlite3_stmt *q;
     uint64_t next;
     int rc = 0;
 
@@ -171,14 +154,12 @@ static int add_row(struct step *s, uint64_t bucket,
     }
     next =
         first != 0 && first < version && !apart ? BEHIND : s->a->state.clock_ms;
-    q = meta_db_stmt(s->db, STMT_OWED_PUT);
-    bind_row(q, bucket, key, version);
-    bind_u64(q, 4, version_number(s, s->owed++));
-    bind_u64(q, 5, what);
-    bind_u64(q, 6, size_bytes);
-    bind_u64(q, 7, s->c->time_ms);
-    bind_u64(q, 8, next);
-    rc = step_run(s, STMT_OWED_PUT, q);
+    rc = step_run(
+        s,
+        SQL("INSERT INTO owed VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, 0, '')",
+            U64(bucket), BLOB(*key), U64(version),
+            U64(version_number(s, s->owed++)), U64(what), U64(size_bytes),
+            U64(s->c->time_ms), U64(next)));
     s->a->owed += next != BEHIND;
     return rc == 0 ? count(s, bucket, 1, (int64_t)size_bytes) : rc;
 }
@@ -188,7 +169,6 @@ static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
 {
     struct owed_row r = {.there = false};
     uint64_t first, next;
-    sqlite3_stmt *q;
     int rc = first_of(s, bucket, key, 0, &first, &next);
 
     if (rc == 0 && first != 0) {
@@ -202,14 +182,14 @@ static int owe(struct step *s, uint64_t bucket, const struct command_bytes *key,
     if ((what & META_OWED_WALK) != 0 && (r.what & META_OWED_NEW) != 0) {
         what &= ~(uint64_t)META_OWED_OLDER; /* it is queued in its turn */
     }
-    q = meta_db_stmt(s->db, STMT_OWED_SET);
-    bind_row(q, bucket, key, version);
-    bind_u64(q, 4, version_number(s, s->owed++));
-    bind_u64(q, 5, r.what | what);
     /* With other tags, an enabled rule may cover it. */
-    bind_u64(q, 6, is_parked(r.next) ? s->a->state.clock_ms : r.next);
+    next = is_parked(r.next) ? s->a->state.clock_ms : r.next;
     s->a->owed += is_parked(r.next);
-    return step_run(s, STMT_OWED_SET, q);
+    return step_run(
+        s,
+        SQL("UPDATE owed SET number = ?4, what = ?5, next = ?6" OF_ROW,
+            U64(bucket), BLOB(*key), U64(version),
+            U64(version_number(s, s->owed++)), U64(r.what | what), U64(next)));
 }
 
 static bool is_ordered(const struct step *s)
@@ -226,14 +206,12 @@ static bool is_lifecycle(const struct step *s)
 /* Sets *@queues to the number of the bucket's queues that get its changes. */
 static int count_queues(struct step *s, uint64_t bucket, unsigned *queues)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LINK_WALKED);
-    bool found;
-    int rc;
+    uint64_t walk;
+    int rc = step_number(s, &walk,
+                         SQL("SELECT walk FROM link WHERE bucket = ?1",
+                             U64(META_QUEUE_ID(bucket, META_QUEUE_SECOND))));
 
-    bind_u64(q, 1, META_QUEUE_ID(bucket, META_QUEUE_SECOND));
-    rc = step_find(s, q, &found);
-    *queues = rc == 0 && found && column_u64(q, 0) != 0 ? META_QUEUES : 1;
-    meta_db_done(s->db, STMT_LINK_WALKED);
+    *queues = walk != 0 ? META_QUEUES : 1;
     return rc;
 }
 
@@ -347,22 +325,19 @@ int link_note_removed(struct step *s, uint64_t bucket,
 
 static int make_queue(struct step *s, uint64_t queue)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LINK_MAKE);
-
-    bind_u64(q, 1, queue);
-    return step_run(s, STMT_LINK_MAKE, q);
+    return step_run(
+        s, SQL("INSERT INTO link VALUES (?1, 0, 0, 0, x'', 0) ON CONFLICT"
+               " DO NOTHING",
+               U64(queue)));
 }
 
 static int set_walk(struct step *s, uint64_t bucket, uint64_t id,
                     const struct command_bytes *reached, bool walked)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LINK_WALK);
-
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, id);
-    bind_bytes(q, 3, reached->p, reached->len);
-    bind_u64(q, 4, walked);
-    return step_run(s, STMT_LINK_WALK, q);
+    return step_run(s,
+                    SQL("UPDATE link SET walk = ?2, reached = ?3, walked = ?4"
+                        " WHERE bucket = ?1",
+                        U64(bucket), U64(id), BLOB(*reached), U64(walked)));
 }
 
 int link_flags(struct step *s, uint64_t bucket, uint64_t flags)
@@ -388,16 +363,13 @@ int link_flags(struct step *s, uint64_t bucket, uint64_t flags)
 
 int link_remove(struct step *s, uint64_t bucket)
 {
-    static const enum meta_statement names[] = {
-        STMT_OWED_CLEAR, STMT_LINK_REMOVE, STMT_REPLICA_CLEAR};
     int rc = 0;
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0] && rc == 0; i++) {
-        for (unsigned n = 0; n < META_QUEUES && rc == 0; n++) {
-            sqlite3_stmt *q = meta_db_stmt(s->db, names[i]);
-            bind_u64(q, 1, META_QUEUE_ID(bucket, n));
-            rc = step_run(s, names[i], q);
-        }
+    for (unsigned n = 0; n < META_QUEUES && rc == 0; n++) {
+        const struct sql_value queue = U64(META_QUEUE_ID(bucket, n));
+        rc = step_run_all(s, SQL("DELETE FROM owed WHERE bucket = ?1", queue),
+                          SQL("DELETE FROM link WHERE bucket = ?1", queue),
+                          SQL("DELETE FROM replica WHERE bucket = ?1", queue));
     }
     return rc;
 }
@@ -408,7 +380,6 @@ int link_config(struct step *s, uint64_t bucket)
     uint64_t flags =
         s->bucket_flags & ~(uint64_t)(BUCKET_LINKED | BUCKET_ORDERED);
     struct command_bytes remote;
-    sqlite3_stmt *q;
     bool found = false, resident = false;
     int rc = 0;
 
@@ -419,7 +390,7 @@ int link_config(struct step *s, uint64_t bucket)
             s->status = ERR_BAD_INPUT;
             return 0;
         }
-        rc = step_has(s, STMT_REMOTE_GET, &remote, &found);
+        rc = remote_exists(s, &remote, &found);
         if (rc == 0) {
             rc = policy_is_resident(s, bucket, &resident);
         }
@@ -439,15 +410,18 @@ int link_config(struct step *s, uint64_t bucket)
     if (rc != 0 || flags == s->bucket_flags) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_BUCKET_FLAGS);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, flags);
-    return step_run(s, STMT_BUCKET_FLAGS, q);
+    return bucket_set_flags(s, bucket, flags);
 }
 
 /* ---- remotes ---- */
 
 #define FORMAT_REMOTE_CA 13 /* older programs would ignore a CA */
+
+int remote_exists(struct step *s, const struct command_bytes *name, bool *found)
+{
+    return step_has(s, found,
+                    SQL("SELECT 1 FROM remote WHERE name = ?1", TEXT(*name)));
+}
 
 /* Gives the remote the command's CA, or none. The table is empty as long as any
  * server of the cluster does not know it. */
@@ -455,17 +429,12 @@ static int set_ca(struct step *s)
 {
     const struct command *c = s->c;
     bool has_ca = c->content.len > 0;
-    struct query q =
-        query_open(s->db, s->err,
-                   has_ca ? "INSERT OR REPLACE INTO remote_ca VALUES (?1, ?2)"
-                          : "DELETE FROM remote_ca WHERE remote = ?1");
-    int rc;
+    int rc = step_run(
+        s, has_ca
+               ? SQL("INSERT OR REPLACE INTO remote_ca VALUES (?1, ?2)",
+                     TEXT(c->name), BLOB(c->content))
+               : SQL("DELETE FROM remote_ca WHERE remote = ?1", TEXT(c->name)));
 
-    bind_text(q.row, 1, c->name.p, c->name.len);
-    if (has_ca) {
-        bind_bytes(q.row, 2, c->content.p, c->content.len);
-    }
-    rc = query_run(&q);
     return rc == 0 && has_ca
                ? meta_db_require_format(s->db, FORMAT_REMOTE_CA, s->err)
                : rc;
@@ -474,16 +443,12 @@ static int set_ca(struct step *s)
 int apply_remote_put(struct step *s)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q;
     uint64_t remotes = 0;
-    bool found, counted;
-    int rc = step_has(s, STMT_REMOTE_GET, &c->name, &found);
+    bool found;
+    int rc = remote_exists(s, &c->name, &found);
 
     if (rc == 0) {
-        q = meta_db_stmt(s->db, STMT_REMOTE_COUNT);
-        rc = step_find(s, q, &counted);
-        remotes = rc == 0 && counted ? column_u64(q, 0) : 0;
-        meta_db_done(s->db, STMT_REMOTE_COUNT);
+        rc = step_number(s, &remotes, SQL("SELECT count(*) FROM remote"));
     }
     if (rc != 0) {
         return rc;
@@ -492,17 +457,16 @@ int apply_remote_put(struct step *s)
         s->status = ERR_LIMIT;
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_REMOTE_PUT);
-    bind_text(q, 1, c->name.p, c->name.len);
-    bind_text(q, 2, c->address.p, c->address.len);
-    bind_text(q, 3, c->field.p, c->field.len);
-    bind_text(q, 4, c->access_key.p, c->access_key.len);
-    bind_bytes(q, 5, c->secret.p, c->secret.len);
-    bind_text(q, 6, c->by.p, c->by.len);
-    bind_u64(q, 7, c->time_ms);
     s->a->owed++;
     s->a->access_changes++;
-    rc = step_run(s, STMT_REMOTE_PUT, q);
+    rc = step_run(
+        s, SQL("INSERT INTO remote VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"
+               " ON CONFLICT (name) DO UPDATE"
+               " SET url = ?2, region = ?3, access_key = ?4, secret = ?5,"
+               " users = ?6",
+               TEXT(c->name), TEXT(c->address), TEXT(c->field),
+               TEXT(c->access_key), BLOB(c->secret), TEXT(c->by),
+               U64(c->time_ms)));
     return rc == 0 ? set_ca(s) : rc;
 }
 
@@ -510,31 +474,22 @@ int apply_remote_put(struct step *s)
 static int is_used(struct step *s, unsigned kind, bool *used)
 {
     const struct command_bytes *name = &s->c->name;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_EVENT_CONFIGS);
-    struct command_bytes remote;
-    bool found = true;
-    int rc = 0;
+    struct query q = bucket_configs_of_kind(s, kind);
 
     *used = false;
-    bind_u64(q, 1, kind);
-    while (rc == 0 && !*used && found) {
-        rc = step_find(s, q, &found);
-        *used = rc == 0 && found &&
-                command_link_remote(sqlite3_column_blob(q, 0),
-                                    (size_t)sqlite3_column_bytes(q, 0),
-                                    &remote) > 0 &&
+    while (!*used && query_next(&q)) {
+        struct command_bytes value = column_bytes(q.row, 0), remote;
+        *used = command_link_remote(value.p, value.len, &remote) > 0 &&
                 remote.len == name->len &&
                 memcmp(remote.p, name->p, name->len) == 0;
     }
-    meta_db_done(s->db, STMT_EVENT_CONFIGS);
-    return rc;
+    return query_close(&q);
 }
 
 int apply_remote_remove(struct step *s)
 {
-    sqlite3_stmt *q;
     bool found, used = false;
-    int rc = step_has(s, STMT_REMOTE_GET, &s->c->name, &found);
+    int rc = remote_exists(s, &s->c->name, &found);
 
     if (rc == 0 && found) {
         rc = is_used(s, META_CONFIG_REPLICATION, &used);
@@ -543,7 +498,9 @@ int apply_remote_remove(struct step *s)
         rc = is_used(s, META_RECORD_MOVE, &used);
     }
     if (rc == 0 && found && !used) {
-        rc = step_has(s, STMT_CLASS_OF_REMOTE, &s->c->name, &used);
+        rc = step_has(
+            s, &used,
+            SQL("SELECT 1 FROM class WHERE remote = ?1", TEXT(s->c->name)));
     }
     if (rc == 0 && found && !used) {
         rc = follow_uses_remote(s, &used);
@@ -552,9 +509,8 @@ int apply_remote_remove(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_REMOTE_REMOVE);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    rc = step_run(s, STMT_REMOTE_REMOVE, q);
+    rc = step_run(s,
+                  SQL("DELETE FROM remote WHERE name = ?1", TEXT(s->c->name)));
     return rc == 0 ? set_ca(s) : rc;
 }
 
@@ -588,15 +544,13 @@ static int keep_rest(struct step *s, uint64_t bucket, uint64_t version,
     unsigned sent = (r->what & META_OWED_WALK) != 0 && timeline_has_begun(s)
                         ? 0
                         : META_OWED_NEW | META_OWED_WALK;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_SET);
+    uint64_t next = r->next == BEHIND ? BEHIND : s->a->state.clock_ms;
 
-    bind_row(q, bucket, &s->c->key, version);
-    bind_u64(q, 5, r->what & ~(uint64_t)sent);
-    bind_u64(q, 6, r->next == BEHIND ? BEHIND : s->a->state.clock_ms);
-    bind_u64(q, 7, 0);
-    bind_text(q, 8, "", 0);
     s->a->owed++;
-    return step_run(s, STMT_OWED_SET, q);
+    return step_run(s, SQL("UPDATE owed SET what = ?4, next = ?5, fails = 0,"
+                           " trouble = ''" OF_ROW,
+                           U64(bucket), BLOB(s->c->key), U64(version),
+                           U64(r->what & ~(uint64_t)sent), U64(next)));
 }
 
 /* The change is tried again at the time that the command names. */
@@ -604,18 +558,16 @@ static int put_off(struct step *s, uint64_t queue, uint64_t version,
                    const struct owed_row *r)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_OWED_SET);
     uint64_t next = is_parked(c->after) && r->number != c->revision
                         ? s->a->state.clock_ms
                         : c->after;
-    int rc;
-
-    bind_row(q, queue, &c->key, version);
     /* While it was sent, something may have been said of an older version. */
-    bind_u64(q, 6, r->next == BEHIND ? BEHIND : next);
-    bind_u64(q, 7, c->number);
-    bind_text(q, 8, c->reason.p, c->reason.len);
-    rc = step_run(s, STMT_OWED_SET, q);
+    int rc = step_run(
+        s, SQL("UPDATE owed SET next = ?4, fails = ?5, trouble = ?6" OF_ROW,
+               U64(queue), BLOB(c->key), U64(version),
+               U64(r->next == BEHIND ? BEHIND : next), U64(c->number),
+               TEXT(c->reason)));
+
     return rc == 0 ? pass_turn(s, queue, &c->key, version) : rc;
 }
 

@@ -9,54 +9,37 @@
 /* The newest number of the command's name; 0: there is none. */
 static int newest(struct step *s, uint64_t *number, bool *disabled)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_MASTER_KEY_NEWEST);
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT number, disabled FROM master_key WHERE name = ?1"
+               " ORDER BY number DESC LIMIT 1",
+               TEXT(s->c->name)));
+    bool found = query_next(&q);
 
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    rc = step_find(s, q, &found);
-    *number = rc == 0 && found ? column_u64(q, 0) : 0;
-    *disabled = rc == 0 && found && column_u64(q, 1) != 0;
-    meta_db_done(s->db, STMT_MASTER_KEY_NEWEST);
-    return rc;
-}
-
-static int count(struct step *s, uint64_t *n)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_MASTER_KEY_COUNT);
-    bool found;
-    int rc = step_find(s, q, &found);
-
-    *n = rc == 0 && found ? column_u64(q, 0) : 0;
-    meta_db_done(s->db, STMT_MASTER_KEY_COUNT);
-    return rc;
+    *number = found ? column_u64(q.row, 0) : 0;
+    *disabled = found && column_u64(q.row, 1) != 0;
+    return query_close(&q);
 }
 
 /* Is @mark that of the root key? Before the first change none is known, and any
  * will do. */
 static int is_root(struct step *s, const uint8_t *mark, size_t len, bool *is)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ROOT_KEY_GET);
-    bool found;
-    int rc = step_find(s, q, &found);
+    const struct command_bytes own = {mark, META_ROOT_MARK};
+    struct query q = step_query(s, SQL("SELECT mark FROM root_key"));
 
-    *is = rc == 0 && (!found || (len >= META_ROOT_MARK &&
-                                 sqlite3_column_bytes(q, 0) == META_ROOT_MARK &&
-                                 memcmp(sqlite3_column_blob(q, 0), mark,
-                                        META_ROOT_MARK) == 0));
-    meta_db_done(s->db, STMT_ROOT_KEY_GET);
-    return rc;
+    *is = query_next(&q) ? len >= META_ROOT_MARK && column_is(q.row, 0, &own)
+                         : q.status == 0;
+    return query_close(&q);
 }
 
 int apply_master_key_put(struct step *s)
 {
-    sqlite3_stmt *q;
     uint64_t last, keys = 0;
     bool disabled, good = false;
     int rc = newest(s, &last, &disabled);
 
     if (rc == 0) {
-        rc = count(s, &keys);
+        rc = step_number(s, &keys, SQL("SELECT count(*) FROM master_key"));
     }
     if (rc == 0) {
         rc = is_root(s, s->c->content.p, s->c->content.len, &good);
@@ -77,17 +60,13 @@ int apply_master_key_put(struct step *s)
         return 0;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, STMT_MASTER_KEY_PUT);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    bind_u64(q, 2, s->c->number);
-    bind_u64(q, 3, s->c->time_ms);
-    bind_bytes(q, 4, s->c->content.p, s->c->content.len);
-    return step_run(s, STMT_MASTER_KEY_PUT, q);
+    return step_run(s, SQL("INSERT INTO master_key VALUES (?1, ?2, ?3, 0, ?4)",
+                           TEXT(s->c->name), U64(s->c->number),
+                           U64(s->c->time_ms), BLOB(s->c->content)));
 }
 
 int apply_master_key_state(struct step *s)
 {
-    sqlite3_stmt *q;
     uint64_t last;
     bool disabled;
     int rc = newest(s, &last, &disabled);
@@ -97,10 +76,9 @@ int apply_master_key_state(struct step *s)
         return rc;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, STMT_MASTER_KEY_STATE);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    bind_u64(q, 2, s->c->force);
-    return step_run(s, STMT_MASTER_KEY_STATE, q);
+    return step_run(s,
+                    SQL("UPDATE master_key SET disabled = ?2 WHERE name = ?1",
+                        TEXT(s->c->name), U64(s->c->force)));
 }
 
 /* ---- what wraps them ---- */
@@ -108,26 +86,21 @@ int apply_master_key_state(struct step *s)
 /* Does the command have just the keys that there are? */
 static int judge_all(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_MASTER_KEY_LIST);
-    struct command_item item;
-    bool found, same = true;
+    struct query q = step_query(
+        s, SQL("SELECT name, number FROM master_key ORDER BY name, number"));
+    bool same = true;
     size_t at = 0;
-    int rc = 0;
 
-    for (uint32_t i = 0; i < s->c->count && same && rc == 0; i++) {
+    for (uint32_t i = 0; i < s->c->count && same; i++) {
+        struct command_item item;
         command_item(s->c, &at, &item);
-        rc = step_find(s, q, &found);
-        same = rc == 0 && found && column_u64(q, 1) == item.number &&
-               (size_t)sqlite3_column_bytes(q, 0) == item.key.len &&
-               memcmp(sqlite3_column_text(q, 0), item.key.p, item.key.len) == 0;
+        same = query_next(&q) && column_is(q.row, 0, &item.key) &&
+               column_u64(q.row, 1) == item.number;
     }
-    if (same && rc == 0) {
-        rc = step_find(s, q, &found);
-        same = !found;
+    if (!same || query_next(&q)) {
+        s->status = ERR_PRECONDITION;
     }
-    meta_db_done(s->db, STMT_MASTER_KEY_LIST);
-    s->status = same ? s->status : ERR_PRECONDITION;
-    return rc;
+    return query_close(&q);
 }
 
 static int judge_root_key(struct step *s)
@@ -151,7 +124,6 @@ int apply_root_key(struct step *s)
 {
     uint64_t entry = s->id / META_IDS_PER_ENTRY;
     struct command_item item;
-    sqlite3_stmt *q;
     size_t at = 0;
     int rc = judge_root_key(s);
 
@@ -160,11 +132,10 @@ int apply_root_key(struct step *s)
     }
     for (uint32_t i = 0; i < s->c->count && rc == 0; i++) {
         command_item(s->c, &at, &item);
-        q = meta_db_stmt(s->db, STMT_MASTER_KEY_REWRAP);
-        bind_text(q, 1, item.key.p, item.key.len);
-        bind_u64(q, 2, item.number);
-        bind_bytes(q, 3, item.etag.p, item.etag.len);
-        rc = step_run(s, STMT_MASTER_KEY_REWRAP, q);
+        rc =
+            step_run(s, SQL("UPDATE master_key SET wrapped = ?3 WHERE name = ?1"
+                            " AND number = ?2",
+                            TEXT(item.key), U64(item.number), BLOB(item.etag)));
     }
     rc = rc == 0 ? backup_spoil(s, META_SPOILED_ROOT_KEY) : rc;
     if (rc != 0) {
@@ -172,9 +143,8 @@ int apply_root_key(struct step *s)
     }
     s->a->access_changes++;
     s->a->erased = entry; /* what the old one wrapped leaves no trace */
-    q = meta_db_stmt(s->db, STMT_ROOT_KEY_SET);
-    bind_bytes(q, 1, s->c->to, META_ROOT_MARK);
-    bind_u64(q, 2, s->c->time_ms);
-    bind_u64(q, 3, entry);
-    return step_run(s, STMT_ROOT_KEY_SET, q);
+    return step_run(
+        s,
+        SQL("INSERT OR REPLACE INTO root_key VALUES (1, ?1, ?2, ?3)",
+            BLOB_OF(s->c->to, META_ROOT_MARK), U64(s->c->time_ms), U64(entry)));
 }

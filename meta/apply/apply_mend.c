@@ -1,27 +1,16 @@
 /* Versions that are replicated again (meta/command/command_mend.h). */
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_mend.h"
-#include "meta/db/query.h"
 
 /* A key whose newest version is a delete marker has only a history. */
 static int find_newest(struct step *s, uint64_t bucket, struct version_row *v)
 {
     const struct command_bytes *key = &s->c->key;
-    sqlite3_stmt *q;
     int rc = version_find(s, bucket, key, META_VERSION_CURRENT, v);
 
-    if (rc != 0 || v->there) {
-        return rc;
-    }
-    q = meta_db_stmt(s->db, STMT_HISTORY_NEWEST);
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    rc = step_find(s, q, &v->there);
-    if (rc == 0 && v->there) {
-        step_version_row(q, v);
-    }
-    meta_db_done(s->db, STMT_HISTORY_NEWEST);
-    return rc;
+    return rc == 0 && !v->there
+               ? step_version_row(s, LOOKUP_NEWEST, bucket, key, 0, v)
+               : rc;
 }
 
 int apply_owed_again(struct step *s)
@@ -58,26 +47,20 @@ int apply_replica_mark(struct step *s)
 {
     const struct command *c = s->c;
     bool erased = c->flags == MARK_ERASED;
-    struct query q;
     uint64_t bucket;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = query_open(
-        s->db, s->err,
-        "INSERT INTO replica VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, 0, ?7)"
-        " ON CONFLICT DO UPDATE SET removed = ?7, tags = 0, hold = 0,"
-        " version = CASE WHEN ?6 = 0 THEN 0 ELSE max(version, ?6) END"
-        " WHERE (removed > 0 OR version = 0) AND removed < ?8");
-    bind_u64(q.row, 1, bucket);
-    bind_u64(q.row, 2, command_replica_key(c->key.p, c->key.len));
-    bind_u64(q.row, 3, c->after);
-    bind_u64(q.row, 4, c->revision);
-    bind_u64(q.row, 5, c->version);
-    bind_u64(q.row, 6, erased ? META_VERSION_NULL : 0);
-    bind_u64(q.row, 7, erased ? META_REMOVED_FOR_EVER : 0);
-    bind_u64(q.row, 8, META_REMOVED_FOR_EVER);
-    return query_run(&q);
+    return step_run(
+        s, SQL("INSERT INTO replica VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, 0, ?7)"
+               " ON CONFLICT DO UPDATE SET removed = ?7, tags = 0, hold = 0,"
+               " version = CASE WHEN ?6 = 0 THEN 0 ELSE max(version, ?6) END"
+               " WHERE (removed > 0 OR version = 0) AND removed < ?8",
+               U64(bucket), U64(command_replica_key(c->key.p, c->key.len)),
+               U64(c->after), U64(c->revision), U64(c->version),
+               U64(erased ? META_VERSION_NULL : 0),
+               U64(erased ? META_REMOVED_FOR_EVER : 0),
+               U64(META_REMOVED_FOR_EVER)));
 }

@@ -9,16 +9,8 @@
 static int find(struct step *s, uint64_t bucket, uint64_t key, uint64_t which,
                 bool *found)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_GONE_GET);
-    int rc;
-
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, key);
-    bind_u64(q, 3, which);
-    bind_u64(q, 4, s->c->replica.modified_ms);
-    rc = step_find(s, q, found);
-    meta_db_done(s->db, STMT_GONE_GET);
-    return rc;
+    return lookup_is_gone(s->db, s->err, bucket, key, which,
+                          s->c->replica.modified_ms, found);
 }
 
 int move_note_gone(struct step *s, uint64_t bucket,
@@ -26,37 +18,30 @@ int move_note_gone(struct step *s, uint64_t bucket,
                    uint64_t modified_ms)
 {
     bool watched = false;
-    sqlite3_stmt *q;
     int rc = s->c->replica.moved ? 0 : find(s, bucket, 0, 0, &watched);
 
     if (rc != 0 || !watched) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_GONE_PUT);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, command_replica_key(key->p, key->len));
-    bind_u64(q, 3, which);
     /* The clock of the old store may be ahead. */
-    bind_u64(q, 4, modified_ms > s->c->time_ms ? modified_ms : s->c->time_ms);
-    return step_run(s, STMT_GONE_PUT, q);
+    return step_run(
+        s,
+        SQL("INSERT INTO gone VALUES (?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE"
+            " SET time = max(time, ?4)",
+            U64(bucket), U64(command_replica_key(key->p, key->len)), U64(which),
+            U64(modified_ms > s->c->time_ms ? modified_ms : s->c->time_ms)));
 }
 
 static int judge_erasures(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ERASURE_LIST);
-    const struct command_bytes *bucket = &s->c->bucket;
-    bool found = true;
-    int rc = 0;
+    bool found;
+    int rc = step_has(s, &found,
+                      SQL("SELECT 1 FROM erasure WHERE id > ?1 AND bucket = ?2",
+                          U64(s->c->replica.stamp - 1), TEXT(s->c->bucket)));
 
-    bind_u64(q, 1, s->c->replica.stamp - 1);
-    bind_u64(q, 2, INT64_MAX);
-    while (rc == 0 && found && s->status == 0) {
-        rc = step_find(s, q, &found);
-        if (rc == 0 && found && column_is(q, 1, bucket)) {
-            s->status = ERR_PRECONDITION;
-        }
+    if (found && s->status == 0) {
+        s->status = ERR_PRECONDITION;
     }
-    meta_db_done(s->db, STMT_ERASURE_LIST);
     return rc;
 }
 
@@ -78,11 +63,10 @@ int move_is_gone(struct step *s, uint64_t bucket, bool *gone)
 
 static int clear(struct step *s, uint64_t bucket, uint64_t max)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_GONE_CLEAR);
-
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, max);
-    return step_run(s, STMT_GONE_CLEAR, q);
+    return step_run(s, SQL("DELETE FROM gone WHERE (bucket, key,"
+                           " version) IN (SELECT bucket, key, version FROM gone"
+                           " WHERE bucket = ?1 LIMIT ?2)",
+                           U64(bucket), U64(max)));
 }
 
 int move_forget(struct step *s, uint64_t bucket)
@@ -92,7 +76,6 @@ int move_forget(struct step *s, uint64_t bucket)
 
 int apply_move_watch(struct step *s)
 {
-    sqlite3_stmt *q;
     uint64_t bucket;
     int rc = step_bucket(s, &s->c->bucket, &bucket);
 
@@ -104,7 +87,6 @@ int apply_move_watch(struct step *s)
         s->body = sqlite3_changes(s->db->sqlite) == CLEAR_MAX;
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_GONE_WATCH);
-    bind_u64(q, 1, bucket);
-    return step_run(s, STMT_GONE_WATCH, q);
+    return step_run(
+        s, SQL("INSERT OR IGNORE INTO gone VALUES (?1, 0, 0, 0)", U64(bucket)));
 }

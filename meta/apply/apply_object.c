@@ -12,7 +12,6 @@ int apply_bucket_create(struct step *s)
     static const uint8_t no_default[META_LOCK_CONFIG];
     bool versioned = s->c->locked || s->c->versioned;
     uint64_t id;
-    sqlite3_stmt *q;
     int rc = step_bucket(s, &s->c->bucket, &id);
 
     if (rc != 0) {
@@ -23,17 +22,10 @@ int apply_bucket_create(struct step *s)
         return 0;
     }
     s->status = 0;
-    q = meta_db_stmt(s->db, STMT_BUCKET_INSERT);
-    bind_u64(q, 1, s->id);
-    bind_text(q, 2, s->c->bucket.p, s->c->bucket.len);
-    bind_text(q, 3, s->c->owner.p, s->c->owner.len);
-    bind_u64(q, 4, s->c->time_ms);
-    bind_u64(q, 5,
-             (versioned ? BUCKET_VERSIONED : 0) |
-                 (s->c->locked ? BUCKET_LOCKED : 0));
-    s->a->state.buckets++;
     s->a->access_changes++;
-    rc = step_run(s, STMT_BUCKET_INSERT, q);
+    rc = bucket_insert(s, s->c->owner, s->c->time_ms,
+                       (versioned ? BUCKET_VERSIONED : 0) |
+                           (s->c->locked ? BUCKET_LOCKED : 0));
     if (rc == 0 && versioned) {
         rc = version_config_put(s, s->id, META_CONFIG_VERSIONING, enabled,
                                 sizeof enabled);
@@ -71,9 +63,6 @@ int apply_bucket_delete(struct step *s)
 
 int apply_bucket_config(struct step *s)
 {
-    enum meta_statement name =
-        s->c->content.len > 0 ? STMT_CONFIG_PUT : STMT_CONFIG_REMOVE;
-    sqlite3_stmt *q;
     uint64_t id;
     int rc = step_bucket(s, &s->c->bucket, &id);
 
@@ -84,13 +73,8 @@ int apply_bucket_config(struct step *s)
         return rc;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, name);
-    bind_u64(q, 1, id);
-    bind_u64(q, 2, s->c->config);
-    if (name == STMT_CONFIG_PUT) {
-        bind_bytes(q, 3, s->c->content.p, s->c->content.len);
-    }
-    return step_run(s, name, q);
+    return version_config_put(s, id, s->c->config, s->c->content.p,
+                              s->c->content.len);
 }
 
 /* ---- objects ---- */
@@ -239,28 +223,14 @@ int apply_objects_delete(struct step *s)
 static int copy_tags(struct step *s, uint64_t bucket,
                      const struct version_row *src)
 {
-    enum meta_statement name =
-        src->in_history ? STMT_HISTORY_GET : STMT_VERSION_GET;
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    bool found;
-    int rc;
+    struct query q = step_version_again(s, bucket, &s->c->src_key, src);
 
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, s->c->src_key.p, s->c->src_key.len);
-    if (src->in_history) {
-        bind_u64(q, 3, src->seq);
+    if (query_next(&q)) {
+        struct command_bytes tags = column_bytes(q.row, VERSION_COLUMN_TAGS);
+        s->made.tags = tags.len > 0 ? mem_dup(tags.p, tags.len) : NULL;
+        s->made.tags_len = tags.len;
     }
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found) {
-        s->made.tags_len = (size_t)sqlite3_column_bytes(q, VERSION_COLUMN_TAGS);
-        s->made.tags =
-            s->made.tags_len > 0
-                ? mem_dup(sqlite3_column_blob(q, VERSION_COLUMN_TAGS),
-                          s->made.tags_len)
-                : NULL;
-    }
-    meta_db_done(s->db, name);
-    return rc;
+    return query_close(&q);
 }
 
 /* Two buckets do not share bytes when one keeps to its zones: what is stored

@@ -18,18 +18,12 @@
 static int number_get(struct step *s, uint64_t bucket, unsigned kind,
                       uint64_t *out)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CONFIG_GET);
-    bool found;
-    int rc;
+    struct query q = lookup_config(s->db, s->err, bucket, kind);
 
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, kind);
-    rc = step_find(s, q, &found);
-    *out = rc == 0 && found && sqlite3_column_bytes(q, 0) == sizeof *out
-               ? load_u64(sqlite3_column_blob(q, 0))
+    *out = query_next(&q) && sqlite3_column_bytes(q.row, 0) == sizeof *out
+               ? load_u64(sqlite3_column_blob(q.row, 0))
                : 0;
-    meta_db_done(s->db, STMT_CONFIG_GET);
-    return rc;
+    return query_close(&q);
 }
 
 static int number_set(struct step *s, uint64_t bucket, unsigned kind,
@@ -42,43 +36,43 @@ static int number_set(struct step *s, uint64_t bucket, unsigned kind,
                               sizeof value);
 }
 
-static int config_remove(struct step *s, uint64_t bucket,
-                         enum meta_config_kind kind)
+int bucket_insert(struct step *s, struct command_bytes owner,
+                  uint64_t created_ms, uint64_t flags)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CONFIG_REMOVE);
+    s->a->state.buckets++;
+    return step_run(
+        s, SQL("INSERT INTO bucket (id, name, owner, created, flags)"
+               " VALUES (?1, ?2, ?3, ?4, ?5)",
+               U64(s->id), TEXT(s->c->bucket), TEXT(owner), U64(created_ms),
+               U64(flags)));
+}
 
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, kind);
-    return step_run(s, STMT_CONFIG_REMOVE, q);
+int bucket_set_flags(struct step *s, uint64_t id, uint64_t flags)
+{
+    return step_run(s, SQL("UPDATE bucket SET flags = ?2 WHERE id = ?1",
+                           U64(id), U64(flags)));
+}
+
+struct query bucket_configs_of_kind(struct step *s, unsigned kind)
+{
+    return step_query(
+        s, SQL("SELECT value FROM bucket_config WHERE kind = ?1", U64(kind)));
 }
 
 int bucket_has_any(struct step *s, uint64_t id, bool *has)
 {
-    static const enum meta_statement tables[] = {STMT_BUCKET_HAS_VERSION,
-                                                 STMT_BUCKET_HAS_HISTORY,
-                                                 STMT_BUCKET_HAS_UPLOAD};
-    int rc = 0;
-
-    *has = false;
-    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
-        sqlite3_stmt *q = meta_db_stmt(s->db, tables[i]);
-        bind_u64(q, 1, id);
-        rc = step_find(s, q, has);
-        meta_db_done(s->db, tables[i]);
-        if (rc != 0 || *has) {
-            break;
-        }
-    }
-    return rc;
+    return step_has(s, has,
+                    SQL("SELECT 1 FROM version WHERE bucket = ?1"
+                        " UNION ALL SELECT 1 FROM history WHERE bucket = ?1"
+                        " UNION ALL SELECT 1 FROM upload WHERE bucket = ?1",
+                        U64(id)));
 }
 
 int bucket_remove(struct step *s, uint64_t id)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CONFIG_CLEAR);
-    int rc;
+    int rc = step_run(
+        s, SQL("DELETE FROM bucket_config WHERE bucket = ?1", U64(id)));
 
-    bind_u64(q, 1, id);
-    rc = step_run(s, STMT_CONFIG_CLEAR, q);
     if (rc == 0) {
         rc = due_forget(s, id);
     }
@@ -94,10 +88,8 @@ int bucket_remove(struct step *s, uint64_t id)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_BUCKET_REMOVE);
-    bind_u64(q, 1, id);
     s->a->state.buckets--;
-    return step_run(s, STMT_BUCKET_REMOVE, q);
+    return step_run(s, SQL("DELETE FROM bucket WHERE id = ?1", U64(id)));
 }
 
 /* ---- in the first partition ---- */
@@ -126,7 +118,8 @@ int apply_bucket_close(struct step *s)
     }
     if (s->c->ticket != 0) {
         return ticket == s->c->ticket
-                   ? config_remove(s, id, (enum meta_config_kind)KIND)
+                   ? version_config_put(s, id, (enum meta_config_kind)KIND,
+                                        NULL, 0)
                    : 0;
     }
     if (ticket != 0) {
@@ -156,56 +149,35 @@ int audit_judge_origin(struct step *s)
 
 /* ---- in the others ---- */
 
-static int shadow_insert(struct step *s, uint64_t flags)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BUCKET_INSERT);
-
-    bind_u64(q, 1, s->id);
-    bind_text(q, 2, s->c->bucket.p, s->c->bucket.len);
-    bind_text(q, 3, "", 0); /* shadow_owner follows */
-    bind_u64(q, 4, 0);
-    bind_u64(q, 5, flags);
-    s->a->state.buckets++;
-    return step_run(s, STMT_BUCKET_INSERT, q);
-}
-
 static int shadow_config(struct step *s, uint64_t id,
                          enum meta_config_kind kind,
                          const struct command_bytes *value)
 {
-    return value->len > 0
-               ? version_config_put(s, id, kind, value->p, value->len)
-               : config_remove(s, id, kind);
+    return version_config_put(s, id, kind, value->p, value->len);
 }
 
 /* The allowance of an account goes by the owner. */
 static int shadow_owner(struct step *s, uint64_t id)
 {
-    sqlite3_stmt *q;
     int rc = usage_write(s->a, s->err);
 
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_BUCKET_OWNER);
-    bind_u64(q, 1, id);
-    bind_text(q, 2, s->c->owner.p, s->c->owner.len);
-    return step_run(s, STMT_BUCKET_OWNER, q);
+    return step_run(s, SQL("UPDATE bucket SET owner = ?2 WHERE id = ?1",
+                           U64(id), TEXT(s->c->owner)));
 }
 
 static int shadow_put(struct step *s, uint64_t id, bool there, uint64_t flags)
 {
-    sqlite3_stmt *q;
     int rc;
 
     if (there) {
-        q = meta_db_stmt(s->db, STMT_BUCKET_FLAGS);
-        bind_u64(q, 1, id);
-        bind_u64(q, 2, flags);
-        rc = step_run(s, STMT_BUCKET_FLAGS, q);
+        rc = bucket_set_flags(s, id, flags);
     } else {
         id = s->id;
-        rc = shadow_insert(s, flags);
+        /* shadow_owner follows. */
+        rc = bucket_insert(s, (struct command_bytes){NULL, 0}, 0, flags);
     }
     if (rc == 0) {
         rc = link_flags(s, id, flags);

@@ -33,24 +33,25 @@ void meta_policy_free(struct meta_policy *p)
     }
 }
 
-static int keep(struct step *s, const void *bytes, size_t len)
+static int keep(struct step *s, struct command_bytes text)
 {
     struct meta_policy *m = s->db->policy;
     struct store_policy *p;
     int rc;
 
-    if (m != NULL && m->len == len && memcmp(m->bytes, bytes, len) == 0) {
+    if (m != NULL && m->len == text.len &&
+        memcmp(m->bytes, text.p, text.len) == 0) {
         return 0;
     }
-    rc = store_policy_read(bytes, len, &p, s->err);
+    rc = store_policy_read(text.p, text.len, &p, s->err);
     if (rc != 0) {
         return err_wrap(s->err, ERR_CORRUPT, "stored bucket policy");
     }
     meta_policy_free(m);
     m = mem_alloc(sizeof *m);
     m->policy = p;
-    m->bytes = mem_dup(bytes, len);
-    m->len = len;
+    m->bytes = mem_dup(text.p, text.len);
+    m->len = text.len;
     s->db->policy = m;
     return 0;
 }
@@ -59,9 +60,7 @@ static int keep(struct step *s, const void *bytes, size_t len)
 static int policy_of(struct step *s, uint64_t bucket,
                      const struct store_policy **out)
 {
-    sqlite3_stmt *q;
-    bool found;
-    int rc;
+    struct query q;
 
     *out = NULL;
     if ((s->bucket_flags & BUCKET_RULED) == 0) {
@@ -72,20 +71,12 @@ static int policy_of(struct step *s, uint64_t bucket,
         *out = s->db->policy->policy;
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_CONFIG_GET);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, META_CONFIG_STORE_POLICY);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found) {
-        rc = keep(s, sqlite3_column_blob(q, 0),
-                  (size_t)sqlite3_column_bytes(q, 0));
-    }
-    meta_db_done(s->db, STMT_CONFIG_GET);
-    if (rc == 0 && found) {
+    q = lookup_config(s->db, s->err, bucket, META_CONFIG_STORE_POLICY);
+    if (query_next(&q) && (q.status = keep(s, column_bytes(q.row, 0))) == 0) {
         s->ruled = bucket;
         *out = s->db->policy->policy;
     }
-    return rc;
+    return query_close(&q);
 }
 
 /* ---- versions ---- */
@@ -209,18 +200,16 @@ int policy_is_resident(struct step *s, uint64_t bucket, bool *is)
  * proposed says by putting it there. */
 static int realm_of(struct step *s, const uint8_t *manifest, uint32_t *realm)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LAYOUT_GET);
-    bool found;
-    int rc = step_find(s, q, &found);
+    struct query q = lookup_layout(s->db, s->err);
 
-    if (rc == 0 && found &&
-        !map_list_realm(sqlite3_column_blob(q, 1),
-                        (size_t)sqlite3_column_bytes(q, 1),
-                        load_u32(manifest + 4), realm)) {
-        *realm = 0;
+    if (query_next(&q)) {
+        struct command_bytes layout = column_bytes(q.row, 1);
+        if (!map_list_realm(layout.p, layout.len, load_u32(manifest + 4),
+                            realm)) {
+            *realm = 0;
+        }
     }
-    meta_db_done(s->db, STMT_LAYOUT_GET);
-    return rc;
+    return query_close(&q);
 }
 
 int policy_judge_content(struct step *s, uint64_t bucket)
@@ -255,45 +244,39 @@ int policy_judge_content(struct step *s, uint64_t bucket)
 
 static int judge_servers(struct step *s, const struct store_policy *new)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_SERVER_ZONES);
-    int step;
+    struct query q =
+        step_query(s, SQL("SELECT DISTINCT z.name FROM server s"
+                          " JOIN zone z ON z.id = s.zone WHERE s.state <> 2"));
 
-    while ((step = sqlite3_step(q)) == SQLITE_ROW) {
-        if (!store_policy_admits(new, sqlite3_column_text(q, 0),
-                                 (size_t)sqlite3_column_bytes(q, 0))) {
+    while (query_next(&q)) {
+        struct command_bytes zone = column_bytes(q.row, 0);
+        if (!store_policy_admits(new, zone.p, zone.len)) {
             s->status = ERR_POLICY;
             s->refusal = COMMAND_REFUSED_OUTSIDE;
         }
     }
-    if (step != SQLITE_DONE) {
-        return meta_db_error(s->db, "read the servers' zones", s->err);
-    }
-    meta_db_done(s->db, STMT_SERVER_ZONES);
-    return 0;
+    return query_close(&q);
 }
 
 int policy_judge_zone(struct step *s)
 {
     const struct command_bytes *zone = &s->c->zone;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CONFIG_ALL);
-    int step, rc = 0;
+    /* In bucket 0, the kinds are partitions. */
+    struct query q = step_query(
+        s,
+        SQL("SELECT value FROM bucket_config WHERE kind = ?1 AND bucket <> 0",
+            U64(META_CONFIG_STORE_POLICY)));
 
-    bind_u64(q, 1, META_CONFIG_STORE_POLICY);
-    while (rc == 0 && (step = sqlite3_step(q)) == SQLITE_ROW) {
-        rc = keep(s, sqlite3_column_blob(q, 0),
-                  (size_t)sqlite3_column_bytes(q, 0));
-        if (rc == 0 &&
+    while (query_next(&q)) {
+        q.status = keep(s, column_bytes(q.row, 0));
+        if (q.status == 0 &&
             !store_policy_admits(s->db->policy->policy, zone->p, zone->len)) {
             s->status = ERR_POLICY;
             s->refusal = COMMAND_REFUSED_FOREIGN;
         }
     }
-    if (rc == 0 && step != SQLITE_DONE) {
-        rc = meta_db_error(s->db, "policies", s->err);
-    }
-    meta_db_done(s->db, STMT_CONFIG_ALL);
     s->ruled = 0; /* another one was read */
-    return rc;
+    return query_close(&q);
 }
 
 /* ---- the policy itself ---- */
@@ -335,7 +318,6 @@ int policy_config(struct step *s, uint64_t bucket)
 {
     const struct command_bytes *v = &s->c->content;
     struct store_policy *new = NULL;
-    sqlite3_stmt *q;
     int rc;
 
     if (v->len > 0 &&
@@ -364,10 +346,7 @@ int policy_config(struct step *s, uint64_t bucket)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_BUCKET_FLAGS);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2,
-             (s->bucket_flags & ~(uint64_t)BUCKET_RULED) |
-                 (v->len > 0 ? BUCKET_RULED : 0));
-    return step_run(s, STMT_BUCKET_FLAGS, q);
+    return bucket_set_flags(s, bucket,
+                            (s->bucket_flags & ~(uint64_t)BUCKET_RULED) |
+                                (v->len > 0 ? BUCKET_RULED : 0));
 }

@@ -2,61 +2,43 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_refused.h"
-#include "meta/db/query.h"
 
-/* Binds as many as @sql uses of: target, event's number, time and reason. */
-static struct query open_bound(struct step *s, const char *sql)
-{
-    const struct command *c = s->c;
-    struct query q = query_open(s->db, s->err, sql);
-    int count = sqlite3_bind_parameter_count(q.row);
-
-    bind_text(q.row, 1, c->name.p, c->name.len);
-    if (count > 1) {
-        bind_u64(q.row, 2, c->revision);
-    }
-    if (count > 2) {
-        bind_u64(q.row, 3, c->time_ms);
-        bind_text(q.row, 4, c->reason.p, c->reason.len);
-    }
-    return q;
-}
-
-/* Runs the statements up to a NULL, if the target exists. */
-static int run_all(struct step *s, const char *const *sql)
+/* Runs the statements of @list, if any, if the target exists. */
+static int run_all(struct step *s, const struct sql *list)
 {
     bool found;
-    int rc = step_has(s, STMT_EVENT_TARGET_GET, &s->c->name, &found);
+    int rc = event_target_exists(s, &s->c->name, &found);
 
     s->status = rc == 0 && !found ? ERR_NOT_FOUND : 0;
-    for (; rc == 0 && found && *sql != NULL; sql++) {
-        struct query q = open_bound(s, *sql);
-        rc = query_run(&q);
-    }
     s->a->events++;
-    return rc;
+    return found && list != NULL ? step_run_list(s, list) : rc;
 }
 
 int apply_event_set_aside(struct step *s)
 {
-    static const char *const sql[] = {
-        ("INSERT INTO event_refused SELECT ?1, ?2, 0, ?3, ?4, content"
-         " FROM event WHERE target = ?1 AND number = ?2"),
-        "DELETE FROM event WHERE target = ?1 AND number = ?2",
-        ("UPDATE event_target SET waiting = waiting - changes(), trouble = '',"
-         " trouble_since = 0 WHERE name = ?1"),
-        NULL};
-    struct query q = open_bound(
-        s,
-        "SELECT room, (SELECT count(*) FROM event_refused WHERE target = ?1)"
-        " FROM event_target WHERE name = ?1");
-    bool full =
-        query_next(&q) && (column_u64(q.row, 1) >= column_u64(q.row, 0) ||
-                           column_u64(q.row, 1) >= META_REFUSED_MAX);
-    int rc = query_close(&q);
+    const struct command *c = s->c;
+    const struct sql_value target = TEXT(c->name), number = U64(c->revision);
+    bool full;
+    int rc = step_has(
+        s, &full,
+        SQL("SELECT 1 FROM event_target WHERE name = ?1 AND min(room, ?2)"
+            " <= (SELECT count(*) FROM event_refused WHERE target = ?1)",
+            target, U64(META_REFUSED_MAX)));
 
     s->status = full ? ERR_LIMIT : 0;
-    return rc != 0 || full ? rc : run_all(s, sql);
+    if (rc != 0 || full) {
+        return rc;
+    }
+    return run_all(
+        s, SQL_LIST(
+               SQL("INSERT INTO event_refused SELECT ?1, ?2, 0, ?3, ?4, content"
+                   " FROM event WHERE target = ?1 AND number = ?2",
+                   target, number, U64(c->time_ms), TEXT(c->reason)),
+               SQL("DELETE FROM event WHERE target = ?1 AND number = ?2",
+                   target, number),
+               SQL("UPDATE event_target SET waiting = waiting - changes(),"
+                   " trouble = '', trouble_since = 0 WHERE name = ?1",
+                   target)));
 }
 
 #define OLDEST                                                            \
@@ -66,33 +48,37 @@ int apply_event_set_aside(struct step *s)
 
 int apply_event_requeue(struct step *s)
 {
-    static const char *const sql[] = {
-        ("INSERT INTO event SELECT ?1, number, content" OLDEST),
-        ("DELETE FROM event_refused WHERE target = ?1"
-         " AND number IN (SELECT number" OLDEST ")"),
-        "UPDATE event_target SET waiting = waiting + changes() WHERE name = ?1",
-        NULL};
+    const struct sql_value target = TEXT(s->c->name);
 
-    return run_all(s, sql);
+    return run_all(
+        s, SQL_LIST(SQL("INSERT INTO event SELECT ?1, number, content" OLDEST,
+                        target),
+                    SQL("DELETE FROM event_refused WHERE target = ?1"
+                        " AND number IN (SELECT number" OLDEST ")",
+                        target),
+                    SQL("UPDATE event_target SET waiting = waiting + changes()"
+                        " WHERE name = ?1",
+                        target)));
 }
 
 #define CHOSEN " WHERE target = ?1 AND retry = 0 AND ?2 IN (0, number)"
 
 /* Every partition gets these commands, and the first one audits them. */
-static int run_on_chosen(struct step *s, const char *statement)
+static int run_on_chosen(struct step *s, struct sql sql)
 {
     bool is_here = s->c->revision == 0 || s->c->number == s->a->partition;
-    const char *const sql[] = {is_here ? statement : NULL, NULL};
 
-    return run_all(s, sql);
+    return run_all(s, is_here ? SQL_LIST(sql) : NULL);
 }
 
 int apply_event_retry(struct step *s)
 {
-    return run_on_chosen(s, "UPDATE event_refused SET retry = 1" CHOSEN);
+    return run_on_chosen(s, SQL("UPDATE event_refused SET retry = 1" CHOSEN,
+                                TEXT(s->c->name), U64(s->c->revision)));
 }
 
 int apply_event_drop(struct step *s)
 {
-    return run_on_chosen(s, "DELETE FROM event_refused" CHOSEN);
+    return run_on_chosen(s, SQL("DELETE FROM event_refused" CHOSEN,
+                                TEXT(s->c->name), U64(s->c->revision)));
 }

@@ -13,22 +13,21 @@ int registry_refuse(struct step *s, int status, enum command_refusal why)
 
 int registry_read(struct step *s, struct registry *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CLUSTER_GET);
-    int rc = step_find(s, q, &r->there);
+    struct query q = step_query(
+        s, SQL("SELECT id, revision, next_server, next_drive, next_zone"
+               " FROM cluster"));
 
-    if (rc != 0 || !r->there) {
-        return rc;
+    r->there = query_next(&q);
+    if (r->there && sqlite3_column_bytes(q.row, 0) != META_CLUSTER_ID) {
+        q.status = err_set(s->err, ERR_CORRUPT, "cluster: its id is damaged");
+    } else if (r->there) {
+        memcpy(r->id, sqlite3_column_blob(q.row, 0), META_CLUSTER_ID);
+        r->revision = column_u64(q.row, 1);
+        r->next_server = column_u64(q.row, 2);
+        r->next_drive = column_u64(q.row, 3);
+        r->next_zone = column_u64(q.row, 4);
     }
-    if (sqlite3_column_bytes(q, 0) != META_CLUSTER_ID) {
-        return err_set(s->err, ERR_CORRUPT, "cluster: its id is damaged");
-    }
-    memcpy(r->id, sqlite3_column_blob(q, 0), META_CLUSTER_ID);
-    r->revision = column_u64(q, 2);
-    r->next_server = column_u64(q, 3);
-    r->next_drive = column_u64(q, 4);
-    r->next_zone = column_u64(q, 5);
-    meta_db_done(s->db, STMT_CLUSTER_GET);
-    return 0;
+    return query_close(&q);
 }
 
 int registry_open(struct step *s, struct registry *r)
@@ -43,52 +42,35 @@ int registry_open(struct step *s, struct registry *r)
 
 int registry_write(struct step *s, const struct registry *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CLUSTER_SET);
-
-    bind_u64(q, 1, r->revision + 1);
-    bind_u64(q, 2, r->next_server);
-    bind_u64(q, 3, r->next_drive);
-    bind_u64(q, 4, r->next_zone);
-    return step_run(s, STMT_CLUSTER_SET, q);
+    return step_run(s, SQL("UPDATE cluster SET revision = ?1, next_server = ?2,"
+                           " next_drive = ?3, next_zone = ?4",
+                           U64(r->revision + 1), U64(r->next_server),
+                           U64(r->next_drive), U64(r->next_zone)));
 }
 
-int registry_count(struct step *s, enum meta_statement name, uint64_t arg,
-                   uint64_t *n)
+int registry_drives_of(struct step *s, uint64_t server, uint64_t *count)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    bool found;
-    int rc;
-
-    if (sqlite3_bind_parameter_count(q) > 0) {
-        bind_u64(q, 1, arg);
-    }
-    rc = step_find(s, q, &found);
-    if (rc == 0) {
-        *n = found ? column_u64(q, 0) : 0;
-        meta_db_done(s->db, name);
-    }
-    return rc;
+    return step_number(
+        s, count,
+        SQL("SELECT count(*) FROM drive WHERE server = ?1 AND state <> 2",
+            U64(server)));
 }
 
 int registry_server(struct step *s, struct server_row *v)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_SERVER_HEAD);
-    int rc;
+    struct query q =
+        step_query(s, SQL("SELECT state, roles FROM server WHERE id = ?1",
+                          U64(s->c->server)));
 
     v->id = s->c->server;
-    bind_u64(q, 1, v->id);
-    rc = step_find(s, q, &v->there);
-    if (rc != 0) {
-        return rc;
-    }
+    v->there = query_next(&q);
     if (v->there) {
-        v->state = (unsigned)sqlite3_column_int(q, 0);
-        v->roles = (unsigned)sqlite3_column_int(q, 1);
+        v->state = (unsigned)column_u64(q.row, 0);
+        v->roles = (unsigned)column_u64(q.row, 1);
     } else {
         registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_SERVER_UNKNOWN);
     }
-    meta_db_done(s->db, STMT_SERVER_HEAD);
-    return 0;
+    return query_close(&q);
 }
 
 int registry_server_open(struct step *s, struct registry *r,
@@ -109,7 +91,8 @@ int registry_judge_drives(struct step *s, const struct registry *r,
                           uint64_t more)
 {
     uint64_t living;
-    int rc = registry_count(s, STMT_DRIVE_COUNT, 0, &living);
+    int rc = step_number(s, &living,
+                         SQL("SELECT count(*) FROM drive WHERE state <> 2"));
 
     if (rc == 0 && (living + more > META_DRIVES_MAX ||
                     r->next_drive + more > META_DRIVE_ID_MAX + 1)) {
@@ -121,24 +104,7 @@ int registry_judge_drives(struct step *s, const struct registry *r,
 int registry_drive_insert(struct step *s, struct registry *r, uint64_t server,
                           uint32_t weight, const uint8_t *uuid)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_DRIVE_INSERT);
-
-    bind_u64(q, 1, r->next_drive++);
-    bind_u64(q, 2, server);
-    bind_u64(q, 3, weight);
-    bind_bytes(q, 4, uuid, META_DRIVE_UUID);
-    bind_u64(q, 5, s->c->time_ms);
-    return step_run(s, STMT_DRIVE_INSERT, q);
-}
-
-int registry_set_state(struct step *s, const struct registry *r,
-                       enum meta_statement name, uint64_t id, unsigned state)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    int rc;
-
-    bind_u64(q, 1, id);
-    bind_u64(q, 2, state);
-    rc = step_run(s, name, q);
-    return rc == 0 ? registry_write(s, r) : rc;
+    return step_run(s, SQL("INSERT INTO drive VALUES (?1, ?2, ?3, 0, ?4, ?5)",
+                           U64(r->next_drive++), U64(server), U64(weight),
+                           BLOB_OF(uuid, META_DRIVE_UUID), U64(s->c->time_ms)));
 }

@@ -34,9 +34,11 @@ int registry_open(struct step *s, struct registry *r);
 /* A server or drive has changed. */
 int registry_write(struct step *s, const struct registry *r);
 
-/* The number that @name gives, with @arg when it takes one; 0 for no row. */
-int registry_count(struct step *s, enum meta_statement name, uint64_t arg,
-                   uint64_t *n);
+/* SQL that is true of a living server with the role META_SERVER_META. */
+#define SERVER_KEEPS_CATALOGUE "state <> 2 AND (roles & 4) <> 0"
+
+/* Counts the drives of @server that were not removed. */
+int registry_drives_of(struct step *s, uint64_t server, uint64_t *count);
 
 /* The command's server, or status ERR_NOT_FOUND. */
 int registry_server(struct step *s, struct server_row *v);
@@ -50,8 +52,5 @@ int registry_judge_drives(struct step *s, const struct registry *r,
 /* Make the drive @r->next_drive; the registry is yet to be written. */
 int registry_drive_insert(struct step *s, struct registry *r, uint64_t server,
                           uint32_t weight, const uint8_t *uuid);
-/* Set a state, by SERVER_STATE or DRIVE_STATE; then write the registry. */
-int registry_set_state(struct step *s, const struct registry *r,
-                       enum meta_statement name, uint64_t id, unsigned state);
 
 #endif

@@ -25,34 +25,20 @@ struct replica_row {
 
 /* ---- rows ---- */
 
-static sqlite3_stmt *bind_row(struct step *s, enum meta_statement name,
-                              uint64_t bucket, const struct replica_row *r)
+static int take_row(struct query q, struct replica_row *r)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, r->key);
-    bind_u64(q, 3, r->modified_ms);
-    return q;
-}
-
-static int take_row(struct step *s, enum meta_statement name, sqlite3_stmt *q,
-                    struct replica_row *r)
-{
-    int rc = step_find(s, q, &r->there);
-
-    if (rc == 0 && r->there) {
-        r->site = column_u64(q, 0);
-        r->origin = column_u64(q, 1);
-        r->version = column_u64(q, 2);
-        r->tags_stamp = column_u64(q, 3);
-        r->hold_stamp = column_u64(q, 4);
-        r->removed_ms = column_u64(q, 5);
+    r->there = query_next(&q);
+    if (r->there) {
+        r->site = column_u64(q.row, 0);
+        r->origin = column_u64(q.row, 1);
+        r->version = column_u64(q.row, 2);
+        r->tags_stamp = column_u64(q.row, 3);
+        r->hold_stamp = column_u64(q.row, 4);
+        r->removed_ms = column_u64(q.row, 5);
         r->expected = r->version == 0;
         r->there = !r->expected;
     }
-    meta_db_done(s->db, name);
-    return rc;
+    return query_close(&q);
 }
 
 /* Returns a new row for the version that the command names. */
@@ -67,13 +53,10 @@ static struct replica_row row_of_command(const struct command *c)
 
 static int read_named(struct step *s, uint64_t bucket, struct replica_row *r)
 {
-    sqlite3_stmt *q;
-
     *r = row_of_command(s->c);
-    q = bind_row(s, STMT_REPLICA_GET, bucket, r);
-    bind_u64(q, 4, r->site);
-    bind_u64(q, 5, r->origin);
-    return take_row(s, STMT_REPLICA_GET, q, r);
+    return take_row(lookup_replica(s->db, s->err, bucket, r->key,
+                                   r->modified_ms, r->site, r->origin),
+                    r);
 }
 
 /* Reads the row of @v, or prepares a new one if it has none. */
@@ -82,36 +65,31 @@ static int read_of(struct step *s, uint64_t bucket,
                    struct replica_row *r)
 {
     uint64_t name = version_number_of(v);
-    sqlite3_stmt *q;
 
     *r = (struct replica_row){.key = command_replica_key(key->p, key->len),
                               .modified_ms = v->modified_ms,
                               .origin = name,
                               .version = name};
-    q = bind_row(s, STMT_REPLICA_OF, bucket, r);
-    bind_u64(q, 4, name);
-    return take_row(s, STMT_REPLICA_OF, q, r);
+    return take_row(
+        lookup_replica_of(s->db, s->err, bucket, r->key, r->modified_ms, name),
+        r);
 }
 
 static int write_row(struct step *s, uint64_t bucket,
                      const struct replica_row *r)
 {
-    sqlite3_stmt *q = bind_row(s, STMT_REPLICA_PUT, bucket, r);
-
-    bind_u64(q, 4, r->site);
-    bind_u64(q, 5, r->origin);
-    bind_u64(q, 6, r->version);
-    bind_u64(q, 7, r->tags_stamp);
-    bind_u64(q, 8, r->hold_stamp);
-    bind_u64(q, 9, r->removed_ms);
-    return step_run(s, STMT_REPLICA_PUT, q);
+    return step_run(
+        s, SQL("INSERT OR REPLACE INTO replica"
+               " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+               U64(bucket), U64(r->key), U64(r->modified_ms), U64(r->site),
+               U64(r->origin), U64(r->version), U64(r->tags_stamp),
+               U64(r->hold_stamp), U64(r->removed_ms)));
 }
 
 /* ---- the name of a new version ---- */
 
 static int share(struct step *s, uint64_t bucket)
 {
-    sqlite3_stmt *q;
     int rc;
 
     if (s->bucket_shared != 0) {
@@ -119,10 +97,8 @@ static int share(struct step *s, uint64_t bucket)
     }
     s->bucket_shared = s->c->replica.here;
     s->a->bucket.len = 0; /* the cached row is out of date */
-    q = meta_db_stmt(s->db, STMT_BUCKET_SHARE);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, s->bucket_shared);
-    rc = step_run(s, STMT_BUCKET_SHARE, q);
+    rc = step_run(s, SQL("UPDATE bucket SET shared = ?2 WHERE id = ?1",
+                         U64(bucket), U64(s->bucket_shared)));
     /* An older program would lose the name of a version that it moves. */
     return rc == 0 ? meta_db_require_format(s->db, META_FORMAT_NAMES, s->err)
                    : rc;
@@ -201,16 +177,14 @@ uint64_t replica_flags(const struct step *s)
            (s->c->replica.moved ? VERSION_IS_MOVED : 0);
 }
 
-void replica_bind_name(struct step *s, sqlite3_stmt *q, int at)
+uint64_t replica_stored_name(struct step *s)
 {
     const struct command_replica *c = &s->c->replica;
     uint64_t name = s->place.name;
 
     s->version_id = (struct command_bytes){
         (const uint8_t *)c->id, version_name_is_hashed(name) ? c->id_len : 0};
-    bind_u64(q, at,
-             name == META_VERSION_NULL || name == s->place.number ? 0 : name);
-    bind_text(q, at + 1, s->version_id.p, s->version_id.len);
+    return name == META_VERSION_NULL || name == s->place.number ? 0 : name;
 }
 
 /* ---- the place of a new version ---- */
@@ -221,20 +195,18 @@ static int read_older(struct step *s, uint64_t bucket,
                       const struct command_bytes *key, uint64_t number,
                       struct version_row *v)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_OF);
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT modified, seq, flags FROM history WHERE bucket = ?1"
+               " AND key = ?2 AND seq < ?3 ORDER BY seq DESC",
+               U64(bucket), BLOB(*key), U64(number)));
 
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, number);
-    rc = step_find(s, q, &v->there);
-    if (rc == 0 && v->there) {
-        v->modified_ms = column_u64(q, 2);
-        v->seq = column_u64(q, 5);
-        v->flags = column_u64(q, 6);
+    v->there = query_next(&q);
+    if (v->there) {
+        v->modified_ms = column_u64(q.row, 0);
+        v->seq = column_u64(q.row, 1);
+        v->flags = column_u64(q.row, 2);
     }
-    meta_db_done(s->db, STMT_HISTORY_OF);
-    return rc;
+    return query_close(&q);
 }
 
 /* Sets *@newer to whether the version @of comes after the command's replica. A
@@ -268,18 +240,14 @@ static int is_newer(struct step *s, uint64_t bucket,
 static int pass_replicas(struct step *s, uint64_t bucket, uint64_t high,
                          uint64_t *low)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_REPLICA_BELOW);
-    bool found;
-    int rc;
+    uint64_t key = command_replica_key(s->c->key.p, s->c->key.len), highest;
+    int rc =
+        step_number(s, &highest,
+                    SQL("SELECT max(version) FROM replica WHERE bucket = ?1"
+                        " AND key = ?2 AND version < ?3 AND site <> 0",
+                        U64(bucket), U64(key), U64(high)));
 
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, command_replica_key(s->c->key.p, s->c->key.len));
-    bind_u64(q, 3, high);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found && column_u64(q, 0) > *low) {
-        *low = column_u64(q, 0);
-    }
-    meta_db_done(s->db, STMT_REPLICA_BELOW);
+    *low = highest > *low ? highest : *low;
     return rc;
 }
 
@@ -438,13 +406,14 @@ int replica_find(struct step *s, uint64_t bucket, struct version_row *v)
     return rc;
 }
 
+#define REPLICA_KEY "bucket, key, modified, site, origin"
+
 /* Each removal also forgets two old ones. None is forgotten while the bucket's
  * own link has trouble, because the other site may then be cut off with a
  * request that it will repeat, or while a parked removal may need its row. */
 static int write_removed(struct step *s, uint64_t bucket, struct replica_row *r)
 {
     uint64_t now_ms = s->a->state.clock_ms;
-    sqlite3_stmt *q;
     int rc;
 
     r->removed_ms = now_ms > s->c->time_ms ? now_ms : s->c->time_ms + 1;
@@ -455,10 +424,17 @@ static int write_removed(struct step *s, uint64_t bucket, struct replica_row *r)
     if (rc != 0 || now_ms < META_REMEMBER_MS) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_REPLICA_SWEEP);
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, now_ms - META_REMEMBER_MS);
-    return step_run(s, STMT_REPLICA_SWEEP, q);
+    return step_run(
+        s,
+        SQL("DELETE FROM replica WHERE (" REPLICA_KEY ") IN"
+            " (SELECT " REPLICA_KEY " FROM replica INDEXED BY replica_removed"
+            " WHERE bucket = ?1 AND removed > 0 AND removed < ?2"
+            " AND NOT EXISTS (SELECT 1 FROM owed INDEXED BY owed_failed"
+            " WHERE bucket IN (?1, ?1 + (1 << 62)) AND trouble <> '')"
+            " AND NOT EXISTS (SELECT 1 FROM owed WHERE bucket = ?1"
+            " AND next BETWEEN 1 << 62 AND 9223372036854775806)" /* parked */
+            " ORDER BY removed, key, modified, site, origin LIMIT 2)",
+            U64(bucket), U64(now_ms - META_REMEMBER_MS)));
 }
 
 int replica_note_unknown(struct step *s, uint64_t bucket)
@@ -481,7 +457,6 @@ int replica_note_removed(struct step *s, uint64_t bucket,
                          const struct version_row *v)
 {
     struct replica_row r;
-    sqlite3_stmt *q;
     int rc;
 
     if ((v->flags & (VERSION_IS_REPLICA | VERSION_IS_STAMPED)) == 0) {
@@ -497,9 +472,10 @@ int replica_note_removed(struct step *s, uint64_t bucket,
         (r.hold_stamp != 0 && timeline_has_begun(s))) {
         return rc == 0 ? write_removed(s, bucket, &r) : rc;
     }
-    q = bind_row(s, STMT_REPLICA_REMOVE, bucket, &r);
-    bind_u64(q, 4, r.origin);
-    return step_run(s, STMT_REPLICA_REMOVE, q);
+    return step_run(
+        s, SQL("DELETE FROM replica WHERE bucket = ?1 AND key = ?2"
+               " AND modified = ?3 AND site = 0 AND origin = ?4",
+               U64(bucket), U64(r.key), U64(r.modified_ms), U64(r.origin)));
 }
 
 /* Returns the stamp of a change made here, which follows the stamp @last. */

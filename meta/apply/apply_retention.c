@@ -12,7 +12,6 @@
  * No stamp weakens a compliance retention.
  */
 #include "meta/apply/apply_step.h"
-#include "meta/db/query.h"
 
 /* A row of the table retention_stamp. */
 struct stamps {
@@ -20,17 +19,10 @@ struct stamps {
     uint64_t changed;  /* the last change by a client of this site, or 0 */
 };
 
-static struct query query_of(struct step *s, const char *sql, uint64_t bucket,
-                             const struct command_bytes *key,
-                             const struct version_row *v)
-{
-    struct query q = query_open(s->db, s->err, sql);
-
-    bind_u64(q.row, 1, bucket);
-    bind_u64(q.row, 2, command_replica_key(key->p, key->len));
-    bind_u64(q.row, 3, version_number_of(v));
-    return q;
-}
+#define OF_VERSION " WHERE bucket = ?1 AND key = ?2 AND version = ?3"
+#define VERSION_KEY(bucket, key, v)                              \
+    U64(bucket), U64(command_replica_key((key)->p, (key)->len)), \
+        U64(version_number_of(v))
 
 static int read_stamps(struct step *s, uint64_t bucket,
                        const struct version_row *v, struct stamps *out)
@@ -41,10 +33,9 @@ static int read_stamps(struct step *s, uint64_t bucket,
     if ((v->flags & VERSION_RETENTION_STAMPED) == 0) {
         return 0;
     }
-    q = query_of(s,
-                 "SELECT weakened, changed FROM retention_stamp"
-                 " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
-                 bucket, &s->c->key, v);
+    q = step_query(
+        s, SQL("SELECT weakened, changed FROM retention_stamp" OF_VERSION,
+               VERSION_KEY(bucket, &s->c->key, v)));
     if (query_next(&q)) {
         *out = (struct stamps){column_u64(q.row, 0), column_u64(q.row, 1)};
     }
@@ -54,32 +45,24 @@ static int read_stamps(struct step *s, uint64_t bucket,
 static int write_stamps(struct step *s, uint64_t bucket, struct version_row *v,
                         const struct stamps *stamps)
 {
-    struct query q = query_of(
-        s, "INSERT OR REPLACE INTO retention_stamp VALUES (?1, ?2, ?3, ?4, ?5)",
-        bucket, &s->c->key, v);
-
     v->flags |= VERSION_RETENTION_STAMPED;
     v->flags |=
         stamps->weakened != REPLICA_NEVER_WEAKENED ? VERSION_IS_WEAKENED : 0;
-    bind_u64(q.row, 4, stamps->weakened);
-    bind_u64(q.row, 5, stamps->changed);
-    return query_run(&q);
+    return step_run(s, SQL("INSERT OR REPLACE INTO retention_stamp"
+                           " VALUES (?1, ?2, ?3, ?4, ?5)",
+                           VERSION_KEY(bucket, &s->c->key, v),
+                           U64(stamps->weakened), U64(stamps->changed)));
 }
 
 int retention_note_removed(struct step *s, uint64_t bucket,
                            const struct command_bytes *key,
                            const struct version_row *v)
 {
-    struct query q;
-
     if ((v->flags & VERSION_RETENTION_STAMPED) == 0) {
         return 0;
     }
-    q = query_of(s,
-                 "DELETE FROM retention_stamp"
-                 " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
-                 bucket, key, v);
-    return query_run(&q);
+    return step_run(s, SQL("DELETE FROM retention_stamp" OF_VERSION,
+                           VERSION_KEY(bucket, key, v)));
 }
 
 /* ---- a change by another site ---- */

@@ -4,32 +4,37 @@
 #include "base/wire.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_secret.h"
-#include "meta/db/query.h"
 
 /* The first format of the database whose programs decrypt secrets. */
 #define FORMAT_ENCRYPTED 13
 
-static const struct {
-    const char *get, *set;
-} rows[META_SECRET_KINDS] = {
-    [META_SECRET_OF_KEY] = {"SELECT secret, 0 FROM access_key WHERE id = ?1",
-                            "UPDATE access_key SET secret = ?2 WHERE id = ?1"},
-    [META_SECRET_OF_TARGET] =
-        {"SELECT secret, 0 FROM event_target WHERE name = ?1",
-         "UPDATE event_target SET secret = ?2 WHERE name = ?1"},
-    [META_SECRET_OF_ITEM] =
-        {"SELECT value, seen FROM site_item WHERE name = ?1",
-         "UPDATE site_item SET value = ?2, seen = ?3, number = ?4"
-         " WHERE name = ?1"},
-};
+/* Returns the columns value and seen of the row that @change names. */
+static struct query open_row(struct step *s,
+                             const struct command_secret *change)
+{
+    const struct sql_value name = TEXT(change->name);
+
+    switch (change->kind) {
+        case META_SECRET_OF_KEY:
+            return step_query(
+                s, SQL("SELECT secret, 0 FROM access_key WHERE id = ?1", name));
+        case META_SECRET_OF_TARGET:
+            return step_query(
+                s, SQL("SELECT secret, 0 FROM event_target WHERE name = ?1",
+                       name));
+        default:
+            return step_query(
+                s,
+                SQL("SELECT value, seen FROM site_item WHERE name = ?1", name));
+    }
+}
 
 static int is_expected(struct step *s, const struct command_secret *change,
                        bool *is)
 {
-    struct query q = query_open(s->db, s->err, rows[change->kind].get);
+    struct query q = open_row(s, change);
     uint8_t digest[META_SECRET_DIGEST];
 
-    bind_text(q.row, 1, change->name.p, change->name.len);
     *is = query_next(&q);
     if (*is) {
         const void *value = sqlite3_column_blob(q.row, 0);
@@ -42,31 +47,36 @@ static int is_expected(struct step *s, const struct command_secret *change,
 
 static int replace(struct step *s, const struct command_secret *change)
 {
-    struct query q = query_open(s->db, s->err, rows[change->kind].set);
+    const struct sql_value name = TEXT(change->name);
 
-    bind_text(q.row, 1, change->name.p, change->name.len);
-    if (change->kind == META_SECRET_OF_ITEM) {
-        bind_bytes(q.row, 2, change->value.p, change->value.len);
-        bind_u64(q.row, 3, change->seen);
-        bind_u64(q.row, 4, s->id);
-    } else {
-        bind_text(q.row, 2, change->value.p, change->value.len);
+    switch (change->kind) {
+        case META_SECRET_OF_KEY:
+            return step_run(
+                s, SQL("UPDATE access_key SET secret = ?2 WHERE id = ?1", name,
+                       TEXT(change->value)));
+        case META_SECRET_OF_TARGET:
+            return step_run(
+                s, SQL("UPDATE event_target SET secret = ?2 WHERE name = ?1",
+                       name, TEXT(change->value)));
+        default:
+            return step_run(
+                s,
+                SQL("UPDATE site_item SET value = ?2, seen = ?3, number = ?4"
+                    " WHERE name = ?1",
+                    name, BLOB(change->value), U64(change->seen), U64(s->id)));
     }
-    return query_run(&q);
 }
 
 /* A row that was not as expected has left its plaintext in the log too. */
 static int note_traces(struct step *s)
 {
     uint64_t entry = s->c->content.len > 0 ? step_entry(s) : 0;
-    struct query q =
-        query_open(s->db, s->err,
-                   "INSERT INTO secrets VALUES (1, ?1)"
-                   " ON CONFLICT DO UPDATE SET entry = max(entry, ?1)");
 
-    bind_u64(q.row, 1, entry);
     s->a->erased = entry > 0 ? entry : s->a->erased;
-    return query_run(&q);
+    return step_run(
+        s, SQL("INSERT INTO secrets VALUES (1, ?1) ON CONFLICT DO UPDATE"
+               " SET entry = max(entry, ?1)",
+               U64(entry)));
 }
 
 int apply_secrets_replace(struct step *s)

@@ -8,14 +8,13 @@
 
 static int put_item(struct step *s, const struct site_item *item)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_SITE_PUT);
-    int rc;
+    int rc = step_run(
+        s, SQL("INSERT INTO site_item VALUES (?1, ?2, ?3, ?4, 0, '')"
+               " ON CONFLICT DO UPDATE SET stamp = ?2, value = ?3,"
+               " number = ?4, trouble = '' WHERE (?2, ?3) > (stamp, value)",
+               STRING(item->name), U64(item->stamp),
+               BLOB_OF(item->value.data, item->value.len), U64(s->id)));
 
-    bind_text(q, 1, item->name, strlen(item->name));
-    bind_u64(q, 2, item->stamp);
-    bind_bytes(q, 3, item->value.data, item->value.len);
-    bind_u64(q, 4, s->id);
-    rc = step_run(s, STMT_SITE_PUT, q);
     if (rc != 0) {
         return rc;
     }
@@ -23,11 +22,9 @@ static int put_item(struct step *s, const struct site_item *item)
     if (!item->local) {
         return 0;
     }
-    q = meta_db_stmt(s->db, STMT_SITE_SEEN);
-    bind_text(q, 1, item->name, strlen(item->name));
-    bind_u64(q, 2, item->seen);
-    bind_text(q, 3, item->trouble, strlen(item->trouble));
-    return step_run(s, STMT_SITE_SEEN, q);
+    return step_run(
+        s, SQL("UPDATE site_item SET seen = ?2, trouble = ?3 WHERE name = ?1",
+               STRING(item->name), U64(item->seen), STRING(item->trouble)));
 }
 
 int apply_site_items(struct step *s)
@@ -38,7 +35,7 @@ int apply_site_items(struct step *s)
     CHECK(site_items_decode(s->c->content.p, s->c->content.len, &items));
     if (s->c->force) {
         s->a->access_changes++;
-        rc = step_run(s, STMT_SITE_CLEAR, meta_db_stmt(s->db, STMT_SITE_CLEAR));
+        rc = step_run(s, SQL("DELETE FROM site_item"));
     }
     for (size_t i = 0; i < items.count && rc == 0; i++) {
         rc = put_item(s, &items.list[i]);

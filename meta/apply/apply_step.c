@@ -10,46 +10,34 @@ uint64_t step_entry(const struct step *s)
     return partition_unmark(s->id) / META_IDS_PER_ENTRY;
 }
 
-int step_run(struct step *s, enum meta_statement name, sqlite3_stmt *stmt)
+struct query step_query(struct step *s, struct sql sql)
 {
-    int rc = sqlite3_step(stmt);
+    return sql_open(s->db, s->err, sql);
+}
 
-    if (rc != SQLITE_DONE && rc != SQLITE_ROW) {
-        return meta_db_error(s->db, command_name((int)s->c->type), s->err);
+int step_run(struct step *s, struct sql sql)
+{
+    return sql_run(s->db, s->err, sql);
+}
+
+int step_run_list(struct step *s, const struct sql *list)
+{
+    int rc = 0;
+
+    for (; list->statement != NULL && rc == 0; list++) {
+        rc = step_run(s, *list);
     }
-    meta_db_done(s->db, name);
-    return 0;
-}
-
-int step_find(struct step *s, sqlite3_stmt *stmt, bool *found)
-{
-    int rc = sqlite3_step(stmt);
-
-    *found = rc == SQLITE_ROW;
-    if (rc != SQLITE_DONE && rc != SQLITE_ROW) {
-        return meta_db_error(s->db, command_name((int)s->c->type), s->err);
-    }
-    return 0;
-}
-
-bool column_is(sqlite3_stmt *q, int at, const struct command_bytes *b)
-{
-    const void *p = sqlite3_column_blob(q, at);
-
-    return (size_t)sqlite3_column_bytes(q, at) == b->len &&
-           (b->len == 0 || memcmp(p, b->p, b->len) == 0);
-}
-
-int step_has(struct step *s, enum meta_statement name,
-             const struct command_bytes *text, bool *found)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-    int rc;
-
-    bind_text(q, 1, text->p, text->len);
-    rc = step_find(s, q, found);
-    meta_db_done(s->db, name);
     return rc;
+}
+
+int step_number(struct step *s, uint64_t *out, struct sql sql)
+{
+    return sql_number(s->db, s->err, out, sql);
+}
+
+int step_has(struct step *s, bool *found, struct sql sql)
+{
+    return sql_has(s->db, s->err, found, sql);
 }
 
 /* ---- names ---- */
@@ -57,19 +45,16 @@ int step_has(struct step *s, enum meta_statement name,
 static int read_bucket(struct step *s, const struct command_bytes *name,
                        struct apply_bucket *b, bool *found)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BUCKET_ID);
-    int rc;
+    struct query q = lookup_bucket(s->db, s->err, name->p, name->len);
 
-    bind_text(q, 1, name->p, name->len);
-    rc = step_find(s, q, found);
-    if (rc == 0 && *found) {
-        b->id = column_u64(q, 0);
-        b->flags = column_u64(q, 1);
-        b->due = column_u64(q, 2);
-        b->shared = column_u64(q, 3);
+    *found = query_next(&q);
+    if (*found) {
+        b->id = column_u64(q.row, 0);
+        b->flags = column_u64(q.row, 1);
+        b->due = column_u64(q.row, 2);
+        b->shared = column_u64(q.row, 3);
     }
-    meta_db_done(s->db, STMT_BUCKET_ID);
-    return rc;
+    return query_close(&q);
 }
 
 int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id)
@@ -105,7 +90,7 @@ int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id)
     return 0;
 }
 
-void step_version_row(sqlite3_stmt *q, struct version_row *v)
+static void read_version(sqlite3_stmt *q, struct version_row *v)
 {
     v->etag_len = (size_t)sqlite3_column_bytes(q, VERSION_COLUMN_ETAG);
     if (v->etag_len > sizeof v->etag) {
@@ -133,24 +118,36 @@ void step_version_row(sqlite3_stmt *q, struct version_row *v)
     }
 }
 
+int step_version_row(struct step *s, enum version_lookup which, uint64_t bucket,
+                     const struct command_bytes *key, uint64_t value,
+                     struct version_row *v)
+{
+    struct query q =
+        lookup_version(s->db, s->err, which, bucket, key->p, key->len, value);
+
+    v->in_history = which != LOOKUP_CURRENT;
+    v->there = query_next(&q);
+    if (v->there) {
+        read_version(q.row, v);
+    }
+    return query_close(&q);
+}
+
+struct query step_version_again(struct step *s, uint64_t bucket,
+                                const struct command_bytes *key,
+                                const struct version_row *v)
+{
+    return lookup_version(s->db, s->err,
+                          v->in_history ? LOOKUP_NUMBER : LOOKUP_CURRENT,
+                          bucket, key->p, key->len, v->seq);
+}
+
 int step_version(struct step *s, uint64_t bucket,
                  const struct command_bytes *key, struct version_row *v)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_VERSION_GET);
-    int rc;
+    int rc = step_version_row(s, LOOKUP_CURRENT, bucket, key, 0, v);
 
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    v->in_history = false;
-    rc = step_find(s, q, &v->there);
-    if (rc != 0) {
-        return rc;
-    }
-    if (v->there) {
-        step_version_row(q, v);
-    }
-    meta_db_done(s->db, STMT_VERSION_GET);
-    return policy_see(s, bucket, key, v);
+    return rc == 0 ? policy_see(s, bucket, key, v) : rc;
 }
 
 static bool etag_holds(const struct command_bytes *want,
@@ -201,41 +198,40 @@ int step_place(struct step *s, uint64_t *bucket, struct version_row *old)
     return rc;
 }
 
+#define VERSION_VALUES \
+    "?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)"
+#define SQL_INSERT_VERSION(late, ...)                                         \
+    ((late) ? SQL("INSERT INTO history (" VERSION_COLUMNS                     \
+                  ") VALUES (" VERSION_VALUES,                                \
+                  __VA_ARGS__)                                                \
+            : SQL("INSERT OR REPLACE INTO version (version, " VERSION_COLUMNS \
+                  ") VALUES (0, " VERSION_VALUES,                             \
+                  __VA_ARGS__))
+
 /* Inserts the command's version at s->place. */
 static int insert_version(struct step *s, uint64_t bucket, uint64_t size_bytes,
                           uint64_t body, const struct command_bytes *attrs)
 {
     const struct command *c = s->c;
-    enum meta_statement name =
-        s->place.late ? STMT_HISTORY_INSERT : STMT_VERSION_PUT;
     bool hold = s->made.given ? s->made.hold : c->hold;
     const void *tags = s->made.tags != NULL ? s->made.tags : c->tags.p;
     size_t tags_len = s->made.tags != NULL ? s->made.tags_len : c->tags.len;
-    sqlite3_stmt *q;
     uint8_t lock;
-    uint64_t retain_ms, governed_ms;
+    uint64_t retain_ms, governed_ms, flags, name;
     int rc = version_retention(s, bucket, &lock, &retain_ms, &governed_ms);
 
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, name);
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, c->key.p, c->key.len);
-    bind_u64(q, 3, s->place.number);
-    bind_u64(q, 4, size_bytes);
-    bind_text(q, 5, c->etag.p, c->etag.len);
-    bind_u64(q, 6, s->place.modified_ms);
-    bind_u64(q, 7, body);
-    bind_bytes(q, 8, attrs->p, attrs->len);
-    bind_u64(q, 9,
-             replica_flags(s) | (hold ? VERSION_HELD | VERSION_HOLD_SAID : 0) |
-                 governed_ms << VERSION_GOVERNED_SHIFT);
-    bind_u64(q, 10, lock);
-    bind_u64(q, 11, retain_ms);
-    bind_bytes(q, 12, tags, tags_len);
-    replica_bind_name(s, q, 13);
-    rc = step_run(s, name, q);
+    flags = replica_flags(s) | (hold ? VERSION_HELD | VERSION_HOLD_SAID : 0) |
+            governed_ms << VERSION_GOVERNED_SHIFT;
+    name = replica_stored_name(s);
+    rc = step_run(
+        s, SQL_INSERT_VERSION(
+               s->place.late, U64(bucket), BLOB(c->key), U64(s->place.number),
+               U64(size_bytes), TEXT(c->etag), U64(s->place.modified_ms),
+               U64(body), BLOB(*attrs), U64(flags), U64(lock), U64(retain_ms),
+               BLOB_OF(tags, tags_len), U64(name), TEXT(s->version_id)));
     return rc == 0 ? replica_note_made(s, bucket, &c->key, size_bytes) : rc;
 }
 

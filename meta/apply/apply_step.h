@@ -17,6 +17,7 @@
 #include "meta/command/command.h"
 #include "meta/command/command_link.h"
 #include "meta/command/event.h"
+#include "meta/db/lookup.h"
 
 #define APPLY_RUN_LOW_BITS 0xffffffu /* of a chunk id: place in its run */
 #define META_IDS_PER_ENTRY 1024      /* ids by place in an entry */
@@ -66,16 +67,16 @@ struct step {
 
 /* Returns the index of the log entry that is being applied. */
 uint64_t step_entry(const struct step *s);
-/* Step a statement that gives no row, or is done with one. */
-int step_run(struct step *s, enum meta_statement name, sqlite3_stmt *stmt);
-/* Step a SELECT; *@found tells whether there is a row, which stays readable
- * until meta_db_done. */
-int step_find(struct step *s, sqlite3_stmt *stmt, bool *found);
-/* Returns true if column @at of the current row holds exactly the bytes @b. */
-bool column_is(sqlite3_stmt *q, int at, const struct command_bytes *b);
-/* Does the SELECT @name find a row for @text? */
-int step_has(struct step *s, enum meta_statement name,
-             const struct command_bytes *text, bool *found);
+
+/* The functions of meta/db/query.h, on the step's connection. */
+struct query step_query(struct step *s, struct sql sql);
+int step_run(struct step *s, struct sql sql);
+int step_has(struct step *s, bool *found, struct sql sql);
+int step_number(struct step *s, uint64_t *out, struct sql sql);
+/* Runs the statements in their order, until one fails. */
+#define step_run_all(s, ...) step_run_list(s, SQL_LIST(__VA_ARGS__))
+#define SQL_LIST(...) ((const struct sql[]){__VA_ARGS__, {NULL, NULL}})
+int step_run_list(struct step *s, const struct sql *list);
 
 /* The bucket's id, or status ERR_NO_BUCKET; ERR_BUSY: it is being deleted. */
 int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id);
@@ -100,9 +101,27 @@ struct version_row {
     uint8_t rule_lock;
     uint64_t rule_ms;
 };
-/* From a row of VERSION_COLUMN_*; sets neither there nor in_history, nor what
- * the policy says. */
-void step_version_row(sqlite3_stmt *q, struct version_row *v);
+/* The columns that the tables version and history share. */
+#define VERSION_COLUMNS                                                 \
+    "bucket, key, seq, size, etag, modified, body, attrs, flags, lock," \
+    " retain, tags, name, id"
+/* An UPDATE of the row of @v. The values begin with its bucket, key and seq. */
+#define SQL_UPDATE_VERSION(v, set, more, ...)                              \
+    ((v)->in_history                                                       \
+         ? SQL("UPDATE history SET " set                                   \
+               " WHERE bucket = ?1 AND key = ?2 AND seq = ?3" more,        \
+               __VA_ARGS__)                                                \
+         : SQL("UPDATE version SET " set " WHERE bucket = ?1 AND key = ?2" \
+               " AND version = 0 AND seq = ?3" more,                       \
+               __VA_ARGS__))
+/* Reads one row of the key, without what the policy says of it. */
+int step_version_row(struct step *s, enum version_lookup which, uint64_t bucket,
+                     const struct command_bytes *key, uint64_t value,
+                     struct version_row *v);
+/* Opens the row of @v again, for the columns that it leaves out. */
+struct query step_version_again(struct step *s, uint64_t bucket,
+                                const struct command_bytes *key,
+                                const struct version_row *v);
 /* What the key names now. */
 int step_version(struct step *s, uint64_t bucket,
                  const struct command_bytes *key, struct version_row *v);
@@ -193,6 +212,7 @@ bool version_is_later(uint64_t number, uint64_t other);
 uint64_t version_number_from(uint64_t index);
 /* What BUCKET_CONFIG of VERSIONING and OBJECT_LOCK means for the bucket. */
 int version_config(struct step *s, uint64_t bucket);
+/* Stores a setting or a record of the bucket, or removes it if @len is 0. */
 int version_config_put(struct step *s, uint64_t bucket,
                        enum meta_config_kind kind, const void *value,
                        size_t len);
@@ -217,6 +237,10 @@ int event_note_removed(struct step *s, uint64_t bucket,
 /* Something was said of @v, s->version of the command's key. */
 int event_note_set(struct step *s, uint64_t bucket, enum event_type type,
                    const struct version_row *v);
+int event_target_exists(struct step *s, const struct command_bytes *name,
+                        bool *found);
+/* Counts one more event as lost to the target. */
+int event_note_lost(struct step *s, const struct command_bytes *target);
 /* What BUCKET_CONFIG of NOTIFICATION means for the bucket. */
 int event_config(struct step *s, uint64_t bucket);
 
@@ -262,10 +286,17 @@ int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len);
 /* The chunks of a garbage run are gone from the drives. ERR_CORRUPT: a row
  * still names it. */
 int apply_run_forget(struct step *s, const uint8_t *manifest);
+/* Like apply_manifest_release, but first checks the length of a part's. */
+int apply_part_manifest_release(struct step *s, const uint8_t *manifest,
+                                size_t len);
 /* Release every part of @body and remove their rows. */
 int apply_parts_release(struct step *s, uint64_t body);
 int apply_body_insert(struct step *s, uint64_t id, unsigned kind,
                       uint64_t parts, const struct command_bytes *content);
+/* Reads the number of versions that name @body: 0 if it is gone. */
+int apply_body_names(struct step *s, uint64_t body, uint64_t *count);
+int apply_body_set_manifest(struct step *s, uint64_t body,
+                            const uint8_t *manifest, size_t len);
 int apply_body_refs(struct step *s, uint64_t body, int64_t more);
 /* One name of @body is going; with the last one go its bytes. */
 int apply_body_release(struct step *s, uint64_t body);
@@ -331,6 +362,8 @@ int link_config(struct step *s, uint64_t bucket);
 int link_flags(struct step *s, uint64_t bucket, uint64_t flags);
 /* The bucket is being removed. */
 int link_remove(struct step *s, uint64_t bucket);
+int remote_exists(struct step *s, const struct command_bytes *name,
+                  bool *found);
 
 /* ---- apply_replica.c: versions that several sites share ---- */
 
@@ -346,8 +379,9 @@ uint64_t replica_own_name(const struct step *s, uint32_t i);
 bool replica_is_foreign(const struct step *s);
 /* Returns the VERSION_* flags that follow from s->place and the replica. */
 uint64_t replica_flags(const struct step *s);
-/* Binds the columns name and id of the version at s->place, from @at on. */
-void replica_bind_name(struct step *s, sqlite3_stmt *q, int at);
+/* Returns the column name of the version at s->place, and sets s->version_id to
+ * its column id. */
+uint64_t replica_stored_name(struct step *s);
 /* The command has inserted its version of @key. Remembers it if it is a
  * replica, and queues it if the bucket is linked. */
 int replica_note_made(struct step *s, uint64_t bucket,
@@ -381,6 +415,12 @@ int retention_note_removed(struct step *s, uint64_t bucket,
 
 /* ---- apply_partition.c ---- */
 
+/* Adds the command's bucket, with the id s->id. */
+int bucket_insert(struct step *s, struct command_bytes owner,
+                  uint64_t created_ms, uint64_t flags);
+int bucket_set_flags(struct step *s, uint64_t id, uint64_t flags);
+/* Opens the values that all buckets have for a setting or a record. */
+struct query bucket_configs_of_kind(struct step *s, unsigned kind);
 /* Is there anything in the bucket? */
 int bucket_has_any(struct step *s, uint64_t id, bool *has);
 /* With its configuration. */
@@ -398,12 +438,14 @@ int apply_layout_epoch(struct step *s, uint64_t *epoch);
 
 /* ---- apply_user.c ---- */
 
-/* A policy under a name, read by @get and written by @put. */
-int apply_policy_put(struct step *s, enum meta_statement get,
-                     enum meta_statement put);
-/* Another name for what @get reads, by each statement of @in. */
-int apply_rename(struct step *s, enum meta_statement get,
-                 const enum meta_statement *in, size_t count);
+enum principal { PRINCIPAL_USER, PRINCIPAL_GROUP };
+int principal_exists(struct step *s, enum principal kind,
+                     const struct command_bytes *name, bool *found);
+/* Stores the command's policy under its name. */
+int principal_put(struct step *s, enum principal kind);
+/* Renames a user or a group by the statements of @list. */
+int principal_rename(struct step *s, enum principal kind,
+                     const struct sql *list);
 
 /* ---- apply_audit.c: changes ---- */
 
@@ -425,8 +467,12 @@ int device_judge(struct step *s);
 /* It has: once more would be twice. */
 int device_delivered(struct step *s);
 
-/* ---- apply_erase.c: the digest ---- */
+/* ---- apply_erase.c ---- */
 
+/* Makes sure that the command's request has a row, in another partition than
+ * the first. @place: below which number the versions are that were there; 0: by
+ * the time. */
+int erase_make_share(struct step *s, uint64_t place);
 /* One more link (meta/read/meta_erase.h) for what was erased. */
 void erase_link(uint8_t digest[32], const struct command_item *item,
                 uint64_t size_bytes, const void *etag, size_t etag_len);

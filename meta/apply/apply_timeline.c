@@ -3,39 +3,29 @@
  * transaction writes anyway. */
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_timeline.h"
-#include "meta/db/query.h"
 
 static int end_current(struct step *s)
 {
-    struct query q = query_open(
-        s->db, s->err, "UPDATE timeline SET changed = ?2 WHERE id = ?1");
-
-    bind_u64(q.row, 1, s->a->state.timeline);
-    bind_u64(q.row, 2, s->a->state.changed);
-    return query_run(&q);
+    return step_run(s,
+                    SQL("UPDATE timeline SET changed = ?2 WHERE id = ?1",
+                        U64(s->a->state.timeline), U64(s->a->state.changed)));
 }
 
 static int forget_oldest(struct step *s)
 {
-    struct query q =
-        query_open(s->db, s->err,
-                   "DELETE FROM timeline"
-                   " WHERE number <= (SELECT max(number) FROM timeline) - ?1");
-
-    bind_u64(q.row, 1, META_TIMELINES_MAX);
-    return query_run(&q);
+    return step_run(
+        s, SQL("DELETE FROM timeline WHERE number <= (SELECT max(number)"
+               " FROM timeline) - ?1",
+               U64(META_TIMELINES_MAX)));
 }
 
 int apply_timeline_begin(struct step *s)
 {
-    struct query q = query_open(s->db, s->err,
-                                "INSERT OR IGNORE INTO timeline (id, changed,"
-                                " begun) VALUES (?1, 0, ?2)");
-    int rc;
+    int rc =
+        step_run(s, SQL("INSERT OR IGNORE INTO timeline (id, changed, begun)"
+                        " VALUES (?1, 0, ?2)",
+                        U64(s->c->timeline), U64(s->c->time_ms)));
 
-    bind_u64(q.row, 1, s->c->timeline);
-    bind_u64(q.row, 2, s->c->time_ms);
-    rc = query_run(&q);
     if (rc != 0 || sqlite3_changes(s->db->sqlite) == 0) {
         return rc;
     }

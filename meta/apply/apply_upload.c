@@ -19,12 +19,12 @@ struct upload_row {
 static void take_made(struct step *s, sqlite3_stmt *q)
 {
     s->made.given = true;
-    s->made.hold = (column_u64(q, 4) & VERSION_HELD) != 0;
-    s->made.lock = (uint8_t)sqlite3_column_int(q, 5);
-    s->made.retain_ms = column_u64(q, 6);
-    s->made.tags_len = (size_t)sqlite3_column_bytes(q, 7);
+    s->made.hold = (column_u64(q, 3) & VERSION_HELD) != 0;
+    s->made.lock = (uint8_t)sqlite3_column_int(q, 4);
+    s->made.retain_ms = column_u64(q, 5);
+    s->made.tags_len = (size_t)sqlite3_column_bytes(q, 6);
     if (s->made.tags_len > 0) {
-        s->made.tags = mem_dup(sqlite3_column_blob(q, 7), s->made.tags_len);
+        s->made.tags = mem_dup(sqlite3_column_blob(q, 6), s->made.tags_len);
     }
 }
 
@@ -33,58 +33,41 @@ static void take_made(struct step *s, sqlite3_stmt *q)
 static int upload_find(struct step *s, bool named, struct upload_row *u)
 {
     uint64_t bucket = 0;
-    sqlite3_stmt *q;
-    bool found;
-    int rc;
+    struct query q;
 
     if (named) {
-        rc = step_bucket(s, &s->c->bucket, &bucket);
+        int rc = step_bucket(s, &s->c->bucket, &bucket);
         if (rc != 0 || s->status != 0) {
             return rc;
         }
     }
-    q = meta_db_stmt(s->db, STMT_UPLOAD_HEAD);
-    bind_bytes(q, 1, s->c->upload, META_UPLOAD_ID);
-    rc = step_find(s, q, &found);
-    if (rc != 0) {
-        return rc;
-    }
-    if (found && named) {
-        size_t len = (size_t)sqlite3_column_bytes(q, 1);
-        found = column_u64(q, 0) == bucket && len == s->c->key.len &&
-                memcmp(sqlite3_column_blob(q, 1), s->c->key.p, len) == 0;
-    }
-    if (found) {
-        u->bucket = column_u64(q, 0);
-        u->body = column_u64(q, 2);
-        u->key_len = (size_t)sqlite3_column_bytes(q, 1);
+    q = step_query(s, SQL("SELECT bucket, key, body, flags, lock, retain, tags"
+                          " FROM upload WHERE id = ?1",
+                          BLOB_OF(s->c->upload, META_UPLOAD_ID)));
+    if (query_next(&q) && (!named || (column_u64(q.row, 0) == bucket &&
+                                      column_is(q.row, 1, &s->c->key)))) {
+        u->bucket = column_u64(q.row, 0);
+        u->body = column_u64(q.row, 2);
+        u->key_len = (size_t)sqlite3_column_bytes(q.row, 1);
         CHECK(u->key_len > 0 && u->key_len <= sizeof u->key);
-        memcpy(u->key, sqlite3_column_blob(q, 1), u->key_len);
+        memcpy(u->key, sqlite3_column_blob(q.row, 1), u->key_len);
         if (s->c->type == COMMAND_UPLOAD_COMPLETE) {
-            take_made(s, q);
+            take_made(s, q.row);
         }
     } else {
         s->status = ERR_NO_UPLOAD;
     }
-    meta_db_done(s->db, STMT_UPLOAD_HEAD);
-    return 0;
+    return query_close(&q);
 }
 
 /* Sums the sizes of the parts with numbers @first to @last. */
 static int parts_bytes(struct step *s, const struct upload_row *u,
                        uint32_t first, uint32_t last, uint64_t *out)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_PARTS_BYTES);
-    bool found;
-    int rc;
-
-    bind_u64(q, 1, u->body);
-    bind_u64(q, 2, first);
-    bind_u64(q, 3, last);
-    rc = step_find(s, q, &found);
-    *out = found ? column_u64(q, 0) : 0;
-    meta_db_done(s->db, STMT_PARTS_BYTES);
-    return rc;
+    return step_number(
+        s, out,
+        SQL(PARTS_BYTES " WHERE body = ?1 AND number BETWEEN ?2 AND ?3",
+            U64(u->body), U64(first), U64(last)));
 }
 
 int upload_usage(struct step *s, uint64_t out[META_QUOTAS])
@@ -101,7 +84,6 @@ int upload_usage(struct step *s, uint64_t out[META_QUOTAS])
 /* Call it while the upload still has all its parts: they stop counting. */
 static int upload_remove(struct step *s, const struct upload_row *u)
 {
-    sqlite3_stmt *q;
     uint64_t bytes;
     int rc = parts_bytes(s, u, 1, META_PARTS_MAX, &bytes);
 
@@ -111,10 +93,9 @@ static int upload_remove(struct step *s, const struct upload_row *u)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_UPLOAD_REMOVE);
-    bind_bytes(q, 1, s->c->upload, META_UPLOAD_ID);
     s->a->state.uploads--;
-    return step_run(s, STMT_UPLOAD_REMOVE, q);
+    return step_run(s, SQL("DELETE FROM upload WHERE id = ?1",
+                           BLOB_OF(s->c->upload, META_UPLOAD_ID)));
 }
 
 int apply_upload_create(struct step *s)
@@ -122,7 +103,6 @@ int apply_upload_create(struct step *s)
     static const uint64_t adds[META_QUOTAS] = {0, 1}, frees[META_QUOTAS];
     uint64_t bucket;
     struct upload_row u;
-    sqlite3_stmt *q;
     int rc = step_bucket(s, &s->c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0) {
@@ -150,58 +130,35 @@ int apply_upload_create(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_UPLOAD_INSERT);
-    bind_bytes(q, 1, s->c->upload, META_UPLOAD_ID);
-    bind_u64(q, 2, bucket);
-    bind_bytes(q, 3, s->c->key.p, s->c->key.len);
-    bind_u64(q, 4, s->c->time_ms);
-    bind_u64(q, 5, s->id);
-    bind_bytes(q, 6, s->c->attrs.p, s->c->attrs.len);
-    bind_u64(q, 7, s->c->hold ? VERSION_HELD : 0);
-    bind_u64(q, 8, s->c->lock);
-    bind_u64(q, 9, s->c->retain_ms);
-    bind_bytes(q, 10, s->c->tags.p, s->c->tags.len);
     s->a->state.uploads++;
-    rc = step_run(s, STMT_UPLOAD_INSERT, q);
+    rc = step_run(
+        s, SQL("INSERT INTO upload (id, bucket, key, created, body, attrs,"
+               " flags, lock, retain, tags) VALUES (?1, ?2, ?3, ?4, ?5, ?6,"
+               " ?7, ?8, ?9, ?10)",
+               BLOB_OF(s->c->upload, META_UPLOAD_ID), U64(bucket),
+               BLOB(s->c->key), U64(s->c->time_ms), U64(s->id),
+               BLOB(s->c->attrs), U64(s->c->hold ? VERSION_HELD : 0),
+               U64(s->c->lock), U64(s->c->retain_ms), BLOB(s->c->tags)));
     return rc == 0 ? usage_note(s, bucket, &s->c->key, USAGE_UPLOAD, 1, 0) : rc;
 }
 
 /* Remove a part if it is there. */
 static int part_release(struct step *s, uint64_t body, uint32_t number)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_PART_GET);
-    uint8_t *content = NULL;
-    size_t len = 0;
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT kind, content FROM part WHERE body = ?1 AND number = ?2",
+               U64(body), U64(number)));
+    bool found = query_next(&q);
 
-    bind_u64(q, 1, body);
-    bind_u64(q, 2, number);
-    rc = step_find(s, q, &found);
-    if (rc != 0 || !found) {
-        return rc;
+    if (found && column_u64(q.row, 0) == COMMAND_MANIFEST) {
+        struct command_bytes content = column_bytes(q.row, 1);
+        q.status = apply_part_manifest_release(s, content.p, content.len);
     }
-    if (sqlite3_column_int(q, 6) == COMMAND_MANIFEST) {
-        len = (size_t)sqlite3_column_bytes(q, 7);
-        content = mem_dup(sqlite3_column_blob(q, 7), len);
+    if (query_close(&q) != 0 || !found) {
+        return q.status;
     }
-    meta_db_done(s->db, STMT_PART_GET);
-    if (content != NULL) {
-        if (len < COMMAND_RUN_SIZE) {
-            rc = err_set(s->err, ERR_CORRUPT,
-                         "part: a manifest of %zu bytes is too short", len);
-        } else {
-            rc = apply_manifest_release(s, content, len);
-        }
-        free(content);
-        if (rc != 0) {
-            return rc;
-        }
-    }
-    q = meta_db_stmt(s->db, STMT_PART_REMOVE);
-    bind_u64(q, 1, body);
-    bind_u64(q, 2, number);
-    return step_run(s, STMT_PART_REMOVE, q);
+    return step_run(s, SQL("DELETE FROM part WHERE body = ?1 AND number = ?2",
+                           U64(body), U64(number)));
 }
 
 /* Counts the command's part in the place of the one with its number, or sets
@@ -226,7 +183,6 @@ int apply_part_put(struct step *s)
 {
     const struct command *c = s->c;
     struct upload_row u;
-    sqlite3_stmt *q;
     int rc = upload_find(s, false, &u);
 
     if (rc == 0 && s->status == 0) {
@@ -249,18 +205,29 @@ int apply_part_put(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_PART_PUT);
-    bind_u64(q, 1, u.body);
-    bind_u64(q, 2, c->number);
-    bind_u64(q, 3, c->size_bytes);
-    bind_text(q, 4, c->etag.p, c->etag.len);
-    bind_u64(q, 5, c->time_ms);
-    if (c->check.p != NULL) {
-        bind_text(q, 6, c->check.p, c->check.len);
+    return step_run(
+        s, SQL("INSERT INTO part VALUES (?1, ?2, 0, ?3, ?4, ?5, ?6, ?7, ?8)",
+               U64(u.body), U64(c->number), U64(c->size_bytes), TEXT(c->etag),
+               U64(c->time_ms), NULL_UNLESS(c->check.p != NULL, TEXT(c->check)),
+               U64(c->kind), BLOB(c->content)));
+}
+
+/* Reads the size of the part that @item lists. Status ERR_BAD_PART if it is
+ * missing or has another ETag. */
+static int part_size(struct step *s, uint64_t body,
+                     const struct command_item *item, uint64_t *size)
+{
+    struct query q = step_query(
+        s, SQL("SELECT size, etag FROM part WHERE body = ?1 AND number = ?2",
+               U64(body), U64(item->number)));
+
+    *size = 0;
+    if (query_next(&q) && column_is(q.row, 1, &item->etag)) {
+        *size = column_u64(q.row, 0);
+    } else {
+        s->status = ERR_BAD_PART;
     }
-    bind_u64(q, 7, c->kind);
-    bind_bytes(q, 8, c->content.p, c->content.len);
-    return step_run(s, STMT_PART_PUT, q);
+    return query_close(&q);
 }
 
 /* Are the listed parts there as listed? Sums their sizes. */
@@ -286,26 +253,13 @@ static int parts_check(struct step *s, uint64_t body, uint64_t *size_bytes)
     at = 0;
     for (uint32_t i = 0; i < c->count && s->status == 0; i++) {
         struct command_item item;
-        sqlite3_stmt *q = meta_db_stmt(s->db, STMT_PART_HEAD);
         uint64_t size;
-        bool found;
         int rc;
         command_item(c, &at, &item);
-        bind_u64(q, 1, body);
-        bind_u64(q, 2, item.number);
-        rc = step_find(s, q, &found);
-        if (rc != 0) {
+        rc = part_size(s, body, &item, &size);
+        if (rc != 0 || s->status != 0) {
             return rc;
         }
-        if (!found || (size_t)sqlite3_column_bytes(q, 2) != item.etag.len ||
-            (item.etag.len > 0 && memcmp(sqlite3_column_text(q, 2), item.etag.p,
-                                         item.etag.len) != 0)) {
-            s->status = ERR_BAD_PART;
-            meta_db_done(s->db, STMT_PART_HEAD);
-            break;
-        }
-        size = column_u64(q, 1);
-        meta_db_done(s->db, STMT_PART_HEAD);
         if (*size_bytes + size > (uint64_t)INT64_MAX) {
             s->status = ERR_LIMIT;
         }
@@ -323,21 +277,13 @@ static int parts_check(struct step *s, uint64_t body, uint64_t *size_bytes)
 static int parts_drop_after(struct step *s, uint64_t body, uint32_t number)
 {
     for (;;) {
-        sqlite3_stmt *q = meta_db_stmt(s->db, STMT_PART_RUNS);
-        bool found;
+        struct query q = lookup_parts(s->db, s->err, body, number, 1);
+        bool found = query_next(&q);
         int rc;
-        bind_u64(q, 1, body);
-        bind_u64(q, 2, number);
-        bind_u64(q, 3, 1);
-        rc = step_find(s, q, &found);
-        if (rc != 0 || !found) {
-            meta_db_done(s->db, STMT_PART_RUNS);
-            return rc;
-        }
-        number = (uint32_t)sqlite3_column_int(q, 2);
-        meta_db_done(s->db, STMT_PART_RUNS);
-        rc = part_release(s, body, number);
-        if (rc != 0) {
+
+        number = found ? (uint32_t)column_u64(q.row, 2) : 0;
+        rc = query_close(&q);
+        if (!found || (rc = part_release(s, body, number)) != 0) {
             return rc;
         }
     }
@@ -354,9 +300,7 @@ static int parts_place(struct step *s, uint64_t body)
 
     for (uint32_t i = 0; i < c->count; i++) {
         struct command_item item;
-        sqlite3_stmt *q;
         uint64_t size;
-        bool found;
         int rc = 0;
         command_item(c, &at, &item);
         for (uint32_t n = seen + 1; n < item.number && rc == 0; n++) {
@@ -366,22 +310,15 @@ static int parts_place(struct step *s, uint64_t body)
             return rc;
         }
         seen = item.number;
-        q = meta_db_stmt(s->db, STMT_PART_HEAD);
-        bind_u64(q, 1, body);
-        bind_u64(q, 2, item.number);
-        rc = step_find(s, q, &found);
+        rc = part_size(s, body, &item, &size);
         if (rc != 0) {
             return rc;
         }
-        CHECK(found); /* parts_check saw it in this transaction */
-        size = column_u64(q, 1);
-        meta_db_done(s->db, STMT_PART_HEAD);
-        q = meta_db_stmt(s->db, STMT_PART_PLACE);
-        bind_u64(q, 1, body);
-        bind_u64(q, 2, item.number);
-        bind_u64(q, 3, i + 1);
-        bind_u64(q, 4, offset);
-        rc = step_run(s, STMT_PART_PLACE, q);
+        CHECK(s->status == 0); /* parts_check saw it in this transaction */
+        rc = step_run(
+            s, SQL("UPDATE part SET number = ?3, offset = ?4 WHERE body = ?1"
+                   " AND number = ?2",
+                   U64(body), U64(item.number), U64(i + 1), U64(offset)));
         if (rc != 0) {
             return rc;
         }

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
+#include "meta/db/meta_share.h"
 
 /* Counting an upload reads all its parts, so it weighs as many rows. */
 #define UPLOAD_WEIGHT 100
@@ -13,26 +14,25 @@
 static int write_slot(struct meta_db *db, const struct usage_slot *slot,
                       struct err *err)
 {
-    sqlite3_stmt *get = meta_db_stmt(db, STMT_USAGE_GET);
-    sqlite3_stmt *put = meta_db_stmt(db, STMT_USAGE_PUT);
-    int step;
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT " USAGE_COLUMNS " FROM usage WHERE bucket = ?1",
+                     U64(slot->bucket)));
+    bool found = query_next(&q);
+    uint64_t sum[META_COUNTS];
 
-    bind_u64(get, 1, slot->bucket);
-    step = sqlite3_step(get);
-    if (step != SQLITE_ROW && step != SQLITE_DONE) {
-        return meta_db_error(db, "usage", err);
-    }
-    bind_u64(put, 1, slot->bucket);
     for (int i = 0; i < META_COUNTS; i++) {
-        uint64_t before = step == SQLITE_ROW ? column_u64(get, i) : 0;
-        bind_u64(put, i + 2, before + slot->change[i]);
+        sum[i] = (found ? column_u64(q.row, i) : 0) + slot->change[i];
     }
-    meta_db_done(db, STMT_USAGE_GET);
-    if (sqlite3_step(put) != SQLITE_DONE) {
-        return meta_db_error(db, "usage", err);
+    if (query_close(&q) != 0) {
+        return q.status;
     }
-    meta_db_done(db, STMT_USAGE_PUT);
-    return 0;
+    _Static_assert(META_COUNTS == 6, "a column for each");
+    return sql_run(
+        db, err,
+        SQL("INSERT OR REPLACE INTO usage VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+            U64(slot->bucket), U64(sum[0]), U64(sum[1]), U64(sum[2]),
+            U64(sum[3]), U64(sum[4]), U64(sum[5])));
 }
 
 int usage_write(struct meta_apply *a, struct err *err)
@@ -113,17 +113,19 @@ int usage_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
                : 0;
 }
 
+#define NAME_OF_BUCKET "(SELECT name FROM bucket WHERE id = ?1)"
+
 int usage_remove(struct step *s, uint64_t bucket)
 {
-    static const enum meta_statement removals[] = {
-        STMT_USAGE_REMOVE, STMT_LIMIT_OF_BUCKET_REMOVE, STMT_ALLOWANCE_REMOVE};
     int rc = usage_write(s->a, s->err);
 
-    for (size_t i = 0; i < sizeof removals / sizeof removals[0] && rc == 0;
-         i++) {
-        sqlite3_stmt *q = meta_db_stmt(s->db, removals[i]);
-        bind_u64(q, 1, bucket);
-        rc = step_run(s, removals[i], q);
+    if (rc == 0) {
+        rc = step_run_all(
+            s, SQL("DELETE FROM usage WHERE bucket = ?1", U64(bucket)),
+            SQL("DELETE FROM limits WHERE subject = " NAME_OF_BUCKET,
+                U64(bucket)),
+            SQL("DELETE FROM allowance WHERE subject = " NAME_OF_BUCKET,
+                U64(bucket)));
     }
     return rc == 0 ? limit_load(s->a, s->err) : rc;
 }
@@ -144,59 +146,58 @@ static void reach(struct apply_usage *u, sqlite3_stmt *q)
 
 int usage_load(struct meta_apply *a, struct err *err)
 {
-    sqlite3_stmt *q = meta_db_stmt(a->db, STMT_USAGE_REACHED_GET);
-    int step = sqlite3_step(q);
+    struct query q =
+        sql_open(a->db, err, SQL("SELECT bucket, key FROM usage_reached"));
 
     a->usage = (struct apply_usage){.slots = 0};
-    if (step == SQLITE_ROW) {
-        reach(&a->usage, q);
-    } else if (step != SQLITE_DONE) {
-        return meta_db_error(a->db, "usage", err);
+    if (query_next(&q)) {
+        reach(&a->usage, q.row);
     }
-    meta_db_done(a->db, STMT_USAGE_REACHED_GET);
-    return limit_load(a, err);
+    return query_close(&q) == 0 ? limit_load(a, err) : q.status;
 }
+
+#define AFTER_KEY " WHERE (bucket, key) > (?1, ?2)"
 
 /* Counts the next rows. It stops only between two keys. */
 static int count_rows(struct step *s)
 {
     struct apply_usage *u = &s->a->usage;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_USAGE_ROWS);
     uint8_t after[META_KEY_MAX];
     uint64_t rows = 0;
+    struct query q;
     bool found;
-    int rc;
 
     memcpy(after, u->reached_key, u->reached_len);
-    bind_u64(q, 1, u->reached_bucket);
-    bind_bytes(q, 2, after, u->reached_len);
-    while ((rc = step_find(s, q, &found)) == 0 && found) {
-        const struct command_bytes key = {sqlite3_column_blob(q, 1),
-                                          (size_t)sqlite3_column_bytes(q, 1)};
-        enum usage_row row = (enum usage_row)sqlite3_column_int(q, 2);
+    /* The third column is an enum usage_row. SQLite merges the three indexes,
+     * so a step costs only the rows that it reads. */
+    q = step_query(
+        s, SQL("SELECT bucket, key, 0, size FROM version" AFTER_KEY
+               " UNION ALL SELECT bucket, key, iif(flags & 2, 2, 1), size"
+               " FROM history" AFTER_KEY
+               " UNION ALL SELECT bucket, key, 3, (" PARTS_BYTES
+               " WHERE body = u.body) FROM upload u" AFTER_KEY " ORDER BY 1, 2",
+               U64(u->reached_bucket), BLOB_OF(after, u->reached_len)));
+    while ((found = query_next(&q))) {
+        const struct command_bytes key = column_bytes(q.row, 1);
+        enum usage_row row = (enum usage_row)column_u64(q.row, 2);
         if (rows >= s->c->number &&
-            compare_to_reached(u, column_u64(q, 0), &key) > 0) {
+            compare_to_reached(u, column_u64(q.row, 0), &key) > 0) {
             break;
         }
-        reach(u, q);
+        reach(u, q.row);
         rows += row == USAGE_UPLOAD ? UPLOAD_WEIGHT : 1;
-        rc = add_row(s, u->reached_bucket, row, 1, column_u64(q, 3));
-        if (rc != 0) {
-            break;
-        }
+        q.status = add_row(s, u->reached_bucket, row, 1, column_u64(q.row, 3));
     }
-    meta_db_done(s->db, STMT_USAGE_ROWS);
-    if (!found) {
+    if (!found && q.status == 0) {
         u->reached_bucket = META_ALL_COUNTED;
         u->reached_len = 0;
     }
-    return rc;
+    return query_close(&q);
 }
 
 int apply_usage_count(struct step *s)
 {
     const struct apply_usage *u = &s->a->usage;
-    sqlite3_stmt *q;
     int rc = 0;
 
     if (u->reached_bucket == 0) {
@@ -210,8 +211,8 @@ int apply_usage_count(struct step *s)
         return rc;
     }
     s->body = u->reached_bucket == META_ALL_COUNTED;
-    q = meta_db_stmt(s->db, STMT_USAGE_REACHED_SET);
-    bind_u64(q, 1, u->reached_bucket);
-    bind_bytes(q, 2, u->reached_key, u->reached_len);
-    return step_run(s, STMT_USAGE_REACHED_SET, q);
+    return step_run(
+        s,
+        SQL("INSERT OR REPLACE INTO usage_reached VALUES (1, ?1, ?2)",
+            U64(u->reached_bucket), BLOB_OF(u->reached_key, u->reached_len)));
 }

@@ -85,4 +85,7 @@ int limit_judge(struct step *s, uint64_t bucket,
                 const uint64_t adds[META_QUOTAS],
                 const uint64_t frees[META_QUOTAS]);
 
+/* The bytes of the parts that a WHERE clause is to select. */
+#define PARTS_BYTES "SELECT CAST(total(size) AS INTEGER) FROM part"
+
 #endif

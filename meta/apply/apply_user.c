@@ -6,56 +6,53 @@
 #include "meta/command/command_user.h"
 #include "meta/command/values.h"
 
-static int run(struct step *s, enum meta_statement name,
-               const struct command_bytes *text)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
+/* A statement about the table of users or that of groups. */
+#define SQL_OF(kind, before, after, ...)                               \
+    ((kind) == PRINCIPAL_USER ? SQL(before " user" after, __VA_ARGS__) \
+                              : SQL(before " user_group" after, __VA_ARGS__))
 
-    bind_text(q, 1, text->p, text->len);
-    return step_run(s, name, q);
+int principal_exists(struct step *s, enum principal kind,
+                     const struct command_bytes *name, bool *found)
+{
+    return step_has(
+        s, found,
+        SQL_OF(kind, "SELECT 1 FROM", " WHERE name = ?1", TEXT(*name)));
 }
 
 /* Is the policy still what was read? */
-static int same_policy(struct step *s, enum meta_statement get, bool *same)
+static int same_policy(struct step *s, enum principal kind, bool *same)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, get);
-    bool found;
-    int rc;
+    struct query q =
+        step_query(s, SQL_OF(kind, "SELECT policy FROM", " WHERE name = ?1",
+                             TEXT(s->c->name)));
 
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    rc = step_find(s, q, &found);
-    *same = rc == 0 && found && column_is(q, 2, &s->c->attrs);
-    meta_db_done(s->db, get);
-    return rc;
+    *same = query_next(&q) && column_is(q.row, 0, &s->c->attrs);
+    return query_close(&q);
 }
 
 /* Is @name there, or, if it is to stand alone, another that differs from it by
  * case? */
-static int is_taken(struct step *s, enum meta_statement get,
+static int is_taken(struct step *s, enum principal kind,
                     const struct command_bytes *name, bool *taken)
 {
-    enum meta_statement alike =
-        get == STMT_USER_GET ? STMT_USER_ALIKE : STMT_GROUP_ALIKE;
-    int rc = step_has(s, get, name, taken);
-    sqlite3_stmt *q;
+    int rc = principal_exists(s, kind, name, taken);
 
     if (rc != 0 || *taken || !s->c->alone) {
         return rc;
     }
-    q = meta_db_stmt(s->db, alike);
-    bind_text(q, 1, name->p, name->len);
-    bind_text(q, 2, s->c->name.p, s->c->name.len); /* may change its own */
-    rc = step_find(s, q, taken);
-    meta_db_done(s->db, alike);
-    return rc;
+    /* It may change its own case. The account is all up to the '/'. */
+    return step_has(s, taken,
+                    SQL_OF(kind, "SELECT 1 FROM",
+                           " WHERE name = ?1 COLLATE NOCASE AND name <> ?2"
+                           " AND substr(name, 1, instr(name, '/')) ="
+                           " substr(?1, 1, instr(?1, '/'))",
+                           TEXT(*name), TEXT(s->c->name)));
 }
 
-int apply_policy_put(struct step *s, enum meta_statement get,
-                     enum meta_statement put)
+int principal_put(struct step *s, enum principal kind)
 {
-    sqlite3_stmt *q;
     bool found, same = true;
-    int rc = is_taken(s, get, &s->c->name, &found);
+    int rc = is_taken(s, kind, &s->c->name, &found);
 
     if (rc != 0) {
         return rc;
@@ -65,42 +62,33 @@ int apply_policy_put(struct step *s, enum meta_statement get,
         return 0;
     }
     if (s->c->attrs.p != NULL) {
-        rc = same_policy(s, get, &same);
+        rc = same_policy(s, kind, &same);
     }
     if (rc != 0 || !same) {
         s->status = rc == 0 ? ERR_PRECONDITION : 0;
         return rc;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, put);
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    bind_u64(q, 2, s->c->time_ms);
-    bind_bytes(q, 3, s->c->content.p, s->c->content.len);
-    return step_run(s, put, q);
+    return step_run(
+        s, SQL_OF(kind, "INSERT INTO",
+                  " VALUES (?1, ?2, ?3)"
+                  " ON CONFLICT (name) DO UPDATE SET policy = ?3",
+                  TEXT(s->c->name), U64(s->c->time_ms), BLOB(s->c->content)));
 }
 
 int apply_user_put(struct step *s)
 {
-    return apply_policy_put(s, STMT_USER_GET, STMT_USER_PUT);
+    return principal_put(s, PRINCIPAL_USER);
 }
 
-static int rename_by(struct step *s, enum meta_statement name)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_text(q, 1, s->c->name.p, s->c->name.len);
-    bind_text(q, 2, s->c->owner.p, s->c->owner.len);
-    return step_run(s, name, q);
-}
-
-int apply_rename(struct step *s, enum meta_statement get,
-                 const enum meta_statement *in, size_t count)
+int principal_rename(struct step *s, enum principal kind,
+                     const struct sql *list)
 {
     bool found, taken = false;
-    int rc = step_has(s, get, &s->c->name, &found);
+    int rc = principal_exists(s, kind, &s->c->name, &found);
 
     if (rc == 0) {
-        rc = is_taken(s, get, &s->c->owner, &taken);
+        rc = is_taken(s, kind, &s->c->owner, &taken);
     }
     if (rc != 0) {
         return rc;
@@ -110,30 +98,38 @@ int apply_rename(struct step *s, enum meta_statement get,
         return 0;
     }
     s->a->access_changes++;
-    for (size_t i = 0; i < count && rc == 0; i++) {
-        rc = rename_by(s, in[i]);
-    }
-    return rc;
+    return step_run_list(s, list);
 }
 
 int apply_user_rename(struct step *s)
 {
-    static const enum meta_statement in[] = {STMT_USER_RENAME, STMT_KEYS_RENAME,
-                                             STMT_GROUPS_RENAME};
+    const struct sql_value from = TEXT(s->c->name), to = TEXT(s->c->owner);
 
-    return apply_rename(s, STMT_USER_GET, in, sizeof in / sizeof in[0]);
+    return principal_rename(
+        s, PRINCIPAL_USER,
+        SQL_LIST(
+            SQL("UPDATE user SET name = ?2 WHERE name = ?1", from, to),
+            SQL("UPDATE access_key SET user = ?2 WHERE user = ?1", from, to),
+            SQL("UPDATE group_member SET user = ?2 WHERE user = ?1", from,
+                to)));
 }
+
+/* The names in the account ?1: '0' follows '/'. */
+#define IN_ACCOUNT " WHERE name > ?1 || '/' AND name < ?1 || '0'"
 
 int apply_user_remove(struct step *s)
 {
+    const struct sql_value name = TEXT(s->c->name);
     bool found, owns = false;
-    int rc = step_has(s, STMT_USER_GET, &s->c->name, &found);
+    int rc = principal_exists(s, PRINCIPAL_USER, &s->c->name, &found);
 
     if (rc == 0 && found) {
-        rc = step_has(s, STMT_BUCKET_OWNED, &s->c->name, &owns);
+        rc = step_has(
+            s, &owns,
+            SQL("SELECT 1 FROM bucket WHERE owner = ?1 LIMIT 1", name));
     }
     if (rc == 0 && found && !owns) {
-        rc = step_has(s, STMT_USER_BELOW, &s->c->name, &owns);
+        rc = step_has(s, &owns, SQL("SELECT 1 FROM user" IN_ACCOUNT, name));
     }
     if (rc != 0) {
         return rc;
@@ -143,29 +139,25 @@ int apply_user_remove(struct step *s)
         return 0;
     }
     s->a->access_changes++;
-    rc = run(s, STMT_KEYS_TERMS_REMOVE, &s->c->name);
-    if (rc == 0) {
-        rc = run(s, STMT_KEYS_REMOVE, &s->c->name);
-    }
-    if (rc == 0) {
-        rc = run(s, STMT_GROUPS_LEAVE, &s->c->name);
-    }
-    if (rc == 0) { /* nobody is in them */
-        rc = run(s, STMT_GROUPS_BELOW_REMOVE, &s->c->name);
-    }
-    if (rc == 0) {
-        rc = run(s, STMT_LIMIT_OF_USER_REMOVE, &s->c->name);
-    }
-    return rc == 0 ? run(s, STMT_USER_REMOVE, &s->c->name) : rc;
+    return step_run_all(
+        s,
+        SQL("DELETE FROM key_terms WHERE id IN (SELECT id FROM access_key"
+            " WHERE user = ?1)",
+            name),
+        SQL("DELETE FROM access_key WHERE user = ?1", name),
+        SQL("DELETE FROM group_member WHERE user = ?1", name),
+        SQL("DELETE FROM user_group" IN_ACCOUNT, name), /* nobody is in them */
+        SQL("DELETE FROM limits WHERE subject = 'account/' || ?1", name),
+        SQL("DELETE FROM user WHERE name = ?1", name));
 }
 
 int apply_user_remove_if(struct step *s)
 {
     bool found, same = true;
-    int rc = step_has(s, STMT_USER_GET, &s->c->name, &found);
+    int rc = principal_exists(s, PRINCIPAL_USER, &s->c->name, &found);
 
     if (rc == 0 && found) {
-        rc = same_policy(s, STMT_USER_GET, &same);
+        rc = same_policy(s, PRINCIPAL_USER, &same);
     }
     if (rc != 0 || !same) {
         s->status = rc == 0 ? ERR_PRECONDITION : 0;
@@ -174,14 +166,21 @@ int apply_user_remove_if(struct step *s)
     return apply_user_remove(s);
 }
 
+static int key_exists(struct step *s, bool *found)
+{
+    return step_has(
+        s, found,
+        SQL("SELECT 1 FROM access_key WHERE id = ?1", TEXT(s->c->access_key)));
+}
+
 static int put_key(struct step *s, bool of_root)
 {
-    sqlite3_stmt *q;
     bool found = true, taken = false;
-    int rc = of_root ? 0 : step_has(s, STMT_USER_GET, &s->c->name, &found);
+    int rc =
+        of_root ? 0 : principal_exists(s, PRINCIPAL_USER, &s->c->name, &found);
 
     if (rc == 0) {
-        rc = step_has(s, STMT_KEY_GET, &s->c->access_key, &taken);
+        rc = key_exists(s, &taken);
     }
     if (rc != 0) {
         return rc;
@@ -191,12 +190,9 @@ static int put_key(struct step *s, bool of_root)
         return 0;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, STMT_KEY_PUT);
-    bind_text(q, 1, s->c->access_key.p, s->c->access_key.len);
-    bind_text(q, 2, s->c->name.p, s->c->name.len);
-    bind_text(q, 3, s->c->secret.p, s->c->secret.len);
-    bind_u64(q, 4, s->c->time_ms);
-    return step_run(s, STMT_KEY_PUT, q);
+    return step_run(s, SQL("INSERT INTO access_key VALUES (?1, ?2, ?3, ?4)",
+                           TEXT(s->c->access_key), TEXT(s->c->name),
+                           TEXT(s->c->secret), U64(s->c->time_ms)));
 }
 
 int apply_key_put(struct step *s)
@@ -204,40 +200,27 @@ int apply_key_put(struct step *s)
     return put_key(s, false);
 }
 
-/* Sets the column of the command's key that @name updates. */
-static int set_of_key(struct step *s, enum meta_statement name,
-                      const struct command_bytes *value,
-                      void (*bind)(sqlite3_stmt *, int, const void *, size_t))
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_text(q, 1, s->c->access_key.p, s->c->access_key.len);
-    bind(q, 2, value->p, value->len);
-    return step_run(s, name, q);
-}
-
 static int change_key(struct step *s)
 {
     const struct command *c = s->c;
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_KEY_GET);
-    bool found;
-    int rc;
+    struct query q =
+        step_query(s, SQL("SELECT user, terms FROM access_key"
+                          " LEFT JOIN key_terms USING (id) WHERE id = ?1",
+                          TEXT(c->access_key)));
 
-    bind_text(q, 1, c->access_key.p, c->access_key.len);
-    rc = step_find(s, q, &found);
-    if (rc == 0) {
-        s->status = !found || !column_is(q, 1, &c->name) ? ERR_NOT_FOUND
-                    : !column_is(q, 4, &c->attrs)        ? ERR_PRECONDITION
-                                                         : 0;
-    }
-    meta_db_done(s->db, STMT_KEY_GET);
-    if (rc != 0 || s->status != 0) {
-        return rc;
+    s->status = !query_next(&q) || !column_is(q.row, 0, &c->name)
+                    ? ERR_NOT_FOUND
+                : !column_is(q.row, 1, &c->attrs) ? ERR_PRECONDITION
+                                                  : 0;
+    if (query_close(&q) != 0 || s->status != 0) {
+        return q.status;
     }
     s->a->access_changes++;
-    return c->secret.len > 0
-               ? set_of_key(s, STMT_KEY_SECRET_SET, &c->secret, bind_text)
-               : 0;
+    if (c->secret.len == 0) {
+        return 0;
+    }
+    return step_run(s, SQL("UPDATE access_key SET secret = ?2 WHERE id = ?1",
+                           TEXT(c->access_key), TEXT(c->secret)));
 }
 
 int apply_key_set(struct step *s)
@@ -252,58 +235,59 @@ int apply_key_set(struct step *s)
     }
     /* An older program would let the key do all that its user may. */
     rc = meta_db_require_format(s->db, META_FORMAT_KEY_TERMS, s->err);
-    return rc == 0 ? set_of_key(s, STMT_KEY_TERMS_SET, &c->content, bind_bytes)
-                   : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return step_run(
+        s, SQL("INSERT INTO key_terms VALUES (?1, ?2, 0, '') ON CONFLICT (id)"
+               " DO UPDATE SET terms = ?2",
+               TEXT(c->access_key), BLOB(c->content)));
 }
 
 int apply_key_used(struct step *s)
 {
-    sqlite3_stmt *q;
     bool found;
-    int rc = step_has(s, STMT_KEY_GET, &s->c->access_key, &found);
+    int rc = key_exists(s, &found);
 
     if (rc != 0 || !found) {
         s->status = rc == 0 ? ERR_NOT_FOUND : 0;
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_KEY_USED_SET);
-    bind_text(q, 1, s->c->access_key.p, s->c->access_key.len);
-    bind_u64(q, 2, s->c->time_ms);
-    bind_text(q, 3, s->c->field.p, s->c->field.len);
-    return step_run(s, STMT_KEY_USED_SET, q);
+    return step_run(
+        s, SQL("INSERT INTO key_terms VALUES (?1, x'', ?2, ?3)"
+               " ON CONFLICT (id) DO UPDATE SET used = ?2, service = ?3"
+               " WHERE used < ?2",
+               TEXT(s->c->access_key), U64(s->c->time_ms), TEXT(s->c->field)));
 }
 
 int apply_key_remove(struct step *s)
 {
     bool found;
-    int rc = step_has(s, STMT_KEY_GET, &s->c->access_key, &found);
+    int rc = key_exists(s, &found);
 
     if (rc != 0 || !found) {
         s->status = found || rc != 0 ? 0 : ERR_NOT_FOUND;
         return rc;
     }
     s->a->access_changes++;
-    rc = run(s, STMT_KEY_TERMS_REMOVE, &s->c->access_key);
-    return rc == 0 ? run(s, STMT_KEY_REMOVE, &s->c->access_key) : rc;
+    return step_run_all(
+        s, SQL("DELETE FROM key_terms WHERE id = ?1", TEXT(s->c->access_key)),
+        SQL("DELETE FROM access_key WHERE id = ?1", TEXT(s->c->access_key)));
 }
 
 int apply_root_account(struct step *s)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_ACCOUNT_GET);
     bool found;
-    int rc;
+    int rc = step_has(
+        s, &found,
+        SQL("SELECT 1 FROM account WHERE number = ?1", U64(META_ACCOUNT_ROOT)));
 
-    bind_u64(q, 1, META_ACCOUNT_ROOT);
-    rc = step_find(s, q, &found);
-    meta_db_done(s->db, STMT_ACCOUNT_GET);
     if (rc != 0 || found) {
         s->status = found && rc == 0 ? ERR_EXISTS : 0;
         return rc;
     }
     s->a->access_changes++;
-    q = meta_db_stmt(s->db, STMT_ACCOUNT_PUT);
-    bind_u64(q, 1, META_ACCOUNT_ROOT);
-    bind_text(q, 2, s->c->name.p, s->c->name.len);
-    bind_u64(q, 3, s->c->time_ms);
-    return step_run(s, STMT_ACCOUNT_PUT, q);
+    return step_run(
+        s, SQL("INSERT INTO account VALUES (?1, ?2, ?3)",
+               U64(META_ACCOUNT_ROOT), TEXT(s->c->name), U64(s->c->time_ms)));
 }

@@ -62,52 +62,14 @@ static bool has_history(const struct step *s)
 
 /* ---- finding ---- */
 
-static int history_row(struct step *s, enum meta_statement name,
-                       sqlite3_stmt *q, uint64_t bucket,
-                       const struct command_bytes *key, struct version_row *v)
+/* Reads a row of the key's history, with what the policy says of it. */
+static int history_by(struct step *s, enum version_lookup which,
+                      uint64_t bucket, const struct command_bytes *key,
+                      uint64_t value, struct version_row *v)
 {
-    int rc = step_find(s, q, &v->there);
+    int rc = step_version_row(s, which, bucket, key, value, v);
 
-    v->in_history = true;
-    if (rc == 0 && v->there) {
-        step_version_row(q, v);
-    }
-    meta_db_done(s->db, name);
     return rc == 0 ? policy_see(s, bucket, key, v) : rc;
-}
-
-static int history_null(struct step *s, uint64_t bucket,
-                        const struct command_bytes *key, struct version_row *v)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_GET_NULL);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    return history_row(s, STMT_HISTORY_GET_NULL, q, bucket, key, v);
-}
-
-static int history_newest(struct step *s, uint64_t bucket,
-                          const struct command_bytes *key,
-                          struct version_row *v)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_NEWEST);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    return history_row(s, STMT_HISTORY_NEWEST, q, bucket, key, v);
-}
-
-/* Reads the row of the history whose column seq or name is @value. */
-static int history_by(struct step *s, enum meta_statement name, uint64_t bucket,
-                      const struct command_bytes *key, uint64_t value,
-                      struct version_row *v)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, value);
-    return history_row(s, name, q, bucket, key, v);
 }
 
 int version_find(struct step *s, uint64_t bucket,
@@ -121,11 +83,11 @@ int version_find(struct step *s, uint64_t bucket,
         return rc;
     }
     if (which == META_VERSION_NULL) {
-        return history_null(s, bucket, key, v);
+        return history_by(s, LOOKUP_NULL, bucket, key, 0, v);
     }
-    rc = history_by(s, STMT_HISTORY_GET, bucket, key, which, v);
+    rc = history_by(s, LOOKUP_NUMBER, bucket, key, which, v);
     return rc == 0 && !(v->there && v->name == which)
-               ? history_by(s, STMT_HISTORY_NAMED, bucket, key, which, v)
+               ? history_by(s, LOOKUP_NAME, bucket, key, which, v)
                : rc;
 }
 
@@ -145,7 +107,7 @@ int version_find_number(struct step *s, uint64_t bucket,
     }
     rc = step_version(s, bucket, key, v);
     if (rc == 0 && !(v->there && v->seq == number)) {
-        rc = history_by(s, STMT_HISTORY_GET, bucket, key, number, v);
+        rc = history_by(s, LOOKUP_NUMBER, bucket, key, number, v);
     }
     v->there = v->there && version_number_of(v) == number;
     return rc;
@@ -212,7 +174,7 @@ static int find_replaced(struct step *s, uint64_t bucket,
     *out = *old;
     return has_history(s) &&
                    !(old->there && (old->flags & VERSION_IS_NULL) != 0)
-               ? history_null(s, bucket, key, out)
+               ? history_by(s, LOOKUP_NULL, bucket, key, 0, out)
                : 0;
 }
 
@@ -282,35 +244,35 @@ static int note_move(struct step *s, uint64_t bucket,
     return rc == 0 ? usage_note(s, bucket, key, to, 1, 0) : rc;
 }
 
-static int by_key(struct step *s, enum meta_statement name, uint64_t bucket,
-                  const struct command_bytes *key)
+static int remove_current(struct step *s, uint64_t bucket,
+                          const struct command_bytes *key)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    return step_run(s, name, q);
+    return step_run(s, SQL("DELETE FROM version WHERE bucket = ?1 AND key = ?2"
+                           " AND version = 0",
+                           U64(bucket), BLOB(*key)));
 }
 
-static int by_seq(struct step *s, enum meta_statement name, uint64_t bucket,
-                  const struct command_bytes *key, uint64_t seq)
+static int remove_older(struct step *s, uint64_t bucket,
+                        const struct command_bytes *key, uint64_t seq)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, seq);
-    return step_run(s, name, q);
+    return step_run(
+        s,
+        SQL("DELETE FROM history WHERE bucket = ?1 AND key = ?2 AND seq = ?3",
+            U64(bucket), BLOB(*key), U64(seq)));
 }
 
 /* What the key names becomes history. */
 static int retire(struct step *s, uint64_t bucket,
                   const struct command_bytes *key)
 {
-    int rc = by_key(s, STMT_HISTORY_TAKE, bucket, key);
+    int rc = step_run(
+        s,
+        SQL("INSERT INTO history (" VERSION_COLUMNS ") SELECT " VERSION_COLUMNS
+            " FROM version WHERE bucket = ?1 AND key = ?2 AND version = 0",
+            U64(bucket), BLOB(*key)));
 
     if (rc == 0) {
-        rc = by_key(s, STMT_VERSION_REMOVE, bucket, key);
+        rc = remove_current(s, bucket, key);
     }
     if (rc == 0) {
         s->a->state.objects--;
@@ -325,15 +287,19 @@ static int promote(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, bool *left)
 {
     struct version_row v;
-    int rc = history_newest(s, bucket, key, &v);
+    int rc = history_by(s, LOOKUP_NEWEST, bucket, key, 0, &v);
 
     *left = v.there;
     if (rc != 0 || !v.there || (v.flags & VERSION_IS_MARKER) != 0) {
         return rc;
     }
-    rc = by_seq(s, STMT_HISTORY_GIVE, bucket, key, v.seq);
+    rc = step_run(
+        s, SQL("INSERT INTO version (version, " VERSION_COLUMNS
+               ") SELECT 0, " VERSION_COLUMNS
+               " FROM history WHERE bucket = ?1 AND key = ?2 AND seq = ?3",
+               U64(bucket), BLOB(*key), U64(v.seq)));
     if (rc == 0) {
-        rc = by_seq(s, STMT_HISTORY_REMOVE, bucket, key, v.seq);
+        rc = remove_older(s, bucket, key, v.seq);
     }
     if (rc == 0) {
         s->a->state.objects++;
@@ -352,9 +318,9 @@ static int drop(struct step *s, uint64_t bucket,
     int rc;
 
     if (v->in_history) {
-        rc = by_seq(s, STMT_HISTORY_REMOVE, bucket, key, v->seq);
+        rc = remove_older(s, bucket, key, v->seq);
     } else {
-        rc = by_key(s, STMT_VERSION_REMOVE, bucket, key);
+        rc = remove_current(s, bucket, key);
         s->a->state.objects--;
     }
     if (rc == 0) {
@@ -379,7 +345,7 @@ static int drop_null(struct step *s, uint64_t bucket,
                      const struct command_bytes *key)
 {
     struct version_row v;
-    int rc = history_null(s, bucket, key, &v);
+    int rc = history_by(s, LOOKUP_NULL, bucket, key, 0, &v);
 
     if (rc == 0 && v.there) {
         rc = note_overwritten(s, bucket, key, &v);
@@ -412,20 +378,19 @@ int version_make_room(struct step *s, uint64_t bucket,
 static int put_marker(struct step *s, uint64_t bucket,
                       const struct command_bytes *key)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_HISTORY_PUT);
     bool expiry = s->c->type == COMMAND_EXPIRE && bucket_is(s, BUCKET_ORDERED);
-    int rc;
+    uint64_t flags =
+        VERSION_IS_MARKER | replica_flags(s) | (expiry ? VERSION_IS_EXPIRY : 0);
+    uint64_t name = replica_stored_name(s);
+    int rc = step_run(
+        s,
+        SQL("INSERT INTO history (" VERSION_COLUMNS
+            ") VALUES (?1, ?2, ?3, 0, '', ?4, 0, x'', ?5, 0, 0, x'', ?6, ?7)",
+            U64(bucket), BLOB(*key), U64(s->place.number),
+            U64(s->place.modified_ms), U64(flags), U64(name),
+            TEXT(s->version_id)));
 
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, s->place.number);
-    bind_u64(q, 4, s->place.modified_ms);
-    bind_u64(q, 5,
-             VERSION_IS_MARKER | replica_flags(s) |
-                 (expiry ? VERSION_IS_EXPIRY : 0));
-    replica_bind_name(s, q, 6);
     s->version = s->place.name | META_VERSION_MARKER;
-    rc = step_run(s, STMT_HISTORY_PUT, q);
     return rc == 0 ? replica_note_made(s, bucket, key, 0) : rc;
 }
 
@@ -434,7 +399,7 @@ static int judge_marker(struct step *s, uint64_t bucket,
                         const struct command_bytes *key)
 {
     struct version_row newest;
-    int rc = history_newest(s, bucket, key, &newest);
+    int rc = history_by(s, LOOKUP_NEWEST, bucket, key, 0, &newest);
 
     return rc == 0 && !newest.there ? policy_judge_name(s, bucket, key) : rc;
 }
@@ -564,15 +529,11 @@ static uint64_t add_years(uint64_t time_ms, uint32_t years)
 static int default_retention(struct step *s, uint64_t bucket, uint64_t now,
                              uint8_t *lock, uint64_t *retain_ms)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CONFIG_GET);
-    bool found;
-    int rc;
+    struct query q =
+        lookup_config(s->db, s->err, bucket, META_CONFIG_OBJECT_LOCK);
 
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, META_CONFIG_OBJECT_LOCK);
-    rc = step_find(s, q, &found);
-    if (rc == 0 && found && sqlite3_column_bytes(q, 0) == META_LOCK_CONFIG) {
-        const uint8_t *p = sqlite3_column_blob(q, 0);
+    if (query_next(&q) && sqlite3_column_bytes(q.row, 0) == META_LOCK_CONFIG) {
+        const uint8_t *p = sqlite3_column_blob(q.row, 0);
         uint32_t count = load_u32(p + 4);
         *lock = p[0];
         if (p[0] != META_LOCK_NONE) {
@@ -580,8 +541,7 @@ static int default_retention(struct step *s, uint64_t bucket, uint64_t now,
                                                  : now + count * DAY_MS;
         }
     }
-    meta_db_done(s->db, STMT_CONFIG_GET);
-    return rc;
+    return query_close(&q);
 }
 
 int version_retention(struct step *s, uint64_t bucket, uint8_t *lock,
@@ -625,15 +585,6 @@ static bool lock_config_valid(const struct command_bytes *v)
                META_LOCK_COUNT_MAX / (v->p[1] == META_LOCK_YEARS ? 365 : 1);
 }
 
-static int set_flags(struct step *s, uint64_t bucket, uint64_t flags)
-{
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_BUCKET_FLAGS);
-
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, flags);
-    return step_run(s, STMT_BUCKET_FLAGS, q);
-}
-
 static int config_versioning(struct step *s, uint64_t bucket)
 {
     const struct command_bytes *v = &s->c->content;
@@ -650,7 +601,7 @@ static int config_versioning(struct step *s, uint64_t bucket)
         s->status = ERR_BAD_INPUT;
         return 0;
     }
-    return set_flags(
+    return bucket_set_flags(
         s, bucket,
         (s->bucket_flags & (BUCKET_LOCKED | BUCKET_TELLS | BUCKET_RULED |
                             BUCKET_LINKED | BUCKET_ORDERED)) |
@@ -672,7 +623,7 @@ static int config_lock(struct step *s, uint64_t bucket)
         s->status = ERR_BAD_INPUT;
         return 0;
     }
-    return set_flags(s, bucket, s->bucket_flags | BUCKET_LOCKED);
+    return bucket_set_flags(s, bucket, s->bucket_flags | BUCKET_LOCKED);
 }
 
 int version_config(struct step *s, uint64_t bucket)
@@ -697,12 +648,13 @@ int version_config_put(struct step *s, uint64_t bucket,
                        enum meta_config_kind kind, const void *value,
                        size_t len)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_CONFIG_PUT);
-
-    bind_u64(q, 1, bucket);
-    bind_u64(q, 2, kind);
-    bind_bytes(q, 3, value, len);
-    return step_run(s, STMT_CONFIG_PUT, q);
+    return step_run(
+        s,
+        len > 0
+            ? SQL("INSERT OR REPLACE INTO bucket_config VALUES (?1, ?2, ?3)",
+                  U64(bucket), U64(kind), BLOB_OF(value, len))
+            : SQL("DELETE FROM bucket_config WHERE bucket = ?1 AND kind = ?2",
+                  U64(bucket), U64(kind)));
 }
 
 /* ---- what is said of a version ---- */
@@ -755,20 +707,12 @@ int version_write(struct step *s, uint64_t bucket,
                   const struct command_bytes *key, const struct version_row *v,
                   const struct command_bytes *tags)
 {
-    enum meta_statement name =
-        v->in_history ? STMT_HISTORY_SET : STMT_VERSION_SET;
-    sqlite3_stmt *q = meta_db_stmt(s->db, name);
-
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, key->p, key->len);
-    bind_u64(q, 3, v->seq);
-    bind_u64(q, 4, v->flags);
-    bind_u64(q, 5, v->lock);
-    bind_u64(q, 6, v->retain_ms);
-    if (tags != NULL) {
-        bind_bytes(q, 7, tags->p, tags->len);
-    }
-    return step_run(s, name, q);
+    return step_run(
+        s, SQL_UPDATE_VERSION(
+               v, "flags = ?4, lock = ?5, retain = ?6, tags = ifnull(?7, tags)",
+               "", U64(bucket), BLOB(*key), U64(v->seq), U64(v->flags),
+               U64(v->lock), U64(v->retain_ms),
+               NULL_UNLESS(tags != NULL, BLOB(*tags))));
 }
 
 int apply_object_set(struct step *s)
@@ -817,10 +761,8 @@ int apply_object_set(struct step *s)
 int apply_object_attrs(struct step *s)
 {
     const struct command *c = s->c;
-    enum meta_statement name;
     struct version_row v;
     uint64_t bucket;
-    sqlite3_stmt *q;
     bool same;
     int rc = judge_set(s, &bucket, &v);
 
@@ -831,15 +773,11 @@ int apply_object_attrs(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    name = v.in_history ? STMT_HISTORY_ATTRS : STMT_VERSION_ATTRS;
-    q = meta_db_stmt(s->db, name);
-    bind_u64(q, 1, bucket);
-    bind_bytes(q, 2, c->key.p, c->key.len);
-    bind_u64(q, 3, v.seq);
-    bind_bytes(q, 4, c->content.p, c->content.len);
-    bind_bytes(q, 5, c->attrs.p, c->attrs.len);
-    rc = step_find(s, q, &same); /* gives a row for what it has changed */
-    meta_db_done(s->db, name);
+    rc = step_has(
+        s, &same,
+        SQL_UPDATE_VERSION(&v, "attrs = ?5", " AND attrs = ?4 RETURNING 1",
+                           U64(bucket), BLOB(c->key), U64(v.seq),
+                           BLOB(c->content), BLOB(c->attrs)));
     if (rc != 0) {
         return rc;
     }

@@ -14,35 +14,27 @@
 
 static int garbage_remove(struct step *s, uint64_t id)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_GARBAGE_GET);
-    uint8_t head[COMMAND_RUN_SIZE];
-    bool found;
-    int rc;
+    struct query q = step_query(
+        s, SQL("SELECT manifest FROM garbage WHERE id = ?1", U64(id)));
+    struct command_bytes manifest;
 
-    bind_u64(q, 1, id);
-    rc = step_find(s, q, &found);
-    if (rc != 0 || !found) {
-        return rc; /* done before: the janitor may ask twice */
+    if (!query_next(&q)) {
+        return query_close(&q); /* done before: the janitor may ask twice */
     }
-    if (sqlite3_column_bytes(q, 0) < COMMAND_RUN_SIZE) {
-        return err_set(s->err, ERR_CORRUPT,
-                       "garbage entry %llu: has no manifest",
-                       (unsigned long long)id);
+    manifest = column_bytes(q.row, 0);
+    q.status = manifest.len < COMMAND_RUN_SIZE
+                   ? err_set(s->err, ERR_CORRUPT,
+                             "garbage entry %llu: has no manifest",
+                             (unsigned long long)id)
+                   : bundle_forget(s, manifest.p, manifest.len);
+    if (q.status == 0) {
+        q.status = apply_run_forget(s, manifest.p);
     }
-    memcpy(head, sqlite3_column_blob(q, 0), sizeof head);
-    rc = bundle_forget(s, sqlite3_column_blob(q, 0),
-                       (size_t)sqlite3_column_bytes(q, 0));
-    meta_db_done(s->db, STMT_GARBAGE_GET);
-    if (rc == 0) {
-        rc = apply_run_forget(s, head);
+    if (query_close(&q) != 0) {
+        return q.status;
     }
-    if (rc != 0) {
-        return rc;
-    }
-    q = meta_db_stmt(s->db, STMT_GARBAGE_REMOVE);
-    bind_u64(q, 1, id);
     s->a->state.garbage--;
-    return step_run(s, STMT_GARBAGE_REMOVE, q);
+    return step_run(s, SQL("DELETE FROM garbage WHERE id = ?1", U64(id)));
 }
 
 int apply_garbage_done(struct step *s)
@@ -63,20 +55,11 @@ int apply_garbage_done(struct step *s)
 
 int apply_layout_epoch(struct step *s, uint64_t *epoch)
 {
-    sqlite3_stmt *q = meta_db_stmt(s->db, STMT_LAYOUT_GET);
-    bool found;
-    int rc = step_find(s, q, &found);
-
-    if (rc == 0) {
-        *epoch = found ? column_u64(q, 0) : 0;
-        meta_db_done(s->db, STMT_LAYOUT_GET);
-    }
-    return rc;
+    return step_number(s, epoch, SQL("SELECT max(epoch) FROM layout"));
 }
 
 int apply_layout_set(struct step *s)
 {
-    sqlite3_stmt *q;
     uint64_t epoch;
     int rc = apply_layout_epoch(s, &epoch);
 
@@ -89,16 +72,13 @@ int apply_layout_set(struct step *s)
         return 0;
     }
     s->a->layouts++;
-    q = meta_db_stmt(s->db, STMT_LAYOUT_CLEAR);
-    rc = step_run(s, STMT_LAYOUT_CLEAR, q);
+    rc = step_run(s, SQL("DELETE FROM layout"));
     rc = rc == 0 ? backup_spoil(s, META_SPOILED_LAYOUT) : rc;
     if (rc != 0) {
         return rc;
     }
-    q = meta_db_stmt(s->db, STMT_LAYOUT_INSERT);
-    bind_u64(q, 1, s->c->epoch);
-    bind_bytes(q, 2, s->c->content.p, s->c->content.len);
-    return step_run(s, STMT_LAYOUT_INSERT, q);
+    return step_run(s, SQL("INSERT INTO layout VALUES (?1, ?2)",
+                           U64(s->c->epoch), BLOB(s->c->content)));
 }
 
 static int apply_command(struct step *s)
@@ -147,46 +127,30 @@ int meta_apply_init(struct meta_apply *a, struct meta_db *db, struct err *err)
     return load(a, err);
 }
 
-static int plain(struct meta_apply *a, enum meta_statement name, struct err *e)
-{
-    sqlite3_stmt *q = meta_db_stmt(a->db, name);
-
-    if (sqlite3_step(q) != SQLITE_DONE) {
-        return meta_db_error(a->db, "transaction", e);
-    }
-    meta_db_done(a->db, name);
-    return 0;
-}
-
 int meta_apply_begin(struct meta_apply *a, struct err *err)
 {
     a->bucket.len = 0;
-    return plain(a, STMT_BEGIN, err);
+    return sql_run(a->db, err, SQL("BEGIN IMMEDIATE"));
 }
 
 int meta_apply_write_state(struct meta_apply *a, struct err *err)
 {
-    sqlite3_stmt *q = meta_db_stmt(a->db, STMT_STATE_SET);
+    const struct meta_state *n = &a->state;
+    int rc = sql_run(
+        a->db, err,
+        SQL("UPDATE state SET applied = ?1, buckets = ?2, objects = ?3,"
+            " uploads = ?4, garbage = ?5, timeline = ?6, changed = ?7",
+            U64(n->applied), U64(n->buckets), U64(n->objects), U64(n->uploads),
+            U64(n->garbage), U64(n->timeline), U64(n->changed)));
 
-    bind_u64(q, 1, a->state.applied);
-    bind_u64(q, 2, a->state.buckets);
-    bind_u64(q, 3, a->state.objects);
-    bind_u64(q, 4, a->state.uploads);
-    bind_u64(q, 5, a->state.garbage);
-    bind_u64(q, 6, a->state.timeline);
-    bind_u64(q, 7, a->state.changed);
-    if (sqlite3_step(q) != SQLITE_DONE) {
-        return meta_db_error(a->db, "state", err);
-    }
-    meta_db_done(a->db, STMT_STATE_SET);
-    return usage_write(a, err);
+    return rc == 0 ? usage_write(a, err) : rc;
 }
 
 int meta_apply_commit(struct meta_apply *a, struct err *err)
 {
     int rc = meta_apply_write_state(a, err);
 
-    return rc == 0 ? plain(a, STMT_COMMIT, err) : rc;
+    return rc == 0 ? sql_run(a->db, err, SQL("COMMIT")) : rc;
 }
 
 int meta_apply_rollback(struct meta_apply *a, struct err *err)
@@ -215,11 +179,13 @@ static int apply_one(struct meta_apply *a, uint64_t id,
         a->bucket.len = 0; /* it may change one */
     }
     s.codes = result != NULL ? result->codes : NULL;
+    a->db->doing = command_name((int)c.type);
     rc = apply_delivery(&s);
     if (rc == 0) {
         timeline_note(&s);
         rc = audit_note_change(&s);
     }
+    a->db->doing = "transaction";
     free(s.made.tags);
     if (rc != 0) {
         return err_wrap(err, rc, "apply %s", command_name((int)c.type));

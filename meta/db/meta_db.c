@@ -15,6 +15,7 @@
 #include "meta/db/db_files.h"
 #include "meta/db/meta_sql.h"
 #include "meta/db/page_sum.h"
+#include "meta/db/query.h"
 
 #define APPLICATION_ID 0x47445754 /* "GDWT" */
 #define WRITER_CACHE_KIB 4096
@@ -119,6 +120,7 @@ int meta_db_rollback(struct meta_db *db, struct err *err)
     for (int i = 0; i < STMT_COUNT; i++) {
         meta_db_done(db, i);
     }
+    sql_end_all(db);
     if (sqlite3_get_autocommit(db->sqlite) == 0 &&
         sqlite3_step(meta_db_stmt(db, STMT_ROLLBACK)) != SQLITE_DONE) {
         return meta_db_error(db, "transaction", err);
@@ -203,6 +205,7 @@ void meta_db_close(struct meta_db *db)
         sqlite3_finalize(db->statements[i]);
         db->statements[i] = NULL;
     }
+    sql_free_all(db);
     if (db->sqlite != NULL) {
         CHECK(sqlite3_close(db->sqlite) == SQLITE_OK);
         db->sqlite = NULL;
@@ -310,12 +313,16 @@ int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
         goto err_after_open;
     }
     if (role == META_DB_WRITER) {
+        db->doing = "transaction";
         rc = check_format(db, path, err);
     } else {
         rc = meta_db_exec(db, "PRAGMA query_only = ON", err);
     }
     if (rc == 0) {
         rc = prepare_all(db, path, err);
+    }
+    if (rc == 0 && role != META_DB_BESIDE) {
+        rc = sql_prepare_all(db, path, err);
     }
     if (rc != 0) {
         goto err_after_open;
@@ -360,11 +367,6 @@ void bind_text(sqlite3_stmt *s, int at, const void *p, size_t len)
 {
     CHECK(sqlite3_bind_text64(s, at, p != NULL ? p : "", len, SQLITE_STATIC,
                               SQLITE_UTF8) == SQLITE_OK);
-}
-
-uint64_t column_u64(sqlite3_stmt *s, int at)
-{
-    return (uint64_t)sqlite3_column_int64(s, at);
 }
 
 /* A table of one column and one row at most; 0: no row. */

@@ -1,6 +1,6 @@
 #include "meta/db/meta_share.h"
 
-#include "meta/db/meta_db.h"
+#include "meta/db/query.h"
 
 uint64_t meta_amount_add(uint64_t a, uint64_t b)
 {

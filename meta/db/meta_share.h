@@ -28,4 +28,9 @@ int meta_share_on(struct meta_db *db, const struct command_bytes *subject,
 /* Adds two amounts; the sum is at most META_UNLIMITED. */
 uint64_t meta_amount_add(uint64_t a, uint64_t b);
 
+/* The columns of the table usage, in the order of META_COUNT_*. */
+#define USAGE_COLUMNS "bytes, objects, versions, markers, uploads, upload_bytes"
+/* SQL that is true if the row a of the table allowance limits anything. */
+#define IS_LIMITED "min(a.bytes, a.objects) < 9223372036854775807"
+
 #endif

@@ -1,11 +1,134 @@
 #include "meta/db/query.h"
 
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+
+/* The linker defines these for the section that SQL() names. */
+extern const struct statement __start_statements[], __stop_statements[];
+
+/* A statement of one connection. */
+struct prepared {
+    sqlite3_stmt *stmt;
+    bool used;             /* since sql_end_all */
+    struct prepared *next; /* of those that were used */
+};
+
+static size_t place_of(const struct statement *s)
+{
+    return ((uintptr_t)s - (uintptr_t)__start_statements) / sizeof *s;
+}
+
+const struct statement *sql_statements(size_t *count)
+{
+    *count = place_of(__stop_statements);
+    return __start_statements;
+}
+
+/* Returns NULL if SQLite refuses the statement. */
+static struct prepared *prepare(struct meta_db *db, const struct statement *s)
+{
+    struct prepared *p;
+
+    if (db->prepared == NULL) {
+        db->prepared = mem_calloc(place_of(__stop_statements), sizeof *p);
+    }
+    p = &db->prepared[place_of(s)];
+    if (p->stmt == NULL) {
+        if (sqlite3_prepare_v3(db->sqlite, s->text, -1,
+                               SQLITE_PREPARE_PERSISTENT, &p->stmt,
+                               NULL) != SQLITE_OK) {
+            return NULL;
+        }
+        CHECK((size_t)sqlite3_bind_parameter_count(p->stmt) == s->arguments);
+    }
+    return p;
+}
+
+int sql_prepare_all(struct meta_db *db, const char *what, struct err *err)
+{
+    size_t count;
+    const struct statement *all = sql_statements(&count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (prepare(db, &all[i]) == NULL) {
+            return meta_db_error(db, what, err);
+        }
+    }
+    return 0;
+}
+
+void sql_end_all(struct meta_db *db)
+{
+    for (; db->in_use != NULL; db->in_use = db->in_use->next) {
+        if (sqlite3_stmt_busy(db->in_use->stmt)) {
+            sqlite3_reset(db->in_use->stmt);
+        }
+        db->in_use->used = false;
+    }
+}
+
+void sql_free_all(struct meta_db *db)
+{
+    size_t count = db->prepared != NULL ? place_of(__stop_statements) : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        sqlite3_finalize(db->prepared[i].stmt);
+    }
+    free(db->prepared);
+    db->prepared = db->in_use = NULL;
+}
+
+static int bind_value(sqlite3_stmt *s, int at, const struct sql_value *v)
+{
+    /* A NULL pointer would be SQL's NULL, not an empty run of bytes. */
+    const void *p = v->p != NULL ? v->p : "";
+
+    switch (v->type) {
+        case SQLITE_INTEGER:
+            return sqlite3_bind_int64(s, at, (sqlite3_int64)v->n);
+        case SQLITE_TEXT:
+            return sqlite3_bind_text64(s, at, p, v->n, SQLITE_STATIC,
+                                       SQLITE_UTF8);
+        case SQLITE_BLOB:
+            return sqlite3_bind_blob64(s, at, p, v->n, SQLITE_STATIC);
+        default:
+            return sqlite3_bind_null(s, at);
+    }
+}
+
+static int failure(struct meta_db *db, struct err *err)
+{
+    return meta_db_error(db, db->doing != NULL ? db->doing : "read", err);
+}
+
+struct query sql_open(struct meta_db *db, struct err *err, struct sql sql)
+{
+    struct prepared *p = prepare(db, sql.statement);
+
+    if (p == NULL) {
+        return (struct query){.db = db, .status = failure(db, err)};
+    }
+    if (!p->used) {
+        p->used = true;
+        p->next = db->in_use;
+        db->in_use = p;
+    }
+    sqlite3_reset(p->stmt);
+    for (size_t i = 0; i < sql.statement->arguments; i++) {
+        CHECK(bind_value(p->stmt, (int)i + 1, &sql.values[i]) == SQLITE_OK);
+    }
+    return (struct query){.db = db, .row = p->stmt, .err = err};
+}
+
 struct query query_open(struct meta_db *db, struct err *err, const char *sql)
 {
-    struct query q = {.db = db, .err = err};
+    struct query q = {.db = db, .err = err, .once = true};
 
     if (sqlite3_prepare_v2(db->sqlite, sql, -1, &q.row, NULL) != SQLITE_OK) {
-        q.status = meta_db_error(db, "query", err);
+        q.status = failure(db, err);
     }
     return q;
 }
@@ -15,14 +138,18 @@ bool query_next(struct query *q)
     int step = q->status == 0 ? sqlite3_step(q->row) : SQLITE_DONE;
 
     if (step != SQLITE_ROW && step != SQLITE_DONE) {
-        q->status = meta_db_error(q->db, "query", q->err);
+        q->status = failure(q->db, q->err);
     }
     return step == SQLITE_ROW;
 }
 
 int query_close(struct query *q)
 {
-    sqlite3_finalize(q->row);
+    if (q->once) {
+        sqlite3_finalize(q->row);
+    } else {
+        sqlite3_reset(q->row);
+    }
     q->row = NULL;
     return q->status;
 }
@@ -34,6 +161,30 @@ int query_run(struct query *q)
     return query_close(q);
 }
 
+int sql_run(struct meta_db *db, struct err *err, struct sql sql)
+{
+    struct query q = sql_open(db, err, sql);
+
+    return query_run(&q);
+}
+
+int sql_has(struct meta_db *db, struct err *err, bool *found, struct sql sql)
+{
+    struct query q = sql_open(db, err, sql);
+
+    *found = query_next(&q);
+    return query_close(&q);
+}
+
+int sql_number(struct meta_db *db, struct err *err, uint64_t *out,
+               struct sql sql)
+{
+    struct query q = sql_open(db, err, sql);
+
+    *out = query_next(&q) ? column_u64(q.row, 0) : 0;
+    return query_close(&q);
+}
+
 int query_number(struct meta_db *db, const char *sql, uint64_t *out,
                  struct err *err)
 {
@@ -41,4 +192,19 @@ int query_number(struct meta_db *db, const char *sql, uint64_t *out,
 
     *out = query_next(&q) ? column_u64(q.row, 0) : 0;
     return query_close(&q);
+}
+
+struct command_bytes column_bytes(sqlite3_stmt *row, int at)
+{
+    const uint8_t *p = sqlite3_column_blob(row, at);
+
+    return (struct command_bytes){p, (size_t)sqlite3_column_bytes(row, at)};
+}
+
+bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes)
+{
+    struct command_bytes own = column_bytes(row, at);
+
+    return own.len == bytes->len &&
+           (own.len == 0 || memcmp(own.p, bytes->p, own.len) == 0);
 }

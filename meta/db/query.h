@@ -1,29 +1,95 @@
-/* query.h: runs an SQL statement that is needed too seldom to keep it prepared.
+/* query.h: runs SQL statements, which are written where they are used.
  *
- *     struct query q = query_open(db, err, "SELECT a FROM t WHERE b = ?1");
- *     bind_u64(q.row, 1, b);
+ *     struct query q =
+ *         sql_open(db, err, SQL("SELECT a FROM t WHERE b = ?1", U64(b)));
  *     while (query_next(&q)) {
  *         use(column_u64(q.row, 0));
  *     }
  *     return query_close(&q);
  *
  * The first error is kept and returned by query_close, so the steps in between
- * need no checks.
+ * need no checks. That query_next found no row means nothing until query_close
+ * has returned 0.
+ *
+ * A connection prepares each statement once. So one SQL() must not be opened
+ * again on a connection while its rows are being read.
  *
  * Threads: as the connection's.
  */
 #ifndef GODWIT_META_QUERY_H
 #define GODWIT_META_QUERY_H
 
+#include <string.h>
+
 #include "meta/db/meta_db.h"
+
+/* ---- statements and their arguments ---- */
+
+struct sql_value {
+    int type; /* SQLITE_INTEGER, SQLITE_TEXT, SQLITE_BLOB or SQLITE_NULL */
+    const void *p;
+    uint64_t n; /* the number, or the length */
+};
+
+/* Texts and blobs are not copied: they must stay until the query is closed. */
+#define U64(n) ((struct sql_value){SQLITE_INTEGER, NULL, (uint64_t)(n)})
+#define TEXT_OF(p, len) ((struct sql_value){SQLITE_TEXT, (p), (len)})
+#define BLOB_OF(p, len) ((struct sql_value){SQLITE_BLOB, (p), (len)})
+#define TEXT(bytes) TEXT_OF((bytes).p, (bytes).len)
+#define BLOB(bytes) BLOB_OF((bytes).p, (bytes).len)
+#define STRING(string) TEXT_OF(string, strlen(string))
+#define STRING_BLOB(string) BLOB_OF(string, strlen(string))
+#define SQL_NULL ((struct sql_value){SQLITE_NULL, NULL, 0})
+#define NULL_UNLESS(condition, value) ((condition) ? (value) : SQL_NULL)
+
+struct statement {
+    const char *text;
+    size_t arguments;
+};
+
+struct sql {
+    const struct statement *statement;
+    const struct sql_value *values;
+};
+
+/* SQL(text, values...) is a struct sql: a statement with the values of ?1, ?2
+ * and so on. It is valid until the end of the enclosing block.
+ *
+ * The linker gathers the statements of a program into one array. A statement's
+ * place there is its place among a connection's prepared statements, and the
+ * writer checks them all against the schema and their arguments as it opens. */
+#define SQL(...) SQL_WITH(__VA_ARGS__, SQL_NULL)
+#define SQL_WITH(text, ...)                                                    \
+    ((struct sql){__extension__({                                              \
+                      static const struct statement statement_ __attribute__(( \
+                          section("statements"), used,                         \
+                          aligned(sizeof(void *)))) = {                        \
+                          text, sizeof((struct sql_value[]){__VA_ARGS__}) /    \
+                                        sizeof(struct sql_value) -             \
+                                    1};                                        \
+                      &statement_;                                             \
+                  }),                                                          \
+                  (const struct sql_value[]){__VA_ARGS__}})
+
+/* Returns all statements of this program. */
+const struct statement *sql_statements(size_t *count);
+/* Prepares them all, which otherwise happens at the first use of each. */
+int sql_prepare_all(struct meta_db *db, const char *what, struct err *err);
+/* Ends the queries that were not closed. */
+void sql_end_all(struct meta_db *db);
+void sql_free_all(struct meta_db *db);
+
+/* ---- queries ---- */
 
 struct query {
     struct meta_db *db;
     sqlite3_stmt *row;
-    int status;
     struct err *err;
+    int status;
+    bool once; /* the connection does not keep the statement */
 };
 
+struct query sql_open(struct meta_db *db, struct err *err, struct sql sql);
 struct query query_open(struct meta_db *db, struct err *err, const char *sql);
 /* Returns false after the last row, and after an error. */
 bool query_next(struct query *q);
@@ -31,9 +97,26 @@ int query_close(struct query *q);
 /* Executes the statement to its end, and closes it. */
 int query_run(struct query *q);
 
-/* Sets *@out to the first column of the first row of @sql, or to 0 if there is
- * no row. */
+/* Executes the statement to its end. */
+int sql_run(struct meta_db *db, struct err *err, struct sql sql);
+/* Sets *@found to whether the statement returns a row. */
+int sql_has(struct meta_db *db, struct err *err, bool *found, struct sql sql);
+/* Sets *@out to the first column of the first row, or to 0 without a row. */
+int sql_number(struct meta_db *db, struct err *err, uint64_t *out,
+               struct sql sql);
 int query_number(struct meta_db *db, const char *sql, uint64_t *out,
                  struct err *err);
+
+/* ---- columns of the current row ---- */
+
+static inline uint64_t column_u64(sqlite3_stmt *row, int at)
+{
+    return (uint64_t)sqlite3_column_int64(row, at);
+}
+
+/* The bytes stay valid until the next row. */
+struct command_bytes column_bytes(sqlite3_stmt *row, int at);
+/* Returns true if the column holds exactly @bytes. */
+bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes);
 
 #endif

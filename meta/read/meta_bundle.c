@@ -6,13 +6,6 @@
 #include "meta/command/command_decode.h"
 #include "meta/read/meta_internal.h"
 
-static struct command_bytes column_bytes(sqlite3_stmt *s, int at)
-{
-    const uint8_t *p = sqlite3_column_blob(s, at);
-
-    return (struct command_bytes){p, (size_t)sqlite3_column_bytes(s, at)};
-}
-
 static void hollow_row(sqlite3_stmt *s, void *row)
 {
     struct meta_hollow *h = row;

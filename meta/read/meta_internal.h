@@ -6,7 +6,7 @@
 #ifndef GODWIT_META_META_INTERNAL_H
 #define GODWIT_META_META_INTERNAL_H
 
-#include "meta/db/meta_db.h"
+#include "meta/db/lookup.h"
 #include "meta/meta.h"
 
 /* Of a lane (base/lane.h): more in parallel only waits for the same cores and

@@ -266,7 +266,7 @@ int meta_readers_take(struct meta_readers *r, struct meta_db **out,
     db = take_idle(l, &make);
     if (make) {
         db = mem_alloc(sizeof *db);
-        rc = meta_db_open(db, r->path, META_DB_READER, err);
+        rc = meta_db_open(db, r->path, META_DB_BESIDE, err);
         if (rc != 0) {
             free(db);
             give_back(l, NULL);
@@ -304,6 +304,7 @@ void meta_readers_give(struct meta_readers *r, struct meta_db *db)
         return;
     }
     end_statements(db);
+    sql_end_all(db);
     db->reading = sqlite3_get_autocommit(db->sqlite) == 0;
     if (db->reading && !r->keep) {
         end_read(db);

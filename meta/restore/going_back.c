@@ -24,13 +24,6 @@ struct side {
     struct version_row row;
 };
 
-static struct command_bytes column_bytes(sqlite3_stmt *row, int at)
-{
-    const uint8_t *p = sqlite3_column_blob(row, at);
-
-    return (struct command_bytes){p, (size_t)sqlite3_column_bytes(row, at)};
-}
-
 /* @row has the bucket's name, the key, the flags and the number. */
 static int find(struct survivor *in, sqlite3_stmt *row, struct side *out,
                 struct err *err)

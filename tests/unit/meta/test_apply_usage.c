@@ -186,7 +186,11 @@ static void a_step_of_the_count_reads_only_its_own_rows(void **state)
         snprintf(key, sizeof key, "%03d", i / 2);
         put(&b, "b", key, 1);
     }
-    rows = b.db.statements[STMT_USAGE_ROWS];
+    rows = sqlite3_next_stmt(b.db.sqlite, NULL);
+    while (strstr(sqlite3_sql(rows), "key, 0, size FROM version") == NULL) {
+        rows = sqlite3_next_stmt(b.db.sqlite, rows);
+        assert_non_null(rows);
+    }
     for (int step = 0; step < 59; step++) {
         assert_false(count(&b, 10));
         assert_in_range(sqlite3_stmt_status(rows, SQLITE_STMTSTATUS_VM_STEP, 1),

@@ -1,9 +1,9 @@
 /* test_meta_sql.c: how SQLite carries out the catalogue's statements.
  *
- * Goal: statements that run after every commit do not read a whole backlog or
- * all buckets.
+ * Goal: every statement fits the schema and its arguments, and those that run
+ * after every commit do not read a whole backlog or all buckets.
  * Method: EXPLAIN QUERY PLAN on an empty catalogue, which has no statistics,
- * just like a full one.
+ * just like a full one. The Makefile links all of meta/ into this program.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,8 +14,10 @@
 
 #include <cmocka.h>
 
+#include "base/err.h"
 #include "base/mem.h"
 #include "meta/db/meta_sql.h"
+#include "meta/db/query.h"
 #include "tests/lib/temp_dir.h"
 
 struct catalogue {
@@ -27,11 +29,15 @@ static int open_catalogue(void **state)
 {
     struct catalogue *c = mem_alloc(sizeof *c);
     char *path;
+    struct err err;
     int rc;
 
     c->dir = temp_dir_new();
     path = mem_printf("%s/catalogue.db", c->dir);
-    rc = meta_db_open(&c->db, path, META_DB_WRITER, NULL);
+    rc = meta_db_open(&c->db, path, META_DB_WRITER, &err);
+    if (rc != 0) {
+        print_error("%s\n", err.text);
+    }
     free(path);
     *state = c;
     return rc;
@@ -63,21 +69,50 @@ static bool plan_has(struct catalogue *c, const char *sql, const char *text)
     return has;
 }
 
-static void failed_changes_are_found_without_reading_the_backlog(void **state)
+/* Expects @plan in the plan of each statement that contains both texts. */
+static void expect_plan(struct catalogue *c, const char *one, const char *two,
+                        const char *plan)
 {
-    unsigned checked = 0;
+    size_t count, checked = 0;
+    const struct statement *all = sql_statements(&count);
 
-    for (int i = 0; i < STMT_COUNT; i++) {
-        if (strstr(meta_sql[i], "FROM owed") == NULL ||
-            strstr(meta_sql[i], "trouble <> ''") == NULL) {
-            continue;
-        }
-        checked++;
-        if (!plan_has(*state, meta_sql[i], "owed_failed")) {
-            fail_msg("this reads the whole backlog: %s", meta_sql[i]);
+    for (size_t i = 0; i < count; i++) {
+        const char *sql = all[i].text;
+        if (strstr(sql, one) != NULL && strstr(sql, two) != NULL) {
+            checked++;
+            if (!plan_has(c, sql, plan)) {
+                fail_msg("the plan has no \"%s\": %s", plan, sql);
+            }
         }
     }
     assert_true(checked > 0);
+}
+
+static void every_statement_fits_the_schema_and_its_arguments(void **state)
+{
+    struct catalogue *c = *state;
+    size_t count;
+    const struct statement *all = sql_statements(&count);
+
+    assert_true(count > 200);
+    for (size_t i = 0; i < count; i++) {
+        const char *rest;
+        sqlite3_stmt *s;
+        if (sqlite3_prepare_v2(c->db.sqlite, all[i].text, -1, &s, &rest) !=
+            SQLITE_OK) {
+            fail_msg("%s: %s", sqlite3_errmsg(c->db.sqlite), all[i].text);
+        }
+        if ((size_t)sqlite3_bind_parameter_count(s) != all[i].arguments) {
+            fail_msg("%zu arguments for: %s", all[i].arguments, all[i].text);
+        }
+        assert_string_equal(rest, "");
+        sqlite3_finalize(s);
+    }
+}
+
+static void failed_changes_are_found_without_reading_the_backlog(void **state)
+{
+    expect_plan(*state, "FROM owed", "trouble <> ''", "owed_failed");
 }
 
 static void links_are_listed_without_reading_all_buckets(void **state)
@@ -88,6 +123,7 @@ static void links_are_listed_without_reading_all_buckets(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_statement_fits_the_schema_and_its_arguments),
         cmocka_unit_test(failed_changes_are_found_without_reading_the_backlog),
         cmocka_unit_test(links_are_listed_without_reading_all_buckets),
     };
