@@ -17,6 +17,9 @@
 #include "base/mem.h"
 #include "meta/apply/meta_apply.h"
 #include "meta/command/command.h"
+#include "meta/command/command_batch.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
 #include "meta/db/meta_db.h"
 
 #define BATCH 100
@@ -68,7 +71,8 @@ int main(int argc, char **argv)
         return 1;
     }
     content.inline_bytes = inline_bytes;
-    command_bucket_create(&each[0], "b", "me", 1);
+    COMMAND(&each[0], BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     apply(&a, 1, each, 1);
     start = clock();
     for (uint64_t i = 0; i < count; i += BATCH) {
@@ -77,8 +81,9 @@ int main(int argc, char **argv)
                      (unsigned long long)((i + j) * 2654435761u & 0xffffffff),
                      (unsigned long long)(i + j));
             buf_clear(&each[j]);
-            command_object_put(&each[j], "b", key, NULL, &content, "e", "", 0,
-                               i + j);
+            COMMAND(&each[j], OBJECT_PUT, .bucket = bytes_of("b"),
+                    .key = bytes_of(key), .content = command_content(&content),
+                    .etag = bytes_of("e"), .time_ms = i + j);
         }
         apply(&a, 2 + i / BATCH, each, BATCH);
     }

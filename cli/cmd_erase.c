@@ -16,6 +16,7 @@
 #include "crypto/digest.h"
 #include "crypto/jws.h"
 #include "meta/command/command.h"
+#include "meta/command/command_erase.h"
 
 #define PATH "/-/erasures"
 #define LOOK_MS 500

@@ -75,15 +75,15 @@ int cluster_load_servers(struct cluster *c, struct err *err)
 void cluster_describe(const struct cluster *c, const uint8_t *fingerprint,
                       struct command_server *out)
 {
-    *out = (struct command_server){.name = c->name,
-                                   .address = cluster_address(c),
-                                   .endpoint = c->endpoint,
-                                   .zone = c->zone,
-                                   .roles = c->roles,
-                                   .fingerprint = fingerprint,
-                                   .format = format_own(),
-                                   .drives = c->drives,
-                                   .drive_count = c->drive_count};
+    *out = (struct command_server){
+        .name = bytes_of(c->name),
+        .address = bytes_of(cluster_address(c)),
+        .endpoint = bytes_of(c->endpoint),
+        .zone = bytes_of(c->zone),
+        .roles = c->roles,
+        .fingerprint = fingerprint,
+        .format = format_own(),
+        .drives = COMMAND_LIST(c->drives, c->drive_count)};
 }
 
 /* ---- the partitions of the catalogue, until the store has them noted ---- */
@@ -399,26 +399,29 @@ static int propose(struct cluster *c, const struct join_question *q,
                    uint64_t *generation, struct err *err)
 {
     uint8_t fingerprint[META_FINGERPRINT];
-    struct command_server s = {.name = q->name,
-                               .address = q->address,
-                               .endpoint = q->endpoint,
-                               .zone = q->zone,
-                               .roles = q->roles,
-                               .fingerprint = fingerprint,
-                               .format = q->format,
-                               .drives = q->drives,
-                               .drive_count = q->drive_count};
+    struct command_server s = {
+        .name = bytes_of(q->name),
+        .address = bytes_of(q->address),
+        .endpoint = bytes_of(q->endpoint),
+        .zone = bytes_of(q->zone),
+        .roles = q->roles,
+        .fingerprint = fingerprint,
+        .format = q->format,
+        .drives = COMMAND_LIST(q->drives, q->drive_count)};
     struct meta_proposal p = {0};
     struct buf command = {0};
     int rc;
 
     digest_of(DIGEST_SHA256, q->request.data, q->request.len, fingerprint);
     if (q->held.any) {
-        command_server_return(&command, hash, *server, &s, clock_real_ms());
+        COMMAND(&command, SERVER_RETURN, .token = hash, .server = *server,
+                .address = s.address, .fingerprint = s.fingerprint,
+                .format = s.format, .time_ms = clock_real_ms());
         rc = cluster_propose(c, &command, NULL, &p, err);
         *generation = p.body;
     } else {
-        command_server_join(&command, hash, &s, clock_real_ms());
+        COMMAND(&command, SERVER_JOIN, .token = hash, .server = s,
+                .time_ms = clock_real_ms());
         rc = cluster_propose(c, &command, NULL, &p, err);
         *server = (uint32_t)p.body;
     }
@@ -577,8 +580,9 @@ int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
 
     pki_token_new(cluster_ca(c)->info.fingerprint, &t);
     digest_of(DIGEST_SHA256, t.secret, sizeof t.secret, hash);
-    command_token_create(&command, hash, uses, expires_ms, note,
-                         clock_real_ms());
+    COMMAND(&command, TOKEN_CREATE, .token = hash, .uses = uses,
+            .expires_ms = expires_ms, .note = bytes_of(note),
+            .time_ms = clock_real_ms());
     rc = cluster_propose(c, &command, by, &p, err);
     if (rc == 0) {
         *out = mem_alloc(PKI_TOKEN_TEXT);

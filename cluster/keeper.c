@@ -15,6 +15,7 @@
 #include "base/wire.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/members.h"
+#include "meta/command/command_clock.h"
 #include "meta/disk/meta_stop.h"
 #include "meta/format.h"
 #include "meta/meta.h"
@@ -443,18 +444,19 @@ static bool tell(struct cluster *c, struct buf *command, enum log_level level,
 static void announce(struct cluster *c, const struct meta_server *own)
 {
     const char *address = cluster_address(c);
-    struct command_server_update u = {0};
+    struct command_server_update u = {.server = own->id};
     struct meta_proposal p = {0};
     struct buf command = {0};
     struct err err;
 
-    u.address = strcmp(own->address, address) != 0 ? address : NULL;
-    u.endpoint = strcmp(own->endpoint, c->endpoint) != 0 ? c->endpoint : NULL;
+    u.address = bytes_of(strcmp(own->address, address) != 0 ? address : NULL);
+    u.endpoint =
+        bytes_of(strcmp(own->endpoint, c->endpoint) != 0 ? c->endpoint : NULL);
     u.format = own->format != format_own() ? format_own() : 0;
-    if (u.address == NULL && u.endpoint == NULL && u.format == 0) {
+    if (u.address.p == NULL && u.endpoint.p == NULL && u.format == 0) {
         return;
     }
-    command_server_update(&command, own->id, &u);
+    command_encode(&command, COMMAND_SERVER_UPDATE, &u);
     if (meta_propose_wait(c->meta, &command, &p, &err) != 0) {
         if (p.body == COMMAND_REFUSED_OLDER) {
             meta_stop("this version", command_refusal_text(p.body));
@@ -469,7 +471,8 @@ void cluster_add_drive(struct cluster *c, const struct command_drive *drive)
 {
     struct buf command = {0};
 
-    command_drive_add(&command, c->identity.server, drive, clock_real_ms());
+    COMMAND(&command, DRIVE_ADD, .server = c->identity.server, .drive = *drive,
+            .time_ms = clock_real_ms());
     tell(c, &command, LOG_DEBUG, "could not add a drive");
 }
 
@@ -480,7 +483,8 @@ static bool found_cluster(struct cluster *c)
     static const uint8_t none[META_FINGERPRINT] = {1}; /* no join made it */
 
     cluster_describe(c, none, &s);
-    command_cluster_init(&command, c->identity.cluster, &s, clock_real_ms());
+    COMMAND(&command, CLUSTER_INIT, .cluster = c->identity.cluster, .server = s,
+            .time_ms = clock_real_ms());
     return tell(c, &command, LOG_WARN, "could not create the cluster");
 }
 
@@ -629,9 +633,9 @@ static void vote_on_time(struct cluster *c, const struct meta_registry *r)
             s->id, own ? clock_vouch_ms() : atomic_load(&p->clock_ms)};
     }
     if (format_of_cluster(r) >= format_of_command(COMMAND_CLOCK_FOLLOW)) {
-        command_clock_follow(&command, votes, count);
+        COMMAND(&command, CLOCK_FOLLOW, .votes = COMMAND_LIST(votes, count));
     } else {
-        command_clock_vote(&command, votes, count);
+        COMMAND(&command, CLOCK_VOTE, .votes = COMMAND_LIST(votes, count));
     }
     c->vote_at_ms = now + (tell(c, &command, LOG_DEBUG,
                                 "could not record the servers' clock readings")

@@ -61,8 +61,8 @@ static int write_maps(struct cluster *c, const struct map_list *maps,
     int rc;
 
     map_list_encode(maps, &layout);
-    command_layout_change(&command, r->epoch + 1, r->cluster.revision,
-                          layout.data, layout.len);
+    COMMAND(&command, LAYOUT_CHANGE, .epoch = r->epoch + 1,
+            .revision = r->cluster.revision, .layout = bytes_of_buf(&layout));
     rc = meta_propose_wait(c->meta, &command, NULL, err);
     buf_free(&layout);
     buf_free(&command);

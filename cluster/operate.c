@@ -87,7 +87,7 @@ int cluster_token_revoke(struct cluster *c, const char *id,
     for (size_t i = 0; i < count && rc == 0; i++) {
         text_hex(tokens[i].hash, META_TOKEN_HASH, hex);
         if (len >= 8 && strncmp(hex, id, len) == 0 && found++ == 0) {
-            command_token_revoke(&command, tokens[i].hash);
+            COMMAND(&command, TOKEN_REVOKE, .token = tokens[i].hash);
         }
     }
     free(tokens);
@@ -119,8 +119,9 @@ static int edit_once(struct cluster *c, map_list_edit *edit, void *arg,
                              err);
     }
     if (layout.len > 0 && !look_only) {
-        command_layout_change(&command, r.epoch + 1, r.cluster.revision,
-                              layout.data, layout.len);
+        COMMAND(&command, LAYOUT_CHANGE, .epoch = r.epoch + 1,
+                .revision = r.cluster.revision,
+                .layout = bytes_of_buf(&layout));
         rc = propose(c, &command, NULL, err);
         *raced = rc == ERR_PRECONDITION;
     }

@@ -166,11 +166,11 @@ static int drain(struct cluster *c, const struct leaver *l, bool on,
         return rc;
     }
     if (l->server != 0) {
-        command_server_state(&command, l->server,
-                             on ? META_SERVER_DRAINING : META_SERVER_JOINED);
+        COMMAND(&command, SERVER_STATE, .server = l->server,
+                .state = on ? META_SERVER_DRAINING : META_SERVER_JOINED);
     } else {
-        command_drive_state(&command, (uint16_t)l->drive,
-                            on ? META_DRIVE_DRAINING : META_DRIVE_UP, 0, false);
+        COMMAND(&command, DRIVE_STATE, .drive = (uint16_t)l->drive,
+                .state = on ? META_DRIVE_DRAINING : META_DRIVE_UP);
     }
     return propose(c, &command, by, err);
 }
@@ -360,8 +360,9 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
         rc = judge(c, &v, &l, how, err);
     }
     if (rc == 0) {
-        command_drive_state(&command, drive, META_DRIVE_REMOVED, v.r.epoch,
-                            how != CLUSTER_REMOVE_EMPTY);
+        COMMAND(&command, DRIVE_STATE, .drive = drive,
+                .state = META_DRIVE_REMOVED, .epoch = v.r.epoch,
+                .force = how != CLUSTER_REMOVE_EMPTY);
         rc = propose(c, &command, by, err);
     }
     view_close(&v);
@@ -383,7 +384,7 @@ int cluster_remove_server(struct cluster *c, uint32_t server,
         rc = judge(c, &v, &l, how, err);
     }
     if (rc == 0) {
-        command_server_remove(&command, server, true);
+        COMMAND(&command, SERVER_REMOVE, .server = server, .force = true);
         rc = propose(c, &command, by, err);
     }
     view_close(&v);

@@ -5,8 +5,8 @@
  * cluster's format is the lowest of them. No server uses a feature of a higher
  * format until all are upgraded.
  *
- * - format_of_options returns the format that is needed for a command and its
- *   options. meta_propose refuses the command if that format is higher than the
+ * - Decoding tells which format a command needs, by its row, fields and
+ * options. meta_propose refuses the command if that format is higher than the
  *   cluster's. Only the server that proposes a command checks this. The leader
  *   does not check it again, because it may learn of a new format later.
  * - The cluster's format never decreases: the catalogue refuses to register a
@@ -28,7 +28,6 @@
 
 #include <stdint.h>
 
-struct command;
 struct meta_registry;
 
 /* format_own returns the highest catalogue format that this program supports.
@@ -38,9 +37,6 @@ const char *format_program(void);
 
 /* Returns the format needed to apply commands of @type (enum command_type). */
 uint32_t format_of_command(int type);
-/* Returns the format needed to apply the command @c with the options that it
- * uses. */
-uint32_t format_of_options(const struct command *c);
 
 /* Returns the cluster's format, which is the lowest of its servers' formats. If
  * @r lists no servers, it returns this program's format. */

@@ -470,13 +470,14 @@ static int admit(struct meta *m, struct meta_proposal *p, uint32_t format)
     struct command c;
     int rc = command_decode(p->command, p->command_len, &c, &p->err);
 
-    if (rc == 0 && format_of_options(&c) > format) {
+    if (rc == 0 && c.format > format) {
         return err_set(
             &p->err, ERR_UNSUPPORTED,
             "%s: unavailable until all servers of the cluster are upgraded",
-            command_name((int)c.type));
+            command_row((int)c.type)->name);
     }
-    if (rc == 0 && refused != NULL && command_is_change((int)c.type)) {
+    if (rc == 0 && refused != NULL &&
+        command_row((int)c.type)->kind != COMMAND_IS_UPKEEP) {
         return err_set(&p->err, ERR_UNAVAILABLE, "%s", refused);
     }
     rc = rc == 0 ? meta_repair_admit(m->repair, &p->err) : rc;

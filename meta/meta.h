@@ -253,7 +253,7 @@ struct meta_bucket {
     /* The functions that list buckets do not fill in the remaining fields. */
     /* Identifies the expiry rules for which the bucket's expiry index
      * (meta_due.h) was built. While the index is being built, the value is
-     * META_DUE_FILLING. command_due_rules sets this field. */
+     * META_DUE_FILLING. DUE_RULES sets this field. */
     uint64_t due;
     struct meta_config config[META_CONFIG_END]; /* by enum meta_config_kind */
 };

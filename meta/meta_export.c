@@ -183,7 +183,8 @@ bool meta_export_is_change(const struct raft_log_entry *e)
         while (!is && command_batch_next(&batch, &command)) {
             int type = command_peek(command.p, command.len);
             /* Every start proposes that one, and all but the first in vain. */
-            is = command_is_change(type) && type != COMMAND_ROOT_ACCOUNT;
+            is = command_row(type)->kind != COMMAND_IS_UPKEEP &&
+                 type != COMMAND_ROOT_ACCOUNT;
         }
     }
     return is;

@@ -51,7 +51,7 @@ enum meta_log_fit meta_export_find(struct meta *partition,
  * if @from is given but not in the log, so that the tap misses entries. */
 bool meta_export_log(struct meta *partition, struct raft_tap *tap,
                      const struct raft_point *from);
-/* Returns true if losing @e would be noticed (command_is_change). It is pure.
+/* Returns true if losing @e would be noticed (enum command_kind). It is pure.
  */
 bool meta_export_is_change(const struct raft_log_entry *e);
 

@@ -8,6 +8,8 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/command/command.h"
+#include "meta/command/command_batch.h"
+#include "meta/command/command_object.h"
 #include "meta/meta_net_internal.h"
 
 /* The index up to which the database came from another member, as a u64. */
@@ -106,7 +108,7 @@ void meta_net_ask_target(void *arg, uint64_t to, uint64_t round)
     c = meta_call_new(n, META_PROPOSE, META_PROPOSE_TIMEOUT_MS, on_committed);
     c->to = to;
     c->number = round;
-    command_garbage_done(&command, NULL, 0);
+    COMMAND(&command, GARBAGE_DONE, 0);
     c->body.cap = c->body.len = command_batch_size(1, command.len);
     c->body.data = mem_alloc(c->body.len);
     command_batch_put(command_batch_head(c->body.data, 1), command.data,

@@ -69,8 +69,11 @@ static int take_over(struct meta *m, unsigned partition, uint64_t after,
         good += put_draft(&drafts, &rows[i], state.set.hash_keys);
     }
     if (rc == 0) {
-        command_audit_append(&command, NULL, drafts.data, drafts.len, good);
-        command_of_partition(&command, 0, partition, after, after + count);
+        COMMAND(&command, AUDIT_APPEND,
+                .drafts = {.count = good, .encoded = bytes_of_buf(&drafts)});
+        command_add_more(&command, 0,
+                         &(struct command_more){
+                             .origin = {partition, after, after + count}});
         rc = meta_propose_wait(m, &command, NULL, err);
     }
     buf_free(&drafts);
@@ -84,8 +87,9 @@ static int let_go(struct meta *one, unsigned partition, uint64_t upto,
     struct buf command = {0};
     int rc;
 
-    command_audit_append(&command, NULL, NULL, 0, 0);
-    command_of_partition(&command, 0, partition, 0, upto);
+    COMMAND(&command, AUDIT_APPEND, .set = false);
+    command_add_more(&command, 0,
+                     &(struct command_more){.origin = {partition, 0, upto}});
     rc = meta_propose_wait(one, &command, NULL, err);
     buf_free(&command);
     return rc;

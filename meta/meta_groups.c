@@ -160,39 +160,38 @@ int meta_groups_open(const struct meta_options *options, struct meta **out,
 
 /* ---- one command, one partition ---- */
 
+static unsigned number_of(const struct meta *m,
+                          const struct command_bytes *bucket,
+                          const struct command_bytes *key)
+{
+    return partition_of_key(bucket->p, bucket->len, key->p, key->len,
+                            m->groups->count);
+}
+
 static int find(struct meta *m, const struct command *c, struct meta **out,
                 struct err *err)
 {
-    *out = meta_first(m);
-    switch (c->type) {
-        case COMMAND_OBJECT_COPY:
-            if (partition_of_key(c->src_bucket.p, c->src_bucket.len,
-                                 c->src_key.p, c->src_key.len,
-                                 m->groups->count) !=
-                partition_of_key(c->bucket.p, c->bucket.len, c->key.p,
-                                 c->key.len, m->groups->count)) {
-                return err_set(err, ERR_UNSUPPORTED,
-                               "the source and the destination of the copy are "
-                               "in different catalogue partitions");
-            }
-            break;
-        case COMMAND_PART_PUT:
-            *out = meta_at_upload(m, c->upload);
-            return 0;
-        case COMMAND_BODY_RECODE:
-        case COMMAND_BUNDLE_MOVE:
-        case COMMAND_BUNDLE_REWRITE:
-        case COMMAND_BUNDLE_HOLE:
-            *out = meta_at_id(m, c->body);
-            return 0;
-        default:
-            break;
+    enum command_route route = command_row((int)c->type)->route;
+    const struct command_object_copy *copy = &c->as_OBJECT_COPY;
+    const struct command_list *items = command_field(c, AS_ITEMS);
+    const uint8_t *const *upload = command_field(c, AS_UPLOAD);
+    const uint64_t *body = command_field(c, AS_BODY);
+
+    if (route == COMMAND_TO_COPY &&
+        number_of(m, &copy->src_bucket, &copy->src_key) !=
+            number_of(m, &c->bucket, &c->key)) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the source and the destination of the copy are "
+                       "in different catalogue partitions");
     }
-    if (c->key.p != NULL) {
-        *out =
-            m->groups
-                ->group[partition_of_key(c->bucket.p, c->bucket.len, c->key.p,
-                                         c->key.len, m->groups->count)];
+    if (route == COMMAND_TO_BUNDLE) {
+        *out = meta_at_id(m, command_u64(&items->encoded, 0));
+    } else if (c->key.p != NULL) {
+        *out = at(m, number_of(m, &c->bucket, &c->key));
+    } else if (upload != NULL) {
+        *out = meta_at_upload(m, *upload);
+    } else if (body != NULL) {
+        *out = meta_at_id(m, *body);
     }
     return 0;
 }
@@ -271,33 +270,15 @@ int meta_pieces_status(const struct meta *m, const struct meta_piece *pieces,
 
 /* ---- many keys ---- */
 
-/* The partition of each item. */
-static uint16_t *place_items(const struct meta *m, const struct command *c)
-{
-    uint16_t *of = mem_calloc((size_t)c->count + 1, sizeof *of);
-    size_t next = 0;
-
-    for (uint32_t i = 0; i < c->count; i++) {
-        struct command_item item;
-        command_item(c, &next, &item);
-        of[i] = (uint16_t)(c->type == COMMAND_GARBAGE_DONE
-                               ? partition_of_id(item.id) % m->groups->count
-                               : partition_of_key(c->bucket.p, c->bucket.len,
-                                                  item.key.p, item.key.len,
-                                                  m->groups->count));
-    }
-    return of;
-}
-
 /* Of OBJECTS_DELETE: what became of each key. A partition that did not answer
  * is told of with each of its keys. */
-static void join_codes(const struct meta *m, const struct command *c,
-                       const uint16_t *of, const struct meta_piece *pieces,
+static void join_codes(const struct meta *m, size_t count, const uint16_t *of,
+                       const struct meta_piece *pieces,
                        struct meta_proposal *out)
 {
     uint32_t *next = mem_calloc(m->groups->count, sizeof *next);
 
-    for (uint32_t i = 0; i < c->count; i++) {
+    for (size_t i = 0; i < count; i++) {
         const struct meta_proposal *p = &pieces[of[i]].proposal;
         uint32_t n = next[of[i]]++;
         out->codes[i] = p->status != 0 ? (uint8_t)p->status : p->codes[n];
@@ -309,31 +290,31 @@ static void join_codes(const struct meta *m, const struct command *c,
     free(next);
 }
 
-static int propose_items(struct meta *m, const struct buf *command,
-                         const struct command *c, struct meta_proposal *p,
-                         struct err *err)
+static int propose_items(struct meta *m, const struct command *c,
+                         struct meta_proposal *p, struct err *err)
 {
     struct meta_piece *pieces = meta_pieces_new(m);
-    uint16_t *of = place_items(m, c);
+    const struct command_list *items = command_field(c, AS_ITEMS);
+    uint16_t *of = command_place_items(
+        items, c->bucket.p != NULL ? &c->bucket : NULL, m->groups->count);
     bool codes = p != NULL && p->codes != NULL;
     bool any = false;
     int rc;
 
-    for (uint32_t i = 0; i < c->count; i++) {
+    for (size_t i = 0; i < items->count; i++) {
         struct meta_piece *piece = &pieces[of[i]];
         if (piece->command.len == 0) {
-            command_select(&piece->command, command->data, command->len, of,
-                           of[i]);
+            command_select(&piece->command, c, of, of[i]);
             piece->proposal.codes = codes ? mem_alloc(META_DELETE_MAX) : NULL;
         }
     }
     meta_pieces_propose(m, pieces);
     rc = meta_pieces_status(m, pieces, err);
-    for (uint32_t i = 0; i < c->count; i++) {
+    for (size_t i = 0; i < items->count; i++) {
         any = any || pieces[of[i]].proposal.status == 0;
     }
     if (codes && any) {
-        join_codes(m, c, of, pieces, p);
+        join_codes(m, items->count, of, pieces, p);
         rc = 0;
     }
     free(of);
@@ -345,8 +326,8 @@ static int propose_items(struct meta *m, const struct buf *command,
 
 /* It is decided in the first partition; the others, which know of no servers,
  * take what they are told, so none is ahead of it. */
-static int propose_time(struct meta *m, const struct buf *command, bool follow,
-                        struct err *err)
+static int propose_time(struct meta *m, const struct buf *command,
+                        enum command_type type, struct err *err)
 {
     struct meta_piece *pieces;
     struct command_clock time = {0};
@@ -360,8 +341,8 @@ static int propose_time(struct meta *m, const struct buf *command, bool follow,
     time.time_ms = stats.clock_ms;
     pieces = meta_pieces_new(m);
     for (unsigned i = 1; i < m->groups->count; i++) {
-        (follow ? command_clock_follow : command_clock_vote)(&pieces[i].command,
-                                                             &time, 1);
+        command_encode(&pieces[i].command, type,
+                       &(struct command_clock_vote){COMMAND_LIST(&time, 1)});
     }
     meta_pieces_propose(m, pieces);
     rc = meta_pieces_status(m, pieces, err);
@@ -412,7 +393,7 @@ static int propose_device(struct meta *m, const struct buf *command,
     int rc = meta_propose_wait(meta_first(m), command, &own, err);
 
     if (rc == 0 && own.version != 0) {
-        command_device_end(&end, own.version);
+        COMMAND(&end, DEVICE_END, .number = own.version);
         rc = propose_others(m, &end, err);
         buf_free(&end);
     }
@@ -428,19 +409,17 @@ static int propose_device(struct meta *m, const struct buf *command,
 /* The answer waits until each partition has said what was there. If who asks
  * dies in between, the eraser has them say it. */
 static int propose_begin(struct meta *m, const struct buf *command,
-                         const struct command *c, struct meta_proposal *p,
+                         const struct command_erase *e, struct meta_proposal *p,
                          struct err *err)
 {
     struct meta_proposal own = {0};
     int rc = meta_propose_wait(meta_first(m), command, &own, err);
 
-    if (rc == 0 && c->version != 0) {
-        char *bucket = mem_strndup((const char *)c->bucket.p, c->bucket.len);
+    if (rc == 0 && e->version != 0) {
         struct buf place = {0};
-        command_erase_place(&place, bucket, own.body);
+        COMMAND(&place, ERASE_PLACE, .bucket = e->bucket, .request = own.body);
         rc = propose_others(m, &place, err);
         buf_free(&place);
-        free(bucket);
     }
     if (p != NULL) {
         p->body = own.body;
@@ -450,11 +429,13 @@ static int propose_begin(struct meta *m, const struct buf *command,
 
 /* A pass: the first partition is asked last, since it ends the request when
  * nothing stayed in any. */
-static int propose_pass(struct meta *m, struct command *c, struct err *err)
+static int propose_pass(struct meta *m, const struct command_erase_some *c,
+                        struct err *err)
 {
     struct meta_piece *pieces;
     struct meta_erase e = {.id = 0};
     struct buf own = {0};
+    struct command_bytes bucket;
     uint16_t *of;
     bool kept = false;
     int rc = meta_erase_get(meta_first(m), c->request, &e, err);
@@ -462,9 +443,8 @@ static int propose_pass(struct meta *m, struct command *c, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    c->bucket =
-        (struct command_bytes){(const uint8_t *)e.bucket, strlen(e.bucket)};
-    of = place_items(m, c);
+    bucket = bytes_of(e.bucket);
+    of = command_place_items(&c->items, &bucket, m->groups->count);
     pieces = meta_pieces_new(m);
     if (e.state != META_ERASE_RUNNING && e.state != META_ERASE_BLOCKED) {
         rc = err_set(err, ERR_PRECONDITION,
@@ -491,80 +471,36 @@ static int propose_pass(struct meta *m, struct command *c, struct err *err)
     return rc;
 }
 
-/* The answer waits until no pass that has begun takes anything more. */
-static int propose_cancel(struct meta *m, const struct buf *command,
-                          struct err *err)
-{
-    int rc = meta_propose_wait(meta_first(m), command, NULL, err);
-
-    return rc == 0 ? propose_others(m, command, err) : rc;
-}
-
 /* ---- commands for several ---- */
 
 bool meta_groups_span(const void *command, size_t len)
 {
-    switch (command_peek(command, len)) {
-        case COMMAND_BUCKET_CREATE:
-        case COMMAND_BUCKET_DELETE:
-        case COMMAND_BUCKET_CONFIG:
-        case COMMAND_OBJECTS_DELETE:
-        case COMMAND_EXPIRE:
-        case COMMAND_GARBAGE_DONE:
-        case COMMAND_CLOCK_VOTE:
-        case COMMAND_CLOCK_FOLLOW:
-        case COMMAND_CLOCK_SET_BACK:
-        case COMMAND_EVENT_TARGET:
-        case COMMAND_EVENT_TARGET_REMOVE:
-        case COMMAND_EVENT_RETRY:
-        case COMMAND_EVENT_DROP:
-        case COMMAND_DEVICE_ENROLL:
-        case COMMAND_DEVICE_REVOKE:
-        case COMMAND_DEVICE_REMOVE:
-        case COMMAND_ERASE_BEGIN:
-        case COMMAND_ERASE_SOME:
-        case COMMAND_ERASE_PLACE:
-        case COMMAND_ERASE_CANCEL:
-            return true;
-        default:
-            return false;
-    }
+    return command_row(command_peek(command, len))->route >= COMMAND_TO_SPLIT;
 }
 
 static int propose_as(struct meta *m, const struct buf *command,
-                      struct command *c, struct meta_proposal *p,
+                      const struct command *c, struct meta_proposal *p,
                       struct err *err)
 {
-    switch (c->type) {
-        case COMMAND_CLOCK_VOTE:
-        case COMMAND_CLOCK_FOLLOW:
-            return propose_time(m, command, c->type == COMMAND_CLOCK_FOLLOW,
-                                err);
-        case COMMAND_EVENT_TARGET:
-            return propose_to_all(m, command, false, p, err);
-        case COMMAND_EVENT_TARGET_REMOVE:
-        case COMMAND_EVENT_RETRY:
-        case COMMAND_EVENT_DROP:
-        case COMMAND_CLOCK_SET_BACK:
+    switch (command_row((int)c->type)->route) {
+        case COMMAND_TO_ALL:
             return propose_to_all(m, command, true, p, err);
-        case COMMAND_DEVICE_ENROLL:
-        case COMMAND_DEVICE_REVOKE:
-        case COMMAND_DEVICE_REMOVE:
-            return propose_device(m, command, p, err);
-        case COMMAND_ERASE_BEGIN:
-            return propose_begin(m, command, c, p, err);
-        case COMMAND_ERASE_SOME:
-            return propose_pass(m, c, err);
-        case COMMAND_ERASE_PLACE:
+        case COMMAND_TO_FIRST_LAST:
+            return propose_to_all(m, command, false, p, err);
+        case COMMAND_TO_OTHERS:
             return propose_others(m, command, err);
-        case COMMAND_ERASE_CANCEL:
-            return propose_cancel(m, command, err);
-        case COMMAND_BUCKET_CREATE:
-        case COMMAND_BUCKET_DELETE:
-        case COMMAND_BUCKET_CONFIG:
+        case COMMAND_TO_SHADOWS:
             return meta_shadow_propose(m, command, p, err);
+        case COMMAND_TO_CLOCK:
+            return propose_time(m, command, c->type, err);
+        case COMMAND_TO_DEVICE:
+            return propose_device(m, command, p, err);
+        case COMMAND_TO_ERASURE:
+            return propose_begin(m, command, &c->as_ERASE_BEGIN.erase, p, err);
+        case COMMAND_TO_PASS:
+            return propose_pass(m, &c->as_ERASE_SOME, err);
         default:
-            return propose_items(m, command, c, p, err);
+            return propose_items(m, c, p, err);
     }
 }
 

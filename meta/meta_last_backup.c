@@ -13,7 +13,8 @@ int meta_last_backup_set(struct meta *m, const struct meta_backup_mark *mark,
 
     for (unsigned i = meta_partitions(m); i-- > 0 && rc == 0;) {
         struct buf command = {0};
-        command_backup_made(&command, mark->entries[i], mark->made_ms);
+        COMMAND(&command, BACKUP_MADE, .entry = mark->entries[i],
+                .made_ms = mark->made_ms);
         rc = meta_propose_wait(meta_partition(m, i), &command, NULL, err);
         buf_free(&command);
     }

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/command_usage.h"
 #include "meta/command/partition.h"
 #include "meta/format.h"
 #include "meta/limit_plan.h"
@@ -38,7 +39,7 @@ int meta_count_usage(struct meta *m, uint32_t rows, bool *all, struct err *err)
         rc = meta_tell_shadows(m, err);
     }
     *all = true;
-    command_usage_count(&command, rows);
+    COMMAND(&command, USAGE_COUNT, .rows = rows);
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
         struct meta_proposal p = {0};
         rc = meta_usage_counted(meta_partition(m, i), false, &done, err);
@@ -71,8 +72,13 @@ static int tell_targets(struct turn *t, bool lower, struct err *err)
 
     for (unsigned i = 0; i < t->count; i++) {
         const uint64_t amount[META_QUOTAS] = {t->target[0][i], t->target[1][i]};
-        (lower ? command_allowance_lower : command_allowance_set)(
-            &pieces[i].command, t->limit.subject, t->number, amount);
+        const struct command_allowance c = {
+            .subject = bytes_of(t->limit.subject),
+            .amounts = bytes_at(amount, sizeof amount),
+            .turn = t->number};
+        command_encode(&pieces[i].command,
+                       lower ? COMMAND_ALLOWANCE_LOWER : COMMAND_ALLOWANCE_SET,
+                       &c);
     }
     meta_pieces_propose(t->m, pieces);
     rc = meta_pieces_status(t->m, pieces, err);

@@ -12,7 +12,7 @@ int meta_move_watch(struct meta *m, const char *bucket, bool on,
     struct buf command = {0};
     int rc = 0;
 
-    command_move_watch(&command, bucket, on);
+    COMMAND(&command, MOVE_WATCH, .bucket = bytes_of(bucket), .on = on);
     for (unsigned i = 0; rc == 0 && i < meta_partitions(m);) {
         struct meta_proposal p = {0};
         rc = meta_propose_wait(meta_partition(m, i), &command, &p, err);

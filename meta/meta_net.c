@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/command/command.h"
+#include "meta/command/command_batch.h"
 #include "meta/db/meta_era.h"
 #include "meta/disk/meta_stop.h"
 #include "meta/format.h"

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "meta/command/command_record.h"
 #include "meta/read/meta_internal.h"
 
 /* Each failed attempt means that another writer has succeeded. */

@@ -77,7 +77,8 @@ int meta_room_admit(struct meta *m, int type, struct err *err)
     struct err why;
     bool judges;
 
-    if (room == META_ROOM || (room == META_ROOM_LOW && !command_adds(type))) {
+    if (room == META_ROOM ||
+        (room == META_ROOM_LOW && command_row(type)->space == COMMAND_FITS)) {
         return 0;
     }
     pthread_mutex_lock(&m->apply_mutex);

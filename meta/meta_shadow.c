@@ -180,7 +180,8 @@ static int tell_once(struct meta *m, const char *bucket, bool *any,
                      struct err *err)
 {
     struct meta_piece *pieces;
-    struct command_shadow shadow = {.bucket = bucket};
+    struct command_bucket_shadow shadow = {.bucket = bytes_of(bucket)};
+    struct command_more more = {0};
     struct row row;
     int rc = read_row(meta_first(m), bucket, true, &row, err);
 
@@ -188,11 +189,9 @@ static int tell_once(struct meta *m, const char *bucket, bool *any,
         row_free(&row);
         return rc;
     }
-    shadow.rules = row.rules.data;
-    shadow.rules_len = row.rules.len;
-    shadow.policy = row.policy.data;
-    shadow.policy_len = row.policy.len;
-    shadow.owner = tells_owners(m) ? row.owner : NULL;
+    more.rules = bytes_of_buf(&row.rules);
+    more.policy = bytes_of_buf(&row.policy);
+    more.owner = bytes_of(tells_owners(m) ? row.owner : NULL);
     shadow.revision = row.revision;
     shadow.flags = (uint8_t)row.flags;
     shadow.lock = row.lock_len > 0 ? row.lock : NULL;
@@ -201,7 +200,10 @@ static int tell_once(struct meta *m, const char *bucket, bool *any,
                                      : META_SHADOW_OPEN;
     pieces = meta_pieces_new(m);
     for (unsigned i = 1; i < meta_partitions(m); i++) {
-        command_bucket_shadow(&pieces[i].command, &shadow);
+        command_encode(&pieces[i].command, COMMAND_BUCKET_SHADOW, &shadow);
+        if (more.rules.len > 0 || more.policy.len > 0 || more.owner.p != NULL) {
+            command_add_more(&pieces[i].command, 0, &more);
+        }
     }
     row_free(&row);
     meta_pieces_propose(m, pieces);
@@ -260,27 +262,30 @@ static int propose_close(struct meta *m, const char *bucket, uint64_t *ticket,
     struct buf command = {0};
     int rc;
 
-    command_bucket_close(&command, bucket, *ticket);
+    COMMAND(&command, BUCKET_CLOSE, .bucket = bytes_of(bucket),
+            .ticket = *ticket);
     rc = meta_propose_wait(meta_first(m), &command, &p, err);
     *ticket = p.body;
     buf_free(&command);
     return rc;
 }
 
-static int delete_closed(struct meta *m, const struct buf *command,
-                         uint64_t ticket, struct err *err)
+static int delete_closed(struct meta *m, struct command *c, uint64_t ticket,
+                         struct err *err)
 {
     struct buf with = {0};
     int rc;
 
-    command_with_ticket(&with, command->data, command->len, ticket);
+    c->has_options = true;
+    c->more.ticket = ticket;
+    command_encode_again(&with, c);
     rc = meta_propose_wait(meta_first(m), &with, NULL, err);
     buf_free(&with);
     return rc;
 }
 
-static int delete_bucket(struct meta *m, const char *bucket,
-                         const struct buf *command, struct err *err)
+static int delete_bucket(struct meta *m, const char *bucket, struct command *c,
+                         struct err *err)
 {
     uint64_t ticket = 0;
     bool any;
@@ -298,7 +303,7 @@ static int delete_bucket(struct meta *m, const char *bucket,
                      err_text(ERR_BUCKET_NOT_EMPTY));
     }
     if (rc == 0) {
-        rc = delete_closed(m, command, ticket, err);
+        rc = delete_closed(m, c, ticket, err);
     }
     if (rc != 0) {
         propose_close(m, bucket, &ticket, NULL);
@@ -318,7 +323,7 @@ int meta_shadow_propose(struct meta *m, const struct buf *command,
     CHECK(command_decode(command->data, command->len, &c, NULL) == 0);
     memcpy(bucket, c.bucket.p, c.bucket.len);
     if (c.type == COMMAND_BUCKET_DELETE) {
-        return delete_bucket(m, bucket, command, err);
+        return delete_bucket(m, bucket, &c, err);
     }
     rc = meta_propose_wait(meta_first(m), command, p, err);
     /* One that is there may be so by somebody who has not told yet. */

@@ -36,7 +36,7 @@ int meta_shares_renew(struct meta *m, struct err *err)
     struct buf command = {0};
     int rc;
 
-    command_shares_renew(&command);
+    COMMAND(&command, SHARES_RENEW, 0);
     rc = meta_propose_wait(meta_first(m), &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -132,7 +132,7 @@ static void tell(struct meta *m, bool again)
     }
     pthread_mutex_unlock(&m->apply_mutex);
     if (t != NULL) {
-        command_erase_clean(&t->command, m->server, t->upto);
+        COMMAND(&t->command, ERASE_CLEAN, .server = m->server, .upto = t->upto);
         t->proposal.command = t->command.data;
         t->proposal.command_len = t->command.len;
         t->proposal.done = told;

@@ -7,6 +7,8 @@
 #include "gateway/access/identities.h"
 #include "gateway/access/mentions.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_account.h"
+#include "meta/command/command_user.h"
 #include "meta/read/meta_account.h"
 #include "store/identity/accounts.h"
 #include "store/store.h"
@@ -38,7 +40,9 @@ int account_life_set_kind(struct request *r, const char *name,
         return rc;
     }
     terms.kind = kind;
-    command_account_terms(&r->command, name, &terms, COMMAND_ACCOUNT_SET);
+    COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(name),
+            .kind = terms.kind, .epoch = terms.epoch,
+            .mode = COMMAND_ACCOUNT_SET);
     return identities_propose(r, err);
 }
 
@@ -58,7 +62,9 @@ static int claim_name(struct request *r, const char *name,
         return rc;
     }
     terms.kind = kind;
-    command_account_terms(&r->command, name, &terms, COMMAND_ACCOUNT_NEW);
+    COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(name),
+            .kind = terms.kind, .epoch = terms.epoch,
+            .mode = COMMAND_ACCOUNT_NEW);
     return identities_propose(r, err);
 }
 
@@ -73,8 +79,9 @@ int account_life_create(struct request *r, const char *name,
                  : 0;
 
     if (rc == 0) {
-        command_user_put(&r->command, name, true, policy, strlen(policy),
-                         r->time_ms);
+        COMMAND(&r->command, USER_PUT, .name = bytes_of(name),
+                .mode = COMMAND_PUT_CREATE, .policy = bytes_of(policy),
+                .time_ms = r->time_ms);
         rc = unique ? identities_propose_name(r, err)
                     : identities_propose(r, err);
     }
@@ -114,7 +121,7 @@ static int empty_account(struct request *r, const char *account,
     }
     for (size_t i = 0; i < count && rc == 0; i++) {
         if (is_below(rows[i].name, account)) {
-            command_user_remove(&r->command, rows[i].name);
+            COMMAND(&r->command, USER_REMOVE, .name = bytes_of(rows[i].name));
             rc = identities_propose(r, err);
             rc = rc == ERR_NOT_FOUND ? 0 : rc;
         }
@@ -130,8 +137,9 @@ static int retire_account(struct request *r, const char *account,
     int rc = empty_account(r, account, err);
 
     if (rc == 0 && knows_kinds(r)) {
-        command_account_terms(&r->command, account, &unknown,
-                              COMMAND_ACCOUNT_KEEP);
+        COMMAND(&r->command, ACCOUNT_TERMS, .name = bytes_of(account),
+                .kind = unknown.kind, .epoch = unknown.epoch,
+                .mode = COMMAND_ACCOUNT_KEEP);
         rc = identities_propose(r, err);
     }
     return rc;
@@ -154,7 +162,7 @@ int account_life_remove(struct request *r, const char *row, struct err *err)
                              err);
     }
     if (rc == 0) {
-        command_user_remove(&r->command, row);
+        COMMAND(&r->command, USER_REMOVE, .name = bytes_of(row));
         rc = identities_propose(r, err);
         if (rc == ERR_PRECONDITION) {
             err_set(err, rc, "%s: still owns buckets, users or roles", row);

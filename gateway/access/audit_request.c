@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_audit.h"
 #include "policy/store_policy.h"
 #include "store/documents/version_id.h"
 #include "store/identity/access.h"
@@ -187,7 +188,7 @@ int audit_set(struct request *r, const struct audit_settings *set,
     int rc;
 
     buf_clear(&r->command);
-    command_audit_append(&r->command, set, NULL, 0, 0);
+    COMMAND(&r->command, AUDIT_APPEND, .set = true, .settings = *set);
     request_say_who(r);
     rc = meta_propose_wait(r->store->meta, &r->command, NULL, err);
     if (rc == 0) {

@@ -18,6 +18,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
+#include "meta/command/command_user.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/identity/session.h"
@@ -379,8 +380,13 @@ static int write_user(struct iam_call *c)
         buf_free(&text);
         return ERR_LIMIT;
     }
-    c->kind->replace(&c->r->command, c->row, c->found.policy,
-                     c->found.policy_len, text.data, text.len, c->r->time_ms);
+    command_encode(&c->r->command, c->kind->put,
+                   &(struct command_user_put){
+                       .name = bytes_of(c->row),
+                       .mode = COMMAND_PUT_REPLACE,
+                       .read = bytes_at(c->found.policy, c->found.policy_len),
+                       .policy = bytes_of_buf(&text),
+                       .time_ms = c->r->time_ms});
     rc = request_propose_wait(c->r, NULL, &err);
     buf_clear(&c->r->command);
     buf_free(&text);

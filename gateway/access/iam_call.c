@@ -21,9 +21,9 @@
 
 /* ---- kinds ---- */
 
-#define OF_USERS                                                       \
-    meta_user_get, meta_users, command_user_put, command_user_replace, \
-        command_user_rename, command_user_remove
+#define OF_USERS                                                      \
+    meta_user_get, meta_users, COMMAND_USER_PUT, COMMAND_USER_RENAME, \
+        COMMAND_USER_REMOVE
 
 const struct iam_sort iam_users = {
     "User",   "user", "Users", "UserName",      "NewUserName",
@@ -55,10 +55,9 @@ const struct iam_sort iam_groups = {"Group",
                                     ACCESS_GROUP_MAX,
                                     meta_group_get,
                                     meta_groups,
-                                    command_group_put,
-                                    command_group_replace,
-                                    command_group_rename,
-                                    command_group_remove};
+                                    COMMAND_GROUP_PUT,
+                                    COMMAND_GROUP_RENAME,
+                                    COMMAND_GROUP_REMOVE};
 
 const struct iam_sort *iam_call_sort(const char *action)
 {

@@ -51,13 +51,7 @@ struct iam_sort {
                struct err *err);
     int (*all)(struct meta *m, struct meta_user **out, size_t *count,
                struct err *err);
-    void (*put)(struct buf *out, const char *name, bool create,
-                const void *policy, size_t policy_len, uint64_t time_ms);
-    void (*replace)(struct buf *out, const char *name, const void *read,
-                    size_t read_len, const void *policy, size_t policy_len,
-                    uint64_t time_ms);
-    void (*rename)(struct buf *out, const char *name, const char *to);
-    void (*remove)(struct buf *out, const char *name);
+    enum command_type put, rename, remove;
 };
 
 /* One request. */

@@ -9,6 +9,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
+#include "meta/command/command_user.h"
 #include "meta/read/meta_group.h"
 #include "policy/iam_check.h"
 #include "store/documents/s3_xml.h"
@@ -114,7 +115,9 @@ static bool rename_to(struct iam_call *c, const char *name)
     if (!iam_call_row(c, c->kind, c->kind->new_name_field, name, row)) {
         return false;
     }
-    c->kind->rename(&c->r->command, c->row, row);
+    command_encode(
+        &c->r->command, c->kind->rename,
+        &(struct command_user_rename){bytes_of(c->row), bytes_of(row)});
     if (!is_named(c, name, identities_propose_name(c->r, &err), &err)) {
         return false;
     }
@@ -173,7 +176,8 @@ bool iam_delete(struct iam_call *c)
     if (rc == 0 && c->kind != &iam_groups) {
         rc = account_life_remove(c->r, c->row, &err);
     } else if (rc == 0) {
-        c->kind->remove(&c->r->command, c->row);
+        command_encode(&c->r->command, c->kind->remove,
+                       &(struct command_user_remove){bytes_of(c->row)});
         rc = request_propose_wait(c->r, NULL, &err);
     }
     if (rc != 0) {
@@ -258,7 +262,8 @@ static bool set_member(struct iam_call *c, bool in)
     if (!iam_call_row(c, &iam_users, "UserName", name, row)) {
         return false;
     }
-    command_group_member(&c->r->command, c->row, row, in);
+    COMMAND(&c->r->command, GROUP_MEMBER, .group = bytes_of(c->row),
+            .user = bytes_of(row), .in = in);
     rc = request_propose_wait(c->r, NULL, &err);
     if (rc == ERR_NOT_FOUND) {
         return iam_call_refuse(

@@ -15,6 +15,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
+#include "meta/command/command_user.h"
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -253,7 +254,8 @@ bool iam_delete_managed(struct iam_call *c)
             c->attachments > 0 ? "attached to entities"
                                : "that has more than one version");
     }
-    c->kind->remove(&c->r->command, c->row);
+    command_encode(&c->r->command, c->kind->remove,
+                   &(struct command_user_remove){bytes_of(c->row)});
     rc = request_propose_wait(c->r, NULL, &err);
     if (rc != 0) {
         reply_err(c->r, rc, &err);

@@ -10,6 +10,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
+#include "meta/command/command_user.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/identity/issuer.h"
@@ -155,7 +156,8 @@ bool iam_delete_provider(struct iam_call *c)
     struct err err = {{0}};
     int rc;
 
-    c->kind->remove(&c->r->command, c->row);
+    command_encode(&c->r->command, c->kind->remove,
+                   &(struct command_user_remove){bytes_of(c->row)});
     rc = request_propose_wait(c->r, NULL, &err);
     if (rc != 0 && rc != ERR_NOT_FOUND) { /* as AWS does */
         reply_err(c->r, rc, &err);

@@ -8,6 +8,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_user.h"
 #include "store/identity/accounts.h"
 #include "store/identity/ready_policies.h"
 #include "store/store.h"
@@ -31,7 +32,7 @@ int identities_propose_name(struct request *r, struct err *err)
     int rc;
 
     buf_append(&plain, r->command.data, r->command.len);
-    command_add_alone(&r->command, 0);
+    command_add_more(&r->command, 0, &(struct command_more){.alone = true});
     rc = identities_propose(r, err);
     if (rc == ERR_UNSUPPORTED) {
         buf_append(&r->command, plain.data, plain.len);
@@ -80,7 +81,11 @@ int identities_create(struct request *r, const struct iam_sort *kind,
     }
     rc = write_record(record, &text, err);
     if (rc == 0) {
-        kind->put(&r->command, row, true, text.data, text.len, r->time_ms);
+        command_encode(&r->command, kind->put,
+                       &(struct command_user_put){.name = bytes_of(row),
+                                                  .mode = COMMAND_PUT_CREATE,
+                                                  .policy = bytes_of_buf(&text),
+                                                  .time_ms = r->time_ms});
         rc = identities_propose_name(r, err);
     }
     if (rc == ERR_EXISTS) {
@@ -130,8 +135,13 @@ int identities_change(struct request *r, const struct iam_sort *kind,
             rc = write_record(&record, &text, err);
         }
         if (rc == 0) {
-            kind->replace(&r->command, row, found.policy, found.policy_len,
-                          text.data, text.len, r->time_ms);
+            command_encode(&r->command, kind->put,
+                           &(struct command_user_put){
+                               .name = bytes_of(row),
+                               .mode = COMMAND_PUT_REPLACE,
+                               .read = bytes_at(found.policy, found.policy_len),
+                               .policy = bytes_of_buf(&text),
+                               .time_ms = r->time_ms});
             rc = identities_propose(r, err);
             overtaken = rc == ERR_PRECONDITION;
         }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "gateway/access/identities.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_bucket.h"
 #include "meta/command/command_record.h"
 #include "policy/iam_rename.h"
 #include "store/identity/accounts.h"
@@ -83,8 +84,8 @@ static int replace_policy(struct request *r, const struct meta_bucket *b,
                        b->name);
     }
     if (meta_format(r->store->meta) < META_FORMAT_ACCOUNTS) {
-        command_bucket_config(&r->command, b->name, META_CONFIG_POLICY,
-                              text->data, text->len);
+        COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(b->name),
+                .kind = META_CONFIG_POLICY, .value = bytes_of_buf(text));
     } else {
         command_bucket_record(&r->command, b->name, META_RECORD_POLICY, &read,
                               text, "policy/principal", r->time_ms);
@@ -107,8 +108,8 @@ static int follow_once(struct follow *f, const struct meta_bucket *b,
     buf_clear(&text);
     if (rc == 0 && rules->len > 0 &&
         iam_rename_in_openers(rules->value, rules->len, &f->name, &text)) {
-        command_bucket_config(&r->command, b->name, META_CONFIG_STORE_POLICY,
-                              text.data, text.len);
+        COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(b->name),
+                .kind = META_CONFIG_STORE_POLICY, .value = bytes_of_buf(&text));
         rc = identities_propose(r, err);
         bucket_rules_forget(r->store, b->name);
     }

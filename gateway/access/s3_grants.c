@@ -11,6 +11,8 @@
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
 #include "meta/read/meta_user.h"
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_attrs.h"
@@ -404,9 +406,8 @@ static int set_bucket_acl(struct request *r, const struct acl *acl,
         acl_encode(acl, &text);
     }
     buf_clear(&r->command);
-    command_bucket_config(&r->command, r->bucket, META_CONFIG_ACL,
-                          text.data != NULL ? text.data : (uint8_t *)"",
-                          text.len);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = META_CONFIG_ACL, .value = bytes_of_buf(&text));
     rc = request_propose_wait(r, NULL, err);
     buf_free(&text);
     return rc;
@@ -504,8 +505,11 @@ static int try_object_acl(struct request *r, uint64_t which)
     }
     if (!p.enforced) {
         buf_clear(&r->command);
-        command_object_attrs(&r->command, r->bucket, r->key, which, o.attrs,
-                             o.attrs_len, attrs.data, attrs.len, r->time_ms);
+        COMMAND(&r->command, OBJECT_ATTRS, .bucket = bytes_of(r->bucket),
+                .key = bytes_of(r->key), .read = bytes_at(o.attrs, o.attrs_len),
+                .attrs = bytes_of_buf(&attrs), .time_ms = r->time_ms);
+        command_add_more(&r->command, 0,
+                         &(struct command_more){.version = which});
         rc = request_propose_wait(r, NULL, &err);
     }
     if (rc == 0) {

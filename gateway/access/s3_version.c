@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_bucket.h"
 #include "meta/command/command_link.h"
 #include "meta/read/meta_timeline.h"
 #include "store/documents/replica_name.h"
@@ -219,8 +220,9 @@ void s3_put_bucket_versioning(struct request *r)
     if (!good) {
         return;
     }
-    command_bucket_config(&r->command, r->bucket, META_CONFIG_VERSIONING,
-                          &state, sizeof state);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = META_CONFIG_VERSIONING,
+            .value = bytes_at(&state, sizeof state));
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_BUCKET_STATE) {
         reply_error(r, S3_InvalidBucketState,

@@ -14,7 +14,7 @@
 #define DEFAULT_PLAIN_S 43200 /* GetSessionToken */
 #define NAME_MIN 2
 
-enum field {
+enum sts_field {
     ACTION,
     VERSION,
     DURATION,
@@ -58,7 +58,7 @@ static const char *const names[FIELDS] = {
 static const struct action {
     const char *name;
     uint64_t default_s, max_s;
-    unsigned fields, needed; /* sets of enum field */
+    unsigned fields, needed; /* sets of enum sts_field */
 } actions[] = {
     [STS_ASSUME_ROLE] = {"AssumeRole", DEFAULT_S, 43200,
                          1 << DURATION | 1 << POLICY | 1 << ROLE | 1 << NAME |
@@ -91,7 +91,8 @@ struct fields {
     const char *values[FIELDS]; /* NULL: not given */
 };
 
-static enum s3_error invalid(struct err *err, enum field field, const char *why)
+static enum s3_error invalid(struct err *err, enum sts_field field,
+                             const char *why)
 {
     return query_form_invalid(err, names[field], why);
 }
@@ -142,7 +143,7 @@ static enum s3_error check_known(const struct fields *f, const struct action *a,
 {
     for (size_t i = DURATION; i < FIELDS; i++) {
         if (f->values[i] != NULL && (a->fields >> i & 1) == 0) {
-            return invalid(err, (enum field)i,
+            return invalid(err, (enum sts_field)i,
                            "Member is not valid for this action");
         }
     }
@@ -220,7 +221,7 @@ static enum s3_error check_needed(const struct fields *f,
     for (size_t i = 0; i < FIELDS; i++) {
         if ((needed >> i & 1) != 0 &&
             (f->values[i] == NULL || f->values[i][0] == '\0')) {
-            return invalid(err, (enum field)i, "Member must not be null");
+            return invalid(err, (enum sts_field)i, "Member must not be null");
         }
     }
     return S3_OK;
@@ -231,7 +232,7 @@ static enum s3_error take_identity(const struct fields *f, struct sts_form *out,
                                    struct err *err)
 {
     const struct {
-        enum field field;
+        enum sts_field field;
         char *to;
         size_t size;
     } rows[] = {

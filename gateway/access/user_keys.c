@@ -10,6 +10,7 @@
 #include "gateway/access/own_keys.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_user.h"
 #include "store/identity/credentials.h"
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"
@@ -331,11 +332,14 @@ static int create(struct request *r, const struct user_key *key,
     }
     if (terms->len == 0 && !person_keys_is_row(user) &&
         strcmp(user, META_ROOT_USER) != 0) {
-        command_key_put(&r->command, user, id, stored.text,
-                        r->time_ms); /* which every version knows */
+        COMMAND(&r->command, KEY_PUT, .user = bytes_of(user),
+                .access_key = bytes_of(id), .secret = bytes_of(stored.text),
+                .time_ms = r->time_ms); /* which every version knows */
     } else {
-        command_key_create(&r->command, user, id, stored.text, terms,
-                           r->time_ms);
+        COMMAND(&r->command, KEY_SET, .user = bytes_of(user),
+                .access_key = bytes_of(id), .create = true,
+                .secret = bytes_of(stored.text), .terms = bytes_of_buf(terms),
+                .time_ms = r->time_ms);
     }
     mem_wipe(&stored, sizeof stored);
     return identities_propose(r, err);
@@ -396,8 +400,10 @@ int user_keys_change(struct request *r, const struct user_key *key,
     if (rc == 0 && key->unstored) {
         rc = create(r, key, &terms, err);
     } else if (rc == 0) {
-        command_key_change(&r->command, row->user, row->access_key, stored.text,
-                           &terms, row->terms, r->time_ms);
+        COMMAND(&r->command, KEY_SET, .user = bytes_of(row->user),
+                .access_key = bytes_of(row->access_key),
+                .secret = bytes_of(stored.text), .terms = bytes_of_buf(&terms),
+                .read = bytes_of(row->terms), .time_ms = r->time_ms);
         rc = identities_propose(r, err);
     }
     mem_wipe(&stored, sizeof stored);
@@ -447,7 +453,8 @@ int user_keys_remove(struct request *r, const struct user_key *key,
             key->row.access_key);
     }
     if (rc == 0) {
-        command_key_remove(&r->command, key->row.access_key);
+        COMMAND(&r->command, KEY_REMOVE,
+                .access_key = bytes_of(key->row.access_key));
         rc = identities_propose(r, err);
     }
     if (rc == 0 && key->inactive) { /* a later key of this name starts active */

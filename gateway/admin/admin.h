@@ -63,7 +63,7 @@ void admin_access_json(struct store *store, struct buf *b);
 
 /* ---- admin_usage.c ---- */
 
-/* Sets the META_LIMIT_KINDS limits in @value for @subject, as command_limit_set
+/* Sets the META_LIMIT_KINDS limits in @value for @subject, as LIMIT_SET
  * describes them. *@counted tells whether they are enforced yet. */
 int admin_set_limits(struct request *r, const char *subject,
                      const uint64_t *value, bool *counted, struct err *err);

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_bucket.h"
 #include "meta/meta.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
@@ -221,7 +222,8 @@ static int propose_setting(struct request *r, const char *bucket,
     int rc;
 
     buf_clear(&r->command);
-    command_bucket_config(&r->command, bucket, s->kind, text, len);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = s->kind, .value = bytes_at(text, len));
     rc = request_propose_wait(r, NULL, err);
     bucket_rules_forget(r->store, bucket);
     return rc;

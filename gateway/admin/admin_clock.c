@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_clock.h"
 #include "store/jobs/timekeeper.h"
 
 void admin_clock(struct request *r)
@@ -34,7 +35,8 @@ void admin_clock_set_back(struct request *r)
         return;
     }
     if (f.latest_ms > f.agreed_ms) {
-        command_clock_set_back(&r->command, f.latest_ms, r->time_ms);
+        COMMAND(&r->command, CLOCK_SET_BACK, .latest_ms = f.latest_ms,
+                .time_ms = r->time_ms);
         rc = request_propose_wait(r, NULL, &err);
     }
     if (rc != 0) {

@@ -103,11 +103,12 @@ void admin_device_group_code(struct request *r)
         admin_device_group_find(r, request_param(r, "name"), &group) &&
         admin_device_code(r, &code, hash)) {
         const struct command_device_group g = {
-            .name = group.name,
+            .name = bytes_of(group.name),
             .code_hash = hash,
             .expires_ms = r->time_ms + expires_ms,
             .uses = (uint32_t)uses};
-        command_device_group_put(&r->command, &g, r->time_ms);
+        COMMAND(&r->command, DEVICE_GROUP_PUT, .group = g,
+                .time_ms = r->time_ms);
         if (admin_propose(r, group.name)) {
             admin_device_reply_code(r, group.name, &code, g.expires_ms, false);
         }
@@ -191,7 +192,8 @@ void admin_device_group_remove(struct request *r)
     if (admin_is_ready(r) &&
         admin_device_group_find(r, request_param(r, "name"), &group) &&
         admin_device_ok(r, check_empty(r, group.name, &err), &err)) {
-        command_device_group_remove(&r->command, group.name, r->time_ms);
+        COMMAND(&r->command, DEVICE_GROUP_REMOVE, .name = bytes_of(group.name),
+                .time_ms = r->time_ms);
         admin_device_propose(r, group.name);
     }
     meta_device_group_free(&group);

@@ -57,11 +57,13 @@ static void spread(struct request *r, const char *group, const char *own)
 static void set_for_group(struct request *r, const char *name,
                           const char *policy)
 {
-    const struct command_device_group g = {.name = name, .policy = policy};
+    const struct command_device_group g = {.name = bytes_of(name),
+                                           .policy = bytes_of(policy)};
     struct meta_device_group group = {.policy = NULL};
 
     if (admin_device_group_find(r, name, &group)) {
-        command_device_group_put(&r->command, &g, r->time_ms);
+        COMMAND(&r->command, DEVICE_GROUP_PUT, .group = g,
+                .time_ms = r->time_ms);
         if (admin_propose(r, name)) {
             spread(r, name, NULL);
         }

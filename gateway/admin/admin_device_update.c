@@ -166,7 +166,8 @@ static int replace_defaults(struct request *r, const char *name,
                             struct err *err)
 {
     const struct command_device_group g = {
-        .name = name, .defaults = (const char *)defaults->data};
+        .name = bytes_of(name),
+        .defaults = bytes_of((const char *)defaults->data)};
     int rc;
 
     if (defaults->len > META_DEVICE_SETTINGS_MAX) {
@@ -175,9 +176,13 @@ static int replace_defaults(struct request *r, const char *name,
                        "shorten its prefix or the object keys of its releases");
     }
     if (old != NULL && meta_knows_updates(r->store->meta)) {
-        command_device_group_if(&r->command, &g, old, r->time_ms);
+        COMMAND(&r->command, DEVICE_GROUP_IF, .group = g,
+                .read = command_device_digest(bytes_of(old), bytes_of(""),
+                                              (uint8_t[META_FINGERPRINT]){0}),
+                .time_ms = r->time_ms);
     } else {
-        command_device_group_put(&r->command, &g, r->time_ms);
+        COMMAND(&r->command, DEVICE_GROUP_PUT, .group = g,
+                .time_ms = r->time_ms);
     }
     rc = request_propose_wait(r, NULL, err);
     buf_clear(&r->command);

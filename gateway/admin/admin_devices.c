@@ -233,9 +233,10 @@ static int store_device(struct request *r, const struct asked *a,
                       err);
     }
     if (rc == 0) {
-        const struct command_device d = {a->name, (const char *)row.iam.data,
-                                         (const char *)row.settings.data,
-                                         code_hash, r->time_ms + a->expires_ms};
+        const struct command_device d = {
+            bytes_of(a->name), bytes_of((const char *)row.iam.data),
+            bytes_of((const char *)row.settings.data), code_hash,
+            r->time_ms + a->expires_ms};
         device_row_command(r->store, exists ? &old : NULL, &d, r->time_ms,
                            &r->command);
         rc = request_propose_wait(r, NULL, err);
@@ -405,9 +406,10 @@ static void end(struct request *r, bool forget)
         return;
     }
     if (forget) {
-        command_device_remove(&r->command, name);
+        COMMAND(&r->command, DEVICE_REMOVE, .name = bytes_of(name));
     } else {
-        command_device_revoke(&r->command, name, r->time_ms);
+        COMMAND(&r->command, DEVICE_REVOKE, .name = bytes_of(name),
+                .time_ms = r->time_ms);
     }
     admin_device_propose(r, name);
 }

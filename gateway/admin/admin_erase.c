@@ -15,6 +15,7 @@
 #include "crypto/sign.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_erase.h"
 #include "meta/meta.h"
 #include "meta/read/meta_cluster.h"
 #include "meta/read/meta_erase.h"
@@ -210,18 +211,25 @@ static bool refuse(struct request *r, const char *why)
     return false;
 }
 
+/* The fields of struct command_erase, as C strings. */
+struct erase_query {
+    const char *bucket, *key, *field, *value, *reason, *by;
+    enum meta_erase_selector selector;
+    uint64_t version;
+};
+
 /* Borrowed from @r. False: a reply was made. */
-static bool parse(struct request *r, struct command_erase *e)
+static bool parse(struct request *r, struct erase_query *e)
 {
     const char *version = request_param(r, "version"), *why;
     unsigned ways = 0;
 
-    *e = (struct command_erase){.bucket = param(r, "bucket"),
-                                .key = param(r, "key"),
-                                .field = param(r, "field"),
-                                .value = param(r, "value"),
-                                .reason = param(r, "reason"),
-                                .by = r->user != NULL ? r->user->name : ""};
+    *e = (struct erase_query){.bucket = param(r, "bucket"),
+                              .key = param(r, "key"),
+                              .field = param(r, "field"),
+                              .value = param(r, "value"),
+                              .reason = param(r, "reason"),
+                              .by = r->user != NULL ? r->user->name : ""};
     if (e->bucket[0] == '\0' || strlen(e->bucket) > META_BUCKET_MAX) {
         return refuse(r, "bucket: is missing");
     }
@@ -276,7 +284,7 @@ static bool parse(struct request *r, struct command_erase *e)
 
 /* ?subject: of whom, by the metadata that the bucket's policy names; it is
  * copied to @field. False: a reply was made. */
-static bool parse_subject(struct request *r, struct command_erase *e,
+static bool parse_subject(struct request *r, struct erase_query *e,
                           char field[META_ERASE_FIELD_MAX + 1])
 {
     struct meta_bucket bucket = {.owner = NULL};
@@ -356,7 +364,7 @@ static int count_upload(const struct erase_walk *w,
 
 /* Borrowed: what it would be about now, whatever the time is that things say
  * they are of. */
-static struct meta_erase as_of_now(const struct command_erase *asked)
+static struct meta_erase as_of_now(const struct erase_query *asked)
 {
     return (struct meta_erase){.bucket = (char *)asked->bucket,
                                .selector = asked->selector,
@@ -367,7 +375,7 @@ static struct meta_erase as_of_now(const struct command_erase *asked)
                                .created_ms = UINT64_MAX};
 }
 
-static void dry_run(struct request *r, const struct command_erase *asked)
+static void dry_run(struct request *r, const struct erase_query *asked)
 {
     struct meta_erase e = as_of_now(asked);
     struct tally t = {.store = r->store, .bucket = asked->bucket};
@@ -413,8 +421,7 @@ static void dry_run(struct request *r, const struct command_erase *asked)
 }
 
 /* End what is unfinished, then say what is there. */
-static int take_place(struct request *r, struct command_erase *e,
-                      struct err *err)
+static int take_place(struct request *r, struct erase_query *e, struct err *err)
 {
     struct meta_erase now = as_of_now(e);
     int rc;
@@ -435,7 +442,7 @@ static int take_place(struct request *r, struct command_erase *e,
 void admin_erase(struct request *r)
 {
     char field[META_ERASE_FIELD_MAX + 1];
-    struct command_erase e;
+    struct erase_query e;
     struct err err = {{0}};
     int rc;
 
@@ -448,7 +455,11 @@ void admin_erase(struct request *r)
     }
     rc = take_place(r, &e, &err);
     if (rc == 0) {
-        command_erase_begin(&r->command, &e, store_date_ms(r->store));
+        COMMAND(&r->command, ERASE_BEGIN,
+                .erase = {bytes_of(e.bucket), e.selector, bytes_of(e.key),
+                          e.version, bytes_of(e.field), bytes_of(e.value),
+                          bytes_of(e.reason), bytes_of(e.by)},
+                .time_ms = store_date_ms(r->store));
         rc = request_propose_wait(r, &r->proposal, &err);
     }
     if (rc == ERR_LIMIT) {
@@ -480,7 +491,7 @@ void admin_erase_cancel(struct request *r)
         !request_param_u64(r, "id", 0, 1, INT64_MAX, &id)) {
         return;
     }
-    command_erase_cancel(&r->command, id);
+    COMMAND(&r->command, ERASE_CANCEL, .request = id);
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_NOT_FOUND) {
         err_set(&err, rc, "there is no erasure %llu", (unsigned long long)id);

@@ -13,6 +13,7 @@
 #include "events/broker_url.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_event.h"
 #include "meta/command/command_refused.h"
 #include "meta/command/command_task.h"
 #include "meta/read/meta_event.h"
@@ -239,8 +240,9 @@ static int propose(struct request *r, const struct asked *a, const char *secret,
                    struct err *err)
 {
     buf_wipe(&r->command);
-    command_event_target(&r->command, a->name, a->url, secret, a->room,
-                         r->time_ms);
+    COMMAND(&r->command, EVENT_TARGET, .name = bytes_of(a->name),
+            .url = bytes_of(a->url), .secret = bytes_of(secret),
+            .room = a->room, .time_ms = r->time_ms);
     return request_propose_wait(r, NULL, err);
 }
 
@@ -327,8 +329,8 @@ static int store_target(struct request *r, const struct asked *a, char *drawn,
     if (rc == 0 && (a->users != NULL || old == NULL) &&
         meta_format(r->store->meta) >= META_FORMAT_TASKS) {
         buf_wipe(&r->command);
-        command_target_users(&r->command, a->name,
-                             a->users != NULL ? a->users : "");
+        COMMAND(&r->command, TARGET_USERS, .target = bytes_of(a->name),
+                .users = bytes_of(a->users != NULL ? a->users : ""));
         rc = request_propose_wait(r, NULL, err);
     }
     meta_event_targets_free(list, count);
@@ -383,7 +385,7 @@ void admin_event_target_remove(struct request *r)
     if (!admin_is_ready(r) || !check_name(r, name)) {
         return;
     }
-    command_event_target_remove(&r->command, name);
+    COMMAND(&r->command, EVENT_TARGET_REMOVE, .name = bytes_of(name));
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_PRECONDITION) {
         reply_error(r, S3_PreconditionFailed,
@@ -557,10 +559,7 @@ static bool find_refused(struct request *r, const char *name, const char *id,
     return rc == 0 && found == *number;
 }
 
-static void decide(struct request *r,
-                   void (*command)(struct buf *out, const char *target,
-                                   uint32_t partition, uint64_t number,
-                                   uint64_t time_ms))
+static void decide(struct request *r, enum command_type type)
 {
     const char *name = request_param(r, "name"), *id = request_param(r, "id");
     bool all = id != NULL && strcmp(id, "all") == 0;
@@ -574,7 +573,12 @@ static void decide(struct request *r,
         return;
     }
     if (total > 0) {
-        command(&r->command, name, (uint32_t)partition, number, r->time_ms);
+        command_encode(
+            &r->command, type,
+            &(struct command_event_retry){.target = bytes_of(name),
+                                          .partition = (uint32_t)partition,
+                                          .number = number,
+                                          .time_ms = r->time_ms});
         rc = request_propose_wait(r, NULL, &err);
     }
     if (rc != 0) {
@@ -588,10 +592,10 @@ static void decide(struct request *r,
 
 void admin_event_retry(struct request *r)
 {
-    decide(r, command_event_retry);
+    decide(r, COMMAND_EVENT_RETRY);
 }
 
 void admin_event_drop(struct request *r)
 {
-    decide(r, command_event_drop);
+    decide(r, COMMAND_EVENT_DROP);
 }

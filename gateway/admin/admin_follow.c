@@ -127,7 +127,9 @@ void admin_follow_set(struct request *r)
     s3_task_put_caller(r, &author);
     rc = follower_try(r->store, remote, path, &author, &url, &err);
     if (rc == 0) {
-        command_follow_set(&r->command, remote, url, path, &author, r->time_ms);
+        COMMAND(&r->command, FOLLOW_SET, .remote = bytes_of(remote),
+                .url = bytes_of(url), .path = bytes_of(path),
+                .author = bytes_of_buf(&author), .time_ms = r->time_ms);
         propose(r, "remote: there is no such remote");
     } else if (rc == ERR_BAD_INPUT) {
         reply_error(r, S3_InvalidArgument, "path: %s", err.text);
@@ -148,7 +150,7 @@ void admin_follow_set(struct request *r)
 void admin_follow_stop(struct request *r)
 {
     if (is_possible(r)) {
-        command_follow_stop(&r->command, r->time_ms);
+        COMMAND(&r->command, FOLLOW_STOP, .time_ms = r->time_ms);
         propose(r, "the catalogue is not being followed");
     }
 }

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_user.h"
 #include "meta/read/meta_group.h"
 #include "policy/iam.h"
 #include "store/store.h"
@@ -115,8 +116,9 @@ void admin_group_put(struct request *r)
         return;
     }
     iam_free(read);
-    command_group_put(&r->command, name, create, policy->data, policy->len,
-                      r->time_ms);
+    COMMAND(&r->command, GROUP_PUT, .name = bytes_of(name),
+            .mode = command_put_mode(create), .policy = bytes_of_buf(policy),
+            .time_ms = r->time_ms);
     change(r, name);
 }
 
@@ -130,7 +132,7 @@ void admin_group_remove(struct request *r)
                     "name: the group's name is missing or too long");
         return;
     }
-    command_group_remove(&r->command, name);
+    COMMAND(&r->command, GROUP_REMOVE, .name = bytes_of(name));
     change(r, name);
 }
 
@@ -156,7 +158,8 @@ static void set_member(struct request *r, bool in)
             "+=,.@_-$");
         return;
     }
-    command_group_member(&r->command, name, user, in);
+    COMMAND(&r->command, GROUP_MEMBER, .group = bytes_of(name),
+            .user = bytes_of(user), .in = in);
     change(r, in ? "the group or the user" : "the group member");
 }
 

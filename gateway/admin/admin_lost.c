@@ -12,6 +12,7 @@
 #include "base/json.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_away.h"
 #include "meta/meta.h"
 #include "object/object_explain.h"
 #include "store/documents/version_id.h"

@@ -18,6 +18,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_bucket.h"
 #include "meta/meta.h"
 #include "meta/read/meta_cluster.h"
 #include "store/documents/bucket_policy.h"
@@ -470,8 +471,8 @@ static void propose(struct request *r, const char *bucket, const void *value,
     struct meta_proposal p = {.done = NULL};
     int rc;
 
-    command_bucket_config(&r->command, bucket, META_CONFIG_STORE_POLICY, value,
-                          len);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = META_CONFIG_STORE_POLICY, .value = bytes_at(value, len));
     rc = request_propose_wait(r, &p, &err);
     bucket_rules_forget(r->store, bucket);
     if (rc == 0) {

@@ -17,6 +17,7 @@
 #include "gateway/signin/directory.h"
 #include "gateway/signin/provider_settings.h"
 #include "gateway/signin/signin.h"
+#include "meta/command/command_user.h"
 #include "store/identity/person.h"
 #include "store/identity/web_token.h"
 
@@ -237,7 +238,7 @@ void admin_provider_remove(struct request *r)
     }
     rc = provider_find(r->store, which, &p, &err);
     if (rc == 0) {
-        command_user_remove(&r->command, p.stored.name);
+        COMMAND(&r->command, USER_REMOVE, .name = bytes_of(p.stored.name));
         rc = request_propose_wait(r, NULL, &err);
     }
     answer(r, rc, &err);

@@ -10,6 +10,7 @@
 #include "crypto/ca_bundle.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_link.h"
 #include "meta/read/meta_link.h"
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
@@ -286,7 +287,7 @@ void admin_remote_remove(struct request *r)
     if (!admin_is_ready(r) || !check_name(r, name)) {
         return;
     }
-    command_remote_remove(&r->command, name);
+    COMMAND(&r->command, REMOTE_REMOVE, .name = bytes_of(name));
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_PRECONDITION) {
         reply_error(r, S3_PreconditionFailed,

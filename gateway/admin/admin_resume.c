@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_doubt.h"
 #include "meta/read/meta_timeline.h"
 #include "store/jobs/backups.h"
 #include "store/jobs/witness.h"
@@ -43,7 +44,7 @@ void admin_catalogue_resume(struct request *r)
     }
     free(doubts.items);
     if (rc == 0 && open > 0) {
-        command_deletion_resume(&r->command, r->time_ms);
+        COMMAND(&r->command, DELETION_RESUME, .time_ms = r->time_ms);
         rc = request_propose_wait(r, NULL, &err);
     }
     if (rc == 0) {

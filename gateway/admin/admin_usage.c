@@ -8,6 +8,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_usage.h"
 #include "meta/meta_limit.h"
 #include "meta/read/meta_usage.h"
 #include "meta/read/meta_user.h"
@@ -276,7 +277,9 @@ int admin_set_limits(struct request *r, const char *subject,
         meta_count_usage(r->store->meta, META_COUNT_ROWS_MAX, counted, err);
 
     if (rc == 0) {
-        command_limit_set(&r->command, subject, value, r->time_ms);
+        COMMAND(&r->command, LIMIT_SET, .subject = bytes_of(subject),
+                .values = bytes_at(value, META_LIMITS_BYTES),
+                .time_ms = r->time_ms);
         rc = request_propose_wait(r, NULL, err);
     }
     if (rc == 0) {

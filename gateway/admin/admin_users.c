@@ -21,6 +21,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_user.h"
 #include "store/identity/accounts.h"
 #include "store/identity/person_keys.h"
 #include "store/store.h"
@@ -555,8 +556,9 @@ static int set_policy(struct request *r, struct asked *a,
         return identities_change(r, &iam_users, row, change_policies, &change,
                                  err);
     }
-    command_user_put(&r->command, row, false, a->policy, strlen(a->policy),
-                     r->time_ms);
+    COMMAND(&r->command, USER_PUT, .name = bytes_of(row),
+            .mode = COMMAND_PUT_CHANGE, .policy = bytes_of(a->policy),
+            .time_ms = r->time_ms);
     return identities_propose(r, err);
 }
 

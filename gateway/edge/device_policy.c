@@ -252,9 +252,9 @@ static int make_command(struct round *w, const struct meta_device *d,
     }
     if (rc == 0 && (*version != 0 || strcmp(group, present) != 0)) {
         const struct command_device next = {
-            .name = d->name,
-            .policy = d->policy,
-            .settings = (const char *)settings.data};
+            .name = bytes_of(d->name),
+            .policy = bytes_of(d->policy),
+            .settings = bytes_of((const char *)settings.data)};
         device_row_command(w->r->store, d, &next, w->r->time_ms,
                            &w->r->command);
     }

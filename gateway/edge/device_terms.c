@@ -252,10 +252,12 @@ void device_row_command(struct store *store, const struct meta_device *old,
                         struct buf *out)
 {
     if (old != NULL && meta_knows_updates(store->meta)) {
-        command_device_put_if(out, d, old->policy, old->settings, time_ms);
+        COMMAND(out, DEVICE_PUT_IF, .device = *d,
+                .read = command_device_digest(bytes_of(old->policy),
+                                              bytes_of(old->settings),
+                                              (uint8_t[META_FINGERPRINT]){0}),
+                .time_ms = time_ms);
     } else {
-        command_device_put(out, d->name, d->policy, strlen(d->policy),
-                           d->settings, strlen(d->settings), d->code_hash,
-                           d->expires_ms, time_ms);
+        COMMAND(out, DEVICE_PUT, .device = *d, .time_ms = time_ms);
     }
 }

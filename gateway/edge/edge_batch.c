@@ -23,6 +23,7 @@
 #include "gateway/s3/edge_open.h"
 #include "gateway/s3/envelope.h"
 #include "gateway/s3/s3_sse.h"
+#include "meta/command/command_object.h"
 #include "meta/meta_limit.h"
 #include "meta/read/meta_device.h"
 #include "policy/metadata.h"
@@ -203,8 +204,10 @@ static int store(struct batch *b, const struct batch_object *o,
         rc = store_put_commit(item->put, bytes->len, &content, err);
     }
     if (rc == 0) {
-        command_object_put(&item->command, bucket, o->key, NULL, &content, etag,
-                           attrs->data, attrs->len, b->r->date_ms);
+        COMMAND(&item->command, OBJECT_PUT, .bucket = bytes_of(bucket),
+                .key = bytes_of(o->key), .content = command_content(&content),
+                .etag = bytes_of(etag), .attrs = bytes_of_buf(attrs),
+                .time_ms = b->r->date_ms);
     }
     return rc;
 }
@@ -256,8 +259,8 @@ static void prepare(struct batch *b, const struct batch_object *o,
         more.mark = batch_mark(o->key, o->time_ms, o->len + o->segment_len);
     }
     if ((o->flags & BATCH_DELETE) != 0) {
-        command_object_delete(&item->command, bucket, o->key, NULL,
-                              b->r->date_ms);
+        COMMAND(&item->command, OBJECT_DELETE, .bucket = bytes_of(bucket),
+                .key = bytes_of(o->key), .time_ms = b->r->date_ms);
     } else {
         rc = prepare_put(b, o, bucket, item, &err);
     }

@@ -217,7 +217,8 @@ static void enroll(struct request *r, const struct asked *a,
     int rc = ERR_TIMEOUT;
 
     if (expires_ms > r->time_ms) {
-        command_device_enroll(&r->command, a->code_hash, a->key, r->time_ms);
+        COMMAND(&r->command, DEVICE_ENROLL, .code_hash = a->code_hash,
+                .fingerprint = a->key, .time_ms = r->time_ms);
         rc = request_propose_wait(r, &r->proposal, &err);
     }
     if (rc == 0) {
@@ -267,9 +268,11 @@ static int propose_join(struct request *r, const struct asked *a,
     int rc = device_row_of_group(r->store, g, name, NULL, &row, err);
 
     if (rc == 0) {
-        command_device_join(&r->command, name, (const char *)row.iam.data,
-                            (const char *)row.settings.data, a->code_hash,
-                            a->key, r->time_ms);
+        COMMAND(&r->command, DEVICE_JOIN, .name = bytes_of(name),
+                .policy = bytes_of((const char *)row.iam.data),
+                .settings = bytes_of((const char *)row.settings.data),
+                .code_hash = a->code_hash, .fingerprint = a->key,
+                .time_ms = r->time_ms);
         rc = request_propose_wait(r, NULL, err);
     }
     device_row_free(&row);
@@ -346,7 +349,8 @@ static bool take_key(struct request *r, const struct asked *a)
     if (mem_diff(a->key, r->user->key, sizeof a->key) == 0) {
         return true;
     }
-    command_device_key(&r->command, r->user->device, a->key, r->time_ms);
+    COMMAND(&r->command, DEVICE_KEY, .number = r->user->device,
+            .fingerprint = a->key, .time_ms = r->time_ms);
     rc = request_propose_wait(r, &r->proposal, &err);
     if (rc == 0) {
         rc = meta_barrier(r->store->meta, &err); /* known here from now on */

@@ -12,6 +12,7 @@
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
 #include "store/identity/access.h"
 #include "store/store.h"
@@ -96,8 +97,8 @@ static void make_command(struct request *r)
     if (stored.len <= META_DEVICE_REPORT_MAX) {
         report = &stored;
     }
-    command_device_report(&r->command, r->user->device, report->data,
-                          report->len, r->time_ms);
+    COMMAND(&r->command, DEVICE_REPORT, .number = r->user->device,
+            .report = bytes_of_buf(report), .time_ms = r->time_ms);
     buf_free(&stored);
     meta_device_free(&d);
 }

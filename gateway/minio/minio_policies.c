@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
+#include "meta/command/command_user.h"
 #include "meta/read/meta_group.h"
 #include "store/identity/minio_policy.h"
 #include "store/identity/ready_policies.h"
@@ -222,7 +223,7 @@ int minio_remove_policy(struct minio_call *c, struct err *err)
         rc = check_unused(c, kinds[i], name, err);
     }
     if (rc == 0) {
-        iam_policies.remove(&c->r->command, row);
+        COMMAND(&c->r->command, USER_REMOVE, .name = bytes_of(row));
         rc = identities_propose(c->r, err);
     }
     if (rc == ERR_NOT_FOUND) {

@@ -6,6 +6,7 @@
 #include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
+#include "meta/command/command_user.h"
 #include "meta/read/meta_group.h"
 #include "store/store.h"
 
@@ -238,7 +239,7 @@ static int remove_group(struct minio_call *c, const char *row, struct err *err)
                        row + 1);
     }
     if (rc == 0) {
-        command_group_remove(&c->r->command, row);
+        COMMAND(&c->r->command, GROUP_REMOVE, .name = bytes_of(row));
         rc = identities_propose(c->r, err);
     }
     return rc;
@@ -251,7 +252,8 @@ static int set_member(struct minio_call *c, const char *group, const char *name,
     int rc = identities_row(&iam_users, "", name, row, err);
 
     if (rc == 0) {
-        command_group_member(&c->r->command, group, row, in);
+        COMMAND(&c->r->command, GROUP_MEMBER, .group = bytes_of(group),
+                .user = bytes_of(row), .in = in);
         rc = identities_propose(c->r, err);
     }
     if (rc == ERR_LIMIT) {

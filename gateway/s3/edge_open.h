@@ -22,6 +22,7 @@
 
 #include "crypto/seal_key.h"
 #include "meta/command/command.h"
+#include "store/documents/s3_xml.h"
 
 struct buf;
 struct edge_opener;
@@ -57,7 +58,7 @@ bool edge_open_sse(struct request *r, struct sse **out);
 struct edge_whole {
     /* asked */
     const struct meta_upload *upload;
-    const struct command_part *parts; /* all, in order */
+    const struct s3_wanted_part *parts; /* all, in order */
     size_t count;
     uint64_t size_bytes; /* of all */
     const struct meta_condition *condition;

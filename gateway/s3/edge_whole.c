@@ -13,6 +13,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/edge_open.h"
 #include "gateway/s3/s3_sse.h"
+#include "meta/command/command_object.h"
 #include "meta/format.h"
 #include "meta/meta_limit.h"
 #include "store/documents/s3_attrs.h"
@@ -219,11 +220,15 @@ static int name_it(struct request *r, struct edge_whole *w,
     s3_attrs_add(&attrs, s3_checksum_header(m->kind), m->value);
     s3_attrs_add(&attrs, "x-amz-checksum-type", "FULL_OBJECT");
     buf_clear(&r->command);
-    command_object_put(&r->command, r->bucket, r->key, w->condition,
-                       &m->content, m->etag, attrs.data, attrs.len, r->date_ms);
+    COMMAND(&r->command, OBJECT_PUT, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key),
+            .condition = command_condition(w->condition),
+            .content = command_content(&m->content), .etag = bytes_of(m->etag),
+            .attrs = bytes_of_buf(&attrs), .time_ms = r->date_ms);
     command_add_more(&r->command, 0, w->more);
     if (at_once) {
-        command_add_upload(&r->command, 0, u->id);
+        command_add_more(&r->command, 0,
+                         &(struct command_more){.upload = u->id});
     }
     rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
                              &r->proposal, err);
@@ -235,7 +240,9 @@ static int name_it(struct request *r, struct edge_whole *w,
     if (rc == 0 && !at_once) {
         /* If this fails the upload is one that was abandoned. */
         buf_clear(&r->command);
-        command_upload_abort(&r->command, r->bucket, r->key, u->id, r->time_ms);
+        COMMAND(&r->command, UPLOAD_ABORT, .bucket = bytes_of(r->bucket),
+                .key = bytes_of(r->key), .upload = u->id,
+                .time_ms = r->time_ms);
         (void)meta_propose_wait(r->store->meta, &r->command, NULL, NULL);
     }
     return rc;

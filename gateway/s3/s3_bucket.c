@@ -20,6 +20,8 @@
 #include "gateway/http/request.h"
 #include "gateway/http/s3_absent.h"
 #include "gateway/s3/s3_link.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_tags.h"
@@ -179,9 +181,8 @@ static int configure(struct request *r, enum meta_config_kind kind,
                      const struct buf *value, struct err *err)
 {
     buf_clear(&r->command);
-    command_bucket_config(&r->command, r->bucket, kind,
-                          value->data != NULL ? value->data : (uint8_t *)"",
-                          value->len);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = kind, .value = bytes_of_buf(value));
     return request_propose_wait(r, NULL, err);
 }
 
@@ -227,7 +228,8 @@ static int propose_bucket(struct request *r, const struct wish *w,
     int rc = site_state_read(r->store, false, &group, err);
 
     more.versioned = site_versions_new_buckets(r->store, &group);
-    command_bucket_create(&r->command, r->bucket, owner, r->time_ms);
+    COMMAND(&r->command, BUCKET_CREATE, .bucket = bytes_of(r->bucket),
+            .owner = bytes_of(owner), .time_ms = r->time_ms);
     if (more.locked || more.versioned) {
         command_add_more(&r->command, 0, &more);
     }
@@ -335,8 +337,9 @@ static bool abort_uploads(struct request *r)
 
     for (size_t i = 0; rc == 0 && i < uploads.count; i++) {
         buf_clear(&command);
-        command_upload_abort(&command, r->bucket, uploads.entries[i].name,
-                             uploads.entries[i].upload, r->time_ms);
+        COMMAND(&command, UPLOAD_ABORT, .bucket = bytes_of(r->bucket),
+                .key = bytes_of(uploads.entries[i].name),
+                .upload = uploads.entries[i].upload, .time_ms = r->time_ms);
         rc = meta_propose_wait(m, &command, NULL, NULL);
         rc = rc == ERR_NO_UPLOAD ? 0 : rc; /* it ended by itself */
     }
@@ -356,7 +359,7 @@ void s3_delete_bucket(struct request *r)
     }
     do {
         buf_clear(&r->command);
-        command_bucket_delete(&r->command, r->bucket);
+        COMMAND(&r->command, BUCKET_DELETE, .bucket = bytes_of(r->bucket));
         rc = request_propose_wait(r, NULL, &err);
     } while (rc == ERR_BUCKET_NOT_EMPTY && abort_uploads(r));
     if (rc != 0) {

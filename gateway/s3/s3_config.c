@@ -24,6 +24,8 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_class.h"
 #include "gateway/s3/s3_link.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_link.h"
 #include "meta/command/event.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_replication.h"
@@ -239,9 +241,8 @@ static void set_config(struct request *r, const struct config *c,
     int rc =
         is_link ? meta_bucket_get(r->store->meta, r->bucket, &before, &err) : 0;
 
-    command_bucket_config(&r->command, r->bucket, c->kind,
-                          value->data != NULL ? value->data : (uint8_t *)"",
-                          value->len);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = c->kind, .value = bytes_of_buf(value));
     rc = rc == 0 ? request_propose_wait(r, NULL, &err) : rc;
     if (rc == 0 && is_link) {
         s3_link_changed(r, &before, value);

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_bucket.h"
 #include "meta/meta.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_tags.h"
@@ -100,9 +101,8 @@ static void write_tags(struct request *r, const struct s3_tags *t)
     if (t->count > 0) {
         s3_tags_write(t, &value);
     }
-    command_bucket_config(&r->command, r->bucket, META_CONFIG_TAGGING,
-                          value.data != NULL ? value.data : (uint8_t *)"",
-                          value.len);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = META_CONFIG_TAGGING, .value = bytes_of_buf(&value));
     rc = request_propose_wait(r, NULL, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);

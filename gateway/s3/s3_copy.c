@@ -25,6 +25,8 @@
 #include "gateway/s3/s3_replica.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
+#include "meta/command/command_away.h"
+#include "meta/command/command_object.h"
 #include "meta/meta_limit.h"
 #include "meta/read/meta_away.h"
 #include "store/documents/s3_attrs.h"
@@ -287,7 +289,7 @@ static bool judge_tags(const struct object_copy *c)
 {
     const struct meta_object *o = &c->source.object;
 
-    return c->more.more.tags != NULL || o->tags_len == 0 ||
+    return c->more.more.tags.p != NULL || o->tags_len == 0 ||
            s3_tags_allowed(c->request, &c->source.reading, o);
 }
 
@@ -430,9 +432,12 @@ static int propose_copy(const struct object_copy *c, const struct buf *attrs,
     struct meta_condition condition = {c->held.if_match, c->held.if_none_match};
 
     buf_clear(&r->command);
-    command_object_copy(&r->command, s->bucket, s->key, s->object.body,
-                        r->bucket, r->key, &condition, s->object.etag,
-                        attrs->data, attrs->len, r->date_ms);
+    COMMAND(&r->command, OBJECT_COPY, .src_bucket = bytes_of(s->bucket),
+            .src_key = bytes_of(s->key), .body = s->object.body,
+            .bucket = bytes_of(r->bucket), .key = bytes_of(r->key),
+            .condition = command_condition(&condition),
+            .etag = bytes_of(s->object.etag), .attrs = bytes_of_buf(attrs),
+            .time_ms = r->date_ms);
     s3_more_add(r, &c->more);
     return request_change_wait(r, &r->proposal, err);
 }
@@ -507,13 +512,14 @@ static int propose_moved(struct object_copy *c, const struct s3_move *m,
 
     more.more.version = 0; /* of the source, and it was read */
     more.more.copied = true;
-    if (more.more.tags == NULL && o->tags_len > 0) {
-        more.more.tags = o->tags;
-        more.more.tags_len = o->tags_len;
+    if (more.more.tags.p == NULL && o->tags_len > 0) {
+        more.more.tags = bytes_at(o->tags, o->tags_len);
     }
     buf_clear(&r->command);
-    command_object_put(&r->command, r->bucket, r->key, &condition, &m->content,
-                       etag, attrs->data, attrs->len, r->date_ms);
+    COMMAND(&r->command, OBJECT_PUT, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .condition = command_condition(&condition),
+            .content = command_content(&m->content), .etag = bytes_of(etag),
+            .attrs = bytes_of_buf(attrs), .time_ms = r->date_ms);
     s3_more_add(r, &more);
     return request_change_wait(r, &r->proposal, err);
 }
@@ -604,9 +610,9 @@ void s3_copy_object(struct request *r)
         read_source(r, &c.source, false)) {
         c.more.more.version = c.source.which;
         if (!replace_tags) {
-            c.more.more.tags = NULL; /* the source's */
-        } else if (c.more.more.tags == NULL) {
-            c.more.more.tags = ""; /* none */
+            c.more.more.tags = bytes_of(NULL); /* the source's */
+        } else if (c.more.more.tags.p == NULL) {
+            c.more.more.tags = bytes_of(""); /* none */
         }
         copy(&c);
     }
@@ -661,8 +667,10 @@ static int propose_part(struct part_copy *c, struct err *err)
     char *check = mem_printf("%s:%s", s3_checksum_header(m->kind), m->value);
     char *salted = sse_salted(c->sse, check);
 
-    command_part_put(&r->command, c->upload, (uint32_t)c->number, &m->content,
-                     m->etag, salted, r->time_ms);
+    COMMAND(&r->command, PART_PUT, .upload = c->upload,
+            .number = (uint32_t)c->number,
+            .content = command_content(&m->content), .etag = bytes_of(m->etag),
+            .check = bytes_of(salted), .time_ms = r->time_ms);
     free(salted);
     free(check);
     return meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,

@@ -18,6 +18,7 @@
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
+#include "meta/command/command_object.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
@@ -73,8 +74,9 @@ void s3_delete_object(struct request *r)
         return;
     }
     condition.if_match = held.if_match;
-    command_object_delete(&r->command, r->bucket, r->key, &condition,
-                          r->date_ms);
+    COMMAND(&r->command, OBJECT_DELETE, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .condition = command_condition(&condition),
+            .time_ms = r->date_ms);
     if (more.version != META_VERSION_CURRENT || more.bypass ||
         more.device != 0) {
         command_add_more(&r->command, 0, &more);
@@ -176,8 +178,8 @@ static bool may_delete(struct request *r, const struct xml_delete *d, size_t i,
 static int delete_keys(struct request *r, const struct xml_delete *d,
                        bool bypass, struct outcome *outcomes, struct err *err)
 {
-    const char **keys = mem_calloc(d->count, sizeof *keys);
-    const char **etags = mem_calloc(d->count, sizeof *etags);
+    struct command_deleted *keys = mem_calloc(d->count, sizeof *keys);
+
     size_t *at = mem_calloc(d->count, sizeof *at);
     uint64_t *versions = mem_calloc(d->count, sizeof *versions);
     struct command_more more = {.bypass = bypass};
@@ -194,11 +196,11 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
         }
         outcomes[i].rule = r->rule;
         if (outcomes[i].error == S3_OK) {
-            keys[count] = d->keys[i];
-            etags[count] = d->etags[i];
+            keys[count].key = bytes_of(d->keys[i]);
+            keys[count].etag = bytes_of(d->etags[i]);
             versions[count] = outcomes[i].which;
             if (outcomes[i].which != META_VERSION_CURRENT) {
-                more.versions = versions;
+                more.versions.p = (const uint8_t *)versions;
             }
             at[count++] = i;
         }
@@ -206,9 +208,10 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
     if (count > 0 && !pace_request(r)) {
         rc = ERR_BUSY;
     } else if (count > 0) {
-        command_objects_delete(&r->command, r->bucket, keys, etags, count,
-                               r->date_ms);
-        if (more.versions != NULL) {
+        COMMAND(&r->command, OBJECTS_DELETE, .bucket = bytes_of(r->bucket),
+                .keys = COMMAND_LIST(keys, count), .time_ms = r->date_ms);
+        if (more.versions.p != NULL) {
+            more.versions.len = count * sizeof *versions;
             command_add_more(&r->command, 0, &more);
             timekeeper_tell_soon(r->store);
         }
@@ -223,7 +226,7 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
     }
     free(versions);
     free(keys);
-    free(etags);
+
     free(at);
     free(codes);
     free(markers);

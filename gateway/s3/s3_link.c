@@ -12,6 +12,7 @@
 #include "client/http_client.h"
 #include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_link.h"
 #include "meta/read/meta_link.h"
 #include "policy/store_policy.h"
 #include "store/documents/replica_name.h"

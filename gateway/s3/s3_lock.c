@@ -20,6 +20,8 @@
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/jobs/timekeeper.h"
@@ -163,8 +165,9 @@ void s3_put_object_lock(struct request *r)
     if (!good) {
         return;
     }
-    command_bucket_config(&r->command, r->bucket, META_CONFIG_OBJECT_LOCK,
-                          value, sizeof value);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = META_CONFIG_OBJECT_LOCK,
+            .value = bytes_at(value, sizeof value));
     rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_BUCKET_STATE) {
         reply_error(r, S3_InvalidBucketState,

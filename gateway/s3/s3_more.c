@@ -57,8 +57,7 @@ static bool take_tags(struct request *r, struct s3_more *m)
     }
     s3_tags_write_query(&tags, &m->tags);
     s3_tags_free(&tags);
-    m->more.tags = m->tags.len > 0 ? (const char *)m->tags.data : "";
-    m->more.tags_len = m->tags.len;
+    m->more.tags = m->tags.len > 0 ? bytes_of_buf(&m->tags) : bytes_of("");
     return true;
 }
 
@@ -131,7 +130,7 @@ void s3_more_add(struct request *r, const struct s3_more *m)
 {
     const struct command_more *c = &m->more;
 
-    if (c->version != META_VERSION_CURRENT || c->tags != NULL ||
+    if (c->version != META_VERSION_CURRENT || c->tags.p != NULL ||
         c->lock != META_LOCK_NONE || c->hold || c->device != 0 || c->posted ||
         c->copied || c->replica.site != 0) {
         command_add_more(&r->command, 0, c);

@@ -35,6 +35,7 @@
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
 #include "gateway/s3/s3_sse.h"
+#include "meta/command/command_object.h"
 #include "meta/meta_limit.h"
 #include "meta/read/meta_device.h"
 #include "store/documents/s3_attrs.h"
@@ -133,8 +134,9 @@ void s3_create_upload(struct request *r)
         sse_attrs(sse, &attrs);
     }
     make_id(r, id);
-    command_upload_create(&r->command, r->bucket, r->key, id, attrs.data,
-                          attrs.len, r->date_ms);
+    COMMAND(&r->command, UPLOAD_CREATE, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .upload = id,
+            .attrs = bytes_of_buf(&attrs), .time_ms = r->date_ms);
     s3_more_add(r, &more);
     rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
                              NULL, &err);
@@ -336,7 +338,7 @@ static void told_check(struct completion *c)
 /* The next one of the client's list is wrong: say which that is. */
 static bool refuse_part(struct completion *c, enum s3_error e)
 {
-    const struct command_part *part = &c->wanted.parts[c->next];
+    const struct s3_wanted_part *part = &c->wanted.parts[c->next];
 
     reply_error_more(c->request, "PartNumber", "%u", part->number);
     reply_error_more(c->request, "ETag", "%s", part->etag);
@@ -457,7 +459,8 @@ static void reply_delivered(struct completion *c)
     char etag[META_ETAG_MAX + 1] = "";
 
     buf_clear(&r->command);
-    command_upload_abort(&r->command, r->bucket, r->key, c->id, r->time_ms);
+    COMMAND(&r->command, UPLOAD_ABORT, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .upload = c->id, .time_ms = r->time_ms);
     meta_propose_wait(r->store->meta, &r->command, NULL, NULL);
     wanted_etag(c, etag);
     reply_completed(r, META_VERSION_NULL, etag, DIGEST_MD5, NULL, NULL);
@@ -617,10 +620,15 @@ static void propose_object(struct completion *c,
     struct err err = {{0}};
     const char *value = c->value[0] != '\0' ? c->value : NULL;
     const char *type = c->object.composite ? COMPOSITE : FULL_OBJECT;
+    struct command_part *parts = mem_calloc(c->wanted.count, sizeof *parts);
     char computed[META_ETAG_MAX + 1];
     const char *etag;
     int rc;
 
+    for (size_t i = 0; i < c->wanted.count; i++) {
+        parts[i].number = c->wanted.parts[i].number;
+        parts[i].etag = bytes_of(c->wanted.parts[i].etag);
+    }
     s3_compose_etag(&c->object, computed);
     etag = s3_replica_etag(r, computed);
     s3_attrs_begin(&attrs);
@@ -631,9 +639,13 @@ static void propose_object(struct completion *c,
         s3_attrs_add(&attrs, TYPE, type);
     }
     envelope_of_upload(r, &c->upload, &attrs);
-    command_upload_complete(&r->command, r->bucket, r->key, c->id,
-                            c->wanted.parts, c->wanted.count, part_min(r),
-                            condition, etag, attrs.data, attrs.len, r->date_ms);
+    COMMAND(&r->command, UPLOAD_COMPLETE, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .upload = c->id,
+            .parts = COMMAND_LIST(parts, c->wanted.count),
+            .part_min = part_min(r), .condition = command_condition(condition),
+            .etag = bytes_of(etag), .attrs = bytes_of_buf(&attrs),
+            .time_ms = r->date_ms);
+    free(parts);
     if (c->more.device != 0 || c->more.replica.site != 0) {
         command_add_more(&r->command, 0, &c->more);
     }
@@ -734,7 +746,8 @@ void s3_abort_upload(struct request *r)
     if (!request_upload_id(r, id)) {
         return;
     }
-    command_upload_abort(&r->command, r->bucket, r->key, id, r->time_ms);
+    COMMAND(&r->command, UPLOAD_ABORT, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .upload = id, .time_ms = r->time_ms);
     rc = meta_propose_wait(r->store->meta, &r->command, NULL, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);

@@ -6,6 +6,7 @@
  */
 
 #include "gateway/http/request.h"
+#include "meta/command/command_bucket.h"
 #include "policy/iam.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_tree.h"
@@ -80,8 +81,8 @@ static void set_policy(struct request *r, const void *text, size_t len)
     struct err err = {{0}};
     int rc;
 
-    command_bucket_config(&r->command, r->bucket, META_CONFIG_POLICY, text,
-                          len);
+    COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(r->bucket),
+            .kind = META_CONFIG_POLICY, .value = bytes_at(text, len));
     rc = request_propose_wait(r, NULL, &err);
     if (rc != 0) {
         reply_err(r, rc, &err);

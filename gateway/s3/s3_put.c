@@ -20,6 +20,7 @@
 #include "gateway/s3/s3_snowball.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
+#include "meta/command/command_object.h"
 #include "store/documents/s3_attrs.h"
 #include "store/store.h"
 
@@ -127,9 +128,11 @@ void s3_put_object(struct request *r)
     }
     s3_upload_attrs(r->upload, &attrs);
     more.more.posted = r->op == S3_OP_PostObject;
-    command_object_put(&r->command, r->bucket, r->key, &condition,
-                       s3_upload_content(r->upload), etag_of(r), attrs.data,
-                       attrs.len, r->date_ms);
+    COMMAND(&r->command, OBJECT_PUT, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .condition = command_condition(&condition),
+            .content = command_content(s3_upload_content(r->upload)),
+            .etag = bytes_of(etag_of(r)), .attrs = bytes_of_buf(&attrs),
+            .time_ms = r->date_ms);
     s3_more_add(r, &more);
     request_propose(r, reply_stored);
 out:
@@ -182,9 +185,10 @@ void s3_put_part(struct request *r)
     check = checksum != NULL ? mem_printf("%s:%s", header, checksum)
                              : mem_strdup("");
     salted = sse_salted(s3_upload_sse(r->upload), check);
-    command_part_put(&r->command, upload, (uint32_t)number,
-                     s3_upload_content(r->upload), s3_upload_etag(r->upload),
-                     salted, r->time_ms);
+    COMMAND(&r->command, PART_PUT, .upload = upload, .number = (uint32_t)number,
+            .content = command_content(s3_upload_content(r->upload)),
+            .etag = bytes_of(s3_upload_etag(r->upload)),
+            .check = bytes_of(salted), .time_ms = r->time_ms);
     free(salted);
     free(check);
     request_propose(r, reply_stored);

@@ -12,6 +12,7 @@
 #include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
+#include "meta/command/command_object.h"
 #include "meta/read/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -203,7 +204,8 @@ static int erase_unseen(struct request *r, const struct command_replica *name,
     int rc;
 
     more.replica.how = REPLICA_ERASE;
-    command_object_delete(&command, r->bucket, r->key, NULL, r->date_ms);
+    COMMAND(&command, OBJECT_DELETE, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(r->key), .time_ms = r->date_ms);
     command_add_more(&command, 0, &more);
     rc = meta_propose_wait(r->store->meta, &command, NULL, err);
     buf_free(&command);
@@ -306,7 +308,8 @@ static void delete_one(struct request *r, struct command_more *more)
     if (more->replica.how != REPLICA_MARKER ||
         (s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms) &&
          s3_replica_heed_erasures(r, &more->replica, NULL, 0))) {
-        command_object_delete(&r->command, r->bucket, r->key, NULL, r->date_ms);
+        COMMAND(&r->command, OBJECT_DELETE, .bucket = bytes_of(r->bucket),
+                .key = bytes_of(r->key), .time_ms = r->date_ms);
         command_add_more(&r->command, 0, more);
         propose(r);
     }
@@ -340,8 +343,7 @@ static void set_tags(struct request *r, struct command_more *more)
         reply_error(r, e, "%s", err.text);
     } else if (take_stamp(r, more)) {
         s3_tags_write_query(&tags, &stored);
-        more->tags = stored.data;
-        more->tags_len = stored.len;
+        more->tags = bytes_of_buf(&stored);
         set(r, COMMAND_OBJECT_TAGS, more);
     }
     buf_free(&stored);

@@ -79,7 +79,10 @@ static int mark(struct request *r, const struct command_more *more,
     int rc = 0;
 
     if (meta_format(r->store->meta) >= META_FORMAT_MEND) {
-        command_replica_mark(&command, r->bucket, r->key, &more->replica, how);
+        COMMAND(&command, REPLICA_MARK, .bucket = bytes_of(r->bucket),
+                .key = bytes_of(r->key), .site = more->replica.site,
+                .origin = more->replica.origin,
+                .modified_ms = more->replica.modified_ms, .mark = how);
         rc = meta_propose_wait(r->store->meta, &command, NULL, err);
     }
     buf_free(&command);

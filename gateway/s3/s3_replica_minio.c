@@ -11,6 +11,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
+#include "meta/command/command_object.h"
 #include "meta/read/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -104,7 +105,8 @@ void s3_minio_marker(struct request *r)
     if (s3_require(r, "s3:ReplicateDelete", r->bucket, r->key) &&
         s3_minio_take(r, request_param(r, "versionId"), &more)) {
         more.replica.how = REPLICA_MARKER;
-        command_object_delete(&r->command, r->bucket, r->key, NULL, r->date_ms);
+        COMMAND(&r->command, OBJECT_DELETE, .bucket = bytes_of(r->bucket),
+                .key = bytes_of(r->key), .time_ms = r->date_ms);
         command_add_more(&r->command, 0, &more);
         rc = request_change_wait(r, &r->proposal, &err);
         if (rc == 0 || rc == ERR_EXISTS) {
@@ -170,14 +172,13 @@ static bool set_changed(struct request *r, const struct meta_object *o,
                         const struct command_replica *name,
                         const struct command_more *m)
 {
-    struct command_more tags = {
-        .replica = *name, .tags = m->tags, .tags_len = m->tags_len};
+    struct command_more tags = {.replica = *name, .tags = m->tags};
     struct command_more hold = {.replica = *name, .hold = m->hold};
     const struct command_more lock = {
         .replica = *name, .lock = m->lock, .retain_ms = m->retain_ms};
 
-    if (m->tags_len != o->tags_len ||
-        (o->tags_len > 0 && memcmp(m->tags, o->tags, o->tags_len) != 0)) {
+    if (m->tags.len != o->tags_len ||
+        (o->tags_len > 0 && memcmp(m->tags.p, o->tags, o->tags_len) != 0)) {
         tags.replica.stamp = stamp_of(r, o, MINIO_TAGS_TIME, last->tags_stamp);
     }
     if (request_header(r, "x-amz-object-lock-legal-hold") != NULL &&

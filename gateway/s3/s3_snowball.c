@@ -20,6 +20,7 @@
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
+#include "meta/command/command_object.h"
 #include "meta/meta_limit.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
@@ -258,9 +259,11 @@ static int prepare(struct snowball *s, const struct tar_member *m,
     s3_attrs_add(&attrs, s3_checksum_header(item->move.kind), item->move.value);
     s3_attrs_add(&attrs, "x-amz-checksum-type", "FULL_OBJECT");
     buf_clear(&r->command);
-    command_object_put(&r->command, r->bucket, item->key, NULL,
-                       &item->move.content, item->move.etag, attrs.data,
-                       attrs.len, r->date_ms);
+    COMMAND(&r->command, OBJECT_PUT, .bucket = bytes_of(r->bucket),
+            .key = bytes_of(item->key),
+            .content = command_content(&item->move.content),
+            .etag = bytes_of(item->move.etag), .attrs = bytes_of_buf(&attrs),
+            .time_ms = r->date_ms);
     s3_more_add(r, &s->more);
     item->command = r->command;
     r->command = (struct buf){0};

@@ -9,14 +9,14 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
+#include "meta/command/command_object.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_xml.h"
 
 /* Let the version have these tags; replies on failure. */
 static bool set_tags(struct request *r, uint64_t which, const struct buf *tags)
 {
-    struct command_more more = {
-        .version = which, .tags = tags->data, .tags_len = tags->len};
+    struct command_more more = {.version = which, .tags = bytes_of_buf(tags)};
     struct err err = {{0}};
     int rc;
 

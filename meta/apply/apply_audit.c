@@ -1,8 +1,5 @@
-/* The audit log: entries, checkpoints, and what every change leaves in it.
- *
- * Which commands are changes is said by what they are not: a command that is
- * new is in the log before anybody has thought of it.
- */
+/* The audit log: entries, checkpoints, and what every change leaves in it. */
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,8 +9,6 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/apply/apply_step.h"
-#include "meta/command/command_account.h"
-#include "meta/command/command_refused.h"
 
 #define CUTS_MAX 8 /* checkpoints at once: a command takes no long time */
 
@@ -82,102 +77,10 @@ static int log_add_entry(struct step *s, struct log *l,
 
 /* ---- changes ---- */
 
-/* What is no change of who may what, or of what must stay. */
-static bool is_change(const struct command *c)
-{
-    switch (c->type) {
-        case COMMAND_OBJECT_PUT:
-        case COMMAND_OBJECT_COPY:
-        case COMMAND_OBJECT_TAGS:
-        case COMMAND_UPLOAD_CREATE:
-        case COMMAND_PART_PUT:
-        case COMMAND_UPLOAD_COMPLETE:
-        case COMMAND_UPLOAD_ABORT:
-        case COMMAND_GARBAGE_DONE:
-        case COMMAND_LAYOUT_SET:
-        case COMMAND_LAYOUT_CHANGE:
-        case COMMAND_SERVER_UPDATE:
-        case COMMAND_DRIVE_ADD:
-        case COMMAND_DRIVE_WEIGHT:
-        case COMMAND_DEVICE_REPORT:
-        case COMMAND_DEVICE_END:
-        case COMMAND_EXPIRE:
-        case COMMAND_DUE_RULES:
-        case COMMAND_DUE_TIMES:
-        case COMMAND_BODY_RECODE:
-        case COMMAND_BUNDLE_MOVE:
-        case COMMAND_BUNDLE_REWRITE:
-        case COMMAND_BUNDLE_HOLE:
-        case COMMAND_BACKUP_MADE:
-        case COMMAND_FOLLOW_DONE:
-        case COMMAND_SECRETS_REPLACE:
-        case COMMAND_AWAY_BEGIN:
-        case COMMAND_AWAY_CHANGE:
-        case COMMAND_VERSION_PLACE:
-        case COMMAND_MOVE_REPAIR:
-        case COMMAND_ERASE_SOME:
-        case COMMAND_ERASE_SHARE:
-        case COMMAND_ERASE_PLACE:
-        case COMMAND_ERASE_CLEAN:
-        case COMMAND_SHARES_RENEW:
-        case COMMAND_PURGE_ASK:
-        case COMMAND_PURGE_TELL:
-        case COMMAND_CLOCK_VOTE:
-        case COMMAND_CLOCK_FOLLOW:
-        case COMMAND_BUCKET_SHADOW:
-        case COMMAND_BUCKET_CLOSE:
-        case COMMAND_AUDIT_APPEND:
-        case COMMAND_AUDIT_CHECKPOINT:
-        case COMMAND_EVENT_SENT:
-        case COMMAND_EVENT_HOLD:
-        case COMMAND_EVENT_SET_ASIDE:
-        case COMMAND_EVENT_REQUEUE:
-        case COMMAND_OWED_TOLD:
-        case COMMAND_OWED_WALK:
-        case COMMAND_OWED_SKIPPED:
-        case COMMAND_OWED_UNSENT:
-        case COMMAND_OWED_AGAIN:
-        case COMMAND_REPLICA_MARK:
-        case COMMAND_MOVE_WATCH:
-        case COMMAND_USAGE_COUNT:
-        case COMMAND_ALLOWANCE_LOWER:
-        case COMMAND_ALLOWANCE_SET:
-        case COMMAND_ROOT_ACCOUNT:
-        case COMMAND_KEY_USED:
-        case COMMAND_TIMELINE_BEGIN:
-        case COMMAND_DOUBT_RAISE:
-        case COMMAND_DOUBT_FORGET:
-            return false;
-        case COMMAND_OBJECT_DELETE:
-        case COMMAND_OBJECTS_DELETE:
-            return c->bypass; /* of a retention */
-        case COMMAND_BUCKET_RECORD:
-            return c->note.len > 0;
-        case COMMAND_ACCOUNT_TERMS: /* the others come with a change of a user
-                                     */
-            return c->flags == COMMAND_ACCOUNT_SET;
-        default:
-            return true;
-    }
-}
-
-static const char *config_name(enum meta_config_kind kind)
-{
-    switch (kind) {
-#define X(name, value)       \
-    case META_CONFIG_##name: \
-        return #name;
-        META_CONFIG_TABLE(X)
-#undef X
-        default:
-            return "?";
-    }
-}
-
 static void put_word(struct buf *b, const char *name,
                      const struct command_bytes *value)
 {
-    if (value->p != NULL && value->len > 0) {
+    if (value != NULL && value->len > 0) {
         buf_printf(b, "%s%s=%.*s", b->len > 0 ? " " : "", name, (int)value->len,
                    (const char *)value->p);
     }
@@ -189,7 +92,7 @@ static void put_sum(struct buf *b, const char *name,
     uint8_t sum[DIGEST_MAX];
     char hex[2 * DIGEST_MAX + 1];
 
-    if (value->p != NULL && value->len > 0) {
+    if (value != NULL && value->len > 0) {
         size_t n = digest_of(DIGEST_SHA256, value->p, value->len, sum);
         buf_printf(b, "%s%s=sha256:%s", b->len > 0 ? " " : "", name,
                    text_hex(sum, n, hex));
@@ -211,90 +114,38 @@ static struct command_bytes without_path(struct command_bytes url)
     return url;
 }
 
-static void put_limits(struct buf *b, const struct command *c)
+void audit_detail(struct step *s, const char *format, ...)
 {
-    for (unsigned i = 0; i < META_LIMIT_KINDS; i++) {
-        if (command_amount(c, i) != META_LIMIT_KEEP) {
-            buf_printf(b, " %s=%llu", meta_limit_names[i],
-                       (unsigned long long)command_amount(c, i));
-        }
-    }
+    va_list args;
+
+    buf_str(&s->audit.detail, s->audit.detail.len > 0 ? " " : "");
+    va_start(args, format);
+    buf_vprintf(&s->audit.detail, format, args);
+    va_end(args);
 }
 
-/* What was changed; of long values and secrets the digest, or nothing. */
-static void put_detail(struct buf *b, const struct command *c)
+/* The words and their order are part of the log's hashes, on which all servers
+ * must agree. */
+static void put_detail(struct buf *b, const struct step *s)
 {
-    /* Of a server and of a drive. */
-    static const char *const states[] = {"up", "draining", "removed"};
-    struct command_bytes address = c->type == COMMAND_EVENT_TARGET ||
-                                           c->type == COMMAND_FOLLOW_SET ||
-                                           c->type == COMMAND_REMOTE_PUT ||
-                                           c->type == COMMAND_REMOTE_PUT_CA
-                                       ? without_path(c->address)
-                                       : c->address;
+    const struct command_bytes *url = command_field(s->c, AS_URL);
 
-    put_word(b, "name", &c->name);
-    put_word(b, "owner", &c->owner);
-    put_word(b, "access_key", &c->access_key);
-    put_word(b, "address", &address);
-    put_word(b, "note", &c->note);
-    switch (c->type) {
-        case COMMAND_BUCKET_CONFIG:
-            buf_printf(b, "kind=%s", config_name(c->config));
-            if (c->content.len == 0) {
-                buf_str(b, " removed");
-            }
-            break;
-        case COMMAND_OBJECT_RETAIN:
-            buf_printf(b, "mode=%s until_ms=%llu",
-                       c->lock == META_LOCK_COMPLIANCE   ? "compliance"
-                       : c->lock == META_LOCK_GOVERNANCE ? "governance"
-                                                         : "none",
-                       (unsigned long long)c->retain_ms);
-            break;
-        case COMMAND_OBJECT_HOLD:
-            buf_str(b, c->hold ? "hold=on" : "hold=off");
-            break;
-        case COMMAND_GROUP_MEMBER:
-            put_word(b, c->force ? "takes" : "loses", &c->by);
-            break;
-        case COMMAND_MASTER_KEY_STATE:
-            buf_str(b, c->force ? " disabled" : " enabled");
-            break;
-        case COMMAND_MASTER_KEY_PUT:
-            buf_printf(b, " number=%u", c->number);
-            break;
-        case COMMAND_SERVER_STATE:
-            buf_printf(b, "server=%u state=%s", c->server, states[c->state]);
-            break;
-        case COMMAND_SERVER_REMOVE:
-        case COMMAND_SERVER_RETURN:
-            buf_printf(b, "%sserver=%u", b->len > 0 ? " " : "", c->server);
-            break;
-        case COMMAND_DRIVE_STATE:
-            buf_printf(b, "drive=%u state=%s", c->drive, states[c->state]);
-            break;
-        case COMMAND_EVENT_RETRY:
-        case COMMAND_EVENT_DROP:
-            if (c->revision != 0) {
-                buf_printf(b, " id=" META_REFUSED_ID, c->number,
-                           (unsigned long long)c->revision);
-            }
-            break;
-        case COMMAND_LIMIT_SET:
-            put_limits(b, c);
-            break;
-        case COMMAND_CLOCK_SET_BACK:
-            buf_printf(b, "from_ms=%llu", (unsigned long long)c->after);
-            break;
-        default:
-            break;
+    put_word(b, "name", command_field(s->c, AS_NAME));
+    put_word(b, "owner", command_field(s->c, AS_OWNER));
+    put_word(b, "access_key", command_field(s->c, AS_ACCESS_KEY));
+    put_word(b, "address", command_field(s->c, AS_ADDRESS));
+    if (url != NULL) {
+        const struct command_bytes host = without_path(*url);
+        put_word(b, "address", &host);
     }
-    if (c->type != COMMAND_MASTER_KEY_PUT) {
-        put_sum(b, "value", &c->content);
+    put_word(b, "note", command_field(s->c, AS_NOTE));
+    if (s->audit.detail.len > 0) {
+        buf_str(b, b->len > 0 ? " " : "");
+        buf_append(b, s->audit.detail.data, s->audit.detail.len);
     }
-    put_sum(b, "settings", &c->settings);
-    if (c->bypass) {
+    put_sum(b, "value", command_field(s->c, AS_VALUE));
+    put_sum(b, "settings", command_field(s->c, AS_SETTINGS));
+    if (s->c->more.bypass) {
         buf_str(b, b->len > 0 ? " bypass" : "bypass");
     }
 }
@@ -318,10 +169,13 @@ static int add_change(struct step *s, struct log *l, const char *operation,
                       const struct buf *detail)
 {
     const struct command *c = s->c;
-    struct audit_entry e = {.kind = AUDIT_CHANGE,
-                            .time_ms = c->time_ms,
-                            .version = c->version,
-                            .device = c->device};
+    const uint64_t *version = command_field(c, AS_VERSION);
+    const uint64_t *device = command_field(c, AS_DEVICE);
+    struct audit_entry e = {
+        .kind = AUDIT_CHANGE,
+        .time_ms = c->time_ms,
+        .version = version != NULL ? *version : c->more.version,
+        .device = device != NULL ? *device : c->more.device};
     char hashed[72];
 
     audit_set_text(&e, AUDIT_TEXT_OPERATION, operation);
@@ -343,40 +197,25 @@ static int add_change(struct step *s, struct log *l, const char *operation,
  * others were told of it, too. */
 static bool is_told_here(const struct step *s)
 {
-    return s->a->partition == 0 || s->c->key.p != NULL || s->c->items.p != NULL;
-}
-
-/* A variant of a command is logged under the name of its plain form, because it
- * makes the same change, and programs search the log for that name. */
-static const char *operation_of(const struct command *c)
-{
-    switch (c->type) {
-        case COMMAND_DEVICE_PUT_IF:
-            return command_name(COMMAND_DEVICE_PUT);
-        case COMMAND_DEVICE_GROUP_IF:
-            return command_name(COMMAND_DEVICE_GROUP_PUT);
-        case COMMAND_USER_REMOVE_IF:
-            return command_name(COMMAND_USER_REMOVE);
-        case COMMAND_REMOTE_PUT_CA:
-            return command_name(COMMAND_REMOTE_PUT);
-        default:
-            return command_name((int)c->type);
-    }
+    return s->a->partition == 0 || s->c->key.p != NULL ||
+           command_field(s->c, AS_ITEMS) != NULL;
 }
 
 int audit_note_change(struct step *s)
 {
+    enum command_type type = s->audit.as != 0 ? s->audit.as : s->c->type;
     struct buf detail = {0};
     struct log l;
     int rc;
 
-    if (s->status != 0 || !is_change(s->c) || !is_told_here(s)) {
+    if (s->status != 0 || command_row((int)type)->kind != COMMAND_IS_AUDITED ||
+        s->audit.skip || !is_told_here(s)) {
         return 0;
     }
     rc = log_get(s, &l);
     if (rc == 0) {
-        put_detail(&detail, s->c);
-        rc = add_change(s, &l, operation_of(s->c), &detail);
+        put_detail(&detail, s);
+        rc = add_change(s, &l, command_row((int)type)->name, &detail);
         buf_free(&detail);
     }
     return rc == 0 ? log_set(s, &l) : rc;
@@ -384,9 +223,10 @@ int audit_note_change(struct step *s)
 
 /* ---- the commands ---- */
 
-static int change_settings(struct step *s, struct log *l)
+static int change_settings(struct step *s, const struct command_audit_append *c,
+                           struct log *l)
 {
-    const struct audit_settings *set = &s->c->audit;
+    const struct audit_settings *set = &c->settings;
     struct buf detail = {0};
     int rc = step_run(
         s, SQL("UPDATE audit_state SET level = ?1, hash_keys = ?2, keep = ?3",
@@ -462,14 +302,15 @@ static int forget(struct step *s, uint64_t upto)
     return rc == 0 ? log_set(s, &l) : rc;
 }
 
-int apply_audit_append(struct step *s)
+int apply_audit_append(struct step *s, const struct command_audit_append *c)
 {
     struct log l;
-    size_t at = 0;
+    struct command_list rest = c->drafts;
     int rc;
 
-    if (s->c->partition != 0 && s->c->partition == s->a->partition) {
-        return forget(s, s->c->upto);
+    if (s->c->more.origin.partition != 0 &&
+        s->c->more.origin.partition == s->a->partition) {
+        return forget(s, s->c->more.origin.upto);
     }
     rc = audit_judge_origin(s);
 
@@ -477,13 +318,13 @@ int apply_audit_append(struct step *s)
         return rc;
     }
     rc = log_get(s, &l);
-    if (rc == 0 && s->c->audit_set) {
-        rc = change_settings(s, &l);
+    if (rc == 0 && c->set) {
+        rc = change_settings(s, c, &l);
     }
-    for (uint32_t i = 0; i < s->c->count && rc == 0; i++) {
-        struct command_item item;
-        command_item(s->c, &at, &item);
-        rc = log_add(s, &l, item.key.p, item.key.len);
+    for (uint32_t i = 0; i < c->drafts.count && rc == 0; i++) {
+        struct command_draft item;
+        COMMAND_NEXT(&rest, &item);
+        rc = log_add(s, &l, item.draft.p, item.draft.len);
     }
     s->body = l.number;
     return rc == 0 ? log_set(s, &l) : rc;
@@ -523,22 +364,22 @@ static int cut(struct step *s, struct log *l)
     return rc == 0 ? log_add_entry(s, l, &e) : rc;
 }
 
-int apply_audit_checkpoint(struct step *s)
+int apply_audit_checkpoint(struct step *s,
+                           const struct command_audit_checkpoint *c)
 {
-    const struct command *c = s->c;
     struct log l;
     bool same = false;
     int rc = log_get(s, &l);
 
     if (rc == 0) {
-        rc = hash_is(s, c->revision, c->code, &same);
+        rc = hash_is(s, c->point.number, c->point.hash, &same);
     }
     if (rc != 0 || !same) {
         s->status = rc == 0 ? ERR_PRECONDITION : 0;
         return rc;
     }
-    rc = put_checkpoint(s, c->revision, c->time_ms, c->server, c->code,
-                        c->fingerprint, c->content.p);
+    rc = put_checkpoint(s, c->point.number, c->point.clock_ms, c->point.server,
+                        c->point.hash, c->point.key, c->point.signature);
     if (rc == 0) {
         rc = cut(s, &l);
     }

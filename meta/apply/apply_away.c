@@ -192,9 +192,9 @@ int apply_away_judge_copy(struct step *s, uint64_t body)
 
 /* ---- the commands ---- */
 
-int apply_away_begin(struct step *s)
+int apply_away_begin(struct step *s, const struct command_away_begin *c)
 {
-    const struct command_bytes *manifest = &s->c->content;
+    const struct command_bytes *manifest = &c->manifest;
     struct away_name n;
     struct away_row r;
     struct meta_away a;
@@ -227,9 +227,10 @@ static enum meta_away_loss loss_after(enum meta_away_loss old,
                : META_AWAY_MISSING;
 }
 
-static int change_row(struct step *s, const struct away_name *n)
+static int change_row(struct step *s, const struct command_away_change *c,
+                      const struct away_name *n)
 {
-    enum meta_away_change change = (enum meta_away_change)s->c->state;
+    enum meta_away_change change = (enum meta_away_change)c->change;
     struct away_row old, r;
     int rc = read_row(s, n, &old);
 
@@ -252,14 +253,14 @@ static int change_row(struct step *s, const struct away_name *n)
     return write_row(s, n, &old, &r);
 }
 
-int apply_away_change(struct step *s)
+int apply_away_change(struct step *s, const struct command_away_change *c)
 {
-    const struct command_bytes *ids = &s->c->value;
+    const struct command_bytes *ids = &c->ids;
     int rc = 0;
 
     for (size_t at = 0; at < ids->len && rc == 0; at += META_AWAY_ID) {
-        const struct away_name n = {s->c->name, ids->p + at};
-        rc = change_row(s, &n);
+        const struct away_name n = {c->place, ids->p + at};
+        rc = change_row(s, c, &n);
     }
     return rc;
 }

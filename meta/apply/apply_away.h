@@ -19,12 +19,14 @@ uint64_t apply_released_ms(const struct step *s);
 /* Sets the status to ERR_PRECONDITION unless the command's body or part has the
  * run that the command names. Otherwise *@manifest is a copy of its manifest,
  * or NULL if the bytes are in the row. */
-int apply_recoded_row(struct step *s, uint8_t **manifest, size_t *len);
+int apply_recoded_row(struct step *s, const struct command_body_recode *c,
+                      uint8_t **manifest, size_t *len);
 /* Gives @body, or the command's part of it, the command's manifest, and
  * releases the @old one unless that is NULL. With @leaves, the body also gives
  * up its slice of a shared chunk. */
-int apply_content_replace(struct step *s, uint64_t body, const uint8_t *old,
-                          size_t old_len, bool leaves);
+int apply_content_replace(struct step *s, const struct command_body_recode *c,
+                          const struct command_bytes *check, uint64_t body,
+                          const uint8_t *old, size_t old_len, bool leaves);
 
 /* ---- apply_away.c ---- */
 

@@ -7,15 +7,14 @@
 
 #define SPOIL "INSERT OR REPLACE INTO spoiled SELECT ?1, ?2 FROM backup"
 
-int apply_backup_made(struct step *s)
+int apply_backup_made(struct step *s, const struct command_backup_made *c)
 {
     uint64_t entry = step_entry(s);
 
     return step_run(
-        s,
-        SQL("INSERT INTO backup VALUES (1, ?1, ?2) ON CONFLICT DO UPDATE"
-            " SET entry = ?1, made = ?2 WHERE ?1 >= entry AND ?2 > 0",
-            U64(s->c->upto < entry ? s->c->upto : entry), U64(s->c->time_ms)));
+        s, SQL("INSERT INTO backup VALUES (1, ?1, ?2) ON CONFLICT DO UPDATE"
+               " SET entry = ?1, made = ?2 WHERE ?1 >= entry AND ?2 > 0",
+               U64(c->entry < entry ? c->entry : entry), U64(s->c->time_ms)));
 }
 
 int backup_spoil(struct step *s, enum meta_spoiled cause)
@@ -36,9 +35,10 @@ static bool bytes_stay(const struct command_bytes *to, const uint8_t *old,
                           memcmp(old + 8, to->p + 8, META_AWAY_ID) == 0));
 }
 
-int backup_see_replaced(struct step *s, const uint8_t *old, size_t old_len)
+int backup_see_replaced(struct step *s, const struct command_bytes *to,
+                        const uint8_t *old, size_t old_len)
 {
-    if (bytes_stay(&s->c->content, old, old_len)) {
+    if (bytes_stay(to, old, old_len)) {
         return 0;
     }
     return backup_spoil(s, s->c->type == COMMAND_BODY_RECODE ||

@@ -13,7 +13,8 @@
 
 int backup_spoil(struct step *s, enum meta_spoiled cause);
 /* The command stores a body's bytes anew, which had the manifest @old. */
-int backup_see_replaced(struct step *s, const uint8_t *old, size_t old_len);
+int backup_see_replaced(struct step *s, const struct command_bytes *to,
+                        const uint8_t *old, size_t old_len);
 /* The shared chunk @hi, @lo was deleted, and still has its rows. */
 int backup_see_deleted(struct step *s, uint64_t hi, uint64_t lo);
 

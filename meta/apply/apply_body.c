@@ -70,10 +70,10 @@ int apply_manifest_check(struct step *s, const uint8_t *manifest, size_t len)
     return rc;
 }
 
-int apply_content_check(struct step *s)
+int apply_content_check(struct step *s, const struct command_content *content)
 {
-    return s->c->kind == COMMAND_MANIFEST
-               ? apply_manifest_check(s, s->c->content.p, s->c->content.len)
+    return content->kind == COMMAND_MANIFEST
+               ? apply_manifest_check(s, content->bytes.p, content->bytes.len)
                : 0;
 }
 
@@ -99,10 +99,10 @@ int apply_manifest_keep(struct step *s, const uint8_t *manifest, size_t len)
     return rc == 0 ? bundle_begin(s, manifest, len) : rc;
 }
 
-int apply_content_keep(struct step *s)
+int apply_content_keep(struct step *s, const struct command_content *content)
 {
-    return s->c->kind == COMMAND_MANIFEST
-               ? apply_manifest_keep(s, s->c->content.p, s->c->content.len)
+    return content->kind == COMMAND_MANIFEST
+               ? apply_manifest_keep(s, content->bytes.p, content->bytes.len)
                : 0;
 }
 
@@ -291,15 +291,14 @@ int apply_body_insert(struct step *s, uint64_t id, unsigned kind,
 
 _Static_assert(COMMAND_MANIFEST == 2, "in the text of statements, too");
 
-int apply_recoded_row(struct step *s, uint8_t **manifest, size_t *len)
+int apply_recoded_row(struct step *s, const struct command_body_recode *c,
+                      uint8_t **manifest, size_t *len)
 {
-    const struct command *c = s->c;
     struct query q =
-        c->number > 0
-            ? step_query(s, SQL("SELECT kind, number, content FROM part"
-                                " WHERE body = ?1 AND number = ?2",
-                                U64(c->body), U64(c->number)))
-            : lookup_body(s->db, s->err, c->body);
+        c->part > 0 ? step_query(s, SQL("SELECT kind, number, content FROM part"
+                                        " WHERE body = ?1 AND number = ?2",
+                                        U64(c->body), U64(c->part)))
+                    : lookup_body(s->db, s->err, c->body);
     bool found = query_next(&q);
 
     s->status = ERR_PRECONDITION;
@@ -318,44 +317,45 @@ int apply_recoded_row(struct step *s, uint8_t **manifest, size_t *len)
     return query_close(&q);
 }
 
-int apply_content_replace(struct step *s, uint64_t body, const uint8_t *old,
-                          size_t old_len, bool leaves)
+int apply_content_replace(struct step *s, const struct command_body_recode *c,
+                          const struct command_bytes *check, uint64_t body,
+                          const uint8_t *old, size_t old_len, bool leaves)
 {
-    const struct command *c = s->c;
-    bool part = c->number > 0;
-    int rc = apply_content_keep(s);
+    bool part = c->part > 0;
+    int rc = apply_content_keep(s, &c->content);
 
     if (rc != 0) {
         return rc;
     }
     /* Only MOVE_REPAIR has a checksum. */
-    rc = part
-             ? step_run(s, SQL("UPDATE part SET kind = 2, content = ?3,"
-                               " checksum = ifnull(?4, checksum)"
-                               " WHERE body = ?1 AND number = ?2",
-                               U64(body), U64(c->number), BLOB(c->content),
-                               NULL_UNLESS(c->check.p != NULL, TEXT(c->check))))
-             : apply_body_set_manifest(s, body, c->content.p, c->content.len);
+    rc = part ? step_run(s, SQL("UPDATE part SET kind = 2, content = ?3,"
+                                " checksum = ifnull(?4, checksum)"
+                                " WHERE body = ?1 AND number = ?2",
+                                U64(body), U64(c->part), BLOB(c->content.bytes),
+                                NULL_UNLESS(check->p != NULL, TEXT(*check))))
+              : apply_body_set_manifest(s, body, c->content.bytes.p,
+                                        c->content.bytes.len);
     if (rc != 0 || old == NULL) {
         return rc;
     }
-    rc = backup_see_replaced(s, old, old_len);
+    rc = backup_see_replaced(s, &c->content.bytes, old, old_len);
     rc = rc == 0 ? apply_manifest_release(s, old, old_len) : rc;
     return rc == 0 && leaves && !part ? bundle_leave(s, body, old, old_len)
                                       : rc;
 }
 
-int apply_body_recode(struct step *s)
+int apply_body_recode(struct step *s, const struct command_body_recode *c)
 {
     uint8_t *manifest = NULL;
     size_t len = 0;
-    int rc = apply_recoded_row(s, &manifest, &len);
+    int rc = apply_recoded_row(s, c, &manifest, &len);
 
     if (rc == 0 && s->status == 0) {
-        rc = apply_content_check(s);
+        rc = apply_content_check(s, &c->content);
     }
     if (rc == 0 && s->status == 0) {
-        rc = apply_content_replace(s, s->c->body, manifest, len, true);
+        rc = apply_content_replace(s, c, &(struct command_bytes){0}, c->body,
+                                   manifest, len, true);
     }
     free(manifest);
     return rc;

@@ -262,9 +262,9 @@ int bundle_forget(struct step *s, const uint8_t *manifest, size_t len)
                            RUN(run_of(manifest))));
 }
 
-int apply_bundle_hole(struct step *s)
+int apply_bundle_hole(struct step *s, const struct command_bundle_hole *c)
 {
-    return note_hole(s, s->c->content.p);
+    return note_hole(s, c->content.bytes.p);
 }
 
 /* ---- moving ---- */
@@ -289,11 +289,12 @@ static int find_body(struct step *s, const struct command_bundled *b,
 }
 
 /* Let the body have @to, and let go of what it had. */
-static int move_body(struct step *s, uint64_t body, const uint8_t *to,
-                     const uint8_t *from, size_t from_len)
+static int move_body(struct step *s, const struct command_bundle_move *c,
+                     uint64_t body, const uint8_t *to, const uint8_t *from,
+                     size_t from_len)
 {
-    size_t len = s->c->content.len;
-    int rc = apply_content_keep(s);
+    size_t len = c->content.bytes.len;
+    int rc = apply_content_keep(s, &c->content);
 
     if (rc != 0) {
         return rc;
@@ -336,39 +337,41 @@ static int skip_body(struct step *s, const struct command_bundled *b,
 }
 
 /* Moves the bodies that still have the run that the command names. */
-static int move_all(struct step *s, uint8_t *to, struct outcome *o)
+static int move_all(struct step *s, const struct command_bundle_move *c,
+                    uint8_t *to, struct outcome *o)
 {
+    struct command_list rest = c->bodies;
+    struct command_bundled b;
     int rc = 0;
 
-    for (uint32_t i = 0; i < s->c->count && rc == 0; i++) {
-        struct command_bundled b;
+    while (rc == 0 && COMMAND_NEXT(&rest, &b)) {
         uint8_t *from;
         size_t len = 0;
-        command_bundled_at(s->c, i, &b);
+
         rc = find_body(s, &b, &from, &len);
         if (from == NULL) {
             rc = rc == 0 ? skip_body(s, &b, o) : rc;
             continue;
         }
         command_slice_set(to, &b.slice);
-        rc = move_body(s, b.body, to, from, len);
+        rc = move_body(s, c, b.body, to, from, len);
         o->moved++;
         free(from);
     }
     return rc;
 }
 
-int apply_bundle_move(struct step *s)
+int apply_bundle_move(struct step *s, const struct command_bundle_move *c)
 {
     struct outcome o = {.moved = 0};
     uint8_t *to;
-    int rc = apply_content_check(s);
+    int rc = apply_content_check(s, &c->content);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    to = mem_dup(s->c->content.p, s->c->content.len);
-    rc = move_all(s, to, &o);
+    to = mem_dup(c->content.bytes.p, c->content.bytes.len);
+    rc = move_all(s, c, to, &o);
     if (rc == 0 && o.moved == 0) {
         s->status = ERR_PRECONDITION;
     } else if (rc == 0 && o.skipped_bytes > 0) {

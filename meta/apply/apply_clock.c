@@ -34,22 +34,22 @@ static int may_vote(struct step *s, uint32_t server, bool *may)
 }
 
 /* The clocks of those who may vote; *@count of them. */
-static int take_votes(struct step *s, bool alone, uint64_t *clocks,
-                      uint64_t *count)
+static int take_votes(struct step *s, const struct command_clock_vote *c,
+                      bool alone, uint64_t *clocks, uint64_t *count)
 {
-    size_t at = 0;
+    struct command_list rest = c->votes;
     int rc = 0;
 
     *count = 0;
-    for (uint32_t i = 0; i < s->c->count && rc == 0; i++) {
-        struct command_item vote;
-        bool may = alone && s->c->count == 1;
-        command_item(s->c, &at, &vote);
+    for (uint32_t i = 0; i < c->votes.count && rc == 0; i++) {
+        struct command_clock vote;
+        bool may = alone && c->votes.count == 1;
+        COMMAND_NEXT(&rest, &vote);
         if (!alone) {
-            rc = may_vote(s, vote.number, &may);
+            rc = may_vote(s, vote.server, &may);
         }
         if (may) {
-            clocks[(*count)++] = vote.id;
+            clocks[(*count)++] = vote.time_ms;
         }
     }
     return rc;
@@ -95,16 +95,16 @@ static int take_time(struct step *s, uint64_t time_ms, bool follow)
                time_ms > state->latest_ms ? time_ms : state->latest_ms);
 }
 
-static int vote(struct step *s, bool follow)
+static int vote(struct step *s, const struct command_clock_vote *c, bool follow)
 {
-    uint64_t *clocks = mem_calloc((size_t)s->c->count + 1, sizeof *clocks);
+    uint64_t *clocks = mem_calloc((size_t)c->votes.count + 1, sizeof *clocks);
     uint64_t electorate, count = 0;
     int rc = step_number(
         s, &electorate,
         SQL("SELECT count(*) FROM server WHERE " SERVER_KEEPS_CATALOGUE));
 
     if (rc == 0) {
-        rc = take_votes(s, electorate == 0, clocks, &count);
+        rc = take_votes(s, c, electorate == 0, clocks, &count);
     }
     if (electorate == 0) { /* a store that is one machine */
         electorate = 1;
@@ -119,24 +119,25 @@ static int vote(struct step *s, bool follow)
     return rc == 0 ? due_sweep(s) : rc;
 }
 
-int apply_clock_vote(struct step *s)
+int apply_clock_vote(struct step *s, const struct command_clock_vote *c)
 {
-    return vote(s, false);
+    return vote(s, c, false);
 }
 
-int apply_clock_follow(struct step *s)
+int apply_clock_follow(struct step *s, const struct command_clock_vote *c)
 {
-    return vote(s, true);
+    return vote(s, c, true);
 }
 
 /* Uploads that began in what was the future would be abandoned there, and join
  * tokens would end there. That is left as it is until somebody says which time
  * was wrong: taken for older than they are, uploads would be aborted. */
-int apply_clock_set_back(struct step *s)
+int apply_clock_set_back(struct step *s, const struct command_clock_set_back *c)
 {
     uint64_t now = s->a->state.clock_ms;
     int rc = set(s, now, now);
 
+    audit_detail(s, "from_ms=%llu", (unsigned long long)c->latest_ms);
     if (rc != 0) {
         return rc;
     }

@@ -8,10 +8,11 @@
 
 /* The zone's id, or 0 when it is to be made. Status ERR_LIMIT when no more can
  * be. */
-static int zone_find(struct step *s, const struct registry *r, uint64_t *id)
+static int zone_find(struct step *s, const struct command_bytes *name,
+                     const struct registry *r, uint64_t *id)
 {
     int rc = step_number(
-        s, id, SQL("SELECT id FROM zone WHERE name = ?1", TEXT(s->c->zone)));
+        s, id, SQL("SELECT id FROM zone WHERE name = ?1", TEXT(*name)));
 
     if (rc == 0 && *id == 0 && r->next_zone > META_ZONE_ID_MAX) {
         registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_ZONES_MAX);
@@ -19,26 +20,28 @@ static int zone_find(struct step *s, const struct registry *r, uint64_t *id)
     return rc;
 }
 
-static int zone_make(struct step *s, struct registry *r, uint64_t *id)
+static int zone_make(struct step *s, const struct command_bytes *zone,
+                     struct registry *r, uint64_t *id)
 {
     if (*id != 0) {
         return 0;
     }
     *id = r->next_zone++;
     return step_run(
-        s, SQL("INSERT INTO zone VALUES (?1, ?2)", U64(*id), TEXT(s->c->zone)));
+        s, SQL("INSERT INTO zone VALUES (?1, ?2)", U64(*id), TEXT(*zone)));
 }
 
 /* ---- servers ---- */
 
 /* No living server but @self may have the command's address. */
-static int judge_address(struct step *s, uint64_t self)
+static int judge_address(struct step *s, const struct command_bytes *address,
+                         uint64_t self)
 {
     uint64_t id;
     int rc = step_number(
         s, &id,
         SQL("SELECT id FROM server WHERE address = ?1 AND state <> 2",
-            TEXT(s->c->address)));
+            TEXT(*address)));
 
     if (rc == 0 && id != 0 && id != self) {
         registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_ADDRESS_TAKEN);
@@ -46,13 +49,13 @@ static int judge_address(struct step *s, uint64_t self)
     return rc;
 }
 
-static int judge_name(struct step *s)
+static int judge_name(struct step *s, const struct command_server_join *c)
 {
     bool found;
     int rc =
         step_has(s, &found,
                  SQL("SELECT id FROM server WHERE name = ?1 AND state <> 2",
-                     TEXT(s->c->name)));
+                     TEXT(c->server.name)));
 
     if (rc == 0 && found) {
         registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_NAME_TAKEN);
@@ -94,15 +97,16 @@ static int judge_servers(struct step *s, const struct registry *r)
 }
 
 /* None of the command's drives is known. */
-static int judge_uuids(struct step *s)
+static int judge_uuids(struct step *s, const struct command_server_join *c)
 {
-    size_t at = 0;
+    struct command_list rest = c->server.drives;
     int rc = 0;
 
-    for (uint32_t i = 0; i < s->c->count && rc == 0 && s->status == 0; i++) {
-        struct command_item item;
+    for (uint32_t i = 0;
+         i < c->server.drives.count && rc == 0 && s->status == 0; i++) {
+        struct command_drive item;
         bool found;
-        command_item(s->c, &at, &item);
+        COMMAND_NEXT(&rest, &item);
         rc = step_has(s, &found,
                       SQL("SELECT 1 FROM drive WHERE uuid = ?1",
                           BLOB_OF(item.uuid, META_DRIVE_UUID)));
@@ -114,53 +118,55 @@ static int judge_uuids(struct step *s)
 }
 
 /* What the cluster has come to write, the command's server must know. */
-static int judge_format(struct step *s)
+static int judge_format(struct step *s, uint32_t format)
 {
     uint64_t lowest;
     int rc = lookup_lowest_format(s->db, s->err, &lowest);
 
-    if (rc == 0 && s->c->format != 0 && s->c->format < lowest) {
+    if (rc == 0 && format != 0 && format < lowest) {
         registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_OLDER);
     }
     return rc;
 }
 
 /* May the command's server be new, apart from what lets it in? */
-static int judge_server(struct step *s, const struct registry *r,
-                        uint64_t *zone)
+static int judge_server(struct step *s, const struct command_server_join *c,
+                        const struct registry *r, uint64_t *zone)
 {
-    int rc = judge_format(s);
+    int rc = judge_format(s, c->server.format);
 
     if (rc == 0 && s->status == 0) {
-        rc = judge_name(s);
+        rc = judge_name(s, c);
     }
     if (rc == 0 && s->status == 0) {
-        rc = judge_address(s, 0);
+        rc = judge_address(s, &c->server.address, 0);
     }
     if (rc == 0 && s->status == 0) {
-        rc = judge_uuids(s);
+        rc = judge_uuids(s, c);
     }
     if (rc == 0 && s->status == 0) {
         rc = judge_servers(s, r);
     }
     if (rc == 0 && s->status == 0) {
-        rc = registry_judge_drives(s, r, s->c->count);
+        rc = registry_judge_drives(s, r, c->server.drives.count);
     }
     if (rc == 0 && s->status == 0) {
-        rc = policy_judge_zone(s);
+        rc = policy_judge_zone(s, &c->server.zone);
     }
     if (rc == 0 && s->status == 0) {
-        rc = zone_find(s, r, zone);
+        rc = zone_find(s, &c->server.zone, r, zone);
     }
     return rc;
 }
 
 /* The command's server and its drives; then the registry. */
-static int server_insert(struct step *s, struct registry *r, uint64_t zone)
+static int server_insert(struct step *s, const struct command_server *c,
+                         const uint8_t *token, struct registry *r,
+                         uint64_t zone)
 {
-    const struct command *c = s->c;
-    size_t at = 0;
-    int rc = zone_make(s, r, &zone);
+    struct command_list rest = c->drives;
+    struct command_drive item;
+    int rc = zone_make(s, &c->zone, r, &zone);
 
     if (rc != 0) {
         return rc;
@@ -170,13 +176,11 @@ static int server_insert(struct step *s, struct registry *r, uint64_t zone)
         s, SQL("INSERT INTO server VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, ?7, ?8,"
                " ?9, ?10)",
                U64(s->body), TEXT(c->name), TEXT(c->address), TEXT(c->endpoint),
-               U64(zone), U64(c->roles), U64(c->time_ms),
+               U64(zone), U64(c->roles), U64(s->c->time_ms),
                BLOB_OF(c->fingerprint, META_FINGERPRINT),
-               BLOB_OF(c->token, c->token != NULL ? META_TOKEN_HASH : 0),
+               BLOB_OF(token, token != NULL ? META_TOKEN_HASH : 0),
                U64(c->format)));
-    for (uint32_t i = 0; i < c->count && rc == 0; i++) {
-        struct command_item item;
-        command_item(c, &at, &item);
+    while (rc == 0 && COMMAND_NEXT(&rest, &item)) {
         rc = registry_drive_insert(s, r, s->body, item.weight, item.uuid);
     }
     return rc == 0 ? registry_write(s, r) : rc;
@@ -190,14 +194,14 @@ struct known {
     bool by_token; /* ... and with the command's token */
 };
 
-static int known_find(struct step *s, struct known *k)
+static int known_find(struct step *s, const uint8_t *fingerprint,
+                      const uint8_t *token, struct known *k)
 {
     struct query q = step_query(
         s,
         SQL("SELECT id, state, token = ?2 FROM server WHERE fingerprint = ?1",
-            BLOB_OF(s->c->fingerprint, META_FINGERPRINT),
-            NULL_UNLESS(s->c->token != NULL,
-                        BLOB_OF(s->c->token, META_TOKEN_HASH))));
+            BLOB_OF(fingerprint, META_FINGERPRINT),
+            NULL_UNLESS(token != NULL, BLOB_OF(token, META_TOKEN_HASH))));
 
     *k = (struct known){.v.there = query_next(&q)};
     if (k->v.there) {
@@ -208,17 +212,17 @@ static int known_find(struct step *s, struct known *k)
     return query_close(&q);
 }
 
-int apply_cluster_init(struct step *s)
+int apply_cluster_init(struct step *s, const struct command_cluster_init *c)
 {
     struct registry r;
     struct known known;
     int rc = registry_read(s, &r);
 
     if (rc == 0 && r.there) {
-        rc = known_find(s, &known);
+        rc = known_find(s, c->server.fingerprint, NULL, &known);
         s->body = 1;
         if (rc == 0 && (!known.v.there || known.v.id != 1 ||
-                        memcmp(r.id, s->c->cluster, sizeof r.id) != 0)) {
+                        memcmp(r.id, c->cluster, sizeof r.id) != 0)) {
             registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_CLUSTER_DIFFERS);
         }
         return rc;
@@ -226,13 +230,13 @@ int apply_cluster_init(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    rc = step_run(
-        s, SQL("INSERT INTO cluster VALUES (1, ?1, ?2, 0, 1, 0, 1)",
-               BLOB_OF(s->c->cluster, META_CLUSTER_ID), U64(s->c->time_ms)));
+    rc =
+        step_run(s, SQL("INSERT INTO cluster VALUES (1, ?1, ?2, 0, 1, 0, 1)",
+                        BLOB_OF(c->cluster, META_CLUSTER_ID), U64(c->time_ms)));
     if (rc == 0) {
         rc = registry_read(s, &r);
     }
-    return rc == 0 ? server_insert(s, &r, 0) : rc;
+    return rc == 0 ? server_insert(s, &c->server, NULL, &r, 0) : rc;
 }
 
 /* ---- tokens ---- */
@@ -242,11 +246,11 @@ struct token_row {
     uint64_t expires, uses;
 };
 
-static int token_find(struct step *s, struct token_row *t)
+static int token_find(struct step *s, const uint8_t *token, struct token_row *t)
 {
     struct query q =
         step_query(s, SQL("SELECT expires, uses FROM token WHERE hash = ?1",
-                          BLOB_OF(s->c->token, META_TOKEN_HASH)));
+                          BLOB_OF(token, META_TOKEN_HASH)));
 
     t->there = query_next(&q);
     if (t->there) {
@@ -256,10 +260,10 @@ static int token_find(struct step *s, struct token_row *t)
     return query_close(&q);
 }
 
-static int token_use(struct step *s)
+static int token_use(struct step *s, const uint8_t *token)
 {
     return step_run(s, SQL("UPDATE token SET uses = uses - 1 WHERE hash = ?1",
-                           BLOB_OF(s->c->token, META_TOKEN_HASH)));
+                           BLOB_OF(token, META_TOKEN_HASH)));
 }
 
 /* Tokens that can not be used any more go when there is no room; until then
@@ -284,14 +288,14 @@ static int token_room(struct step *s)
     return rc;
 }
 
-int apply_token_create(struct step *s)
+int apply_token_create(struct step *s, const struct command_token_create *c)
 {
     struct registry r;
     struct token_row t;
     int rc = registry_open(s, &r);
 
     if (rc == 0 && s->status == 0) {
-        rc = token_find(s, &t);
+        rc = token_find(s, c->token, &t);
         if (rc == 0 && t.there) {
             registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_TOKEN_EXISTS);
         }
@@ -302,20 +306,19 @@ int apply_token_create(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    return step_run(
-        s, SQL("INSERT INTO token VALUES (?1, ?2, ?3, ?4, ?5)",
-               BLOB_OF(s->c->token, META_TOKEN_HASH), U64(s->c->time_ms),
-               U64(s->c->expires_ms), U64(s->c->uses), TEXT(s->c->note)));
+    return step_run(s, SQL("INSERT INTO token VALUES (?1, ?2, ?3, ?4, ?5)",
+                           BLOB_OF(c->token, META_TOKEN_HASH), U64(c->time_ms),
+                           U64(c->expires_ms), U64(c->uses), TEXT(c->note)));
 }
 
-int apply_token_revoke(struct step *s)
+int apply_token_revoke(struct step *s, const struct command_token_revoke *c)
 {
     struct registry r;
     struct token_row t;
     int rc = registry_open(s, &r);
 
     if (rc == 0 && s->status == 0) {
-        rc = token_find(s, &t);
+        rc = token_find(s, c->token, &t);
         if (rc == 0 && !t.there) {
             registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_TOKEN_UNKNOWN);
         }
@@ -324,17 +327,18 @@ int apply_token_revoke(struct step *s)
         return rc;
     }
     return step_run(s, SQL("DELETE FROM token WHERE hash = ?1",
-                           BLOB_OF(s->c->token, META_TOKEN_HASH)));
+                           BLOB_OF(c->token, META_TOKEN_HASH)));
 }
 
 /* ---- a server comes ---- */
 
 /* Does the token let this server in? One that repeats its join needs no use:
  * the answer to the first may have been lost. */
-static int judge_token(struct step *s, const struct known *k)
+static int judge_token(struct step *s, const uint8_t *token,
+                       const struct known *k)
 {
     struct token_row t;
-    int rc = token_find(s, &t);
+    int rc = token_find(s, token, &t);
 
     if (rc != 0) {
         return rc;
@@ -354,7 +358,7 @@ static int judge_token(struct step *s, const struct known *k)
     return 0;
 }
 
-int apply_server_join(struct step *s)
+int apply_server_join(struct step *s, const struct command_server_join *c)
 {
     struct registry r;
     struct known known;
@@ -362,10 +366,10 @@ int apply_server_join(struct step *s)
     int rc = registry_open(s, &r);
 
     if (rc == 0 && s->status == 0) {
-        rc = known_find(s, &known);
+        rc = known_find(s, c->server.fingerprint, c->token, &known);
     }
     if (rc == 0 && s->status == 0) {
-        rc = judge_token(s, &known);
+        rc = judge_token(s, c->token, &known);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -374,41 +378,41 @@ int apply_server_join(struct step *s)
         s->body = known.v.id;
         return 0;
     }
-    rc = judge_server(s, &r, &zone);
+    rc = judge_server(s, c, &r, &zone);
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = token_use(s);
-    return rc == 0 ? server_insert(s, &r, zone) : rc;
+    rc = token_use(s, c->token);
+    return rc == 0 ? server_insert(s, &c->server, c->token, &r, zone) : rc;
 }
 
 /* ---- a server changes, or goes ---- */
 
-static int judge_roles(struct step *s, const struct server_row *v)
+static int judge_roles(struct step *s, const struct command_server_update *c,
+                       const struct server_row *v)
 {
     uint64_t drives;
     int rc = 0;
 
-    if (s->c->roles == 0) {
+    if (c->roles == 0) {
         return 0;
     }
-    if ((s->c->roles & META_SERVER_NODE) == 0) {
+    if ((c->roles & META_SERVER_NODE) == 0) {
         rc = registry_drives_of(s, v->id, &drives);
         if (rc == 0 && drives > 0) {
             registry_refuse(s, ERR_PRECONDITION,
                             COMMAND_REFUSED_SERVER_HAS_DRIVES);
         }
     }
-    if (rc == 0 && s->status == 0 && (s->c->roles & META_SERVER_META) == 0) {
+    if (rc == 0 && s->status == 0 && (c->roles & META_SERVER_META) == 0) {
         rc = judge_other_meta(s, v);
     }
     return rc;
 }
 
-static int server_change(struct step *s, uint64_t zone)
+static int server_change(struct step *s, const struct command_server_update *c,
+                         uint64_t zone)
 {
-    const struct command *c = s->c;
-
     /* What is NULL stays as it is. */
     return step_run(
         s,
@@ -423,52 +427,52 @@ static int server_change(struct step *s, uint64_t zone)
             NULL_UNLESS(c->format != 0, U64(c->format))));
 }
 
-int apply_server_update(struct step *s)
+int apply_server_update(struct step *s, const struct command_server_update *c)
 {
     struct registry r;
     struct server_row v;
     uint64_t zone = 0;
-    int rc = registry_server_open(s, &r, &v);
+    int rc = registry_server_open(s, c->server, &r, &v);
 
     if (rc == 0 && s->status == 0) {
-        rc = judge_format(s);
+        rc = judge_format(s, c->format);
     }
     if (rc == 0 && s->status == 0) {
-        rc = judge_roles(s, &v);
+        rc = judge_roles(s, c, &v);
     }
-    if (rc == 0 && s->status == 0 && s->c->address.p != NULL) {
-        rc = judge_address(s, v.id);
+    if (rc == 0 && s->status == 0 && c->address.p != NULL) {
+        rc = judge_address(s, &c->address, v.id);
     }
-    if (rc == 0 && s->status == 0 && s->c->zone.p != NULL) {
-        rc = policy_judge_zone(s);
+    if (rc == 0 && s->status == 0 && c->zone.p != NULL) {
+        rc = policy_judge_zone(s, &c->zone);
     }
-    if (rc == 0 && s->status == 0 && s->c->zone.p != NULL) {
-        rc = zone_find(s, &r, &zone);
+    if (rc == 0 && s->status == 0 && c->zone.p != NULL) {
+        rc = zone_find(s, &c->zone, &r, &zone);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (s->c->zone.p != NULL) {
-        rc = zone_make(s, &r, &zone);
+    if (c->zone.p != NULL) {
+        rc = zone_make(s, &c->zone, &r, &zone);
     }
     if (rc == 0) {
-        rc = server_change(s, zone);
+        rc = server_change(s, c, zone);
     }
     return rc == 0 ? registry_write(s, &r) : rc;
 }
 
 /* Sets the step's answer to the generation of the server's key. */
-static int answer_generation(struct step *s)
+static int answer_generation(struct step *s,
+                             const struct command_server_return *c)
 {
     return step_number(
         s, &s->body,
         SQL("SELECT generation FROM server_key WHERE server = ?1",
-            U64(s->c->server)));
+            U64(c->server)));
 }
 
-static int server_rekey(struct step *s)
+static int server_rekey(struct step *s, const struct command_server_return *c)
 {
-    const struct command *c = s->c;
     int rc = step_run(
         s, SQL("UPDATE server SET fingerprint = ?2, token = ?3 WHERE id = ?1",
                U64(c->server), BLOB_OF(c->fingerprint, META_FINGERPRINT),
@@ -483,41 +487,50 @@ static int server_rekey(struct step *s)
                            U64(c->server), U64(c->time_ms)));
 }
 
-static int judge_return(struct step *s, const struct known *k)
+static int judge_return(struct step *s, const struct command_server_return *c,
+                        const struct known *k)
 {
-    int rc = judge_token(s, k);
+    int rc = judge_token(s, c->token, k);
 
-    if (rc == 0 && s->status == 0 && k->v.there && k->v.id != s->c->server) {
+    if (rc == 0 && s->status == 0 && k->v.there && k->v.id != c->server) {
         registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_KEY_TAKEN);
     }
     if (rc == 0 && s->status == 0) {
-        rc = judge_format(s);
+        rc = judge_format(s, c->format);
     }
-    return rc == 0 && s->status == 0 ? judge_address(s, s->c->server) : rc;
+    return rc == 0 && s->status == 0 ? judge_address(s, &c->address, c->server)
+                                     : rc;
 }
 
-int apply_server_return(struct step *s)
+int apply_server_return(struct step *s, const struct command_server_return *c)
 {
     struct registry r;
     struct server_row v;
     struct known known;
-    int rc = registry_server_open(s, &r, &v);
+    int rc = registry_server_open(s, c->server, &r, &v);
 
+    audit_detail(s, "server=%u", c->server);
     if (rc == 0 && s->status == 0) {
-        rc = known_find(s, &known);
+        rc = known_find(s, c->fingerprint, c->token, &known);
     }
     if (rc == 0 && s->status == 0) {
-        rc = judge_return(s, &known);
+        rc = judge_return(s, c, &known);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
     if (!known.v.there &&
-        ((rc = token_use(s)) != 0 || (rc = server_change(s, 0)) != 0 ||
-         (rc = server_rekey(s)) != 0 || (rc = registry_write(s, &r)) != 0)) {
+        ((rc = token_use(s, c->token)) != 0 ||
+         (rc = server_change(
+              s,
+              &(struct command_server_update){.server = c->server,
+                                              .address = c->address,
+                                              .format = c->format},
+              0)) != 0 ||
+         (rc = server_rekey(s, c)) != 0 || (rc = registry_write(s, &r)) != 0)) {
         return rc;
     }
-    return answer_generation(s);
+    return answer_generation(s, c);
 }
 
 static int set_state(struct step *s, const struct registry *r, uint64_t server,
@@ -529,33 +542,36 @@ static int set_state(struct step *s, const struct registry *r, uint64_t server,
     return rc == 0 ? registry_write(s, r) : rc;
 }
 
-int apply_server_state(struct step *s)
+int apply_server_state(struct step *s, const struct command_server_state *c)
 {
     struct registry r;
     struct server_row v;
-    int rc = registry_server_open(s, &r, &v);
+    int rc = registry_server_open(s, c->server, &r, &v);
 
-    if (rc != 0 || s->status != 0 || v.state == s->c->state) {
+    audit_detail(s, "server=%u state=%s", c->server,
+                 c->state == META_SERVER_JOINED ? "up" : "draining");
+    if (rc != 0 || s->status != 0 || v.state == c->state) {
         return rc;
     }
-    return set_state(s, &r, v.id, s->c->state);
+    return set_state(s, &r, v.id, c->state);
 }
 
-int apply_server_remove(struct step *s)
+int apply_server_remove(struct step *s, const struct command_server_remove *c)
 {
     struct registry r;
     struct server_row v = {.there = false};
     uint64_t drives = 0;
     int rc = registry_open(s, &r);
 
+    audit_detail(s, "server=%u", c->server);
     if (rc == 0 && s->status == 0) {
-        rc = registry_server(s, &v);
+        rc = registry_server(s, c->server, &v);
     }
     if (rc != 0 || s->status != 0 || v.state == META_SERVER_REMOVED) {
         return rc;
     }
     rc = registry_drives_of(s, v.id, &drives);
-    if (rc == 0 && drives > 0 && !s->c->force) {
+    if (rc == 0 && drives > 0 && !c->force) {
         registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_HAS_DRIVES);
     }
     if (rc == 0 && s->status == 0) {

@@ -12,10 +12,11 @@
 #include "meta/command/values.h"
 
 /* Finds the device of the command's name. Its number is 0 until it enrols. */
-static int find_name(struct step *s, bool *found, uint64_t *number)
+static int find_name(struct step *s, const struct command_bytes *name,
+                     bool *found, uint64_t *number)
 {
     struct query q = step_query(
-        s, SQL("SELECT number FROM device WHERE name = ?1", TEXT(s->c->name)));
+        s, SQL("SELECT number FROM device WHERE name = ?1", TEXT(*name)));
 
     *found = query_next(&q);
     *number = *found ? column_u64(q.row, 0) : 0;
@@ -50,11 +51,11 @@ static int forget(struct step *s, uint64_t number)
 /* ---- deliveries ---- */
 
 /* The same in another partition than the first. */
-static int find_floor(struct step *s, uint64_t *floor)
+static int find_floor(struct step *s, uint64_t device, uint64_t *floor)
 {
-    int rc = step_number(s, floor,
-                         SQL("SELECT floor FROM device_floor WHERE number = ?1",
-                             U64(s->c->device)));
+    int rc = step_number(
+        s, floor,
+        SQL("SELECT floor FROM device_floor WHERE number = ?1", U64(device)));
 
     if (*floor == META_FLOOR_ENDED) {
         s->status = ERR_DENIED;
@@ -63,19 +64,19 @@ static int find_floor(struct step *s, uint64_t *floor)
 }
 
 /* Does the command's device deliver now, and from where on? */
-static int find_state(struct step *s, uint64_t *floor)
+static int find_state(struct step *s, uint64_t device, uint64_t *floor)
 {
     struct query q;
     bool found;
 
     if (s->a->partition != 0) {
-        return find_floor(s, floor);
+        return find_floor(s, device, floor);
     }
     q = step_query(
         s, SQL("SELECT d.state, f.floor FROM device d"
                " LEFT JOIN device_floor f USING (number) WHERE d.number = ?1"
                " AND d.number <> 0",
-               U64(s->c->device)));
+               U64(device)));
     found = query_next(&q);
     if (!found || column_u64(q.row, 0) != META_DEVICE_ENROLLED) {
         s->status = ERR_DENIED;
@@ -84,19 +85,19 @@ static int find_state(struct step *s, uint64_t *floor)
     return query_close(&q);
 }
 
-static int set_floor(struct step *s, uint64_t floor)
+static int set_floor(struct step *s, uint64_t device, uint64_t floor)
 {
     return step_run(
         s, SQL("INSERT INTO device_floor VALUES (?1, ?2) ON CONFLICT (number)"
                " DO UPDATE SET floor = ?2",
-               U64(s->c->device), U64(floor)));
+               U64(device), U64(floor)));
 }
 
-static int raise_floor(struct step *s, uint64_t floor)
+static int raise_floor(struct step *s, uint64_t device, uint64_t floor)
 {
-    int rc = set_floor(s, floor);
+    int rc = set_floor(s, device, floor);
 
-    return rc == 0 ? forget_below(s, s->c->device, floor) : rc;
+    return rc == 0 ? forget_below(s, device, floor) : rc;
 }
 
 /* The sequence was delivered before: was that the same object? */
@@ -105,9 +106,9 @@ static int judge_repeat(struct step *s)
     struct query q =
         step_query(s, SQL("SELECT mark FROM delivered_mark WHERE device = ?1"
                           " AND sequence = ?2",
-                          U64(s->c->device), U64(s->c->sequence)));
-    bool differs =
-        query_next(&q) && s->c->mark != 0 && column_u64(q.row, 0) != s->c->mark;
+                          U64(s->c->more.device), U64(s->c->more.sequence)));
+    bool differs = query_next(&q) && s->c->more.mark != 0 &&
+                   column_u64(q.row, 0) != s->c->more.mark;
 
     s->status = differs ? ERR_MISMATCH : ERR_EXISTS;
     return query_close(&q);
@@ -115,20 +116,19 @@ static int judge_repeat(struct step *s)
 
 int device_judge(struct step *s)
 {
-    const struct command *c = s->c;
     uint64_t floor;
     bool found = false;
-    int rc = find_state(s, &floor);
+    int rc = find_state(s, s->c->more.device, &floor);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    floor = c->floor > floor ? c->floor : floor;
-    if (c->sequence >= floor) {
+    floor = s->c->more.floor > floor ? s->c->more.floor : floor;
+    if (s->c->more.sequence >= floor) {
         rc = step_has(
             s, &found,
             SQL("SELECT 1 FROM delivered WHERE device = ?1 AND sequence = ?2",
-                U64(c->device), U64(c->sequence)));
+                U64(s->c->more.device), U64(s->c->more.sequence)));
     }
     if (rc != 0) {
         return rc;
@@ -136,9 +136,9 @@ int device_judge(struct step *s)
     if (found) {
         return judge_repeat(s);
     }
-    if (c->sequence < floor) {
+    if (s->c->more.sequence < floor) {
         s->status = ERR_EXISTS;
-    } else if (c->sequence - floor >= META_DELIVERED_MAX) {
+    } else if (s->c->more.sequence - floor >= META_DELIVERED_MAX) {
         s->status = ERR_LIMIT;
     }
     return 0;
@@ -147,70 +147,67 @@ int device_judge(struct step *s)
 int device_delivered(struct step *s)
 {
     uint64_t floor;
-    int rc = find_state(s, &floor);
+    int rc = find_state(s, s->c->more.device, &floor);
 
-    if (rc == 0 && s->c->floor > floor) {
-        rc = raise_floor(s, s->c->floor);
+    if (rc == 0 && s->c->more.floor > floor) {
+        rc = raise_floor(s, s->c->more.device, s->c->more.floor);
     }
-    if (rc == 0 && s->c->mark != 0) {
-        rc = step_run(
-            s, SQL("INSERT INTO delivered_mark VALUES (?1, ?2, ?3)",
-                   U64(s->c->device), U64(s->c->sequence), U64(s->c->mark)));
+    if (rc == 0 && s->c->more.mark != 0) {
+        rc = step_run(s, SQL("INSERT INTO delivered_mark VALUES (?1, ?2, ?3)",
+                             U64(s->c->more.device), U64(s->c->more.sequence),
+                             U64(s->c->more.mark)));
     }
     if (rc != 0) {
         return rc;
     }
     return step_run(s, SQL("INSERT INTO delivered VALUES (?1, ?2)",
-                           U64(s->c->device), U64(s->c->sequence)));
+                           U64(s->c->more.device), U64(s->c->more.sequence)));
 }
 
 /* ---- commands ---- */
 
 /* @code may be NULL. */
-static int insert(struct step *s, const uint8_t *code)
+static int insert(struct step *s, const struct command_device *d)
 {
-    const struct command *c = s->c;
-
     return step_run(
-        s,
-        SQL("INSERT INTO device VALUES (?1, 0, 0, ?2, 0, ?3, ?4, ?5, ?6,"
-            " NULL)",
-            TEXT(c->name), U64(c->time_ms), BLOB(c->content), BLOB(c->settings),
-            NULL_UNLESS(code != NULL, BLOB_OF(code, META_CODE_HASH)),
-            U64(code != NULL ? c->expires_ms : 0)));
+        s, SQL("INSERT INTO device VALUES (?1, 0, 0, ?2, 0, ?3, ?4, ?5, ?6,"
+               " NULL)",
+               TEXT(d->name), U64(s->c->time_ms), BLOB(d->policy),
+               BLOB(d->settings),
+               NULL_UNLESS(d->code_hash != NULL,
+                           BLOB_OF(d->code_hash, META_CODE_HASH)),
+               U64(d->code_hash != NULL ? d->expires_ms : 0)));
 }
 
-static int change(struct step *s)
+static int change(struct step *s, const struct command_device *d)
 {
-    const struct command *c = s->c;
     int rc = step_run(
         s, SQL("UPDATE device SET policy = ?2, settings = ?3 WHERE name = ?1",
-               TEXT(c->name), BLOB(c->content), BLOB(c->settings)));
+               TEXT(d->name), BLOB(d->policy), BLOB(d->settings)));
 
-    if (rc != 0 || c->code == NULL) {
+    if (rc != 0 || d->code_hash == NULL) {
         return rc;
     }
     return step_run(
         s, SQL("UPDATE device SET code = ?2, expires = ?3 WHERE name = ?1",
-               TEXT(c->name), BLOB_OF(c->code, META_CODE_HASH),
-               U64(c->expires_ms)));
+               TEXT(d->name), BLOB_OF(d->code_hash, META_CODE_HASH),
+               U64(d->expires_ms)));
 }
 
-int apply_device_put(struct step *s)
+int apply_device_put(struct step *s, const struct command_device_put *c)
 {
-    const struct command *c = s->c;
     bool found, taken = false;
     uint64_t number;
     int rc = 0;
 
-    if (c->code != NULL) {
+    if (c->device.code_hash != NULL) {
         rc = step_has(
             s, &taken,
             SQL("SELECT 1 FROM device WHERE code = ?1 AND code IS NOT NULL",
-                BLOB_OF(c->code, META_CODE_HASH)));
+                BLOB_OF(c->device.code_hash, META_CODE_HASH)));
     }
     if (rc == 0) {
-        rc = find_name(s, &found, &number);
+        rc = find_name(s, &c->device.name, &found, &number);
     }
     if (rc != 0) {
         return rc;
@@ -220,12 +217,12 @@ int apply_device_put(struct step *s)
         return 0;
     }
     s->a->access_changes++;
-    return found ? change(s) : insert(s, c->code);
+    return found ? change(s, &c->device) : insert(s, &c->device);
 }
 
 /* Sets the status unless @texts returns the two texts whose digest the command
  * carries. */
-static int judge_seen(struct step *s, struct sql texts)
+static int judge_seen(struct step *s, const uint8_t *read, struct sql texts)
 {
     struct query q = step_query(s, texts);
 
@@ -233,8 +230,8 @@ static int judge_seen(struct step *s, struct sql texts)
         struct command_bytes a = column_bytes(q.row, 0);
         struct command_bytes b = column_bytes(q.row, 1);
         uint8_t digest[META_FINGERPRINT];
-        command_device_digest(a.p, a.len, b.p, b.len, digest);
-        if (memcmp(digest, s->c->fingerprint, sizeof digest) != 0) {
+        command_device_digest(a, b, digest);
+        if (memcmp(digest, read, sizeof digest) != 0) {
             s->status = ERR_PRECONDITION;
         }
     } else {
@@ -243,23 +240,28 @@ static int judge_seen(struct step *s, struct sql texts)
     return query_close(&q);
 }
 
-int apply_device_put_if(struct step *s)
+int apply_device_put_if(struct step *s, const struct command_device_put_if *c)
 {
     int rc =
-        judge_seen(s, SQL("SELECT policy, settings FROM device WHERE name = ?1",
-                          TEXT(s->c->name)));
+        judge_seen(s, c->read,
+                   SQL("SELECT policy, settings FROM device WHERE name = ?1",
+                       TEXT(c->device.name)));
 
-    return rc == 0 && s->status == 0 ? apply_device_put(s) : rc;
+    s->audit.as = COMMAND_DEVICE_PUT;
+    return rc == 0 && s->status == 0
+               ? apply_device_put(
+                     s, &(struct command_device_put){c->device, c->time_ms})
+               : rc;
 }
 
 /* Status ERR_EXISTS: another device has the command's key. */
-static int judge_key(struct step *s)
+static int judge_key(struct step *s, const uint8_t *fingerprint)
 {
     bool taken;
     int rc = step_has(s, &taken,
                       SQL("SELECT 1 FROM device"
                           " WHERE fingerprint = ?1 AND fingerprint IS NOT NULL",
-                          BLOB_OF(s->c->fingerprint, META_FINGERPRINT)));
+                          BLOB_OF(fingerprint, META_FINGERPRINT)));
 
     if (rc == 0 && taken) {
         s->status = ERR_EXISTS;
@@ -268,25 +270,24 @@ static int judge_key(struct step *s)
 }
 
 /* Enrols the device under a new number, which is the answer's body. */
-static int give_number(struct step *s, const uint8_t *name, size_t name_len)
+static int give_number(struct step *s, const uint8_t *fingerprint,
+                       const uint8_t *name, size_t name_len)
 {
     s->a->access_changes++;
     s->body = s->id;
     return step_run(
-        s,
-        SQL("UPDATE device SET number = ?2, state = ?3, enrolled = ?4,"
-            " fingerprint = ?5, code = NULL, expires = 0 WHERE name = ?1",
-            TEXT_OF(name, name_len), U64(s->id), U64(META_DEVICE_ENROLLED),
-            U64(s->c->time_ms), BLOB_OF(s->c->fingerprint, META_FINGERPRINT)));
+        s, SQL("UPDATE device SET number = ?2, state = ?3, enrolled = ?4,"
+               " fingerprint = ?5, code = NULL, expires = 0 WHERE name = ?1",
+               TEXT_OF(name, name_len), U64(s->id), U64(META_DEVICE_ENROLLED),
+               U64(s->c->time_ms), BLOB_OF(fingerprint, META_FINGERPRINT)));
 }
 
-int apply_device_enroll(struct step *s)
+int apply_device_enroll(struct step *s, const struct command_device_enroll *c)
 {
-    const struct command *c = s->c;
     struct query q = step_query(
         s, SQL("SELECT name, number, expires FROM device WHERE code = ?1"
                " AND code IS NOT NULL",
-               BLOB_OF(c->code, META_CODE_HASH)));
+               BLOB_OF(c->code_hash, META_CODE_HASH)));
     char name[META_DEVICE_MAX];
     size_t name_len = 0;
     uint64_t old = 0;
@@ -303,7 +304,7 @@ int apply_device_enroll(struct step *s)
     }
     rc = query_close(&q);
     if (rc == 0 && s->status == 0) {
-        rc = judge_key(s);
+        rc = judge_key(s, c->fingerprint);
     }
     if (rc == 0 && s->status == 0) {
         rc = forget(s, old);
@@ -312,32 +313,31 @@ int apply_device_enroll(struct step *s)
         return rc;
     }
     s->version = old;
-    return give_number(s, (const uint8_t *)name, name_len);
+    return give_number(s, c->fingerprint, (const uint8_t *)name, name_len);
 }
 
-int apply_device_key(struct step *s)
+int apply_device_key(struct step *s, const struct command_device_key *c)
 {
     uint64_t floor;
-    int rc = find_state(s, &floor);
+    int rc = find_state(s, c->number, &floor);
 
     if (rc == 0 && s->status == 0) {
-        rc = judge_key(s);
+        rc = judge_key(s, c->fingerprint);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
     s->a->access_changes++;
     return step_run(
-        s,
-        SQL("UPDATE device SET fingerprint = ?2 WHERE number = ?1"
-            " AND number <> 0",
-            U64(s->c->device), BLOB_OF(s->c->fingerprint, META_FINGERPRINT)));
+        s, SQL("UPDATE device SET fingerprint = ?2 WHERE number = ?1"
+               " AND number <> 0",
+               U64(c->number), BLOB_OF(c->fingerprint, META_FINGERPRINT)));
 }
 
-int apply_device_revoke(struct step *s)
+int apply_device_revoke(struct step *s, const struct command_device_revoke *c)
 {
     bool found;
-    int rc = find_name(s, &found, &s->version);
+    int rc = find_name(s, &c->name, &found, &s->version);
 
     if (rc != 0 || !found) {
         s->status = found || rc != 0 ? 0 : ERR_NOT_FOUND;
@@ -347,13 +347,13 @@ int apply_device_revoke(struct step *s)
     return step_run(s,
                     SQL("UPDATE device SET state = ?2, code = NULL, expires = 0"
                         " WHERE name = ?1",
-                        TEXT(s->c->name), U64(META_DEVICE_REVOKED)));
+                        TEXT(c->name), U64(META_DEVICE_REVOKED)));
 }
 
-int apply_device_remove(struct step *s)
+int apply_device_remove(struct step *s, const struct command_device_remove *c)
 {
     bool found;
-    int rc = find_name(s, &found, &s->version);
+    int rc = find_name(s, &c->name, &found, &s->version);
 
     if (rc != 0 || !found) {
         s->status = found || rc != 0 ? 0 : ERR_NOT_FOUND;
@@ -364,14 +364,14 @@ int apply_device_remove(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    return step_run(
-        s, SQL("DELETE FROM device WHERE name = ?1", TEXT(s->c->name)));
+    return step_run(s,
+                    SQL("DELETE FROM device WHERE name = ?1", TEXT(c->name)));
 }
 
-int apply_device_report(struct step *s)
+int apply_device_report(struct step *s, const struct command_device_report *c)
 {
     uint64_t floor;
-    int rc = find_state(s, &floor);
+    int rc = find_state(s, c->number, &floor);
 
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -379,40 +379,42 @@ int apply_device_report(struct step *s)
     return step_run(
         s, SQL("INSERT INTO device_report VALUES (?1, ?2, ?3)"
                " ON CONFLICT (number) DO UPDATE SET seen = ?2, report = ?3",
-               U64(s->c->device), U64(s->c->time_ms), BLOB(s->c->content)));
+               U64(c->number), U64(c->time_ms), BLOB(c->report)));
 }
 
-int apply_device_end(struct step *s)
+int apply_device_end(struct step *s, const struct command_device_end *c)
 {
-    int rc = raise_floor(s, INT64_MAX); /* forgets what was delivered */
+    int rc =
+        raise_floor(s, c->number, INT64_MAX); /* forgets what was delivered */
 
-    return rc == 0 ? set_floor(s, META_FLOOR_ENDED) : rc;
+    return rc == 0 ? set_floor(s, c->number, META_FLOOR_ENDED) : rc;
 }
 
 /* ---- groups ---- */
 
-static int find_group(struct step *s, bool *found)
+static int find_group(struct step *s, const struct command_bytes *name,
+                      bool *found)
 {
     return step_has(
         s, found,
-        SQL("SELECT 1 FROM device_group WHERE name = ?1", TEXT(s->c->name)));
+        SQL("SELECT 1 FROM device_group WHERE name = ?1", TEXT(*name)));
 }
 
-int apply_device_group_put(struct step *s)
+int apply_device_group_put(struct step *s,
+                           const struct command_device_group_put *c)
 {
-    const struct command *c = s->c;
     bool found, taken = false;
-    int rc = find_group(s, &found);
+    int rc = find_group(s, &c->group.name, &found);
 
-    if (rc == 0 && c->code != NULL) {
+    if (rc == 0 && c->group.code_hash != NULL) {
         rc = step_has(s, &taken,
                       SQL("SELECT 1 FROM device_group WHERE code = ?1",
-                          BLOB_OF(c->code, META_CODE_HASH)));
+                          BLOB_OF(c->group.code_hash, META_CODE_HASH)));
     }
     if (rc != 0) {
         return rc;
     }
-    if (taken || (!found && c->settings.len == 0)) {
+    if (taken || (!found && c->group.defaults.len == 0)) {
         s->status = taken ? ERR_EXISTS : ERR_NOT_FOUND;
         return 0;
     }
@@ -421,64 +423,73 @@ int apply_device_group_put(struct step *s)
                       " ON CONFLICT (name) DO UPDATE"
                       " SET defaults = iif(length(?2) > 0, ?2, defaults),"
                       " policy = iif(length(?3) > 0, ?3, policy)",
-                      TEXT(c->name), BLOB(c->settings), BLOB(c->content)));
-    if (rc != 0 || c->code == NULL) {
+                      TEXT(c->group.name), BLOB(c->group.defaults),
+                      BLOB(c->group.policy)));
+    if (rc != 0 || c->group.code_hash == NULL) {
         return rc;
     }
     return step_run(
         s, SQL("UPDATE device_group SET code = ?2, expires = ?3, uses = ?4"
                " WHERE name = ?1",
-               TEXT(c->name), BLOB_OF(c->code, META_CODE_HASH),
-               U64(c->expires_ms), U64(c->uses)));
+               TEXT(c->group.name), BLOB_OF(c->group.code_hash, META_CODE_HASH),
+               U64(c->group.expires_ms), U64(c->group.uses)));
 }
 
-int apply_device_group_if(struct step *s)
+int apply_device_group_if(struct step *s,
+                          const struct command_device_group_if *c)
 {
-    int rc = judge_seen(
-        s, SQL("SELECT defaults, '' FROM device_group WHERE name = ?1",
-               TEXT(s->c->name)));
+    int rc =
+        judge_seen(s, c->read,
+                   SQL("SELECT defaults, '' FROM device_group WHERE name = ?1",
+                       TEXT(c->group.name)));
 
-    return rc == 0 && s->status == 0 ? apply_device_group_put(s) : rc;
+    s->audit.as = COMMAND_DEVICE_GROUP_PUT;
+    return rc == 0 && s->status == 0
+               ? apply_device_group_put(
+                     s,
+                     &(struct command_device_group_put){c->group, c->time_ms})
+               : rc;
 }
 
-int apply_device_group_drop(struct step *s)
+int apply_device_group_remove(struct step *s,
+                              const struct command_device_group_remove *c)
 {
     bool found;
-    int rc = find_group(s, &found);
+    int rc = find_group(s, &c->name, &found);
 
     if (rc != 0 || !found) {
         s->status = rc != 0 ? 0 : ERR_NOT_FOUND;
         return rc;
     }
     return step_run(
-        s, SQL("DELETE FROM device_group WHERE name = ?1", TEXT(s->c->name)));
+        s, SQL("DELETE FROM device_group WHERE name = ?1", TEXT(c->name)));
 }
 
 /* Sets the status if the command's code cannot enrol another device. */
-static int judge_group_code(struct step *s)
+static int judge_group_code(struct step *s, const struct command_device_join *c)
 {
     struct query q = step_query(
         s, SQL("SELECT expires, uses FROM device_group WHERE code = ?1",
-               BLOB_OF(s->c->code, META_CODE_HASH)));
+               BLOB_OF(c->code_hash, META_CODE_HASH)));
 
-    s->status = !query_next(&q)                         ? ERR_NOT_FOUND
-                : column_u64(q.row, 0) <= s->c->time_ms ? ERR_TIMEOUT
-                : column_u64(q.row, 1) == 0             ? ERR_LIMIT
-                                                        : 0;
+    s->status = !query_next(&q)                      ? ERR_NOT_FOUND
+                : column_u64(q.row, 0) <= c->time_ms ? ERR_TIMEOUT
+                : column_u64(q.row, 1) == 0          ? ERR_LIMIT
+                                                     : 0;
     return query_close(&q);
 }
 
-int apply_device_join(struct step *s)
+int apply_device_join(struct step *s, const struct command_device_join *c)
 {
     bool taken = false;
-    int rc = judge_group_code(s);
+    int rc = judge_group_code(s, c);
 
     if (rc == 0 && s->status == 0) {
-        rc = judge_key(s);
+        rc = judge_key(s, c->fingerprint);
     }
     if (rc == 0 && s->status == 0) {
         uint64_t number;
-        rc = find_name(s, &taken, &number);
+        rc = find_name(s, &c->name, &taken, &number);
         s->status = rc == 0 && taken ? ERR_PRECONDITION : 0;
     }
     if (rc != 0 || s->status != 0) {
@@ -486,9 +497,12 @@ int apply_device_join(struct step *s)
     }
     rc = step_run(s,
                   SQL("UPDATE device_group SET uses = uses - 1 WHERE code = ?1",
-                      BLOB_OF(s->c->code, META_CODE_HASH)));
+                      BLOB_OF(c->code_hash, META_CODE_HASH)));
     if (rc == 0) {
-        rc = insert(s, NULL);
+        rc = insert(s, &(struct command_device){.name = c->name,
+                                                .policy = c->policy,
+                                                .settings = c->settings});
     }
-    return rc == 0 ? give_number(s, s->c->name.p, s->c->name.len) : rc;
+    return rc == 0 ? give_number(s, c->fingerprint, c->name.p, c->name.len)
+                   : rc;
 }

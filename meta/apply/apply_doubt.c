@@ -2,7 +2,7 @@
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_doubt.h"
 
-int apply_doubt_raise(struct step *s)
+int apply_doubt_raise(struct step *s, const struct command_doubt_raise *c)
 {
     s->a->moves++;
     return step_run(
@@ -11,20 +11,21 @@ int apply_doubt_raise(struct step *s)
                " SET kind = ?2, evidence = ?3, since = ?4, resolved = 0"
                " WHERE (kind <> ?2 OR evidence <> ?3) AND (resolved <> 0"
                " OR kind <= ?2)",
-               U64(s->c->drive), U64(s->c->state), U64(s->c->evidence),
-               U64(s->c->time_ms)));
+               U64(c->drive), U64(c->kind), U64(c->evidence), U64(c->time_ms)));
 }
 
-int apply_deletion_resume(struct step *s)
+int apply_deletion_resume(struct step *s,
+                          const struct command_deletion_resume *c)
 {
+    (void)c;
     s->a->moves++;
     return step_run(s, SQL("UPDATE doubt SET resolved = 1 WHERE resolved = 0"));
 }
 
-int apply_doubt_forget(struct step *s)
+int apply_doubt_forget(struct step *s, const struct command_doubt_forget *c)
 {
     s->a->moves++;
     return step_run(s,
                     SQL("DELETE FROM doubt WHERE drive = ?1 AND evidence = ?2",
-                        U64(s->c->drive), U64(s->c->evidence)));
+                        U64(c->drive), U64(c->evidence)));
 }

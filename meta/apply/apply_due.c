@@ -144,11 +144,11 @@ static int see_at(struct step *s, uint64_t bucket, uint64_t position,
                     : 0;
 }
 
-int apply_due_rules(struct step *s)
+int apply_due_rules(struct step *s, const struct command_due_rules *c)
 {
-    uint64_t rules = s->c->revision, bucket;
+    uint64_t rules = c->rules, bucket;
     bool whole = rules != META_DUE_NONE && rules != META_DUE_FILLING;
-    int rc = step_bucket(s, &s->c->bucket, &bucket);
+    int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -157,7 +157,7 @@ int apply_due_rules(struct step *s)
         s->status = ERR_PRECONDITION; /* nobody has filled it */
         return 0;
     }
-    rc = see_at(s, bucket, whole ? s->c->after : version_number(s, 0), 0);
+    rc = see_at(s, bucket, whole ? c->position : version_number(s, 0), 0);
     if (rc == 0 && s->status == 0 && rules == META_DUE_NONE) {
         rc = clear_some(s, bucket);
         rules = s->body != 0 ? META_DUE_FILLING : META_DUE_NONE;
@@ -166,7 +166,7 @@ int apply_due_rules(struct step *s)
 }
 
 static int set_time(struct step *s, uint64_t bucket,
-                    const struct command_item *item)
+                    const struct command_due *item)
 {
     return step_run(
         s, SQL("INSERT INTO due SELECT ?1, ?2, ?3 WHERE EXISTS (SELECT 1"
@@ -174,25 +174,24 @@ static int set_time(struct step *s, uint64_t bucket,
                " OR EXISTS (SELECT 1 FROM history WHERE bucket = ?1"
                " AND key = ?2) ON CONFLICT (bucket, key) DO UPDATE"
                " SET at = excluded.at",
-               U64(bucket), BLOB(item->key), U64(item->due_ms)));
+               U64(bucket), BLOB(item->key), U64(item->at_ms)));
 }
 
-int apply_due_times(struct step *s)
+int apply_due_times(struct step *s, const struct command_due_times *c)
 {
-    const struct command *c = s->c;
     uint64_t bucket;
-    size_t at = 0;
+    struct command_list rest = c->items;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0 || s->bucket_due == META_DUE_NONE) {
         return rc;
     }
-    rc = see_at(s, bucket, c->after, c->upto);
-    for (uint32_t i = 0; i < c->count && rc == 0 && s->status == 0; i++) {
-        struct command_item item;
-        command_item(c, &at, &item);
-        rc = item.due_ms == 0 ? remove_time(s, bucket, &item.key)
-                              : set_time(s, bucket, &item);
+    rc = see_at(s, bucket, c->position, c->changes);
+    for (uint32_t i = 0; i < c->items.count && rc == 0 && s->status == 0; i++) {
+        struct command_due item;
+        COMMAND_NEXT(&rest, &item);
+        rc = item.at_ms == 0 ? remove_time(s, bucket, &item.key)
+                             : set_time(s, bucket, &item);
     }
     return rc;
 }

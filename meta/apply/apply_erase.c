@@ -30,14 +30,15 @@ struct row {
 
 /* A partition that has done its share may be asked again: by a pass that
  * begins. */
-static bool is_open(const struct step *s, enum meta_erase_state state)
+static bool is_open(const struct step *s, bool begin,
+                    enum meta_erase_state state)
 {
     return state == META_ERASE_RUNNING || state == META_ERASE_BLOCKED ||
            (s->a->partition != 0 && state == META_ERASE_DONE &&
-            (s->c->begin || s->c->type == COMMAND_ERASE_CANCEL));
+            (begin || s->c->type == COMMAND_ERASE_CANCEL));
 }
 
-int erase_make_share(struct step *s, uint64_t place)
+int erase_make_share(struct step *s, uint64_t request, uint64_t place)
 {
     return step_run(
         s, SQL("INSERT OR IGNORE INTO erasure (id, bucket, selector, key,"
@@ -45,24 +46,24 @@ int erase_make_share(struct step *s, uint64_t place)
                " keys, bytes, held, retained, until, digest, done, entry)"
                " VALUES (?1, ?2, 0, x'', ?3, '', '', '', '', 0, 1, 0, 0, 0, 0,"
                " 0, 0, zeroblob(32), 0, 0)",
-               U64(s->c->request), TEXT(s->c->bucket), U64(place)));
+               U64(request), TEXT(s->c->bucket), U64(place)));
 }
 
-int apply_erase_place(struct step *s)
+int apply_erase_place(struct step *s, const struct command_erase_place *c)
 {
-    return erase_make_share(s, version_number(s, 0));
+    return erase_make_share(s, c->request, version_number(s, 0));
 }
 
 /* The command's request, which is open; or a status. */
-static int open_row(struct step *s, struct row *r)
+static int open_row(struct step *s, bool begin, uint64_t request, struct row *r)
 {
     struct query q;
-    int rc = s->a->partition != 0 ? erase_make_share(s, 0) : 0;
+    int rc = s->a->partition != 0 ? erase_make_share(s, request, 0) : 0;
 
     if (rc != 0) {
         return rc;
     }
-    *r = (struct row){.id = s->c->request};
+    *r = (struct row){.id = request};
     q = step_query(
         s, SQL("SELECT bucket, state, versions, keys, bytes, held, retained,"
                " until, digest, done, entry FROM erasure WHERE id = ?1",
@@ -80,7 +81,7 @@ static int open_row(struct step *s, struct row *r)
         memcpy(r->digest, sqlite3_column_blob(q.row, 8), META_ERASE_DIGEST);
         r->done = column_u64(q.row, 9);
         r->entry = column_u64(q.row, 10);
-        if (!is_open(s, r->state)) {
+        if (!is_open(s, begin, r->state)) {
             s->status = ERR_PRECONDITION;
         }
     } else {
@@ -116,10 +117,9 @@ static int judge_begin(struct step *s)
                                      : rc;
 }
 
-int apply_erase_begin(struct step *s)
+int apply_erase_begin(struct step *s, const struct command_erase_begin *c)
 {
     static const uint8_t zeros[META_ERASE_DIGEST];
-    const struct command *c = s->c;
     int rc = judge_begin(s);
 
     if (rc != 0 || s->status != 0) {
@@ -134,15 +134,16 @@ int apply_erase_begin(struct step *s)
             " (SELECT ifnull(max(erasures), 0) FROM restored)) + 1"
             " FROM erasure), ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, 1, 0, 0,"
             " 0, 0, 0, 0, ?10, 0, 0) RETURNING id",
-            TEXT(c->bucket), U64(c->state), BLOB(c->key), U64(c->version),
-            TEXT(c->field), TEXT(c->value), TEXT(c->reason), TEXT(c->by),
-            U64(c->time_ms), BLOB_OF(zeros, sizeof zeros)));
+            TEXT(s->c->bucket), U64(c->erase.selector), BLOB(s->c->key),
+            U64(c->erase.version), TEXT(c->erase.field), TEXT(c->erase.value),
+            TEXT(c->erase.reason), TEXT(c->erase.by), U64(c->time_ms),
+            BLOB_OF(zeros, sizeof zeros)));
 }
 
-int apply_erase_cancel(struct step *s)
+int apply_erase_cancel(struct step *s, const struct command_erase_cancel *c)
 {
     struct row r;
-    int rc = open_row(s, &r);
+    int rc = open_row(s, false, c->request, &r);
 
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -151,18 +152,18 @@ int apply_erase_cancel(struct step *s)
     return set_row(s, &r);
 }
 
-int apply_erase_clean(struct step *s)
+int apply_erase_clean(struct step *s, const struct command_erase_clean *c)
 {
     return step_run(
         s, SQL("INSERT INTO erase_clean VALUES (?1, ?2) ON CONFLICT (server)"
                " DO UPDATE SET upto = max(upto, excluded.upto)",
-               U64(s->c->server), U64(s->c->request)));
+               U64(c->server), U64(c->upto)));
 }
 
 /* ---- a pass ---- */
 
 static bool is_seen(const struct version_row *v,
-                    const struct command_item *item)
+                    const struct command_erased *item)
 {
     return v->there && v->modified_ms == item->modified_ms &&
            v->size_bytes == item->size_bytes;
@@ -184,7 +185,7 @@ static bool is_kept(const struct step *s, const struct version_row *v,
 }
 
 void erase_link(uint8_t digest[META_ERASE_DIGEST],
-                const struct command_item *item, uint64_t size_bytes,
+                const struct command_erased *item, uint64_t size_bytes,
                 const void *etag, size_t etag_len)
 {
     uint8_t out[DIGEST_MAX];
@@ -197,14 +198,15 @@ void erase_link(uint8_t digest[META_ERASE_DIGEST],
     put_u64(&b, size_bytes);
     put_u16(&b, (uint16_t)etag_len);
     buf_append(&b, etag, etag_len);
-    put_u8(&b, item->how);
+    put_u8(&b, (uint8_t)item->how);
     digest_of(DIGEST_SHA256, b.data, b.len, out);
     memcpy(digest, out, META_ERASE_DIGEST);
     buf_free(&b);
 }
 
 static int list_it(struct step *s, const struct row *r,
-                   const struct command_item *item, const struct version_row *v)
+                   const struct command_erased *item,
+                   const struct version_row *v)
 {
     return step_run(
         s,
@@ -214,10 +216,12 @@ static int list_it(struct step *s, const struct row *r,
 }
 
 /* Removes the version, and corrects @item->how to what really happened. */
-static int remove_erased(struct step *s, uint64_t bucket,
-                         struct command_item *item, const struct version_row *v)
+static int remove_erased(struct step *s, const struct command_erase_share *c,
+                         uint64_t bucket, struct command_erased *item,
+                         const struct version_row *v)
 {
-    bool sees = s->c->sees_copies && item->how != META_ERASED_MARKER;
+    bool sees = ((c->some.flags & ERASE_SEES_COPIES) != 0) &&
+                item->how != META_ERASED_MARKER;
     bool away = false, twin = false;
     uint64_t names = 0;
     int rc = 0;
@@ -253,7 +257,8 @@ static int remove_erased(struct step *s, uint64_t bucket,
     return rc;
 }
 
-static int erase_one(struct step *s, uint64_t bucket, struct command_item *item,
+static int erase_one(struct step *s, const struct command_erase_share *c,
+                     uint64_t bucket, struct command_erased *item,
                      struct row *r)
 {
     struct version_row v;
@@ -262,7 +267,7 @@ static int erase_one(struct step *s, uint64_t bucket, struct command_item *item,
     if (rc != 0 || !is_seen(&v, item) || is_kept(s, &v, r)) {
         return rc;
     }
-    rc = remove_erased(s, bucket, item, &v);
+    rc = remove_erased(s, c, bucket, item, &v);
     if (rc == 0 && r->versions < META_ERASE_LISTED_MAX) {
         rc = list_it(s, r, item, &v);
     }
@@ -274,54 +279,62 @@ static int erase_one(struct step *s, uint64_t bucket, struct command_item *item,
     return rc;
 }
 
-static int erase_all(struct step *s, struct row *r)
+static int erase_all(struct step *s, const struct command_erase_share *c,
+                     struct row *r)
 {
     const struct command_bytes name = {(const uint8_t *)r->bucket,
                                        r->bucket_len};
     uint64_t bucket;
-    size_t at = 0;
+    struct command_list rest = c->some.items;
     int rc = step_bucket(s, &name, &bucket);
 
     if (rc != 0 || s->status != 0) {
         s->status = 0; /* the bucket is gone, with all that it had */
         return rc;
     }
-    for (uint32_t i = 0; i < s->c->count && rc == 0; i++) {
-        struct command_item item;
-        command_item(s->c, &at, &item);
-        rc = erase_one(s, bucket, &item, r);
+    for (uint32_t i = 0; i < c->some.items.count && rc == 0; i++) {
+        struct command_erased item;
+        COMMAND_NEXT(&rest, &item);
+        rc = erase_one(s, c, bucket, &item, r);
     }
     s->version = 0;
     return rc;
 }
 
-int apply_erase_some(struct step *s)
+int apply_erase_share(struct step *s, const struct command_erase_share *c)
 {
     struct row r;
-    int rc = open_row(s, &r);
+    int rc =
+        open_row(s, ((c->some.flags & ERASE_BEGINS) != 0), c->some.request, &r);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (s->c->begin) {
+    if (((c->some.flags & ERASE_BEGINS) != 0)) {
         r.state = META_ERASE_RUNNING;
         r.held = r.retained = r.until = 0;
     }
-    rc = erase_all(s, &r);
+    rc = erase_all(s, c, &r);
     if (rc != 0) {
         return rc;
     }
     s->body = r.held + r.retained;
-    if (s->c->end && (s->body > 0 || s->c->kept)) {
+    if (((c->some.flags & ERASE_ENDS) != 0) && (s->body > 0 || c->kept)) {
         r.state = META_ERASE_BLOCKED;
-    } else if (s->c->end) {
+    } else if (((c->some.flags & ERASE_ENDS) != 0)) {
         r.state = META_ERASE_DONE;
         r.done = s->a->state.clock_ms > s->c->time_ms ? s->a->state.clock_ms
                                                       : s->c->time_ms;
     }
-    if (s->c->end) { /* uploads were aborted before, by commands of their own,
-                        and other partitions had their share */
+    if (((c->some.flags & ERASE_ENDS) !=
+         0)) { /* uploads were aborted before, by commands of their own,
+and other partitions had their share */
         r.entry = s->a->erased = step_entry(s);
     }
     return set_row(s, &r);
+}
+
+int apply_erase_some(struct step *s, const struct command_erase_some *c)
+{
+    return apply_erase_share(s, &(struct command_erase_share){.some = *c});
 }

@@ -131,8 +131,8 @@ int event_note(struct step *s, uint64_t bucket, enum event_type type,
         return 0;
     }
     if (event_is_of_class(type)) {
-        e.class = s->c->name;
-        e.expires_ms = s->c->expires_ms;
+        e.class = s->class_event->class;
+        e.expires_ms = s->class_event->expires_ms;
     }
     if (command_read_actor(s->c, &server, who)) {
         e.request = who[0];
@@ -155,7 +155,9 @@ enum event_type event_of_put(const struct command *c)
         case COMMAND_UPLOAD_COMPLETE:
             return EVENT_UPLOAD;
         default:
-            return c->posted ? EVENT_POST : c->copied ? EVENT_COPY : EVENT_PUT;
+            return c->more.posted   ? EVENT_POST
+                   : c->more.copied ? EVENT_COPY
+                                    : EVENT_PUT;
     }
 }
 
@@ -184,10 +186,11 @@ int event_note_set(struct step *s, uint64_t bucket, enum event_type type,
 
 /* ---- what a bucket is told ---- */
 
-int event_config(struct step *s, uint64_t bucket)
+int event_config(struct step *s, const struct command_bucket_config *c,
+                 uint64_t bucket)
 {
-    const struct command_bytes *v = &s->c->content;
-    struct event e = {.type = EVENT_TEST, .bucket = s->c->bucket};
+    const struct command_bytes *v = &c->value;
+    struct event e = {.type = EVENT_TEST, .bucket = c->bucket};
     struct event_rules rules = {0}, all;
     struct event_rule rule;
     uint64_t flags = s->bucket_flags & ~(uint64_t)BUCKET_TELLS;
@@ -219,9 +222,8 @@ int event_config(struct step *s, uint64_t bucket)
 
 /* ---- the commands ---- */
 
-int apply_event_target(struct step *s)
+int apply_event_target(struct step *s, const struct command_event_target *c)
 {
-    const struct command *c = s->c;
     uint64_t count;
     bool found;
     int rc = event_target_exists(s, &c->name, &found);
@@ -244,9 +246,9 @@ int apply_event_target(struct step *s)
                " ?4, 0, 0, 0, 0, '', 0) ON CONFLICT (name) DO UPDATE"
                " SET url = ?2, secret = ifnull(?3, secret), room = ?4,"
                " lost = 0",
-               TEXT(c->name), TEXT(c->address),
-               NULL_UNLESS(c->secret.p != NULL, TEXT(c->secret)),
-               U64(c->revision), U64(c->time_ms)));
+               TEXT(c->name), TEXT(c->url),
+               NULL_UNLESS(c->secret.p != NULL, TEXT(c->secret)), U64(c->room),
+               U64(c->time_ms)));
 }
 
 /* Does a bucket send to the target? */
@@ -267,56 +269,58 @@ static int is_named(struct step *s, const struct command_bytes *name,
     return query_close(&q);
 }
 
-static int remove_events(struct step *s, uint64_t upto, uint64_t *count)
+static int remove_events(struct step *s, const struct command_bytes *target,
+                         uint64_t upto, uint64_t *count)
 {
     int rc =
         step_run(s, SQL("DELETE FROM event WHERE target = ?1 AND number <= ?2",
-                        TEXT(s->c->name), U64(upto)));
+                        TEXT(*target), U64(upto)));
 
     *count = rc == 0 ? (uint64_t)sqlite3_changes(s->db->sqlite) : 0;
     return rc;
 }
 
-static int judge_remove(struct step *s)
+static int judge_remove(struct step *s,
+                        const struct command_event_target_remove *c)
 {
     bool found, named = false;
-    int rc = event_target_exists(s, &s->c->name, &found);
+    int rc = event_target_exists(s, &c->name, &found);
 
     if (rc == 0 && found) {
-        rc = is_named(s, &s->c->name, &named);
+        rc = is_named(s, &c->name, &named);
     }
     s->status = !found ? ERR_NOT_FOUND : named ? ERR_PRECONDITION : 0;
     return rc;
 }
 
-int apply_event_target_remove(struct step *s)
+int apply_event_target_remove(struct step *s,
+                              const struct command_event_target_remove *c)
 {
     uint64_t count;
     /* Others than the first partition are told when it was judged there. */
-    int rc = s->a->partition == 0 ? judge_remove(s) : 0;
+    int rc = s->a->partition == 0 ? judge_remove(s, c) : 0;
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = remove_events(s, INT64_MAX, &count);
+    rc = remove_events(s, &c->name, INT64_MAX, &count);
     if (rc == 0) {
-        rc = task_forget_target(s);
+        rc = task_forget_target(s, c);
     }
     if (rc != 0) {
         return rc;
     }
     return step_run(
-        s, SQL("DELETE FROM event_target WHERE name = ?1", TEXT(s->c->name)));
+        s, SQL("DELETE FROM event_target WHERE name = ?1", TEXT(c->name)));
 }
 
-int apply_event_sent(struct step *s)
+int apply_event_sent(struct step *s, const struct command_event_sent *c)
 {
-    const struct command *c = s->c;
     uint64_t count = 0;
     int rc = 0;
 
-    if (c->revision > 0) {
-        rc = remove_events(s, c->revision, &count);
+    if (c->upto > 0) {
+        rc = remove_events(s, &c->target, c->upto, &count);
     }
     if (rc != 0) {
         return rc;
@@ -326,5 +330,5 @@ int apply_event_sent(struct step *s)
                " sent = sent + ?2, sent_at = iif(?2 > 0, ?4, sent_at),"
                " trouble_since = iif(?3 = '', 0, iif(trouble = '', ?4,"
                " trouble_since)), trouble = ?3 WHERE name = ?1",
-               TEXT(c->name), U64(count), TEXT(c->reason), U64(c->time_ms)));
+               TEXT(c->target), U64(count), TEXT(c->trouble), U64(c->time_ms)));
 }

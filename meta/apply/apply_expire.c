@@ -9,14 +9,14 @@
 #include "meta/apply/apply_step.h"
 
 static bool is_seen(const struct version_row *v,
-                    const struct command_item *item)
+                    const struct command_expiry *item)
 {
     return v->there && v->modified_ms == item->modified_ms &&
            v->size_bytes == item->size_bytes;
 }
 
 static int expire_one(struct step *s, uint64_t bucket,
-                      const struct command_item *item, uint32_t i)
+                      const struct command_expiry *item, uint32_t i)
 {
     bool current = item->version == META_VERSION_CURRENT;
     struct version_row v;
@@ -41,19 +41,18 @@ static int expire_one(struct step *s, uint64_t bucket,
                    : version_remove(s, bucket, &item->key, &v);
 }
 
-int apply_expire(struct step *s)
+int apply_expire(struct step *s, const struct command_expire *c)
 {
-    const struct command *c = s->c;
     uint64_t bucket;
-    size_t at = 0;
+    struct command_list rest = c->items;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    for (uint32_t i = 0; i < c->count && rc == 0; i++) {
-        struct command_item item;
-        command_item(c, &at, &item);
+    for (uint32_t i = 0; i < c->items.count && rc == 0; i++) {
+        struct command_expiry item;
+        COMMAND_NEXT(&rest, &item);
         rc = expire_one(s, bucket, &item, i);
         s->status = 0;
     }

@@ -2,7 +2,7 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 
-#define PLACE(c) TEXT((c)->address), TEXT((c)->note), U64((c)->time_ms)
+#define PLACE(c) TEXT((c)->url), TEXT((c)->path)
 
 static int deactivate(struct step *s)
 {
@@ -12,10 +12,10 @@ static int deactivate(struct step *s)
 }
 
 /* A new place has nothing of what was erased before. */
-int apply_follow_set(struct step *s)
+int apply_follow_set(struct step *s, const struct command_follow_set *c)
 {
     bool found;
-    int rc = remote_exists(s, &s->c->name, &found);
+    int rc = remote_exists(s, &c->remote, &found);
 
     s->status = found ? 0 : ERR_NOT_FOUND;
     if (rc != 0 || !found || (rc = deactivate(s)) != 0) {
@@ -25,30 +25,31 @@ int apply_follow_set(struct step *s)
         s, SQL("INSERT INTO follow VALUES (?1, ?2, ?4, ?5, ?3, 0, ?6, ?6)"
                " ON CONFLICT DO UPDATE SET remote = ?4, author = ?5,"
                " since = ?3",
-               PLACE(s->c), TEXT(s->c->name), BLOB(s->c->value),
+               PLACE(c), U64(c->time_ms), TEXT(c->remote), BLOB(c->author),
                U64(step_entry(s))));
 }
 
-int apply_follow_stop(struct step *s)
+int apply_follow_stop(struct step *s, const struct command_follow_stop *c)
 {
     int rc = deactivate(s);
 
+    (void)c;
     s->status = sqlite3_changes(s->db->sqlite) > 0 ? 0 : ERR_NOT_FOUND;
     return rc;
 }
 
-int apply_follow_done(struct step *s)
+int apply_follow_done(struct step *s, const struct command_follow_done *c)
 {
     return step_run(s, SQL("UPDATE follow SET copied = max(copied, ?3),"
                            " wiped = max(wiped, ?4), whole = max(whole, ?5)"
                            " WHERE url = ?1 AND path = ?2",
-                           PLACE(s->c), U64(s->c->upto),
-                           U64(s->c->force ? s->c->upto : 0)));
+                           PLACE(c), U64(c->copied_ms), U64(c->wiped),
+                           U64(c->whole ? c->wiped : 0)));
 }
 
-int follow_uses_remote(struct step *s, bool *used)
+int follow_uses_remote(struct step *s, const struct command_remote_remove *c,
+                       bool *used)
 {
     return step_has(
-        s, used,
-        SQL("SELECT 1 FROM follow WHERE remote = ?1", TEXT(s->c->name)));
+        s, used, SQL("SELECT 1 FROM follow WHERE remote = ?1", TEXT(c->name)));
 }

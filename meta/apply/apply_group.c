@@ -2,27 +2,27 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 
-int apply_group_put(struct step *s)
+int apply_group_put(struct step *s, const struct command_user_put *c)
 {
-    return principal_put(s, PRINCIPAL_GROUP);
+    return principal_put(s, c, PRINCIPAL_GROUP);
 }
 
-int apply_group_rename(struct step *s)
+int apply_group_rename(struct step *s, const struct command_user_rename *c)
 {
-    const struct sql_value from = TEXT(s->c->name), to = TEXT(s->c->owner);
+    const struct sql_value from = TEXT(c->name), to = TEXT(c->to);
 
     return principal_rename(
-        s, PRINCIPAL_GROUP,
+        s, c, PRINCIPAL_GROUP,
         SQL_LIST(
             SQL("UPDATE user_group SET name = ?2 WHERE name = ?1", from, to),
             SQL("UPDATE group_member SET user_group = ?2 WHERE user_group = ?1",
                 from, to)));
 }
 
-int apply_group_remove(struct step *s)
+int apply_group_remove(struct step *s, const struct command_user_remove *c)
 {
     bool found;
-    int rc = principal_exists(s, PRINCIPAL_GROUP, &s->c->name, &found);
+    int rc = principal_exists(s, PRINCIPAL_GROUP, &c->name, &found);
 
     if (rc != 0 || !found) {
         s->status = rc == 0 ? ERR_NOT_FOUND : 0;
@@ -30,18 +30,19 @@ int apply_group_remove(struct step *s)
     }
     s->a->access_changes++;
     return step_run_all(
-        s,
-        SQL("DELETE FROM group_member WHERE user_group = ?1", TEXT(s->c->name)),
-        SQL("DELETE FROM user_group WHERE name = ?1", TEXT(s->c->name)));
+        s, SQL("DELETE FROM group_member WHERE user_group = ?1", TEXT(c->name)),
+        SQL("DELETE FROM user_group WHERE name = ?1", TEXT(c->name)));
 }
 
-int apply_group_member(struct step *s)
+int apply_group_member(struct step *s, const struct command_group_member *c)
 {
-    const struct command_bytes *group = &s->c->name, *user = &s->c->by;
+    const struct command_bytes *group = &c->group, *user = &c->user;
     bool there, known = false, in = false;
     uint64_t groups = 0;
     int rc = principal_exists(s, PRINCIPAL_GROUP, group, &there);
 
+    audit_detail(s, "%s=%.*s", c->in ? "takes" : "loses", (int)c->user.len,
+                 (const char *)c->user.p);
     if (rc == 0) {
         rc = principal_exists(s, PRINCIPAL_USER, user, &known);
     }
@@ -57,22 +58,21 @@ int apply_group_member(struct step *s)
                         SQL("SELECT count(*) FROM group_member WHERE user = ?1",
                             TEXT(*user)));
     }
-    if (rc != 0 || (in && s->c->force)) {
+    if (rc != 0 || (in && c->in)) {
         return rc; /* is in already: that is what was asked for */
     }
-    if (!there || !known || (!in && !s->c->force)) {
+    if (!there || !known || (!in && !c->in)) {
         s->status = ERR_NOT_FOUND;
-    } else if (s->c->force && groups >= META_GROUPS_OF_USER_MAX) {
+    } else if (c->in && groups >= META_GROUPS_OF_USER_MAX) {
         s->status = ERR_LIMIT;
     }
     if (s->status != 0) {
         return 0;
     }
     s->a->access_changes++;
-    return step_run(s, s->c->force
-                           ? SQL("INSERT INTO group_member VALUES (?2, ?1)",
-                                 TEXT(*group), TEXT(*user))
-                           : SQL("DELETE FROM group_member"
-                                 " WHERE user_group = ?1 AND user = ?2",
-                                 TEXT(*group), TEXT(*user)));
+    return step_run(s, c->in ? SQL("INSERT INTO group_member VALUES (?2, ?1)",
+                                   TEXT(*group), TEXT(*user))
+                             : SQL("DELETE FROM group_member"
+                                   " WHERE user_group = ?1 AND user = ?2",
+                                   TEXT(*group), TEXT(*user)));
 }

@@ -83,9 +83,8 @@ int limit_judge(struct step *s, uint64_t bucket,
 /* ---- the commands ---- */
 
 /* Sets status ERR_NO_BUCKET if the subject is a bucket that is not here. */
-static int judge_subject(struct step *s)
+static int judge_subject(struct step *s, const struct command_bytes *subject)
 {
-    const struct command_bytes *subject = &s->c->name;
     bool found = memchr(subject->p, '/', subject->len) != NULL;
     int rc = found ? 0
                    : step_has(s, &found,
@@ -97,35 +96,47 @@ static int judge_subject(struct step *s)
 }
 
 /* Reads the limits of the subject as the command would leave them. */
-static int merge_limits(struct step *s, uint64_t value[META_LIMIT_KINDS])
+static int merge_limits(struct step *s, const struct command_limit_set *c,
+                        uint64_t value[META_LIMIT_KINDS])
 {
     struct query q = step_query(
-        s, SQL("SELECT * FROM limits WHERE subject = ?1", TEXT(s->c->name)));
+        s, SQL("SELECT * FROM limits WHERE subject = ?1", TEXT(c->subject)));
     bool found = query_next(&q);
 
     for (unsigned i = 0; i < META_LIMIT_KINDS; i++) {
-        value[i] = command_amount(s->c, i);
+        value[i] = command_u64(&c->values, i);
         if (value[i] == META_LIMIT_KEEP) {
             value[i] = found ? column_u64(q.row, (int)i + 1) : 0;
         }
     }
     if (value[META_LIMIT_BYTES] == 0 && value[META_LIMIT_OBJECTS] == 0) {
-        uint64_t warn = command_amount(s->c, META_LIMIT_WARN);
+        uint64_t warn = command_u64(&c->values, META_LIMIT_WARN);
         s->status = warn != 0 && warn != META_LIMIT_KEEP ? ERR_BAD_INPUT : 0;
         value[META_LIMIT_WARN] = 0;
     }
     return query_close(&q);
 }
 
-int apply_limit_set(struct step *s)
+static void describe_limits(struct step *s, const struct command_limit_set *c)
+{
+    for (unsigned i = 0; i < META_LIMIT_KINDS; i++) {
+        unsigned long long value = command_u64(&c->values, i);
+        if (value != META_LIMIT_KEEP) {
+            audit_detail(s, "%s=%llu", meta_limit_names[i], value);
+        }
+    }
+}
+
+int apply_limit_set(struct step *s, const struct command_limit_set *c)
 {
     uint64_t value[META_LIMIT_KINDS], any = 0;
-    int rc = judge_subject(s);
+    int rc = judge_subject(s, &c->subject);
 
+    describe_limits(s, c);
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = merge_limits(s, value);
+    rc = merge_limits(s, c, value);
     if (rc != 0 || s->status != 0) {
         return rc;
     }
@@ -135,40 +146,39 @@ int apply_limit_set(struct step *s)
     s->a->access_changes++;
     if (any == 0) {
         return step_run(
-            s, SQL("DELETE FROM limits WHERE subject = ?1", TEXT(s->c->name)));
+            s, SQL("DELETE FROM limits WHERE subject = ?1", TEXT(c->subject)));
     }
     _Static_assert(META_LIMIT_KINDS == 6, "a column for each");
     return step_run(
         s, SQL("INSERT OR REPLACE INTO limits"
                " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
-               TEXT(s->c->name), U64(value[0]), U64(value[1]), U64(value[2]),
+               TEXT(c->subject), U64(value[0]), U64(value[1]), U64(value[2]),
                U64(value[3]), U64(value[4]), U64(value[5])));
 }
 
-int apply_allowance(struct step *s)
+int apply_allowance(struct step *s, const struct command_allowance *c)
 {
-    const struct command *c = s->c;
-    bool lowers = c->type == COMMAND_ALLOWANCE_LOWER;
+    bool lowers = s->c->type == COMMAND_ALLOWANCE_LOWER;
     uint64_t allowed[META_QUOTAS], held[META_QUOTAS];
     struct meta_share share;
     int rc = usage_write(s->a, s->err);
 
     if (rc == 0) {
-        rc = judge_subject(s);
+        rc = judge_subject(s, &c->subject);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = meta_share_on(s->db, &c->name, &share, s->err);
+    rc = meta_share_on(s->db, &c->subject, &share, s->err);
     if (rc != 0) {
         return rc;
     }
-    if (lowers ? c->revision <= share.turn : c->revision != share.turn) {
+    if (lowers ? c->turn <= share.turn : c->turn != share.turn) {
         s->status = ERR_PRECONDITION;
         return 0;
     }
     for (unsigned i = 0; i < META_QUOTAS; i++) {
-        allowed[i] = command_amount(c, i);
+        allowed[i] = command_u64(&c->amounts, i);
         if (lowers && allowed[i] > share.allowed[i]) {
             allowed[i] = share.allowed[i];
         }
@@ -180,7 +190,7 @@ int apply_allowance(struct step *s)
         s, SQL("INSERT INTO allowance VALUES (NULL, ?1, ?2, ?3, ?4)"
                " ON CONFLICT (subject) DO UPDATE"
                " SET turn = ?2, bytes = ?3, objects = ?4",
-               TEXT(c->name), U64(c->revision), U64(allowed[META_LIMIT_BYTES]),
+               TEXT(c->subject), U64(c->turn), U64(allowed[META_LIMIT_BYTES]),
                U64(allowed[META_LIMIT_OBJECTS])));
     return rc == 0 ? limit_load(s->a, s->err) : rc;
 }

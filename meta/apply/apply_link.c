@@ -277,7 +277,7 @@ static uint64_t what_of_removal(const struct step *s,
 {
     bool erased = s->c->type == COMMAND_ERASE_SOME ||
                   s->c->type == COMMAND_ERASE_SHARE ||
-                  s->c->replica.how == REPLICA_ERASE;
+                  s->c->more.replica.how == REPLICA_ERASE;
     bool brought = v->name != version_number_of(v) &&
                    v->name != version_name_shared(s->bucket_shared, v->seq);
 
@@ -374,9 +374,10 @@ int link_remove(struct step *s, uint64_t bucket)
     return rc;
 }
 
-int link_config(struct step *s, uint64_t bucket)
+int link_config(struct step *s, const struct command_bucket_config *c,
+                uint64_t bucket)
 {
-    const struct command_bytes *v = &s->c->content;
+    const struct command_bytes *v = &c->value;
     uint64_t flags =
         s->bucket_flags & ~(uint64_t)(BUCKET_LINKED | BUCKET_ORDERED);
     struct command_bytes remote;
@@ -425,28 +426,27 @@ int remote_exists(struct step *s, const struct command_bytes *name, bool *found)
 
 /* Gives the remote the command's CA, or none. The table is empty as long as any
  * server of the cluster does not know it. */
-static int set_ca(struct step *s)
+static int set_ca(struct step *s, struct command_bytes name,
+                  struct command_bytes ca)
 {
-    const struct command *c = s->c;
-    bool has_ca = c->content.len > 0;
+    bool has_ca = ca.len > 0;
     int rc = step_run(
-        s, has_ca
-               ? SQL("INSERT OR REPLACE INTO remote_ca VALUES (?1, ?2)",
-                     TEXT(c->name), BLOB(c->content))
-               : SQL("DELETE FROM remote_ca WHERE remote = ?1", TEXT(c->name)));
+        s, has_ca ? SQL("INSERT OR REPLACE INTO remote_ca VALUES (?1, ?2)",
+                        TEXT(name), BLOB(ca))
+                  : SQL("DELETE FROM remote_ca WHERE remote = ?1", TEXT(name)));
 
     return rc == 0 && has_ca
                ? meta_db_require_format(s->db, FORMAT_REMOTE_CA, s->err)
                : rc;
 }
 
-int apply_remote_put(struct step *s)
+int apply_remote_put_ca(struct step *s, const struct command_remote_put_ca *c)
 {
-    const struct command *c = s->c;
     uint64_t remotes = 0;
     bool found;
-    int rc = remote_exists(s, &c->name, &found);
+    int rc = remote_exists(s, &c->remote.name, &found);
 
+    s->audit.as = COMMAND_REMOTE_PUT;
     if (rc == 0) {
         rc = step_number(s, &remotes, SQL("SELECT count(*) FROM remote"));
     }
@@ -464,16 +464,24 @@ int apply_remote_put(struct step *s)
                " ON CONFLICT (name) DO UPDATE"
                " SET url = ?2, region = ?3, access_key = ?4, secret = ?5,"
                " users = ?6",
-               TEXT(c->name), TEXT(c->address), TEXT(c->field),
-               TEXT(c->access_key), BLOB(c->secret), TEXT(c->by),
-               U64(c->time_ms)));
-    return rc == 0 ? set_ca(s) : rc;
+               TEXT(c->remote.name), TEXT(c->remote.url),
+               TEXT(c->remote.region), TEXT(c->remote.access_key),
+               BLOB(c->remote.secret), TEXT(c->remote.users), U64(c->time_ms)));
+    return rc == 0 ? set_ca(s, c->remote.name, c->ca) : rc;
+}
+
+int apply_remote_put(struct step *s, const struct command_remote_put *c)
+{
+    return apply_remote_put_ca(
+        s, &(struct command_remote_put_ca){.remote = c->remote,
+                                           .time_ms = c->time_ms});
 }
 
 /* Does a bucket's link or move, as @kind says, use the command's remote? */
-static int is_used(struct step *s, unsigned kind, bool *used)
+static int is_used(struct step *s, const struct command_remote_remove *c,
+                   unsigned kind, bool *used)
 {
-    const struct command_bytes *name = &s->c->name;
+    const struct command_bytes *name = &c->name;
     struct query q = bucket_configs_of_kind(s, kind);
 
     *used = false;
@@ -486,32 +494,31 @@ static int is_used(struct step *s, unsigned kind, bool *used)
     return query_close(&q);
 }
 
-int apply_remote_remove(struct step *s)
+int apply_remote_remove(struct step *s, const struct command_remote_remove *c)
 {
     bool found, used = false;
-    int rc = remote_exists(s, &s->c->name, &found);
+    int rc = remote_exists(s, &c->name, &found);
 
     if (rc == 0 && found) {
-        rc = is_used(s, META_CONFIG_REPLICATION, &used);
+        rc = is_used(s, c, META_CONFIG_REPLICATION, &used);
     }
     if (rc == 0 && found && !used) {
-        rc = is_used(s, META_RECORD_MOVE, &used);
+        rc = is_used(s, c, META_RECORD_MOVE, &used);
     }
     if (rc == 0 && found && !used) {
         rc = step_has(
             s, &used,
-            SQL("SELECT 1 FROM class WHERE remote = ?1", TEXT(s->c->name)));
+            SQL("SELECT 1 FROM class WHERE remote = ?1", TEXT(c->name)));
     }
     if (rc == 0 && found && !used) {
-        rc = follow_uses_remote(s, &used);
+        rc = follow_uses_remote(s, c, &used);
     }
     s->status = !found ? ERR_NOT_FOUND : used ? ERR_PRECONDITION : 0;
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = step_run(s,
-                  SQL("DELETE FROM remote WHERE name = ?1", TEXT(s->c->name)));
-    return rc == 0 ? set_ca(s) : rc;
+    rc = step_run(s, SQL("DELETE FROM remote WHERE name = ?1", TEXT(c->name)));
+    return rc == 0 ? set_ca(s, c->name, bytes_of(NULL)) : rc;
 }
 
 /* ---- what was sent, and what is to be ---- */
@@ -523,11 +530,12 @@ static uint64_t queue_of(uint64_t bucket, uint64_t named)
 }
 
 /* Sets or clears the flag VERSION_IS_UNSENT of the command's version. */
-static int mark_unsent(struct step *s, uint64_t bucket, bool unsent)
+static int mark_unsent(struct step *s, const struct command_owed_told *c,
+                       uint64_t bucket, bool unsent)
 {
     struct version_row v;
     int rc = version_find_number(s, bucket, &s->c->key,
-                                 s->c->version & ~META_OWED_SECOND, &v);
+                                 c->owed.version & ~META_OWED_SECOND, &v);
 
     if (rc != 0 || !v.there || ((v.flags & VERSION_IS_UNSENT) != 0) == unsent) {
         return rc;
@@ -554,79 +562,77 @@ static int keep_rest(struct step *s, uint64_t bucket, uint64_t version,
 }
 
 /* The change is tried again at the time that the command names. */
-static int put_off(struct step *s, uint64_t queue, uint64_t version,
-                   const struct owed_row *r)
+static int put_off(struct step *s, const struct command_owed_told *c,
+                   uint64_t queue, uint64_t version, const struct owed_row *r)
 {
-    const struct command *c = s->c;
-    uint64_t next = is_parked(c->after) && r->number != c->revision
+    uint64_t next = is_parked(c->owed.again_ms) && r->number != c->owed.number
                         ? s->a->state.clock_ms
-                        : c->after;
+                        : c->owed.again_ms;
     /* While it was sent, something may have been said of an older version. */
     int rc = step_run(
         s, SQL("UPDATE owed SET next = ?4, fails = ?5, trouble = ?6" OF_ROW,
-               U64(queue), BLOB(c->key), U64(version),
-               U64(r->next == BEHIND ? BEHIND : next), U64(c->number),
-               TEXT(c->reason)));
+               U64(queue), BLOB(s->c->key), U64(version),
+               U64(r->next == BEHIND ? BEHIND : next), U64(c->owed.fails),
+               TEXT(c->owed.trouble)));
 
-    return rc == 0 ? pass_turn(s, queue, &c->key, version) : rc;
+    return rc == 0 ? pass_turn(s, queue, &s->c->key, version) : rc;
 }
 
 /* Reads the row that the command names. */
-static int read_told(struct step *s, uint64_t *bucket, uint64_t *queue,
-                     struct owed_row *r)
+static int read_told(struct step *s, const struct command_owed_told *c,
+                     uint64_t *bucket, uint64_t *queue, struct owed_row *r)
 {
-    const struct command *c = s->c;
     int rc = step_bucket(s, &c->bucket, bucket);
 
     r->there = false;
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    *queue = queue_of(*bucket, c->version);
-    return read_row(s, *queue, &c->key, c->version & ~META_OWED_SECOND, r);
+    *queue = queue_of(*bucket, c->owed.version);
+    return read_row(s, *queue, &s->c->key, c->owed.version & ~META_OWED_SECOND,
+                    r);
 }
 
-int apply_owed_told(struct step *s)
+int apply_owed_told(struct step *s, const struct command_owed_told *c)
 {
-    const struct command *c = s->c;
-    uint64_t bucket, queue, version = c->version & ~META_OWED_SECOND;
+    uint64_t bucket, queue, version = c->owed.version & ~META_OWED_SECOND;
     struct owed_row r;
-    int rc = read_told(s, &bucket, &queue, &r);
+    int rc = read_told(s, c, &bucket, &queue, &r);
 
     if (rc != 0 || !r.there) {
         return rc;
     }
-    if (c->after != 0) {
-        return put_off(s, queue, version, &r);
+    if (c->owed.again_ms != 0) {
+        return put_off(s, c, queue, version, &r);
     }
-    if (r.number != c->revision) {
+    if (r.number != c->owed.number) {
         return keep_rest(s, queue, version, &r);
     }
-    rc = remove_row(s, queue, &c->key, version, &r);
+    rc = remove_row(s, queue, &s->c->key, version, &r);
     return rc == 0 && (r.what & META_OWED_WALK) != 0
-               ? mark_unsent(s, bucket, false)
+               ? mark_unsent(s, c, bucket, false)
                : rc;
 }
 
-int apply_owed_skipped(struct step *s)
+int apply_owed_skipped(struct step *s, const struct command_owed_told *c)
 {
-    const struct command *c = s->c;
     uint64_t bucket, queue;
     struct owed_row r;
-    int rc = read_told(s, &bucket, &queue, &r);
+    int rc = read_told(s, c, &bucket, &queue, &r);
 
-    if (rc != 0 || !r.there || r.number != c->revision) {
+    if (rc != 0 || !r.there || r.number != c->owed.number) {
         return rc;
     }
-    rc = remove_row(s, queue, &c->key, c->version & ~META_OWED_SECOND, &r);
-    return rc == 0 ? mark_unsent(s, bucket, true) : rc;
+    rc = remove_row(s, queue, &s->c->key, c->owed.version & ~META_OWED_SECOND,
+                    &r);
+    return rc == 0 ? mark_unsent(s, c, bucket, true) : rc;
 }
 
 /* One version that the walk has met. Unless it is current, it may go only to a
  * store that orders versions by their times: in others it would become the
  * newest. */
-static int owe_walked(struct step *s, uint64_t bucket,
-                      const struct command_item *item)
+static int owe_walked(struct step *s, const struct command_owed_walk *c,
+                      uint64_t bucket, const struct command_walked *item)
 {
     struct version_row v;
     int rc = version_find(s, bucket, &item->key, item->version, &v);
@@ -640,15 +646,14 @@ static int owe_walked(struct step *s, uint64_t bucket,
         (v.flags & VERSION_IS_EXPIRY) != 0) {
         return 0;
     }
-    return owe(s, queue_of(bucket, s->c->revision), &item->key,
-               version_number_of(&v), what_of_found(&v), v.size_bytes);
+    return owe(s, queue_of(bucket, c->id), &item->key, version_number_of(&v),
+               what_of_found(&v), v.size_bytes);
 }
 
-int apply_owed_walk(struct step *s)
+int apply_owed_walk(struct step *s, const struct command_owed_walk *c)
 {
-    const struct command *c = s->c;
     uint64_t bucket, queue;
-    size_t at = 0;
+    struct command_list rest = c->items;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc == 0 && s->status == 0 && (s->bucket_flags & BUCKET_LINKED) == 0) {
@@ -657,14 +662,14 @@ int apply_owed_walk(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    queue = queue_of(bucket, c->revision);
+    queue = queue_of(bucket, c->id);
     rc = queue != bucket ? make_queue(s, queue) : 0;
-    for (uint32_t i = 0; i < c->count && rc == 0; i++) {
-        struct command_item item;
-        command_item(c, &at, &item);
-        rc = owe_walked(s, bucket, &item);
+    for (uint32_t i = 0; i < c->items.count && rc == 0; i++) {
+        struct command_walked item;
+        COMMAND_NEXT(&rest, &item);
+        rc = owe_walked(s, c, bucket, &item);
     }
-    return rc == 0 ? set_walk(s, queue, c->revision & ~META_OWED_SECOND,
-                              &c->value, c->end)
+    return rc == 0 ? set_walk(s, queue, c->id & ~META_OWED_SECOND, &c->reached,
+                              c->end)
                    : rc;
 }

@@ -7,12 +7,13 @@
 #include "meta/apply/apply_step.h"
 
 /* The newest number of the command's name; 0: there is none. */
-static int newest(struct step *s, uint64_t *number, bool *disabled)
+static int newest(struct step *s, const struct command_bytes *name,
+                  uint64_t *number, bool *disabled)
 {
     struct query q = step_query(
         s, SQL("SELECT number, disabled FROM master_key WHERE name = ?1"
                " ORDER BY number DESC LIMIT 1",
-               TEXT(s->c->name)));
+               TEXT(*name)));
     bool found = query_next(&q);
 
     *number = found ? column_u64(q.row, 0) : 0;
@@ -32,17 +33,18 @@ static int is_root(struct step *s, const uint8_t *mark, size_t len, bool *is)
     return query_close(&q);
 }
 
-int apply_master_key_put(struct step *s)
+int apply_master_key_put(struct step *s, const struct command_master_key_put *c)
 {
     uint64_t last, keys = 0;
     bool disabled, good = false;
-    int rc = newest(s, &last, &disabled);
+    int rc = newest(s, &c->name, &last, &disabled);
 
+    audit_detail(s, "number=%u", c->number);
     if (rc == 0) {
         rc = step_number(s, &keys, SQL("SELECT count(*) FROM master_key"));
     }
     if (rc == 0) {
-        rc = is_root(s, s->c->content.p, s->c->content.len, &good);
+        rc = is_root(s, c->wrapped.p, c->wrapped.len, &good);
     }
     if (rc != 0) {
         return rc;
@@ -51,8 +53,8 @@ int apply_master_key_put(struct step *s)
         s->status = ERR_MISMATCH;
         return 0;
     }
-    if (s->c->number != last + 1) {
-        s->status = s->c->number <= last ? ERR_EXISTS : ERR_NOT_FOUND;
+    if (c->number != last + 1) {
+        s->status = c->number <= last ? ERR_EXISTS : ERR_NOT_FOUND;
         return 0;
     }
     if (disabled || keys >= META_MASTER_KEYS_MAX) {
@@ -61,16 +63,18 @@ int apply_master_key_put(struct step *s)
     }
     s->a->access_changes++;
     return step_run(s, SQL("INSERT INTO master_key VALUES (?1, ?2, ?3, 0, ?4)",
-                           TEXT(s->c->name), U64(s->c->number),
-                           U64(s->c->time_ms), BLOB(s->c->content)));
+                           TEXT(c->name), U64(c->number), U64(c->time_ms),
+                           BLOB(c->wrapped)));
 }
 
-int apply_master_key_state(struct step *s)
+int apply_master_key_state(struct step *s,
+                           const struct command_master_key_state *c)
 {
     uint64_t last;
     bool disabled;
-    int rc = newest(s, &last, &disabled);
+    int rc = newest(s, &c->name, &last, &disabled);
 
+    audit_detail(s, c->disabled ? "disabled" : "enabled");
     if (rc != 0 || last == 0) {
         s->status = rc == 0 ? ERR_NOT_FOUND : 0;
         return rc;
@@ -78,23 +82,23 @@ int apply_master_key_state(struct step *s)
     s->a->access_changes++;
     return step_run(s,
                     SQL("UPDATE master_key SET disabled = ?2 WHERE name = ?1",
-                        TEXT(s->c->name), U64(s->c->force)));
+                        TEXT(c->name), U64(c->disabled)));
 }
 
 /* ---- what wraps them ---- */
 
 /* Does the command have just the keys that there are? */
-static int judge_all(struct step *s)
+static int judge_all(struct step *s, const struct command_root_key *c)
 {
     struct query q = step_query(
         s, SQL("SELECT name, number FROM master_key ORDER BY name, number"));
     bool same = true;
-    size_t at = 0;
+    struct command_list rest = c->keys;
 
-    for (uint32_t i = 0; i < s->c->count && same; i++) {
-        struct command_item item;
-        command_item(s->c, &at, &item);
-        same = query_next(&q) && column_is(q.row, 0, &item.key) &&
+    for (uint32_t i = 0; i < c->keys.count && same; i++) {
+        struct command_rewrapped item;
+        COMMAND_NEXT(&rest, &item);
+        same = query_next(&q) && column_is(q.row, 0, &item.name) &&
                column_u64(q.row, 1) == item.number;
     }
     if (!same || query_next(&q)) {
@@ -103,39 +107,39 @@ static int judge_all(struct step *s)
     return query_close(&q);
 }
 
-static int judge_root_key(struct step *s)
+static int judge_root_key(struct step *s, const struct command_root_key *c)
 {
     struct registry r;
     bool is = false;
-    int rc = is_root(s, s->c->from, META_ROOT_MARK, &is);
+    int rc = is_root(s, c->from, META_ROOT_MARK, &is);
 
     if (rc == 0) {
         rc = registry_read(s, &r);
     }
     if (rc == 0 && !is) {
         s->status = ERR_PRECONDITION;
-    } else if (rc == 0 && r.there && r.revision != s->c->revision) {
+    } else if (rc == 0 && r.there && r.revision != c->revision) {
         registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_REGISTRY_CHANGED);
     }
-    return rc == 0 && s->status == 0 ? judge_all(s) : rc;
+    return rc == 0 && s->status == 0 ? judge_all(s, c) : rc;
 }
 
-int apply_root_key(struct step *s)
+int apply_root_key(struct step *s, const struct command_root_key *c)
 {
     uint64_t entry = s->id / META_IDS_PER_ENTRY;
-    struct command_item item;
-    size_t at = 0;
-    int rc = judge_root_key(s);
+    struct command_rewrapped item;
+    struct command_list rest = c->keys;
+    int rc = judge_root_key(s, c);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    for (uint32_t i = 0; i < s->c->count && rc == 0; i++) {
-        command_item(s->c, &at, &item);
-        rc =
-            step_run(s, SQL("UPDATE master_key SET wrapped = ?3 WHERE name = ?1"
-                            " AND number = ?2",
-                            TEXT(item.key), U64(item.number), BLOB(item.etag)));
+    for (uint32_t i = 0; i < c->keys.count && rc == 0; i++) {
+        COMMAND_NEXT(&rest, &item);
+        rc = step_run(
+            s, SQL("UPDATE master_key SET wrapped = ?3 WHERE name = ?1"
+                   " AND number = ?2",
+                   TEXT(item.name), U64(item.number), BLOB(item.wrapped)));
     }
     rc = rc == 0 ? backup_spoil(s, META_SPOILED_ROOT_KEY) : rc;
     if (rc != 0) {
@@ -144,7 +148,6 @@ int apply_root_key(struct step *s)
     s->a->access_changes++;
     s->a->erased = entry; /* what the old one wrapped leaves no trace */
     return step_run(
-        s,
-        SQL("INSERT OR REPLACE INTO root_key VALUES (1, ?1, ?2, ?3)",
-            BLOB_OF(s->c->to, META_ROOT_MARK), U64(s->c->time_ms), U64(entry)));
+        s, SQL("INSERT OR REPLACE INTO root_key VALUES (1, ?1, ?2, ?3)",
+               BLOB_OF(c->to, META_ROOT_MARK), U64(c->time_ms), U64(entry)));
 }

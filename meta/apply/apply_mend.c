@@ -13,10 +13,9 @@ static int find_newest(struct step *s, uint64_t bucket, struct version_row *v)
                : rc;
 }
 
-int apply_owed_again(struct step *s)
+int apply_owed_again(struct step *s, const struct command_owed_again *c)
 {
-    const struct command *c = s->c;
-    unsigned what = (unsigned)c->flags;
+    unsigned what = (unsigned)c->again.what;
     struct version_row v;
     uint64_t bucket;
     int rc = step_bucket(s, &c->bucket, &bucket);
@@ -24,29 +23,29 @@ int apply_owed_again(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (c->revision != 0) {
+    if (c->again.newest != 0) {
         rc = find_newest(s, bucket, &v);
-        if (rc != 0 || !v.there || v.name != c->revision) {
+        if (rc != 0 || !v.there || v.name != c->again.newest) {
             return rc;
         }
     }
-    rc = version_find(s, bucket, &c->key, c->version, &v);
-    if (rc != 0 || !v.there || v.name != c->version ||
+    rc = version_find(s, bucket, &s->c->key, c->again.version, &v);
+    if (rc != 0 || !v.there || v.name != c->again.version ||
         (v.flags & VERSION_IS_EXPIRY) != 0) {
         return rc;
     }
     return (what & META_OWED_NEW) != 0
-               ? link_note(s, bucket, &c->key, version_number_of(&v),
+               ? link_note(s, bucket, &s->c->key, version_number_of(&v),
                            what | META_OWED_WALK, v.size_bytes)
-               : link_note(s, bucket, &c->key, version_number_of(&v), what, 0);
+               : link_note(s, bucket, &s->c->key, version_number_of(&v), what,
+                           0);
 }
 
 /* An erased version keeps its number, by which a removal that is still owed
  * finds the row. */
-int apply_replica_mark(struct step *s)
+int apply_replica_mark(struct step *s, const struct command_replica_mark *c)
 {
-    const struct command *c = s->c;
-    bool erased = c->flags == MARK_ERASED;
+    bool erased = c->mark == MARK_ERASED;
     uint64_t bucket;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
@@ -59,7 +58,7 @@ int apply_replica_mark(struct step *s)
                " version = CASE WHEN ?6 = 0 THEN 0 ELSE max(version, ?6) END"
                " WHERE (removed > 0 OR version = 0) AND removed < ?8",
                U64(bucket), U64(command_replica_key(c->key.p, c->key.len)),
-               U64(c->after), U64(c->revision), U64(c->version),
+               U64(c->modified_ms), U64(c->site), U64(c->origin),
                U64(erased ? META_VERSION_NULL : 0),
                U64(erased ? META_REMOVED_FOR_EVER : 0),
                U64(META_REMOVED_FOR_EVER)));

@@ -10,7 +10,7 @@ static int find(struct step *s, uint64_t bucket, uint64_t key, uint64_t which,
                 bool *found)
 {
     return lookup_is_gone(s->db, s->err, bucket, key, which,
-                          s->c->replica.modified_ms, found);
+                          s->c->more.replica.modified_ms, found);
 }
 
 int move_note_gone(struct step *s, uint64_t bucket,
@@ -18,7 +18,7 @@ int move_note_gone(struct step *s, uint64_t bucket,
                    uint64_t modified_ms)
 {
     bool watched = false;
-    int rc = s->c->replica.moved ? 0 : find(s, bucket, 0, 0, &watched);
+    int rc = s->c->more.replica.moved ? 0 : find(s, bucket, 0, 0, &watched);
 
     if (rc != 0 || !watched) {
         return rc;
@@ -35,9 +35,10 @@ int move_note_gone(struct step *s, uint64_t bucket,
 static int judge_erasures(struct step *s)
 {
     bool found;
-    int rc = step_has(s, &found,
-                      SQL("SELECT 1 FROM erasure WHERE id > ?1 AND bucket = ?2",
-                          U64(s->c->replica.stamp - 1), TEXT(s->c->bucket)));
+    int rc =
+        step_has(s, &found,
+                 SQL("SELECT 1 FROM erasure WHERE id > ?1 AND bucket = ?2",
+                     U64(s->c->more.replica.stamp - 1), TEXT(s->c->bucket)));
 
     if (found && s->status == 0) {
         s->status = ERR_PRECONDITION;
@@ -49,15 +50,15 @@ int move_is_gone(struct step *s, uint64_t bucket, bool *gone)
 {
     const struct command *c = s->c;
     bool watched = false;
-    int rc = c->replica.moved ? find(s, bucket, 0, 0, &watched) : 0;
+    int rc = c->more.replica.moved ? find(s, bucket, 0, 0, &watched) : 0;
 
     *gone = false;
-    if (rc == 0 && c->replica.moved && c->replica.stamp != 0) {
+    if (rc == 0 && c->more.replica.moved && c->more.replica.stamp != 0) {
         rc = judge_erasures(s);
     }
     return rc == 0 && watched
                ? find(s, bucket, command_replica_key(c->key.p, c->key.len),
-                      c->replica.name, gone)
+                      c->more.replica.name, gone)
                : rc;
 }
 
@@ -74,15 +75,15 @@ int move_forget(struct step *s, uint64_t bucket)
     return clear(s, bucket, INT64_MAX);
 }
 
-int apply_move_watch(struct step *s)
+int apply_move_watch(struct step *s, const struct command_move_watch *c)
 {
     uint64_t bucket;
-    int rc = step_bucket(s, &s->c->bucket, &bucket);
+    int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (!s->c->begin) {
+    if (!c->on) {
         rc = clear(s, bucket, CLEAR_MAX);
         s->body = sqlite3_changes(s->db->sqlite) == CLEAR_MAX;
         return rc;

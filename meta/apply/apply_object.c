@@ -6,13 +6,13 @@
 
 /* ---- buckets ---- */
 
-int apply_bucket_create(struct step *s)
+int apply_bucket_create(struct step *s, const struct command_bucket_create *c)
 {
     static const uint8_t enabled[1] = {META_VERSIONING_ENABLED};
     static const uint8_t no_default[META_LOCK_CONFIG];
-    bool versioned = s->c->locked || s->c->versioned;
+    bool versioned = s->c->more.locked || s->c->more.versioned;
     uint64_t id;
-    int rc = step_bucket(s, &s->c->bucket, &id);
+    int rc = step_bucket(s, &c->bucket, &id);
 
     if (rc != 0) {
         return rc;
@@ -23,25 +23,25 @@ int apply_bucket_create(struct step *s)
     }
     s->status = 0;
     s->a->access_changes++;
-    rc = bucket_insert(s, s->c->owner, s->c->time_ms,
+    rc = bucket_insert(s, c->owner, c->time_ms,
                        (versioned ? BUCKET_VERSIONED : 0) |
-                           (s->c->locked ? BUCKET_LOCKED : 0));
+                           (s->c->more.locked ? BUCKET_LOCKED : 0));
     if (rc == 0 && versioned) {
         rc = version_config_put(s, s->id, META_CONFIG_VERSIONING, enabled,
                                 sizeof enabled);
     }
-    if (rc == 0 && s->c->locked) {
+    if (rc == 0 && s->c->more.locked) {
         rc = version_config_put(s, s->id, META_CONFIG_OBJECT_LOCK, no_default,
                                 sizeof no_default);
     }
     return rc;
 }
 
-int apply_bucket_delete(struct step *s)
+int apply_bucket_delete(struct step *s, const struct command_bucket_delete *c)
 {
     uint64_t id;
     bool has;
-    int rc = step_bucket(s, &s->c->bucket, &id);
+    int rc = step_bucket(s, &c->bucket, &id);
 
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -61,57 +61,75 @@ int apply_bucket_delete(struct step *s)
     return bucket_remove(s, id);
 }
 
-int apply_bucket_config(struct step *s)
+static const char *config_name(enum meta_config_kind kind)
+{
+    static const char *const names[] = {
+#define X(name, value) [value] = #name,
+        META_CONFIG_TABLE(X)
+#undef X
+    };
+
+    return names[kind];
+}
+
+int apply_bucket_config(struct step *s, const struct command_bucket_config *c)
 {
     uint64_t id;
-    int rc = step_bucket(s, &s->c->bucket, &id);
+    int rc = step_bucket(s, &c->bucket, &id);
 
+    audit_detail(s, "kind=%s%s", config_name(c->kind),
+                 c->value.len == 0 ? " removed" : "");
     if (rc == 0 && s->status == 0) {
-        rc = version_config(s, id);
+        rc = version_config(s, c, id);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
     s->a->access_changes++;
-    return version_config_put(s, id, s->c->config, s->c->content.p,
-                              s->c->content.len);
+    return version_config_put(s, id, c->kind, c->value.p, c->value.len);
 }
 
 /* ---- objects ---- */
 
-int apply_object_put(struct step *s)
+int apply_object_put(struct step *s, const struct command_object_put *c)
 {
     uint64_t bucket, ended[META_QUOTAS] = {0};
     struct version_row old;
-    int rc = step_place(s, &bucket, &old);
+    int rc = step_place(s, &c->attrs, &c->condition, &bucket, &old);
 
     if (rc == 0 && s->status == 0) {
-        rc = policy_judge_content(s, bucket);
+        rc = policy_judge_content(s, &c->content, bucket);
     }
     if (rc == 0 && s->status == 0) {
-        rc = apply_content_check(s);
+        rc = apply_content_check(s, &c->content);
     }
-    if (rc == 0 && s->status == 0 && s->c->upload != NULL) {
+    if (rc == 0 && s->status == 0 && s->c->more.upload != NULL) {
         rc = upload_usage(s, ended);
     }
     if (rc == 0 && s->status == 0) {
-        rc = version_judge_room(s, bucket, &old, s->c->size_bytes, ended);
+        rc = version_judge_room(s, bucket, &old, c->content.size_bytes, ended);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = apply_content_keep(s);
+    rc = apply_content_keep(s, &c->content);
     if (rc == 0) {
-        rc = apply_body_insert(s, s->id, s->c->kind, 0, &s->c->content);
+        rc = apply_body_insert(s, s->id, c->content.kind, 0, &c->content.bytes);
     }
-    if (rc == 0 && s->c->kind == COMMAND_MANIFEST) {
-        rc = bundle_join(s, s->id, s->c->content.p, s->c->content.len);
+    if (rc == 0 && c->content.kind == COMMAND_MANIFEST) {
+        rc = bundle_join(s, s->id, c->content.bytes.p, c->content.bytes.len);
     }
     if (rc == 0) {
-        rc = step_version_put(s, bucket, &old, s->c->size_bytes, s->id,
-                              &s->c->attrs);
+        rc = step_version_put(s, &c->etag, bucket, &old, c->content.size_bytes,
+                              s->id, &c->attrs);
     }
-    return rc == 0 && s->c->upload != NULL ? apply_upload_abort(s) : rc;
+    return rc == 0 && s->c->more.upload != NULL
+               ? apply_upload_abort(s,
+                                    &(struct command_upload_abort){
+                                        .bucket = c->bucket,
+                                        .key = c->key,
+                                        .upload = s->c->more.upload})
+               : rc;
 }
 
 /* One key or version; *@code is what becomes of it. */
@@ -130,7 +148,7 @@ static int delete_one(struct step *s, uint64_t bucket,
     if (s->status == 0 && which == META_VERSION_CURRENT) {
         rc = version_judge_delete(s, bucket, key, &v);
     } else if (s->status == 0) {
-        version_judge_retained(s, &v, s->c->bypass);
+        version_judge_retained(s, &v, s->c->more.bypass);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -157,25 +175,26 @@ static int remove_replica(struct step *s, uint64_t bucket)
     if (rc != 0 || !v.there) {
         return rc == 0 && s->body == 0 ? replica_note_unknown(s, bucket) : rc;
     }
-    version_judge_retained(s, &v, s->c->bypass);
-    s->erases = s->c->replica.how == REPLICA_ERASE;
+    version_judge_retained(s, &v, s->c->more.bypass);
+    s->erases = s->c->more.replica.how == REPLICA_ERASE;
     return s->status == 0 ? version_remove(s, bucket, &s->c->key, &v) : 0;
 }
 
-int apply_object_delete(struct step *s)
+int apply_object_delete(struct step *s, const struct command_object_delete *c)
 {
-    const struct command *c = s->c;
     uint64_t bucket;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
+    s->audit.skip = !s->c->more.bypass;
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (c->replica.site != 0 && c->replica.how != REPLICA_MARKER) {
+    if (s->c->more.replica.site != 0 &&
+        s->c->more.replica.how != REPLICA_MARKER) {
         return remove_replica(s, bucket);
     }
-    return delete_one(s, bucket, &c->key, c->version, &c->if_match,
-                      &c->if_none_match, 0);
+    return delete_one(s, bucket, &c->key, s->c->more.version,
+                      &c->condition.if_match, &c->condition.if_none_match, 0);
 }
 
 /* What the answer has of one of many. */
@@ -190,23 +209,23 @@ static uint8_t code_of(const struct step *s, uint64_t which)
                                          : META_CODE_WAS_MARKER;
 }
 
-int apply_objects_delete(struct step *s)
+int apply_objects_delete(struct step *s, const struct command_objects_delete *c)
 {
     static const struct command_bytes none = {0};
-    const struct command *c = s->c;
     uint64_t bucket;
-    size_t at = 0;
+    struct command_list rest = c->keys;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
+    s->audit.skip = !s->c->more.bypass;
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    for (uint32_t i = 0; i < c->count && rc == 0; i++) {
-        struct command_item item;
+    for (uint32_t i = 0; i < c->keys.count && rc == 0; i++) {
+        struct command_deleted item;
         uint64_t which = META_VERSION_CURRENT;
-        command_item(c, &at, &item);
-        if (c->versions.p != NULL) {
-            which = load_u64(c->versions.p + i * sizeof which);
+        COMMAND_NEXT(&rest, &item);
+        if (s->c->more.versions.p != NULL) {
+            which = load_u64(s->c->more.versions.p + i * sizeof which);
         }
         s->version = 0;
         rc = delete_one(s, bucket, &item.key, which, &item.etag, &none, i);
@@ -220,10 +239,10 @@ int apply_objects_delete(struct step *s)
 }
 
 /* The copy has the tags of its source. */
-static int copy_tags(struct step *s, uint64_t bucket,
-                     const struct version_row *src)
+static int copy_tags(struct step *s, const struct command_object_copy *c,
+                     uint64_t bucket, const struct version_row *src)
 {
-    struct query q = step_version_again(s, bucket, &s->c->src_key, src);
+    struct query q = step_version_again(s, bucket, &c->src_key, src);
 
     if (query_next(&q)) {
         struct command_bytes tags = column_bytes(q.row, VERSION_COLUMN_TAGS);
@@ -248,13 +267,13 @@ static int judge_sharing(struct step *s, bool from, uint64_t from_bucket,
     return rc;
 }
 
-int apply_object_copy(struct step *s)
+int apply_object_copy(struct step *s, const struct command_object_copy *c)
 {
     static const uint64_t nothing[META_QUOTAS];
     uint64_t src_bucket, bucket;
     struct version_row src, old;
     bool resident = false;
-    int rc = step_bucket(s, &s->c->src_bucket, &src_bucket);
+    int rc = step_bucket(s, &c->src_bucket, &src_bucket);
 
     if (rc == 0 && s->status == 0) {
         rc = policy_is_resident(s, src_bucket, &resident);
@@ -262,23 +281,23 @@ int apply_object_copy(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = version_find(s, src_bucket, &s->c->src_key, s->c->version, &src);
+    rc = version_find(s, src_bucket, &c->src_key, s->c->more.version, &src);
     if (rc != 0) {
         return rc;
     }
     if (!src.there || (src.flags & VERSION_IS_MARKER) != 0) {
-        s->status =
-            s->c->version == META_VERSION_CURRENT ? ERR_NO_KEY : ERR_NO_VERSION;
+        s->status = s->c->more.version == META_VERSION_CURRENT ? ERR_NO_KEY
+                                                               : ERR_NO_VERSION;
         return 0;
     }
-    rc = step_place(s, &bucket, &old);
+    rc = step_place(s, &c->attrs, &c->condition, &bucket, &old);
     if (rc == 0 && s->status == 0) {
         rc = judge_sharing(s, resident, src_bucket, bucket);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (src.body != s->c->body) {
+    if (src.body != c->body) {
         s->status = ERR_PRECONDITION;
         return 0;
     }
@@ -289,15 +308,15 @@ int apply_object_copy(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (s->c->tags.p == NULL) {
-        rc = copy_tags(s, src_bucket, &src);
+    if (s->c->more.tags.p == NULL) {
+        rc = copy_tags(s, c, src_bucket, &src);
     }
     if (rc == 0) {
         rc = apply_body_refs(s, src.body, 1);
     }
     if (rc == 0) {
-        rc = step_version_put(s, bucket, &old, src.size_bytes, src.body,
-                              &s->c->attrs);
+        rc = step_version_put(s, &c->etag, bucket, &old, src.size_bytes,
+                              src.body, &c->attrs);
     }
     return rc;
 }

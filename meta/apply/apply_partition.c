@@ -99,16 +99,16 @@ int bucket_judge_ticket(struct step *s, uint64_t id)
     uint64_t ticket;
     int rc = number_get(s, id, KIND, &ticket);
 
-    if (rc == 0 && ticket != s->c->ticket) {
+    if (rc == 0 && ticket != s->c->more.ticket) {
         s->status = ERR_BUSY;
     }
     return rc;
 }
 
-int apply_bucket_close(struct step *s)
+int apply_bucket_close(struct step *s, const struct command_bucket_close *c)
 {
     uint64_t id, ticket = 0;
-    int rc = step_bucket(s, &s->c->bucket, &id);
+    int rc = step_bucket(s, &c->bucket, &id);
 
     if (rc == 0 && s->status == 0) {
         rc = number_get(s, id, KIND, &ticket);
@@ -116,8 +116,8 @@ int apply_bucket_close(struct step *s)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (s->c->ticket != 0) {
-        return ticket == s->c->ticket
+    if (c->ticket != 0) {
+        return ticket == c->ticket
                    ? version_config_put(s, id, (enum meta_config_kind)KIND,
                                         NULL, 0)
                    : 0;
@@ -136,15 +136,17 @@ int audit_judge_origin(struct step *s)
     uint64_t taken;
     int rc;
 
-    if (s->c->partition == 0) {
+    if (s->c->more.origin.partition == 0) {
         return 0;
     }
-    rc = number_get(s, 0, s->c->partition, &taken);
-    if (rc == 0 && taken != s->c->after) {
+    rc = number_get(s, 0, (unsigned)s->c->more.origin.partition, &taken);
+    if (rc == 0 && taken != s->c->more.origin.after) {
         s->status = ERR_PRECONDITION;
         return 0;
     }
-    return rc == 0 ? number_set(s, 0, s->c->partition, s->c->upto) : rc;
+    return rc == 0 ? number_set(s, 0, (unsigned)s->c->more.origin.partition,
+                                s->c->more.origin.upto)
+                   : rc;
 }
 
 /* ---- in the others ---- */
@@ -165,10 +167,11 @@ static int shadow_owner(struct step *s, uint64_t id)
         return rc;
     }
     return step_run(s, SQL("UPDATE bucket SET owner = ?2 WHERE id = ?1",
-                           U64(id), TEXT(s->c->owner)));
+                           U64(id), TEXT(s->c->more.owner)));
 }
 
-static int shadow_put(struct step *s, uint64_t id, bool there, uint64_t flags)
+static int shadow_put(struct step *s, const struct command_bucket_shadow *c,
+                      uint64_t id, bool there, uint64_t flags)
 {
     int rc;
 
@@ -182,27 +185,29 @@ static int shadow_put(struct step *s, uint64_t id, bool there, uint64_t flags)
     if (rc == 0) {
         rc = link_flags(s, id, flags);
     }
-    if (rc == 0 && s->c->owner.p != NULL) {
+    if (rc == 0 && s->c->more.owner.p != NULL) {
         rc = shadow_owner(s, id);
     }
     if (rc != 0) {
         return rc;
     }
-    rc = shadow_config(s, id, META_CONFIG_OBJECT_LOCK, &s->c->content);
+    rc = shadow_config(s, id, META_CONFIG_OBJECT_LOCK,
+                       &(struct command_bytes){
+                           c->lock, c->lock != NULL ? META_LOCK_CONFIG : 0});
     if (rc == 0) {
-        rc = shadow_config(s, id, META_CONFIG_STORE_POLICY, &s->c->settings);
+        rc = shadow_config(s, id, META_CONFIG_STORE_POLICY, &s->c->more.policy);
     }
-    return rc == 0
-               ? shadow_config(s, id, META_CONFIG_NOTIFICATION, &s->c->rules)
-               : rc;
+    return rc == 0 ? shadow_config(s, id, META_CONFIG_NOTIFICATION,
+                                   &s->c->more.rules)
+                   : rc;
 }
 
-int apply_bucket_shadow(struct step *s)
+int apply_bucket_shadow(struct step *s, const struct command_bucket_shadow *c)
 {
-    uint64_t flags = s->c->flags & ~(uint64_t)BUCKET_CLOSED;
+    uint64_t flags = c->flags & ~(uint64_t)BUCKET_CLOSED;
     uint64_t id = 0, revision = 0;
     bool there, has = false;
-    int rc = step_bucket(s, &s->c->bucket, &id);
+    int rc = step_bucket(s, &c->bucket, &id);
 
     there = s->status != ERR_NO_BUCKET; /* a closed one is */
     s->status = 0;
@@ -215,22 +220,22 @@ int apply_bucket_shadow(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    if (s->c->revision < revision) {
+    if (c->revision < revision) {
         s->status = ERR_PRECONDITION;
-    } else if (s->c->state == META_SHADOW_GONE && has) {
+    } else if (c->state == META_SHADOW_GONE && has) {
         s->status = ERR_BUCKET_NOT_EMPTY;
     }
     if (s->status != 0) {
         return 0;
     }
-    rc = number_set(s, 0, KIND, s->c->revision);
-    if (rc != 0 || (s->c->state == META_SHADOW_GONE && !there)) {
+    rc = number_set(s, 0, KIND, c->revision);
+    if (rc != 0 || (c->state == META_SHADOW_GONE && !there)) {
         return rc;
     }
-    if (s->c->state == META_SHADOW_GONE) {
+    if (c->state == META_SHADOW_GONE) {
         return bucket_remove(s, id);
     }
-    if (s->c->state == META_SHADOW_CLOSED) {
+    if (c->state == META_SHADOW_CLOSED) {
         s->body = has;
         flags |= has ? 0 : BUCKET_CLOSED;
         /* It may be opened for a new bucket of the name, that has no rules. */
@@ -239,5 +244,5 @@ int apply_bucket_shadow(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    return shadow_put(s, id, there, flags);
+    return shadow_put(s, c, id, there, flags);
 }

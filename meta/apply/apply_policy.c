@@ -136,7 +136,8 @@ int policy_retention(struct step *s, uint64_t bucket, uint64_t now_ms,
     return 0;
 }
 
-int policy_judge_attrs(struct step *s, uint64_t bucket)
+int policy_judge_attrs(struct step *s, const struct command_bytes *attrs,
+                       uint64_t bucket)
 {
     const struct store_policy *p;
     struct object_facts facts;
@@ -145,7 +146,7 @@ int policy_judge_attrs(struct step *s, uint64_t bucket)
     if (rc != 0 || p == NULL) {
         return rc;
     }
-    object_facts_read(s->c->attrs.p, s->c->attrs.len, &facts);
+    object_facts_read(attrs->p, attrs->len, &facts);
     if (store_policy_unsealed(p, s->c->key.p, s->c->key.len, &facts) != NULL) {
         s->status = ERR_POLICY;
         s->refusal = COMMAND_REFUSED_UNSEALED;
@@ -153,7 +154,8 @@ int policy_judge_attrs(struct step *s, uint64_t bucket)
     return 0;
 }
 
-int policy_judge_purpose(struct step *s, uint64_t bucket)
+int policy_judge_purpose(struct step *s, const struct command_bytes *attrs,
+                         uint64_t bucket)
 {
     const struct store_policy *p;
     struct object_facts facts;
@@ -162,7 +164,7 @@ int policy_judge_purpose(struct step *s, uint64_t bucket)
     if (rc != 0 || p == NULL || s->status != 0) {
         return rc;
     }
-    object_facts_read(s->c->attrs.p, s->c->attrs.len, &facts);
+    object_facts_read(attrs->p, attrs->len, &facts);
     if (store_policy_aimless(p, s->c->key.p, s->c->key.len, &facts) != NULL) {
         s->status = ERR_POLICY;
         s->refusal = COMMAND_REFUSED_AIMLESS;
@@ -212,24 +214,26 @@ static int realm_of(struct step *s, const uint8_t *manifest, uint32_t *realm)
     return query_close(&q);
 }
 
-int policy_judge_content(struct step *s, uint64_t bucket)
+int policy_judge_content(struct step *s, const struct command_content *content,
+                         uint64_t bucket)
 {
     const struct store_policy *p;
     struct meta_away away;
     uint32_t realm = 0;
     int rc = policy_of(s, bucket, &p);
 
-    if (rc != 0 || p == NULL || p->realm == 0 || s->c->kind == COMMAND_EMPTY) {
+    if (rc != 0 || p == NULL || p->realm == 0 ||
+        content->kind == COMMAND_EMPTY) {
         return rc;
     }
-    if (s->c->kind == COMMAND_MANIFEST &&
-        command_away_decode(s->c->content.p, s->c->content.len, &away)) {
+    if (content->kind == COMMAND_MANIFEST &&
+        command_away_decode(content->bytes.p, content->bytes.len, &away)) {
         /* This store has not placed plain bytes; it will fetch them into the
          * bucket's zones. */
         realm = away.sealed ? 0 : p->realm;
-    } else if (s->c->kind == COMMAND_MANIFEST) {
+    } else if (content->kind == COMMAND_MANIFEST) {
         realm = p->realm;
-        rc = realm_of(s, s->c->content.p, &realm);
+        rc = realm_of(s, content->bytes.p, &realm);
     }
     if (realm != p->realm) {
         s->status = ERR_POLICY;
@@ -258,9 +262,8 @@ static int judge_servers(struct step *s, const struct store_policy *new)
     return query_close(&q);
 }
 
-int policy_judge_zone(struct step *s)
+int policy_judge_zone(struct step *s, const struct command_bytes *zone)
 {
-    const struct command_bytes *zone = &s->c->zone;
     /* In bucket 0, the kinds are partitions. */
     struct query q = step_query(
         s,
@@ -314,16 +317,16 @@ static int lock_bucket(struct step *s, uint64_t bucket)
                    : rc;
 }
 
-int policy_config(struct step *s, uint64_t bucket)
+int policy_config(struct step *s, const struct command_bucket_config *c,
+                  uint64_t bucket)
 {
-    const struct command_bytes *v = &s->c->content;
+    const struct command_bytes *v = &c->value;
     struct store_policy *new = NULL;
     int rc;
 
-    if (v->len > 0 &&
-        (store_policy_read(v->p, v->len, &new, NULL) != 0 ||
-         strlen(new->bucket) != s->c->bucket.len ||
-         memcmp(new->bucket, s->c->bucket.p, s->c->bucket.len) != 0)) {
+    if (v->len > 0 && (store_policy_read(v->p, v->len, &new, NULL) != 0 ||
+                       strlen(new->bucket) != c->bucket.len ||
+                       memcmp(new->bucket, c->bucket.p, c->bucket.len) != 0)) {
         store_policy_free(new);
         s->status = ERR_BAD_INPUT;
         return 0;

@@ -4,20 +4,21 @@
 #include "meta/command/command_refused.h"
 
 /* Runs the statements of @list, if any, if the target exists. */
-static int run_all(struct step *s, const struct sql *list)
+static int run_all(struct step *s, const struct command_bytes *target,
+                   const struct sql *list)
 {
     bool found;
-    int rc = event_target_exists(s, &s->c->name, &found);
+    int rc = event_target_exists(s, target, &found);
 
     s->status = rc == 0 && !found ? ERR_NOT_FOUND : 0;
     s->a->events++;
     return found && list != NULL ? step_run_list(s, list) : rc;
 }
 
-int apply_event_set_aside(struct step *s)
+int apply_event_set_aside(struct step *s,
+                          const struct command_event_set_aside *c)
 {
-    const struct command *c = s->c;
-    const struct sql_value target = TEXT(c->name), number = U64(c->revision);
+    const struct sql_value target = TEXT(c->target), number = U64(c->number);
     bool full;
     int rc = step_has(
         s, &full,
@@ -30,15 +31,16 @@ int apply_event_set_aside(struct step *s)
         return rc;
     }
     return run_all(
-        s, SQL_LIST(
-               SQL("INSERT INTO event_refused SELECT ?1, ?2, 0, ?3, ?4, content"
-                   " FROM event WHERE target = ?1 AND number = ?2",
-                   target, number, U64(c->time_ms), TEXT(c->reason)),
-               SQL("DELETE FROM event WHERE target = ?1 AND number = ?2",
-                   target, number),
-               SQL("UPDATE event_target SET waiting = waiting - changes(),"
-                   " trouble = '', trouble_since = 0 WHERE name = ?1",
-                   target)));
+        s, &c->target,
+        SQL_LIST(
+            SQL("INSERT INTO event_refused SELECT ?1, ?2, 0, ?3, ?4, content"
+                " FROM event WHERE target = ?1 AND number = ?2",
+                target, number, U64(c->time_ms), TEXT(c->reason)),
+            SQL("DELETE FROM event WHERE target = ?1 AND number = ?2", target,
+                number),
+            SQL("UPDATE event_target SET waiting = waiting - changes(),"
+                " trouble = '', trouble_since = 0 WHERE name = ?1",
+                target)));
 }
 
 #define OLDEST                                                            \
@@ -46,39 +48,47 @@ int apply_event_set_aside(struct step *s)
     " LIMIT (SELECT max(0, (room - waiting + 1) / 2) FROM event_target"   \
     " WHERE name = ?1)"
 
-int apply_event_requeue(struct step *s)
+int apply_event_requeue(struct step *s, const struct command_event_requeue *c)
 {
-    const struct sql_value target = TEXT(s->c->name);
+    const struct sql_value target = TEXT(c->target);
 
     return run_all(
-        s, SQL_LIST(SQL("INSERT INTO event SELECT ?1, number, content" OLDEST,
-                        target),
-                    SQL("DELETE FROM event_refused WHERE target = ?1"
-                        " AND number IN (SELECT number" OLDEST ")",
-                        target),
-                    SQL("UPDATE event_target SET waiting = waiting + changes()"
-                        " WHERE name = ?1",
-                        target)));
+        s, &c->target,
+        SQL_LIST(
+            SQL("INSERT INTO event SELECT ?1, number, content" OLDEST, target),
+            SQL("DELETE FROM event_refused WHERE target = ?1"
+                " AND number IN (SELECT number" OLDEST ")",
+                target),
+            SQL("UPDATE event_target SET waiting = waiting + changes()"
+                " WHERE name = ?1",
+                target)));
 }
 
 #define CHOSEN " WHERE target = ?1 AND retry = 0 AND ?2 IN (0, number)"
 
 /* Every partition gets these commands, and the first one audits them. */
-static int run_on_chosen(struct step *s, struct sql sql)
+static int run_on_chosen(struct step *s, const struct command_event_retry *c,
+                         struct sql sql)
 {
-    bool is_here = s->c->revision == 0 || s->c->number == s->a->partition;
+    bool is_here = c->number == 0 || c->partition == s->a->partition;
 
-    return run_all(s, is_here ? SQL_LIST(sql) : NULL);
+    if (c->number != 0) {
+        audit_detail(s, "id=" META_REFUSED_ID, c->partition,
+                     (unsigned long long)c->number);
+    }
+    return run_all(s, &c->target, is_here ? SQL_LIST(sql) : NULL);
 }
 
-int apply_event_retry(struct step *s)
+int apply_event_retry(struct step *s, const struct command_event_retry *c)
 {
-    return run_on_chosen(s, SQL("UPDATE event_refused SET retry = 1" CHOSEN,
-                                TEXT(s->c->name), U64(s->c->revision)));
+    return run_on_chosen(s, c,
+                         SQL("UPDATE event_refused SET retry = 1" CHOSEN,
+                             TEXT(c->target), U64(c->number)));
 }
 
-int apply_event_drop(struct step *s)
+int apply_event_drop(struct step *s, const struct command_event_retry *c)
 {
-    return run_on_chosen(s, SQL("DELETE FROM event_refused" CHOSEN,
-                                TEXT(s->c->name), U64(s->c->revision)));
+    return run_on_chosen(s, c,
+                         SQL("DELETE FROM event_refused" CHOSEN,
+                             TEXT(c->target), U64(c->number)));
 }

@@ -56,13 +56,12 @@ int registry_drives_of(struct step *s, uint64_t server, uint64_t *count)
             U64(server)));
 }
 
-int registry_server(struct step *s, struct server_row *v)
+int registry_server(struct step *s, uint32_t server, struct server_row *v)
 {
-    struct query q =
-        step_query(s, SQL("SELECT state, roles FROM server WHERE id = ?1",
-                          U64(s->c->server)));
+    struct query q = step_query(
+        s, SQL("SELECT state, roles FROM server WHERE id = ?1", U64(server)));
 
-    v->id = s->c->server;
+    v->id = server;
     v->there = query_next(&q);
     if (v->there) {
         v->state = (unsigned)column_u64(q.row, 0);
@@ -73,13 +72,13 @@ int registry_server(struct step *s, struct server_row *v)
     return query_close(&q);
 }
 
-int registry_server_open(struct step *s, struct registry *r,
+int registry_server_open(struct step *s, uint32_t server, struct registry *r,
                          struct server_row *v)
 {
     int rc = registry_open(s, r);
 
     if (rc == 0 && s->status == 0) {
-        rc = registry_server(s, v);
+        rc = registry_server(s, server, v);
     }
     if (rc == 0 && s->status == 0 && v->state == META_SERVER_REMOVED) {
         registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_REMOVED);

@@ -41,9 +41,9 @@ int registry_write(struct step *s, const struct registry *r);
 int registry_drives_of(struct step *s, uint64_t server, uint64_t *count);
 
 /* The command's server, or status ERR_NOT_FOUND. */
-int registry_server(struct step *s, struct server_row *v);
+int registry_server(struct step *s, uint32_t server, struct server_row *v);
 /* The registry and the command's server, which was not removed; or a status. */
-int registry_server_open(struct step *s, struct registry *r,
+int registry_server_open(struct step *s, uint32_t server, struct registry *r,
                          struct server_row *v);
 
 /* Is there a place for @more drives? Else status ERR_LIMIT. */

@@ -46,9 +46,9 @@ static struct replica_row row_of_command(const struct command *c)
 {
     return (struct replica_row){
         .key = command_replica_key(c->key.p, c->key.len),
-        .modified_ms = c->replica.modified_ms,
-        .site = c->replica.site,
-        .origin = c->replica.origin};
+        .modified_ms = c->more.replica.modified_ms,
+        .site = c->more.replica.site,
+        .origin = c->more.replica.origin};
 }
 
 static int read_named(struct step *s, uint64_t bucket, struct replica_row *r)
@@ -88,14 +88,14 @@ static int write_row(struct step *s, uint64_t bucket,
 
 /* ---- the name of a new version ---- */
 
-static int share(struct step *s, uint64_t bucket)
+static int share(struct step *s, uint64_t bucket, uint64_t site)
 {
     int rc;
 
     if (s->bucket_shared != 0) {
         return 0;
     }
-    s->bucket_shared = s->c->replica.here;
+    s->bucket_shared = site;
     s->a->bucket.len = 0; /* the cached row is out of date */
     rc = step_run(s, SQL("UPDATE bucket SET shared = ?2 WHERE id = ?1",
                          U64(bucket), U64(s->bucket_shared)));
@@ -104,12 +104,12 @@ static int share(struct step *s, uint64_t bucket)
                    : rc;
 }
 
-int apply_bucket_share(struct step *s)
+int apply_bucket_share(struct step *s, const struct command_bucket_share *c)
 {
     uint64_t bucket;
-    int rc = step_bucket(s, &s->c->bucket, &bucket);
+    int rc = step_bucket(s, &c->bucket, &bucket);
 
-    return rc == 0 && s->status == 0 ? share(s, bucket) : rc;
+    return rc == 0 && s->status == 0 ? share(s, bucket, c->site) : rc;
 }
 
 uint64_t replica_own_name(const struct step *s, uint32_t i)
@@ -124,8 +124,8 @@ uint64_t replica_own_name(const struct step *s, uint32_t i)
 
 bool replica_is_foreign(const struct step *s)
 {
-    return s->c->replica.site == REPLICA_SITE_FOREIGN &&
-           s->c->replica.name != 0;
+    return s->c->more.replica.site == REPLICA_SITE_FOREIGN &&
+           s->c->more.replica.name != 0;
 }
 
 /* Returns true if @v, which has the replica's name, makes the replica needless:
@@ -135,7 +135,7 @@ bool replica_is_foreign(const struct step *s)
 static bool stands_for_replica(const struct step *s,
                                const struct version_row *v)
 {
-    const struct command_replica *c = &s->c->replica;
+    const struct command_replica *c = &s->c->more.replica;
     bool unique = c->name >= META_VERSION_SHARED;
 
     if (!replica_is_foreign(s)) {
@@ -150,7 +150,7 @@ static bool stands_for_replica(const struct step *s,
 /* Names the replica at s->place.number. */
 static int name_replica(struct step *s, uint64_t bucket)
 {
-    const struct command_replica *c = &s->c->replica;
+    const struct command_replica *c = &s->c->more.replica;
     uint64_t site = c->name != 0 ? c->here : s->bucket_shared;
     struct version_row v;
     int rc;
@@ -173,13 +173,13 @@ static int name_replica(struct step *s, uint64_t bucket)
 uint64_t replica_flags(const struct step *s)
 {
     return (s->place.name == META_VERSION_NULL ? VERSION_IS_NULL : 0) |
-           (s->c->replica.site != 0 ? VERSION_IS_REPLICA : 0) |
-           (s->c->replica.moved ? VERSION_IS_MOVED : 0);
+           (s->c->more.replica.site != 0 ? VERSION_IS_REPLICA : 0) |
+           (s->c->more.replica.moved ? VERSION_IS_MOVED : 0);
 }
 
 uint64_t replica_stored_name(struct step *s)
 {
-    const struct command_replica *c = &s->c->replica;
+    const struct command_replica *c = &s->c->more.replica;
     uint64_t name = s->place.name;
 
     s->version_id = (struct command_bytes){
@@ -215,7 +215,7 @@ static int read_older(struct step *s, uint64_t bucket,
 static int is_newer(struct step *s, uint64_t bucket,
                     const struct version_row *of, bool *newer)
 {
-    const struct command_replica *c = &s->c->replica;
+    const struct command_replica *c = &s->c->more.replica;
     struct version_row row = *of, *v = &row;
     struct replica_row r;
     uint64_t site;
@@ -278,7 +278,7 @@ static int place_late(struct step *s, uint64_t bucket, struct version_row *v,
 
 static bool bucket_takes_replica(const struct step *s)
 {
-    bool null = s->c->replica.name == META_VERSION_NULL &&
+    bool null = s->c->more.replica.name == META_VERSION_NULL &&
                 s->c->type != COMMAND_OBJECT_DELETE;
 
     return (s->bucket_flags & BUCKET_VERSIONED) != 0 ||
@@ -302,7 +302,7 @@ static bool was_here(const struct command_replica *c,
 /* @v is the newest version of the key. */
 static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
 {
-    const struct command_replica *c = &s->c->replica;
+    const struct command_replica *c = &s->c->more.replica;
     struct replica_row r;
     uint64_t high = 0;
     bool newer, gone = false;
@@ -342,8 +342,8 @@ int replica_place(struct step *s, uint64_t bucket,
     s->place.name = replica_own_name(s, i);
     s->place.modified_ms = s->c->time_ms;
     s->place.late = false;
-    if (s->c->replica.site == 0 && (s->bucket_flags & BUCKET_ORDERED) == 0 &&
-        s->bucket_shared == 0 &&
+    if (s->c->more.replica.site == 0 &&
+        (s->bucket_flags & BUCKET_ORDERED) == 0 && s->bucket_shared == 0 &&
         !(old->there && (old->flags & VERSION_IS_REPLICA) != 0)) {
         return 0;
     }
@@ -351,7 +351,7 @@ int replica_place(struct step *s, uint64_t bucket,
     if (!newest.there) {
         rc = read_older(s, bucket, key, INT64_MAX, &newest);
     }
-    if (rc == 0 && s->c->replica.site != 0) {
+    if (rc == 0 && s->c->more.replica.site != 0) {
         return place_replica(s, bucket, &newest);
     }
     if (rc == 0 && newest.there && newest.modified_ms >= s->place.modified_ms) {
@@ -367,14 +367,14 @@ int replica_note_made(struct step *s, uint64_t bucket,
     uint64_t number = null ? META_VERSION_NULL : s->place.number;
     int rc = 0;
 
-    if (s->c->replica.site != 0) {
+    if (s->c->more.replica.site != 0) {
         struct replica_row r = row_of_command(s->c);
         r.version = number;
         rc = write_row(s, bucket, &r);
     }
     /* The number of a later version might equal the name that this one has. */
-    if (rc == 0 && s->c->replica.name != 0 && !null) {
-        rc = share(s, bucket);
+    if (rc == 0 && s->c->more.replica.name != 0 && !null) {
+        rc = share(s, bucket, s->c->more.replica.here);
     }
     return rc == 0
                ? link_note(s, bucket, key, number, META_OWED_NEW, size_bytes)
@@ -385,7 +385,7 @@ int replica_note_made(struct step *s, uint64_t bucket,
 
 int replica_find(struct step *s, uint64_t bucket, struct version_row *v)
 {
-    const struct command_replica *c = &s->c->replica;
+    const struct command_replica *c = &s->c->more.replica;
     struct replica_row r;
     int rc = read_named(s, bucket, &r);
 
@@ -417,7 +417,7 @@ static int write_removed(struct step *s, uint64_t bucket, struct replica_row *r)
     int rc;
 
     r->removed_ms = now_ms > s->c->time_ms ? now_ms : s->c->time_ms + 1;
-    if (s->c->replica.moved) {
+    if (s->c->more.replica.moved) {
         r->tags_stamp = META_MOVE_WITHDRAWN;
     }
     rc = write_row(s, bucket, r);
@@ -447,7 +447,7 @@ int replica_note_unknown(struct step *s, uint64_t bucket)
     /* In a ring of sites the next one may have the version, so the removal goes
      * on, under a number that no version has. */
     r.version = v.seq = version_number(s, 0);
-    v.name = s->c->replica.name != 0 ? s->c->replica.name : v.seq;
+    v.name = s->c->more.replica.name != 0 ? s->c->more.replica.name : v.seq;
     rc = write_removed(s, bucket, &r);
     return rc == 0 ? link_note_removed(s, bucket, &s->c->key, &v) : rc;
 }
@@ -483,9 +483,10 @@ static uint64_t next_stamp(const struct command *c, uint64_t last)
 {
     uint64_t after_ms = (last >> REPLICA_STAMP_SHIFT) + 1;
     uint64_t ms = c->time_ms > after_ms ? c->time_ms : after_ms;
-    uint16_t digest = c->tags.len > 0
-                          ? (uint16_t)crc64nvme(0, c->tags.p, c->tags.len)
-                          : c->hold;
+    uint16_t digest =
+        c->more.tags.len > 0
+            ? (uint16_t)crc64nvme(0, c->more.tags.p, c->more.tags.len)
+            : c->more.hold;
 
     return (ms & REPLICA_TIME_MAX) << REPLICA_STAMP_SHIFT | digest;
 }
@@ -500,16 +501,17 @@ int replica_stamp(struct step *s, uint64_t bucket, struct version_row *v,
     int rc;
 
     *wins = true;
-    if (c->replica.site == 0 && (s->bucket_flags & BUCKET_ORDERED) == 0 &&
+    if (c->more.replica.site == 0 && (s->bucket_flags & BUCKET_ORDERED) == 0 &&
         (v->flags & (VERSION_IS_REPLICA | VERSION_IS_STAMPED)) == 0) {
         return 0;
     }
     rc = read_of(s, bucket, &c->key, v, &r);
-    *wins = c->replica.site == 0 || c->replica.stamp > *stamp;
+    *wins = c->more.replica.site == 0 || c->more.replica.stamp > *stamp;
     if (rc != 0 || !*wins) {
         return rc;
     }
-    *stamp = c->replica.site != 0 ? c->replica.stamp : next_stamp(c, *stamp);
+    *stamp = c->more.replica.site != 0 ? c->more.replica.stamp
+                                       : next_stamp(c, *stamp);
     v->flags |= r.site == 0 ? VERSION_IS_STAMPED : 0;
     return write_row(s, bucket, &r);
 }

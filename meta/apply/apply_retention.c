@@ -82,11 +82,12 @@ static bool add_retention(const struct command *c, struct version_row *v)
     uint64_t governed;
 
     until[v->lock] = later(until[v->lock], v->retain_ms);
-    if (c->lock == META_LOCK_NONE ||
-        c->retain_ms <= later(until[c->lock], until[META_LOCK_COMPLIANCE])) {
+    if (c->more.lock == META_LOCK_NONE ||
+        c->more.retain_ms <=
+            later(until[c->more.lock], until[META_LOCK_COMPLIANCE])) {
         return false;
     }
-    until[c->lock] = c->retain_ms;
+    until[c->more.lock] = c->more.retain_ms;
     v->lock = until[META_LOCK_COMPLIANCE] > 0 ? META_LOCK_COMPLIANCE
                                               : META_LOCK_GOVERNANCE;
     v->retain_ms = until[v->lock];
@@ -109,7 +110,7 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
                     bool *changed)
 {
     const struct command *c = s->c;
-    uint64_t stamp = c->replica.stamp; /* 0 from a site of release 0.2.0 */
+    uint64_t stamp = c->more.replica.stamp; /* 0 from a site of release 0.2.0 */
     struct stamps own;
     bool newer;
     int rc;
@@ -128,12 +129,13 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
     }
     /* An ended compliance retention must not hide a new governance one. */
     if (v->retain_ms <= s->a->state.clock_ms &&
-        c->retain_ms > s->a->state.clock_ms) {
+        c->more.retain_ms > s->a->state.clock_ms) {
         drop_lock(v);
     }
-    *changed = c->retain_ms != REPLICA_NOT_RETAINED &&
-               (stamp >= own.weakened || c->lock == META_LOCK_COMPLIANCE) &&
-               add_retention(c, v);
+    *changed =
+        c->more.retain_ms != REPLICA_NOT_RETAINED &&
+        (stamp >= own.weakened || c->more.lock == META_LOCK_COMPLIANCE) &&
+        add_retention(c, v);
     if (rc != 0 || !newer) {
         return rc;
     }
@@ -148,15 +150,15 @@ int retention_set(struct step *s, uint64_t bucket, struct version_row *v)
 {
     const struct command *c = s->c;
     uint64_t until_ms = later(v->retain_ms, v->flags >> VERSION_GOVERNED_SHIFT);
-    bool weakens =
-        c->bypass && until_ms > later(s->a->state.clock_ms, c->retain_ms);
+    bool weakens = c->more.bypass &&
+                   until_ms > later(s->a->state.clock_ms, c->more.retain_ms);
     struct stamps own;
     uint64_t last_ms;
     int rc;
 
-    v->lock = (uint8_t)c->lock;
-    v->retain_ms = c->retain_ms;
-    v->flags &= c->bypass ? VERSION_FLAGS : UINT64_MAX;
+    v->lock = (uint8_t)c->more.lock;
+    v->retain_ms = c->more.retain_ms;
+    v->flags &= c->more.bypass ? VERSION_FLAGS : UINT64_MAX;
     if (!timeline_has_begun(s) || ((s->bucket_flags & BUCKET_ORDERED) == 0 &&
                                    (v->flags & VERSION_IS_REPLICA) == 0)) {
         return 0;

@@ -68,9 +68,9 @@ static int replace(struct step *s, const struct command_secret *change)
 }
 
 /* A row that was not as expected has left its plaintext in the log too. */
-static int note_traces(struct step *s)
+static int note_traces(struct step *s, const struct command_secrets_replace *c)
 {
-    uint64_t entry = s->c->content.len > 0 ? step_entry(s) : 0;
+    uint64_t entry = c->list.len > 0 ? step_entry(s) : 0;
 
     s->a->erased = entry > 0 ? entry : s->a->erased;
     return step_run(
@@ -79,13 +79,14 @@ static int note_traces(struct step *s)
                U64(entry)));
 }
 
-int apply_secrets_replace(struct step *s)
+int apply_secrets_replace(struct step *s,
+                          const struct command_secrets_replace *c)
 {
     struct wire_reader list;
     /* An older program would take the ciphertext for the secret. */
     int rc = meta_db_require_format(s->db, FORMAT_ENCRYPTED, s->err);
 
-    wire_init(&list, s->c->content.p, s->c->content.len);
+    wire_init(&list, c->list.p, c->list.len);
     while (rc == 0 && list.left > 0) {
         struct command_secret change;
         bool expected;
@@ -97,5 +98,5 @@ int apply_secrets_replace(struct step *s)
         s->body += !expected;
     }
     s->a->access_changes++;
-    return rc == 0 ? note_traces(s) : rc;
+    return rc == 0 ? note_traces(s, c) : rc;
 }

@@ -27,13 +27,13 @@ static int put_item(struct step *s, const struct site_item *item)
                STRING(item->name), U64(item->seen), STRING(item->trouble)));
 }
 
-int apply_site_items(struct step *s)
+int apply_site_items(struct step *s, const struct command_site_items *c)
 {
     struct site_items items = {.count = 0};
     int rc = 0;
 
-    CHECK(site_items_decode(s->c->content.p, s->c->content.len, &items));
-    if (s->c->force) {
+    CHECK(site_items_decode(c->encoded.p, c->encoded.len, &items));
+    if (c->clear) {
         s->a->access_changes++;
         rc = step_run(s, SQL("DELETE FROM site_item"));
     }

@@ -178,7 +178,9 @@ int step_judge(const struct command_bytes *if_match,
     return 0;
 }
 
-int step_place(struct step *s, uint64_t *bucket, struct version_row *old)
+int step_place(struct step *s, const struct command_bytes *attrs,
+               const struct command_condition *condition, uint64_t *bucket,
+               struct version_row *old)
 {
     int rc = step_bucket(s, &s->c->bucket, bucket);
 
@@ -190,10 +192,11 @@ int step_place(struct step *s, uint64_t *bucket, struct version_row *old)
         rc = replica_place(s, *bucket, &s->c->key, old, 0);
     }
     if (rc == 0 && s->status == 0) {
-        s->status = step_judge(&s->c->if_match, &s->c->if_none_match, old);
+        s->status =
+            step_judge(&condition->if_match, &condition->if_none_match, old);
     }
     if (rc == 0 && s->status == 0) {
-        rc = version_judge_put(s, *bucket, old);
+        rc = version_judge_put(s, attrs, *bucket, old);
     }
     return rc;
 }
@@ -209,13 +212,15 @@ int step_place(struct step *s, uint64_t *bucket, struct version_row *old)
                   __VA_ARGS__))
 
 /* Inserts the command's version at s->place. */
-static int insert_version(struct step *s, uint64_t bucket, uint64_t size_bytes,
-                          uint64_t body, const struct command_bytes *attrs)
+static int insert_version(struct step *s, const struct command_bytes *etag,
+                          uint64_t bucket, uint64_t size_bytes, uint64_t body,
+                          const struct command_bytes *attrs)
 {
     const struct command *c = s->c;
-    bool hold = s->made.given ? s->made.hold : c->hold;
-    const void *tags = s->made.tags != NULL ? s->made.tags : c->tags.p;
-    size_t tags_len = s->made.tags != NULL ? s->made.tags_len : c->tags.len;
+    bool hold = s->made.given ? s->made.hold : c->more.hold;
+    const void *tags = s->made.tags != NULL ? s->made.tags : c->more.tags.p;
+    size_t tags_len =
+        s->made.tags != NULL ? s->made.tags_len : c->more.tags.len;
     uint8_t lock;
     uint64_t retain_ms, governed_ms, flags, name;
     int rc = version_retention(s, bucket, &lock, &retain_ms, &governed_ms);
@@ -229,22 +234,23 @@ static int insert_version(struct step *s, uint64_t bucket, uint64_t size_bytes,
     rc = step_run(
         s, SQL_INSERT_VERSION(
                s->place.late, U64(bucket), BLOB(c->key), U64(s->place.number),
-               U64(size_bytes), TEXT(c->etag), U64(s->place.modified_ms),
+               U64(size_bytes), TEXT(*etag), U64(s->place.modified_ms),
                U64(body), BLOB(*attrs), U64(flags), U64(lock), U64(retain_ms),
                BLOB_OF(tags, tags_len), U64(name), TEXT(s->version_id)));
     return rc == 0 ? replica_note_made(s, bucket, &c->key, size_bytes) : rc;
 }
 
-int step_version_put(struct step *s, uint64_t bucket,
-                     const struct version_row *old, uint64_t size_bytes,
-                     uint64_t body, const struct command_bytes *attrs)
+int step_version_put(struct step *s, const struct command_bytes *etag,
+                     uint64_t bucket, const struct version_row *old,
+                     uint64_t size_bytes, uint64_t body,
+                     const struct command_bytes *attrs)
 {
     const struct command *c = s->c;
     bool late = s->place.late, kept;
     int rc = version_make_room(s, bucket, &c->key, old, &kept);
 
     if (rc == 0) {
-        rc = insert_version(s, bucket, size_bytes, body, attrs);
+        rc = insert_version(s, etag, bucket, size_bytes, body, attrs);
     }
     if (rc != 0) {
         return rc;
@@ -260,7 +266,7 @@ int step_version_put(struct step *s, uint64_t bucket,
     }
     if (rc == 0) {
         rc = event_note(s, bucket, event_of_put(c), &c->key, s->version,
-                        size_bytes, &c->etag);
+                        size_bytes, etag);
     }
     if (rc != 0) {
         return rc;

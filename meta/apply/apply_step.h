@@ -60,6 +60,16 @@ struct step {
         uint64_t number, name, modified_ms;
         bool late; /* the key has a newer version */
     } place;
+    /* The event of a VERSION_PLACE, while it is recorded. */
+    const struct command_place_event *class_event;
+    /* What an audited command adds to its row in command_table.h. */
+    struct {
+        bool skip; /* this one changes nothing that the audit log shows */
+        /* A variant is logged under the name of its plain form, because it
+         * makes the same change, and programs search the log for that name. */
+        enum command_type as;
+        struct buf detail; /* see audit_detail */
+    } audit;
     struct err *err;
 };
 
@@ -131,17 +141,20 @@ int step_judge(const struct command_bytes *if_match,
                const struct version_row *v);
 /* Where an object is to be named: its bucket, and what the key names now.
  * Status is ERR_NO_BUCKET or that of the condition. */
-int step_place(struct step *s, uint64_t *bucket, struct version_row *old);
+int step_place(struct step *s, const struct command_bytes *attrs,
+               const struct command_condition *condition, uint64_t *bucket,
+               struct version_row *old);
 /* Let the key name @body, then let go of what it named. The new name comes
  * first: an object copied onto itself keeps its body. */
-int step_version_put(struct step *s, uint64_t bucket,
-                     const struct version_row *old, uint64_t size_bytes,
-                     uint64_t body, const struct command_bytes *attrs);
+int step_version_put(struct step *s, const struct command_bytes *etag,
+                     uint64_t bucket, const struct version_row *old,
+                     uint64_t size_bytes, uint64_t body,
+                     const struct command_bytes *attrs);
 
 /* ---- what each command does: a function of its name, in an apply_*.c ---- */
 
-#define X(name, number, format, decode, apply) \
-    int apply_##apply(struct step *s);
+#define X(name, number, format, fields, apply, ...) \
+    int apply_##apply(struct step *s, const struct command_##fields *c);
 COMMAND_TABLE(X)
 #undef X
 
@@ -175,8 +188,8 @@ int version_judge_delete(struct step *s, uint64_t bucket,
                          const struct command_bytes *key,
                          const struct version_row *old);
 /* ... and what a put asks for. */
-int version_judge_put(struct step *s, uint64_t bucket,
-                      const struct version_row *old);
+int version_judge_put(struct step *s, const struct command_bytes *attrs,
+                      uint64_t bucket, const struct version_row *old);
 /* Sets status ERR_QUOTA if the bucket has no room for a new version of the
  * command's key. @ended is what the command frees apart from the version that
  * it replaces. */
@@ -211,7 +224,8 @@ bool version_is_later(uint64_t number, uint64_t other);
 /* The lowest that the entry @index of the log can give. */
 uint64_t version_number_from(uint64_t index);
 /* What BUCKET_CONFIG of VERSIONING and OBJECT_LOCK means for the bucket. */
-int version_config(struct step *s, uint64_t bucket);
+int version_config(struct step *s, const struct command_bucket_config *c,
+                   uint64_t bucket);
 /* Stores a setting or a record of the bucket, or removes it if @len is 0. */
 int version_config_put(struct step *s, uint64_t bucket,
                        enum meta_config_kind kind, const void *value,
@@ -242,7 +256,8 @@ int event_target_exists(struct step *s, const struct command_bytes *name,
 /* Counts one more event as lost to the target. */
 int event_note_lost(struct step *s, const struct command_bytes *target);
 /* What BUCKET_CONFIG of NOTIFICATION means for the bucket. */
-int event_config(struct step *s, uint64_t bucket);
+int event_config(struct step *s, const struct command_bucket_config *c,
+                 uint64_t bucket);
 
 /* ---- apply_policy.c: what the bucket's policy demands ---- */
 
@@ -255,32 +270,36 @@ int policy_retention(struct step *s, uint64_t bucket, uint64_t now_ms,
                      uint8_t *lock, uint64_t *retain_ms, uint64_t *governed_ms);
 /* Status ERR_POLICY when what the command's attrs say is not sealed as it must
  * be. */
-int policy_judge_attrs(struct step *s, uint64_t bucket);
+int policy_judge_attrs(struct step *s, const struct command_bytes *attrs,
+                       uint64_t bucket);
 /* The same when what comes does not say one of the purposes that it may have.
  */
-int policy_judge_purpose(struct step *s, uint64_t bucket);
+int policy_judge_purpose(struct step *s, const struct command_bytes *attrs,
+                         uint64_t bucket);
 /* The same when a new key can be read, and must not be. */
 int policy_judge_name(struct step *s, uint64_t bucket,
                       const struct command_bytes *key);
 /* Status ERR_POLICY when the command's content does not stand in the zones that
  * the bucket keeps to. Small objects in rows are on every server. */
-int policy_judge_content(struct step *s, uint64_t bucket);
+int policy_judge_content(struct step *s, const struct command_content *content,
+                         uint64_t bucket);
 /* Does the bucket keep to some zones? */
 int policy_is_resident(struct step *s, uint64_t bucket, bool *is);
 /* Status ERR_POLICY when a policy keeps every server out of the zone that the
  * command's is to stand in. */
-int policy_judge_zone(struct step *s);
+int policy_judge_zone(struct step *s, const struct command_bytes *zone);
 /* What BUCKET_CONFIG of STORE_POLICY means for the bucket. */
-int policy_config(struct step *s, uint64_t bucket);
+int policy_config(struct step *s, const struct command_bucket_config *c,
+                  uint64_t bucket);
 
 /* ---- apply_body.c: bytes, and who names them ---- */
 
 /* May new content name this run? Not once it is garbage: its chunks may be
  * gone from the drives already (a retry of a put whose first try was applied
  * and replaced meanwhile). Status ERR_BUSY then. */
-int apply_content_check(struct step *s);
+int apply_content_check(struct step *s, const struct command_content *content);
 /* One more row names the run of the command's content. */
-int apply_content_keep(struct step *s);
+int apply_content_keep(struct step *s, const struct command_content *content);
 /* A row that named this manifest is going; the last one makes garbage. */
 int apply_manifest_release(struct step *s, const uint8_t *manifest, size_t len);
 /* The chunks of a garbage run are gone from the drives. ERR_CORRUPT: a row
@@ -357,7 +376,8 @@ int link_note_removed(struct step *s, uint64_t bucket,
                       const struct command_bytes *key,
                       const struct version_row *v);
 /* What BUCKET_CONFIG of REPLICATION means for the bucket. */
-int link_config(struct step *s, uint64_t bucket);
+int link_config(struct step *s, const struct command_bucket_config *c,
+                uint64_t bucket);
 /* The bucket, which has s->bucket_flags, gets @flags. */
 int link_flags(struct step *s, uint64_t bucket, uint64_t flags);
 /* The bucket is being removed. */
@@ -442,15 +462,19 @@ enum principal { PRINCIPAL_USER, PRINCIPAL_GROUP };
 int principal_exists(struct step *s, enum principal kind,
                      const struct command_bytes *name, bool *found);
 /* Stores the command's policy under its name. */
-int principal_put(struct step *s, enum principal kind);
+int principal_put(struct step *s, const struct command_user_put *c,
+                  enum principal kind);
 /* Renames a user or a group by the statements of @list. */
-int principal_rename(struct step *s, enum principal kind,
-                     const struct sql *list);
+int principal_rename(struct step *s, const struct command_user_rename *c,
+                     enum principal kind, const struct sql *list);
 
 /* ---- apply_audit.c: changes ---- */
 
 /* The command was applied: if it is a change, let the audit log tell of it. */
 int audit_note_change(struct step *s);
+/* Adds a word such as "state=up" to the command's audit entry. */
+void audit_detail(struct step *s, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 /* ---- apply_timeline.c ---- */
 
@@ -472,16 +496,17 @@ int device_delivered(struct step *s);
 /* Makes sure that the command's request has a row, in another partition than
  * the first. @place: below which number the versions are that were there; 0: by
  * the time. */
-int erase_make_share(struct step *s, uint64_t place);
+int erase_make_share(struct step *s, uint64_t request, uint64_t place);
 /* One more link (meta/read/meta_erase.h) for what was erased. */
-void erase_link(uint8_t digest[32], const struct command_item *item,
+void erase_link(uint8_t digest[32], const struct command_erased *item,
                 uint64_t size_bytes, const void *etag, size_t etag_len);
 
 /* ---- apply_follow.c ---- */
 
 /* Finds out whether the active place is at the remote that the command names.
  */
-int follow_uses_remote(struct step *s, bool *used);
+int follow_uses_remote(struct step *s, const struct command_remote_remove *c,
+                       bool *used);
 
 /* ---- apply_task.c ---- */
 
@@ -491,6 +516,7 @@ int task_hold_event(struct step *s, const struct command_bytes *target,
                     const struct command_bytes *bucket,
                     const struct command_bytes *content, bool *held);
 /* Removes the users and holds of the target that the command names. */
-int task_forget_target(struct step *s);
+int task_forget_target(struct step *s,
+                       const struct command_event_target_remove *c);
 
 #endif

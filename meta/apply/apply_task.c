@@ -4,10 +4,10 @@
 #include "meta/apply/apply_step.h"
 #include "meta/command/command_task.h"
 
-static int find_target(struct step *s)
+static int find_target(struct step *s, const struct command_bytes *target)
 {
     bool found;
-    int rc = event_target_exists(s, &s->c->name, &found);
+    int rc = event_target_exists(s, target, &found);
 
     s->status = rc == 0 && !found ? ERR_NOT_FOUND : 0;
     return rc;
@@ -15,16 +15,16 @@ static int find_target(struct step *s)
 
 /* ---- users ---- */
 
-int apply_target_users(struct step *s)
+int apply_target_users(struct step *s, const struct command_target_users *c)
 {
-    int rc = find_target(s);
+    int rc = find_target(s, &c->target);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
     s->a->access_changes++;
     return step_run(s, SQL("INSERT OR REPLACE INTO event_users VALUES (?1, ?2)",
-                           TEXT(s->c->name), TEXT(s->c->note)));
+                           TEXT(c->target), TEXT(c->users)));
 }
 
 /* Each name gets two commas of its own, so that neighbours match too. */
@@ -35,9 +35,9 @@ int apply_target_users(struct step *s)
     " iif(?2 = '', '', ',' || ?2 || ',')), ',,', ','), ',')"     \
     " WHERE instr(',' || users || ',', ',' || ?1 || ',') > 0"
 
-int apply_users_follow(struct step *s)
+int apply_users_follow(struct step *s, const struct command_users_follow *c)
 {
-    const struct sql_value from = TEXT(s->c->name), to = TEXT(s->c->note);
+    const struct sql_value from = TEXT(c->from), to = TEXT(c->to);
 
     s->a->access_changes++;
     return step_run_all(s, SQL(FOLLOW("remote"), from, to),
@@ -105,19 +105,18 @@ static int hold_drop(struct step *s, struct sql_value target,
         SQL("DELETE FROM event_hold" OF_HOLD, target, bucket));
 }
 
-int apply_event_hold(struct step *s)
+int apply_event_hold(struct step *s, const struct command_event_hold *c)
 {
     static int (*const modes[HOLD_MODES])(struct step *, struct sql_value,
                                           struct sql_value) = {
         [HOLD_BEGIN] = hold_begin,
         [HOLD_RELEASE] = hold_release,
         [HOLD_DROP] = hold_drop};
-    const struct command *c = s->c;
-    int rc = find_target(s);
+    int rc = find_target(s, &c->target);
 
     return rc != 0 || s->status != 0
                ? rc
-               : modes[c->flags](s, TEXT(c->name), TEXT(c->bucket));
+               : modes[c->mode](s, TEXT(c->target), TEXT(c->bucket));
 }
 
 int task_hold_event(struct step *s, const struct command_bytes *target,
@@ -146,9 +145,10 @@ int task_hold_event(struct step *s, const struct command_bytes *target,
             TEXT(*target), TEXT(*bucket)));
 }
 
-int task_forget_target(struct step *s)
+int task_forget_target(struct step *s,
+                       const struct command_event_target_remove *c)
 {
-    const struct sql_value name = TEXT(s->c->name);
+    const struct sql_value name = TEXT(c->name);
 
     return step_run_all(
         s, SQL("DELETE FROM event_held WHERE target = ?1", name),

@@ -19,12 +19,12 @@ static int forget_oldest(struct step *s)
                U64(META_TIMELINES_MAX)));
 }
 
-int apply_timeline_begin(struct step *s)
+int apply_timeline_begin(struct step *s, const struct command_timeline_begin *c)
 {
     int rc =
         step_run(s, SQL("INSERT OR IGNORE INTO timeline (id, changed, begun)"
                         " VALUES (?1, 0, ?2)",
-                        U64(s->c->timeline), U64(s->c->time_ms)));
+                        U64(c->id), U64(c->time_ms)));
 
     if (rc != 0 || sqlite3_changes(s->db->sqlite) == 0) {
         return rc;
@@ -37,7 +37,7 @@ int apply_timeline_begin(struct step *s)
         0) { /* anything before may have been a change */
         s->a->state.changed = step_entry(s);
     }
-    s->a->state.timeline = s->c->timeline;
+    s->a->state.timeline = c->id;
     s->a->moves++;
     return rc == 0
                ? meta_db_require_format(s->db, META_FORMAT_TIMELINES, s->err)
@@ -52,7 +52,7 @@ bool timeline_has_begun(const struct step *s)
 void timeline_note(struct step *s)
 {
     if (s->status == 0 && timeline_has_begun(s) &&
-        command_is_change((int)s->c->type)) {
+        command_row((int)s->c->type)->kind != COMMAND_IS_UPKEEP) {
         s->a->state.changed = step_entry(s);
         s->a->moves++;
     }

@@ -30,7 +30,8 @@ static void take_made(struct step *s, sqlite3_stmt *q)
 
 /* The upload, or status ERR_NO_UPLOAD; with @named also when the command's
  * bucket or key are not the upload's. */
-static int upload_find(struct step *s, bool named, struct upload_row *u)
+static int upload_find(struct step *s, const uint8_t *upload, bool named,
+                       struct upload_row *u)
 {
     uint64_t bucket = 0;
     struct query q;
@@ -43,7 +44,7 @@ static int upload_find(struct step *s, bool named, struct upload_row *u)
     }
     q = step_query(s, SQL("SELECT bucket, key, body, flags, lock, retain, tags"
                           " FROM upload WHERE id = ?1",
-                          BLOB_OF(s->c->upload, META_UPLOAD_ID)));
+                          BLOB_OF(upload, META_UPLOAD_ID)));
     if (query_next(&q) && (!named || (column_u64(q.row, 0) == bucket &&
                                       column_is(q.row, 1, &s->c->key)))) {
         u->bucket = column_u64(q.row, 0);
@@ -73,7 +74,7 @@ static int parts_bytes(struct step *s, const struct upload_row *u,
 int upload_usage(struct step *s, uint64_t out[META_QUOTAS])
 {
     struct upload_row u;
-    int rc = upload_find(s, true, &u);
+    int rc = upload_find(s, s->c->more.upload, true, &u);
 
     out[META_COUNT_OBJECTS] = 1;
     return rc == 0 && s->status == 0
@@ -82,7 +83,8 @@ int upload_usage(struct step *s, uint64_t out[META_QUOTAS])
 }
 
 /* Call it while the upload still has all its parts: they stop counting. */
-static int upload_remove(struct step *s, const struct upload_row *u)
+static int upload_remove(struct step *s, const uint8_t *upload,
+                         const struct upload_row *u)
 {
     uint64_t bytes;
     int rc = parts_bytes(s, u, 1, META_PARTS_MAX, &bytes);
@@ -95,20 +97,20 @@ static int upload_remove(struct step *s, const struct upload_row *u)
     }
     s->a->state.uploads--;
     return step_run(s, SQL("DELETE FROM upload WHERE id = ?1",
-                           BLOB_OF(s->c->upload, META_UPLOAD_ID)));
+                           BLOB_OF(upload, META_UPLOAD_ID)));
 }
 
-int apply_upload_create(struct step *s)
+int apply_upload_create(struct step *s, const struct command_upload_create *c)
 {
     static const uint64_t adds[META_QUOTAS] = {0, 1}, frees[META_QUOTAS];
     uint64_t bucket;
     struct upload_row u;
-    int rc = step_bucket(s, &s->c->bucket, &bucket);
+    int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = upload_find(s, false, &u);
+    rc = upload_find(s, c->upload, false, &u);
     if (rc != 0) {
         return rc;
     }
@@ -118,12 +120,12 @@ int apply_upload_create(struct step *s)
         return 0;
     }
     s->status = 0;
-    if ((s->c->lock != META_LOCK_NONE || s->c->hold) &&
+    if ((s->c->more.lock != META_LOCK_NONE || s->c->more.hold) &&
         (s->bucket_flags & BUCKET_LOCKED) == 0) {
         s->status = ERR_NO_LOCK;
         return 0;
     }
-    rc = policy_judge_name(s, bucket, &s->c->key);
+    rc = policy_judge_name(s, bucket, &c->key);
     if (rc == 0 && s->status == 0) {
         rc = limit_judge(s, bucket, adds, frees);
     }
@@ -135,11 +137,11 @@ int apply_upload_create(struct step *s)
         s, SQL("INSERT INTO upload (id, bucket, key, created, body, attrs,"
                " flags, lock, retain, tags) VALUES (?1, ?2, ?3, ?4, ?5, ?6,"
                " ?7, ?8, ?9, ?10)",
-               BLOB_OF(s->c->upload, META_UPLOAD_ID), U64(bucket),
-               BLOB(s->c->key), U64(s->c->time_ms), U64(s->id),
-               BLOB(s->c->attrs), U64(s->c->hold ? VERSION_HELD : 0),
-               U64(s->c->lock), U64(s->c->retain_ms), BLOB(s->c->tags)));
-    return rc == 0 ? usage_note(s, bucket, &s->c->key, USAGE_UPLOAD, 1, 0) : rc;
+               BLOB_OF(c->upload, META_UPLOAD_ID), U64(bucket), BLOB(c->key),
+               U64(c->time_ms), U64(s->id), BLOB(c->attrs),
+               U64(s->c->more.hold ? VERSION_HELD : 0), U64(s->c->more.lock),
+               U64(s->c->more.retain_ms), BLOB(s->c->more.tags)));
+    return rc == 0 ? usage_note(s, bucket, &c->key, USAGE_UPLOAD, 1, 0) : rc;
 }
 
 /* Remove a part if it is there. */
@@ -163,12 +165,13 @@ static int part_release(struct step *s, uint64_t body, uint32_t number)
 
 /* Counts the command's part in the place of the one with its number, or sets
  * status ERR_QUOTA. No later check may refuse the command. */
-static int count_part(struct step *s, const struct upload_row *u)
+static int count_part(struct step *s, const struct command_part_put *c,
+                      const struct upload_row *u)
 {
     const struct command_bytes key = {u->key, u->key_len};
-    const uint64_t adds[META_QUOTAS] = {s->c->size_bytes, 0};
+    const uint64_t adds[META_QUOTAS] = {c->content.size_bytes, 0};
     uint64_t frees[META_QUOTAS] = {0};
-    int rc = parts_bytes(s, u, s->c->number, s->c->number, &frees[0]);
+    int rc = parts_bytes(s, u, c->number, c->number, &frees[0]);
 
     if (rc == 0) {
         rc = limit_judge(s, u->bucket, adds, frees);
@@ -179,26 +182,25 @@ static int count_part(struct step *s, const struct upload_row *u)
                : rc;
 }
 
-int apply_part_put(struct step *s)
+int apply_part_put(struct step *s, const struct command_part_put *c)
 {
-    const struct command *c = s->c;
     struct upload_row u;
-    int rc = upload_find(s, false, &u);
+    int rc = upload_find(s, c->upload, false, &u);
 
     if (rc == 0 && s->status == 0) {
         s->bucket_flags = BUCKET_RULED; /* not read: it may be */
-        rc = policy_judge_content(s, u.bucket);
+        rc = policy_judge_content(s, &c->content, u.bucket);
     }
     if (rc == 0 && s->status == 0) {
-        rc = apply_content_check(s);
+        rc = apply_content_check(s, &c->content);
     }
     if (rc == 0 && s->status == 0) {
-        rc = count_part(s, &u);
+        rc = count_part(s, c, &u);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = apply_content_keep(s);
+    rc = apply_content_keep(s, &c->content);
     if (rc == 0) {
         rc = part_release(s, u.body, c->number);
     }
@@ -207,15 +209,16 @@ int apply_part_put(struct step *s)
     }
     return step_run(
         s, SQL("INSERT INTO part VALUES (?1, ?2, 0, ?3, ?4, ?5, ?6, ?7, ?8)",
-               U64(u.body), U64(c->number), U64(c->size_bytes), TEXT(c->etag),
-               U64(c->time_ms), NULL_UNLESS(c->check.p != NULL, TEXT(c->check)),
-               U64(c->kind), BLOB(c->content)));
+               U64(u.body), U64(c->number), U64(c->content.size_bytes),
+               TEXT(c->etag), U64(c->time_ms),
+               NULL_UNLESS(c->check.p != NULL, TEXT(c->check)),
+               U64(c->content.kind), BLOB(c->content.bytes)));
 }
 
 /* Reads the size of the part that @item lists. Status ERR_BAD_PART if it is
  * missing or has another ETag. */
 static int part_size(struct step *s, uint64_t body,
-                     const struct command_item *item, uint64_t *size)
+                     const struct command_part *item, uint64_t *size)
 {
     struct query q = step_query(
         s, SQL("SELECT size, etag FROM part WHERE body = ?1 AND number = ?2",
@@ -231,31 +234,31 @@ static int part_size(struct step *s, uint64_t body,
 }
 
 /* Are the listed parts there as listed? Sums their sizes. */
-static int parts_check(struct step *s, uint64_t body, uint64_t *size_bytes)
+static int parts_check(struct step *s, const struct command_upload_complete *c,
+                       uint64_t body, uint64_t *size_bytes)
 {
-    const struct command *c = s->c;
     uint32_t last = 0;
     bool small = false;
-    size_t at = 0;
+    struct command_list rest = c->parts;
 
     *size_bytes = 0;
-    if (c->count == 0) {
+    if (c->parts.count == 0) {
         s->status = ERR_BAD_PART;
     }
-    for (uint32_t i = 0; i < c->count && s->status == 0; i++) {
-        struct command_item item;
-        command_item(c, &at, &item);
+    for (uint32_t i = 0; i < c->parts.count && s->status == 0; i++) {
+        struct command_part item;
+        COMMAND_NEXT(&rest, &item);
         if (item.number <= last) {
             s->status = ERR_PART_ORDER;
         }
         last = item.number;
     }
-    at = 0;
-    for (uint32_t i = 0; i < c->count && s->status == 0; i++) {
-        struct command_item item;
+    rest = c->parts;
+    for (uint32_t i = 0; i < c->parts.count && s->status == 0; i++) {
+        struct command_part item;
         uint64_t size;
         int rc;
-        command_item(c, &at, &item);
+        COMMAND_NEXT(&rest, &item);
         rc = part_size(s, body, &item, &size);
         if (rc != 0 || s->status != 0) {
             return rc;
@@ -264,7 +267,7 @@ static int parts_check(struct step *s, uint64_t body, uint64_t *size_bytes)
             s->status = ERR_LIMIT;
         }
         *size_bytes += size;
-        small = small || (i + 1 < c->count && size < c->part_min);
+        small = small || (i + 1 < c->parts.count && size < c->part_min);
     }
     if (s->status == 0 && small) {
         s->status = ERR_PART_TOO_SMALL;
@@ -291,18 +294,18 @@ static int parts_drop_after(struct step *s, uint64_t body, uint32_t number)
 
 /* Number the listed parts 1, 2, ... and give each its offset; drop the rest.
  * Numbers only go down and are walked upwards, so that none is taken. */
-static int parts_place(struct step *s, uint64_t body)
+static int parts_place(struct step *s, const struct command_upload_complete *c,
+                       uint64_t body)
 {
-    const struct command *c = s->c;
     uint32_t seen = 0; /* the highest number dealt with */
     uint64_t offset = 0;
-    size_t at = 0;
+    struct command_list rest = c->parts;
 
-    for (uint32_t i = 0; i < c->count; i++) {
-        struct command_item item;
+    for (uint32_t i = 0; i < c->parts.count; i++) {
+        struct command_part item;
         uint64_t size;
         int rc = 0;
-        command_item(c, &at, &item);
+        COMMAND_NEXT(&rest, &item);
         for (uint32_t n = seen + 1; n < item.number && rc == 0; n++) {
             rc = part_release(s, body, n);
         }
@@ -327,45 +330,47 @@ static int parts_place(struct step *s, uint64_t body)
     return parts_drop_after(s, body, seen);
 }
 
-int apply_upload_complete(struct step *s)
+int apply_upload_complete(struct step *s,
+                          const struct command_upload_complete *c)
 {
     static const struct command_bytes none = {0};
     struct upload_row u;
     struct version_row old;
     uint64_t bucket, size_bytes;
-    int rc = upload_find(s, true, &u);
+    int rc = upload_find(s, c->upload, true, &u);
 
     if (rc == 0 && s->status == 0) {
-        rc = parts_check(s, u.body, &size_bytes);
+        rc = parts_check(s, c, u.body, &size_bytes);
     }
     if (rc == 0 && s->status == 0) {
-        rc = step_place(s, &bucket, &old);
+        rc = step_place(s, &c->attrs, &c->condition, &bucket, &old);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = upload_remove(s, &u);
+    rc = upload_remove(s, c->upload, &u);
     if (rc == 0) {
-        rc = parts_place(s, u.body);
+        rc = parts_place(s, c, u.body);
     }
     if (rc == 0) {
-        rc = apply_body_insert(s, u.body, APPLY_BODY_PARTS, s->c->count, &none);
+        rc = apply_body_insert(s, u.body, APPLY_BODY_PARTS, c->parts.count,
+                               &none);
     }
     if (rc == 0) {
-        rc =
-            step_version_put(s, bucket, &old, size_bytes, u.body, &s->c->attrs);
+        rc = step_version_put(s, &c->etag, bucket, &old, size_bytes, u.body,
+                              &c->attrs);
     }
     return rc;
 }
 
-int apply_upload_abort(struct step *s)
+int apply_upload_abort(struct step *s, const struct command_upload_abort *c)
 {
     struct upload_row u;
-    int rc = upload_find(s, true, &u);
+    int rc = upload_find(s, c->upload, true, &u);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = upload_remove(s, &u);
+    rc = upload_remove(s, c->upload, &u);
     return rc == 0 ? apply_parts_release(s, u.body) : rc;
 }

@@ -159,7 +159,7 @@ int usage_load(struct meta_apply *a, struct err *err)
 #define AFTER_KEY " WHERE (bucket, key) > (?1, ?2)"
 
 /* Counts the next rows. It stops only between two keys. */
-static int count_rows(struct step *s)
+static int count_rows(struct step *s, const struct command_usage_count *c)
 {
     struct apply_usage *u = &s->a->usage;
     uint8_t after[META_KEY_MAX];
@@ -180,7 +180,7 @@ static int count_rows(struct step *s)
     while ((found = query_next(&q))) {
         const struct command_bytes key = column_bytes(q.row, 1);
         enum usage_row row = (enum usage_row)column_u64(q.row, 2);
-        if (rows >= s->c->number &&
+        if (rows >= c->rows &&
             compare_to_reached(u, column_u64(q.row, 0), &key) > 0) {
             break;
         }
@@ -195,7 +195,7 @@ static int count_rows(struct step *s)
     return query_close(&q);
 }
 
-int apply_usage_count(struct step *s)
+int apply_usage_count(struct step *s, const struct command_usage_count *c)
 {
     const struct apply_usage *u = &s->a->usage;
     int rc = 0;
@@ -205,7 +205,7 @@ int apply_usage_count(struct step *s)
         rc = meta_db_require_format(s->db, META_FORMAT_USAGE, s->err);
     }
     if (rc == 0) {
-        rc = count_rows(s);
+        rc = count_rows(s, c);
     }
     if (rc != 0) {
         return rc;

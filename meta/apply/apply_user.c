@@ -20,24 +20,26 @@ int principal_exists(struct step *s, enum principal kind,
 }
 
 /* Is the policy still what was read? */
-static int same_policy(struct step *s, enum principal kind, bool *same)
+static int same_policy(struct step *s, const struct command_bytes *read,
+                       const struct command_bytes *name, enum principal kind,
+                       bool *same)
 {
-    struct query q =
-        step_query(s, SQL_OF(kind, "SELECT policy FROM", " WHERE name = ?1",
-                             TEXT(s->c->name)));
+    struct query q = step_query(
+        s, SQL_OF(kind, "SELECT policy FROM", " WHERE name = ?1", TEXT(*name)));
 
-    *same = query_next(&q) && column_is(q.row, 0, &s->c->attrs);
+    *same = query_next(&q) && column_is(q.row, 0, read);
     return query_close(&q);
 }
 
 /* Is @name there, or, if it is to stand alone, another that differs from it by
  * case? */
-static int is_taken(struct step *s, enum principal kind,
-                    const struct command_bytes *name, bool *taken)
+static int is_taken(struct step *s, const struct command_bytes *old_name,
+                    enum principal kind, const struct command_bytes *name,
+                    bool *taken)
 {
     int rc = principal_exists(s, kind, name, taken);
 
-    if (rc != 0 || *taken || !s->c->alone) {
+    if (rc != 0 || *taken || !s->c->more.alone) {
         return rc;
     }
     /* It may change its own case. The account is all up to the '/'. */
@@ -46,49 +48,51 @@ static int is_taken(struct step *s, enum principal kind,
                            " WHERE name = ?1 COLLATE NOCASE AND name <> ?2"
                            " AND substr(name, 1, instr(name, '/')) ="
                            " substr(?1, 1, instr(?1, '/'))",
-                           TEXT(*name), TEXT(s->c->name)));
+                           TEXT(*name), TEXT(*old_name)));
 }
 
-int principal_put(struct step *s, enum principal kind)
+int principal_put(struct step *s, const struct command_user_put *c,
+                  enum principal kind)
 {
     bool found, same = true;
-    int rc = is_taken(s, kind, &s->c->name, &found);
+    int rc = is_taken(s, &c->name, kind, &c->name, &found);
 
     if (rc != 0) {
         return rc;
     }
-    if (found == s->c->force) { /* to be made, and there; or not, and not */
+    if (found ==
+        (c->mode ==
+         COMMAND_PUT_CREATE)) { /* to be made, and there; or not, and not */
         s->status = found ? ERR_EXISTS : ERR_NOT_FOUND;
         return 0;
     }
-    if (s->c->attrs.p != NULL) {
-        rc = same_policy(s, kind, &same);
+    if (c->read.p != NULL) {
+        rc = same_policy(s, &c->read, &c->name, kind, &same);
     }
     if (rc != 0 || !same) {
         s->status = rc == 0 ? ERR_PRECONDITION : 0;
         return rc;
     }
     s->a->access_changes++;
-    return step_run(
-        s, SQL_OF(kind, "INSERT INTO",
-                  " VALUES (?1, ?2, ?3)"
-                  " ON CONFLICT (name) DO UPDATE SET policy = ?3",
-                  TEXT(s->c->name), U64(s->c->time_ms), BLOB(s->c->content)));
+    return step_run(s, SQL_OF(kind, "INSERT INTO",
+                              " VALUES (?1, ?2, ?3)"
+                              " ON CONFLICT (name) DO UPDATE SET policy = ?3",
+                              TEXT(c->name), U64(c->time_ms), BLOB(c->policy)));
 }
 
-int apply_user_put(struct step *s)
+int apply_user_put(struct step *s, const struct command_user_put *c)
 {
-    return principal_put(s, PRINCIPAL_USER);
+    return principal_put(s, c, PRINCIPAL_USER);
 }
 
-int principal_rename(struct step *s, enum principal kind,
-                     const struct sql *list)
+int principal_rename(struct step *s, const struct command_user_rename *c,
+                     enum principal kind, const struct sql *list)
 {
     bool found, taken = false;
-    int rc = principal_exists(s, kind, &s->c->name, &found);
+    int rc = principal_exists(s, kind, &c->name, &found);
 
     if (rc == 0) {
-        rc = is_taken(s, kind, &s->c->owner, &taken);
+        rc = is_taken(s, &c->name, kind, &c->to, &taken);
     }
     if (rc != 0) {
         return rc;
@@ -101,12 +105,12 @@ int principal_rename(struct step *s, enum principal kind,
     return step_run_list(s, list);
 }
 
-int apply_user_rename(struct step *s)
+int apply_user_rename(struct step *s, const struct command_user_rename *c)
 {
-    const struct sql_value from = TEXT(s->c->name), to = TEXT(s->c->owner);
+    const struct sql_value from = TEXT(c->name), to = TEXT(c->to);
 
     return principal_rename(
-        s, PRINCIPAL_USER,
+        s, c, PRINCIPAL_USER,
         SQL_LIST(
             SQL("UPDATE user SET name = ?2 WHERE name = ?1", from, to),
             SQL("UPDATE access_key SET user = ?2 WHERE user = ?1", from, to),
@@ -117,11 +121,11 @@ int apply_user_rename(struct step *s)
 /* The names in the account ?1: '0' follows '/'. */
 #define IN_ACCOUNT " WHERE name > ?1 || '/' AND name < ?1 || '0'"
 
-int apply_user_remove(struct step *s)
+int apply_user_remove(struct step *s, const struct command_user_remove *c)
 {
-    const struct sql_value name = TEXT(s->c->name);
+    const struct sql_value name = TEXT(c->name);
     bool found, owns = false;
-    int rc = principal_exists(s, PRINCIPAL_USER, &s->c->name, &found);
+    int rc = principal_exists(s, PRINCIPAL_USER, &c->name, &found);
 
     if (rc == 0 && found) {
         rc = step_has(
@@ -151,36 +155,39 @@ int apply_user_remove(struct step *s)
         SQL("DELETE FROM user WHERE name = ?1", name));
 }
 
-int apply_user_remove_if(struct step *s)
+int apply_user_remove_if(struct step *s, const struct command_user_remove_if *c)
 {
     bool found, same = true;
-    int rc = principal_exists(s, PRINCIPAL_USER, &s->c->name, &found);
+    int rc = principal_exists(s, PRINCIPAL_USER, &c->name, &found);
 
+    s->audit.as = COMMAND_USER_REMOVE;
     if (rc == 0 && found) {
-        rc = same_policy(s, PRINCIPAL_USER, &same);
+        rc = same_policy(s, &c->read, &c->name, PRINCIPAL_USER, &same);
     }
     if (rc != 0 || !same) {
         s->status = rc == 0 ? ERR_PRECONDITION : 0;
         return rc;
     }
-    return apply_user_remove(s);
+    return apply_user_remove(s, &(struct command_user_remove){c->name});
 }
 
-static int key_exists(struct step *s, bool *found)
+static int key_exists(struct step *s, const struct command_bytes *access_key,
+                      bool *found)
 {
     return step_has(
         s, found,
-        SQL("SELECT 1 FROM access_key WHERE id = ?1", TEXT(s->c->access_key)));
+        SQL("SELECT 1 FROM access_key WHERE id = ?1", TEXT(*access_key)));
 }
 
-static int put_key(struct step *s, bool of_root)
+static int put_key(struct step *s, const struct command_bytes *access_key,
+                   const struct command_bytes *user,
+                   const struct command_bytes *secret, bool of_root)
 {
     bool found = true, taken = false;
-    int rc =
-        of_root ? 0 : principal_exists(s, PRINCIPAL_USER, &s->c->name, &found);
+    int rc = of_root ? 0 : principal_exists(s, PRINCIPAL_USER, user, &found);
 
     if (rc == 0) {
-        rc = key_exists(s, &taken);
+        rc = key_exists(s, access_key, &taken);
     }
     if (rc != 0) {
         return rc;
@@ -191,27 +198,26 @@ static int put_key(struct step *s, bool of_root)
     }
     s->a->access_changes++;
     return step_run(s, SQL("INSERT INTO access_key VALUES (?1, ?2, ?3, ?4)",
-                           TEXT(s->c->access_key), TEXT(s->c->name),
-                           TEXT(s->c->secret), U64(s->c->time_ms)));
+                           TEXT(*access_key), TEXT(*user), TEXT(*secret),
+                           U64(s->c->time_ms)));
 }
 
-int apply_key_put(struct step *s)
+int apply_key_put(struct step *s, const struct command_key_put *c)
 {
-    return put_key(s, false);
+    return put_key(s, &c->access_key, &c->user, &c->secret, false);
 }
 
-static int change_key(struct step *s)
+static int change_key(struct step *s, const struct command_key_set *c)
 {
-    const struct command *c = s->c;
     struct query q =
         step_query(s, SQL("SELECT user, terms FROM access_key"
                           " LEFT JOIN key_terms USING (id) WHERE id = ?1",
                           TEXT(c->access_key)));
 
-    s->status = !query_next(&q) || !column_is(q.row, 0, &c->name)
+    s->status = !query_next(&q) || !column_is(q.row, 0, &c->user)
                     ? ERR_NOT_FOUND
-                : !column_is(q.row, 1, &c->attrs) ? ERR_PRECONDITION
-                                                  : 0;
+                : !column_is(q.row, 1, &c->read) ? ERR_PRECONDITION
+                                                 : 0;
     if (query_close(&q) != 0 || s->status != 0) {
         return q.status;
     }
@@ -223,12 +229,13 @@ static int change_key(struct step *s)
                            TEXT(c->access_key), TEXT(c->secret)));
 }
 
-int apply_key_set(struct step *s)
+int apply_key_set(struct step *s, const struct command_key_set *c)
 {
-    const struct command *c = s->c;
-    bool of_root = c->name.len == strlen(META_ROOT_USER) &&
-                   memcmp(c->name.p, META_ROOT_USER, c->name.len) == 0;
-    int rc = c->force ? put_key(s, of_root) : change_key(s);
+    bool of_root = c->user.len == strlen(META_ROOT_USER) &&
+                   memcmp(c->user.p, META_ROOT_USER, c->user.len) == 0;
+    int rc = c->create
+                 ? put_key(s, &c->access_key, &c->user, &c->secret, of_root)
+                 : change_key(s, c);
 
     if (rc != 0 || s->status != 0) {
         return rc;
@@ -241,13 +248,13 @@ int apply_key_set(struct step *s)
     return step_run(
         s, SQL("INSERT INTO key_terms VALUES (?1, ?2, 0, '') ON CONFLICT (id)"
                " DO UPDATE SET terms = ?2",
-               TEXT(c->access_key), BLOB(c->content)));
+               TEXT(c->access_key), BLOB(c->terms)));
 }
 
-int apply_key_used(struct step *s)
+int apply_key_used(struct step *s, const struct command_key_used *c)
 {
     bool found;
-    int rc = key_exists(s, &found);
+    int rc = key_exists(s, &c->access_key, &found);
 
     if (rc != 0 || !found) {
         s->status = rc == 0 ? ERR_NOT_FOUND : 0;
@@ -257,13 +264,13 @@ int apply_key_used(struct step *s)
         s, SQL("INSERT INTO key_terms VALUES (?1, x'', ?2, ?3)"
                " ON CONFLICT (id) DO UPDATE SET used = ?2, service = ?3"
                " WHERE used < ?2",
-               TEXT(s->c->access_key), U64(s->c->time_ms), TEXT(s->c->field)));
+               TEXT(c->access_key), U64(c->time_ms), TEXT(c->service)));
 }
 
-int apply_key_remove(struct step *s)
+int apply_key_remove(struct step *s, const struct command_key_remove *c)
 {
     bool found;
-    int rc = key_exists(s, &found);
+    int rc = key_exists(s, &c->access_key, &found);
 
     if (rc != 0 || !found) {
         s->status = found || rc != 0 ? 0 : ERR_NOT_FOUND;
@@ -271,11 +278,11 @@ int apply_key_remove(struct step *s)
     }
     s->a->access_changes++;
     return step_run_all(
-        s, SQL("DELETE FROM key_terms WHERE id = ?1", TEXT(s->c->access_key)),
-        SQL("DELETE FROM access_key WHERE id = ?1", TEXT(s->c->access_key)));
+        s, SQL("DELETE FROM key_terms WHERE id = ?1", TEXT(c->access_key)),
+        SQL("DELETE FROM access_key WHERE id = ?1", TEXT(c->access_key)));
 }
 
-int apply_root_account(struct step *s)
+int apply_root_account(struct step *s, const struct command_root_account *c)
 {
     bool found;
     int rc = step_has(
@@ -289,5 +296,5 @@ int apply_root_account(struct step *s)
     s->a->access_changes++;
     return step_run(
         s, SQL("INSERT INTO account VALUES (?1, ?2, ?3)",
-               U64(META_ACCOUNT_ROOT), TEXT(s->c->name), U64(s->c->time_ms)));
+               U64(META_ACCOUNT_ROOT), TEXT(c->name), U64(c->time_ms)));
 }

@@ -166,7 +166,7 @@ static int find_replaced(struct step *s, uint64_t bucket,
                          const struct command_bytes *key,
                          const struct version_row *old, struct version_row *out)
 {
-    if (replica_is_foreign(s) ? s->c->replica.name != META_VERSION_NULL
+    if (replica_is_foreign(s) ? s->c->more.replica.name != META_VERSION_NULL
                               : bucket_is(s, BUCKET_VERSIONED)) {
         *out = (struct version_row){.there = false};
         return 0;
@@ -191,19 +191,19 @@ int version_judge_delete(struct step *s, uint64_t bucket,
     return rc;
 }
 
-int version_judge_put(struct step *s, uint64_t bucket,
-                      const struct version_row *old)
+int version_judge_put(struct step *s, const struct command_bytes *attrs,
+                      uint64_t bucket, const struct version_row *old)
 {
     int rc;
 
-    if ((s->c->lock != META_LOCK_NONE || s->c->hold) &&
+    if ((s->c->more.lock != META_LOCK_NONE || s->c->more.hold) &&
         !bucket_is(s, BUCKET_LOCKED)) {
         s->status = ERR_NO_LOCK;
         return 0;
     }
-    rc = policy_judge_attrs(s, bucket);
+    rc = policy_judge_attrs(s, attrs, bucket);
     if (rc == 0) {
-        rc = policy_judge_purpose(s, bucket);
+        rc = policy_judge_purpose(s, attrs, bucket);
     }
     if (rc == 0) {
         rc = policy_judge_name(s, bucket, &s->c->key);
@@ -552,12 +552,12 @@ int version_retention(struct step *s, uint64_t bucket, uint8_t *lock,
     uint64_t now = s->c->time_ms > latest ? s->c->time_ms : latest;
     int rc = 0;
 
-    *lock = s->made.given ? s->made.lock : (uint8_t)s->c->lock;
-    *retain_ms = s->made.given ? s->made.retain_ms : s->c->retain_ms;
+    *lock = s->made.given ? s->made.lock : (uint8_t)s->c->more.lock;
+    *retain_ms = s->made.given ? s->made.retain_ms : s->c->more.retain_ms;
     *governed_ms = 0;
     if (*lock == META_LOCK_NONE && bucket_is(s, BUCKET_LOCKED) &&
-        !s->c->replica.moved &&
-        !(s->c->replica.site != 0 && timeline_has_begun(s))) {
+        !s->c->more.replica.moved &&
+        !(s->c->more.replica.site != 0 && timeline_has_begun(s))) {
         rc = default_retention(s, bucket, now, lock, retain_ms);
     }
     return rc == 0
@@ -585,9 +585,11 @@ static bool lock_config_valid(const struct command_bytes *v)
                META_LOCK_COUNT_MAX / (v->p[1] == META_LOCK_YEARS ? 365 : 1);
 }
 
-static int config_versioning(struct step *s, uint64_t bucket)
+static int config_versioning(struct step *s,
+                             const struct command_bucket_config *c,
+                             uint64_t bucket)
 {
-    const struct command_bytes *v = &s->c->content;
+    const struct command_bytes *v = &c->value;
     bool enable = v->len == 1 && v->p[0] == META_VERSIONING_ENABLED;
 
     if (v->len == 0 && !has_history(s)) {
@@ -608,9 +610,10 @@ static int config_versioning(struct step *s, uint64_t bucket)
             (enable ? BUCKET_VERSIONED : BUCKET_SUSPENDED));
 }
 
-static int config_lock(struct step *s, uint64_t bucket)
+static int config_lock(struct step *s, const struct command_bucket_config *c,
+                       uint64_t bucket)
 {
-    const struct command_bytes *v = &s->c->content;
+    const struct command_bytes *v = &c->value;
 
     if (v->len == 0 && !bucket_is(s, BUCKET_LOCKED)) {
         return 0;
@@ -626,19 +629,20 @@ static int config_lock(struct step *s, uint64_t bucket)
     return bucket_set_flags(s, bucket, s->bucket_flags | BUCKET_LOCKED);
 }
 
-int version_config(struct step *s, uint64_t bucket)
+int version_config(struct step *s, const struct command_bucket_config *c,
+                   uint64_t bucket)
 {
-    switch (s->c->config) {
+    switch (c->kind) {
         case META_CONFIG_VERSIONING:
-            return config_versioning(s, bucket);
+            return config_versioning(s, c, bucket);
         case META_CONFIG_OBJECT_LOCK:
-            return config_lock(s, bucket);
+            return config_lock(s, c, bucket);
         case META_CONFIG_NOTIFICATION:
-            return event_config(s, bucket);
+            return event_config(s, c, bucket);
         case META_CONFIG_STORE_POLICY:
-            return policy_config(s, bucket);
+            return policy_config(s, c, bucket);
         case META_CONFIG_REPLICATION:
-            return link_config(s, bucket);
+            return link_config(s, c, bucket);
         default:
             return 0;
     }
@@ -663,13 +667,13 @@ int version_config_put(struct step *s, uint64_t bucket,
 static void judge_retention(struct step *s, const struct version_row *v)
 {
     const struct command *c = s->c;
-    bool weaker = c->lock != v->lock || c->retain_ms < v->retain_ms;
+    bool weaker = c->more.lock != v->lock || c->more.retain_ms < v->retain_ms;
 
-    if (c->lock == META_LOCK_NONE ? c->retain_ms != 0
-                                  : c->retain_ms <= c->time_ms) {
+    if (c->more.lock == META_LOCK_NONE ? c->more.retain_ms != 0
+                                       : c->more.retain_ms <= c->time_ms) {
         s->status = ERR_BAD_INPUT;
     } else if (v->lock != META_LOCK_NONE && is_retained(s, v) && weaker &&
-               (v->lock == META_LOCK_COMPLIANCE || !c->bypass)) {
+               (v->lock == META_LOCK_COMPLIANCE || !c->more.bypass)) {
         s->status = ERR_RETAINED;
     }
 }
@@ -679,12 +683,12 @@ static void judge_retention(struct step *s, const struct version_row *v)
 static int judge_set(struct step *s, uint64_t *bucket, struct version_row *v)
 {
     const struct command *c = s->c;
-    bool replica = c->replica.site != 0;
+    bool replica = c->more.replica.site != 0;
     int rc = step_bucket(s, &c->bucket, bucket);
 
     if (rc == 0 && s->status == 0) {
         rc = replica ? replica_find(s, *bucket, v)
-                     : version_find(s, *bucket, &c->key, c->version, v);
+                     : version_find(s, *bucket, &c->key, c->more.version, v);
     }
     if (rc != 0 || s->status != 0 || (replica && !v->there)) {
         return rc;
@@ -693,8 +697,8 @@ static int judge_set(struct step *s, uint64_t *bucket, struct version_row *v)
         !bucket_is(s, BUCKET_LOCKED)) {
         s->status = ERR_NO_LOCK;
     } else if (!v->there) {
-        s->status =
-            c->version == META_VERSION_CURRENT ? ERR_NO_KEY : ERR_NO_VERSION;
+        s->status = c->more.version == META_VERSION_CURRENT ? ERR_NO_KEY
+                                                            : ERR_NO_VERSION;
     } else if ((v->flags & VERSION_IS_MARKER) != 0) {
         s->status = ERR_IS_MARKER;
     } else if (c->type == COMMAND_OBJECT_RETAIN && !replica) {
@@ -715,20 +719,33 @@ int version_write(struct step *s, uint64_t bucket,
                NULL_UNLESS(tags != NULL, BLOB(*tags))));
 }
 
-int apply_object_set(struct step *s)
+static void describe_set(struct step *s)
 {
-    const struct command *c = s->c;
+    static const char *const modes[] = {"none", "governance", "compliance"};
+    const struct command_more *more = &s->c->more;
+
+    if (s->c->type == COMMAND_OBJECT_RETAIN) {
+        audit_detail(s, "mode=%s until_ms=%llu", modes[more->lock],
+                     (unsigned long long)more->retain_ms);
+    } else if (s->c->type == COMMAND_OBJECT_HOLD) {
+        audit_detail(s, "hold=%s", more->hold ? "on" : "off");
+    }
+}
+
+int apply_object_set(struct step *s, const struct command_object_set *c)
+{
     struct version_row v;
     uint64_t bucket;
     bool wins = true;
     int rc = judge_set(s, &bucket, &v);
 
+    describe_set(s);
     if (rc != 0 || s->status != 0 || !v.there) {
         return rc;
     }
-    if (c->type != COMMAND_OBJECT_RETAIN) {
+    if (s->c->type != COMMAND_OBJECT_RETAIN) {
         rc = replica_stamp(s, bucket, &v, &wins);
-    } else if (c->replica.site != 0) {
+    } else if (s->c->more.replica.site != 0) {
         rc = retention_merge(s, bucket, &v, &wins);
     } else {
         rc = retention_set(s, bucket, &v);
@@ -736,31 +753,33 @@ int apply_object_set(struct step *s)
     if (rc != 0 || !wins) {
         return rc;
     }
-    if (c->type == COMMAND_OBJECT_HOLD) {
+    if (s->c->type == COMMAND_OBJECT_HOLD) {
         v.flags = (v.flags & ~(uint64_t)VERSION_HELD) | VERSION_HOLD_SAID |
-                  (c->hold ? VERSION_HELD : 0);
+                  (s->c->more.hold ? VERSION_HELD : 0);
     }
     s->version = name_of(s, &v);
-    rc = version_write(s, bucket, &c->key, &v,
-                       c->type == COMMAND_OBJECT_TAGS ? &c->tags : NULL);
+    rc = version_write(
+        s, bucket, &c->key, &v,
+        s->c->type == COMMAND_OBJECT_TAGS ? &s->c->more.tags : NULL);
     if (rc == 0) {
         rc = due_note(s, bucket, &c->key, true);
     }
     if (rc == 0) {
-        rc = link_note_changed(
-            s, bucket, &c->key, &v,
-            c->type == COMMAND_OBJECT_TAGS ? META_OWED_TAGS : META_OWED_LOCK);
+        rc = link_note_changed(s, bucket, &c->key, &v,
+                               s->c->type == COMMAND_OBJECT_TAGS
+                                   ? META_OWED_TAGS
+                                   : META_OWED_LOCK);
     }
-    if (rc == 0 && c->type == COMMAND_OBJECT_TAGS) {
+    if (rc == 0 && s->c->type == COMMAND_OBJECT_TAGS) {
         rc = event_note_set(
-            s, bucket, c->tags.len > 0 ? EVENT_TAGGED : EVENT_UNTAGGED, &v);
+            s, bucket, s->c->more.tags.len > 0 ? EVENT_TAGGED : EVENT_UNTAGGED,
+            &v);
     }
     return rc;
 }
 
-int apply_object_attrs(struct step *s)
+int apply_object_attrs(struct step *s, const struct command_object_attrs *c)
 {
-    const struct command *c = s->c;
     struct version_row v;
     uint64_t bucket;
     bool same;
@@ -769,15 +788,15 @@ int apply_object_attrs(struct step *s)
     if (rc != 0 || s->status != 0 || !v.there) {
         return rc;
     }
-    rc = policy_judge_attrs(s, bucket);
+    rc = policy_judge_attrs(s, &c->attrs, bucket);
     if (rc != 0 || s->status != 0) {
         return rc;
     }
     rc = step_has(
         s, &same,
         SQL_UPDATE_VERSION(&v, "attrs = ?5", " AND attrs = ?4 RETURNING 1",
-                           U64(bucket), BLOB(c->key), U64(v.seq),
-                           BLOB(c->content), BLOB(c->attrs)));
+                           U64(bucket), BLOB(c->key), U64(v.seq), BLOB(c->read),
+                           BLOB(c->attrs)));
     if (rc != 0) {
         return rc;
     }
@@ -786,5 +805,6 @@ int apply_object_attrs(struct step *s)
         return 0;
     }
     s->version = name_of(s, &v);
-    return c->replica.moved ? 0 : event_note_set(s, bucket, EVENT_ACL, &v);
+    return s->c->more.replica.moved ? 0
+                                    : event_note_set(s, bucket, EVENT_ACL, &v);
 }

@@ -37,14 +37,14 @@ static int garbage_remove(struct step *s, uint64_t id)
     return step_run(s, SQL("DELETE FROM garbage WHERE id = ?1", U64(id)));
 }
 
-int apply_garbage_done(struct step *s)
+int apply_garbage_done(struct step *s, const struct command_garbage_done *c)
 {
-    size_t at = 0;
+    struct command_list rest = c->ids;
 
-    for (uint32_t i = 0; i < s->c->count; i++) {
-        struct command_item item;
+    for (uint32_t i = 0; i < c->ids.count; i++) {
+        struct command_garbage item;
         int rc;
-        command_item(s->c, &at, &item);
+        COMMAND_NEXT(&rest, &item);
         rc = garbage_remove(s, partition_unmark(item.id));
         if (rc != 0) {
             return rc;
@@ -58,7 +58,7 @@ int apply_layout_epoch(struct step *s, uint64_t *epoch)
     return step_number(s, epoch, SQL("SELECT max(epoch) FROM layout"));
 }
 
-int apply_layout_set(struct step *s)
+int apply_layout_set(struct step *s, const struct command_layout_set *c)
 {
     uint64_t epoch;
     int rc = apply_layout_epoch(s, &epoch);
@@ -66,7 +66,7 @@ int apply_layout_set(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    if (s->c->epoch != epoch + 1) {
+    if (c->epoch != epoch + 1) {
         s->status = ERR_PRECONDITION;
         s->refusal = COMMAND_REFUSED_LAYOUT_CHANGED;
         return 0;
@@ -77,16 +77,16 @@ int apply_layout_set(struct step *s)
     if (rc != 0) {
         return rc;
     }
-    return step_run(s, SQL("INSERT INTO layout VALUES (?1, ?2)",
-                           U64(s->c->epoch), BLOB(s->c->content)));
+    return step_run(s, SQL("INSERT INTO layout VALUES (?1, ?2)", U64(c->epoch),
+                           BLOB(c->layout)));
 }
 
 static int apply_command(struct step *s)
 {
     switch (s->c->type) {
-#define X(name, number, format, decode, apply) \
-    case COMMAND_##name:                       \
-        return apply_##apply(s);
+#define X(name, number, format, fields, apply, ...) \
+    case COMMAND_##name:                            \
+        return apply_##apply(s, &s->c->as_##name);
         COMMAND_TABLE(X)
 #undef X
     }
@@ -99,7 +99,7 @@ static int apply_delivery(struct step *s)
 {
     int rc;
 
-    if (s->c->sequence == 0) {
+    if (s->c->more.sequence == 0) {
         return apply_command(s);
     }
     rc = device_judge(s);
@@ -179,7 +179,7 @@ static int apply_one(struct meta_apply *a, uint64_t id,
         a->bucket.len = 0; /* it may change one */
     }
     s.codes = result != NULL ? result->codes : NULL;
-    a->db->doing = command_name((int)c.type);
+    a->db->doing = command_row((int)c.type)->name;
     rc = apply_delivery(&s);
     if (rc == 0) {
         timeline_note(&s);
@@ -187,8 +187,9 @@ static int apply_one(struct meta_apply *a, uint64_t id,
     }
     a->db->doing = "transaction";
     free(s.made.tags);
+    buf_free(&s.audit.detail);
     if (rc != 0) {
-        return err_wrap(err, rc, "apply %s", command_name((int)c.type));
+        return err_wrap(err, rc, "apply %s", command_row((int)c.type)->name);
     }
     a->commands++;
     if (result != NULL) {

@@ -31,8 +31,15 @@ enum command_account_mode {
     COMMAND_ACCOUNT_MODES
 };
 
-void command_account_terms(struct buf *out, const char *name,
-                           const struct meta_account *account,
-                           enum command_account_mode mode);
+struct command_account_terms {
+    struct command_bytes name;
+    enum meta_account_kind kind;
+    uint64_t epoch;
+    enum command_account_mode mode;
+};
+FIELD_LIST(account_terms, FIELD_TEXT(name, 1, META_USER_MAX, .role = AS_NAME),
+           FIELD_U8(kind, 0, META_ACCOUNT_KINDS - 1),
+           FIELD_U64(epoch, FIELD_SIGNED),
+           FIELD_U8(mode, 0, COMMAND_ACCOUNT_MODES - 1))
 
 #endif

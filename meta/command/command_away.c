@@ -2,10 +2,8 @@
 
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/check.h"
-#include "meta/command/command_internal.h"
-#include "meta/command/command_move.h"
+#include "meta/command/command_object.h"
 #include "meta/command/event.h"
 
 /* Of a manifest: docs/DISK.md. */
@@ -125,86 +123,6 @@ bool command_away_decode(const void *manifest, size_t len,
            (load_u64(out->id + 8) & RUN_LOW_BITS) == 0;
 }
 
-/* ---- commands ---- */
-
-void command_away_begin(struct buf *out, const struct meta_away *a,
-                        uint64_t time_ms)
-{
-    struct buf manifest = {0};
-
-    CHECK(a->sealed && a->wrapped.len == 0);
-    command_away_encode(a, &manifest);
-    command_put_head(out, COMMAND_AWAY_BEGIN);
-    put_blob(out, manifest.data, manifest.len);
-    put_u64(out, time_ms);
-    buf_free(&manifest);
-}
-
-void command_away_change(struct buf *out, const char *place,
-                         enum meta_away_change change, const uint8_t *ids,
-                         size_t count)
-{
-    CHECK(count > 0 && count <= META_AWAY_BATCH_MAX);
-    command_put_head(out, COMMAND_AWAY_CHANGE);
-    put_text(out, place);
-    put_u8(out, (uint8_t)change);
-    put_blob(out, ids, count * META_AWAY_ID);
-}
-
-/* This bit of the part's number says that an event follows the time. */
-#define PLACE_HAS_EVENT 0x80000000u
-
-static void put_place(struct buf *out, enum command_type type,
-                      const struct command_place *p, uint64_t time_ms)
-{
-    static const uint8_t no_run[COMMAND_RUN_SIZE];
-    const uint8_t *run = p->manifest.len > 0 ? p->read_manifest.p : no_run;
-
-    CHECK(p->manifest.len == 0 || p->read_manifest.len >= COMMAND_RUN_SIZE);
-    command_put_head(out, type);
-    put_text(out, p->bucket);
-    put_text(out, p->key);
-    put_u64(out, p->version);
-    put_u64(out, p->body);
-    put_blob(out, p->read_attrs.p, p->read_attrs.len);
-    put_blob(out, p->attrs.p, p->attrs.len);
-    put_u32(out, p->part | (p->event != NULL ? PLACE_HAS_EVENT : 0));
-    put_u64(out, load_u64(run + 8));
-    put_u64(out, load_u64(run + 16) & ~(uint64_t)RUN_LOW_BITS);
-    put_blob(out, p->manifest.p, p->manifest.len);
-    put_u64(out, time_ms);
-    if (p->event != NULL) {
-        put_u8(out, (uint8_t)p->event->type);
-        put_text(out, p->event->class);
-        put_u64(out, p->event->expires_ms);
-    }
-}
-
-void command_version_place(struct buf *out, const struct command_place *p,
-                           uint64_t time_ms)
-{
-    put_place(out, COMMAND_VERSION_PLACE, p, time_ms);
-}
-
-void command_move_repair(struct buf *out, const struct command_place *p,
-                         const char *check, bool proven, uint64_t time_ms)
-{
-    put_place(out, COMMAND_MOVE_REPAIR, p, time_ms);
-    put_text(out, check);
-    put_u8(out, proven);
-}
-
-void command_class_put(struct buf *out, const char *name, const char *remote,
-                       const char *read, const char *document, uint64_t time_ms)
-{
-    command_put_head(out, COMMAND_CLASS_PUT);
-    put_text(out, name);
-    put_text(out, remote);
-    put_text(out, read);
-    put_text(out, document);
-    put_u64(out, time_ms);
-}
-
 bool command_away_is_sound(const struct command_bytes *manifest)
 {
     struct meta_away a;
@@ -214,104 +132,50 @@ bool command_away_is_sound(const struct command_bytes *manifest)
             (!a.sealed || a.wrapped.len > 0));
 }
 
-static void decode_begin(struct decoder *d, struct command *c)
+/* ---- commands ---- */
+
+bool command_away_is_new(const void *manifest)
 {
+    const struct command_bytes *bytes = manifest;
     struct meta_away a;
 
-    c->content = decode_blob(d, "manifest", META_COMMAND_MAX);
-    if (!command_away_decode(c->content.p, c->content.len, &a) || !a.sealed ||
-        a.wrapped.len > 0 || a.copy.len > 0) {
-        wire_fail(&d->r);
-    }
-    decode_time(d, c);
+    return command_away_decode(bytes->p, bytes->len, &a) && a.sealed &&
+           a.wrapped.len == 0 && a.copy.len == 0;
 }
 
-static void decode_change(struct decoder *d, struct command *c)
+void command_away_begin(struct buf *out, const struct meta_away *a,
+                        uint64_t time_ms)
 {
-    c->name = decode_text(d, "place", 1, META_AWAY_PLACE_MAX, false);
-    decode_note(d, "change");
-    c->state = get_u8(&d->r);
-    if (c->state < META_AWAY_DOOM || c->state > META_AWAY_DAMAGE) {
-        wire_fail(&d->r);
-    }
-    c->value = decode_blob(d, "ids", META_AWAY_BATCH_MAX * META_AWAY_ID);
-    if (c->value.len == 0 || c->value.len % META_AWAY_ID != 0) {
-        wire_fail(&d->r);
-    }
+    struct buf manifest = {0};
+
+    command_away_encode(a, &manifest);
+    COMMAND(out, AWAY_BEGIN, .manifest = bytes_of_buf(&manifest),
+            .time_ms = time_ms);
+    buf_free(&manifest);
 }
 
-/* The event's type goes to @c->state, and its class to @c->name. */
-static void decode_place_event(struct decoder *d, struct command *c)
+bool command_is_class_event(const void *type)
 {
-    decode_note(d, "event");
-    c->state = get_u8(&d->r);
-    if (!event_is_of_class(c->state)) {
-        wire_fail(&d->r);
-    }
-    c->name = decode_text(d, "class", 0, META_CLASS_NAME_MAX, false);
-    c->expires_ms = get_u64(&d->r);
+    return event_is_of_class(*(const unsigned *)type);
 }
 
-static void decode_place(struct decoder *d, struct command *c)
+bool command_place_is_valid(const void *place)
 {
-    bool has_event;
+    const struct command_version_place *c = place;
 
-    c->bucket = decode_text(d, "bucket", 1, META_BUCKET_MAX, false);
-    c->key = decode_text(d, "key", 1, META_KEY_MAX, false);
-    decode_note(d, "version");
-    c->version = get_u64(&d->r);
-    c->body = get_u64(&d->r);
-    c->value = decode_blob(d, "expected previous attrs", META_ATTRS_MAX);
-    c->attrs = decode_blob(d, "attrs", META_ATTRS_MAX);
-    decode_note(d, "part");
-    c->number = get_u32(&d->r);
-    has_event = (c->number & PLACE_HAS_EVENT) != 0;
-    c->number &= ~PLACE_HAS_EVENT;
-    c->run_hi = get_u64(&d->r);
-    c->run_lo = get_u64(&d->r);
-    if (c->number > META_PARTS_MAX) {
-        wire_fail(&d->r);
-    }
-    c->content = decode_blob(d, "manifest", META_COMMAND_MAX);
-    c->kind = c->content.len > 0 ? COMMAND_MANIFEST : COMMAND_EMPTY;
-    if (c->content.len > 0 && (c->content.len < COMMAND_RUN_SIZE ||
-                               !command_away_is_sound(&c->content))) {
-        wire_fail(&d->r);
-    }
-    decode_time(d, c);
-    if (has_event) {
-        decode_place_event(d, c);
-    }
+    return (c->flags & ~PLACE_HAS_EVENT) == 0 &&
+           (c->manifest.len == 0 || (c->manifest.len >= COMMAND_RUN_SIZE &&
+                                     command_away_is_sound(&c->manifest)));
 }
 
-static void decode_class(struct decoder *d, struct command *c)
+void command_place_swap(struct command_version_place *c,
+                        struct command_bytes old, struct command_bytes new)
 {
-    c->name = decode_text(d, "name", 1, META_CLASS_NAME_MAX, false);
-    c->field = decode_text(d, "remote", 0, META_REMOTE_NAME_MAX, false);
-    c->value = decode_text(d, "expected previous document", 0,
-                           META_CLASS_DOCUMENT_MAX, false);
-    c->content = decode_text(d, "document", 0, META_CLASS_DOCUMENT_MAX, false);
-    decode_time(d, c);
-}
-
-void decode_away(struct decoder *d, struct command *c)
-{
-    switch (c->type) {
-        case COMMAND_AWAY_BEGIN:
-            decode_begin(d, c);
-            break;
-        case COMMAND_AWAY_CHANGE:
-            decode_change(d, c);
-            break;
-        case COMMAND_VERSION_PLACE:
-            decode_place(d, c);
-            break;
-        case COMMAND_MOVE_REPAIR:
-            decode_place(d, c);
-            c->check = decode_text(d, "check", 0, META_CHECK_MAX, true);
-            c->begin = get_u8(&d->r) != 0; /* proven */
-            break;
-        default:
-            decode_class(d, c);
+    if (new.len == 0) {
+        return;
     }
+    CHECK(old.len >= COMMAND_RUN_SIZE);
+    c->run_hi = load_u64(old.p + 8);
+    c->run_lo = load_u64(old.p + 16) & ~(uint64_t)RUN_LOW_BITS;
+    c->manifest = new;
 }

@@ -28,6 +28,7 @@
 
 #include "meta/command/command.h"
 #include "meta/command/command_link.h"
+#include "meta/command/command_object.h"
 
 #define META_FORMAT_AWAY 8   /* the program's format (format.h) */
 #define META_FORMAT_DAMAGE 9 /* for META_AWAY_DAMAGE */
@@ -100,6 +101,9 @@ void command_away_encode(const struct meta_away *a, struct buf *out);
 bool command_away_decode(const void *manifest, size_t len,
                          struct meta_away *out);
 
+/* Returns false for a manifest of version 4 that a body must not have. */
+bool command_away_is_sound(const struct command_bytes *manifest);
+
 /* The states of bytes that this store uploads to a remote store. The table
  * "away" stores these values. */
 enum meta_away_state {
@@ -121,13 +125,23 @@ enum meta_away_loss {
 };
 
 /* Adds a row to the table "away" before encrypted bytes are uploaded to a
- * remote store. @a must not contain the data key. Propose the command to the
- * partition that holds the object. Fails with ERR_EXISTS if these bytes already
- * have a row. */
+ * remote store. @manifest must not contain the data key. Propose the command to
+ * the partition that holds the object. Fails with ERR_EXISTS if these bytes
+ * already have a row. */
+struct command_away_begin {
+    struct command_bytes manifest;
+    uint64_t time_ms;
+};
+bool command_away_is_new(const void *manifest);
+FIELD_LIST(away_begin,
+           FIELD_BLOB(manifest, 0, META_COMMAND_MAX,
+                      .valid = command_away_is_new),
+           FIELD_TIME(time_ms))
+/* Appends it with the manifest of @a. */
 void command_away_begin(struct buf *out, const struct meta_away *a,
                         uint64_t time_ms);
 
-/* This enum lists the changes that command_away_change can make to rows of the
+/* This enum lists the changes that AWAY_CHANGE can make to rows of the
  * table "away". The command skips a row if the row is not in the state that the
  * change expects. */
 enum meta_away_change {
@@ -147,45 +161,47 @@ enum meta_away_change {
      * in the state USED. */
     META_AWAY_DAMAGE,
 };
-/* Applies @change to @count rows of the table "away". @ids holds their ids, of
+/* Applies @change to rows of the table "away". @ids holds their ids, of
  * META_AWAY_ID bytes each. Propose the command to the partition that holds
  * these rows. */
-void command_away_change(struct buf *out, const char *place,
-                         enum meta_away_change change, const uint8_t *ids,
-                         size_t count);
+struct command_away_change {
+    struct command_bytes place, ids;
+    enum meta_away_change change;
+};
+static inline bool command_away_change_is_valid(const void *p)
+{
+    const struct command_away_change *c = p;
+
+    return c->ids.len % META_AWAY_ID == 0;
+}
+static inline uint32_t command_away_change_format(const void *p)
+{
+    const struct command_away_change *c = p;
+
+    return c->change == META_AWAY_DAMAGE ? META_FORMAT_DAMAGE : 0;
+}
+FIELD_LIST(away_change, FIELD_TEXT(place, 1, META_AWAY_PLACE_MAX),
+           FIELD_U8(change, META_AWAY_DOOM, META_AWAY_DAMAGE),
+           FIELD_BLOB(ids, META_AWAY_ID, META_AWAY_BATCH_MAX *META_AWAY_ID),
+           FIELD_WHOLE("ids", .valid = command_away_change_is_valid,
+                       .format = command_away_change_format))
 
 struct command_place_event {
-    unsigned type;       /* a restore or transition event (enum event_type) */
-    const char *class;   /* the version's class afterwards */
-    uint64_t expires_ms; /* when the restored copy expires, or 0 */
+    unsigned type; /* a restore or transition event (enum event_type) */
+    struct command_bytes class; /* the version's class afterwards */
+    uint64_t expires_ms;        /* when the restored copy expires, or 0 */
 };
+bool command_is_class_event(const void *type);
+FIELD_LIST(place_event,
+           FIELD_U8(type, 0, UINT8_MAX, .valid = command_is_class_event),
+           FIELD_TEXT(class, 0, META_CLASS_NAME_MAX),
+           FIELD_U64(expires_ms, FIELD_ANY))
 
-/* Describes a transition, a restore or another change to the location of one
- * version's bytes. The change is a compare-and-swap: the read_* fields hold the
- * old values, and the command fails if the stored values differ from them. */
-struct command_place {
-    const char *bucket, *key;
-    uint64_t version; /* META_VERSION_NULL or a number */
-    uint64_t body;
-    /* @read_attrs holds the version's attributes before the change, and @attrs
-     * holds the new attributes. */
-    struct command_bytes read_attrs, attrs;
-    /* The command replaces the manifest @read_manifest with @manifest. @part is
-     * the number of the part that the manifest belongs to, or 0 if the manifest
-     * belongs to the whole object. If @manifest is empty, the command does not
-     * replace any manifest. */
-    uint32_t part;
-    struct command_bytes read_manifest, manifest;
-    /* The event notification to record with the change, or NULL. The proposer
-     * must supply it, because the catalogue does not parse the version's
-     * attributes. */
-    const struct command_place_event *event;
-};
-/* Changes where a version's bytes are stored, as @p describes. The catalogue
- * describes a version's data in a record called a body, which copies of an
- * object can share. If the version's body is shared, the command first gives
- * the version its own body. The answer's @body is the id of the body that the
- * version has afterwards.
+/* Changes where a version's bytes are stored, as in a transition or a restore.
+ * The catalogue describes a version's data in a record called a body, which
+ * copies of an object can share. If the version's body is shared, the command
+ * first gives the version its own body. The answer's @body is the id of the
+ * body that the version has afterwards.
  *
  * The command fails with:
  * - ERR_NO_BUCKET if there is no such bucket;
@@ -195,8 +211,40 @@ struct command_place {
  *   local drives;
  * - ERR_POLICY if the bytes would leave the zones that the bucket's policy
  *   allows. */
-void command_version_place(struct buf *out, const struct command_place *p,
-                           uint64_t time_ms);
+struct command_version_place {
+    struct command_bytes bucket, key;
+    uint64_t version; /* META_VERSION_NULL or a number */
+    /* The change is a compare-and-swap. @body, @read_attrs and the run are what
+     * the proposer has read. */
+    uint64_t body, run_hi, run_lo;
+    struct command_bytes read_attrs, attrs;
+    /* The number of the part that gets @manifest, or 0 for the whole object. If
+     * @manifest is empty, none is replaced, and the run is 0. */
+    uint32_t part;
+    struct command_bytes manifest;
+    uint64_t time_ms;
+    /* With PLACE_HAS_EVENT, @event is recorded with the change. The proposer
+     * must supply it, because the catalogue does not parse the attributes. */
+    uint16_t flags;
+    struct command_place_event event;
+};
+#define PLACE_HAS_EVENT 0x8000
+bool command_place_is_valid(const void *place);
+FIELD_LIST(version_place, FIELD_BUCKET(bucket), FIELD_KEY(key),
+           FIELD_U64(version, FIELD_ANY), FIELD_U64(body, FIELD_ANY),
+           FIELD_BLOB(read_attrs, 0, META_ATTRS_MAX),
+           FIELD_BLOB(attrs, 0, META_ATTRS_MAX),
+           FIELD_U16(part, 0, META_PARTS_MAX),
+           FIELD_U16(flags, 0, PLACE_HAS_EVENT), FIELD_U64(run_hi, FIELD_ANY),
+           FIELD_U64(run_lo, FIELD_ANY),
+           FIELD_BLOB(manifest, 0, META_COMMAND_MAX),
+           FIELD_WHOLE("manifest", .valid = command_place_is_valid),
+           FIELD_TIME(time_ms), FIELD_IF(flags, PLACE_HAS_EVENT),
+           FIELD_STRUCT(event, place_event))
+
+/* Makes @c replace the manifest @old by @new, unless that is empty. */
+void command_place_swap(struct command_version_place *c,
+                        struct command_bytes old, struct command_bytes new);
 
 /* Creates, changes or removes the storage class @name. @document is the new
  * definition of the class, which the catalogue stores without parsing it. An
@@ -207,8 +255,14 @@ void command_version_place(struct buf *out, const struct command_place *p,
  * Fails with ERR_PRECONDITION if the stored definition no longer equals @read;
  * with ERR_NOT_FOUND if the remote is unknown; with ERR_LIMIT if there are too
  * many classes. */
-void command_class_put(struct buf *out, const char *name, const char *remote,
-                       const char *read, const char *document,
-                       uint64_t time_ms);
+struct command_class_put {
+    struct command_bytes name, remote, read, document;
+    uint64_t time_ms;
+};
+FIELD_LIST(class_put, FIELD_TEXT(name, 1, META_CLASS_NAME_MAX, .role = AS_NAME),
+           FIELD_TEXT(remote, 0, META_REMOTE_NAME_MAX),
+           FIELD_TEXT(read, 0, META_CLASS_DOCUMENT_MAX),
+           FIELD_TEXT(document, 0, META_CLASS_DOCUMENT_MAX, .role = AS_VALUE),
+           FIELD_TIME(time_ms))
 
 #endif

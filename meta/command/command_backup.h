@@ -9,9 +9,7 @@
 #ifndef GODWIT_META_COMMAND_BACKUP_H
 #define GODWIT_META_COMMAND_BACKUP_H
 
-#include <stdint.h>
-
-struct buf;
+#include "meta/command/command.h"
 
 /* The numbers are stored in the table "spoiled". */
 enum meta_spoiled {
@@ -26,6 +24,9 @@ enum meta_spoiled {
 /* Tells one partition that a backup was made at @made_ms, which holds its log
  * up to the index @entry. Both are 0 to say that no backup was ever made.
  * The command changes nothing if a newer backup is known. */
-void command_backup_made(struct buf *out, uint64_t entry, uint64_t made_ms);
+struct command_backup_made {
+    uint64_t entry, made_ms;
+};
+FIELD_LIST(backup_made, FIELD_U64(entry, FIELD_ANY), FIELD_TIME(made_ms))
 
 #endif

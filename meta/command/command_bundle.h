@@ -11,19 +11,14 @@
 #ifndef GODWIT_META_COMMAND_BUNDLE_H
 #define GODWIT_META_COMMAND_BUNDLE_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-struct buf;
-struct command;
-struct command_bytes;
-struct meta_content;
+#include "meta/command/command_object.h"
 
 /* One command may move at most this many object bodies to a new shared chunk. A
  * shared chunk therefore holds at most this many bodies. Applying a command of
  * that size takes up to 20 ms, during which no other command is applied. */
 #define META_BUNDLE_BODIES_MAX 1000
+
+#define META_FORMAT_SLICES 4
 
 /* The shared chunks with the highest percentage of dead space are compacted
  * first. A chunk that holds erased data is recorded with this percentage. The
@@ -40,6 +35,8 @@ struct command_slice {
     uint32_t at, bytes;
     uint64_t crc64;
 };
+FIELD_LIST(slice, FIELD_U32(at, 0, UINT32_MAX), FIELD_U32(bytes, 1, UINT32_MAX),
+           FIELD_U64(crc64, FIELD_ANY))
 
 /* Returns true if the manifest describes a slice of a shared chunk. */
 bool command_is_slice(const struct command_bytes *manifest);
@@ -57,29 +54,46 @@ struct command_bundled {
     /* The byte range that the object's data occupies in the new chunk. */
     struct command_slice slice;
 };
+FIELD_LIST(bundled, FIELD_U64(body, FIELD_ANY), FIELD_U64(run_hi, FIELD_ANY),
+           FIELD_U64(run_lo, FIELD_ANY), FIELD_STRUCT(slice, slice))
 
 /* Records that the data of several small objects (@bodies) was copied into one
  * new shared chunk. In each element of @bodies, @run_hi and @run_lo identify
  * the old location of the data (its run of chunks). The command skips a body
  * that is no longer stored at that location. @content describes the new chunk,
  * and can be the new manifest of any one of the bodies. All bodies must be in
- * the same partition. Fails with ERR_PRECONDITION if every body was skipped. */
-void command_bundle_move(struct buf *out, const struct meta_content *content,
-                         const struct command_bundled *bodies, size_t count,
-                         uint64_t time_ms);
-/* Like command_bundle_move, for a new chunk that has an index on the drives. So
- * the old chunks are not kept for backups of the catalogue. */
-void command_bundle_rewrite(struct buf *out, const struct meta_content *content,
-                            const struct command_bundled *bodies, size_t count,
-                            uint64_t time_ms);
+ * the same partition. Fails with ERR_PRECONDITION if every body was skipped.
+ *
+ * BUNDLE_REWRITE is the same for a new chunk that has an index on the drives.
+ * So the old chunks are not kept for backups of the catalogue. */
+struct command_bundle_move {
+    struct command_content content;
+    uint64_t time_ms;
+    struct command_list bodies; /* of struct command_bundled */
+};
+bool command_bundle_is_valid(const void *move);
+FIELD_LIST(bundle_move, FIELD_STRUCT(content, content), FIELD_TIME(time_ms),
+           FIELD_ITEMS(bodies, bundled, 1, META_BUNDLE_BODIES_MAX),
+           FIELD_WHOLE("bodies", .valid = command_bundle_is_valid))
+
 /* Records that a byte range ("slice") of a shared chunk is dead space. The
  * slice was written for a PUT that was then refused, so no object uses it.
- * @partition is the number of the catalogue partition that records it. */
-void command_bundle_hole(struct buf *out, unsigned partition,
-                         const struct meta_content *content, uint64_t time_ms);
+ * @partition_id is 0, marked with the partition that records it
+ * (partition_mark). */
+struct command_bundle_hole {
+    struct command_content content;
+    uint64_t time_ms, partition_id;
+};
+static inline bool command_hole_is_valid(const void *p)
+{
+    const struct command_bundle_hole *c = p;
 
-/* Gets the @i-th body of a decoded BUNDLE_MOVE or BUNDLE_REWRITE. */
-void command_bundled_at(const struct command *c, uint32_t i,
-                        struct command_bundled *out);
+    return c->content.kind == COMMAND_MANIFEST &&
+           command_is_slice(&c->content.bytes);
+}
+FIELD_LIST(bundle_hole, FIELD_STRUCT(content, content),
+           FIELD_WHOLE("content", .valid = command_hole_is_valid),
+           FIELD_TIME(time_ms),
+           FIELD_U64(partition_id, FIELD_ANY, .role = AS_BODY))
 
 #endif

@@ -30,11 +30,35 @@ enum doubt_kind {
 
 /* Opens a doubt about @drive. @evidence identifies what was found: raising a
  * doubt again with the same kind and evidence changes nothing. */
-void command_doubt_raise(struct buf *out, uint16_t drive, enum doubt_kind kind,
-                         uint64_t evidence, uint64_t time_ms);
+struct command_doubt_raise {
+    uint16_t drive;
+    uint64_t evidence, time_ms;
+    enum doubt_kind kind;
+};
+static inline bool command_doubt_is_valid(const void *p)
+{
+    const struct command_doubt_raise *c = p;
+
+    return (c->kind == DOUBT_RESTORED) == (c->drive == DOUBT_OF_CATALOGUE);
+}
+FIELD_LIST(doubt_raise, FIELD_U16(drive, 0, UINT16_MAX),
+           FIELD_U64(evidence, FIELD_ANY),
+           FIELD_U8(kind, DOUBT_ORPHANS, DOUBT_RESTORED),
+           FIELD_WHOLE("kind", .valid = command_doubt_is_valid),
+           FIELD_TIME(time_ms))
+
 /* Resolves all open doubts. */
-void command_deletion_resume(struct buf *out, uint64_t time_ms);
+struct command_deletion_resume {
+    uint64_t time_ms;
+};
+FIELD_LIST(deletion_resume, FIELD_TIME(time_ms))
+
 /* Removes the doubt about @drive, if it still has this @evidence. */
-void command_doubt_forget(struct buf *out, uint16_t drive, uint64_t evidence);
+struct command_doubt_forget {
+    uint16_t drive;
+    uint64_t evidence;
+};
+FIELD_LIST(doubt_forget, FIELD_U16(drive, 0, UINT16_MAX),
+           FIELD_U64(evidence, FIELD_ANY))
 
 #endif

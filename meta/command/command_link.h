@@ -49,9 +49,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "crypto/ca_bundle.h"
 #include "meta/command/command.h"
-
-struct buf;
+#include "meta/command/command_secret.h"
 
 /* Commands may carry a struct command_replica only if the cluster's data format
  * (format.h) is at least this number. */
@@ -123,8 +123,8 @@ enum meta_queue_kind { META_QUEUE_FIRST, META_QUEUE_SECOND, META_QUEUES };
  * to each other, it has one queue for each of the other two sites. */
 #define META_QUEUE_ID(bucket, queue) ((bucket) | (uint64_t)(queue) << 62)
 /* This bit selects a bucket's second replication queue instead of the first.
- * Set the bit in the version number that you pass to command_owed_told, or in
- * the @id that you pass to command_owed_walk. The bit needs data format 8. */
+ * Set the bit in the version number that you pass to OWED_TOLD, or in
+ * the @id that you pass to OWED_WALK. The bit needs data format 8. */
 #define META_OWED_SECOND ((uint64_t)1 << 63)
 
 enum command_replica_how {
@@ -152,27 +152,54 @@ enum command_replica_how {
 uint64_t command_replica_key(const void *key, size_t len);
 
 struct command_remote {
-    const char *name, *url, *region, *access_key;
+    struct command_bytes name, url, region, access_key;
     /* The secret key, which the caller has already encrypted. The catalogue
      * stores it unchanged. */
-    const void *secret;
-    size_t secret_len;
+    struct command_bytes secret;
     /* A comma-separated list of the users whose buckets may replicate to this
      * remote store. */
-    const char *users;
-    const char *ca; /* crypto/ca_bundle.h; NULL or "" if it has none */
+    struct command_bytes users;
 };
+FIELD_LIST(remote, FIELD_TEXT(name, 1, META_REMOTE_NAME_MAX, .role = AS_NAME),
+           FIELD_TEXT(url, 1, META_REMOTE_URL_MAX, .role = AS_URL),
+           FIELD_TEXT(region, 1, META_REMOTE_REGION_MAX),
+           FIELD_TEXT(access_key, 1, META_ACCESS_KEY_MAX,
+                      .role = AS_ACCESS_KEY),
+           FIELD_BLOB(secret, 0, META_REMOTE_SECRET_MAX,
+                      .format = command_secret_format),
+           FIELD_TEXT(users, 0, META_REMOTE_USERS_MAX))
+
 /* Creates or replaces a remote store. Fails with ERR_LIMIT if there are too
- * many remote stores. A CA needs META_FORMAT_REMOTE_CA. */
+ * many remote stores. */
+struct command_remote_put {
+    struct command_remote remote;
+    uint64_t time_ms;
+};
+FIELD_LIST(remote_put, FIELD_STRUCT(remote, remote), FIELD_TIME(time_ms))
+
+/* Like REMOTE_PUT, for a remote with a CA (crypto/ca_bundle.h). */
+struct command_remote_put_ca {
+    struct command_remote remote;
+    uint64_t time_ms;
+    struct command_bytes ca;
+};
+FIELD_LIST(remote_put_ca, FIELD_STRUCT(remote, remote), FIELD_TIME(time_ms),
+           FIELD_BLOB(ca, 0, CA_BUNDLE_MAX, .role = AS_VALUE))
+/* Appends the first of the two if @ca is NULL or "", and else the second. */
 void command_remote_put(struct buf *out, const struct command_remote *r,
-                        uint64_t time_ms);
+                        const char *ca, uint64_t time_ms);
+
 /* Removes a remote store. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if
  * a bucket's replication, a migration or a storage class still uses the remote
  * store. */
-void command_remote_remove(struct buf *out, const char *name);
+struct command_remote_remove {
+    struct command_bytes name;
+};
+FIELD_LIST(remote_remove,
+           FIELD_TEXT(name, 1, META_REMOTE_NAME_MAX, .role = AS_NAME))
 
 /* This struct holds the result of one attempt to replicate a queued change.
- * command_owed_told records the result, and can fail with ERR_NO_BUCKET.
+ * OWED_TOLD records the result, and can fail with ERR_NO_BUCKET.
  *
  * @number is the change number that the sender read from the queue's row. If
  * the row has a different number by now, the version has changed again, and so
@@ -182,7 +209,7 @@ void command_remote_remove(struct buf *out, const char *name);
  * is the time of the next attempt, and @trouble says why this attempt failed.
  * @trouble is "" if the change was only postponed. */
 struct command_owed {
-    const char *key;
+    struct command_bytes key;
     /* The version number, as read from the replication queue. Set the bit
      * META_OWED_SECOND in it if the change came from the bucket's second
      * queue. */
@@ -190,21 +217,37 @@ struct command_owed {
     uint64_t number;
     uint64_t again_ms;
     uint32_t fails; /* consecutive failures */
-    const char *trouble;
+    struct command_bytes trouble;
 };
-void command_owed_told(struct buf *out, const char *bucket,
-                       const struct command_owed *o);
-/* Takes a change out of the queue that was not sent, and marks its version as
- * *unsent*. Such a version is queued as a whole at its next change, or by the
- * next walk. Does nothing if the row has a different number by now. */
-void command_owed_skipped(struct buf *out, const char *bucket,
-                          const struct command_owed *o);
+static inline uint32_t command_again_format(const void *p)
+{
+    const uint64_t *again_ms = p;
 
-/* command_owed_walk queues versions that existed before replication was set up.
+    return *again_ms >= META_OWED_PARKED ? META_FORMAT_BACKLOG : 0;
+}
+FIELD_LIST(owed, FIELD_KEY(key), FIELD_U64(version, FIELD_ANY),
+           FIELD_U64(number, FIELD_ANY),
+           FIELD_U64(again_ms, 0, INT64_MAX - 1,
+                     .format = command_again_format),
+           FIELD_U32(fails, 0, UINT32_MAX),
+           FIELD_TEXT(trouble, 0, META_OWED_TROUBLE_MAX))
+
+/* OWED_SKIPPED takes a change out of the queue that was not sent, and marks its
+ * version as *unsent*. Such a version is queued as a whole at its next change,
+ * or by the next walk. Does nothing if the row has a different number by now.
+ */
+struct command_owed_told {
+    struct command_bytes bucket;
+    struct command_owed owed;
+};
+FIELD_LIST(owed_told, FIELD_BUCKET(bucket), FIELD_STRUCT(owed, owed))
+
+/* OWED_WALK queues versions that existed before replication was set up.
  * The caller finds them with a scan of the bucket (a "walk"), and describes
  * each version with this struct. The command takes up to META_DELETE_MAX
- * versions, all in one partition. It skips noncurrent versions unless @history
- * is set. Setting @history needs data format 8.
+ * versions, all in one partition. It skips noncurrent versions, which
+ * OWED_HISTORY queues too. OWED_UNSENT is like that, but queues only unsent
+ * versions.
  *
  * The command also records the walk's progress. @id identifies the walk, and
  * @reached is the key that it has reached. Set @end if the walk has reached the
@@ -216,24 +259,30 @@ void command_owed_skipped(struct buf *out, const char *bucket,
  * then receives all later changes. To close the queue, pass META_OWED_SECOND
  * alone as @id. */
 struct command_walked {
-    const char *key;
+    struct command_bytes key;
     uint64_t version;
 };
-void command_owed_walk(struct buf *out, const char *bucket, uint64_t id,
-                       const char *reached, bool end, bool history,
-                       const struct command_walked *items, size_t count,
-                       uint64_t time_ms);
-/* Like command_owed_walk with @history, but queues only unsent versions. */
-void command_owed_unsent(struct buf *out, const char *bucket, uint64_t id,
-                         const char *reached, bool end,
-                         const struct command_walked *items, size_t count,
-                         uint64_t time_ms);
+FIELD_LIST(walked, FIELD_TEXT(key, 1, META_KEY_MAX),
+           FIELD_U64(version, FIELD_SIGNED))
+struct command_owed_walk {
+    struct command_bytes bucket, reached;
+    uint64_t id, time_ms;
+    bool end;
+    struct command_list items; /* of struct command_walked */
+};
+FIELD_LIST(owed_walk, FIELD_BUCKET(bucket), FIELD_U64(id, FIELD_ANY),
+           FIELD_TEXT(reached, 0, META_KEY_MAX), FIELD_BOOL(end),
+           FIELD_TIME(time_ms), FIELD_ITEMS(items, walked, 0, META_DELETE_MAX))
 
 /* After this command, each new version in the bucket gets an id that is unique
  * across sites (version_name_shared). The command cannot be undone while the
  * bucket exists. Propose the command to every partition. Fails with
  * ERR_NO_BUCKET. */
-void command_bucket_share(struct buf *out, const char *bucket, uint64_t site);
+struct command_bucket_share {
+    struct command_bytes bucket;
+    uint64_t site;
+};
+FIELD_LIST(bucket_share, FIELD_BUCKET(bucket), FIELD_U64(site, 1, INT64_MAX))
 
 /* Writes the start of a META_CONFIG_REPLICATION value; the caller then appends
  * the configuration document. The start consists of the time when replication

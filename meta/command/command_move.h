@@ -41,21 +41,25 @@
  * is false, the command stops the recording and removes one batch of the
  * records. If more records remain, the answer's @body is 1, and the command
  * must be repeated. Fails with ERR_NO_BUCKET. */
-void command_move_watch(struct buf *out, const char *bucket, bool on);
-/* Replaces the attrs (the stored headers) of the migrated version that @r
- * identifies. Unlike command_object_attrs, this command causes no event
- * notification, and does nothing if the version no longer exists. */
-void command_move_attrs(struct buf *out, const char *bucket, const char *key,
-                        const struct command_replica *r,
-                        const struct command_bytes *read,
-                        const struct buf *attrs, uint64_t time_ms);
+struct command_move_watch {
+    struct command_bytes bucket;
+    bool on;
+};
+FIELD_LIST(move_watch, FIELD_BUCKET(bucket), FIELD_BOOL(on))
+
 /* Gives one run of a migrated version bytes that were fetched from the old
- * store, with their data key or salt. It is like command_version_place, without
+ * store, with their data key or salt. It is like VERSION_PLACE, without
  * an event; a version whose attrs change always gets a new body.
  * @check is the part's new checksum and salt, or NULL to keep them. Unless the
  * new bytes are @proven to be those of the version's ETag, it fails with
  * ERR_RETAINED for a version under retention or legal hold. */
-void command_move_repair(struct buf *out, const struct command_place *p,
-                         const char *check, bool proven, uint64_t time_ms);
+struct command_move_repair {
+    struct command_version_place place;
+    struct command_bytes check;
+    bool proven;
+};
+FIELD_LIST(move_repair, FIELD_STRUCT(place, version_place),
+           FIELD_TEXT(check, 0, META_CHECK_MAX, .optional = true),
+           FIELD_BOOL(proven))
 
 #endif

@@ -9,9 +9,7 @@
 #ifndef GODWIT_META_COMMAND_PURGE_H
 #define GODWIT_META_COMMAND_PURGE_H
 
-#include <stdint.h>
-
-struct buf;
+#include "meta/command/command.h"
 
 /* In bytes. The text may hold a path and an error. */
 #define META_PURGE_WAITING_MAX 600
@@ -27,11 +25,22 @@ enum meta_purge_task {
 /* Begins a new step with @task, and gives its id in the answer's @body. It also
  * records that the erasures up to the log index @upto have been purged. Only
  * erasures that finish after the first such command wait for a purge. */
-void command_purge_ask(struct buf *out, enum meta_purge_task task,
-                       uint64_t upto);
+struct command_purge_ask {
+    enum meta_purge_task task;
+    uint64_t upto;
+};
+FIELD_LIST(purge_ask, FIELD_U8(task, 0, META_PURGE_TASKS - 1),
+           FIELD_U64(upto, FIELD_ANY))
+
 /* Records what @server is @waiting for in @step. "" means that it has done its
  * task. */
-void command_purge_tell(struct buf *out, uint32_t server, uint64_t step,
-                        const char *waiting);
+struct command_purge_tell {
+    uint32_t server;
+    uint64_t step;
+    struct command_bytes waiting;
+};
+FIELD_LIST(purge_tell, FIELD_U32(server, 0, UINT32_MAX),
+           FIELD_U64(step, FIELD_ANY),
+           FIELD_TEXT(waiting, 0, META_PURGE_WAITING_MAX))
 
 #endif

@@ -1,8 +1,8 @@
 #include "meta/command/command_record.h"
 
-#include "base/buf.h"
 #include "crypto/digest.h"
-#include "meta/command/command_internal.h"
+#include "meta/command/command_account.h"
+#include "meta/command/command_mend.h"
 
 void command_bucket_record(struct buf *out, const char *bucket,
                            enum meta_record_kind kind, const struct buf *read,
@@ -13,28 +13,20 @@ void command_bucket_record(struct buf *out, const char *bucket,
 
     digest_of(DIGEST_SHA256, read->len > 0 ? (const void *)read->data : "",
               read->len, digest);
-    command_put_head(out, COMMAND_BUCKET_RECORD);
-    put_text(out, bucket);
-    put_u8(out, (uint8_t)kind);
-    put_bytes(out, digest, META_RECORD_DIGEST);
-    put_blob(out, value->data, value->len);
-    put_text(out, note);
-    put_u64(out, time_ms);
+    COMMAND(out, BUCKET_RECORD, .bucket = bytes_of(bucket), .kind = kind,
+            .read = digest, .value = bytes_of_buf(value),
+            .note = bytes_of(note), .time_ms = time_ms);
 }
 
-/* The kind goes into @number, and the digest into @code. */
-void decode_record(struct decoder *d, struct command *c)
+uint32_t command_record_format(const void *kind)
 {
-    c->bucket = decode_text(d, "bucket", 1, META_BUCKET_MAX, false);
-    decode_note(d, "kind");
-    c->number = get_u8(&d->r);
-    if (c->number != META_RECORD_POLICY &&
-        (c->number < META_RECORD_INVENTORY || c->number >= META_RECORD_END)) {
-        wire_fail(&d->r);
+    switch (*(const enum meta_record_kind *)kind) {
+        case META_RECORD_POLICY:
+            return META_FORMAT_ACCOUNTS;
+        case META_RECORD_CHECK:
+        case META_RECORD_DESTINATIONS:
+            return META_FORMAT_MEND;
+        default:
+            return 0;
     }
-    decode_note(d, "digest");
-    c->code = get_bytes(&d->r, META_RECORD_DIGEST);
-    c->content = decode_blob(d, "value", META_CONFIG_MAX);
-    c->note = decode_text(d, "note", 0, META_NOTE_MAX, false);
-    decode_time(d, c);
 }

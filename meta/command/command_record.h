@@ -26,9 +26,30 @@ enum meta_record_kind {
 #define META_RECORD_DIGEST 32 /* SHA-256 */
 
 /* Replaces a record by @value, or removes it if that is empty. @read is the
- * value that the proposer has read, and empty if there was none. If @note is
- * not "", the audit log gets an entry with it. ERR_NO_BUCKET; ERR_PRECONDITION
- * if the record differs from @read. */
+ * digest of the value that the proposer has read, which is empty if there was
+ * none. If @note is not "", the audit log gets an entry with it. ERR_NO_BUCKET;
+ * ERR_PRECONDITION if the record differs from @read. */
+struct command_bucket_record {
+    struct command_bytes bucket, value, note;
+    enum meta_record_kind kind;
+    const uint8_t *read; /* the digest of the old value */
+    uint64_t time_ms;
+};
+static inline bool command_is_record(const void *p)
+{
+    const enum meta_record_kind *kind = p;
+
+    return *kind == META_RECORD_POLICY || *kind >= META_RECORD_INVENTORY;
+}
+uint32_t command_record_format(const void *kind);
+FIELD_LIST(bucket_record, FIELD_BUCKET(bucket),
+           FIELD_U8(kind, 0, META_RECORD_END - 1, .valid = command_is_record,
+                    .format = command_record_format),
+           FIELD_ID(read, META_RECORD_DIGEST),
+           FIELD_BLOB(value, 0, META_CONFIG_MAX, .role = AS_VALUE),
+           FIELD_TEXT(note, 0, META_NOTE_MAX, .role = AS_NOTE),
+           FIELD_TIME(time_ms))
+/* Appends it, with the digest of @read. */
 void command_bucket_record(struct buf *out, const char *bucket,
                            enum meta_record_kind kind, const struct buf *read,
                            const struct buf *value, const char *note,

@@ -25,16 +25,31 @@
  * are set aside, or as many as the queue has room for. The second moves the
  * oldest events whose retry was asked for back, into at most half of the
  * queue's free room. */
-void command_event_set_aside(struct buf *out, const char *target,
-                             uint64_t number, const char *reason,
-                             uint64_t time_ms);
-void command_event_requeue(struct buf *out, const char *target);
+struct command_event_set_aside {
+    struct command_bytes target, reason;
+    uint64_t number, time_ms;
+};
+FIELD_LIST(event_set_aside,
+           FIELD_TEXT(target, 1, META_EVENT_NAME_MAX, .role = AS_NAME),
+           FIELD_TEXT(reason, 0, META_EVENT_TROUBLE_MAX),
+           FIELD_U64(number, FIELD_SIGNED), FIELD_TIME(time_ms))
 
-/* Asks for a retry of the event @number of @partition, or drops it. The number
- * 0 means all events of all partitions. */
-void command_event_retry(struct buf *out, const char *target,
-                         uint32_t partition, uint64_t number, uint64_t time_ms);
-void command_event_drop(struct buf *out, const char *target, uint32_t partition,
-                        uint64_t number, uint64_t time_ms);
+struct command_event_requeue {
+    struct command_bytes target;
+};
+FIELD_LIST(event_requeue,
+           FIELD_TEXT(target, 1, META_EVENT_NAME_MAX, .role = AS_NAME))
+
+/* EVENT_RETRY asks for a retry of the event @number of @partition, and
+ * EVENT_DROP drops it. The number 0 means all events of all partitions. */
+struct command_event_retry {
+    struct command_bytes target;
+    uint32_t partition;
+    uint64_t number, time_ms;
+};
+FIELD_LIST(event_retry,
+           FIELD_TEXT(target, 1, META_EVENT_NAME_MAX, .role = AS_NAME),
+           FIELD_U32(partition, 0, UINT32_MAX), FIELD_U64(number, FIELD_SIGNED),
+           FIELD_TIME(time_ms))
 
 #endif

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "crypto/prim.h"
-#include "meta/command/command_internal.h"
 #include "meta/command/command_site.h"
 
 _Static_assert(META_SECRET_DIGEST == PRIM_SHA256, "the digest is an HMAC");
@@ -12,6 +11,20 @@ bool command_secret_is_encrypted(const void *p, size_t len)
 {
     return len > strlen(META_SECRET_PREFIX) &&
            memcmp(p, META_SECRET_PREFIX, strlen(META_SECRET_PREFIX)) == 0;
+}
+
+bool command_secret_fits(const struct command_bytes *secret, size_t max)
+{
+    return secret->len <= max ||
+           (secret->len <= META_STORED_SECRET_MAX &&
+            command_secret_is_encrypted(secret->p, secret->len));
+}
+
+uint32_t command_secret_format(const void *secret)
+{
+    const struct command_bytes *b = secret;
+
+    return command_secret_is_encrypted(b->p, b->len) ? META_FORMAT_SECRETS : 0;
 }
 
 void command_secret_digest(const void *value, size_t len, uint64_t seen,
@@ -57,37 +70,15 @@ void command_secret_get(struct wire_reader *list, struct command_secret *out)
     }
 }
 
-void command_secrets_replace(struct buf *out, const struct buf *list)
+bool command_secrets_are_valid(const void *list)
 {
-    command_put_head(out, COMMAND_SECRETS_REPLACE);
-    put_blob(out, list->data, list->len);
-}
-
-void decode_secrets(struct decoder *d, struct command *c)
-{
+    const struct command_bytes *bytes = list;
     struct command_secret change;
-    struct wire_reader list;
+    struct wire_reader r;
 
-    c->content = decode_blob(d, "secrets", META_COMMAND_MAX);
-    wire_init(&list, c->content.p, c->content.len);
-    while (wire_ok(&list) && list.left > 0) {
-        command_secret_get(&list, &change);
+    wire_init(&r, bytes->p, bytes->len);
+    while (wire_ok(&r) && r.left > 0) {
+        command_secret_get(&r, &change);
     }
-    if (!wire_ok(&list)) {
-        wire_fail(&d->r);
-    }
-}
-
-struct command_bytes decode_secret(struct decoder *d, const char *field,
-                                   size_t min, size_t max, bool null_ok)
-{
-    struct command_bytes secret = decode_text(
-        d, field, min,
-        max > META_STORED_SECRET_MAX ? max : META_STORED_SECRET_MAX, null_ok);
-
-    if (secret.len > max &&
-        !command_secret_is_encrypted(secret.p, secret.len)) {
-        wire_fail(&d->r);
-    }
-    return secret;
+    return wire_ok(&r);
 }

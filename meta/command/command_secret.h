@@ -16,7 +16,6 @@
 
 #include "meta/command/command.h"
 
-struct buf;
 struct site_item;
 struct wire_reader;
 
@@ -36,6 +35,9 @@ enum meta_secret_kind {
 };
 
 bool command_secret_is_encrypted(const void *p, size_t len);
+/* Returns false if @secret has more than @max bytes before its encryption. */
+bool command_secret_fits(const struct command_bytes *secret, size_t max);
+uint32_t command_secret_format(const void *secret);
 
 struct command_secret {
     enum meta_secret_kind kind;
@@ -60,6 +62,11 @@ void command_secret_get(struct wire_reader *list, struct command_secret *out);
  * of the others in the answer's @body. Every server then wipes the old values
  * from its files (meta/meta_wipe.c). The first such command, whose list may be
  * empty, also records that new secrets are to be encrypted. */
-void command_secrets_replace(struct buf *out, const struct buf *list);
+struct command_secrets_replace {
+    struct command_bytes list;
+};
+bool command_secrets_are_valid(const void *list);
+FIELD_LIST(secrets_replace, FIELD_BLOB(list, 0, META_COMMAND_MAX,
+                                       .valid = command_secrets_are_valid))
 
 #endif

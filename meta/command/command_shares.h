@@ -6,9 +6,12 @@
 #ifndef GODWIT_META_COMMAND_SHARES_H
 #define GODWIT_META_COMMAND_SHARES_H
 
-struct buf;
+#include "meta/command/command.h"
 
 /* Adds 1 to the number of renewals in the first partition. */
-void command_shares_renew(struct buf *out);
+struct command_shares_renew {
+    bool unused; /* C has no empty struct */
+};
+FIELD_LIST(shares_renew, {0})
 
 #endif

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "meta/command/command_internal.h"
 #include "meta/command/command_link.h"
 
 #define VALUE_MAX (2 * META_CONFIG_MAX)
@@ -43,65 +42,46 @@ void site_item_encode(const struct site_item *item, struct buf *out)
     }
 }
 
-static char *take_text(struct decoder *d, size_t min, size_t max)
+static void take_item(struct wire_reader *r, struct site_items *out)
 {
-    struct command_bytes b = decode_text(d, "item", min, max, false);
-
-    return mem_strndup(b.len > 0 ? (const char *)b.p : "", b.len);
-}
-
-static void take_item(struct decoder *d, struct site_items *out)
-{
-    char *name = take_text(d, 1, SITE_NAME_MAX);
-    struct site_item *item = site_items_add(out, name);
+    char *name = get_text(r, SITE_NAME_MAX);
+    struct site_item *item = site_items_add(out, name != NULL ? name : "");
     struct command_bytes value;
 
     free(name);
-    item->stamp = get_u64(&d->r);
-    value = decode_blob(d, "item", VALUE_MAX);
-    if (wire_ok(&d->r) && value.len > 0) {
+    item->stamp = get_u64(r);
+    value.p = get_blob(r, VALUE_MAX, &value.len);
+    if (value.len > 0) {
         buf_append(&item->value, value.p, value.len);
     }
-    item->local = get_u8(&d->r) != 0;
+    item->local = get_u8(r) != 0;
     if (item->local) {
-        item->seen = get_u64(&d->r);
-        item->trouble = take_text(d, 0, META_OWED_TROUBLE_MAX);
+        item->seen = get_u64(r);
+        item->trouble = get_text(r, META_OWED_TROUBLE_MAX);
     }
-    if (item->stamp > REPLICA_TIME_MAX) {
-        wire_fail(&d->r);
+    if (item->name[0] == '\0' || item->stamp > REPLICA_TIME_MAX ||
+        (item->local && item->trouble == NULL)) {
+        wire_fail(r);
     }
 }
 
 bool site_items_decode(const void *p, size_t len, struct site_items *out)
 {
-    struct decoder d = {.field = NULL};
+    struct wire_reader r;
 
-    if (len == 0) {
-        return true;
+    wire_init(&r, p, len);
+    while (wire_ok(&r) && r.left > 0) {
+        take_item(&r, out);
     }
-    wire_init(&d.r, p, len);
-    while (wire_ok(&d.r) && d.r.left > 0) {
-        take_item(&d, out);
-    }
-    return wire_ok(&d.r);
+    return wire_ok(&r);
 }
 
-void command_site_items(struct buf *out, bool clear, const struct buf *encoded)
+bool command_site_items_are_valid(const void *encoded)
 {
-    command_put_head(out, COMMAND_SITE_ITEMS);
-    put_u8(out, clear);
-    put_blob(out, encoded->data, encoded->len);
-}
-
-void decode_site(struct decoder *d, struct command *c)
-{
+    const struct command_bytes *bytes = encoded;
     struct site_items items = {.count = 0};
+    bool valid = site_items_decode(bytes->p, bytes->len, &items);
 
-    c->force = get_u8(&d->r) != 0;
-    c->content = decode_blob(d, "items", META_COMMAND_MAX);
-    if (wire_ok(&d->r) &&
-        !site_items_decode(c->content.p, c->content.len, &items)) {
-        wire_fail(&d->r);
-    }
     site_items_free(&items);
+    return valid;
 }

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "meta/command/command.h"
 
 #define META_FORMAT_SITES 8
 /* The maximum length of an item's name. It is enough for a prefix, a group name
@@ -28,7 +29,7 @@ struct site_item {
     uint64_t stamp;   /* the time of the change, in ms */
     struct buf value; /* empty if the item was deleted */
     /* The remaining fields describe the item's state in this cluster only. If
-     * this flag is true, command_site_items also stores the fields @seen and
+     * this flag is true, SITE_ITEMS also stores the fields @seen and
      * @trouble. */
     bool local;
     /* This field is used to detect local changes to the user, bucket or setting
@@ -62,6 +63,13 @@ bool site_items_decode(const void *p, size_t len, struct site_items *out);
 /* Stores the @encoded items. If an item with the same name is already stored,
  * the value with the later timestamp wins. If @clear is set, the command first
  * removes all stored items. */
-void command_site_items(struct buf *out, bool clear, const struct buf *encoded);
+struct command_site_items {
+    bool clear;
+    struct command_bytes encoded;
+};
+bool command_site_items_are_valid(const void *encoded);
+FIELD_LIST(site_items, FIELD_BOOL(clear),
+           FIELD_BLOB(encoded, 0, META_COMMAND_MAX, .role = AS_VALUE,
+                      .valid = command_site_items_are_valid))
 
 #endif

@@ -1,140 +1,180 @@
-/* command_table.h: every command of the catalogue.
+/* command_table.h: every command of the catalogue, with all its properties.
  *
- * X(name, number in the log, format of the program that first knew it
- * (format.h), who decodes it: decode_<...>, what applies it: apply_<...>)
+ * The columns of a row are:
+ * 1. the name;
+ * 2. the number in the log;
+ * 3. the format of the first program that knew it (meta/format.h);
+ * 4. NAME of its struct command_NAME, which a FIELD_LIST describes (field.h);
+ * 5. NAME of the function apply_NAME;
+ * 6. its enum command_kind;
+ * 7. its enum command_space;
+ * 8. its enum command_route.
  *
- * A number is never used again, and a command never changes its meaning: what
- * is to be done otherwise is another command.
+ * A number is never used again, and a released row never changes, because all
+ * servers must apply a command alike. New behaviour needs another command.
  */
 #ifndef GODWIT_META_COMMAND_TABLE_H
 #define GODWIT_META_COMMAND_TABLE_H
 
+enum command_kind {
+    /* Bookkeeping that an idle store also does, and that nobody would miss. */
+    COMMAND_IS_UPKEEP,
+    COMMAND_IS_CHANGE, /* moves the timeline on (command_timeline.h) */
+    /* A change of who may do what, or of what must stay. The audit log gets an
+     * entry with the fields that have a role. */
+    COMMAND_IS_AUDITED,
+};
+
+enum command_space {
+    COMMAND_FITS, /* it is taken even when disk space is low */
+    COMMAND_ADDS,
+};
+
+/* Which partitions get a command that is proposed to the whole catalogue. */
+enum command_route {
+    /* That of its key, upload or body; otherwise the first. */
+    COMMAND_TO_ONE,
+    COMMAND_TO_COPY,   /* that of its key, which must be that of its source */
+    COMMAND_TO_BUNDLE, /* that of its first item */
+    /* From here on, a command goes to several partitions. */
+    COMMAND_TO_SPLIT,      /* each gets its own items */
+    COMMAND_TO_ALL,        /* the first, and then the others */
+    COMMAND_TO_FIRST_LAST, /* the others, and then the first */
+    COMMAND_TO_OTHERS,
+    /* The first gets it, and the others get what follows from it. */
+    COMMAND_TO_SHADOWS,
+    COMMAND_TO_CLOCK,
+    COMMAND_TO_DEVICE,
+    COMMAND_TO_ERASURE,
+    COMMAND_TO_PASS, /* each gets an ERASE_SHARE */
+};
+
 /* clang-format off */
-#define COMMAND_TABLE(X)                                      \
-    X(BUCKET_CREATE, 1, 1, object, bucket_create)             \
-    X(BUCKET_DELETE, 2, 1, object, bucket_delete)             \
-    X(OBJECT_PUT, 3, 1, object, object_put)                   \
-    X(OBJECT_DELETE, 4, 1, object, object_delete)             \
-    X(OBJECTS_DELETE, 5, 1, object, objects_delete)           \
-    X(OBJECT_COPY, 6, 1, object, object_copy)                 \
-    X(UPLOAD_CREATE, 7, 1, object, upload_create)             \
-    X(PART_PUT, 8, 1, object, part_put)                       \
-    X(UPLOAD_COMPLETE, 9, 1, object, upload_complete)         \
-    X(UPLOAD_ABORT, 10, 1, object, upload_abort)              \
-    X(GARBAGE_DONE, 11, 1, object, garbage_done)              \
-    X(LAYOUT_SET, 12, 1, object, layout_set)                  \
-    X(CLUSTER_INIT, 13, 1, cluster, cluster_init)             \
-    X(TOKEN_CREATE, 14, 1, cluster, token_create)             \
-    X(TOKEN_REVOKE, 15, 1, cluster, token_revoke)             \
-    X(SERVER_JOIN, 16, 1, cluster, server_join)               \
-    X(SERVER_RETURN, 230, 9, cluster, server_return)          \
-    X(SERVER_UPDATE, 17, 1, cluster, server_update)           \
-    X(SERVER_STATE, 18, 1, cluster, server_state)             \
-    X(SERVER_REMOVE, 19, 1, cluster, server_remove)           \
-    X(DRIVE_ADD, 20, 1, cluster, drive_add)                   \
-    X(DRIVE_STATE, 21, 1, cluster, drive_state)               \
-    X(DRIVE_WEIGHT, 22, 1, cluster, drive_weight)             \
-    X(LAYOUT_CHANGE, 23, 1, cluster, layout_change)           \
-    X(BUCKET_CONFIG, 24, 1, object, bucket_config)            \
-    X(OBJECT_TAGS, 25, 1, object, object_set)                 \
-    X(OBJECT_RETAIN, 26, 1, object, object_set)               \
-    X(OBJECT_HOLD, 27, 1, object, object_set)                 \
-    X(OBJECT_ATTRS, 28, 1, object, object_attrs)              \
-    X(USER_RENAME, 29, 1, user, user_rename)                  \
-    X(USER_PUT, 30, 1, user, user_put)                        \
-    X(USER_REMOVE, 31, 1, user, user_remove)                  \
-    X(KEY_PUT, 32, 1, user, key_put)                          \
-    X(KEY_REMOVE, 33, 1, user, key_remove)                    \
-    X(MASTER_KEY_PUT, 34, 1, master_key, master_key_put)      \
-    X(MASTER_KEY_STATE, 35, 1, master_key, master_key_state)  \
-    X(ROOT_KEY, 36, 1, root_key, root_key)                    \
-    X(GROUP_PUT, 37, 1, group, group_put)                     \
-    X(GROUP_REMOVE, 38, 1, group, group_remove)               \
-    X(GROUP_MEMBER, 39, 1, group, group_member)               \
-    X(DEVICE_PUT, 40, 1, device, device_put)                  \
-    X(DEVICE_ENROLL, 41, 1, device, device_enroll)            \
-    X(DEVICE_KEY, 42, 1, device, device_key)                  \
-    X(DEVICE_REVOKE, 43, 1, device, device_revoke)            \
-    X(DEVICE_REMOVE, 44, 1, device, device_remove)            \
-    X(DEVICE_REPORT, 45, 1, device, device_report)            \
-    X(DEVICE_END, 46, 1, device, device_end)                  \
-    X(DEVICE_GROUP_PUT, 47, 7, device, device_group_put)      \
-    X(DEVICE_GROUP_REMOVE, 48, 7, device, device_group_drop)  \
-    X(DEVICE_JOIN, 49, 7, device, device_join)                \
-    X(DEVICE_PUT_IF, 140, 8, device, device_put_if)           \
-    X(DEVICE_GROUP_IF, 141, 8, device, device_group_if)       \
-    X(EXPIRE, 50, 1, object, expire)                          \
-    X(DUE_RULES, 51, 2, object, due_rules)                    \
-    X(DUE_TIMES, 52, 2, object, due_times)                    \
-    X(BODY_RECODE, 55, 1, object, body_recode)                \
-    X(BUNDLE_MOVE, 56, 4, bundle, bundle_move)                \
-    X(BUNDLE_HOLE, 57, 4, bundle, bundle_hole)                \
-    X(BUNDLE_REWRITE, 160, 9, bundle, bundle_move)            \
-    X(AUDIT_APPEND, 60, 1, audit, audit_append)               \
-    X(AUDIT_CHECKPOINT, 61, 1, audit, audit_checkpoint)       \
-    X(ERASE_BEGIN, 63, 1, erase, erase_begin)                 \
-    X(ERASE_SOME, 64, 1, erase, erase_some)                   \
-    X(ERASE_CANCEL, 65, 1, erase, erase_cancel)               \
-    X(ERASE_CLEAN, 66, 1, erase, erase_clean)                 \
-    X(ERASE_SHARE, 67, 1, erase, erase_some)                  \
-    X(ERASE_PLACE, 68, 2, erase, erase_place)                 \
-    X(AWAY_BEGIN, 70, 8, away, away_begin)                    \
-    X(AWAY_CHANGE, 71, 8, away, away_change)                  \
-    X(VERSION_PLACE, 72, 8, away, version_place)              \
-    X(CLASS_PUT, 73, 8, away, class_put)                      \
-    X(CLOCK_VOTE, 80, 1, cluster, clock_vote)                 \
-    X(CLOCK_FOLLOW, 81, 3, cluster, clock_follow)             \
-    X(CLOCK_SET_BACK, 82, 3, cluster, clock_set_back)         \
-    X(BUCKET_RECORD, 83, 8, record, bucket_record)            \
-    X(MOVE_WATCH, 84, 8, move, move_watch)                    \
-    X(BUCKET_SHADOW, 90, 1, partition, bucket_shadow)         \
-    X(BUCKET_CLOSE, 91, 1, partition, bucket_close)           \
-    X(EVENT_TARGET, 95, 1, event, event_target)               \
-    X(EVENT_TARGET_REMOVE, 96, 1, event, event_target_remove) \
-    X(EVENT_SENT, 97, 1, event, event_sent)                   \
-    X(GROUP_RENAME, 98, 1, group, group_rename)               \
-    X(ROOT_ACCOUNT, 99, 3, user, root_account)                \
-    X(REMOTE_PUT, 100, 5, link, remote_put)                   \
-    X(REMOTE_PUT_CA, 220, 9, link, remote_put)                \
-    X(REMOTE_REMOVE, 101, 5, link, remote_remove)             \
-    X(OWED_TOLD, 102, 5, link, owed_told)                     \
-    X(OWED_WALK, 103, 5, link, owed_walk)                     \
-    X(BUCKET_SHARE, 104, 8, link, bucket_share)               \
-    X(OWED_HISTORY, 105, 8, link, owed_walk)                  \
-    X(OWED_SKIPPED, 190, 9, link, owed_skipped)               \
-    X(OWED_UNSENT, 191, 9, link, owed_walk)                   \
-    X(OWED_AGAIN, 195, 9, mend, owed_again)                   \
-    X(REPLICA_MARK, 196, 9, mend, replica_mark)               \
-    X(SITE_ITEMS, 106, 8, site, site_items)                   \
-    X(TIMELINE_BEGIN, 150, 9, timeline, timeline_begin)       \
-    X(DOUBT_RAISE, 151, 9, doubt, doubt_raise)                \
-    X(DELETION_RESUME, 152, 9, doubt, deletion_resume)        \
-    X(DOUBT_FORGET, 153, 9, doubt, doubt_forget)              \
-    X(ERASE_AGAIN, 154, 9, erase, erase_again)                \
-    X(PURGE_ASK, 161, 9, purge, purge_ask)                    \
-    X(PURGE_TELL, 162, 9, purge, purge_tell)                  \
-    X(BACKUP_MADE, 163, 9, backup, backup_made)               \
-    X(SHARES_RENEW, 240, 9, shares, shares_renew)             \
-    X(ACCOUNT_TERMS, 155, 9, account_terms, account_terms)    \
-    X(TARGET_USERS, 170, 9, task, target_users)               \
-    X(USERS_FOLLOW, 171, 9, task, users_follow)               \
-    X(EVENT_HOLD, 172, 9, task, event_hold)                   \
-    X(EVENT_SET_ASIDE, 205, 9, refused, event_set_aside)      \
-    X(EVENT_REQUEUE, 206, 9, refused, event_requeue)          \
-    X(EVENT_RETRY, 207, 9, refused, event_retry)              \
-    X(EVENT_DROP, 208, 9, refused, event_drop)                \
-    X(SECRETS_REPLACE, 180, 9, secrets, secrets_replace)      \
-    X(MOVE_REPAIR, 200, 9, away, version_place)               \
-    X(FOLLOW_SET, 235, 9, follow, follow_set)                 \
-    X(FOLLOW_STOP, 236, 9, follow, follow_stop)               \
-    X(FOLLOW_DONE, 237, 9, follow, follow_done)               \
-    X(USAGE_COUNT, 110, 6, usage, usage_count)                \
-    X(LIMIT_SET, 111, 6, usage, limit_set)                    \
-    X(ALLOWANCE_LOWER, 112, 6, usage, allowance)              \
-    X(ALLOWANCE_SET, 113, 6, usage, allowance)                \
-    X(KEY_SET, 130, 7, key, key_set)                          \
-    X(KEY_USED, 131, 7, key, key_used)                        \
-    X(USER_REMOVE_IF, 132, 8, user, user_remove_if)
+#define COMMAND_TABLE(X) \
+    X(BUCKET_CREATE, 1, 1, bucket_create, bucket_create, AUDITED, ADDS, SHADOWS) \
+    X(BUCKET_DELETE, 2, 1, bucket_delete, bucket_delete, AUDITED, FITS, SHADOWS) \
+    X(OBJECT_PUT, 3, 1, object_put, object_put, CHANGE, ADDS, ONE) \
+    X(OBJECT_DELETE, 4, 1, object_delete, object_delete, AUDITED, FITS, ONE) \
+    X(OBJECTS_DELETE, 5, 1, objects_delete, objects_delete, AUDITED, FITS, SPLIT) \
+    X(OBJECT_COPY, 6, 1, object_copy, object_copy, CHANGE, ADDS, COPY) \
+    X(UPLOAD_CREATE, 7, 1, upload_create, upload_create, CHANGE, ADDS, ONE) \
+    X(PART_PUT, 8, 1, part_put, part_put, CHANGE, ADDS, ONE) \
+    X(UPLOAD_COMPLETE, 9, 1, upload_complete, upload_complete, CHANGE, ADDS, ONE) \
+    X(UPLOAD_ABORT, 10, 1, upload_abort, upload_abort, CHANGE, FITS, ONE) \
+    X(GARBAGE_DONE, 11, 1, garbage_done, garbage_done, CHANGE, FITS, SPLIT) \
+    X(LAYOUT_SET, 12, 1, layout_set, layout_set, CHANGE, FITS, ONE) \
+    X(CLUSTER_INIT, 13, 1, cluster_init, cluster_init, AUDITED, FITS, ONE) \
+    X(TOKEN_CREATE, 14, 1, token_create, token_create, AUDITED, FITS, ONE) \
+    X(TOKEN_REVOKE, 15, 1, token_revoke, token_revoke, AUDITED, FITS, ONE) \
+    X(SERVER_JOIN, 16, 1, server_join, server_join, AUDITED, FITS, ONE) \
+    X(SERVER_UPDATE, 17, 1, server_update, server_update, UPKEEP, FITS, ONE) \
+    X(SERVER_STATE, 18, 1, server_state, server_state, AUDITED, FITS, ONE) \
+    X(SERVER_REMOVE, 19, 1, server_remove, server_remove, AUDITED, FITS, ONE) \
+    X(DRIVE_ADD, 20, 1, drive_add, drive_add, CHANGE, FITS, ONE) \
+    X(DRIVE_STATE, 21, 1, drive_state, drive_state, AUDITED, FITS, ONE) \
+    X(DRIVE_WEIGHT, 22, 1, drive_weight, drive_weight, UPKEEP, FITS, ONE) \
+    X(LAYOUT_CHANGE, 23, 1, layout_change, layout_change, CHANGE, FITS, ONE) \
+    X(BUCKET_CONFIG, 24, 1, bucket_config, bucket_config, AUDITED, ADDS, SHADOWS) \
+    X(OBJECT_TAGS, 25, 1, object_set, object_set, CHANGE, ADDS, ONE) \
+    X(OBJECT_RETAIN, 26, 1, object_set, object_set, AUDITED, FITS, ONE) \
+    X(OBJECT_HOLD, 27, 1, object_set, object_set, AUDITED, FITS, ONE) \
+    X(OBJECT_ATTRS, 28, 1, object_attrs, object_attrs, AUDITED, ADDS, ONE) \
+    X(USER_RENAME, 29, 1, user_rename, user_rename, AUDITED, FITS, ONE) \
+    X(USER_PUT, 30, 1, user_put, user_put, AUDITED, FITS, ONE) \
+    X(USER_REMOVE, 31, 1, user_remove, user_remove, AUDITED, FITS, ONE) \
+    X(KEY_PUT, 32, 1, key_put, key_put, AUDITED, FITS, ONE) \
+    X(KEY_REMOVE, 33, 1, key_remove, key_remove, AUDITED, FITS, ONE) \
+    X(MASTER_KEY_PUT, 34, 1, master_key_put, master_key_put, AUDITED, FITS, ONE) \
+    X(MASTER_KEY_STATE, 35, 1, master_key_state, master_key_state, AUDITED, FITS, ONE) \
+    X(ROOT_KEY, 36, 1, root_key, root_key, AUDITED, FITS, ONE) \
+    X(GROUP_PUT, 37, 1, user_put, group_put, AUDITED, FITS, ONE) \
+    X(GROUP_REMOVE, 38, 1, user_remove, group_remove, AUDITED, FITS, ONE) \
+    X(GROUP_MEMBER, 39, 1, group_member, group_member, AUDITED, FITS, ONE) \
+    X(DEVICE_PUT, 40, 1, device_put, device_put, AUDITED, FITS, ONE) \
+    X(DEVICE_ENROLL, 41, 1, device_enroll, device_enroll, AUDITED, FITS, DEVICE) \
+    X(DEVICE_KEY, 42, 1, device_key, device_key, AUDITED, FITS, ONE) \
+    X(DEVICE_REVOKE, 43, 1, device_revoke, device_revoke, AUDITED, FITS, DEVICE) \
+    X(DEVICE_REMOVE, 44, 1, device_remove, device_remove, AUDITED, FITS, DEVICE) \
+    X(DEVICE_REPORT, 45, 1, device_report, device_report, UPKEEP, FITS, ONE) \
+    X(DEVICE_END, 46, 1, device_end, device_end, CHANGE, FITS, ONE) \
+    X(DEVICE_GROUP_PUT, 47, 7, device_group_put, device_group_put, AUDITED, FITS, ONE) \
+    X(DEVICE_GROUP_REMOVE, 48, 7, device_group_remove, device_group_remove, AUDITED, FITS, ONE) \
+    X(DEVICE_JOIN, 49, 7, device_join, device_join, AUDITED, FITS, ONE) \
+    X(EXPIRE, 50, 1, expire, expire, CHANGE, FITS, SPLIT) \
+    X(DUE_RULES, 51, 2, due_rules, due_rules, UPKEEP, FITS, ONE) \
+    X(DUE_TIMES, 52, 2, due_times, due_times, UPKEEP, FITS, ONE) \
+    X(BODY_RECODE, 55, 1, body_recode, body_recode, CHANGE, ADDS, ONE) \
+    X(BUNDLE_MOVE, 56, 4, bundle_move, bundle_move, CHANGE, FITS, BUNDLE) \
+    X(BUNDLE_HOLE, 57, 4, bundle_hole, bundle_hole, CHANGE, FITS, ONE) \
+    X(AUDIT_APPEND, 60, 1, audit_append, audit_append, UPKEEP, FITS, ONE) \
+    X(AUDIT_CHECKPOINT, 61, 1, audit_checkpoint, audit_checkpoint, UPKEEP, FITS, ONE) \
+    X(ERASE_BEGIN, 63, 1, erase_begin, erase_begin, AUDITED, FITS, ERASURE) \
+    X(ERASE_SOME, 64, 1, erase_some, erase_some, CHANGE, FITS, PASS) \
+    X(ERASE_CANCEL, 65, 1, erase_cancel, erase_cancel, AUDITED, FITS, ALL) \
+    X(ERASE_CLEAN, 66, 1, erase_clean, erase_clean, UPKEEP, FITS, ONE) \
+    X(ERASE_SHARE, 67, 1, erase_share, erase_share, CHANGE, FITS, ONE) \
+    X(ERASE_PLACE, 68, 2, erase_place, erase_place, CHANGE, FITS, OTHERS) \
+    X(AWAY_BEGIN, 70, 8, away_begin, away_begin, CHANGE, FITS, ONE) \
+    X(AWAY_CHANGE, 71, 8, away_change, away_change, CHANGE, FITS, ONE) \
+    X(VERSION_PLACE, 72, 8, version_place, version_place, CHANGE, FITS, ONE) \
+    X(CLASS_PUT, 73, 8, class_put, class_put, AUDITED, FITS, ONE) \
+    X(CLOCK_VOTE, 80, 1, clock_vote, clock_vote, UPKEEP, FITS, CLOCK) \
+    X(CLOCK_FOLLOW, 81, 3, clock_vote, clock_follow, UPKEEP, FITS, CLOCK) \
+    X(CLOCK_SET_BACK, 82, 3, clock_set_back, clock_set_back, AUDITED, FITS, ALL) \
+    X(BUCKET_RECORD, 83, 8, bucket_record, bucket_record, AUDITED, FITS, ONE) \
+    X(MOVE_WATCH, 84, 8, move_watch, move_watch, CHANGE, FITS, ONE) \
+    X(BUCKET_SHADOW, 90, 1, bucket_shadow, bucket_shadow, UPKEEP, FITS, ONE) \
+    X(BUCKET_CLOSE, 91, 1, bucket_close, bucket_close, CHANGE, FITS, ONE) \
+    X(EVENT_TARGET, 95, 1, event_target, event_target, AUDITED, FITS, FIRST_LAST) \
+    X(EVENT_TARGET_REMOVE, 96, 1, event_target_remove, event_target_remove, AUDITED, FITS, ALL) \
+    X(EVENT_SENT, 97, 1, event_sent, event_sent, UPKEEP, FITS, ONE) \
+    X(GROUP_RENAME, 98, 1, user_rename, group_rename, AUDITED, FITS, ONE) \
+    X(ROOT_ACCOUNT, 99, 3, root_account, root_account, CHANGE, FITS, ONE) \
+    X(REMOTE_PUT, 100, 5, remote_put, remote_put, AUDITED, FITS, ONE) \
+    X(REMOTE_REMOVE, 101, 5, remote_remove, remote_remove, AUDITED, FITS, ONE) \
+    X(OWED_TOLD, 102, 5, owed_told, owed_told, UPKEEP, FITS, ONE) \
+    X(OWED_WALK, 103, 5, owed_walk, owed_walk, CHANGE, FITS, ONE) \
+    X(BUCKET_SHARE, 104, 8, bucket_share, bucket_share, AUDITED, FITS, ONE) \
+    X(OWED_HISTORY, 105, 8, owed_walk, owed_walk, AUDITED, FITS, ONE) \
+    X(SITE_ITEMS, 106, 8, site_items, site_items, AUDITED, FITS, ONE) \
+    X(USAGE_COUNT, 110, 6, usage_count, usage_count, UPKEEP, FITS, ONE) \
+    X(LIMIT_SET, 111, 6, limit_set, limit_set, AUDITED, FITS, ONE) \
+    X(ALLOWANCE_LOWER, 112, 6, allowance, allowance, UPKEEP, FITS, ONE) \
+    X(ALLOWANCE_SET, 113, 6, allowance, allowance, UPKEEP, FITS, ONE) \
+    X(KEY_SET, 130, 7, key_set, key_set, AUDITED, FITS, ONE) \
+    X(KEY_USED, 131, 7, key_used, key_used, UPKEEP, ADDS, ONE) \
+    X(USER_REMOVE_IF, 132, 8, user_remove_if, user_remove_if, AUDITED, FITS, ONE) \
+    X(DEVICE_PUT_IF, 140, 8, device_put_if, device_put_if, AUDITED, FITS, ONE) \
+    X(DEVICE_GROUP_IF, 141, 8, device_group_if, device_group_if, AUDITED, FITS, ONE) \
+    X(TIMELINE_BEGIN, 150, 9, timeline_begin, timeline_begin, UPKEEP, FITS, ONE) \
+    X(DOUBT_RAISE, 151, 9, doubt_raise, doubt_raise, UPKEEP, FITS, ONE) \
+    X(DELETION_RESUME, 152, 9, deletion_resume, deletion_resume, AUDITED, FITS, ONE) \
+    X(DOUBT_FORGET, 153, 9, doubt_forget, doubt_forget, UPKEEP, FITS, ONE) \
+    X(ERASE_AGAIN, 154, 9, erase_again, erase_again, AUDITED, FITS, ONE) \
+    X(ACCOUNT_TERMS, 155, 9, account_terms, account_terms, AUDITED, FITS, ONE) \
+    X(BUNDLE_REWRITE, 160, 9, bundle_move, bundle_move, CHANGE, FITS, BUNDLE) \
+    X(PURGE_ASK, 161, 9, purge_ask, purge_ask, UPKEEP, FITS, ONE) \
+    X(PURGE_TELL, 162, 9, purge_tell, purge_tell, UPKEEP, FITS, ONE) \
+    X(BACKUP_MADE, 163, 9, backup_made, backup_made, UPKEEP, FITS, ONE) \
+    X(TARGET_USERS, 170, 9, target_users, target_users, AUDITED, FITS, ONE) \
+    X(USERS_FOLLOW, 171, 9, users_follow, users_follow, AUDITED, FITS, ONE) \
+    X(EVENT_HOLD, 172, 9, event_hold, event_hold, UPKEEP, FITS, ONE) \
+    X(SECRETS_REPLACE, 180, 9, secrets_replace, secrets_replace, UPKEEP, FITS, ONE) \
+    X(OWED_SKIPPED, 190, 9, owed_told, owed_skipped, UPKEEP, FITS, ONE) \
+    X(OWED_UNSENT, 191, 9, owed_walk, owed_walk, CHANGE, FITS, ONE) \
+    X(OWED_AGAIN, 195, 9, owed_again, owed_again, CHANGE, FITS, ONE) \
+    X(REPLICA_MARK, 196, 9, replica_mark, replica_mark, CHANGE, FITS, ONE) \
+    X(MOVE_REPAIR, 200, 9, move_repair, move_repair, CHANGE, FITS, ONE) \
+    X(EVENT_SET_ASIDE, 205, 9, event_set_aside, event_set_aside, UPKEEP, FITS, ONE) \
+    X(EVENT_REQUEUE, 206, 9, event_requeue, event_requeue, UPKEEP, FITS, ONE) \
+    X(EVENT_RETRY, 207, 9, event_retry, event_retry, AUDITED, FITS, ALL) \
+    X(EVENT_DROP, 208, 9, event_retry, event_drop, AUDITED, FITS, ALL) \
+    X(REMOTE_PUT_CA, 220, 9, remote_put_ca, remote_put_ca, AUDITED, FITS, ONE) \
+    X(SERVER_RETURN, 230, 9, server_return, server_return, AUDITED, FITS, ONE) \
+    X(FOLLOW_SET, 235, 9, follow_set, follow_set, AUDITED, FITS, ONE) \
+    X(FOLLOW_STOP, 236, 9, follow_stop, follow_stop, AUDITED, FITS, ONE) \
+    X(FOLLOW_DONE, 237, 9, follow_done, follow_done, UPKEEP, FITS, ONE) \
+    X(SHARES_RENEW, 240, 9, shares_renew, shares_renew, UPKEEP, FITS, ONE)
 /* clang-format on */
 
 #endif

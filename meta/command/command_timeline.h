@@ -20,10 +20,9 @@
 
 /* Begins the timeline @id, which is 1 to 2^63 - 1, in the partition to which
  * the command is proposed. Does nothing if that timeline exists. */
-void command_timeline_begin(struct buf *out, uint64_t id, uint64_t time_ms);
-
-/* Returns true if a command of @type counts as a change. The others are
- * bookkeeping that an idle store also does, and that nobody would miss. */
-bool command_is_change(int type);
+struct command_timeline_begin {
+    uint64_t id, time_ms;
+};
+FIELD_LIST(timeline_begin, FIELD_U64(id, 1, INT64_MAX), FIELD_TIME(time_ms))
 
 #endif

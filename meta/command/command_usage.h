@@ -19,15 +19,13 @@
 
 #include "meta/command/command.h"
 
-struct buf;
-
 #define META_ACCOUNT_PREFIX "account/"
 #define META_SUBJECT_MAX (sizeof META_ACCOUNT_PREFIX - 1 + META_USER_MAX)
 /* One command counts at most this many rows, because other commands must wait
  * while it runs. */
 #define META_COUNT_ROWS_MAX 10000
 /* A one-time scan counts the existing objects, bucket by bucket
- * (command_usage_count). The catalogue stores the id of the bucket that the
+ * (USAGE_COUNT). The catalogue stores the id of the bucket that the
  * scan has reached. Once all buckets have been counted, the catalogue stores
  * this value in place of a bucket id. */
 #define META_ALL_COUNTED ((uint64_t)INT64_MAX)
@@ -63,6 +61,8 @@ extern const char *const meta_limit_names[META_LIMIT_KINDS];
  * objects. Bytes and objects are the first two values of both enum meta_count
  * and enum meta_limit_kind. */
 #define META_QUOTAS 2
+#define META_QUOTAS_BYTES (META_QUOTAS * sizeof(uint64_t))
+#define META_LIMITS_BYTES (META_LIMIT_KINDS * sizeof(uint64_t))
 #define META_UNLIMITED ((uint64_t)INT64_MAX) /* as an allowance */
 #define META_LIMIT_KEEP UINT64_MAX           /* in LIMIT_SET: no change */
 
@@ -74,43 +74,49 @@ extern const char *const meta_limit_names[META_LIMIT_KINDS];
  *
  * Older releases do not count usage, so they refuse to open the database after
  * the first such command. */
-void command_usage_count(struct buf *out, uint32_t rows);
+struct command_usage_count {
+    uint32_t rows;
+};
+FIELD_LIST(usage_count, FIELD_U32(rows, 1, META_COUNT_ROWS_MAX))
 
 /* Changes the limits of @subject, which is a bucket or an account. Fails with
  * ERR_NO_BUCKET, or with ERR_BAD_INPUT if the command sets META_LIMIT_WARN
  * although the subject has no limit on bytes or objects. */
-void command_limit_set(struct buf *out, const char *subject,
-                       const uint64_t value[META_LIMIT_KINDS],
-                       uint64_t time_ms);
+struct command_limit_set {
+    struct command_bytes subject;
+    struct command_bytes values; /* one u64 for each kind */
+    uint64_t time_ms;
+};
+bool command_limits_are_valid(const void *values);
+FIELD_LIST(limit_set, FIELD_TEXT(subject, 1, META_SUBJECT_MAX, .role = AS_NAME),
+           FIELD_BLOB(values, META_LIMITS_BYTES, META_LIMITS_BYTES,
+                      .valid = command_limits_are_valid),
+           FIELD_TIME(time_ms))
 
-/* This command is the first step in redistributing the quota of @subject among
- * the partitions (meta/meta_limit.h). @turn is the number of this
+/* ALLOWANCE_LOWER is the first step in redistributing the quota of @subject
+ * among the partitions (meta/meta_limit.h). @turn is the number of this
  * redistribution. The command lowers one partition's share of the quota (its
- * "allowance") to at most @amount.
+ * "allowance") to at most @amounts.
  *
  * The answer holds the new allowance or the partition's usage, whichever is
  * higher. The answer's @body is the number of bytes, and its @version is the
  * number of objects. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION if a
- * redistribution with the number @turn or a higher number has already begun. */
-void command_allowance_lower(struct buf *out, const char *subject,
-                             uint64_t turn, const uint64_t amount[META_QUOTAS]);
-/* This command is the second step in redistributing a quota, after
- * command_allowance_lower. It sets the partition's share of the quota (its
- * "allowance") to @amount. Fails with ERR_NO_BUCKET, or with ERR_PRECONDITION
- * if another redistribution has begun since redistribution number @turn. */
-void command_allowance_set(struct buf *out, const char *subject, uint64_t turn,
-                           const uint64_t amount[META_QUOTAS]);
-
-/* Makes the OBJECT_PUT at offset @start of @out also abort the multipart
- * @upload of the same key, in one atomic step. The put then fails with
- * ERR_NO_UPLOAD if there is no such upload. Call this after
- * command_add_more. */
-void command_add_upload(struct buf *out, size_t start,
-                        const uint8_t upload[META_UPLOAD_ID]);
-
-/* Returns the @i-th amount in a decoded LIMIT_SET, ALLOWANCE_LOWER or
- * ALLOWANCE_SET command. */
-uint64_t command_amount(const struct command *c, unsigned i);
+ * redistribution with the number @turn or a higher number has already begun.
+ *
+ * ALLOWANCE_SET is the second step. It sets the partition's share of the quota
+ * (its "allowance") to @amounts. Fails with ERR_NO_BUCKET, or with
+ * ERR_PRECONDITION if another redistribution has begun since redistribution
+ * number @turn. */
+struct command_allowance {
+    struct command_bytes subject;
+    struct command_bytes amounts; /* one u64 for each quota */
+    uint64_t turn;
+};
+bool command_allowance_is_valid(const void *amounts);
+FIELD_LIST(allowance, FIELD_TEXT(subject, 1, META_SUBJECT_MAX, .role = AS_NAME),
+           FIELD_BLOB(amounts, META_QUOTAS_BYTES, META_QUOTAS_BYTES,
+                      .valid = command_allowance_is_valid),
+           FIELD_U64(turn, FIELD_SIGNED))
 
 /* If a command would exceed its partition's share of a quota, it fails with
  * ERR_QUOTA. The amount of quota that the command needs is then returned in the

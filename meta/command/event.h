@@ -25,10 +25,6 @@ struct buf;
  * encrypted password is stored as the secret of the event target. */
 #define EVENT_SEALED_MAX 2048
 
-/* Returns true if the EVENT_TARGET command @c names a message broker instead of
- * an HTTP endpoint. */
-bool event_target_is_broker(const struct command *c);
-
 /* The event types. Each row has a type and its S3 name without the "s3:"
  * prefix. The catalogue stores a type as its row index, so do not reorder the
  * rows. */

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "meta/read/meta_internal.h"
 
-static void bytes_of(sqlite3_stmt *s, int at, uint8_t *out, size_t len)
+static void copy_column(sqlite3_stmt *s, int at, uint8_t *out, size_t len)
 {
     if ((size_t)sqlite3_column_bytes(s, at) == len) {
         memcpy(out, sqlite3_column_blob(s, at), len);
@@ -20,9 +20,9 @@ static void point_row(sqlite3_stmt *s, void *row)
     c->number = column_u64(s, 0);
     c->clock_ms = column_u64(s, 1);
     c->server = (uint32_t)column_u64(s, 2);
-    bytes_of(s, 3, c->hash, AUDIT_HASH);
-    bytes_of(s, 4, c->key, AUDIT_KEY);
-    bytes_of(s, 5, c->signature, AUDIT_SIGNATURE);
+    copy_column(s, 3, c->hash, AUDIT_HASH);
+    copy_column(s, 4, c->key, AUDIT_KEY);
+    copy_column(s, 5, c->signature, AUDIT_SIGNATURE);
 }
 
 static int read_state(struct meta_db *db, struct meta_audit_state *out,
@@ -35,7 +35,7 @@ static int read_state(struct meta_db *db, struct meta_audit_state *out,
     *out = (struct meta_audit_state){0};
     if (meta_read_step(db, s, &rc, err) == 1) {
         out->number = column_u64(s, 0);
-        bytes_of(s, 1, out->hash, AUDIT_HASH);
+        copy_column(s, 1, out->hash, AUDIT_HASH);
         out->base = column_u64(s, 2);
         out->set.level = (uint8_t)column_u64(s, 3);
         out->set.hash_keys = column_u64(s, 4) != 0;
@@ -85,7 +85,7 @@ static void audit_row(sqlite3_stmt *s, void *row)
 {
     struct meta_audit_row *r = row;
 
-    bytes_of(s, 0, r->hash, AUDIT_HASH);
+    copy_column(s, 0, r->hash, AUDIT_HASH);
     r->content = meta_column_bytes(s, 1, &r->len);
 }
 

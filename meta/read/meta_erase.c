@@ -187,10 +187,9 @@ static int digest_list(struct meta *m, struct meta_erase *e, struct err *err)
         memset(e->digest, 0, sizeof e->digest);
     }
     for (size_t i = 0; i < count; i++) {
-        const struct command_item item = {
-            .key = {(const uint8_t *)list[i].key, strlen(list[i].key)},
-            .version = list[i].version,
-            .how = (uint8_t)list[i].how};
+        const struct command_erased item = {.key = bytes_of(list[i].key),
+                                            .version = list[i].version,
+                                            .how = list[i].how};
         erase_link(e->digest, &item, list[i].size_bytes, list[i].etag,
                    strlen(list[i].etag));
     }

@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 #include "meta/command/command.h"
+#include "meta/command/command_erase.h"
 #include "meta/command/values.h"
 
 struct err;

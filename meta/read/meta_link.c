@@ -567,7 +567,7 @@ int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
     if (meta_format(m) < META_FORMAT_IDS) {
         return 0;
     }
-    command_bucket_share(&command, bucket, site);
+    COMMAND(&command, BUCKET_SHARE, .bucket = bytes_of(bucket), .site = site);
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
         rc = meta_propose_wait(meta_partition(m, i), &command, NULL, err);
     }

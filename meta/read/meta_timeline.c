@@ -75,8 +75,8 @@ int meta_timeline_begin(struct meta *m, struct err *err)
     int rc;
 
     for (unsigned i = 0; i < meta_partitions(m); i++) {
-        command_timeline_begin(&pieces[i].command, rng_u64() >> 1 | 1,
-                               clock_real_ms());
+        COMMAND(&pieces[i].command, TIMELINE_BEGIN, .id = rng_u64() >> 1 | 1,
+                .time_ms = clock_real_ms());
     }
     meta_pieces_propose(m, pieces);
     rc = meta_pieces_status(m, pieces, err);

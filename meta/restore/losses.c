@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/command/command_secret.h"
 #include "meta/command/values.h"
 #include "meta/db/query.h"
 #include "meta/read/meta_internal.h"

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
+#include "meta/command/command_erase.h"
 #include "meta/db/query.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"

@@ -145,7 +145,8 @@ static int audit_restore(struct meta_apply *a, const struct era_start *s,
                    s->recovered ? AUDIT_RECOVER : AUDIT_RESTORE);
     audit_set_text(&e, AUDIT_TEXT_DETAIL, detail);
     command_audit_draft(&draft, &e);
-    command_audit_append(&command, NULL, draft.data, draft.len, 1);
+    COMMAND(&command, AUDIT_APPEND,
+            .drafts = {.count = 1, .encoded = bytes_of_buf(&draft)});
     buf_free(&draft);
     return apply_next(a, &command, err);
 }
@@ -160,7 +161,8 @@ int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
     /* The backup's timeline ends here, so that what it went on to do is
      * lacking.
      */
-    command_timeline_begin(&command, rng_u64() >> 1 | 1, s->now_ms);
+    COMMAND(&command, TIMELINE_BEGIN, .id = rng_u64() >> 1 | 1,
+            .time_ms = s->now_ms);
     rc = apply_next(a, &command, err);
     meta_apply_empty(a, skipped(s, ERA_INDEX));
     if (rc == 0) {
@@ -173,8 +175,9 @@ int era_begin(struct meta_apply *a, const struct era_start *s, struct err *err)
         rc = record_recovery(a, era, err);
     }
     if (rc == 0 && a->partition == 0) {
-        command_doubt_raise(&command, DOUBT_OF_CATALOGUE, DOUBT_RESTORED, era,
-                            s->as_of_ms);
+        COMMAND(&command, DOUBT_RAISE, .drive = DOUBT_OF_CATALOGUE,
+                .kind = DOUBT_RESTORED, .evidence = era,
+                .time_ms = s->as_of_ms);
         rc = apply_next(a, &command, err);
         rc = rc == 0 ? renew_registry(a, s, err) : rc;
         rc = rc == 0 ? audit_restore(a, s, err) : rc;

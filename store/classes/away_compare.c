@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "client/s3_client.h"
+#include "meta/command/command_away.h"
 #include "meta/meta.h"
 #include "meta/read/meta_away.h"
 #include "meta/read/meta_manifests.h"

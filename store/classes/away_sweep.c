@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "meta/command/command_away.h"
 #include "meta/meta.h"
 #include "meta/read/meta_away.h"
 #include "store/classes/class_tidy.h"

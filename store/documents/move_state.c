@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/command_link.h"
 
 #define KEY_SHOWN 200 /* bytes, so that several problems fit */
 /* Between passes a move rests some times as long as the last one took. */

@@ -42,11 +42,6 @@ static const struct service *service_of(const struct s3_node *n)
     return NULL;
 }
 
-static struct command_bytes bytes_of(const char *text)
-{
-    return (struct command_bytes){(const uint8_t *)text, strlen(text)};
-}
-
 static enum s3_error refuse(struct err *err, const char *fmt, const char *what)
 {
     err_set(err, ERR_BAD_INPUT, fmt, what);

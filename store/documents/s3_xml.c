@@ -492,7 +492,7 @@ static int complete_open(struct reader *r, const char *path)
     }
     c->parts = grow(c->parts, c->count, sizeof c->parts[0]);
     c->checks = grow(c->checks, c->count, sizeof c->checks[0]);
-    c->parts[c->count] = (struct command_part){0, NULL};
+    c->parts[c->count] = (struct s3_wanted_part){0, NULL};
     c->checks[c->count] = NULL;
     c->count++;
     return 0;
@@ -540,7 +540,7 @@ static int complete_close(struct reader *r, const char *path, const char *text)
 {
     static const char part[] = "CompleteMultipartUpload/Part";
     struct xml_complete *c = r->out;
-    struct command_part *last;
+    struct s3_wanted_part *last;
     const char *name;
     char *etag;
     int rc;

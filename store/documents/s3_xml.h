@@ -64,9 +64,14 @@ int xml_read_delete(const void *p, size_t len, struct xml_delete *out,
                     struct err *err);
 void xml_delete_free(struct xml_delete *d);
 
+struct s3_wanted_part {
+    uint32_t number;
+    const char *etag;
+};
+
 struct xml_complete {
     size_t count;
-    struct command_part *parts; /* etags without quotes; owned */
+    struct s3_wanted_part *parts; /* etags without quotes; owned */
     /* The checksum of each part, or NULL for a part without one. It has the
      * form "x-amz-checksum-crc32:VALUE", as in struct meta_part. */
     char **checks;

@@ -24,7 +24,8 @@ static int propose(const struct settling *s, const char *bucket,
     struct buf command = {0};
     int rc;
 
-    command_event_hold(&command, s->target, bucket, mode);
+    COMMAND(&command, EVENT_HOLD, .target = bytes_of(s->target),
+            .bucket = bytes_of(bucket), .mode = mode);
     rc = meta_propose_wait(s->part, &command, NULL, err);
     buf_free(&command);
     return rc;

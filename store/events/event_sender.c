@@ -18,6 +18,7 @@
 #include "client/http_endpoint.h"
 #include "crypto/digest.h"
 #include "events/protocol.h"
+#include "meta/command/command_event.h"
 #include "meta/command/command_refused.h"
 #include "meta/meta.h"
 #include "meta/read/meta_event.h"
@@ -321,7 +322,8 @@ static int tell(struct lane *l, uint64_t upto, const char *trouble,
     struct buf command = {0};
     int rc;
 
-    command_event_sent(&command, l->name, upto, trouble, clock_real_ms());
+    COMMAND(&command, EVENT_SENT, .target = bytes_of(l->name), .upto = upto,
+            .trouble = bytes_of(trouble), .time_ms = clock_real_ms());
     rc = meta_propose_wait(l->part, &command, NULL, err);
     buf_free(&command);
     if (rc == 0 && strcmp(l->trouble, trouble) != 0) {
@@ -356,7 +358,9 @@ static int set_aside(struct lane *l, uint64_t number, struct err *err)
         return ERR_UNAVAILABLE;
     }
     snprintf(reason, sizeof reason, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
-    command_event_set_aside(&command, l->name, number, reason, clock_real_ms());
+    COMMAND(&command, EVENT_SET_ASIDE, .target = bytes_of(l->name),
+            .number = number, .reason = bytes_of(reason),
+            .time_ms = clock_real_ms());
     rc = meta_propose_wait(l->part, &command, NULL, NULL);
     buf_free(&command);
     if (rc == 0) {
@@ -375,7 +379,7 @@ static int requeue(struct lane *l, struct err *err)
     struct buf command = {0};
     int rc;
 
-    command_event_requeue(&command, l->name);
+    COMMAND(&command, EVENT_REQUEUE, .target = bytes_of(l->name));
     rc = meta_propose_wait(l->part, &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/credentials.h"
+#include "meta/command/command_user.h"
 #include "meta/read/meta_device.h"
 #include "meta/read/meta_user.h"
 #include "store/documents/owner_id.h"
@@ -415,7 +416,8 @@ void access_keep_root(const struct store *store)
     struct buf command = {0};
 
     if (!atomic_load(&store->access->root_named)) {
-        command_root_account(&command, name, clock_real_ms());
+        COMMAND(&command, ROOT_ACCOUNT, .name = bytes_of(name),
+                .time_ms = clock_real_ms());
         /* Refused until all servers of the cluster know the command, and when
          * another server was faster. */
         meta_propose_wait(store->meta, &command, NULL, NULL);

@@ -33,7 +33,8 @@ void key_use_note(const struct store *store, struct access_user *u,
         return;
     }
     n = mem_alloc(sizeof *n);
-    command_key_used(&n->command, access_key, service, now_ms);
+    COMMAND(&n->command, KEY_USED, .access_key = bytes_of(access_key),
+            .service = bytes_of(service), .time_ms = now_ms);
     n->proposal = (struct meta_proposal){.command = n->command.data,
                                          .command_len = n->command.len,
                                          .done = noted,

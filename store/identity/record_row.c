@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/prim.h"
+#include "meta/command/command_user.h"
 #include "store/store.h"
 
 void record_row_init(struct record_row *out, const char *name)
@@ -124,10 +125,14 @@ int record_row_command(const struct record_row *row, uint64_t time_ms,
                      "the settings and rules would exceed %d KiB",
                      META_USER_POLICY_MAX >> 10);
     } else if (old->policy == NULL) {
-        command_user_put(out, old->name, true, text.data, text.len, time_ms);
+        COMMAND(out, USER_PUT, .name = bytes_of(old->name),
+                .mode = COMMAND_PUT_CREATE, .policy = bytes_of_buf(&text),
+                .time_ms = time_ms);
     } else {
-        command_user_replace(out, old->name, old->policy, old->policy_len,
-                             text.data, text.len, time_ms);
+        COMMAND(out, USER_PUT, .name = bytes_of(old->name),
+                .mode = COMMAND_PUT_REPLACE,
+                .read = bytes_at(old->policy, old->policy_len),
+                .policy = bytes_of_buf(&text), .time_ms = time_ms);
     }
     buf_free(&text);
     return rc;
@@ -135,8 +140,8 @@ int record_row_command(const struct record_row *row, uint64_t time_ms,
 
 void record_row_removal(const struct record_row *row, struct buf *out)
 {
-    command_user_remove_if(out, row->stored.name, row->stored.policy,
-                           row->stored.policy_len);
+    COMMAND(out, USER_REMOVE_IF, .name = bytes_of(row->stored.name),
+            .read = bytes_at(row->stored.policy, row->stored.policy_len));
 }
 
 bool record_row_is_conflict(int rc)

@@ -18,6 +18,7 @@
 #include "crypto/prim.h"
 #include "crypto/root_key.h"
 #include "crypto/sign.h"
+#include "meta/command/command_audit.h"
 #include "meta/read/meta_audit.h"
 #include "meta/read/meta_user.h"
 #include "store/jobs/jobs.h"
@@ -136,7 +137,8 @@ static int propose(struct audit *a, const void *drafts, size_t len,
     struct buf command = {0};
     int rc;
 
-    command_audit_append(&command, NULL, drafts, len, count);
+    COMMAND(&command, AUDIT_APPEND,
+            .drafts = {.count = count, .encoded = bytes_at(drafts, len)});
     rc = meta_propose_wait(a->store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;
@@ -301,7 +303,7 @@ static int sign(struct store *store, const struct meta_audit_state *state,
     audit_checkpoint_text(&c, store->cluster_id, text);
     sign_make(secret, text, sizeof text, c.signature);
     mem_wipe(secret, sizeof secret);
-    command_audit_checkpoint(&command, &c);
+    COMMAND(&command, AUDIT_CHECKPOINT, .point = c);
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -74,21 +74,21 @@ static int rescue_body(struct found *f, const struct command_bundled *listed,
     return rc;
 }
 
-static int rescue_listed(struct found *f, const struct command *index,
+static int rescue_listed(struct found *f, const struct command_list *index,
                          struct err *err)
 {
     struct meta_bundled *bodies = mem_calloc(index->count, sizeof *bodies);
+    struct command_list rest = *index;
     struct command_bundled listed;
     int rc;
 
-    for (uint32_t i = 0; i < index->count; i++) {
-        command_bundled_at(index, i, &listed);
+    for (size_t i = 0; COMMAND_NEXT(&rest, &listed); i++) {
         bodies[i].body = listed.body;
     }
     rc = meta_bundled_find(f->store->meta, bodies, index->count, err);
-    for (uint32_t i = 0; i < index->count && rc == 0; i++) {
+    rest = *index;
+    for (size_t i = 0; rc == 0 && COMMAND_NEXT(&rest, &listed); i++) {
         if (bodies[i].manifest != NULL) {
-            command_bundled_at(index, i, &listed);
             rc = rescue_body(f, &listed, &bodies[i], err);
         }
     }
@@ -101,6 +101,7 @@ static int rescue_chunk(struct rescue *r, const struct buf *bytes,
 {
     struct found f = {.store = r->work->store};
     struct command index;
+    const struct command_bundle_move *c = &index.as_BUNDLE_REWRITE;
     int rc = command_decode(bytes->data, bytes->len, &index, err);
 
     if (rc == 0 && index.type != COMMAND_BUNDLE_REWRITE) {
@@ -108,13 +109,14 @@ static int rescue_chunk(struct rescue *r, const struct buf *bytes,
                      "the index of a shared chunk has an unknown format");
     }
     if (rc == 0) {
-        rc = manifest_decode(index.content.p, index.content.len, &f.chunk, err);
+        rc = manifest_decode(c->content.bytes.p, c->content.bytes.len, &f.chunk,
+                             err);
     }
     if (rc != 0) {
         return rc;
     }
     f.writer = bundle_writer_open(r->work);
-    rc = bundle_writer_close(f.writer, rescue_listed(&f, &index, err), err);
+    rc = bundle_writer_close(f.writer, rescue_listed(&f, &c->bodies, err), err);
     r->bodies += rc == 0 ? f.lost : 0;
     r->owed = r->owed || (rc != 0 && f.lost > 0);
     manifest_free(&f.chunk);

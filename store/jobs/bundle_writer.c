@@ -11,6 +11,7 @@
 #include "base/pool.h"
 #include "crypto/digest.h"
 #include "meta/command/command_bundle.h"
+#include "meta/command/command_object.h"
 #include "meta/command/partition.h"
 #include "meta/format.h"
 #include "meta/meta.h"
@@ -84,13 +85,15 @@ static int propose(struct bundle_writer *w, const struct manifest *m,
     struct buf command = {0};
     int rc;
 
-    command_bundle_rewrite(&command, content, w->bodies, w->fill.count,
-                           clock_real_ms());
+    COMMAND(&command, BUNDLE_REWRITE, .content = command_content(content),
+            .bodies = COMMAND_LIST(w->bodies, w->fill.count),
+            .time_ms = clock_real_ms());
     if (!object_index_put(store->objects, m, &command, w->work->full) ||
         meta_format(store->meta) < format_of_command(COMMAND_BUNDLE_REWRITE)) {
         buf_clear(&command);
-        command_bundle_move(&command, content, w->bodies, w->fill.count,
-                            clock_real_ms());
+        COMMAND(&command, BUNDLE_MOVE, .content = command_content(content),
+                .bodies = COMMAND_LIST(w->bodies, w->fill.count),
+                .time_ms = clock_real_ms());
     }
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     if (rc != 0 && rc != ERR_UNKNOWN) {

@@ -7,7 +7,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "meta/command/command_erase_again.h"
+#include "meta/command/command_erase.h"
+#include "meta/command/command_object.h"
 #include "meta/meta.h"
 #include "meta/read/meta_timeline.h"
 #include "meta/restore/lost_erasures.h"
@@ -71,9 +72,10 @@ static int add_request(struct store *store, const struct lost_erasure *lost,
                        uint64_t id, struct err *err)
 {
     const struct meta_erase *r = &lost->request;
-    const struct command_erase e = {r->bucket,  r->selector, r->key,
-                                    r->version, r->field,    r->value,
-                                    r->reason,  r->by};
+    const struct command_erase e = {bytes_of(r->bucket), r->selector,
+                                    bytes_of(r->key),    r->version,
+                                    bytes_of(r->field),  bytes_of(r->value),
+                                    bytes_of(r->reason), bytes_of(r->by)};
     enum erase_again_mode mode =
         lost_erasure_is_whole(lost) ? ERASE_AGAIN_RUN
         : r->state == META_ERASE_DONE || r->state == META_ERASE_CANCELLED
@@ -83,7 +85,8 @@ static int add_request(struct store *store, const struct lost_erasure *lost,
 
     for (unsigned i = meta_partitions(store->meta); i-- > 0 && rc == 0;) {
         struct buf command = {0};
-        command_erase_again(&command, id, mode, &e, r->created_ms);
+        COMMAND(&command, ERASE_AGAIN, .request = id, .mode = mode, .erase = e,
+                .created_ms = r->created_ms);
         rc = propose(meta_partition(store->meta, i), &command, err);
     }
     return rc;
@@ -115,7 +118,7 @@ static int find_version(struct meta *m, const char *bucket,
 
     if (rc == 0) {
         items[(*count)++] = (struct command_erased){
-            v->key, v->version, o.modified_ms, o.size_bytes,
+            bytes_of(v->key), v->version, o.modified_ms, o.size_bytes,
             v->how == META_ERASED_SHARED ? META_ERASED_BYTES : v->how};
     }
     meta_object_free(&o);
@@ -177,13 +180,15 @@ static int erase_listed(struct meta *m, const struct lost_erasure *lost,
         end = next == lost->erased_count &&
               lost->request.state == META_ERASE_DONE;
         if (rc == 0 && (count > 0 || end)) {
-            command_erase_some(&command, id, false, end, items, count,
-                               clock_real_ms());
+            COMMAND(&command, ERASE_SOME, .request = id,
+                    .flags = command_erase_flags(false, end),
+                    .items = COMMAND_LIST(items, count),
+                    .time_ms = clock_real_ms());
             rc = propose(m, &command, err);
         }
     } while (rc == 0 && next < lost->erased_count);
     if (rc == 0 && lost->request.state == META_ERASE_CANCELLED) {
-        command_erase_cancel(&command, id);
+        COMMAND(&command, ERASE_CANCEL, .request = id);
         rc = propose(m, &command, err);
     }
     free(items);

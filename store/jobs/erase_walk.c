@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/command_erase.h"
 #include "meta/command/version_order.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"

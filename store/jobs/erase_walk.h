@@ -23,6 +23,7 @@
 #include <stdbool.h>
 
 #include "meta/command/command.h"
+#include "meta/command/command_erase.h"
 
 struct err;
 struct store;

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "meta/command/command_erase.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "store/jobs/erase_walk.h"
@@ -37,7 +38,7 @@ struct pass {
 static void drop_items(struct pass *p)
 {
     for (size_t i = 0; i < p->count; i++) {
-        free((char *)p->items[i].key);
+        free((char *)p->items[i].key.p);
     }
     p->count = 0;
 }
@@ -47,8 +48,10 @@ static int propose(struct pass *p, bool end, struct err *err)
     struct buf command = {0};
     int rc;
 
-    command_erase_some(&command, p->erase->id, !p->begun, end, p->items,
-                       p->count, clock_real_ms());
+    COMMAND(&command, ERASE_SOME, .request = p->erase->id,
+            .flags = command_erase_flags(!p->begun, end),
+            .items = COMMAND_LIST(p->items, p->count),
+            .time_ms = clock_real_ms());
     rc = meta_propose_wait(p->eraser->store->meta, &command, NULL, err);
     buf_free(&command);
     p->begun = true;
@@ -62,8 +65,9 @@ static int add_version(void *arg, const struct meta_list_entry *e,
 {
     struct pass *p = arg;
 
-    p->items[p->count++] = (struct command_erased){
-        mem_strdup(e->name), e->version, e->modified_ms, e->size_bytes, how};
+    p->items[p->count++] =
+        (struct command_erased){bytes_of(mem_strdup(e->name)), e->version,
+                                e->modified_ms, e->size_bytes, how};
     return p->count == META_DELETE_MAX ? propose(p, false, err) : 0;
 }
 
@@ -86,7 +90,8 @@ static int see_places(struct eraser *e, struct meta_erase *erase,
     if (!erase->unplaced) {
         return 0;
     }
-    command_erase_place(&command, erase->bucket, erase->id);
+    COMMAND(&command, ERASE_PLACE, .bucket = bytes_of(erase->bucket),
+            .request = erase->id);
     rc = meta_propose_wait(e->store->meta, &command, NULL, err);
     buf_free(&command);
     if (rc == 0) {
@@ -241,13 +246,13 @@ static int is_asked(struct store *store, const char *bucket, bool *asked,
 int eraser_ask_ended(struct store *store, const char *bucket, struct err *err)
 {
     const struct command_erase e = {
-        .bucket = bucket,
+        .bucket = bytes_of(bucket),
         .selector = META_ERASE_POLICY,
-        .key = "",
-        .field = "",
-        .value = "",
-        .reason = "expired under the bucket's policy",
-        .by = ""};
+        .key = bytes_of(""),
+        .field = bytes_of(""),
+        .value = bytes_of(""),
+        .reason = bytes_of("expired under the bucket's policy"),
+        .by = bytes_of("")};
     struct buf command = {0};
     bool asked;
     int rc = is_asked(store, bucket, &asked, err);
@@ -255,7 +260,7 @@ int eraser_ask_ended(struct store *store, const char *bucket, struct err *err)
     if (rc != 0 || asked) {
         return rc;
     }
-    command_erase_begin(&command, &e, clock_real_ms());
+    COMMAND(&command, ERASE_BEGIN, .erase = e, .time_ms = clock_real_ms());
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     eraser_wake(store->eraser);

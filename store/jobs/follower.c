@@ -31,7 +31,7 @@
 #define ROUND_MS 250
 /* Between two uploads of changes. It leaves time for one that fails. */
 #define FLUSH_MS 3000
-/* Entries that change nothing (command_is_change) wait this long for one. */
+/* Entries that change nothing (COMMAND_IS_UPKEEP) wait this long for one. */
 #define QUIET_MS 300000
 #define PROBE_MS 60000     /* until it checks that the chain is still there */
 #define SWEEP_MS 3600000   /* at most, between two sweeps */
@@ -430,7 +430,9 @@ static int record(struct follower *f, uint64_t copied_ms, uint64_t wiped,
     struct buf command = {0};
     int rc;
 
-    command_follow_done(&command, at->url, at->path, copied_ms, wiped, whole);
+    COMMAND(&command, FOLLOW_DONE, .url = bytes_of(at->url),
+            .path = bytes_of(at->path), .copied_ms = copied_ms, .wiped = wiped,
+            .whole = whole);
     rc = meta_propose_wait(f->store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "meta/command/command_object.h"
 #include "meta/meta.h"
 #include "meta/read/meta_bundle.h"
 #include "meta/read/meta_purge.h"
@@ -71,7 +72,7 @@ static int collect(struct store *store, struct job *job,
     }
     free(rows);
     if (done > 0) {
-        command_garbage_done(&command, ids, done);
+        COMMAND(&command, GARBAGE_DONE, .ids = COMMAND_LIST(ids, done));
         rc = meta_propose_wait(store->meta, &command, NULL, err);
         buf_free(&command);
     }

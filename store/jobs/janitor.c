@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "base/pool.h"
+#include "meta/command/command_object.h"
 #include "meta/meta.h"
 #include "object/object_gc.h"
 #include "store/identity/access.h"
@@ -58,8 +59,9 @@ static void abort_old_uploads(struct janitor *j)
     }
     for (size_t i = 0; i < count; i++) {
         struct buf command = {0};
-        command_upload_abort(&command, uploads[i].bucket, uploads[i].key,
-                             uploads[i].id, now);
+        COMMAND(&command, UPLOAD_ABORT, .bucket = bytes_of(uploads[i].bucket),
+                .key = bytes_of(uploads[i].key), .upload = uploads[i].id,
+                .time_ms = now);
         if (job_goes_on(j->job) &&
             meta_propose_wait(store->meta, &command, NULL, &err) == 0) {
             metric_add(j->uploads_aborted, 1);

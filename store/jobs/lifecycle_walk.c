@@ -10,6 +10,8 @@
 #include "base/metrics.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
+#include "meta/command/command_expiry.h"
+#include "meta/command/command_object.h"
 #include "meta/read/meta_due.h"
 #include "store/jobs/policy_walk.h"
 #include "store/jobs/version_end.h"
@@ -80,13 +82,14 @@ static int flush_due(struct round *r, struct err *err)
     int rc = 0;
 
     if (r->due_count > 0) {
-        command_expire(&command, r->w->bucket->name, r->due, r->due_count,
-                       store_date_ms(r->w->store));
+        COMMAND(&command, EXPIRE, .bucket = bytes_of(r->w->bucket->name),
+                .items = COMMAND_LIST(r->due, r->due_count),
+                .time_ms = store_date_ms(r->w->store));
         rc = propose(r, &command, NULL, err);
         metric_add(r->w->expired, rc == 0 ? r->due_count : 0);
     }
     for (size_t i = 0; i < r->due_count; i++) {
-        free((char *)r->due[i].key);
+        free((char *)r->due[i].key.p);
     }
     r->due_count = 0;
     return rc;
@@ -95,8 +98,9 @@ static int flush_due(struct round *r, struct err *err)
 static int add_due(struct round *r, const struct meta_list_entry *e,
                    uint64_t version, uint64_t due_ms, struct err *err)
 {
-    r->due[r->due_count++] = (struct command_expiry){
-        mem_strdup(e->name), version, e->modified_ms, e->size_bytes, due_ms};
+    r->due[r->due_count++] =
+        (struct command_expiry){bytes_of(mem_strdup(e->name)), version,
+                                e->modified_ms, e->size_bytes, due_ms};
     return r->due_count == META_DELETE_MAX ? flush_due(r, err) : 0;
 }
 
@@ -109,12 +113,13 @@ static int flush_times(struct round *r, uint64_t changes, struct err *err)
     int rc = 0;
 
     if (r->time_count > 0 || changes > 0) {
-        command_due_times(&command, r->w->bucket->name, r->position, changes,
-                          r->times, r->time_count);
+        COMMAND(&command, DUE_TIMES, .bucket = bytes_of(r->w->bucket->name),
+                .position = r->position, .changes = changes,
+                .items = COMMAND_LIST(r->times, r->time_count));
         rc = propose(r, &command, NULL, err);
     }
     for (size_t i = 0; i < r->time_count; i++) {
-        free((char *)r->times[i].key);
+        free((char *)r->times[i].key.p);
     }
     r->time_count = 0;
     return rc;
@@ -135,7 +140,7 @@ static int end_key(struct round *r, struct err *err)
         return 0;
     }
     r->times[r->time_count++] =
-        (struct command_due){key, never ? 0 : r->next_ms};
+        (struct command_due){bytes_of(key), never ? 0 : r->next_ms};
     return r->time_count == META_DELETE_MAX ? flush_times(r, 0, err) : 0;
 }
 
@@ -329,7 +334,8 @@ static int say_rules(struct round *r, uint64_t rules, bool *more,
     struct buf command = {0};
     int rc;
 
-    command_due_rules(&command, r->w->bucket->name, rules, r->position);
+    COMMAND(&command, DUE_RULES, .bucket = bytes_of(r->w->bucket->name),
+            .rules = rules, .position = r->position);
     rc = propose(r, &command, &p, err);
     *more = rc == 0 && p.body != 0;
     return rc;
@@ -403,10 +409,10 @@ static int walk_part(struct lifecycle_walk *w, struct meta *part,
     meta_bucket_free(&is);
     free(r->key);
     for (size_t i = 0; i < r->due_count; i++) {
-        free((char *)r->due[i].key);
+        free((char *)r->due[i].key.p);
     }
     for (size_t i = 0; i < r->time_count; i++) {
-        free((char *)r->times[i].key);
+        free((char *)r->times[i].key.p);
     }
     free(r);
     return rc;
@@ -478,8 +484,9 @@ static int see_upload(struct lifecycle_walk *w, const struct meta_list_entry *e,
         w->now_ms) {
         return 0;
     }
-    command_upload_abort(&command, w->bucket->name, e->name, e->upload,
-                         clock_real_ms());
+    COMMAND(&command, UPLOAD_ABORT, .bucket = bytes_of(w->bucket->name),
+            .key = bytes_of(e->name), .upload = e->upload,
+            .time_ms = clock_real_ms());
     rc = meta_propose_wait(w->store->meta, &command, NULL, err);
     buf_free(&command);
     if (rc == ERR_NO_UPLOAD) {

@@ -28,6 +28,7 @@
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "meta/command/command.h"
+#include "meta/command/command_purge.h"
 #include "meta/command/partition.h"
 #include "meta/format.h"
 #include "meta/meta.h"
@@ -72,7 +73,7 @@ static bool ask(struct purge *p, enum meta_purge_task task, uint64_t upto)
     struct buf command = {0};
     int rc;
 
-    command_purge_ask(&command, task, upto);
+    COMMAND(&command, PURGE_ASK, .task = task, .upto = upto);
     rc = meta_propose_wait(p->work.store->meta, &command, &answer, NULL);
     buf_free(&command);
     begin_step(p, answer.body, true);

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "meta/command/command_purge.h"
 #include "meta/meta.h"
 #include "meta/read/meta_purge.h"
 #include "meta/read/meta_runs.h"
@@ -38,9 +39,10 @@ static int tell(struct purge_step *p, const char *waiting, struct err *err)
     struct buf command = {0};
     int rc;
 
-    command_purge_tell(
-        &command, store->cluster != NULL ? cluster_server(store->cluster) : 1,
-        p->id, waiting);
+    COMMAND(
+        &command, PURGE_TELL,
+        .server = store->cluster != NULL ? cluster_server(store->cluster) : 1,
+        .step = p->id, .waiting = bytes_of(waiting));
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;

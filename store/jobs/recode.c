@@ -15,6 +15,8 @@
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "meta/command/command_away.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
 #include "meta/meta.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
@@ -253,8 +255,9 @@ static int replace(struct copy *c, uint64_t body, uint32_t part,
     struct buf command = {0};
     int rc;
 
-    command_body_recode(&command, body, part, hi, lo, &c->content,
-                        clock_real_ms());
+    COMMAND(&command, BODY_RECODE, .body = body, .part = part, .run_hi = hi,
+            .run_lo = lo, .content = command_content(&c->content),
+            .time_ms = clock_real_ms());
     rc = meta_propose_wait(c->r->store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;
@@ -542,8 +545,8 @@ static int note(struct recode *r, const char *bucket,
     int rc;
 
     note_of(rule, text);
-    command_bucket_config(&command, bucket, META_CONFIG_RECODED, text,
-                          strlen(text));
+    COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = META_CONFIG_RECODED, .value = bytes_of(text));
     rc = meta_propose_wait(r->store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/command_clock.h"
 #include "meta/meta.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
@@ -112,7 +113,7 @@ static void put_own(struct buf *out)
 {
     struct command_clock own = {.time_ms = clock_vouch_ms()};
 
-    command_clock_follow(out, &own, 1);
+    COMMAND(out, CLOCK_FOLLOW, .votes = COMMAND_LIST(&own, 1));
 }
 
 static void tell(struct store *store)

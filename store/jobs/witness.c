@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "meta/command/command_doubt.h"
 #include "meta/command/partition.h"
 #include "meta/meta.h"
 #include "meta/meta_damage.h"
@@ -194,7 +195,8 @@ static int raise_doubt(struct witness *w, uint16_t drive, enum doubt_kind kind,
 {
     struct buf command = {0};
 
-    command_doubt_raise(&command, drive, kind, evidence, clock_real_ms());
+    COMMAND(&command, DOUBT_RAISE, .drive = drive, .kind = kind,
+            .evidence = evidence, .time_ms = clock_real_ms());
     return propose(w, &command, err);
 }
 
@@ -385,7 +387,8 @@ static void note_swept(struct witness *w, struct seen_drive *d,
     d->marks.forgotten = forgotten;
     d->marks.unproven = d->marks.unproven && left > 0;
     if (doubt != NULL && left == 0) {
-        command_doubt_forget(&command, doubt->drive, doubt->evidence);
+        COMMAND(&command, DOUBT_FORGET, .drive = doubt->drive,
+                .evidence = doubt->evidence);
         propose(w, &command, NULL);
     }
 }

@@ -18,6 +18,7 @@
 #include "crypto/aead.h"
 #include "crypto/prim.h"
 #include "crypto/root_key.h"
+#include "meta/command/command_master_key.h"
 #include "meta/meta.h"
 #include "meta/read/meta_user.h"
 #include "store/keys/root_source.h"
@@ -591,8 +592,9 @@ static int add_version(struct store *store, const uint8_t root[ROOT_KEY],
     rng_bytes(key, sizeof key);
     seal_row(root, name, number, key, wrapped);
     mem_wipe(key, sizeof key);
-    command_master_key_put(&command, name, number, wrapped, sizeof wrapped,
-                           clock_real_ms());
+    COMMAND(&command, MASTER_KEY_PUT, .name = bytes_of(name), .number = number,
+            .wrapped = bytes_at(wrapped, sizeof wrapped),
+            .time_ms = clock_real_ms());
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     if (rc == ERR_PRECONDITION) {
@@ -651,6 +653,25 @@ int master_keys_renew(struct store *store, const uint8_t root[ROOT_KEY],
     return rc;
 }
 
+static void encode_root_key(struct buf *out, const uint8_t *from,
+                            const uint8_t *to, uint64_t revision,
+                            const struct rows *rows)
+{
+    struct command_rewrapped *keys = mem_calloc(rows->count + 1, sizeof *keys);
+
+    for (size_t i = 0; i < rows->count; i++) {
+        const struct meta_master_key *k = &rows->items[i];
+        keys[i] = (struct command_rewrapped){
+            .name = bytes_of(k->name),
+            .number = k->number,
+            .wrapped = bytes_at(k->wrapped, k->wrapped_len)};
+    }
+    COMMAND(out, ROOT_KEY, .from = from, .to = to, .revision = revision,
+            .time_ms = clock_real_ms(),
+            .keys = COMMAND_LIST(keys, rows->count));
+    free(keys);
+}
+
 int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
                        uint64_t revision, struct buf *command, struct err *err)
 {
@@ -677,8 +698,7 @@ int master_keys_rewrap(struct store *store, const uint8_t root[ROOT_KEY],
         root_key_mark(k->roots.key[k->wraps], last.mark);
     }
     root_key_mark(root, to);
-    command_root_key(command, last.mark, to, revision, rows.items, rows.count,
-                     clock_real_ms());
+    encode_root_key(command, last.mark, to, revision, &rows);
     unlock(store, &rows);
     return 0;
 }
@@ -689,7 +709,8 @@ int master_keys_disable(struct store *store, const char *name, bool disabled,
     struct buf command = {0};
     int rc;
 
-    command_master_key_state(&command, name, disabled);
+    COMMAND(&command, MASTER_KEY_STATE, .name = bytes_of(name),
+            .disabled = disabled);
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -11,6 +11,7 @@
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "crypto/ca_bundle.h"
+#include "meta/command/command_link.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/keys/secret.h"
@@ -116,14 +117,13 @@ int remote_read_ca(struct store *store, const char *field, const char *text,
 void remote_put_command(const struct meta_remote *r, uint64_t time_ms,
                         struct buf *out)
 {
-    const struct command_remote c = {.name = r->name,
-                                     .url = r->url,
-                                     .region = r->region,
-                                     .access_key = r->access_key,
-                                     .secret = r->secret,
-                                     .secret_len = r->secret_len,
-                                     .users = r->users,
-                                     .ca = r->ca};
+    const struct command_remote c = {
+        .name = bytes_of(r->name),
+        .url = bytes_of(r->url),
+        .region = bytes_of(r->region),
+        .access_key = bytes_of(r->access_key),
+        .secret = bytes_at(r->secret, r->secret_len),
+        .users = bytes_of(r->users)};
 
-    command_remote_put(out, &c, time_ms);
+    command_remote_put(out, &c, r->ca, time_ms);
 }

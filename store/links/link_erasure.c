@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "meta/command/command_erase.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "meta/read/meta_link.h"

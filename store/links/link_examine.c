@@ -335,7 +335,7 @@ static int queue(struct examination *x, size_t i, struct err *err)
 {
     const struct link_transfer *t = &x->c->transfer;
     const struct meta_list_entry *all = x->p->here.entries;
-    const struct command_again again = {.key = x->key,
+    const struct command_again again = {.key = bytes_of(x->key),
                                         .version = all[i].version,
                                         .newest = x->plain ? all[0].version : 0,
                                         .what = x->findings[i].what};
@@ -348,7 +348,8 @@ static int queue(struct examination *x, size_t i, struct err *err)
         rc = rc == 0 ? link_ask_to_expect(x->c, &o, err) : rc;
     }
     if (rc == 0) {
-        command_owed_again(&command, t->bucket, &again, clock_real_ms());
+        COMMAND(&command, OWED_AGAIN, .bucket = bytes_of(t->bucket),
+                .again = again, .time_ms = clock_real_ms());
         rc = meta_propose_wait(t->store->meta, &command, NULL, err);
     }
     buf_free(&command);

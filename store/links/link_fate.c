@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "crypto/sigv4.h"
+#include "meta/command/command_erase.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "policy/store_policy.h"

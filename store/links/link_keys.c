@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
+#include "meta/command/command_link.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/documents/s3_replication.h"

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "client/s3_client.h"
+#include "meta/command/command_erase.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
 #include "meta/read/meta_link.h"

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/rng.h"
+#include "meta/command/command_link.h"
 #include "meta/read/meta_link.h"
 #include "store/links/link_transfer.h"
 
@@ -30,15 +31,15 @@ void link_result_command(const struct link_result *r, struct buf *out)
 {
     const struct meta_owed *row = r->row;
     bool upgraded = r->format >= META_FORMAT_BACKLOG;
-    char trouble[META_OWED_TROUBLE_MAX + 1] = "";
+    char trouble[META_OWED_TROUBLE_MAX + 1];
     struct command_owed told = {
-        .key = row->key,
+        .key = bytes_of(row->key),
         .version = row->version | (r->second ? META_OWED_SECOND : 0),
         .number = row->number,
-        .trouble = trouble};
+        .trouble = bytes_of("")};
 
     if (r->rc == LINK_SKIPPED && upgraded) {
-        command_owed_skipped(out, r->bucket, &told);
+        COMMAND(out, OWED_SKIPPED, .bucket = bytes_of(r->bucket), .owed = told);
         return;
     }
     if (r->rc == LINK_PAUSED) {
@@ -54,6 +55,7 @@ void link_result_command(const struct link_result *r, struct buf *out)
     } else if (r->rc > 0) {
         snprintf(trouble, sizeof trouble, "%.*s", META_OWED_TROUBLE_MAX,
                  r->err->text[0] != '\0' ? r->err->text : err_text(r->rc));
+        told.trouble = bytes_of(trouble);
         told.fails = row->fails + 1;
         told.again_ms =
             clock_real_ms() +
@@ -61,5 +63,5 @@ void link_result_command(const struct link_result *r, struct buf *out)
                          link_result_is_outage(r->rc) ? LINK_OUTAGE_AGAIN_MAX_MS
                                                       : AGAIN_MAX_MS);
     }
-    command_owed_told(out, r->bucket, &told);
+    COMMAND(out, OWED_TOLD, .bucket = bytes_of(r->bucket), .owed = told);
 }

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "meta/command/command_link.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/jobs/job.h"
@@ -56,18 +57,19 @@ static int retry_queue(struct retry *r, struct meta *part,
 
     for (size_t i = 0; i < count; i++) {
         const struct meta_owed *row = &list[i].row;
-        const struct command_owed told = {.key = row->key,
+        const struct command_owed told = {.key = bytes_of(row->key),
                                           .version = row->version | second,
                                           .number = row->number,
                                           .again_ms = AT_ONCE_MS,
                                           .fails = row->fails,
-                                          .trouble = list[i].trouble};
+                                          .trouble = bytes_of(list[i].trouble)};
         struct buf command = {0};
         if (rc == 0 && !job_goes_on(r->job)) {
             rc = err_set(err, ERR_CLOSED, "the server is stopping");
         }
         if (rc == 0) {
-            command_owed_told(&command, r->bucket, &told);
+            COMMAND(&command, OWED_TOLD, .bucket = bytes_of(r->bucket),
+                    .owed = told);
             rc = meta_propose_wait(part, &command, NULL, err);
         }
         buf_free(&command);

@@ -33,6 +33,7 @@
 #include "base/workers.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
+#include "meta/command/command_link.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "meta/read/meta_user.h"

@@ -23,16 +23,19 @@ static int owe_page(const struct link_walk *w, const struct meta_list *page,
     for (size_t i = 0; i < page->count; i++) {
         const struct meta_list_entry *e = &page->entries[i];
         if (w->history || (e->is_latest && !e->is_marker)) {
-            items[n++] = (struct command_walked){e->name, e->version};
+            items[n++] = (struct command_walked){bytes_of(e->name), e->version};
         }
     }
-    if (w->unsent) {
-        command_owed_unsent(&command, w->bucket, id, reached, end, items, n,
-                            clock_real_ms());
-    } else {
-        command_owed_walk(&command, w->bucket, id, reached, end, w->history,
-                          items, n, clock_real_ms());
-    }
+    command_encode(&command,
+                   w->unsent    ? COMMAND_OWED_UNSENT
+                   : w->history ? COMMAND_OWED_HISTORY
+                                : COMMAND_OWED_WALK,
+                   &(struct command_owed_walk){.bucket = bytes_of(w->bucket),
+                                               .id = id,
+                                               .reached = bytes_of(reached),
+                                               .end = end,
+                                               .items = COMMAND_LIST(items, n),
+                                               .time_ms = clock_real_ms()});
     rc = meta_propose_wait(w->part, &command, NULL, err);
     buf_free(&command);
     free(items);

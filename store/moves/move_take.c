@@ -8,6 +8,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "meta/command/command_move.h"
+#include "meta/command/command_object.h"
 #include "meta/meta_limit.h"
 #include "store/documents/replica_name.h"
 #include "store/keys/master_keys.h"
@@ -125,9 +126,10 @@ static int put_whole(struct taking *t, struct err *err)
     struct meta_content content;
 
     next_content(t, t->v->size_bytes, &manifest, &content);
-    command_object_put(&command, t->bucket, t->key->name, NULL, &content,
-                       t->v->etag, t->attrs.data, t->attrs.len,
-                       store_date_ms(t->store));
+    COMMAND(&command, OBJECT_PUT, .bucket = bytes_of(t->bucket),
+            .key = bytes_of(t->key->name), .content = command_content(&content),
+            .etag = bytes_of(t->v->etag), .attrs = bytes_of_buf(&t->attrs),
+            .time_ms = store_date_ms(t->store));
     buf_free(&manifest);
     return propose(t->key, &command, &t->more, err);
 }
@@ -147,8 +149,9 @@ static int put_part(struct taking *t, const uint8_t *upload, uint32_t number,
     }
     check = sse != NULL ? sse_salted(sse, "") : NULL;
     next_content(t, bytes, &manifest, &content);
-    command_part_put(&command, upload, number, &content, "", check,
-                     store_date_ms(t->store));
+    COMMAND(&command, PART_PUT, .upload = upload, .number = number,
+            .content = command_content(&content), .etag = bytes_of(""),
+            .check = bytes_of(check), .time_ms = store_date_ms(t->store));
     buf_free(&manifest);
     sse_free(sse);
     free(check);
@@ -171,19 +174,23 @@ static int put_parts(struct taking *t, const uint64_t *sizes, unsigned count,
     memcpy(upload + 1, UPLOAD_MARK, UPLOAD_MARK_LEN);
     meta_mark_upload(t->store->meta, t->bucket, t->key->name, upload);
     memset(&begin.replica, 0, sizeof begin.replica);
-    command_upload_create(&command, t->bucket, t->key->name, upload,
-                          t->attrs.data, t->attrs.len, store_date_ms(t->store));
+    COMMAND(&command, UPLOAD_CREATE, .bucket = bytes_of(t->bucket),
+            .key = bytes_of(t->key->name), .upload = upload,
+            .attrs = bytes_of_buf(&t->attrs),
+            .time_ms = store_date_ms(t->store));
     rc = propose(t->key, &command, &begin, err);
     for (unsigned i = 0; rc == 0 && i < count; i++) {
-        parts[i] = (struct command_part){i + 1, ""};
+        parts[i] = (struct command_part){i + 1, bytes_of("")};
         rc = move_job_goes_on(t->key->page->job)
                  ? put_part(t, upload, i + 1, sizes[i], err)
                  : err_set(err, ERR_CLOSED, "the job was stopped");
     }
     if (rc == 0) {
-        command_upload_complete(
-            &command, t->bucket, t->key->name, upload, parts, count, 0, NULL,
-            t->v->etag, t->attrs.data, t->attrs.len, store_date_ms(t->store));
+        COMMAND(&command, UPLOAD_COMPLETE, .bucket = bytes_of(t->bucket),
+                .key = bytes_of(t->key->name), .upload = upload,
+                .parts = COMMAND_LIST(parts, count),
+                .etag = bytes_of(t->v->etag), .attrs = bytes_of_buf(&t->attrs),
+                .time_ms = store_date_ms(t->store));
         rc = propose(t->key, &command, &end, err);
     }
     if (rc != 0) {
@@ -201,8 +208,7 @@ static int take_object(struct taking *t, const struct s3_version *there,
     unsigned count = 0;
     int rc = move_locate(t->key, there, t->v, &t->away, err);
 
-    t->more.tags = f->tags.len > 0 ? f->tags.data : NULL;
-    t->more.tags_len = f->tags.len;
+    t->more.tags = bytes_at(f->tags.len > 0 ? f->tags.data : NULL, f->tags.len);
     t->more.lock = f->lock;
     t->more.retain_ms = f->retain_ms;
     t->more.hold = f->hold;
@@ -237,8 +243,10 @@ static int take_marker(struct taking *t, const struct move_pair *pair,
         unchanged = (struct meta_condition){etag, NULL};
     }
     t->more.replica.how = REPLICA_MARKER;
-    command_object_delete(&command, t->bucket, t->key->name, &unchanged,
-                          store_date_ms(t->store));
+    COMMAND(&command, OBJECT_DELETE, .bucket = bytes_of(t->bucket),
+            .key = bytes_of(t->key->name),
+            .condition = command_condition(&unchanged),
+            .time_ms = store_date_ms(t->store));
     rc = propose(t->key, &command, &t->more, err);
     return rc == ERR_PRECONDITION || rc == ERR_NO_KEY
                ? err_set(err, ERR_BUSY,
@@ -282,8 +290,8 @@ int move_update(const struct move_key *k, const struct move_pair *pair,
     } changes[] = {
         {MOVE_OTHER_TAGS,
          COMMAND_OBJECT_TAGS,
-         {.tags = there->tags.len > 0 ? there->tags.data : NULL,
-          .tags_len = there->tags.len}},
+         {.tags = bytes_at(there->tags.len > 0 ? there->tags.data : NULL,
+                           there->tags.len)}},
         {MOVE_OTHER_HOLD, COMMAND_OBJECT_HOLD, {.hold = there->hold}},
         {MOVE_WEAKER_LOCK,
          COMMAND_OBJECT_RETAIN,
@@ -310,17 +318,19 @@ int move_amend(const struct move_key *k, const struct move_pair *pair,
                const struct meta_object *o, const struct move_facts *there,
                struct err *err)
 {
-    const struct command_bytes read = {o->attrs, o->attrs_len};
     struct buf attrs = {0}, command = {0};
-    struct command_replica replica;
-    int rc = name_version(k, pair->id, o->modified_ms, &replica, err);
+    struct command_more more = {0};
+    int rc = name_version(k, pair->id, o->modified_ms, &more.replica, err);
 
     if (rc != 0) {
         return rc;
     }
     move_facts_amend(there, o, &attrs);
-    command_move_attrs(&command, k->page->bucket, k->name, &replica, &read,
-                       &attrs, store_date_ms(k->page->store));
+    COMMAND(&command, OBJECT_ATTRS, .bucket = bytes_of(k->page->bucket),
+            .key = bytes_of(k->name), .read = bytes_at(o->attrs, o->attrs_len),
+            .attrs = bytes_of_buf(&attrs),
+            .time_ms = store_date_ms(k->page->store));
+    command_add_more(&command, 0, &more);
     buf_free(&attrs);
     return propose(k, &command, NULL, err);
 }
@@ -338,8 +348,8 @@ int move_remove(const struct move_key *k, const struct meta_list_entry *e,
         return rc;
     }
     more.replica.how = REPLICA_REMOVE;
-    command_object_delete(&command, k->page->bucket, k->name, NULL,
-                          store_date_ms(k->page->store));
+    COMMAND(&command, OBJECT_DELETE, .bucket = bytes_of(k->page->bucket),
+            .key = bytes_of(k->name), .time_ms = store_date_ms(k->page->store));
     return propose(k, &command, &more, err);
 }
 

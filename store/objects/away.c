@@ -8,7 +8,9 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "meta/command/command_away.h"
 #include "meta/command/command_move.h"
+#include "meta/command/command_object.h"
 #include "object/object_put.h"
 #include "store/documents/s3_attrs.h"
 #include "store/objects/bucket_rules.h"
@@ -99,14 +101,13 @@ static int commit_run(struct away_fetch *f, const struct meta_part *run,
                       const struct sse *sse, const struct meta_content *content,
                       bool proven, struct err *err)
 {
-    struct command_place place = {
-        .bucket = f->bucket,
-        .key = f->key,
+    struct command_version_place place = {
+        .bucket = bytes_of(f->bucket),
+        .key = bytes_of(f->key),
         .version = f->o->version != 0 ? f->o->version : META_VERSION_NULL,
         .body = f->body,
         .part = run->number,
-        .read_manifest = {run->manifest, run->manifest_len},
-        .manifest = {content->manifest, content->manifest_len}};
+        .time_ms = store_date_ms(f->store)};
     struct buf attrs = {0}, command = {0};
     struct meta_proposal answer = {.body = 0};
     struct meta_object now = {0};
@@ -118,11 +119,13 @@ static int commit_run(struct away_fetch *f, const struct meta_part *run,
         return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? ERR_PRECONDITION : rc;
     }
     put_attrs(&now, sse, &attrs);
-    place.read_attrs = (struct command_bytes){now.attrs, now.attrs_len};
-    place.attrs = (struct command_bytes){attrs.data, attrs.len};
+    place.read_attrs = bytes_at(now.attrs, now.attrs_len);
+    place.attrs = bytes_of_buf(&attrs);
+    command_place_swap(&place, bytes_at(run->manifest, run->manifest_len),
+                       bytes_at(content->manifest, content->manifest_len));
     check = sse != NULL && run->number > 0 ? sse_salted(sse, "") : NULL;
-    command_move_repair(&command, &place, check, proven,
-                        store_date_ms(f->store));
+    COMMAND(&command, MOVE_REPAIR, .place = place, .check = bytes_of(check),
+            .proven = proven);
     rc = meta_propose_wait(f->store->meta, &command, &answer, err);
     f->body = rc == 0 ? answer.body : f->body;
     meta_object_free(&now);
@@ -163,9 +166,11 @@ static int bring_unencrypted(const struct away_fetch *f,
     int rc = copy_run(f, run, NULL, &put, &content, err);
 
     if (rc == 0) {
-        command_body_recode(
-            &command, f->body, run->number, load_u64(run->manifest + 8),
-            load_u64(run->manifest + 16), &content, clock_real_ms());
+        COMMAND(&command, BODY_RECODE, .body = f->body, .part = run->number,
+                .run_hi = load_u64(run->manifest + 8),
+                .run_lo = load_u64(run->manifest + 16),
+                .content = command_content(&content),
+                .time_ms = clock_real_ms());
         rc = meta_propose_wait(f->store->meta, &command, NULL, err);
         store_put_close(put, rc == 0 || rc == ERR_UNKNOWN);
     }

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
+#include "meta/command/command_away.h"
 #include "meta/read/meta_link.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/remote.h"
@@ -42,7 +43,8 @@ int away_change(struct meta *one, const char *place,
     struct buf command = {0};
     int rc;
 
-    command_away_change(&command, place, change, ids, count);
+    COMMAND(&command, AWAY_CHANGE, .place = bytes_of(place), .change = change,
+            .ids = bytes_at(ids, count * META_AWAY_ID));
     rc = meta_propose_wait(one, &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -18,6 +18,7 @@
 #include "crypto/digest.h"
 #include "meta/command/command.h"
 #include "meta/command/command_bundle.h"
+#include "meta/command/command_object.h"
 #include "meta/format.h"
 #include "meta/meta.h"
 #include "object/manifest.h"
@@ -384,7 +385,9 @@ static void note_hole(struct bundle *b)
     content = (struct meta_content){.size_bytes = b->manifest.slice.bytes,
                                     .manifest = manifest.data,
                                     .manifest_len = manifest.len};
-    command_bundle_hole(&b->command, b->partition, &content, clock_real_ms());
+    COMMAND(&b->command, BUNDLE_HOLE,
+            .partition_id = partition_mark(0, b->partition),
+            .content = command_content(&content), .time_ms = clock_real_ms());
     buf_free(&manifest);
     b->proposal = (struct meta_proposal){.command = b->command.data,
                                          .command_len = b->command.len,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "meta/command/command_away.h"
 #include "object/manifest.h"
 #include "object/object_put.h"
 #include "object/object_store.h"
@@ -30,32 +31,31 @@ static int commit(const struct class_move *m, const struct step *s,
     struct meta_object *o = m->object;
     struct buf attrs = {0}, command = {0};
     struct meta_proposal answer = {0};
-    struct command_place p = {
-        .bucket = m->bucket,
-        .key = m->key,
+    struct command_version_place p = {
+        .bucket = bytes_of(m->bucket),
+        .key = bytes_of(m->key),
         .version = o->version != 0 ? o->version : META_VERSION_NULL,
         .body = o->body,
-        .read_attrs = {o->attrs, o->attrs_len}};
-    struct command_place_event event = {.class = marks->shown,
-                                        .expires_ms = marks->restored_ms};
+        .read_attrs = {o->attrs, o->attrs_len},
+        .time_ms = clock_real_ms()};
     struct class_marks before;
     enum event_type type;
     int rc;
 
     class_marks_read(o->attrs, o->attrs_len, &before);
     if (class_marks_event(&before, marks, &type)) {
-        event.type = type;
-        p.event = &event;
+        p.flags = PLACE_HAS_EVENT;
+        p.event = (struct command_place_event){type, bytes_of(marks->shown),
+                                               marks->restored_ms};
     }
     class_marks_write(o->attrs, o->attrs_len, marks, &attrs);
-    p.attrs = (struct command_bytes){attrs.data, attrs.len};
+    p.attrs = bytes_of_buf(&attrs);
     if (s != NULL) {
         p.part = s->run.number;
-        p.read_manifest =
-            (struct command_bytes){s->run.manifest, s->run.manifest_len};
-        p.manifest = (struct command_bytes){s->manifest.data, s->manifest.len};
+        command_place_swap(&p, bytes_at(s->run.manifest, s->run.manifest_len),
+                           bytes_of_buf(&s->manifest));
     }
-    command_version_place(&command, &p, clock_real_ms());
+    command_encode(&command, COMMAND_VERSION_PLACE, &p);
     if (m->actor != NULL) {
         command_add_actor(&command, 0, m->actor);
     }

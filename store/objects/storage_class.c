@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "crypto/digest.h"
+#include "meta/command/command_away.h"
 #include "meta/meta.h"
 #include "meta/read/meta_away.h"
 #include "store/store.h"
@@ -152,9 +153,11 @@ void class_command(const struct storage_class *c, bool remove, struct buf *out)
     class_put_members(c, &document);
     put_json_u64(&document, "version", 1, true);
     buf_char(&document, '}');
-    command_class_put(
-        out, c->name, c->remote, c->document != NULL ? c->document : "",
-        remove ? "" : (const char *)document.data, clock_real_ms());
+    COMMAND(out, CLASS_PUT, .name = bytes_of(c->name),
+            .remote = bytes_of(c->remote),
+            .read = bytes_of(c->document != NULL ? c->document : ""),
+            .document = bytes_of(remove ? "" : (const char *)document.data),
+            .time_ms = clock_real_ms());
     buf_free(&document);
 }
 

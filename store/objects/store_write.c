@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "crypto/digest.h"
+#include "meta/command/command_object.h"
 #include "meta/meta.h"
 #include "meta/meta_limit.h"
 #include "store/documents/s3_attrs.h"
@@ -35,8 +36,10 @@ static int put_object(struct store *store, const struct store_write *w,
         rc = store_put_commit(put, bytes->len, &content, err);
     }
     if (rc == 0) {
-        command_object_put(&command, w->bucket, w->key, NULL, &content, etag,
-                           attrs.data, attrs.len, store_date_ms(store));
+        COMMAND(&command, OBJECT_PUT, .bucket = bytes_of(w->bucket),
+                .key = bytes_of(w->key), .content = command_content(&content),
+                .etag = bytes_of(etag), .attrs = bytes_of_buf(&attrs),
+                .time_ms = store_date_ms(store));
         rc = meta_propose_within(store->meta, w->bucket, w->key, &command, NULL,
                                  err);
     }

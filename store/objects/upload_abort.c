@@ -1,6 +1,7 @@
 #include "store/objects/upload_abort.h"
 
 #include "base/clock.h"
+#include "meta/command/command_object.h"
 #include "meta/meta.h"
 #include "store/store.h"
 
@@ -10,7 +11,8 @@ int upload_abort(struct store *store, const char *bucket, const char *key,
     struct buf command = {0};
     int rc;
 
-    command_upload_abort(&command, bucket, key, upload, clock_real_ms());
+    COMMAND(&command, UPLOAD_ABORT, .bucket = bytes_of(bucket),
+            .key = bytes_of(key), .upload = upload, .time_ms = clock_real_ms());
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     return rc == ERR_NO_UPLOAD ? 0 : rc;

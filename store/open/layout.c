@@ -57,7 +57,8 @@ static int write_down(struct meta *m, uint32_t epoch, const struct buf *layout,
     struct buf command = {0};
     int rc;
 
-    command_layout_set(&command, epoch, layout->data, layout->len);
+    COMMAND(&command, LAYOUT_SET, .epoch = epoch,
+            .layout = bytes_of_buf(layout));
     rc = meta_propose_wait(m, &command, NULL, err);
     buf_free(&command);
     return rc;

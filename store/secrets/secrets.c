@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "meta/command/command_secret.h"
 #include "meta/command/partition.h"
 #include "meta/meta.h"
 #include "meta/read/meta_secret.h"
@@ -123,7 +124,7 @@ static int propose(struct store *store, unsigned partition,
     struct buf command = {0};
     int rc;
 
-    command_secrets_replace(&command, list);
+    COMMAND(&command, SECRETS_REPLACE, .list = bytes_of_buf(list));
     rc = meta_propose_wait(meta_partition(store->meta, partition), &command,
                            NULL, err);
     buf_free(&command);

@@ -77,7 +77,7 @@ int site_store(struct store *store, const struct site_items *items,
         rc = site_secrets_encode(store, items->list + first, i + 1 - first,
                                  &encoded, err);
         if (rc == 0) {
-            command_site_items(&command, false, &encoded);
+            COMMAND(&command, SITE_ITEMS, .encoded = bytes_of_buf(&encoded));
             rc = propose(store, &command, err);
         }
         buf_wipe(&encoded);
@@ -107,22 +107,24 @@ static int apply_account(struct change *c)
                        "of Godwit does not support");
     }
     account.kind = (enum meta_account_kind)kind;
-    command_account_terms(&c->command, c->name.at[0], &account,
-                          COMMAND_ACCOUNT_SET);
+    COMMAND(&c->command, ACCOUNT_TERMS, .name = bytes_of(c->name.at[0]),
+            .kind = account.kind, .epoch = account.epoch,
+            .mode = COMMAND_ACCOUNT_SET);
     return run(c);
 }
 
 static int apply_user(struct change *c)
 {
     if (c->wanted) {
-        command_user_put(&c->command, c->name.at[0], !c->present, c->bytes,
-                         c->len, c->now_ms);
+        COMMAND(&c->command, USER_PUT, .name = bytes_of(c->name.at[0]),
+                .mode = command_put_mode(!c->present),
+                .policy = bytes_at(c->bytes, c->len), .time_ms = c->now_ms);
     } else {
         int rc = grantees_follow(c->store, c->name.at[0], NULL, c->err);
         if (rc != 0) {
             return rc;
         }
-        command_user_remove(&c->command, c->name.at[0]);
+        COMMAND(&c->command, USER_REMOVE, .name = bytes_of(c->name.at[0]));
     }
     return run(c);
 }
@@ -130,17 +132,19 @@ static int apply_user(struct change *c)
 static int apply_group(struct change *c)
 {
     if (c->wanted) {
-        command_group_put(&c->command, c->name.at[0], !c->present, c->bytes,
-                          c->len, c->now_ms);
+        COMMAND(&c->command, GROUP_PUT, .name = bytes_of(c->name.at[0]),
+                .mode = command_put_mode(!c->present),
+                .policy = bytes_at(c->bytes, c->len), .time_ms = c->now_ms);
     } else {
-        command_group_remove(&c->command, c->name.at[0]);
+        COMMAND(&c->command, GROUP_REMOVE, .name = bytes_of(c->name.at[0]));
     }
     return run(c);
 }
 
 static int apply_member(struct change *c)
 {
-    command_group_member(&c->command, c->name.at[0], c->name.at[1], c->wanted);
+    COMMAND(&c->command, GROUP_MEMBER, .group = bytes_of(c->name.at[0]),
+            .user = bytes_of(c->name.at[1]), .in = c->wanted);
     return run(c);
 }
 
@@ -154,7 +158,7 @@ static int move_key(struct change *c, const char *user)
 
     meta_user_free(&row);
     if (rc == 0) {
-        command_key_remove(&c->command, c->name.at[0]);
+        COMMAND(&c->command, KEY_REMOVE, .access_key = bytes_of(c->name.at[0]));
         rc = run(c);
     }
     return rc;
@@ -178,11 +182,15 @@ static int put_key(struct change *c, const struct site_fields *value)
     }
     buf_str(&terms, value->at[2]);
     if (rc == 0 && changes) {
-        command_key_change(&c->command, user, id, secret.text, &terms,
-                           old.terms, c->now_ms);
+        COMMAND(&c->command, KEY_SET, .user = bytes_of(user),
+                .access_key = bytes_of(id), .secret = bytes_of(secret.text),
+                .terms = bytes_of_buf(&terms), .read = bytes_of(old.terms),
+                .time_ms = c->now_ms);
     } else if (rc == 0) {
-        command_key_create(&c->command, user, id, secret.text, &terms,
-                           c->now_ms);
+        COMMAND(&c->command, KEY_SET, .user = bytes_of(user),
+                .access_key = bytes_of(id), .create = true,
+                .secret = bytes_of(secret.text), .terms = bytes_of_buf(&terms),
+                .time_ms = c->now_ms);
     }
     buf_free(&terms);
     mem_wipe(&secret, sizeof secret);
@@ -196,7 +204,7 @@ static int apply_key(struct change *c)
     int rc;
 
     if (!c->wanted) {
-        command_key_remove(&c->command, c->name.at[0]);
+        COMMAND(&c->command, KEY_REMOVE, .access_key = bytes_of(c->name.at[0]));
         return run(c);
     }
     site_split_value(&c->value, 3, &value);
@@ -236,7 +244,8 @@ static int create_bucket(struct change *c)
         meta_user_free(&row);
     }
     if (rc == 0) {
-        command_bucket_create(&c->command, c->name.at[0], owner, c->now_ms);
+        COMMAND(&c->command, BUCKET_CREATE, .bucket = bytes_of(c->name.at[0]),
+                .owner = bytes_of(owner), .time_ms = c->now_ms);
         if (site_versions_new_buckets(c->store, c->state)) {
             command_add_more(&c->command, 0,
                              &(struct command_more){.versioned = true});
@@ -266,8 +275,9 @@ static int abort_uploads(struct change *c)
         rc = meta_list_uploads(c->store->meta, &q, &uploads, c->err);
     }
     for (size_t i = 0; i < uploads.count && rc == 0; i++) {
-        command_upload_abort(&c->command, q.bucket, uploads.entries[i].name,
-                             uploads.entries[i].upload, c->now_ms);
+        COMMAND(&c->command, UPLOAD_ABORT, .bucket = bytes_of(q.bucket),
+                .key = bytes_of(uploads.entries[i].name),
+                .upload = uploads.entries[i].upload, .time_ms = c->now_ms);
         rc = run(c);
     }
     meta_list_free(&versions);
@@ -289,7 +299,7 @@ static int delete_bucket(struct change *c)
                      "the bucket still has changes to send to another site");
     }
     if (rc == 0) {
-        command_bucket_delete(&c->command, c->name.at[0]);
+        COMMAND(&c->command, BUCKET_DELETE, .bucket = bytes_of(c->name.at[0]));
         rc = run(c);
     }
     return rc;
@@ -340,8 +350,9 @@ static int apply_setting(struct change *c)
         rc = site_keep_versions(c->store, &bucket, c->err);
     }
     if (rc == 0) {
-        command_bucket_config(&c->command, bucket.name,
-                              (enum meta_config_kind)kind, c->bytes, c->len);
+        COMMAND(&c->command, BUCKET_CONFIG, .bucket = bytes_of(bucket.name),
+                .kind = (enum meta_config_kind)kind,
+                .value = bytes_at(c->bytes, c->len));
         rc = run(c);
     }
     if (rc == 0 && kind == META_CONFIG_LIFECYCLE) {
@@ -396,12 +407,15 @@ int site_set_key(struct store *store, const struct site *site, bool valid,
         rc = secret_store(store, META_SECRET_OF_KEY, id, site->secret, &secret,
                           err);
         if (rc == 0) {
-            command_key_create(&command, META_ROOT_USER, id, secret.text,
-                               &terms, store_date_ms(store));
+            COMMAND(&command, KEY_SET, .user = bytes_of(META_ROOT_USER),
+                    .access_key = bytes_of(id), .create = true,
+                    .secret = bytes_of(secret.text),
+                    .terms = bytes_of_buf(&terms),
+                    .time_ms = store_date_ms(store));
         }
         mem_wipe(&secret, sizeof secret);
     } else if (rc == 0 && !valid) {
-        command_key_remove(&command, id);
+        COMMAND(&command, KEY_REMOVE, .access_key = bytes_of(id));
     }
     if (command.len > 0) {
         rc = propose(store, &command, err);
@@ -421,15 +435,13 @@ static int put_new_remote(struct store *store, const struct site *own,
     int rc = remote_seal(store, name, own->secret, &sealed, err);
 
     if (rc == 0) {
-        const struct command_remote c = {.name = name,
-                                         .url = site->url,
-                                         .region = site->region,
-                                         .access_key = key,
-                                         .secret = sealed.data,
-                                         .secret_len = sealed.len,
-                                         .users = "",
-                                         .ca = ca};
-        command_remote_put(command, &c, store_date_ms(store));
+        const struct command_remote c = {.name = bytes_of(name),
+                                         .url = bytes_of(site->url),
+                                         .region = bytes_of(site->region),
+                                         .access_key = bytes_of(key),
+                                         .secret = bytes_of_buf(&sealed),
+                                         .users = bytes_of("")};
+        command_remote_put(command, &c, ca, store_date_ms(store));
     }
     buf_free(&sealed);
     free(key);
@@ -451,7 +463,7 @@ int site_set_remote(struct store *store, const struct site *own,
         rc = put_new_remote(store, own, site, name, site_ca_text(ca), &command,
                             err);
     } else if (rc == 0 && own == NULL) {
-        command_remote_remove(&command, name);
+        COMMAND(&command, REMOTE_REMOVE, .name = bytes_of(name));
     } else if (rc == 0 && ca != NULL &&
                strcmp(remote.ca, site_ca_text(ca)) != 0) {
         free(remote.ca);

@@ -9,6 +9,7 @@
 #include "client/http_client.h"
 #include "client/s3_client.h"
 #include "crypto/ca_bundle.h"
+#include "meta/command/command_site.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "store/identity/access.h"
@@ -217,7 +218,7 @@ static int store_at_once(struct store *store, const struct site_items *items,
         site_secrets_encode(store, items->list, items->count, &encoded, err);
 
     if (rc == 0) {
-        command_site_items(&command, false, &encoded);
+        COMMAND(&command, SITE_ITEMS, .encoded = bytes_of_buf(&encoded));
         rc = meta_propose_wait(store->meta, &command, NULL, err);
     }
     buf_wipe(&encoded);

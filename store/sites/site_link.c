@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_link.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "policy/store_policy.h"
@@ -104,7 +106,8 @@ static int set_config(struct store *store, const char *bucket,
     struct buf command = {0};
     int rc;
 
-    command_bucket_config(&command, bucket, kind, value, len);
+    COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(bucket), .kind = kind,
+            .value = bytes_at(value, len));
     rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
+#include "meta/command/command_secret.h"
 #include "meta/meta.h"
 #include "meta/read/meta_secret.h"
 #include "store/keys/master_keys.h"
@@ -230,7 +231,7 @@ static int replace(struct store *store, const struct site_item *row,
     rc = site_secret_lock(store, to, err);
     if (rc == 0) {
         command_secret_put(&list, META_SECRET_OF_ITEM, row, to);
-        command_secrets_replace(&command, &list);
+        COMMAND(&command, SECRETS_REPLACE, .list = bytes_of_buf(&list));
         rc = meta_propose_wait(store->meta, &command, &answer, err);
     }
     if (rc == 0 && answer.body > 0) {

@@ -26,6 +26,7 @@
 #include "base/metrics.h"
 #include "base/rng.h"
 #include "client/s3_client.h"
+#include "meta/command/command_site.h"
 #include "meta/meta.h"
 #include "meta/read/meta_link.h"
 #include "meta/read/meta_timeline.h"
@@ -352,7 +353,8 @@ static int dissolve(struct sites *s, const struct site_state *state,
                            "a bucket is still linked to another site");
 
     if (rc == 0) {
-        command_site_items(&command, true, &none);
+        COMMAND(&command, SITE_ITEMS, .clear = true,
+                .encoded = bytes_of_buf(&none));
         rc = meta_propose_wait(s->store->meta, &command, NULL, err);
     }
     buf_free(&command);

@@ -71,8 +71,9 @@ int grantees_follow(struct store *store, const char *from, const char *to,
                  : 0;
 
     if (rc == 0 && named) { /* a list cannot hold a name with a comma */
-        command_users_follow(&command, from,
-                             to != NULL && strchr(to, ',') == NULL ? to : "");
+        COMMAND(
+            &command, USERS_FOLLOW, .from = bytes_of(from),
+            .to = bytes_of(to != NULL && strchr(to, ',') == NULL ? to : ""));
         rc = meta_propose_wait(store->meta, &command, NULL, err);
     }
     buf_free(&command);

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/command/command_link.h"
 #include "meta/command/command_task.h"
 #include "meta/meta.h"
 #include "meta/meta_record.h"

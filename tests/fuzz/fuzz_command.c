@@ -17,6 +17,7 @@
 #include "base/wire.h"
 #include "meta/apply/meta_apply.h"
 #include "meta/command/command.h"
+#include "meta/command/command_batch.h"
 #include "meta/read/meta_internal.h"
 #include "tests/lib/random_command.h"
 

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "meta/apply/meta_apply.h"
 #include "meta/command/command.h"
+#include "meta/command/command_batch.h"
 #include "meta/read/meta_internal.h"
 
 /* A database and the index of the next entry. */

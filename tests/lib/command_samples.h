@@ -13,14 +13,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "meta/command/command.h"
-#include "meta/command/command_backup.h"
-#include "meta/command/command_bundle.h"
-#include "meta/command/command_decode.h"
-#include "meta/command/command_follow.h"
-#include "meta/command/command_link.h"
-#include "meta/command/command_purge.h"
-#include "meta/command/command_shares.h"
+
+#include "tests/lib/commands.h"
 
 /* Version 1 has the kinds 1 to this. */
 #define KINDS 23
@@ -33,69 +27,82 @@ static const uint8_t token[META_TOKEN_HASH] = "token";
 static const uint8_t fingerprint[META_FINGERPRINT] = "fingerprint";
 static const struct command_drive drives[] = {{1000, "uuid-of-drive-0"},
                                               {UINT32_MAX, "uuid-of-drive-1"}};
-static const struct command_server server = {.name = "Node-1.example_a",
-                                             .address = "10.0.0.1:7000",
-                                             .endpoint = "http://[::1]:9000",
-                                             .zone = "hall-2",
-                                             .roles = META_SERVER_ROLES,
-                                             .fingerprint = fingerprint,
-                                             .format = 3,
-                                             .drives = drives,
-                                             .drive_count = 2};
+static const struct command_server server = {
+    .name = BYTES("Node-1.example_a"),
+    .address = BYTES("10.0.0.1:7000"),
+    .endpoint = BYTES("http://[::1]:9000"),
+    .zone = BYTES("hall-2"),
+    .roles = META_SERVER_ROLES,
+    .fingerprint = fingerprint,
+    .format = 3,
+    .drives = {.count = 2, .array = drives, .item_size = sizeof *drives}};
 
 static inline void encode_cluster(int type, struct buf *out)
 {
-    struct command_server_update update = {
-        .address = "host:1", .endpoint = "", .roles = META_SERVER_NODE};
+    struct command_server_update update = {.address = BYTES("host:1"),
+                                           .endpoint = BYTES(""),
+                                           .roles = META_SERVER_NODE};
 
     static const struct command_clock votes[] = {{1, 7}, {5, 1ull << 40}};
 
     switch (type) {
         case COMMAND_CLOCK_VOTE:
-            command_clock_vote(out, votes, 2);
+            COMMAND(out, CLOCK_VOTE, .votes = COMMAND_LIST(votes, 2));
             break;
         case COMMAND_CLOCK_FOLLOW:
-            command_clock_follow(out, votes, 2);
+            COMMAND(out, CLOCK_FOLLOW, .votes = COMMAND_LIST(votes, 2));
             break;
         case COMMAND_CLOCK_SET_BACK:
-            command_clock_set_back(out, 1ull << 41, 23);
+            COMMAND(out, CLOCK_SET_BACK, .latest_ms = 1ull << 41,
+                    .time_ms = 23);
             break;
         case COMMAND_CLUSTER_INIT:
-            command_cluster_init(out, cluster, &server, 20);
+            COMMAND(out, CLUSTER_INIT, .cluster = cluster, .server = server,
+                    .time_ms = 20);
             break;
         case COMMAND_TOKEN_CREATE:
-            command_token_create(out, token, 5, 22, "f\xc3\xbcr die Halle", 21);
+            COMMAND(out, TOKEN_CREATE, .token = token, .uses = 5,
+                    .expires_ms = 22, .note = bytes_of("f\xc3\xbcr die Halle"),
+                    .time_ms = 21);
             break;
         case COMMAND_TOKEN_REVOKE:
-            command_token_revoke(out, token);
+            COMMAND(out, TOKEN_REVOKE, .token = token);
             break;
         case COMMAND_SERVER_JOIN:
-            command_server_join(out, token, &server, 23);
+            COMMAND(out, SERVER_JOIN, .token = token, .server = server,
+                    .time_ms = 23);
             break;
         case COMMAND_SERVER_RETURN:
-            command_server_return(out, token, 7, &server, 23);
+            COMMAND(out, SERVER_RETURN, .token = token, .server = 7,
+                    .address = server.address,
+                    .fingerprint = server.fingerprint, .format = server.format,
+                    .time_ms = 23);
             break;
         case COMMAND_SERVER_UPDATE:
-            command_server_update(out, 7, &update);
+            encode_server_update(out, 7, &update);
             break;
         case COMMAND_SERVER_STATE:
-            command_server_state(out, 8, META_SERVER_DRAINING);
+            COMMAND(out, SERVER_STATE, .server = 8,
+                    .state = META_SERVER_DRAINING);
             break;
         case COMMAND_SERVER_REMOVE:
-            command_server_remove(out, META_SERVER_ID_MAX, true);
+            COMMAND(out, SERVER_REMOVE, .server = META_SERVER_ID_MAX,
+                    .force = true);
             break;
         case COMMAND_DRIVE_ADD:
-            command_drive_add(out, 9, &drives[1], 24);
+            COMMAND(out, DRIVE_ADD, .server = 9, .drive = drives[1],
+                    .time_ms = 24);
             break;
         case COMMAND_DRIVE_STATE:
-            command_drive_state(out, META_DRIVE_ID_MAX, META_DRIVE_REMOVED, 11,
-                                false);
+            COMMAND(out, DRIVE_STATE, .drive = META_DRIVE_ID_MAX,
+                    .state = META_DRIVE_REMOVED, .epoch = 11);
             break;
         case COMMAND_DRIVE_WEIGHT:
-            command_drive_weight(out, 3, 12);
+            COMMAND(out, DRIVE_WEIGHT, .drive = 3, .weight = 12);
             break;
         default:
-            command_layout_change(out, 5, 1ull << 40, "layout", 6);
+            COMMAND(out, LAYOUT_CHANGE, .epoch = 5, .revision = 1ull << 40,
+                    .layout = bytes_of("layout"));
     }
 }
 
@@ -110,50 +117,52 @@ static inline void encode_bundle(int type, struct buf *out)
 
     command_slice_set(sliced, &moved[0].slice);
     if (type == COMMAND_BUNDLE_MOVE) {
-        command_bundle_move(out, &in_chunk, moved, 2, 21);
+        COMMAND(out, BUNDLE_MOVE, .content = command_content(&in_chunk),
+                .bodies = COMMAND_LIST(moved, 2), .time_ms = 21);
     } else if (type == COMMAND_BUNDLE_REWRITE) {
-        command_bundle_rewrite(out, &in_chunk, moved, 2, 21);
+        COMMAND(out, BUNDLE_REWRITE, .content = command_content(&in_chunk),
+                .bodies = COMMAND_LIST(moved, 2), .time_ms = 21);
     } else {
-        command_bundle_hole(out, 3, &in_chunk, 22);
+        COMMAND(out, BUNDLE_HOLE, .partition_id = partition_mark(0, 3),
+                .content = command_content(&in_chunk), .time_ms = 22);
     }
 }
 
 static inline void encode_link(int type, struct buf *out)
 {
-    static const struct command_remote remote = {.name = "dr",
-                                                 .url = "https://there:9000",
-                                                 .region = "eu",
-                                                 .access_key = "key",
-                                                 .secret = "sealed",
-                                                 .secret_len = 6,
-                                                 .users = "me,you"};
-    static const struct command_owed owed = {.key = "b/\xc3\xa4",
+    static const struct command_remote remote = {
+        .name = BYTES("dr"),
+        .url = BYTES("https://there:9000"),
+        .region = BYTES("eu"),
+        .access_key = BYTES("key"),
+        .secret = BYTES("sealed"),
+        .users = BYTES("me,you")};
+    static const struct command_owed owed = {.key = BYTES("b/\xc3\xa4"),
                                              .version = 5ull << 40,
                                              .number = 1ull << 41,
                                              .again_ms = 1ull << 42,
                                              .fails = 3,
-                                             .trouble = "why"};
-    static const struct command_walked walked[] = {{"a", 1}, {"b", 5ull << 40}};
+                                             .trouble = BYTES("why")};
+    static const struct command_walked walked[] = {{BYTES("a"), 1},
+                                                   {BYTES("b"), 5ull << 40}};
 
     switch (type) {
         case COMMAND_REMOTE_PUT:
-            command_remote_put(out, &remote, 21);
+            command_remote_put(out, &remote, NULL, 21);
             break;
-        case COMMAND_REMOTE_PUT_CA: {
-            struct command_remote with_ca = remote;
-            with_ca.ca = "certificates\n";
-            command_remote_put(out, &with_ca, 21);
+        case COMMAND_REMOTE_PUT_CA:
+            command_remote_put(out, &remote, "certificates\n", 21);
             break;
-        }
         case COMMAND_REMOTE_REMOVE:
-            command_remote_remove(out, "dr");
+            COMMAND(out, REMOTE_REMOVE, .name = bytes_of("dr"));
             break;
         case COMMAND_OWED_TOLD:
-            command_owed_told(out, "bucket", &owed);
+            COMMAND(out, OWED_TOLD, .bucket = bytes_of("bucket"), .owed = owed);
             break;
         default:
-            command_owed_walk(out, "bucket", 1ull << 33, "b", true, false,
-                              walked, 2, 22);
+            COMMAND(out, OWED_WALK, .bucket = bytes_of("bucket"),
+                    .id = 1ull << 33, .reached = bytes_of("b"), .end = true,
+                    .items = COMMAND_LIST(walked, 2), .time_ms = 22);
     }
 }
 
@@ -167,21 +176,23 @@ static inline void encode(int type, struct buf *out)
                                   .manifest_len = sizeof manifest};
     const char *keys[] = {"a", "b/\xc3\xa4"};
     const char *etags[] = {NULL, "e2"};
-    struct command_part parts[] = {{1, "p1"}, {7, "p7"}};
+    struct command_part parts[] = {{1, BYTES("p1")}, {7, BYTES("p7")}};
     struct command_expiry expiries[] = {
-        {"a", META_VERSION_CURRENT, 1, 2, 3},
-        {"b/\xc3\xa4", 5ull << 40, 1ull << 41, 1ull << 42, UINT64_MAX}};
-    struct command_due times[] = {{"a", 0}, {"b/\xc3\xa4", 1ull << 41}};
+        {BYTES("a"), META_VERSION_CURRENT, 1, 2, 3},
+        {BYTES("b/\xc3\xa4"), 5ull << 40, 1ull << 41, 1ull << 42, UINT64_MAX}};
+    struct command_due times[] = {{BYTES("a"), 0},
+                                  {BYTES("b/\xc3\xa4"), 1ull << 41}};
     struct command_erase erase = {
-        "bucket", META_ERASE_SUBJECT, "key", 5, "field", "value", "why", "who"};
+        BYTES("bucket"), META_ERASE_SUBJECT, BYTES("key"), 5,
+        BYTES("field"),  BYTES("value"),     BYTES("why"), BYTES("who")};
     struct command_erased erased[] = {
-        {"a", META_VERSION_NULL, 1, 2, META_ERASED_BYTES},
-        {"b", 5ull << 40, 1ull << 41, 1ull << 42, META_ERASED_KEY}};
-    struct command_shadow shadow = {.bucket = "bucket",
-                                    .revision = 1ull << 37,
-                                    .state = META_SHADOW_CLOSED,
-                                    .flags = 5,
-                                    .lock = upload};
+        {BYTES("a"), META_VERSION_NULL, 1, 2, META_ERASED_BYTES},
+        {BYTES("b"), 5ull << 40, 1ull << 41, 1ull << 42, META_ERASED_KEY}};
+    struct command_bucket_shadow shadow = {.bucket = BYTES("bucket"),
+                                           .revision = 1ull << 37,
+                                           .state = META_SHADOW_CLOSED,
+                                           .flags = 5,
+                                           .lock = upload};
     uint64_t ids[] = {5, 1ull << 40};
     struct buf some = {0};
     struct command c;
@@ -191,23 +202,27 @@ static inline void encode(int type, struct buf *out)
     }
     switch (type) {
         case COMMAND_BUCKET_CREATE:
-            command_bucket_create(out, "bucket", "owner", 11);
+            COMMAND(out, BUCKET_CREATE, .bucket = bytes_of("bucket"),
+                    .owner = bytes_of("owner"), .time_ms = 11);
             break;
         case COMMAND_BUCKET_DELETE:
-            command_bucket_delete(out, "bucket");
+            COMMAND(out, BUCKET_DELETE, .bucket = bytes_of("bucket"));
             break;
         case COMMAND_BUCKET_SHADOW:
-            command_bucket_shadow(out, &shadow);
+            encode_shadow(out, &shadow, NULL);
             break;
         case COMMAND_BUCKET_CLOSE:
-            command_bucket_close(out, "bucket", 1ull << 36);
+            COMMAND(out, BUCKET_CLOSE, .bucket = bytes_of("bucket"),
+                    .ticket = 1ull << 36);
             break;
         case COMMAND_BUCKET_CONFIG:
-            command_bucket_config(out, "bucket", META_CONFIG_TAGGING, "tags",
-                                  4);
+            COMMAND(out, BUCKET_CONFIG, .bucket = bytes_of("bucket"),
+                    .kind = META_CONFIG_TAGGING, .value = bytes_of("tags"));
             break;
         case COMMAND_BODY_RECODE:
-            command_body_recode(out, 99, 7, 0x1234, 1 << 24, &in_run, 20);
+            COMMAND(out, BODY_RECODE, .body = 99, .part = 7, .run_hi = 0x1234,
+                    .run_lo = 1 << 24, .content = command_content(&in_run),
+                    .time_ms = 20);
             break;
         case COMMAND_BUNDLE_MOVE:
         case COMMAND_BUNDLE_HOLE:
@@ -215,28 +230,35 @@ static inline void encode(int type, struct buf *out)
             encode_bundle(type, out);
             break;
         case COMMAND_PURGE_ASK:
-            command_purge_ask(out, META_PURGE_WIPE, 1ull << 35);
+            COMMAND(out, PURGE_ASK, .task = META_PURGE_WIPE,
+                    .upto = 1ull << 35);
             break;
         case COMMAND_PURGE_TELL:
-            command_purge_tell(out, 70000, 1ull << 45, "drive 3 is down");
+            COMMAND(out, PURGE_TELL, .server = 70000, .step = 1ull << 45,
+                    .waiting = bytes_of("drive 3 is down"));
             break;
         case COMMAND_FOLLOW_SET:
-            command_follow_set(
-                out, "dr", "https://dr", "bucket/prefix",
-                &(struct buf){.data = (uint8_t *)"ann", .len = 3}, 1ull << 41);
+            COMMAND(out, FOLLOW_SET, .remote = bytes_of("dr"),
+                    .url = bytes_of("https://dr"),
+                    .path = bytes_of("bucket/prefix"),
+                    .author = bytes_of_buf(
+                        &(struct buf){.data = (uint8_t *)"ann", .len = 3}),
+                    .time_ms = 1ull << 41);
             break;
         case COMMAND_FOLLOW_STOP:
-            command_follow_stop(out, 1ull << 41);
+            COMMAND(out, FOLLOW_STOP, .time_ms = 1ull << 41);
             break;
         case COMMAND_FOLLOW_DONE:
-            command_follow_done(out, "https://dr", "bucket", 1ull << 41,
-                                1ull << 35, true);
+            COMMAND(out, FOLLOW_DONE, .url = bytes_of("https://dr"),
+                    .path = bytes_of("bucket"), .copied_ms = 1ull << 41,
+                    .wiped = 1ull << 35, .whole = true);
             break;
         case COMMAND_SHARES_RENEW:
-            command_shares_renew(out);
+            COMMAND(out, SHARES_RENEW, 0);
             break;
         case COMMAND_BACKUP_MADE:
-            command_backup_made(out, 1ull << 35, 1ull << 41);
+            COMMAND(out, BACKUP_MADE, .entry = 1ull << 35,
+                    .made_ms = 1ull << 41);
             break;
         case COMMAND_REMOTE_PUT:
         case COMMAND_REMOTE_PUT_CA:
@@ -246,67 +268,95 @@ static inline void encode(int type, struct buf *out)
             encode_link(type, out);
             break;
         case COMMAND_OBJECT_PUT:
-            command_object_put(out, "bucket", "key", &condition, &in_row,
-                               "etag", "attrs", 5, 12);
+            COMMAND(out, OBJECT_PUT, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("key"),
+                    .condition = command_condition(&condition),
+                    .content = command_content(&in_row),
+                    .etag = bytes_of("etag"), .attrs = bytes_of("attrs"),
+                    .time_ms = 12);
             break;
         case COMMAND_OBJECT_DELETE:
-            command_object_delete(out, "bucket", "key", NULL, 13);
+            COMMAND(out, OBJECT_DELETE, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("key"), .time_ms = 13);
             break;
         case COMMAND_EXPIRE:
-            command_expire(out, "bucket", expiries, 2, 14);
+            COMMAND(out, EXPIRE, .bucket = bytes_of("bucket"),
+                    .items = COMMAND_LIST(expiries, 2), .time_ms = 14);
             break;
         case COMMAND_DUE_RULES:
-            command_due_rules(out, "bucket", 1ull << 63, 1ull << 35);
+            COMMAND(out, DUE_RULES, .bucket = bytes_of("bucket"),
+                    .rules = 1ull << 63, .position = 1ull << 35);
             break;
         case COMMAND_DUE_TIMES:
-            command_due_times(out, "bucket", 1ull << 35, 5, times, 2);
+            COMMAND(out, DUE_TIMES, .bucket = bytes_of("bucket"),
+                    .position = 1ull << 35, .changes = 5,
+                    .items = COMMAND_LIST(times, 2));
             break;
         case COMMAND_ERASE_BEGIN:
-            command_erase_begin(out, &erase, 21);
+            COMMAND(out, ERASE_BEGIN, .erase = erase, .time_ms = 21);
             break;
         case COMMAND_ERASE_SOME:
-            command_erase_some(out, 1ull << 33, true, false, erased, 2, 22);
+            COMMAND(out, ERASE_SOME, .request = 1ull << 33,
+                    .flags = command_erase_flags(true, false),
+                    .items = COMMAND_LIST(erased, 2), .time_ms = 22);
             break;
         case COMMAND_ERASE_SHARE:
-            command_erase_some(&some, 1ull << 33, false, true, erased, 2, 22);
+            COMMAND(&some, ERASE_SOME, .request = 1ull << 33,
+                    .flags = command_erase_flags(false, true),
+                    .items = COMMAND_LIST(erased, 2), .time_ms = 22);
             assert_int_equal(command_decode(some.data, some.len, &c, NULL), 0);
-            command_erase_share(out, &c, "bucket", (uint16_t[]){4, 7}, 7, true);
+            command_erase_share(out, &c.as_ERASE_SOME, "bucket",
+                                (uint16_t[]){4, 7}, 7, true);
             buf_free(&some);
             break;
         case COMMAND_ERASE_PLACE:
-            command_erase_place(out, "bucket", 1ull << 32);
+            COMMAND(out, ERASE_PLACE, .bucket = bytes_of("bucket"),
+                    .request = 1ull << 32);
             break;
         case COMMAND_ERASE_CANCEL:
-            command_erase_cancel(out, 1ull << 34);
+            COMMAND(out, ERASE_CANCEL, .request = 1ull << 34);
             break;
         case COMMAND_ERASE_CLEAN:
-            command_erase_clean(out, 70000, 1ull << 35);
+            COMMAND(out, ERASE_CLEAN, .server = 70000, .upto = 1ull << 35);
             break;
         case COMMAND_OBJECTS_DELETE:
-            command_objects_delete(out, "bucket", keys, etags, 2, 14);
+            encode_objects_delete(out, "bucket", keys, etags, 2, 14);
             break;
         case COMMAND_OBJECT_COPY:
-            command_object_copy(out, "from", "source", 99, "bucket", "key",
-                                &condition, "etag", "at", 2, 15);
+            COMMAND(out, OBJECT_COPY, .src_bucket = bytes_of("from"),
+                    .src_key = bytes_of("source"), .body = 99,
+                    .bucket = bytes_of("bucket"), .key = bytes_of("key"),
+                    .condition = command_condition(&condition),
+                    .etag = bytes_of("etag"), .attrs = bytes_of("at"),
+                    .time_ms = 15);
             break;
         case COMMAND_UPLOAD_CREATE:
-            command_upload_create(out, "bucket", "key", upload, "at", 2, 16);
+            COMMAND(out, UPLOAD_CREATE, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("key"), .upload = upload,
+                    .attrs = bytes_of("at"), .time_ms = 16);
             break;
         case COMMAND_PART_PUT:
-            command_part_put(out, upload, 3, &in_run, "etag", "check", 17);
+            COMMAND(out, PART_PUT, .upload = upload, .number = 3,
+                    .content = command_content(&in_run),
+                    .etag = bytes_of("etag"), .check = bytes_of("check"),
+                    .time_ms = 17);
             break;
         case COMMAND_UPLOAD_COMPLETE:
-            command_upload_complete(out, "bucket", "key", upload, parts, 2,
-                                    5 << 20, &condition, "etag-2", NULL, 0, 18);
+            COMMAND(out, UPLOAD_COMPLETE, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("key"), .upload = upload,
+                    .parts = COMMAND_LIST(parts, 2), .part_min = 5 << 20,
+                    .condition = command_condition(&condition),
+                    .etag = bytes_of("etag-2"), .time_ms = 18);
             break;
         case COMMAND_UPLOAD_ABORT:
-            command_upload_abort(out, "bucket", "key", upload, 19);
+            COMMAND(out, UPLOAD_ABORT, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("key"), .upload = upload, .time_ms = 19);
             break;
         case COMMAND_GARBAGE_DONE:
-            command_garbage_done(out, ids, 2);
+            COMMAND(out, GARBAGE_DONE, .ids = COMMAND_LIST(ids, 2));
             break;
         case COMMAND_LAYOUT_SET:
-            command_layout_set(out, 4, "layout", 6);
+            COMMAND(out, LAYOUT_SET, .epoch = 4, .layout = bytes_of("layout"));
             break;
         default:
             encode_cluster(type, out);

@@ -16,6 +16,8 @@
 #include "base/latch.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
 #include "meta/meta.h"
 #include "meta/read/meta_runs.h"
 
@@ -58,7 +60,8 @@ static inline int bucket_create(struct meta *m, const char *name)
     struct buf b = {0};
     int rc;
 
-    command_bucket_create(&b, name, "me", 1);
+    COMMAND(&b, BUCKET_CREATE, .bucket = bytes_of(name),
+            .owner = bytes_of("me"), .time_ms = 1);
     rc = meta_propose_wait(m, &b, NULL, NULL);
     buf_free(&b);
     return rc;
@@ -72,7 +75,10 @@ static inline int put_if(struct meta *m, const char *key, const char *text,
                                    .inline_bytes = text};
     int rc;
 
-    command_object_put(&b, "b", key, c, &content, etag, "attrs", 5, 2);
+    COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .condition = command_condition(c),
+            .content = command_content(&content), .etag = bytes_of(etag),
+            .attrs = bytes_of("attrs"), .time_ms = 2);
     rc = meta_propose_wait(m, &b, NULL, NULL);
     buf_free(&b);
     return rc;

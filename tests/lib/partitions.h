@@ -10,6 +10,7 @@
 
 #include <stdint.h>
 
+#include "meta/command/command_bucket.h"
 #include "meta/meta_groups.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
@@ -63,7 +64,7 @@ static inline int bucket_delete(struct meta *m, const char *name)
     struct buf b = {0};
     int rc;
 
-    command_bucket_delete(&b, name);
+    COMMAND(&b, BUCKET_DELETE, .bucket = bytes_of(name));
     rc = ask(m, &b, NULL);
     buf_free(&b);
     return rc;
@@ -75,7 +76,8 @@ static inline int keep_versions(struct meta *m)
     struct buf b = {0};
     int rc;
 
-    command_bucket_config(&b, "b", META_CONFIG_VERSIONING, on, sizeof on);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(on, sizeof on));
     rc = ask(m, &b, NULL);
     buf_free(&b);
     return rc;

@@ -23,6 +23,7 @@
 #include "meta/command/command.h"
 #include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
+#include "tests/lib/commands.h"
 
 #define RANDOM_MANIFEST_SIZE 40
 
@@ -160,8 +161,9 @@ static inline void random_policy(struct random_command *r, struct buf *out)
                    random_draw(r, 9) > 0 ? bucket : "other",
                    zone < 2 ? zones[zone] : "", rule);
 
-    command_bucket_config(out, bucket, META_CONFIG_STORE_POLICY, text,
-                          random_draw(r, 6) == 0 ? 0 : strlen(text));
+    COMMAND(out, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = META_CONFIG_STORE_POLICY,
+            .value = bytes_at(text, random_draw(r, 6) == 0 ? 0 : strlen(text)));
     free(text);
 }
 
@@ -181,15 +183,18 @@ static inline void random_config(struct random_command *r, struct buf *out)
     if (random_draw(r, 3) == 0 && strcmp(bucket, "three") == 0) {
         lock[4] = lock[0] != META_LOCK_NONE;
         lock[1] = lock[4];
-        command_bucket_config(out, bucket, META_CONFIG_OBJECT_LOCK, lock,
-                              random_draw(r, 9) == 0 ? 0 : sizeof lock);
+        COMMAND(
+            out, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = META_CONFIG_OBJECT_LOCK,
+            .value = bytes_at(lock, random_draw(r, 9) == 0 ? 0 : sizeof lock));
         return;
     }
     if (random_draw(r, 3) == 0) {
         state = META_VERSIONING_SUSPENDED;
     }
-    command_bucket_config(out, bucket, META_CONFIG_VERSIONING, &state,
-                          random_draw(r, 9) == 0 ? 0 : 1);
+    COMMAND(out, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = META_CONFIG_VERSIONING,
+            .value = bytes_at(&state, random_draw(r, 9) == 0 ? 0 : 1));
 }
 
 /* What a command may say beside its fields; often of a version that was made.
@@ -200,7 +205,7 @@ static inline void random_more(struct random_command *r,
 {
     const struct random_put *from = &r->recent[random_draw(r, RANDOM_RECENT)];
 
-    *more = (struct command_more){.tags = NULL};
+    *more = (struct command_more){.tags = {0}};
     if (random_draw(r, 3) == 0) {
         more->version = META_VERSION_NULL;
     } else if (from->bucket != NULL) {
@@ -209,8 +214,7 @@ static inline void random_more(struct random_command *r,
         snprintf(key, 32, "%s", from->key);
     }
     if (random_draw(r, 2) == 0) {
-        more->tags = "tags";
-        more->tags_len = random_draw(r, 5);
+        more->tags = bytes_at("tags", random_draw(r, 5));
     }
     if (random_draw(r, 3) == 0) {
         more->lock = 1 + (enum meta_lock_mode)random_draw(r, 2);
@@ -237,9 +241,9 @@ static inline void random_version(struct random_command *r, const char *bucket,
         case 0:
             type = types[random_draw(r, 3)];
             if (r->time_ms % 4 == 0) {
-                command_object_attrs(out, bucket, key, more.version, "attrs", 5,
-                                     "other", 5 * (r->time_ms / 4 % 2),
-                                     r->time_ms);
+                encode_object_attrs(out, bucket, key, more.version, "attrs", 5,
+                                    "other", 5 * (r->time_ms / 4 % 2),
+                                    r->time_ms);
                 break;
             }
             command_object_set(out, type, bucket, key, &more, r->time_ms);
@@ -248,13 +252,14 @@ static inline void random_version(struct random_command *r, const char *bucket,
             versions[0] = more.version;
             versions[1] = META_VERSION_CURRENT;
             versions[2] = META_VERSION_NULL;
-            more.versions = versions;
+            more.versions = bytes_at(versions, 3 * sizeof *versions);
             more.version = 0;
-            command_objects_delete(out, bucket, keys, NULL, 3, r->time_ms);
+            encode_objects_delete(out, bucket, keys, NULL, 3, r->time_ms);
             command_add_more(out, start, &more);
             break;
         default:
-            command_object_delete(out, bucket, key, NULL, r->time_ms);
+            COMMAND(out, OBJECT_DELETE, .bucket = bytes_of(bucket),
+                    .key = bytes_of(key), .time_ms = r->time_ms);
             command_add_more(out, start, &more);
     }
 }
@@ -281,7 +286,7 @@ static inline void random_objects_delete(struct random_command *r,
         keys[i] = random_key(r, names[i]);
         wants[i] = random_draw(r, 3) == 0 ? random_etag(r, etags[i]) : NULL;
     }
-    command_objects_delete(out, bucket, keys, wants, 5, r->time_ms);
+    encode_objects_delete(out, bucket, keys, wants, 5, r->time_ms);
 }
 
 static inline void random_complete(struct random_command *r, const char *bucket,
@@ -297,13 +302,16 @@ static inline void random_complete(struct random_command *r, const char *bucket,
     for (uint32_t n = 1; n < 5; n++) {
         if (random_draw(r, 2) == 0) {
             parts[count].number = n;
-            parts[count].etag = random_etag(r, etags[count]);
+            parts[count].etag = bytes_of(random_etag(r, etags[count]));
             count++;
         }
     }
-    command_upload_complete(out, bucket, key, upload, parts, count,
-                            random_draw(r, 2) * 50, c, "multi", "m", 1,
-                            r->time_ms);
+    COMMAND(out, UPLOAD_COMPLETE, .bucket = bytes_of(bucket),
+            .key = bytes_of(key), .upload = upload,
+            .parts = COMMAND_LIST(parts, count),
+            .part_min = random_draw(r, 2) * 50,
+            .condition = command_condition(c), .etag = bytes_of("multi"),
+            .attrs = bytes_of("m"), .time_ms = r->time_ms);
 }
 
 /* A server of a few, with drives of its own or of another. */
@@ -316,33 +324,35 @@ static inline void random_server(struct random_command *r, bool first,
     unsigned n = (unsigned)random_draw(r, 8);
     uint8_t key[META_FINGERPRINT] = {(uint8_t)n};
     char name[16], address[16];
-    struct command_server s = {.name = name,
-                               .address = address,
-                               .endpoint = "",
+    struct command_server s = {.endpoint = BYTES(""),
                                .roles = META_SERVER_NODE,
                                .fingerprint = key,
                                .format = 1,
-                               .drives = drives};
+                               .drives = COMMAND_LIST(drives, 0)};
 
-    s.zone = zones[random_draw(r, 3)];
-    s.drive_count = random_draw(r, 4);
+    s.zone = bytes_of(zones[random_draw(r, 3)]);
+    s.drives.count = random_draw(r, 4);
     if (first || random_draw(r, 2) == 0) {
         s.roles = META_SERVER_ROLES;
-    } else if (s.drive_count == 0) {
+    } else if (s.drives.count == 0) {
         s.roles = META_SERVER_GATEWAY;
     }
     snprintf(name, sizeof name, "s%u", n + (random_draw(r, 9) == 0));
     snprintf(address, sizeof address, "h:%u", n);
+    s.name = bytes_of(name);
+    s.address = bytes_of(address);
     for (unsigned i = 0; i < 3; i++) {
         drives[i].weight = 1 + (uint32_t)random_draw(r, 9);
         drives[i].uuid[0] = (uint8_t)(n + (random_draw(r, 9) == 0));
         drives[i].uuid[1] = (uint8_t)i;
     }
     if (first) {
-        command_cluster_init(out, id, &s, r->time_ms);
+        COMMAND(out, CLUSTER_INIT, .cluster = id, .server = s,
+                .time_ms = r->time_ms);
     } else {
         id[0] = (uint8_t)random_draw(r, 4);
-        command_server_join(out, id, &s, r->time_ms);
+        COMMAND(out, SERVER_JOIN, .token = id, .server = s,
+                .time_ms = r->time_ms);
     }
 }
 
@@ -357,15 +367,15 @@ static inline void random_drive(struct random_command *r, struct buf *out)
         case 0:
             d.uuid[0] = 9;
             d.uuid[1] = (uint8_t)random_draw(r, 40);
-            command_drive_add(out, 1 + (uint32_t)random_draw(r, 9), &d,
-                              r->time_ms);
+            COMMAND(out, DRIVE_ADD, .server = 1 + (uint32_t)random_draw(r, 9),
+                    .drive = d, .time_ms = r->time_ms);
             break;
         case 1:
-            command_drive_weight(out, drive, d.weight);
+            COMMAND(out, DRIVE_WEIGHT, .drive = drive, .weight = d.weight);
             break;
         default:
-            command_drive_state(out, drive, state, r->epoch,
-                                random_draw(r, 4) == 0);
+            COMMAND(out, DRIVE_STATE, .drive = drive, .state = state,
+                    .epoch = r->epoch, .force = random_draw(r, 4) == 0);
     }
 }
 
@@ -380,9 +390,10 @@ static inline void random_recode(struct random_command *r, struct buf *out)
 
     random_manifest(from->run, old);
     random_manifest(++r->run, bytes);
-    command_body_recode(out, from->body, part, load_u64(old + 8),
-                        load_u64(old + 16) & ~(uint64_t)0xffffff, &content,
-                        r->time_ms);
+    COMMAND(out, BODY_RECODE, .body = from->body, .part = part,
+            .run_hi = load_u64(old + 8),
+            .run_lo = load_u64(old + 16) & ~(uint64_t)0xffffff,
+            .content = command_content(&content), .time_ms = r->time_ms);
     from->run = r->run;
 }
 
@@ -420,9 +431,11 @@ static inline void random_move(struct random_command *r, struct buf *out)
             .slice = {i * 100, 100, i}};
     }
     if (random_draw(r, 9) == 0) {
-        command_bundle_hole(out, 0, &content, r->time_ms);
+        COMMAND(out, BUNDLE_HOLE, .partition_id = partition_mark(0, 0),
+                .content = command_content(&content), .time_ms = r->time_ms);
     } else {
-        command_bundle_move(out, &content, bodies, 3, r->time_ms);
+        COMMAND(out, BUNDLE_MOVE, .content = command_content(&content),
+                .bodies = COMMAND_LIST(bodies, 3), .time_ms = r->time_ms);
         for (int i = 0; i < 3; i++) {
             moved[i]->run = run;
         }
@@ -438,15 +451,17 @@ static inline void random_due(struct random_command *r, const char *bucket,
     char keys[3][32];
 
     if (random_draw(r, 2) == 0) {
-        command_due_rules(out, bucket, random_draw(r, 4), position);
+        COMMAND(out, DUE_RULES, .bucket = bytes_of(bucket),
+                .rules = random_draw(r, 4), .position = position);
         return;
     }
     for (int i = 0; i < 3; i++) {
-        times[i].key = random_key(r, keys[i]);
+        times[i].key = bytes_of(random_key(r, keys[i]));
         times[i].at_ms = random_draw(r, 3) * r->time_ms;
     }
     changes = changes < position ? position - changes : 0;
-    command_due_times(out, bucket, position, changes, times, 3);
+    COMMAND(out, DUE_TIMES, .bucket = bytes_of(bucket), .position = position,
+            .changes = changes, .items = COMMAND_LIST(times, 3));
 }
 
 /* A command of the registry. */
@@ -463,12 +478,12 @@ static inline void random_registry(struct random_command *r, struct buf *out)
             break;
         case 1:
         case 2:
-            command_token_create(out, hash, uses,
-                                 r->time_ms + 1 + random_draw(r, 200), "t",
-                                 r->time_ms);
+            COMMAND(out, TOKEN_CREATE, .token = hash, .uses = uses,
+                    .expires_ms = r->time_ms + 1 + random_draw(r, 200),
+                    .note = bytes_of("t"), .time_ms = r->time_ms);
             break;
         case 3:
-            command_token_revoke(out, hash);
+            COMMAND(out, TOKEN_REVOKE, .token = hash);
             break;
         case 4:
         case 5:
@@ -476,21 +491,23 @@ static inline void random_registry(struct random_command *r, struct buf *out)
             random_server(r, false, out);
             break;
         case 7:
-            u.address = random_draw(r, 2) == 0 ? "h:1" : NULL;
-            u.zone = random_draw(r, 2) == 0 ? "d" : NULL;
+            u.address = bytes_of(random_draw(r, 2) == 0 ? "h:1" : NULL);
+            u.zone = bytes_of(random_draw(r, 2) == 0 ? "d" : NULL);
             u.roles = (uint32_t)random_draw(r, META_SERVER_ROLES + 1);
-            command_server_update(out, server, &u);
+            encode_server_update(out, server, &u);
             break;
         case 8:
-            command_server_state(out, server,
-                                 (enum meta_server_state)random_draw(r, 2));
+            COMMAND(out, SERVER_STATE, .server = server,
+                    .state = (enum meta_server_state)random_draw(r, 2));
             break;
         case 9:
-            command_server_remove(out, server, random_draw(r, 2) == 0);
+            COMMAND(out, SERVER_REMOVE, .server = server,
+                    .force = random_draw(r, 2) == 0);
             break;
         case 10:
             r->epoch += random_draw(r, 2) == 0;
-            command_layout_change(out, r->epoch, random_draw(r, 12), "l", 1);
+            COMMAND(out, LAYOUT_CHANGE, .epoch = r->epoch,
+                    .revision = random_draw(r, 12), .layout = bytes_of("l"));
             break;
         default:
             random_drive(r, out);
@@ -538,15 +555,19 @@ static inline void random_command_next(struct random_command *r,
     }
     switch (random_draw(r, 37)) {
         case 0:
-            command_bucket_create(out, bucket, "owner", r->time_ms);
+            COMMAND(out, BUCKET_CREATE, .bucket = bytes_of(bucket),
+                    .owner = bytes_of("owner"), .time_ms = r->time_ms);
             break;
         case 1:
-            command_bucket_delete(out, bucket);
+            COMMAND(out, BUCKET_DELETE, .bucket = bytes_of(bucket));
             break;
         case 2:
         case 3:
         case 4:
-            command_object_delete(out, bucket, key, &condition, r->time_ms);
+            COMMAND(out, OBJECT_DELETE, .bucket = bytes_of(bucket),
+                    .key = bytes_of(key),
+                    .condition = command_condition(&condition),
+                    .time_ms = r->time_ms);
             break;
         case 5:
             random_objects_delete(r, bucket, out);
@@ -557,14 +578,19 @@ static inline void random_command_next(struct random_command *r,
             if (from->bucket == NULL) {
                 break;
             }
-            command_object_copy(out, from->bucket, from->key, from->body,
-                                bucket, key, &condition, etag, "c", 1,
-                                r->time_ms);
+            COMMAND(out, OBJECT_COPY, .src_bucket = bytes_of(from->bucket),
+                    .src_key = bytes_of(from->key), .body = from->body,
+                    .bucket = bytes_of(bucket), .key = bytes_of(key),
+                    .condition = command_condition(&condition),
+                    .etag = bytes_of(etag), .attrs = bytes_of("c"),
+                    .time_ms = r->time_ms);
             break;
         case 8:
         case 9:
             random_upload(r, upload, &bucket, key);
-            command_upload_create(out, bucket, key, upload, "u", 1, r->time_ms);
+            COMMAND(out, UPLOAD_CREATE, .bucket = bytes_of(bucket),
+                    .key = bytes_of(key), .upload = upload,
+                    .attrs = bytes_of("u"), .time_ms = r->time_ms);
             break;
         case 10:
         case 11:
@@ -573,8 +599,11 @@ static inline void random_command_next(struct random_command *r,
             random_upload(r, upload, &bucket, key);
             random_content(r, &content, bytes);
             number = 1 + (uint32_t)random_draw(r, 4);
-            command_part_put(out, upload, number, &content, etag,
-                             random_draw(r, 2) == 0 ? "crc" : NULL, r->time_ms);
+            COMMAND(out, PART_PUT, .upload = upload, .number = number,
+                    .content = command_content(&content),
+                    .etag = bytes_of(etag),
+                    .check = bytes_of(random_draw(r, 2) == 0 ? "crc" : NULL),
+                    .time_ms = r->time_ms);
             break;
         case 14:
         case 15:
@@ -582,17 +611,20 @@ static inline void random_command_next(struct random_command *r,
             break;
         case 16:
             random_upload(r, upload, &bucket, key);
-            command_upload_abort(out, bucket, key, upload, r->time_ms);
+            COMMAND(out, UPLOAD_ABORT, .bucket = bytes_of(bucket),
+                    .key = bytes_of(key), .upload = upload,
+                    .time_ms = r->time_ms);
             break;
         case 17:
             for (int i = 0; i < 4; i++) {
                 ids[i] = random_draw(r, 60);
             }
-            command_garbage_done(out, ids, 4);
+            COMMAND(out, GARBAGE_DONE, .ids = COMMAND_LIST(ids, 4));
             break;
         case 18:
             r->epoch += random_draw(r, 2) == 0;
-            command_layout_set(out, r->epoch, "layout", 6);
+            COMMAND(out, LAYOUT_SET, .epoch = r->epoch,
+                    .layout = bytes_of("layout"));
             break;
         case 19:
         case 20:
@@ -625,8 +657,12 @@ static inline void random_command_next(struct random_command *r,
             if (number == 0) {
                 random_sliced(r, &content, bytes);
             }
-            command_object_put(out, bucket, key, &condition, &content, etag,
-                               "attrs", 5, r->time_ms);
+            COMMAND(out, OBJECT_PUT, .bucket = bytes_of(bucket),
+                    .key = bytes_of(key),
+                    .condition = command_condition(&condition),
+                    .content = command_content(&content),
+                    .etag = bytes_of(etag), .attrs = bytes_of("attrs"),
+                    .time_ms = r->time_ms);
             if (random_draw(r, 4) == 0) {
                 random_tagged(r, start, out);
             }
@@ -637,7 +673,8 @@ static inline void random_command_next(struct random_command *r,
             to->run = number == 0 ? r->shared : r->run;
     }
     if (out->len == start) {
-        command_bucket_create(out, bucket, "owner", r->time_ms);
+        COMMAND(out, BUCKET_CREATE, .bucket = bytes_of(bucket),
+                .owner = bytes_of("owner"), .time_ms = r->time_ms);
     }
 }
 

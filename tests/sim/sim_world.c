@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/wire.h"
+#include "meta/command/command_batch.h"
+#include "meta/command/command_object.h"
 #include "tests/lib/random_command.h"
 #include "tests/sim/sim.h"
 
@@ -167,7 +169,8 @@ static uint8_t *commands_new(struct sim *s, uint64_t number, size_t *len)
     }
     s->commands->index++;
     store_u64(upload + 1, number);
-    command_upload_abort(&mark, "b", "k", upload, 1);
+    COMMAND(&mark, UPLOAD_ABORT, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .upload = upload, .time_ms = 1);
     *len = command_batch_size(count + 1, all.len + mark.len);
     p = mem_alloc(*len);
     at = command_batch_head(p, count + 1);

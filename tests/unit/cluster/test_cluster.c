@@ -494,7 +494,7 @@ static void a_removed_server_is_cut_off_for_good(void **state)
     join(w, 2, 3, 1);
     await_members(w, 3, 0);
     assert_int_equal(call(c, 1, &err), 0);
-    command_server_remove(&command, 3, true);
+    COMMAND(&command, SERVER_REMOVE, .server = 3, .force = true);
     assert_int_equal(meta_propose_wait(w->sites[1].meta, &command, NULL, &err),
                      0);
     buf_free(&command);
@@ -528,7 +528,7 @@ static void a_removed_leader_is_followed_by_another(void **state)
     found(w);
     join(w, 2, 3, 1);
     await_members(w, 3, 0);
-    command_server_remove(&command, 1, true);
+    COMMAND(&command, SERVER_REMOVE, .server = 1, .force = true);
     assert_int_equal(meta_propose_wait(w->sites[1].meta, &command, NULL, NULL),
                      0);
     buf_free(&command);

@@ -457,7 +457,7 @@ static void who_has_none_any_more_gets_one_all_the_same(void **state)
     let_end(b, a, 1);
     let_end(c, a, 1);
     until = saved_until(c);
-    command_server_remove(&command, 3, true);
+    COMMAND(&command, SERVER_REMOVE, .server = 3, .force = true);
     assert_int_equal(meta_propose_wait(a->meta, &command, NULL, &err), 0);
     buf_free(&command);
     must_start(b, NULL, NULL);
@@ -476,7 +476,7 @@ static uint64_t replace_key(const struct site *s, struct site *founder,
                             uint64_t days)
 {
     uint8_t hash[DIGEST_MAX] = {1}, fingerprint[DIGEST_MAX];
-    const struct command_server row = {.address = s->listen,
+    const struct command_server row = {.address = bytes_of(s->listen),
                                        .fingerprint = fingerprint,
                                        .format = format_own()};
     struct buf command = {0}, cert = {0};
@@ -489,10 +489,13 @@ static uint64_t replace_key(const struct site *s, struct site *founder,
     assert_int_equal(identity_request(&own, NULL), 0);
     digest_of(DIGEST_SHA256, own.request.data, own.request.len, fingerprint);
     hash[1] = (uint8_t)own.server;
-    command_token_create(&command, hash, 1, 100, "", 1);
+    COMMAND(&command, TOKEN_CREATE, .token = hash, .uses = 1, .expires_ms = 100,
+            .note = bytes_of(""), .time_ms = 1);
     assert_int_equal(meta_propose_wait(founder->meta, &command, NULL, NULL), 0);
     buf_clear(&command);
-    command_server_return(&command, hash, own.server, &row, 50);
+    COMMAND(&command, SERVER_RETURN, .token = hash, .server = own.server,
+            .address = row.address, .fingerprint = row.fingerprint,
+            .format = row.format, .time_ms = 50);
     assert_int_equal(meta_propose_wait(founder->meta, &command, &p, NULL), 0);
     assert_int_equal(
         pki_issue_generation(&ca.ca_key, &ca.ca_cert, own.request.data,
@@ -593,7 +596,7 @@ static void a_certificate_is_for_who_asks_and_for_members_only(void **state)
     net_close(net);
     identity_free(&id);
     /* One that was removed, while it is still connected or no longer. */
-    command_server_remove(&command, 3, true);
+    COMMAND(&command, SERVER_REMOVE, .server = 3, .force = true);
     assert_int_equal(meta_propose_wait(w->sites[1].meta, &command, NULL, &err),
                      0);
     buf_free(&command);

@@ -31,6 +31,7 @@
 #include "store/objects/run_copy.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/temp_dir.h"
 
 #define ACCESS "root-key"
@@ -54,17 +55,16 @@ static void propose(struct buf *command)
 static void add_remote(void)
 {
     struct buf secret = {0}, command = {0};
-    struct command_remote r = {.name = "old",
-                               .url = gateway_endpoint(gateway),
-                               .region = "us-east-1",
-                               .access_key = ACCESS,
-                               .users = ""};
+    struct command_remote r = {.name = BYTES("old"),
+                               .url = bytes_of(gateway_endpoint(gateway)),
+                               .region = BYTES("us-east-1"),
+                               .access_key = bytes_of(ACCESS),
+                               .users = BYTES("")};
 
     assert_int_equal(remote_seal(gateway->store, "old", SECRET, &secret, NULL),
                      0);
-    r.secret = secret.data;
-    r.secret_len = secret.len;
-    command_remote_put(&command, &r, 1);
+    r.secret = bytes_of_buf(&secret);
+    command_remote_put(&command, &r, NULL, 1);
     propose(&command);
     buf_free(&secret);
 }
@@ -139,8 +139,9 @@ static void name(const char *key, struct meta_away *a, const struct sse *sse)
     if (sse != NULL) {
         sse_attrs(sse, &attrs);
     }
-    command_object_put(&command, "new", key, NULL, &content, "e", attrs.data,
-                       attrs.len, 1);
+    COMMAND(&command, OBJECT_PUT, .bucket = bytes_of("new"),
+            .key = bytes_of(key), .content = command_content(&content),
+            .etag = bytes_of("e"), .attrs = bytes_of_buf(&attrs), .time_ms = 1);
     propose(&command);
     buf_free(&manifest);
     buf_free(&attrs);
@@ -254,7 +255,7 @@ static void bytes_come_back_as_the_version_says(void **state)
 static void name_part(const char *key, struct meta_away *a,
                       const struct buf *attrs, const struct sse *part)
 {
-    const struct command_part parts[] = {{1, ""}};
+    const struct command_part parts[] = {{1, BYTES("")}};
     struct meta_content content = {.size_bytes = a->bytes};
     struct buf manifest = {0}, command = {0};
     char *check = sse_salted(part, "");
@@ -265,13 +266,18 @@ static void name_part(const char *key, struct meta_away *a,
     away_plain_manifest(a, &manifest);
     content.manifest = manifest.data;
     content.manifest_len = manifest.len;
-    command_upload_create(&command, "new", key, upload, attrs->data, attrs->len,
-                          1);
+    COMMAND(&command, UPLOAD_CREATE, .bucket = bytes_of("new"),
+            .key = bytes_of(key), .upload = upload,
+            .attrs = bytes_of_buf(attrs), .time_ms = 1);
     propose(&command);
-    command_part_put(&command, upload, 1, &content, "", check, 1);
+    COMMAND(&command, PART_PUT, .upload = upload, .number = 1,
+            .content = command_content(&content), .etag = bytes_of(""),
+            .check = bytes_of(check), .time_ms = 1);
     propose(&command);
-    command_upload_complete(&command, "new", key, upload, parts, 1, 0, NULL,
-                            "e-1", attrs->data, attrs->len, 1);
+    COMMAND(&command, UPLOAD_COMPLETE, .bucket = bytes_of("new"),
+            .key = bytes_of(key), .upload = upload,
+            .parts = COMMAND_LIST(parts, 1), .etag = bytes_of("e-1"),
+            .attrs = bytes_of_buf(attrs), .time_ms = 1);
     propose(&command);
     buf_free(&manifest);
     free(check);

@@ -144,15 +144,16 @@ static void what_is_said_is_in_the_command(void **state)
 
     (void)state;
     assert_true(s3_more_from(r, &m));
-    command_object_delete(&r->command, "b", "k", NULL, 1);
+    COMMAND(&r->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .time_ms = 1);
     s3_more_add(r, &m);
     assert_int_equal(command_decode(r->command.data, r->command.len, &c, NULL),
                      0);
-    assert_int_equal(c.tags.len, strlen("a=1&b=x%20y"));
-    assert_memory_equal(c.tags.p, "a=1&b=x%20y", c.tags.len);
-    assert_int_equal(c.lock, META_LOCK_GOVERNANCE);
-    assert_int_equal(c.retain_ms, 1798761600000);
-    assert_true(c.hold);
+    assert_int_equal(c.more.tags.len, strlen("a=1&b=x%20y"));
+    assert_memory_equal(c.more.tags.p, "a=1&b=x%20y", c.more.tags.len);
+    assert_int_equal(c.more.lock, META_LOCK_GOVERNANCE);
+    assert_int_equal(c.more.retain_ms, 1798761600000);
+    assert_true(c.more.hold);
     s3_more_free(&m);
     end(r);
 }
@@ -165,7 +166,8 @@ static void nothing_said_leaves_the_command_as_it_is(void **state)
 
     (void)state;
     assert_true(s3_more_from(r, &m));
-    command_object_delete(&r->command, "b", "k", NULL, 1);
+    COMMAND(&r->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .time_ms = 1);
     len = r->command.len;
     s3_more_add(r, &m);
     assert_int_equal(r->command.len, len);

@@ -14,6 +14,7 @@
 
 #include "base/fs.h"
 #include "meta/command/command_account.h"
+#include "meta/command/command_user.h"
 #include "meta/db/query.h"
 #include "tests/lib/apply_base.h"
 
@@ -25,7 +26,8 @@ static uint64_t propose(struct base *b, uint64_t epoch,
 {
     const struct meta_account account = {META_ACCOUNT_TENANT, epoch};
 
-    command_account_terms(&b->command, "ann", &account, mode);
+    COMMAND(&b->command, ACCOUNT_TERMS, .name = bytes_of("ann"),
+            .kind = account.kind, .epoch = account.epoch, .mode = mode);
     assert_int_equal(go(b), status);
     assert_int_equal(
         query_number(&b->db, "SELECT epoch FROM account_terms", &epoch, NULL),
@@ -42,7 +44,8 @@ static void each_mode_changes_only_what_it_may(void **state)
     assert_int_equal(propose(&b, 1, COMMAND_ACCOUNT_KEEP, 0), 1);
     assert_int_equal(propose(&b, 2, COMMAND_ACCOUNT_KEEP, 0), 1);
     assert_int_equal(propose(&b, 3, COMMAND_ACCOUNT_NEW, 0), 3);
-    command_user_put(&b.command, "ann", true, "", 0, 1);
+    COMMAND(&b.command, USER_PUT, .name = bytes_of("ann"),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(propose(&b, 4, COMMAND_ACCOUNT_NEW, ERR_EXISTS), 3);
     assert_int_equal(propose(&b, 5, COMMAND_ACCOUNT_SET, 0), 5);
@@ -56,7 +59,8 @@ static void the_golden_file_is_written_and_read_the_same(void **state)
     struct command c;
 
     (void)state;
-    command_account_terms(&one, "ann", &account, COMMAND_ACCOUNT_NEW);
+    COMMAND(&one, ACCOUNT_TERMS, .name = bytes_of("ann"), .kind = account.kind,
+            .epoch = account.epoch, .mode = COMMAND_ACCOUNT_NEW);
     if (getenv("GOLDEN_WRITE") != NULL) {
         assert_int_equal(fs_write(GOLDEN, one.data, one.len, 0644, NULL), 0);
     }

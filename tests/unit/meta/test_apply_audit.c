@@ -17,6 +17,7 @@
 
 #include "base/wire.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define DAY_MS ((uint64_t)86400000)
 
@@ -84,7 +85,8 @@ static int append(struct base *b, unsigned count)
     for (unsigned i = 0; i < count; i++) {
         draft(&drafts, "GetObject");
     }
-    command_audit_append(&b->command, NULL, drafts.data, drafts.len, count);
+    COMMAND(&b->command, AUDIT_APPEND,
+            .drafts = {.count = count, .encoded = bytes_of_buf(&drafts)});
     buf_free(&drafts);
     return go(b);
 }
@@ -93,7 +95,7 @@ static int tell_time(struct base *b, uint64_t ms)
 {
     struct command_clock vote = {.time_ms = ms};
 
-    command_clock_vote(&b->command, &vote, 1);
+    COMMAND(&b->command, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     return go(b);
 }
 
@@ -117,13 +119,13 @@ static int checkpoint(struct base *b, uint64_t n, const uint8_t *hash)
     if (hash != NULL) {
         memcpy(c.hash, hash, 32);
     }
-    command_audit_checkpoint(&b->command, &c);
+    COMMAND(&b->command, AUDIT_CHECKPOINT, .point = c);
     return go(b);
 }
 
 static int settings(struct base *b, const struct audit_settings *set)
 {
-    command_audit_append(&b->command, set, NULL, 0, 0);
+    COMMAND(&b->command, AUDIT_APPEND, .set = true, .settings = *set);
     return go(b);
 }
 
@@ -152,31 +154,41 @@ static void change_all(struct base *b, unsigned *changes)
     struct meta_content content = {.size_bytes = 5, .inline_bytes = "bytes"};
     struct command_more locked = {.locked = true};
 
-    command_bucket_create(&b->command, "b", "o", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("o"), .time_ms = 1);
     command_add_more(&b->command, 0, &locked);
     assert_int_equal(go(b), 0);
-    command_bucket_config(&b->command, "b", META_CONFIG_POLICY, "{}", 2);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_POLICY, .value = bytes_of("{}"));
     assert_int_equal(go(b), 0);
-    command_user_put(&b->command, "u", true, NULL, 0, 1);
+    COMMAND(&b->command, USER_PUT, .name = bytes_of("u"),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_int_equal(go(b), 0);
-    command_key_put(&b->command, "u", "access", "secretsecret", 1);
+    COMMAND(&b->command, KEY_PUT, .user = bytes_of("u"),
+            .access_key = bytes_of("access"),
+            .secret = bytes_of("secretsecret"), .time_ms = 1);
     assert_int_equal(go(b), 0);
-    command_key_remove(&b->command, "access");
+    COMMAND(&b->command, KEY_REMOVE, .access_key = bytes_of("access"));
     assert_int_equal(go(b), 0);
-    command_user_remove(&b->command, "u");
+    COMMAND(&b->command, USER_REMOVE, .name = bytes_of("u"));
     assert_int_equal(go(b), 0);
-    command_master_key_put(&b->command, "k", 1, "wrapped", 7, 1);
+    COMMAND(&b->command, MASTER_KEY_PUT, .name = bytes_of("k"), .number = 1,
+            .wrapped = bytes_of("wrapped"), .time_ms = 1);
     assert_int_equal(go(b), 0);
-    command_master_key_state(&b->command, "k", true);
+    COMMAND(&b->command, MASTER_KEY_STATE, .name = bytes_of("k"),
+            .disabled = true);
     assert_int_equal(go(b), 0);
-    command_device_put(&b->command, "d", "p", 1, "s", 1, NULL, 0, 1);
+    COMMAND(&b->command, DEVICE_PUT, .device.name = bytes_of("d"),
+            .device.policy = bytes_of("p"), .device.settings = bytes_of("s"),
+            .time_ms = 1);
     assert_int_equal(go(b), 0);
-    command_device_remove(&b->command, "d");
+    COMMAND(&b->command, DEVICE_REMOVE, .name = bytes_of("d"));
     assert_int_equal(go(b), 0);
     *changes = 10;
     /* which is none: */
-    command_object_put(&b->command, "b", "key", NULL, &content, "etag", NULL, 0,
-                       9);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("key"), .content = command_content(&content),
+            .etag = bytes_of("etag"), .time_ms = 9);
     assert_int_equal(go(b), 0);
     command_object_set(&b->command, COMMAND_OBJECT_HOLD, "b", "key", &more, 1);
     assert_int_equal(go(b), 0);
@@ -209,9 +221,10 @@ static void a_refused_change_leaves_nothing(void **state)
 
     (void)state;
     base_init(&b);
-    command_bucket_config(&b.command, "none", META_CONFIG_POLICY, "{}", 2);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("none"),
+            .kind = META_CONFIG_POLICY, .value = bytes_of("{}"));
     assert_int_equal(go(&b), ERR_NO_BUCKET);
-    command_key_remove(&b.command, "access");
+    COMMAND(&b.command, KEY_REMOVE, .access_key = bytes_of("access"));
     assert_int_equal(go(&b), ERR_NOT_FOUND);
     assert_int_equal(number(&b, "SELECT count(*) FROM audit"), 0);
     base_close(&b);
@@ -226,9 +239,12 @@ static void a_change_tells_who_and_no_secret(void **state)
 
     (void)state;
     base_init(&b);
-    command_user_put(&b.command, "u", true, NULL, 0, 1);
+    COMMAND(&b.command, USER_PUT, .name = bytes_of("u"),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_key_put(&b.command, "u", "access", "secretsecret", 7);
+    COMMAND(&b.command, KEY_PUT, .user = bytes_of("u"),
+            .access_key = bytes_of("access"),
+            .secret = bytes_of("secretsecret"), .time_ms = 7);
     command_add_actor(&b.command, 0, &who);
     command_add_actor(&b.command, 0, &who); /* once is enough */
     assert_int_equal(go(&b), 0);
@@ -253,9 +269,9 @@ static void a_target_of_events_is_told_without_its_path(void **state)
 
     (void)state;
     base_init(&b);
-    command_event_target(&b.command, "chat",
-                         "https://chat.test:8443/hook/token",
-                         "0123456789abcdef", 100, 5);
+    COMMAND(&b.command, EVENT_TARGET, .name = bytes_of("chat"),
+            .url = bytes_of("https://chat.test:8443/hook/token"),
+            .secret = bytes_of("0123456789abcdef"), .room = 100, .time_ms = 5);
     assert_int_equal(go(&b), 0);
     last_entry(&b, &e, bytes);
     assert_int_equal(e.text[AUDIT_TEXT_DETAIL].len, strlen(want));
@@ -430,8 +446,8 @@ static void damaged_commands_are_refused(void **state)
 
     (void)state;
     draft(&drafts, "GetObject");
-    command_audit_append(&good, &(struct audit_settings){.level = 3},
-                         drafts.data, drafts.len, 1);
+    COMMAND(&good, AUDIT_APPEND, .set = true, .settings = {.level = 3},
+            .drafts = {.count = 1, .encoded = bytes_of_buf(&drafts)});
     assert_int_equal(command_decode(good.data, good.len, &c, NULL), 0);
     for (size_t len = 0; len < good.len; len++) {
         assert_int_equal(command_decode(good.data, len, &c, NULL),
@@ -441,7 +457,7 @@ static void damaged_commands_are_refused(void **state)
     assert_int_equal(command_decode(good.data, good.len, &c, NULL),
                      ERR_BAD_INPUT);
     buf_free(&good);
-    command_audit_checkpoint(&good, &(struct audit_checkpoint){.number = 0});
+    COMMAND(&good, AUDIT_CHECKPOINT, .point = {.number = 0});
     assert_int_equal(command_decode(good.data, good.len, &c, NULL),
                      ERR_BAD_INPUT);
     buf_free(&good);

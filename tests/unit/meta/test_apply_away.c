@@ -17,12 +17,13 @@
 #include "meta/command/command_move.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/golden.h"
 
 #define KEY "the wrapped data key"
 #define STATE "SELECT state FROM away"
 #define GARBAGE "SELECT count(*) FROM garbage"
-#define BYTES "SELECT sum(bytes) FROM away_count"
+#define AWAY_BYTES "SELECT sum(bytes) FROM away_count"
 #define REPAIRED "SELECT count(*) FROM version WHERE attrs = x'6e6577'"
 #define LOCAL 40 /* bytes of a manifest of one chunk */
 
@@ -63,35 +64,38 @@ static int put(struct base *b, const char *key, struct command_bytes manifest)
                              .manifest = manifest.p,
                              .manifest_len = manifest.len};
 
-    command_object_put(&b->command, "b", key, NULL, &c, "e", attrs.p, attrs.len,
-                       2);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&c),
+            .etag = bytes_of("e"), .attrs = attrs, .time_ms = 2);
     return go(b);
 }
 
 static int drop(struct base *b, const char *key)
 {
-    command_object_delete(&b->command, "b", key, NULL, 3);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 3);
     return go(b);
 }
 
 static int place(struct base *b, uint64_t body, struct command_bytes from,
                  struct command_bytes to)
 {
-    const struct command_place p = {.bucket = "b",
-                                    .key = "k",
-                                    .body = body,
-                                    .read_attrs = attrs,
-                                    .attrs = attrs,
-                                    .read_manifest = from,
-                                    .manifest = to};
+    struct command_version_place p = {.bucket = BYTES("b"),
+                                      .key = BYTES("k"),
+                                      .time_ms = 4,
+                                      .body = body,
+                                      .read_attrs = attrs,
+                                      .attrs = attrs};
 
-    command_version_place(&b->command, &p, 4);
+    command_place_swap(&p, from, to);
+    command_encode(&b->command, COMMAND_VERSION_PLACE, &p);
     return go(b);
 }
 
 static void change(struct base *b, enum meta_away_change what, uint8_t id)
 {
-    command_away_change(&b->command, "VAULT", what, sealed(id).id, 1);
+    COMMAND(&b->command, AWAY_CHANGE, .place = bytes_of("VAULT"),
+            .change = what, .ids = bytes_at(sealed(id).id, META_AWAY_ID));
     assert_int_equal(go(b), 0);
 }
 
@@ -112,7 +116,8 @@ static void begin(struct scene *s, bool locked)
     s->buf = (struct buf){0};
     s->here = local(1, s->bytes);
     s->there = with_key(a, &s->buf);
-    command_bucket_create(&s->b.command, "b", "me", 1);
+    COMMAND(&s->b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     command_add_more(&s->b.command, 0,
                      &(struct command_more){.locked = locked});
     assert_int_equal(go(&s->b), 0);
@@ -136,7 +141,7 @@ static void bytes_are_deleted_after_their_version_and_not_before(void **state)
     begin(&s, false);
     assert_int_equal(place(&s.b, s.body, s.here, s.there), 0);
     assert_int_equal(number(&s.b, GARBAGE), 1);
-    assert_int_equal(number(&s.b, BYTES), 100);
+    assert_int_equal(number(&s.b, AWAY_BYTES), 100);
     change(&s.b, META_AWAY_DOOM, 1);
     change(&s.b, META_AWAY_FORGET, 1);
     change(&s.b, META_AWAY_MISS, 1);
@@ -154,7 +159,7 @@ static void bytes_are_deleted_after_their_version_and_not_before(void **state)
     assert_int_equal(
         number(&s.b, "SELECT instr(manifest, 'wrapped') FROM away"), 0);
     assert_int_equal(number(&s.b, GARBAGE), 1);
-    assert_int_equal(number(&s.b, BYTES), 0);
+    assert_int_equal(number(&s.b, AWAY_BYTES), 0);
     assert_int_equal(put(&s.b, "again", s.there), ERR_BUSY);
     change(&s.b, META_AWAY_DOOM, 1);
     change(&s.b, META_AWAY_FORGET, 1);
@@ -187,8 +192,8 @@ static void a_version_that_has_changed_does_not_move(void **state)
                      ERR_PRECONDITION);
     assert_int_equal(place(&s.b, s.body + 1, s.here, s.there),
                      ERR_PRECONDITION);
-    command_object_attrs(&s.b.command, "b", "k", 0, attrs.p, attrs.len, "acl",
-                         3, 3);
+    encode_object_attrs(&s.b.command, "b", "k", 0, attrs.p, attrs.len, "acl", 3,
+                        3);
     assert_int_equal(go(&s.b), 0);
     assert_int_equal(place(&s.b, s.body, s.here, s.there), ERR_PRECONDITION);
     assert_int_equal(number(&s.b, STATE), META_AWAY_BEGUN);
@@ -197,8 +202,10 @@ static void a_version_that_has_changed_does_not_move(void **state)
 
 static int copy(struct base *b, uint64_t body, const char *to)
 {
-    command_object_copy(&b->command, "b", "k", body, "b", to, NULL, "e", "at",
-                        2, 4);
+    COMMAND(&b->command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of("k"), .body = body, .bucket = bytes_of("b"),
+            .key = bytes_of(to), .etag = bytes_of("e"), .attrs = bytes_of("at"),
+            .time_ms = 4);
     return go(b);
 }
 
@@ -238,7 +245,7 @@ static void a_restored_copy_is_a_second_place(void **state)
     assert_int_equal(place(&s.b, s.body, both, s.there), 0);
     assert_int_equal(number(&s.b, GARBAGE), 2);
     assert_int_equal(number(&s.b, STATE), META_AWAY_USED);
-    assert_int_equal(number(&s.b, BYTES), 100);
+    assert_int_equal(number(&s.b, AWAY_BYTES), 100);
     assert_int_equal(place(&s.b, s.body, s.there, both), ERR_BUSY);
     buf_free(&buf);
     end(&s);
@@ -282,11 +289,11 @@ static void plain_bytes_are_counted_and_never_deleted(void **state)
     }
     assert_int_equal(
         put(&s.b, "p", (struct command_bytes){manifest.data, manifest.len}), 0);
-    assert_int_equal(number(&s.b, BYTES), 100);
+    assert_int_equal(number(&s.b, AWAY_BYTES), 100);
     assert_int_equal(number(&s.b, "PRAGMA user_version") >> 16,
                      META_FORMAT_AWAY_TABLES);
     assert_int_equal(drop(&s.b, "p"), 0);
-    assert_int_equal(number(&s.b, BYTES), 0);
+    assert_int_equal(number(&s.b, AWAY_BYTES), 0);
     assert_int_equal(number(&s.b, GARBAGE), 0);
     assert_int_equal(number(&s.b, STATE), META_AWAY_BEGUN);
     buf_free(&manifest);
@@ -301,9 +308,10 @@ static void older_servers_get_no_such_manifest(void **state)
     struct command c;
 
     (void)state;
-    command_body_recode(&command, 1, 0, 0, 0, &content, 1);
+    COMMAND(&command, BODY_RECODE, .body = 1,
+            .content = command_content(&content), .time_ms = 1);
     assert_int_equal(command_decode(command.data, command.len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), META_FORMAT_AWAY);
+    assert_int_equal(c.format, META_FORMAT_AWAY);
     buf_free(&manifest);
     buf_free(&command);
 }
@@ -312,15 +320,15 @@ static void older_servers_get_no_such_manifest(void **state)
 static int repair(struct scene *s, uint8_t to, bool proven)
 {
     uint8_t bytes[LOCAL];
-    const struct command_place p = {.bucket = "b",
-                                    .key = "k",
-                                    .body = s->body,
-                                    .read_attrs = attrs,
-                                    .attrs = {(const uint8_t *)"new", 3},
-                                    .read_manifest = s->here,
-                                    .manifest = local(to, bytes)};
+    struct command_version_place p = {.bucket = BYTES("b"),
+                                      .key = BYTES("k"),
+                                      .time_ms = 4,
+                                      .body = s->body,
+                                      .read_attrs = attrs,
+                                      .attrs = {(const uint8_t *)"new", 3}};
 
-    command_move_repair(&s->b.command, &p, NULL, proven, 4);
+    command_place_swap(&p, s->here, local(to, bytes));
+    COMMAND(&s->b.command, MOVE_REPAIR, .place = p, .proven = proven);
     return go(&s->b);
 }
 
@@ -362,59 +370,62 @@ static void no_copy_gets_repaired_bytes_with_the_old_attrs(void **state)
 static void a_repair_is_that_of_the_golden_file(void **state)
 {
     uint8_t from[LOCAL], to[LOCAL];
-    const struct command_place p = {.bucket = "b",
-                                    .key = "k",
-                                    .version = 5,
-                                    .body = 6,
-                                    .read_attrs = attrs,
-                                    .attrs = attrs,
-                                    .part = 7,
-                                    .read_manifest = local(1, from),
-                                    .manifest = local(2, to)};
+    struct command_version_place p = {.bucket = BYTES("b"),
+                                      .key = BYTES("k"),
+                                      .time_ms = 4,
+                                      .version = 5,
+                                      .body = 6,
+                                      .read_attrs = attrs,
+                                      .attrs = attrs,
+                                      .part = 7};
     struct buf all = {0};
     struct command c;
 
     (void)state;
-    command_move_repair(&all, &p, "salt", true, 4);
+    command_place_swap(&p, local(1, from), local(2, to));
+    COMMAND(&all, MOVE_REPAIR, .place = p, .check = bytes_of("salt"),
+            .proven = true);
     assert_int_equal(command_decode(all.data, all.len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), META_FORMAT_MOVE_REPAIR);
-    assert_true(c.begin && c.number == 7 && c.check.len == 4);
+    assert_int_equal(c.format, META_FORMAT_MOVE_REPAIR);
+    assert_true(c.as_MOVE_REPAIR.proven && c.as_MOVE_REPAIR.place.part == 7);
     for (size_t len = 0; len < all.len; len++) {
         assert_int_not_equal(command_decode(all.data, len, &c, NULL), 0);
     }
-    command_move_repair(&all, &p, NULL, false, 8);
+    p.time_ms = 8;
+    COMMAND(&all, MOVE_REPAIR, .place = p);
     assert_golden("tests/golden/commands-move-v9.bin", &all);
     buf_free(&all);
 }
 
 static int set_class(struct base *b, const char *read, const char *document)
 {
-    command_class_put(&b->command, "VAULT", "far", read, document, 1);
+    COMMAND(&b->command, CLASS_PUT, .name = bytes_of("VAULT"),
+            .remote = bytes_of("far"), .read = bytes_of(read),
+            .document = bytes_of(document), .time_ms = 1);
     return go(b);
 }
 
 static void a_class_keeps_its_remote(void **state)
 {
-    const struct command_remote far = {.name = "far",
-                                       .url = "u",
-                                       .region = "r",
-                                       .access_key = "k",
-                                       .secret = "s",
-                                       .secret_len = 1,
-                                       .users = ""};
+    const struct command_remote far = {.name = BYTES("far"),
+                                       .url = BYTES("u"),
+                                       .region = BYTES("r"),
+                                       .access_key = BYTES("k"),
+                                       .secret = bytes_of("s"),
+                                       .users = BYTES("")};
     struct base b;
 
     (void)state;
     base_init(&b);
     assert_int_equal(set_class(&b, "", "one"), ERR_NOT_FOUND);
-    command_remote_put(&b.command, &far, 1);
+    command_remote_put(&b.command, &far, NULL, 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(set_class(&b, "", "one"), 0);
     assert_int_equal(set_class(&b, "", "two"), ERR_PRECONDITION);
-    command_remote_remove(&b.command, "far");
+    COMMAND(&b.command, REMOTE_REMOVE, .name = bytes_of("far"));
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(set_class(&b, "one", ""), 0);
-    command_remote_remove(&b.command, "far");
+    COMMAND(&b.command, REMOTE_REMOVE, .name = bytes_of("far"));
     assert_int_equal(go(&b), 0);
     base_close(&b);
 }
@@ -436,22 +447,25 @@ static void the_commands_are_those_of_the_golden_file(void **state)
     struct buf all = {0}, manifest = {0};
     struct meta_away a = sealed(1);
     uint8_t bytes[LOCAL];
-    struct command_place p = {.bucket = "b",
-                              .key = "k",
-                              .version = 5,
-                              .body = 6,
-                              .read_attrs = attrs,
-                              .attrs = attrs,
-                              .part = 7,
-                              .read_manifest = local(1, bytes)};
+    struct command_version_place p = {.bucket = BYTES("b"),
+                                      .key = BYTES("k"),
+                                      .time_ms = 4,
+                                      .version = 5,
+                                      .body = 6,
+                                      .read_attrs = attrs,
+                                      .attrs = attrs,
+                                      .part = 7};
 
     (void)state;
     command_away_begin(&all, &a, 2);
-    command_away_change(&all, "VAULT", META_AWAY_MISS, a.id, 1);
-    a.copy = p.read_manifest;
-    p.manifest = with_key(a, &manifest);
-    command_version_place(&all, &p, 4);
-    command_class_put(&all, "VAULT", "far", "one", "two", 8);
+    COMMAND(&all, AWAY_CHANGE, .place = bytes_of("VAULT"),
+            .change = META_AWAY_MISS, .ids = bytes_at(a.id, META_AWAY_ID));
+    a.copy = local(1, bytes);
+    command_place_swap(&p, a.copy, with_key(a, &manifest));
+    command_encode(&all, COMMAND_VERSION_PLACE, &p);
+    COMMAND(&all, CLASS_PUT, .name = bytes_of("VAULT"),
+            .remote = bytes_of("far"), .read = bytes_of("one"),
+            .document = bytes_of("two"), .time_ms = 8);
     command_away_encode(&plain, &all);
     assert_golden("tests/golden/commands-away-v8.bin", &all);
     buf_free(&all);

@@ -22,6 +22,7 @@
 #include "meta/format.h"
 #include "meta/read/meta_erase.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
 
 #define CHUNK (RANDOM_SHARED + 1) /* random_slice: ten slices of 100 bytes */
@@ -40,14 +41,17 @@ static uint64_t put(struct base *b, const char *key, uint64_t run, uint32_t at)
     uint8_t manifest[RANDOM_SLICE_SIZE];
     struct meta_content c = slice(run, at, manifest);
 
-    command_object_put(&b->command, "b", key, NULL, &c, "e", "at", 2, 2);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&c),
+            .etag = bytes_of("e"), .attrs = bytes_of("at"), .time_ms = 2);
     assert_int_equal(go(b), 0);
     return number(b, "SELECT max(id) FROM body");
 }
 
 static int drop(struct base *b, const char *key)
 {
-    command_object_delete(&b->command, "b", key, NULL, 3);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 3);
     return go(b);
 }
 
@@ -69,14 +73,16 @@ static int move(struct base *b, const struct command_bundled *bodies,
     uint8_t manifest[RANDOM_SLICE_SIZE];
     struct meta_content c = slice(to, 0, manifest);
 
-    command_bundle_move(&b->command, &c, bodies, count, 5);
+    COMMAND(&b->command, BUNDLE_MOVE, .content = command_content(&c),
+            .bodies = COMMAND_LIST(bodies, count), .time_ms = 5);
     return go(b);
 }
 
 static void begin(struct base *b)
 {
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 
@@ -121,8 +127,10 @@ static void copies_and_replacements_keep_the_chunk(void **state)
     (void)state;
     begin(&b);
     body = put(&b, "k", CHUNK, 0);
-    command_object_copy(&b.command, "b", "k", body, "b", "copy", NULL, "e",
-                        "at", 2, 4);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of("k"), .body = body, .bucket = bytes_of("b"),
+            .key = bytes_of("copy"), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(drop(&b, "k"), 0);
     assert_int_equal(number(&b, DEAD), 0);
@@ -142,11 +150,13 @@ static void who_was_refused_leaves_a_hole(void **state)
 
     (void)state;
     begin(&b);
-    command_bundle_hole(&b.command, 0, &c, 5);
+    COMMAND(&b.command, BUNDLE_HOLE, .partition_id = partition_mark(0, 0),
+            .content = command_content(&c), .time_ms = 5);
     assert_int_equal(go(&b), 0); /* of a chunk that nobody got */
     assert_int_equal(number(&b, "SELECT count(*) FROM hollow"), 0);
     put(&b, "k", CHUNK, 0);
-    command_bundle_hole(&b.command, 0, &c, 5);
+    COMMAND(&b.command, BUNDLE_HOLE, .partition_id = partition_mark(0, 0),
+            .content = command_content(&c), .time_ms = 5);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, DEAD), 100);
     base_close(&b);
@@ -206,9 +216,12 @@ static void what_cannot_be_is_refused(void **state)
     body.slice.bytes = 100;
     assert_int_equal(move(&b, &body, 1, CHUNK), ERR_BAD_INPUT); /* it has it */
     /* Parts, and what is stored anew, have chunks of their own. */
-    command_part_put(&b.command, upload, 1, &c, "e", NULL, 5);
+    COMMAND(&b.command, PART_PUT, .upload = upload, .number = 1,
+            .content = command_content(&c), .etag = bytes_of("e"),
+            .time_ms = 5);
     assert_int_equal(go(&b), ERR_BAD_INPUT);
-    command_body_recode(&b.command, body.body, 0, 1, 0, &c, 5);
+    COMMAND(&b.command, BODY_RECODE, .body = body.body, .run_hi = 1,
+            .content = command_content(&c), .time_ms = 5);
     assert_int_equal(go(&b), ERR_BAD_INPUT);
     base_close(&b);
 }
@@ -216,27 +229,29 @@ static void what_cannot_be_is_refused(void **state)
 static void erase(struct base *b, uint64_t request, const char *key,
                   enum meta_erased_how how)
 {
-    struct command_erased e = {.key = key,
+    struct command_erased e = {.key = bytes_of(key),
                                .version = META_VERSION_CURRENT,
                                .modified_ms = 2,
                                .size_bytes = 100,
                                .how = how};
 
-    command_erase_some(&b->command, request, true, false, &e, 1, 9);
+    COMMAND(&b->command, ERASE_SOME, .request = request,
+            .flags = command_erase_flags(true, false),
+            .items = COMMAND_LIST(&e, 1), .time_ms = 9);
     assert_int_equal(go(b), 0);
 }
 
 static uint64_t begin_erasure(struct base *b)
 {
-    const struct command_erase e = {.bucket = "b",
+    const struct command_erase e = {.bucket = BYTES("b"),
                                     .selector = META_ERASE_PREFIX,
-                                    .key = "",
-                                    .field = "",
-                                    .value = "",
-                                    .reason = "",
-                                    .by = ""};
+                                    .key = BYTES(""),
+                                    .field = BYTES(""),
+                                    .value = BYTES(""),
+                                    .reason = BYTES(""),
+                                    .by = BYTES("")};
 
-    command_erase_begin(&b->command, &e, 8);
+    COMMAND(&b->command, ERASE_BEGIN, .erase = e, .time_ms = 8);
     assert_int_equal(go(b), 0);
     return b->body;
 }
@@ -301,11 +316,11 @@ static uint64_t spoiled_by_deleting_a_kept_chunk(uint64_t made_ms)
 
     put_and_move_two(&b, bodies);
     if (made_ms > 0) {
-        command_backup_made(&b.command, 1, made_ms);
+        COMMAND(&b.command, BACKUP_MADE, .entry = 1, .made_ms = made_ms);
         assert_int_equal(go(&b), 0);
     }
     id = number(&b, "SELECT id FROM garbage");
-    command_garbage_done(&b.command, &id, 1);
+    COMMAND(&b.command, GARBAGE_DONE, .ids = COMMAND_LIST(&id, 1));
     assert_int_equal(go(&b), 0);
     spoiled = number(&b, "SELECT count(*) FROM spoiled");
     base_close(&b);
@@ -330,7 +345,8 @@ static void no_chunk_is_kept_after_a_move_with_an_index(void **state)
     (void)state;
     begin(&b);
     body = item(put(&b, "k", CHUNK, 3), CHUNK, 0);
-    command_bundle_rewrite(&b.command, &to, &body, 1, 5);
+    COMMAND(&b.command, BUNDLE_REWRITE, .content = command_content(&to),
+            .bodies = COMMAND_LIST(&body, 1), .time_ms = 5);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, GARBAGE), 1);
     assert_int_equal(number(&b, KEPT), 0);
@@ -351,7 +367,7 @@ static void a_chunk_is_kept_though_a_delete_ends_it(void **state)
     assert_int_equal(drop(&b, "b"), 0);
     assert_int_equal(number(&b, KEPT), 1);
     id = number(&b, "SELECT id FROM garbage");
-    command_garbage_done(&b.command, &id, 1);
+    COMMAND(&b.command, GARBAGE_DONE, .ids = COMMAND_LIST(&id, 1));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM bundle_left"), 0);
     base_close(&b);
@@ -432,8 +448,9 @@ static void recode(struct base *b, const struct command_bundled *body)
     struct meta_content c = slice(CHUNK + 9, 0, manifest);
 
     manifest[0] = 1; /* a chunk of its own */
-    command_body_recode(&b->command, body->body, 0, body->run_hi, body->run_lo,
-                        &c, 6);
+    COMMAND(&b->command, BODY_RECODE, .body = body->body,
+            .run_hi = body->run_hi, .run_lo = body->run_lo,
+            .content = command_content(&c), .time_ms = 6);
     assert_int_equal(go(b), 0);
 }
 
@@ -492,14 +509,18 @@ static void slices_wait_for_all_servers(void **state)
     struct command c;
 
     (void)state;
-    command_object_put(&out, "b", "k", NULL, &content, "e", "at", 2, 2);
+    COMMAND(&out, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .content = command_content(&content), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = 2);
     assert_int_equal(command_decode(out.data, out.len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), 4);
+    assert_int_equal(c.format, 4);
     manifest[0] = 1;
     buf_clear(&out);
-    command_object_put(&out, "b", "k", NULL, &content, "e", "at", 2, 2);
+    COMMAND(&out, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .content = command_content(&content), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = 2);
     assert_int_equal(command_decode(out.data, out.len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), 1);
+    assert_int_equal(c.format, 1);
     buf_free(&out);
 }
 
@@ -517,12 +538,16 @@ static void a_chunk_that_is_gone_is_named_by_nobody(void **state)
     put(&b, "k0", CHUNK, 0);
     assert_int_equal(drop(&b, "k0"), 0);
     id = number(&b, "SELECT id FROM garbage");
-    command_object_put(&b.command, "b", "k1", NULL, &c, "e", "at", 2, 2);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k1"), .content = command_content(&c),
+            .etag = bytes_of("e"), .attrs = bytes_of("at"), .time_ms = 2);
     assert_int_equal(go(&b), ERR_BUSY);
-    command_garbage_done(&b.command, &id, 1);
+    COMMAND(&b.command, GARBAGE_DONE, .ids = COMMAND_LIST(&id, 1));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM run"), 0);
-    command_object_put(&b.command, "b", "k1", NULL, &c, "e", "at", 2, 2);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k1"), .content = command_content(&c),
+            .etag = bytes_of("e"), .attrs = bytes_of("at"), .time_ms = 2);
     assert_int_equal(go(&b), ERR_BUSY);
     put(&b, "k1", CHUNK + 1, 1); /* a later one */
     base_close(&b);

@@ -17,6 +17,7 @@
 
 #include "meta/command/command_timeline.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define YEARS ((uint64_t)3650 * 86400000)
 
@@ -25,14 +26,14 @@ static const uint8_t token[META_TOKEN_HASH] = "token";
 
 static int vote(struct base *b, size_t count, const struct command_clock *votes)
 {
-    command_clock_vote(&b->command, votes, count);
+    COMMAND(&b->command, CLOCK_VOTE, .votes = COMMAND_LIST(votes, count));
     return go(b);
 }
 
 static int follow(struct base *b, size_t count,
                   const struct command_clock *votes)
 {
-    command_clock_follow(&b->command, votes, count);
+    COMMAND(&b->command, CLOCK_FOLLOW, .votes = COMMAND_LIST(votes, count));
     return go(b);
 }
 
@@ -40,20 +41,22 @@ static void server(struct base *b, uint8_t n, uint32_t roles)
 {
     uint8_t key[META_FINGERPRINT] = {n};
     char name[8], address[8];
-    struct command_server s = {.name = name,
-                               .address = address,
-                               .endpoint = "",
-                               .zone = "z",
+    struct command_server s = {.endpoint = BYTES(""),
+                               .zone = BYTES("z"),
                                .roles = roles,
                                .fingerprint = key,
                                .format = 1};
 
     snprintf(name, sizeof name, "s%u", n);
     snprintf(address, sizeof address, "h:%u", n);
+    s.name = bytes_of(name);
+    s.address = bytes_of(address);
     if (n == 1) {
-        command_cluster_init(&b->command, cluster, &s, 1);
+        COMMAND(&b->command, CLUSTER_INIT, .cluster = cluster, .server = s,
+                .time_ms = 1);
     } else {
-        command_server_join(&b->command, token, &s, 1);
+        COMMAND(&b->command, SERVER_JOIN, .token = token, .server = s,
+                .time_ms = 1);
     }
     assert_int_equal(go(b), 0);
 }
@@ -63,7 +66,8 @@ static void init(struct base *b, uint8_t count)
 {
     base_init(b);
     server(b, 1, META_SERVER_ROLES);
-    command_token_create(&b->command, token, 9, 1000, "", 1);
+    COMMAND(&b->command, TOKEN_CREATE, .token = token, .uses = 9,
+            .expires_ms = 1000, .note = bytes_of(""), .time_ms = 1);
     assert_int_equal(go(b), 0);
     for (uint8_t n = 2; n <= count; n++) {
         server(b, n, META_SERVER_ROLES);
@@ -145,7 +149,7 @@ static void only_who_keeps_the_catalogue_votes(void **state)
                           (struct command_clock[]){
                               {1, 10}, {4, YEARS}, {5, YEARS}, {77, YEARS}}),
                      ERR_PRECONDITION);
-    command_server_remove(&b.command, 3, true);
+    COMMAND(&b.command, SERVER_REMOVE, .server = 3, .force = true);
     assert_int_equal(go(&b), 0);
     /* Of two, both. */
     assert_int_equal(
@@ -226,10 +230,11 @@ static void an_operator_has_the_latest_forgotten(void **state)
     assert_int_equal(follow(&b, 1, (struct command_clock[]){{0, YEARS}}), 0);
     assert_int_equal(follow(&b, 1, (struct command_clock[]){{0, 500}}), 0);
     assert_times(&b, 500, YEARS);
-    command_clock_set_back(&b.command, YEARS, 501);
+    COMMAND(&b.command, CLOCK_SET_BACK, .latest_ms = YEARS, .time_ms = 501);
     assert_int_equal(go(&b), 0);
     assert_times(&b, 500, 500);
-    command_clock_set_back(&b.command, YEARS, 501); /* nothing is left to do */
+    COMMAND(&b.command, CLOCK_SET_BACK, .latest_ms = YEARS,
+            .time_ms = 501); /* nothing is left to do */
     assert_int_equal(go(&b), 0);
     assert_times(&b, 500, 500);
     base_close(&b);
@@ -241,7 +246,9 @@ static void put_manifest(struct base *b, uint8_t run, uint64_t time_ms)
     struct meta_content c = {
         .size_bytes = 9, .manifest = manifest, .manifest_len = sizeof manifest};
 
-    command_object_put(&b->command, "b", "k", NULL, &c, "e", "", 0, time_ms);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .content = command_content(&c),
+            .etag = bytes_of("e"), .time_ms = time_ms);
     assert_int_equal(go(b), 0);
 }
 
@@ -254,12 +261,14 @@ static void what_was_let_go_in_the_future_is_collected_soon(void **state)
 
     (void)state;
     init(&b, 1);
-    command_bucket_create(&b.command, "b", "o", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("o"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(follow(&b, 1, (struct command_clock[]){{1, YEARS}}), 0);
     put_manifest(&b, 1, YEARS);
     put_manifest(&b, 2, YEARS);
-    command_upload_create(&b.command, "b", "u", id, "", 0, YEARS);
+    COMMAND(&b.command, UPLOAD_CREATE, .bucket = bytes_of("b"),
+            .key = bytes_of("u"), .upload = id, .time_ms = YEARS);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT max(since) FROM garbage"), YEARS);
     assert_int_equal(follow(&b, 1, (struct command_clock[]){{1, 500}}), 0);
@@ -268,9 +277,10 @@ static void what_was_let_go_in_the_future_is_collected_soon(void **state)
     assert_int_equal(number(&b, "SELECT count(*) FROM garbage"), 2);
     assert_int_equal(number(&b, "SELECT max(since) FROM garbage"), 500);
     assert_int_equal(number(&b, "SELECT created FROM upload"), YEARS);
-    command_token_create(&b.command, late, 1, YEARS + 60, "", YEARS);
+    COMMAND(&b.command, TOKEN_CREATE, .token = late, .uses = 1,
+            .expires_ms = YEARS + 60, .note = bytes_of(""), .time_ms = YEARS);
     assert_int_equal(go(&b), 0);
-    command_clock_set_back(&b.command, YEARS, 501);
+    COMMAND(&b.command, CLOCK_SET_BACK, .latest_ms = YEARS, .time_ms = 501);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT created FROM upload"), 500);
     assert_int_equal(
@@ -284,9 +294,10 @@ static void a_slow_upload_does_not_shorten_the_delay(void **state)
 
     (void)state;
     init(&b, 1);
-    command_timeline_begin(&b.command, 1, 1);
+    COMMAND(&b.command, TIMELINE_BEGIN, .id = 1, .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_bucket_create(&b.command, "b", "o", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("o"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(vote(&b, 1, (struct command_clock[]){{1, 900}}), 0);
     put_manifest(&b, 1, 100);

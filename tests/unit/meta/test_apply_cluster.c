@@ -18,6 +18,7 @@
 
 #include "base/wire.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define HOUR 3600000u
 #define NODE META_SERVER_NODE
@@ -58,37 +59,39 @@ static struct ask *ask_of(unsigned n, size_t drives)
         a.drives[i].weight = 1000 + n;
         memcpy(a.drives[i].uuid, id_of(100 * n + (unsigned)i), META_DRIVE_UUID);
     }
-    a.server = (struct command_server){.name = a.name,
-                                       .address = a.address,
-                                       .endpoint = "http://s3:9000",
-                                       .zone = n % 2 == 0 ? "even" : "odd",
-                                       .roles = ALL,
-                                       .fingerprint = id_of(n),
-                                       .format = 1,
-                                       .drives = a.drives,
-                                       .drive_count = drives};
+    a.server =
+        (struct command_server){.name = bytes_of(a.name),
+                                .address = bytes_of(a.address),
+                                .endpoint = BYTES("http://s3:9000"),
+                                .zone = bytes_of(n % 2 == 0 ? "even" : "odd"),
+                                .roles = ALL,
+                                .fingerprint = id_of(n),
+                                .format = 1,
+                                .drives = COMMAND_LIST(a.drives, drives)};
     return &a;
 }
 
 /* Server 1 with drives 0..@drives-1. */
 static int init(struct base *b, size_t drives)
 {
-    command_cluster_init(&b->command, cluster_id, &ask_of(1, drives)->server,
-                         10);
+    COMMAND(&b->command, CLUSTER_INIT, .cluster = cluster_id,
+            .server = ask_of(1, drives)->server, .time_ms = 10);
     return go(b);
 }
 
 /* Token @n, good until HOUR. */
 static int token(struct base *b, unsigned n, uint32_t uses)
 {
-    command_token_create(&b->command, id_of(n), uses, HOUR, "for a test", 20);
+    COMMAND(&b->command, TOKEN_CREATE, .token = id_of(n), .uses = uses,
+            .expires_ms = HOUR, .note = bytes_of("for a test"), .time_ms = 20);
     return go(b);
 }
 
 static int join_at(struct base *b, unsigned token, const struct ask *a,
                    uint64_t time_ms)
 {
-    command_server_join(&b->command, id_of(token), &a->server, time_ms);
+    COMMAND(&b->command, SERVER_JOIN, .token = id_of(token),
+            .server = a->server, .time_ms = time_ms);
     return go(b);
 }
 
@@ -99,21 +102,21 @@ static int join(struct base *b, unsigned token, const struct ask *a)
 
 static int server_remove(struct base *b, uint32_t server, bool force)
 {
-    command_server_remove(&b->command, server, force);
+    COMMAND(&b->command, SERVER_REMOVE, .server = server, .force = force);
     return go(b);
 }
 
 static int server_state(struct base *b, uint32_t server,
                         enum meta_server_state state)
 {
-    command_server_state(&b->command, server, state);
+    COMMAND(&b->command, SERVER_STATE, .server = server, .state = state);
     return go(b);
 }
 
 static int update(struct base *b, uint32_t server,
                   struct command_server_update u)
 {
-    command_server_update(&b->command, server, &u);
+    encode_server_update(&b->command, server, &u);
     return go(b);
 }
 
@@ -122,20 +125,23 @@ static int drive_add(struct base *b, uint32_t server, unsigned uuid)
     struct command_drive d = {.weight = 7};
 
     memcpy(d.uuid, id_of(uuid), sizeof d.uuid);
-    command_drive_add(&b->command, server, &d, 40);
+    COMMAND(&b->command, DRIVE_ADD, .server = server, .drive = d,
+            .time_ms = 40);
     return go(b);
 }
 
 static int drive_state(struct base *b, unsigned drive,
                        enum meta_drive_state state, uint32_t epoch, bool force)
 {
-    command_drive_state(&b->command, (uint16_t)drive, state, epoch, force);
+    COMMAND(&b->command, DRIVE_STATE, .drive = (uint16_t)drive, .state = state,
+            .epoch = epoch, .force = force);
     return go(b);
 }
 
 static int drive_weight(struct base *b, unsigned drive, uint32_t weight)
 {
-    command_drive_weight(&b->command, (uint16_t)drive, weight);
+    COMMAND(&b->command, DRIVE_WEIGHT, .drive = (uint16_t)drive,
+            .weight = weight);
     return go(b);
 }
 
@@ -216,14 +222,17 @@ static void a_cluster_is_made_once(void **state)
     SAME(&b, init(&b, 3)); /* the answer was lost */
     assert_int_equal(b.body, 1);
     other = ask_of(2, 0);
-    command_cluster_init(&b.command, cluster_id, &other->server, 11);
+    COMMAND(&b.command, CLUSTER_INIT, .cluster = cluster_id,
+            .server = other->server, .time_ms = 11);
     REFUSED(&b, go(&b), ERR_EXISTS, CLUSTER_DIFFERS);
     other = ask_of(1, 3);
-    command_cluster_init(&b.command, id_of(5), &other->server, 11);
+    COMMAND(&b.command, CLUSTER_INIT, .cluster = id_of(5),
+            .server = other->server, .time_ms = 11);
     REFUSED(&b, go(&b), ERR_EXISTS, CLUSTER_DIFFERS);
     token(&b, 50, 1);
     assert_int_equal(join(&b, 50, ask_of(2, 0)), 0);
-    command_cluster_init(&b.command, cluster_id, &ask_of(2, 0)->server, 11);
+    COMMAND(&b.command, CLUSTER_INIT, .cluster = cluster_id,
+            .server = ask_of(2, 0)->server, .time_ms = 11);
     REFUSED(&b, go(&b), ERR_EXISTS, CLUSTER_DIFFERS);
     base_close(&b);
 }
@@ -236,7 +245,7 @@ static void without_a_cluster_there_is_no_registry(void **state)
     (void)state;
     base_init(&b);
     REFUSED(&b, token(&b, 50, 1), ERR_PRECONDITION, NO_CLUSTER);
-    command_token_revoke(&b.command, id_of(50));
+    COMMAND(&b.command, TOKEN_REVOKE, .token = id_of(50));
     REFUSED(&b, go(&b), ERR_PRECONDITION, NO_CLUSTER);
     REFUSED(&b, join(&b, 50, ask_of(1, 1)), ERR_PRECONDITION, NO_CLUSTER);
     REFUSED(&b, update(&b, 1, u), ERR_PRECONDITION, NO_CLUSTER);
@@ -247,10 +256,10 @@ static void without_a_cluster_there_is_no_registry(void **state)
     REFUSED(&b, drive_state(&b, 0, META_DRIVE_UP, 0, false), ERR_PRECONDITION,
             NO_CLUSTER);
     REFUSED(&b, drive_weight(&b, 0, 1), ERR_PRECONDITION, NO_CLUSTER);
-    command_layout_change(&b.command, 1, 0, "x", 1);
+    COMMAND(&b.command, LAYOUT_CHANGE, .epoch = 1, .layout = bytes_of("x"));
     REFUSED(&b, go(&b), ERR_PRECONDITION, NO_CLUSTER);
     /* As a store on one machine does. */
-    command_layout_set(&b.command, 1, "x", 1);
+    COMMAND(&b.command, LAYOUT_SET, .epoch = 1, .layout = bytes_of("x"));
     assert_int_equal(go(&b), 0);
     base_close(&b);
 }
@@ -266,10 +275,10 @@ static void tokens_are_made_and_revoked(void **state)
     init(&b, 0);
     assert_int_equal(token(&b, 50, 2), 0);
     REFUSED(&b, token(&b, 50, 2), ERR_EXISTS, TOKEN_EXISTS);
-    command_token_revoke(&b.command, id_of(51));
+    COMMAND(&b.command, TOKEN_REVOKE, .token = id_of(51));
     REFUSED(&b, go(&b), ERR_NOT_FOUND, TOKEN_UNKNOWN);
     assert_int_equal(join(&b, 50, ask_of(2, 0)), 0);
-    command_token_revoke(&b.command, id_of(50));
+    COMMAND(&b.command, TOKEN_REVOKE, .token = id_of(50));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM token"), 0);
     REFUSED(&b, join(&b, 50, ask_of(3, 0)), ERR_DENIED, TOKEN_UNKNOWN);
@@ -313,7 +322,7 @@ static void a_join_asked_for_twice_is_one(void **state)
     SAME(&b, join(&b, 50, ask_of(2, 2)));
     assert_int_equal(b.body, 2);
     a = ask_of(2, 5);
-    a->server.name = "other";
+    a->server.name = bytes_of("other");
     SAME(&b, join(&b, 50, a));
     assert_int_equal(b.body, 2);
     /* With another token, which needs a use and does not lose it. */
@@ -341,7 +350,8 @@ static void tokens_of_no_use_make_room_for_new_ones(void **state)
     }
     assert_int_equal(token(&b, 52, 1), 0); /* in place of 50, used up */
     REFUSED(&b, token(&b, 53, 1), ERR_LIMIT, TOKENS_MAX);
-    command_token_create(&b.command, id_of(53), 1, HOUR + 9, "", HOUR + 1);
+    COMMAND(&b.command, TOKEN_CREATE, .token = id_of(53), .uses = 1,
+            .expires_ms = HOUR + 9, .note = bytes_of(""), .time_ms = HOUR + 1);
     assert_int_equal(go(&b), 0); /* in place of all, expired */
     assert_int_equal(number(&b, "SELECT count(*) FROM token"), 1);
     base_close(&b);
@@ -361,28 +371,29 @@ static void no_two_living_servers_have_a_name_an_address_or_a_drive(
     token(&b, 50, 9);
     assert_int_equal(join(&b, 50, ask_of(2, 2)), 0);
     a = ask_of(3, 1);
-    a->server.name = "server-2";
+    a->server.name = bytes_of("server-2");
     REFUSED(&b, join(&b, 50, a), ERR_EXISTS, NAME_TAKEN);
     a = ask_of(3, 1);
-    a->server.address = "10.0.0.2:7000";
+    a->server.address = bytes_of("10.0.0.2:7000");
     REFUSED(&b, join(&b, 50, a), ERR_EXISTS, ADDRESS_TAKEN);
     a = ask_of(3, 1);
     memcpy(a->drives[0].uuid, id_of(201), META_DRIVE_UUID);
     REFUSED(&b, join(&b, 50, a), ERR_EXISTS, DRIVE_TAKEN);
     REFUSED(&b,
             update(&b, 2,
-                   (struct command_server_update){.address = "10.0.0.1:7000"}),
+                   (struct command_server_update){.address =
+                                                      BYTES("10.0.0.1:7000")}),
             ERR_EXISTS, ADDRESS_TAKEN);
 
     /* A draining one lives; one that was removed does not. */
     assert_int_equal(server_state(&b, 2, META_SERVER_DRAINING), 0);
     a = ask_of(3, 1);
-    a->server.name = "server-2";
+    a->server.name = bytes_of("server-2");
     REFUSED(&b, join(&b, 50, a), ERR_EXISTS, NAME_TAKEN);
     assert_int_equal(server_remove(&b, 2, true), 0);
     a = ask_of(3, 1);
-    a->server.name = "server-2";
-    a->server.address = "10.0.0.2:7000";
+    a->server.name = bytes_of("server-2");
+    a->server.address = bytes_of("10.0.0.2:7000");
     assert_int_equal(join(&b, 50, a), 0);
     assert_int_equal(b.body, 3);
     /* Drives are known for ever. */
@@ -420,20 +431,21 @@ static void only_what_is_given_of_a_server_is_changed(void **state)
     base_init(&b);
     init(&b, 1);
     assert_int_equal(
-        update(&b, 1, (struct command_server_update){.address = "h:1"}), 0);
+        update(&b, 1, (struct command_server_update){.address = BYTES("h:1")}),
+        0);
     assert_int_equal(number(&b,
                             "SELECT count(*) FROM server WHERE address = 'h:1'"
                             " AND endpoint = 'http://s3:9000' AND zone = 1"
                             " AND roles = 7 AND format = 1"),
                      1);
-    assert_int_equal(
-        update(&b, 1,
-               (struct command_server_update){.address = "h:1", /* its own */
-                                              .endpoint = "",
-                                              .zone = "third",
-                                              .roles = META_SERVER_META | NODE,
-                                              .format = 2}),
-        0);
+    assert_int_equal(update(&b, 1,
+                            (struct command_server_update){
+                                .address = BYTES("h:1"),
+                                /* its own */ .endpoint = BYTES(""),
+                                .zone = BYTES("third"),
+                                .roles = META_SERVER_META | NODE,
+                                .format = 2}),
+                     0);
     assert_int_equal(
         number(&b,
                "SELECT count(*) FROM server s JOIN zone z ON z.id = zone"
@@ -595,8 +607,9 @@ static int set_residency(struct base *b, const char *residency)
         "\"residency\":{%s},\"rules\":[{\"name\":\"a\"}]}",
         residency != NULL ? residency : "");
 
-    command_bucket_config(&b->command, "clinic", META_CONFIG_STORE_POLICY, text,
-                          residency != NULL ? strlen(text) : 0);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("clinic"),
+            .kind = META_CONFIG_STORE_POLICY,
+            .value = bytes_at(text, residency != NULL ? strlen(text) : 0));
     free(text);
     return go(b);
 }
@@ -609,7 +622,8 @@ static void a_policy_keeps_every_server_in_its_zones(void **state)
     (void)state;
     base_init(&b);
     assert_int_equal(init(&b, 0), 0);
-    command_bucket_create(&b.command, "clinic", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("clinic"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(token(&b, 1, 9), 0);
     assert_int_equal(join(&b, 1, ask_of(2, 0)), 0);
@@ -621,8 +635,10 @@ static void a_policy_keeps_every_server_in_its_zones(void **state)
     sql(&b, "INSERT INTO bucket_config VALUES (0, 19, x'0100000000000000')");
     REFUSED(&b, join(&b, 1, ask_of(4, 0)), ERR_POLICY, FOREIGN);
     assert_int_equal(join(&b, 1, ask_of(3, 0)), 0);
-    REFUSED(&b, update(&b, 3, (struct command_server_update){.zone = "even"}),
-            ERR_POLICY, FOREIGN);
+    REFUSED(
+        &b,
+        update(&b, 3, (struct command_server_update){.zone = BYTES("even")}),
+        ERR_POLICY, FOREIGN);
     assert_int_equal(set_residency(&b, NULL), 0);
     assert_int_equal(join(&b, 1, ask_of(4, 0)), 0);
     base_close(&b);
@@ -657,7 +673,7 @@ static void a_drive_is_removed_only_from_the_layout_that_was_looked_at(
     (void)state;
     base_init(&b);
     init(&b, 2);
-    command_layout_set(&b.command, 1, "x", 1);
+    COMMAND(&b.command, LAYOUT_SET, .epoch = 1, .layout = bytes_of("x"));
     assert_int_equal(go(&b), 0);
     /* Other states do not ask for it. */
     assert_int_equal(drive_state(&b, 0, META_DRIVE_DRAINING, 0, false), 0);
@@ -666,7 +682,7 @@ static void a_drive_is_removed_only_from_the_layout_that_was_looked_at(
     SAME(&b, drive_state(&b, 0, META_DRIVE_DRAINING, 0, false));
     REFUSED(&b, drive_state(&b, 0, META_DRIVE_REMOVED, 0, false),
             ERR_PRECONDITION, LAYOUT_CHANGED);
-    command_layout_set(&b.command, 2, "y", 1);
+    COMMAND(&b.command, LAYOUT_SET, .epoch = 2, .layout = bytes_of("y"));
     assert_int_equal(go(&b), 0);
     REFUSED(&b, drive_state(&b, 0, META_DRIVE_REMOVED, 1, false),
             ERR_PRECONDITION, LAYOUT_CHANGED);
@@ -699,7 +715,8 @@ static void a_drive_has_the_weight_set_last(void **state)
 
 static int layout_change(struct base *b, uint32_t epoch, uint64_t of_revision)
 {
-    command_layout_change(&b->command, epoch, of_revision, "layout", 6);
+    COMMAND(&b->command, LAYOUT_CHANGE, .epoch = epoch, .revision = of_revision,
+            .layout = bytes_of("layout"));
     return go(b);
 }
 
@@ -738,8 +755,8 @@ static void every_change_of_a_server_or_drive_is_a_new_revision(void **state)
     was = revision(&b);
     assert_int_equal(join(&b, 50, ask_of(2, 1)), 0);
     assert_int_equal(revision(&b), ++was);
-    assert_int_equal(update(&b, 2, (struct command_server_update){.zone = "z"}),
-                     0);
+    assert_int_equal(
+        update(&b, 2, (struct command_server_update){.zone = BYTES("z")}), 0);
     assert_int_equal(revision(&b), ++was);
     assert_int_equal(server_state(&b, 2, META_SERVER_DRAINING), 0);
     assert_int_equal(revision(&b), ++was);
@@ -787,13 +804,15 @@ static void ids_end_where_placement_ends(void **state)
 
     sql(&b, "UPDATE cluster SET next_zone = 65535");
     a = ask_of(3, 0);
-    a->server.zone = "last";
+    a->server.zone = bytes_of("last");
     assert_int_equal(join(&b, 50, a), 0);
     a = ask_of(4, 0);
-    a->server.zone = "more";
+    a->server.zone = bytes_of("more");
     REFUSED(&b, join(&b, 50, a), ERR_LIMIT, ZONES_MAX);
-    REFUSED(&b, update(&b, 3, (struct command_server_update){.zone = "more"}),
-            ERR_LIMIT, ZONES_MAX);
+    REFUSED(
+        &b,
+        update(&b, 3, (struct command_server_update){.zone = BYTES("more")}),
+        ERR_LIMIT, ZONES_MAX);
 
     sql(&b, "UPDATE cluster SET next_server = 65535");
     assert_int_equal(join(&b, 50, ask_of(4, 0)), 0);
@@ -831,8 +850,10 @@ static void only_the_living_are_counted(void **state)
 
 static int return_as(struct base *b, unsigned token, uint32_t id, unsigned key)
 {
-    command_server_return(&b->command, id_of(token), id,
-                          &ask_of(key, 0)->server, 50);
+    COMMAND(&b->command, SERVER_RETURN, .token = id_of(token), .server = id,
+            .address = ask_of(key, 0)->server.address,
+            .fingerprint = ask_of(key, 0)->server.fingerprint,
+            .format = ask_of(key, 0)->server.format, .time_ms = 50);
     return go(b);
 }
 

@@ -16,6 +16,7 @@
 #include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 static const uint8_t code_a[META_CODE_HASH] = "code a";
 static const uint8_t code_b[META_CODE_HASH] = "code b";
@@ -24,27 +25,30 @@ static const uint8_t key_b[META_FINGERPRINT] = "key b";
 
 static int device_put(struct base *b, const char *name, const uint8_t *code)
 {
-    command_device_put(&b->command, name, "policy", 6, "settings", 8, code,
-                       1000, 1);
+    COMMAND(&b->command, DEVICE_PUT, .device.name = bytes_of(name),
+            .device.policy = bytes_of("policy"),
+            .device.settings = bytes_of("settings"), .device.code_hash = code,
+            .device.expires_ms = 1000, .time_ms = 1);
     return go(b);
 }
 
 static int enroll(struct base *b, const uint8_t *code, const uint8_t *key,
                   uint64_t time_ms)
 {
-    command_device_enroll(&b->command, code, key, time_ms);
+    COMMAND(&b->command, DEVICE_ENROLL, .code_hash = code, .fingerprint = key,
+            .time_ms = time_ms);
     return go(b);
 }
 
 static int revoke(struct base *b, const char *name)
 {
-    command_device_revoke(&b->command, name, 5);
+    COMMAND(&b->command, DEVICE_REVOKE, .name = bytes_of(name), .time_ms = 5);
     return go(b);
 }
 
 static int removed(struct base *b, const char *name)
 {
-    command_device_remove(&b->command, name);
+    COMMAND(&b->command, DEVICE_REMOVE, .name = bytes_of(name));
     return go(b);
 }
 
@@ -55,8 +59,9 @@ static int deliver(struct base *b, const char *bucket, uint64_t device,
     struct command_more more = {
         .device = device, .sequence = sequence, .floor = floor};
 
-    command_object_put(&b->command, bucket, "key", NULL, &content, "etag", NULL,
-                       0, 9);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of(bucket),
+            .key = bytes_of("key"), .content = command_content(&content),
+            .etag = bytes_of("etag"), .time_ms = 9);
     command_add_more(&b->command, 0, &more);
     return go(b);
 }
@@ -65,9 +70,11 @@ static int deliver(struct base *b, const char *bucket, uint64_t device,
 static uint64_t with_device(struct base *b)
 {
     base_init(b);
-    command_bucket_create(&b->command, "b", "o", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("o"), .time_ms = 1);
     assert_int_equal(go(b), 0);
-    command_bucket_config(&b->command, "b", META_CONFIG_VERSIONING, "\1", 1);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at("\1", 1));
     assert_int_equal(go(b), 0);
     assert_int_equal(device_put(b, "dev", code_a), 0);
     assert_int_equal(enroll(b, code_a, key_a, 2), 0);
@@ -150,7 +157,8 @@ static void a_delete_is_delivered_once(void **state)
     more.device = device;
     assert_int_equal(deliver(&b, "b", device, 1, 1), 0);
     for (int i = 0; i < 2; i++) {
-        command_object_delete(&b.command, "b", "key", NULL, 10);
+        COMMAND(&b.command, OBJECT_DELETE, .bucket = bytes_of("b"),
+                .key = bytes_of("key"), .time_ms = 10);
         command_add_more(&b.command, 0, &more);
         assert_int_equal(go(&b), i == 0 ? 0 : ERR_EXISTS);
     }
@@ -165,7 +173,8 @@ static void what_was_refused_may_come_again(void **state)
 
     (void)state;
     assert_int_equal(deliver(&b, "none", device, 1, 1), ERR_NO_BUCKET);
-    command_bucket_create(&b.command, "none", "o", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("none"),
+            .owner = bytes_of("o"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(deliver(&b, "none", device, 1, 1), 0);
     base_close(&b);
@@ -190,15 +199,18 @@ static void a_revoked_device_delivers_and_says_nothing(void **state)
     uint64_t device = with_device(&b);
 
     (void)state;
-    command_device_report(&b.command, device, "{}", 2, 4);
+    COMMAND(&b.command, DEVICE_REPORT, .number = device,
+            .report = bytes_of("{}"), .time_ms = 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(revoke(&b, "none"), ERR_NOT_FOUND);
     assert_int_equal(revoke(&b, "dev"), 0);
     assert_int_equal(deliver(&b, "b", device, 1, 1), ERR_DENIED);
     assert_int_equal(versions_of(&b), 0);
-    command_device_report(&b.command, device, "{}", 2, 5);
+    COMMAND(&b.command, DEVICE_REPORT, .number = device,
+            .report = bytes_of("{}"), .time_ms = 5);
     assert_int_equal(go(&b), ERR_DENIED);
-    command_device_key(&b.command, device, key_b, 5);
+    COMMAND(&b.command, DEVICE_KEY, .number = device, .fingerprint = key_b,
+            .time_ms = 5);
     assert_int_equal(go(&b), ERR_DENIED);
     assert_int_equal(device_put(&b, "dev", code_b), 0); /* a second chance */
     assert_int_equal(deliver(&b, "b", device, 1, 1), ERR_DENIED);
@@ -218,7 +230,8 @@ static void what_devices_hold_is_added_up(void **state)
     (void)state;
     assert_int_equal(device_put(&b, "other", code_b), 0);
     assert_int_equal(enroll(&b, code_b, key_b, 6), 0); /* says nothing */
-    command_device_report(&b.command, device, report, strlen(report), 40);
+    COMMAND(&b.command, DEVICE_REPORT, .number = device,
+            .report = bytes_of(report), .time_ms = 40);
     assert_int_equal(go(&b), 0);
     q = meta_db_stmt(&b.db, STMT_FLEET);
     bind_u64(q, 1, 30);
@@ -251,7 +264,8 @@ static void a_device_that_is_removed_leaves_its_objects_only(void **state)
     (void)state;
     assert_int_equal(deliver(&b, "b", device, 2, 1), 0);
     assert_int_equal(deliver(&b, "b", device, 3, 2), 0);
-    command_device_report(&b.command, device, "{}", 2, 4);
+    COMMAND(&b.command, DEVICE_REPORT, .number = device,
+            .report = bytes_of("{}"), .time_ms = 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(removed(&b, "dev"), 0);
     assert_int_equal(removed(&b, "dev"), ERR_NOT_FOUND);
@@ -274,11 +288,14 @@ static void a_key_is_changed_but_not_to_another_device_s(void **state)
     (void)state;
     assert_int_equal(device_put(&b, "other", code_b), 0);
     assert_int_equal(enroll(&b, code_b, key_b, 2), 0);
-    command_device_key(&b.command, device, key_b, 3);
+    COMMAND(&b.command, DEVICE_KEY, .number = device, .fingerprint = key_b,
+            .time_ms = 3);
     assert_int_equal(go(&b), ERR_EXISTS);
-    command_device_key(&b.command, device, (const uint8_t[32]){"key c"}, 3);
+    COMMAND(&b.command, DEVICE_KEY, .number = device,
+            .fingerprint = (const uint8_t[32]){"key c"}, .time_ms = 3);
     assert_int_equal(go(&b), 0);
-    command_device_key(&b.command, 1, (const uint8_t[32]){"key d"}, 3);
+    COMMAND(&b.command, DEVICE_KEY, .number = 1,
+            .fingerprint = (const uint8_t[32]){"key d"}, .time_ms = 3);
     assert_int_equal(go(&b), ERR_DENIED);
     assert_int_equal(deliver(&b, "b", device, 1, 1), 0);
     base_close(&b);
@@ -291,7 +308,8 @@ static void what_access_goes_by_tells_that_it_has_changed(void **state)
 
     (void)state;
     assert_int_equal(deliver(&b, "b", device, 1, 1), 0);
-    command_device_report(&b.command, device, "{}", 2, 4);
+    COMMAND(&b.command, DEVICE_REPORT, .number = device,
+            .report = bytes_of("{}"), .time_ms = 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(b.apply.access_changes, before);
     assert_int_equal(revoke(&b, "dev"), 0);
@@ -340,7 +358,8 @@ static int deliver_marked(struct base *b, uint64_t device, uint64_t sequence,
                                 .floor = sequence,
                                 .mark = mark};
 
-    command_object_delete(&b->command, "b", "key", NULL, 9);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("key"), .time_ms = 9);
     command_add_more(&b->command, 0, &more);
     return go(b);
 }
@@ -367,31 +386,32 @@ static void another_object_with_a_used_sequence_is_no_repeat(void **state)
 
 static int group_put(struct base *b, struct command_device_group g)
 {
-    command_device_group_put(&b->command, &g, 1);
+    COMMAND(&b->command, DEVICE_GROUP_PUT, .group = g, .time_ms = 1);
     return go(b);
 }
 
 static int join(struct base *b, const char *name, const uint8_t *key,
                 uint64_t time_ms)
 {
-    command_device_join(&b->command, name, "policy", "settings", code_b, key,
-                        time_ms);
+    COMMAND(&b->command, DEVICE_JOIN, .name = bytes_of(name),
+            .policy = bytes_of("policy"), .settings = bytes_of("settings"),
+            .code_hash = code_b, .fingerprint = key, .time_ms = time_ms);
     return go(b);
 }
 
 static void a_group_s_code_is_used_only_by_a_new_device(void **state)
 {
     const struct command_device_group code = {
-        .name = "g", .code_hash = code_b, .expires_ms = 100, .uses = 1};
+        .name = BYTES("g"), .code_hash = code_b, .expires_ms = 100, .uses = 1};
     struct base b;
 
     (void)state;
     with_device(&b);
     assert_int_equal(group_put(&b, code), ERR_NOT_FOUND);
     assert_int_equal(
-        group_put(&b,
-                  (struct command_device_group){
-                      .name = "g", .defaults = "d", .policy = "p"}),
+        group_put(&b, (struct command_device_group){.name = BYTES("g"),
+                                                    .defaults = BYTES("d"),
+                                                    .policy = BYTES("p")}),
         0);
     assert_int_equal(group_put(&b, code), 0);
     assert_int_equal(group_put(&b, code), ERR_EXISTS);
@@ -407,7 +427,8 @@ static void a_group_s_code_is_used_only_by_a_new_device(void **state)
     assert_int_equal(deliver(&b, "b", b.body, 1, 1), 0);
     assert_int_equal(join(&b, "more", code_a, 99), ERR_LIMIT);
     for (int i = 0; i < 2; i++) {
-        command_device_group_remove(&b.command, "g", 1);
+        COMMAND(&b.command, DEVICE_GROUP_REMOVE, .name = bytes_of("g"),
+                .time_ms = 1);
         assert_int_equal(go(&b), i == 0 ? 0 : ERR_NOT_FOUND);
     }
     assert_int_equal(join(&b, "more", code_a, 99), ERR_NOT_FOUND);
@@ -417,23 +438,32 @@ static void a_group_s_code_is_used_only_by_a_new_device(void **state)
 
 static int put_if(struct base *b, const char *policy, const char *settings)
 {
-    const struct command_device d = {"dev", "policy", "new", NULL, 0};
+    const struct command_device d = {BYTES("dev"), BYTES("policy"),
+                                     BYTES("new"), NULL, 0};
 
-    command_device_put_if(&b->command, &d, policy, settings, 1);
+    COMMAND(&b->command, DEVICE_PUT_IF, .device = d,
+            .read = command_device_digest(bytes_of(policy), bytes_of(settings),
+                                          (uint8_t[META_FINGERPRINT]){0}),
+            .time_ms = 1);
     return go(b);
 }
 
 static int group_if(struct base *b, const char *defaults)
 {
-    const struct command_device_group g = {.name = "g", .defaults = "new"};
+    const struct command_device_group g = {.name = BYTES("g"),
+                                           .defaults = BYTES("new")};
 
-    command_device_group_if(&b->command, &g, defaults, 1);
+    COMMAND(&b->command, DEVICE_GROUP_IF, .group = g,
+            .read = command_device_digest(bytes_of(defaults), bytes_of(""),
+                                          (uint8_t[META_FINGERPRINT]){0}),
+            .time_ms = 1);
     return go(b);
 }
 
 static void a_conditional_change_undoes_no_other(void **state)
 {
-    const struct command_device_group g = {.name = "g", .defaults = "d"};
+    const struct command_device_group g = {.name = BYTES("g"),
+                                           .defaults = BYTES("d")};
     struct base b;
 
     (void)state;

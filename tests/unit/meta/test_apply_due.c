@@ -17,6 +17,7 @@
 
 #include "meta/apply/apply_step.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define RULES 77
 
@@ -27,7 +28,8 @@ static uint64_t position(const struct base *b)
 
 static void say_rules(struct base *b, uint64_t rules)
 {
-    command_due_rules(&b->command, "b", rules, position(b));
+    COMMAND(&b->command, DUE_RULES, .bucket = bytes_of("b"), .rules = rules,
+            .position = position(b));
     assert_int_equal(go(b), 0);
 }
 
@@ -36,7 +38,8 @@ static void init(struct base *b, bool versions)
     struct command_more more = {.locked = true};
 
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     if (versions) {
         command_add_more(&b->command, 0, &more);
     }
@@ -49,7 +52,9 @@ static uint64_t put(struct base *b, const char *key)
 {
     struct meta_content content = {.size_bytes = 3, .inline_bytes = "abc"};
 
-    command_object_put(&b->command, "b", key, NULL, &content, "e", "", 0, 100);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&content),
+            .etag = bytes_of("e"), .time_ms = 100);
     assert_int_equal(go(b), 0);
     return b->version;
 }
@@ -58,7 +63,8 @@ static void drop(struct base *b, const char *key, uint64_t version)
 {
     struct command_more more = {.version = version};
 
-    command_object_delete(&b->command, "b", key, NULL, 200);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 200);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
 }
@@ -67,9 +73,11 @@ static void drop(struct base *b, const char *key, uint64_t version)
 static int see_at(struct base *b, const char *key, uint64_t at,
                   uint64_t position)
 {
-    struct command_due time = {key, at};
+    struct command_due time = {bytes_of(key), at};
 
-    command_due_times(&b->command, "b", position, position - 1, &time, 1);
+    COMMAND(&b->command, DUE_TIMES, .bucket = bytes_of("b"),
+            .position = position, .changes = position - 1,
+            .items = COMMAND_LIST(&time, 1));
     return go(b);
 }
 
@@ -97,7 +105,7 @@ static uint64_t changes(struct base *b)
 
 static void what_changes_is_noted(void **state)
 {
-    struct command_more said = {.tags = "a=b", .tags_len = 3};
+    struct command_more said = {.tags = bytes_of("a=b")};
     struct base b;
 
     (void)state;
@@ -141,7 +149,7 @@ static void what_changed_meanwhile_stays_noted(void **state)
 /* Two servers may think that they lead. */
 static void who_has_looked_before_comes_late(void **state)
 {
-    struct command_due never = {"k", 0};
+    struct command_due never = {BYTES("k"), 0};
     uint64_t before, then;
     struct base b;
 
@@ -153,15 +161,17 @@ static void who_has_looked_before_comes_late(void **state)
     then = position(&b);
     put(&b, "other");
     /* It has seen the change, and will say so when it has seen the others. */
-    command_due_times(&b.command, "b", then, 0, &(struct command_due){"k", 900},
-                      1);
+    COMMAND(&b.command, DUE_TIMES, .bucket = bytes_of("b"), .position = then,
+            .items = COMMAND_LIST((&(struct command_due){BYTES("k"), 900}), 1));
     assert_int_equal(go(&b), 0);
-    command_due_times(&b.command, "b", before, 0, &never, 1);
+    COMMAND(&b.command, DUE_TIMES, .bucket = bytes_of("b"), .position = before,
+            .items = COMMAND_LIST(&never, 1));
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(at(&b, "k"), 900);
     /* Nor may it say that all keys have their times. */
     say_rules(&b, META_DUE_FILLING);
-    command_due_rules(&b.command, "b", RULES + 1, then);
+    COMMAND(&b.command, DUE_RULES, .bucket = bytes_of("b"), .rules = RULES + 1,
+            .position = then);
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(number(&b, "SELECT due FROM bucket"), META_DUE_FILLING);
     base_close(&b);
@@ -174,12 +184,14 @@ static void a_new_bucket_has_not_the_rules_of_its_namesake(void **state)
     (void)state;
     init(&b, false);
     say_rules(&b, META_DUE_FILLING);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
-    command_bucket_create(&b.command, "b", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     put(&b, "k");
-    command_due_rules(&b.command, "b", RULES, position(&b));
+    COMMAND(&b.command, DUE_RULES, .bucket = bytes_of("b"), .rules = RULES,
+            .position = position(&b));
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(number(&b, "SELECT due FROM bucket"), META_DUE_NONE);
     base_close(&b);
@@ -188,8 +200,9 @@ static void a_new_bucket_has_not_the_rules_of_its_namesake(void **state)
 static void many_versions_of_a_key_are_one_change(void **state)
 {
     const char *keys[] = {"k", "k", "other", "k"}, *none[4] = {NULL};
-    uint64_t versions[4];
-    struct command_more more = {.versions = versions};
+    uint64_t versions[4] = {0};
+    struct command_more more = {.versions =
+                                    bytes_at(versions, sizeof versions)};
     struct base b;
 
     (void)state;
@@ -199,7 +212,7 @@ static void many_versions_of_a_key_are_one_change(void **state)
         versions[i] = put(&b, keys[i]);
     }
     see(&b, "k", 900);
-    command_objects_delete(&b.command, "b", keys, none, 4, 200);
+    encode_objects_delete(&b.command, "b", keys, none, 4, 200);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), 0);
     assert_int_equal(changes(&b), 3);
@@ -278,7 +291,7 @@ static void without_rules_nothing_is_left(void **state)
     assert_int_equal(number(&b, "SELECT count(*) FROM due"), 0);
     assert_int_equal(changes(&b), 0);
     assert_int_equal(number(&b, "SELECT due FROM bucket"), META_DUE_NONE);
-    command_due_rules(&b.command, "gone", RULES, 0);
+    COMMAND(&b.command, DUE_RULES, .bucket = bytes_of("gone"), .rules = RULES);
     assert_int_equal(go(&b), ERR_NO_BUCKET);
     base_close(&b);
 }
@@ -292,7 +305,7 @@ static void a_bucket_takes_its_changes_along(void **state)
     put(&b, "k");
     drop(&b, "k", META_VERSION_CURRENT);
     assert_int_equal(changes(&b), 1);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(changes(&b), 0);
     base_close(&b);
@@ -316,7 +329,7 @@ static void a_million_changes_go_some_at_a_time(void **state)
                          NULL, NULL, NULL),
             SQLITE_OK);
         if (removed) {
-            command_bucket_delete(&b.command, "b");
+            COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
             assert_int_equal(go(&b), 0);
         } else {
             say_rules(&b, META_DUE_NONE);
@@ -326,7 +339,7 @@ static void a_million_changes_go_some_at_a_time(void **state)
         }
         assert_int_equal(changes(&b), 12000 - DUE_SWEEP_MAX + !removed);
         for (int i = 0; i < 2; i++) {
-            command_clock_vote(&b.command, &time, 1);
+            COMMAND(&b.command, CLOCK_VOTE, .votes = COMMAND_LIST(&time, 1));
             assert_int_equal(go(&b), 0);
         }
         assert_int_equal(changes(&b), !removed);

@@ -21,16 +21,17 @@
 #include "meta/command/command_away.h"
 #include "meta/read/meta_erase.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define NOW 5000
 #define KEY META_ERASED_KEY
-#define BYTES META_ERASED_BYTES
+#define RELEASED META_ERASED_BYTES
 
 static void clock_is(struct base *b, uint64_t time_ms)
 {
     struct command_clock vote = {1, time_ms};
 
-    command_clock_vote(&b->command, &vote, 1);
+    COMMAND(&b->command, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     assert_int_equal(go(b), 0);
 }
 
@@ -39,7 +40,8 @@ static void init(struct base *b)
     struct command_more more = {.locked = true};
 
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
     clock_is(b, NOW);
@@ -51,8 +53,9 @@ static uint64_t put(struct base *b, const char *key, const char *bytes,
     struct meta_content content = {.size_bytes = strlen(bytes),
                                    .inline_bytes = bytes};
 
-    command_object_put(&b->command, "b", key, NULL, &content, "etag", "", 0,
-                       100);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&content),
+            .etag = bytes_of("etag"), .time_ms = 100);
     if (more != NULL) {
         command_add_more(&b->command, 0, more);
     }
@@ -62,15 +65,15 @@ static uint64_t put(struct base *b, const char *key, const char *bytes,
 
 static uint64_t ask(struct base *b)
 {
-    struct command_erase e = {.bucket = "b",
+    struct command_erase e = {.bucket = BYTES("b"),
                               .selector = META_ERASE_PREFIX,
-                              .key = "",
-                              .field = "",
-                              .value = "",
-                              .reason = "he asked",
-                              .by = "root"};
+                              .key = BYTES(""),
+                              .field = BYTES(""),
+                              .value = BYTES(""),
+                              .reason = BYTES("he asked"),
+                              .by = BYTES("root")};
 
-    command_erase_begin(&b->command, &e, 7);
+    COMMAND(&b->command, ERASE_BEGIN, .erase = e, .time_ms = 7);
     assert_int_equal(go(b), 0);
     return b->body;
 }
@@ -78,7 +81,9 @@ static uint64_t ask(struct base *b)
 static int pass(struct base *b, uint64_t request, struct command_erased *items,
                 size_t count, bool begin, bool end)
 {
-    command_erase_some(&b->command, request, begin, end, items, count, NOW);
+    COMMAND(&b->command, ERASE_SOME, .request = request,
+            .flags = command_erase_flags(begin, end),
+            .items = COMMAND_LIST(items, count), .time_ms = NOW);
     return go(b);
 }
 
@@ -110,11 +115,11 @@ static void what_was_seen_goes_for_good_and_nothing_else(void **state)
     assert_int_equal(ask(&b), 1);
     assert_int_equal(field(&b, "state"), META_ERASE_RUNNING);
     struct command_erased items[] = {
-        {"k", v2, 100, 6, KEY},       {"k", v1, 100, 3, BYTES},
-        {"k", v1 + 999, 100, 3, KEY}, /* not there */
-        {"other", v1, 100, 1, KEY},   /* nor this */
-        {"k", v2, 101, 6, KEY},       /* nor as it was seen */
-    };
+        {BYTES("k"), v2, 100, 6, KEY},       {BYTES("k"), v1, 100, 3, RELEASED},
+        {BYTES("k"), v1 + 999, 100, 3, KEY}, /* not there */
+        {BYTES("other"), v1, 100, 1, KEY},   /* nor this */
+        {BYTES("k"), v2, 101, 6, KEY},
+        /* nor as it was seen */};
     assert_int_equal(pass(&b, 1, items, 5, true, true), 0);
     assert_int_equal(rows(&b), 1);
     assert_int_equal(field(&b, "state"), META_ERASE_DONE);
@@ -132,15 +137,18 @@ static void what_was_seen_goes_for_good_and_nothing_else(void **state)
 static void copy(struct base *b, const char *from, const char *to,
                  uint64_t body)
 {
-    command_object_copy(&b->command, "b", from, body, "b", to, NULL, "etag",
-                        "\1", 1, 100);
+    COMMAND(&b->command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of(from), .body = body, .bucket = bytes_of("b"),
+            .key = bytes_of(to), .etag = bytes_of("etag"),
+            .attrs = bytes_at("\1", 1), .time_ms = 100);
     assert_int_equal(go(b), 0);
 }
 
 static void a_key_is_destroyed_with_the_last_copy(void **state)
 {
-    struct command_erased items[] = {
-        {"a", 0, 100, 3, KEY}, {"b", 0, 100, 3, KEY}, {"c", 0, 100, 3, KEY}};
+    struct command_erased items[] = {{BYTES("a"), 0, 100, 3, KEY},
+                                     {BYTES("b"), 0, 100, 3, KEY},
+                                     {BYTES("c"), 0, 100, 3, KEY}};
     struct base b;
     uint64_t body;
 
@@ -189,7 +197,7 @@ static void an_older_version_is_named_again(void **state)
     v1 = put(&b, "k", "one", NULL);
     v2 = put(&b, "k", "two", NULL);
     ask(&b);
-    struct command_erased newest = {"k", v2, 100, 3, KEY};
+    struct command_erased newest = {BYTES("k"), v2, 100, 3, KEY};
     assert_int_equal(pass(&b, 1, &newest, 1, true, true), 0);
     /* One version was asked for: the one before is named again, as after a
      * delete of a version. */
@@ -229,7 +237,7 @@ static void hold_beats_retention_and_retention_beats_erasure(void **state)
         init(&b);
         v = put(&b, "k", "abc", &more);
         ask(&b);
-        struct command_erased item = {"k", v, 100, 3, KEY};
+        struct command_erased item = {BYTES("k"), v, 100, 3, KEY};
         assert_int_equal(pass(&b, 1, &item, 1, true, true), 0);
         if (rows(&b) != !table[i].goes || field(&b, "held") != table[i].held ||
             field(&b, "retained") != table[i].retained ||
@@ -253,10 +261,9 @@ static void what_is_blocked_goes_when_the_block_has_ended(void **state)
     (void)state;
     init(&b);
     struct command_erased items[] = {
-        {"free", put(&b, "free", "abc", NULL), 100, 3, KEY},
-        {"held", put(&b, "held", "abc", &held), 100, 3, KEY},
-        {"kept", put(&b, "kept", "abc", &retained), 100, 3, KEY},
-    };
+        {BYTES("free"), put(&b, "free", "abc", NULL), 100, 3, KEY},
+        {BYTES("held"), put(&b, "held", "abc", &held), 100, 3, KEY},
+        {BYTES("kept"), put(&b, "kept", "abc", &retained), 100, 3, KEY}};
     ask(&b);
     assert_int_equal(pass(&b, 1, items, 2, true, false), 0);
     assert_int_equal(field(&b, "state"), META_ERASE_RUNNING);
@@ -293,8 +300,8 @@ static void the_digest_is_of_all_that_was_erased(void **state)
         char key[8];
         struct buf link = {0};
         snprintf(key, sizeof key, "k%u", i);
-        struct command_erased item = {key, put(&b, key, "abcd", NULL), 100, 4,
-                                      i == 1 ? BYTES : KEY};
+        struct command_erased item = {bytes_of(key), put(&b, key, "abcd", NULL),
+                                      100, 4, i == 1 ? RELEASED : KEY};
         assert_int_equal(pass(&b, 1, &item, 1, i == 0, false), 0);
         buf_append(&link, digest, META_ERASE_DIGEST);
         put_u16(&link, (uint16_t)strlen(key));
@@ -319,28 +326,30 @@ static void the_digest_is_of_all_that_was_erased(void **state)
 static void requests_are_numbered_cancelled_and_bounded_by_their_bucket(
     void **state)
 {
-    struct command_erase e = {"none", META_ERASE_KEY, "k", 0, "", "", "", ""};
+    struct command_erase e = {
+        BYTES("none"), META_ERASE_KEY, BYTES("k"), 0,
+        BYTES(""),     BYTES(""),      BYTES(""),  BYTES("")};
     struct base b;
 
     (void)state;
     init(&b);
-    command_erase_begin(&b.command, &e, 1);
+    COMMAND(&b.command, ERASE_BEGIN, .erase = e, .time_ms = 1);
     assert_int_equal(go(&b), ERR_NO_BUCKET);
     assert_int_equal(ask(&b), 1);
     assert_int_equal(ask(&b), 2);
     assert_int_equal(pass(&b, 9, NULL, 0, true, true), ERR_NOT_FOUND);
-    command_erase_cancel(&b.command, 1);
+    COMMAND(&b.command, ERASE_CANCEL, .request = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(field(&b, "state"), META_ERASE_CANCELLED);
-    command_erase_cancel(&b.command, 1);
+    COMMAND(&b.command, ERASE_CANCEL, .request = 1);
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(pass(&b, 1, NULL, 0, true, true), ERR_PRECONDITION);
-    command_erase_cancel(&b.command, 9);
+    COMMAND(&b.command, ERASE_CANCEL, .request = 9);
     assert_int_equal(go(&b), ERR_NOT_FOUND);
     /* Of a bucket that is gone nothing is left. */
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
-    struct command_erased item = {"k", 1, 1, 1, KEY};
+    struct command_erased item = {BYTES("k"), 1, 1, 1, KEY};
     assert_int_equal(pass(&b, 2, &item, 1, true, true), 0);
     assert_int_equal(number(&b, "SELECT state FROM erasure WHERE id = 2"),
                      META_ERASE_DONE);
@@ -353,11 +362,11 @@ static void who_is_clean_never_goes_back(void **state)
 
     (void)state;
     init(&b);
-    command_erase_clean(&b.command, 1, 50);
+    COMMAND(&b.command, ERASE_CLEAN, .server = 1, .upto = 50);
     assert_int_equal(go(&b), 0);
-    command_erase_clean(&b.command, 1, 40);
+    COMMAND(&b.command, ERASE_CLEAN, .server = 1, .upto = 40);
     assert_int_equal(go(&b), 0);
-    command_erase_clean(&b.command, 2, 10);
+    COMMAND(&b.command, ERASE_CLEAN, .server = 2, .upto = 10);
     assert_int_equal(go(&b), 0);
     assert_int_equal(
         number(&b, "SELECT upto FROM erase_clean WHERE server = 1"), 50);
@@ -375,23 +384,24 @@ static void no_key_protects_bytes_in_an_old_store(void **state)
                                 .bucket = "b",
                                 .key = "k",
                                 .object_bytes = 3};
-    struct command_erased item = {"k", 0, 100, 3, KEY};
+    struct command_erased item = {BYTES("k"), 0, 100, 3, KEY};
     struct buf manifest = {0};
     struct base b;
 
     (void)state;
     init(&b);
     command_away_encode(&a, &manifest);
-    command_object_put(
-        &b.command, "b", "k", NULL,
-        &(struct meta_content){3, NULL, manifest.data, manifest.len}, "etag",
-        "", 0, 100);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"),
+            .content = command_content(
+                &(struct meta_content){3, NULL, manifest.data, manifest.len}),
+            .etag = bytes_of("etag"), .time_ms = 100);
     assert_int_equal(go(&b), 0);
     item.version = b.version;
     assert_int_equal(pass(&b, ask(&b), &item, 1, true, true), 0);
     assert_int_equal(field(&b, "versions"), 1);
     assert_int_equal(field(&b, "keys"), 0);
-    assert_int_equal(number(&b, "SELECT how FROM erased"), BYTES);
+    assert_int_equal(number(&b, "SELECT how FROM erased"), RELEASED);
     buf_free(&manifest);
     base_close(&b);
 }

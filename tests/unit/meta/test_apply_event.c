@@ -21,16 +21,16 @@
 #include "meta/command/command_task.h"
 #include "meta/command/event.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define GOLDEN "tests/golden/commands-task-v9.bin"
 #define SECRET "0123456789abcdef"
-#define BYTES(text) \
-    ((struct command_bytes){(const uint8_t *)(text), strlen(text)})
-
 static int target(struct base *b, const char *name, const char *secret,
                   uint64_t room)
 {
-    command_event_target(&b->command, name, "http://a", secret, room, 5);
+    COMMAND(&b->command, EVENT_TARGET, .name = bytes_of(name),
+            .url = bytes_of("http://a"), .secret = bytes_of(secret),
+            .room = room, .time_ms = 5);
     return go(b);
 }
 
@@ -38,16 +38,16 @@ static int target(struct base *b, const char *name, const char *secret,
 static int rule(struct base *b, const char *name, uint32_t events,
                 const char *prefix)
 {
-    struct event_rule r = {events, BYTES(name), BYTES("id"), BYTES(prefix),
-                           BYTES("")};
+    struct event_rule r = {events, bytes_of(name), bytes_of("id"),
+                           bytes_of(prefix), bytes_of("")};
     struct buf value = {0};
     int status;
 
     event_rules_begin(&value, 2); /* twice the same: one event */
     event_rules_add(&value, &r);
     event_rules_add(&value, &r);
-    command_bucket_config(&b->command, "b", META_CONFIG_NOTIFICATION,
-                          value.data, value.len);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_NOTIFICATION, .value = bytes_of_buf(&value));
     buf_free(&value);
     status = go(b);
     return status;
@@ -56,7 +56,8 @@ static int rule(struct base *b, const char *name, uint32_t events,
 static void init(struct base *b)
 {
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(b), 0);
     assert_int_equal(target(b, "t", SECRET, 100), 0);
 }
@@ -65,7 +66,9 @@ static void put(struct base *b, const char *key)
 {
     struct meta_content empty = {0};
 
-    command_object_put(&b->command, "b", key, NULL, &empty, "etag", "", 0, 9);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&empty),
+            .etag = bytes_of("etag"), .time_ms = 9);
     assert_int_equal(go(b), 0);
 }
 
@@ -73,7 +76,8 @@ static void del(struct base *b, const char *key, uint64_t version)
 {
     struct command_more more = {.version = version};
 
-    command_object_delete(&b->command, "b", key, NULL, 9);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 9);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
 }
@@ -120,12 +124,14 @@ static void changes_are_told_in_their_order(void **state)
     del(&b, "in/k", META_VERSION_CURRENT);
     del(&b, "in/none", META_VERSION_CURRENT);
     assert_string_equal(waiting(&b), "lae"); /* test, put, delete */
-    command_bucket_config(&b.command, "b", META_CONFIG_VERSIONING, &enabled, 1);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&enabled, 1));
     assert_int_equal(go(&b), 0); /* the rules stay */
     del(&b, "in/before", META_VERSION_CURRENT);
     del(&b, "in/before", b.version & ~META_VERSION_MARKER);
     assert_string_equal(waiting(&b), "laefe"); /* a marker, and it goes */
-    command_bucket_config(&b.command, "b", META_CONFIG_NOTIFICATION, "", 0);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_NOTIFICATION);
     assert_int_equal(go(&b), 0);
     put(&b, "in/k");
     assert_string_equal(waiting(&b), "laefe");
@@ -143,13 +149,16 @@ static void what_was_taken_goes(void **state)
     put(&b, "k");
     put(&b, "k");
     second = number(&b, "SELECT number FROM event ORDER BY number LIMIT 1, 1");
-    command_event_sent(&b.command, "t", 0, "it answered 500", 70);
+    COMMAND(&b.command, EVENT_SENT, .target = bytes_of("t"),
+            .trouble = bytes_of("it answered 500"), .time_ms = 70);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT trouble_since FROM event_target"), 70);
-    command_event_sent(&b.command, "t", 0, "it answered 503", 80);
+    COMMAND(&b.command, EVENT_SENT, .target = bytes_of("t"),
+            .trouble = bytes_of("it answered 503"), .time_ms = 80);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT trouble_since FROM event_target"), 70);
-    command_event_sent(&b.command, "t", second, "", 90);
+    COMMAND(&b.command, EVENT_SENT, .target = bytes_of("t"), .upto = second,
+            .trouble = bytes_of(""), .time_ms = 90);
     assert_int_equal(go(&b), 0);
     assert_string_equal(waiting(&b), "a");
     assert_int_equal(number(&b, "SELECT sent FROM event_target"), 2);
@@ -187,14 +196,15 @@ static void a_target_is_there_while_it_is_named(void **state)
     init(&b);
     assert_int_equal(rule(&b, "none", 1, ""), ERR_NOT_FOUND);
     assert_int_equal(rule(&b, "t", 1, ""), 0);
-    command_event_target_remove(&b.command, "t");
+    COMMAND(&b.command, EVENT_TARGET_REMOVE, .name = bytes_of("t"));
     assert_int_equal(go(&b), ERR_PRECONDITION);
-    command_bucket_config(&b.command, "b", META_CONFIG_NOTIFICATION, "", 0);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_NOTIFICATION);
     assert_int_equal(go(&b), 0);
-    command_event_target_remove(&b.command, "t");
+    COMMAND(&b.command, EVENT_TARGET_REMOVE, .name = bytes_of("t"));
     assert_int_equal(go(&b), 0);
     assert_string_equal(waiting(&b), "");
-    command_event_target_remove(&b.command, "t");
+    COMMAND(&b.command, EVENT_TARGET_REMOVE, .name = bytes_of("t"));
     assert_int_equal(go(&b), ERR_NOT_FOUND);
     assert_int_equal(target(&b, "t", NULL, 1), ERR_BAD_INPUT);
     for (int i = 0; i <= META_EVENT_TARGETS_MAX; i++) {
@@ -207,7 +217,8 @@ static void a_target_is_there_while_it_is_named(void **state)
 
 static void hold(struct base *b, const char *bucket, enum command_hold mode)
 {
-    command_event_hold(&b->command, "t", bucket, mode);
+    COMMAND(&b->command, EVENT_HOLD, .target = bytes_of("t"),
+            .bucket = bytes_of(bucket), .mode = mode);
     assert_int_equal(go(b), 0);
 }
 
@@ -242,7 +253,8 @@ static void held_events_have_their_own_room_and_keep_their_order(void **state)
     assert_int_equal(number(&b, "SELECT lost FROM event_target"), 5);
     put(&b, "k");
     assert_string_equal(waiting(&b), "a");
-    command_event_hold(&b.command, "none", "b", HOLD_BEGIN);
+    COMMAND(&b.command, EVENT_HOLD, .target = bytes_of("none"),
+            .bucket = bytes_of("b"), .mode = HOLD_BEGIN);
     assert_int_equal(go(&b), ERR_NOT_FOUND);
     base_close(&b);
 }
@@ -253,15 +265,18 @@ static void users_follow_whole_names_and_go_with_their_target(void **state)
 
     (void)state;
     init(&b);
-    command_target_users(&b.command, "t", "a,a,ab,b/a,c,a");
+    COMMAND(&b.command, TARGET_USERS, .target = bytes_of("t"),
+            .users = bytes_of("a,a,ab,b/a,c,a"));
     assert_int_equal(go(&b), 0);
-    command_users_follow(&b.command, "a", "");
+    COMMAND(&b.command, USERS_FOLLOW, .from = bytes_of("a"),
+            .to = bytes_of(""));
     assert_int_equal(go(&b), 0);
-    command_users_follow(&b.command, "b/a", "b/d");
+    COMMAND(&b.command, USERS_FOLLOW, .from = bytes_of("b/a"),
+            .to = bytes_of("b/d"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT users = 'ab,b/d,c' FROM event_users"),
                      1);
-    command_event_target_remove(&b.command, "t");
+    COMMAND(&b.command, EVENT_TARGET_REMOVE, .name = bytes_of("t"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM event_users"), 0);
     base_close(&b);
@@ -273,20 +288,25 @@ static void the_commands_of_tasks_keep_their_encoding(void **state)
     struct command c;
 
     (void)state;
-    command_target_users(&all, "t", "ann,/bob");
-    command_users_follow(&all, "/bob", "/rob");
-    command_event_hold(&all, "t", "b", HOLD_RELEASE);
+    COMMAND(&all, TARGET_USERS, .target = bytes_of("t"),
+            .users = bytes_of("ann,/bob"));
+    COMMAND(&all, USERS_FOLLOW, .from = bytes_of("/bob"),
+            .to = bytes_of("/rob"));
+    COMMAND(&all, EVENT_HOLD, .target = bytes_of("t"), .bucket = bytes_of("b"),
+            .mode = HOLD_RELEASE);
     if (getenv("GOLDEN_WRITE") != NULL) {
         assert_int_equal(fs_write(GOLDEN, all.data, all.len, 0644, NULL), 0);
     }
     assert_int_equal(fs_read(GOLDEN, 1 << 20, &have, NULL), 0);
     assert_int_equal(have.len, all.len);
     assert_memory_equal(have.data, all.data, all.len);
-    command_users_follow(&bad, "/bob", "/bob,ann");
+    COMMAND(&bad, USERS_FOLLOW, .from = bytes_of("/bob"),
+            .to = bytes_of("/bob,ann"));
     assert_int_equal(command_decode(bad.data, bad.len, &c, NULL),
                      ERR_BAD_INPUT);
     buf_clear(&bad);
-    command_event_hold(&bad, "t", "b", HOLD_MODES);
+    COMMAND(&bad, EVENT_HOLD, .target = bytes_of("t"), .bucket = bytes_of("b"),
+            .mode = HOLD_MODES);
     assert_int_equal(command_decode(bad.data, bad.len, &c, NULL),
                      ERR_BAD_INPUT);
     buf_free(&all);
@@ -308,26 +328,30 @@ static void a_retry_during_a_delivery_loses_nothing(void **state)
     first = number(&b, "SELECT min(number) FROM event");
     last = number(&b, "SELECT max(number) FROM event");
     for (int i = 0; i < 2; i++) { /* the first answer may have been lost */
-        command_event_set_aside(&b.command, "t", first, "no", 9);
+        COMMAND(&b.command, EVENT_SET_ASIDE, .target = bytes_of("t"),
+                .number = first, .reason = bytes_of("no"), .time_ms = 9);
         assert_int_equal(go(&b), 0);
     }
-    command_event_requeue(&b.command, "t");
+    COMMAND(&b.command, EVENT_REQUEUE, .target = bytes_of("t"));
     assert_int_equal(go(&b), 0);
-    command_event_drop(&b.command, "t", 1, first, 9); /* another partition's */
+    COMMAND(&b.command, EVENT_DROP, .target = bytes_of("t"), .partition = 1,
+            .number = first, .time_ms = 9); /* another partition's */
     assert_int_equal(go(&b), 0);
     assert_string_equal(waiting(&b), "a");
     assert_int_equal(number(&b, REFUSED), 1);
 
-    command_event_retry(&b.command, "t", 0, first, 9);
+    COMMAND(&b.command, EVENT_RETRY, .target = bytes_of("t"), .number = first,
+            .time_ms = 9);
     assert_int_equal(go(&b), 0);
-    command_event_sent(&b.command, "t", last, "", 9);
+    COMMAND(&b.command, EVENT_SENT, .target = bytes_of("t"), .upto = last,
+            .trouble = bytes_of(""), .time_ms = 9);
     assert_int_equal(go(&b), 0);
-    command_event_requeue(&b.command, "t");
+    COMMAND(&b.command, EVENT_REQUEUE, .target = bytes_of("t"));
     assert_int_equal(go(&b), 0);
     assert_string_equal(waiting(&b), "l");
     assert_int_equal(number(&b, REFUSED), 0);
     assert_int_equal(number(&b, "SELECT waiting FROM event_target"), 1);
-    command_event_drop(&b.command, "none", 0, 0, 9);
+    COMMAND(&b.command, EVENT_DROP, .target = bytes_of("none"), .time_ms = 9);
     assert_int_equal(go(&b), ERR_NOT_FOUND);
     base_close(&b);
 }

@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define NOW 5000
 
@@ -23,7 +24,7 @@ static void clock_is(struct base *b, uint64_t time_ms)
 {
     struct command_clock vote = {1, time_ms};
 
-    command_clock_vote(&b->command, &vote, 1);
+    COMMAND(&b->command, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     assert_int_equal(go(b), 0);
 }
 
@@ -32,7 +33,8 @@ static void init(struct base *b, bool versions)
     struct command_more more = {.locked = true};
 
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     if (versions) {
         command_add_more(&b->command, 0, &more);
     }
@@ -46,8 +48,9 @@ static uint64_t put(struct base *b, const char *key, const char *bytes,
     struct meta_content content = {.size_bytes = strlen(bytes),
                                    .inline_bytes = bytes};
 
-    command_object_put(&b->command, "b", key, NULL, &content, "e", "", 0,
-                       time_ms);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&content),
+            .etag = bytes_of("e"), .time_ms = time_ms);
     assert_int_equal(go(b), 0);
     return b->version;
 }
@@ -55,9 +58,11 @@ static uint64_t put(struct base *b, const char *key, const char *bytes,
 static void expire(struct base *b, const char *key, uint64_t version,
                    uint64_t modified_ms, uint64_t size, uint64_t due_ms)
 {
-    struct command_expiry item = {key, version, modified_ms, size, due_ms};
+    struct command_expiry item = {bytes_of(key), version, modified_ms, size,
+                                  due_ms};
 
-    command_expire(&b->command, "b", &item, 1, NOW);
+    COMMAND(&b->command, EXPIRE, .bucket = bytes_of("b"),
+            .items = COMMAND_LIST(&item, 1), .time_ms = NOW);
     assert_int_equal(go(b), 0);
 }
 
@@ -98,7 +103,7 @@ static void what_was_written_meanwhile_stays(void **state)
     expire(&b, "k", META_VERSION_CURRENT, 100, 3, 1);
     expire(&b, "k", META_VERSION_CURRENT, 101, 4, 1);
     assert_int_equal(named(&b), 1);
-    command_expire(&b.command, "gone", NULL, 0, NOW);
+    COMMAND(&b.command, EXPIRE, .bucket = bytes_of("gone"), .time_ms = NOW);
     assert_int_equal(go(&b), ERR_NO_BUCKET);
     base_close(&b);
 }
@@ -106,13 +111,15 @@ static void what_was_written_meanwhile_stays(void **state)
 static void no_time_of_one_machine_ends_anything(void **state)
 {
     struct base b;
-    struct command_expiry item = {"k", META_VERSION_CURRENT, 100, 3, NOW + 1};
+    struct command_expiry item = {BYTES("k"), META_VERSION_CURRENT, 100, 3,
+                                  NOW + 1};
 
     (void)state;
     init(&b, false);
     put(&b, "k", "abc", 100);
     /* Who proposes lives years ahead. */
-    command_expire(&b.command, "b", &item, 1, (uint64_t)1 << 40);
+    COMMAND(&b.command, EXPIRE, .bucket = bytes_of("b"),
+            .items = COMMAND_LIST(&item, 1), .time_ms = (uint64_t)1 << 40);
     assert_int_equal(go(&b), 0);
     assert_int_equal(named(&b), 1);
     clock_is(&b, NOW + 1);

@@ -14,29 +14,34 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_user.h"
 #include "tests/lib/apply_base.h"
 
 static int group_put(struct base *b, const char *name, bool create)
 {
-    command_group_put(&b->command, name, create, "p", 1, 7);
+    COMMAND(&b->command, GROUP_PUT, .name = bytes_of(name),
+            .mode = command_put_mode(create), .policy = bytes_of("p"),
+            .time_ms = 7);
     return go(b);
 }
 
 static int group_remove(struct base *b, const char *name)
 {
-    command_group_remove(&b->command, name);
+    COMMAND(&b->command, GROUP_REMOVE, .name = bytes_of(name));
     return go(b);
 }
 
 static int member(struct base *b, const char *group, const char *user, bool in)
 {
-    command_group_member(&b->command, group, user, in);
+    COMMAND(&b->command, GROUP_MEMBER, .group = bytes_of(group),
+            .user = bytes_of(user), .in = in);
     return go(b);
 }
 
 static void user(struct base *b, const char *name)
 {
-    command_user_put(&b->command, name, true, "", 0, 1);
+    COMMAND(&b->command, USER_PUT, .name = bytes_of(name),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 
@@ -69,7 +74,7 @@ static void members_are_users_that_are_there(void **state)
     assert_int_equal(members(&b), 2);
     assert_int_equal(member(&b, "staff", "ann", false), 0);
     assert_int_equal(member(&b, "staff", "ann", false), ERR_NOT_FOUND);
-    command_user_remove(&b.command, "bob");
+    COMMAND(&b.command, USER_REMOVE, .name = bytes_of("bob"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(members(&b), 0);
     assert_int_equal(member(&b, "staff", "ann", true), 0);
@@ -98,7 +103,8 @@ static void a_user_is_in_ten_at_most(void **state)
 
 static int group_rename(struct base *b, const char *name, const char *to)
 {
-    command_group_rename(&b->command, name, to);
+    COMMAND(&b->command, GROUP_RENAME, .name = bytes_of(name),
+            .to = bytes_of(to));
     return go(b);
 }
 
@@ -122,8 +128,9 @@ static void a_group_takes_its_members_to_another_name(void **state)
 
 static int group_replace(struct base *b, const char *read, const char *policy)
 {
-    command_group_replace(&b->command, "g", read, strlen(read), policy,
-                          strlen(policy), 9);
+    COMMAND(&b->command, GROUP_PUT, .name = bytes_of("g"),
+            .mode = COMMAND_PUT_REPLACE, .read = bytes_of(read),
+            .policy = bytes_of(policy), .time_ms = 9);
     return go(b);
 }
 
@@ -152,7 +159,7 @@ static void groups_of_an_account_end_with_it(void **state)
         static const char *const names[] = {"ann/g", "anna/g", "/g", "ann"};
         assert_int_equal(group_put(&b, names[i], true), 0);
     }
-    command_user_remove(&b.command, "ann");
+    COMMAND(&b.command, USER_REMOVE, .name = bytes_of("ann"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(group_remove(&b, "ann/g"), ERR_NOT_FOUND);
     assert_int_equal(number(&b, "SELECT count(*) FROM user_group"), 3);

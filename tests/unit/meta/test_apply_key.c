@@ -26,27 +26,35 @@
 static void begin(struct base *b)
 {
     base_init(b);
-    command_user_put(&b->command, "ann", true, "", 0, 1);
+    COMMAND(&b->command, USER_PUT, .name = bytes_of("ann"),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 
 static int create(struct base *b, const char *user, const char *key)
 {
-    command_key_create(&b->command, user, key, "secret-1", TERMS("one"), 2);
+    COMMAND(&b->command, KEY_SET, .user = bytes_of(user),
+            .access_key = bytes_of(key), .create = true,
+            .secret = bytes_of("secret-1"), .terms = bytes_of_buf(TERMS("one")),
+            .time_ms = 2);
     return go(b);
 }
 
 static int change(struct base *b, const char *user, const char *secret,
                   const char *read)
 {
-    command_key_change(&b->command, user, "KEY", secret, TERMS("other"), read,
-                       3);
+    COMMAND(&b->command, KEY_SET, .user = bytes_of(user),
+            .access_key = bytes_of("KEY"),
+            .secret = bytes_of(secret != NULL ? secret : ""),
+            .terms = bytes_of_buf(TERMS("other")), .read = bytes_of(read),
+            .time_ms = 3);
     return go(b);
 }
 
 static int use(struct base *b, const char *key, uint64_t time_ms)
 {
-    command_key_used(&b->command, key, "s3", time_ms);
+    COMMAND(&b->command, KEY_USED, .access_key = bytes_of(key),
+            .service = bytes_of("s3"), .time_ms = time_ms);
     return go(b);
 }
 
@@ -100,10 +108,10 @@ static void the_latest_use_stays_and_goes_with_its_key(void **state)
     assert_int_equal(change(&b, "ann", NULL, "one"), 0);
     assert_int_equal(number(&b, "SELECT used FROM key_terms"), 9);
     assert_int_equal(create(&b, "ann", "SECOND"), 0);
-    command_key_remove(&b.command, "KEY");
+    COMMAND(&b.command, KEY_REMOVE, .access_key = bytes_of("KEY"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, ROWS), 1);
-    command_user_remove(&b.command, "ann");
+    COMMAND(&b.command, USER_REMOVE, .name = bytes_of("ann"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, ROWS), 0);
     base_close(&b);
@@ -117,7 +125,7 @@ static void add_sample(struct buf *one, struct buf *all)
     assert_int_equal(command_decode(one->data, one->len - 1, &c, NULL),
                      ERR_BAD_INPUT);
     assert_int_equal(command_decode(one->data, one->len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), 7);
+    assert_int_equal(c.format, 7);
     put_blob(all, one->data, one->len);
     buf_clear(one);
 }
@@ -127,11 +135,18 @@ static void the_commands_keep_their_bytes_and_wait_for_all_servers(void **state)
     struct buf one = {0}, all = {0}, golden = {0};
 
     (void)state;
-    command_key_create(&one, "ann", "KEY", "secret-1", TERMS("{}"), 2);
+    COMMAND(&one, KEY_SET, .user = bytes_of("ann"),
+            .access_key = bytes_of("KEY"), .create = true,
+            .secret = bytes_of("secret-1"), .terms = bytes_of_buf(TERMS("{}")),
+            .time_ms = 2);
     add_sample(&one, &all);
-    command_key_change(&one, "ann", "KEY", NULL, TERMS(""), "{}", 3);
+    COMMAND(&one, KEY_SET, .user = bytes_of("ann"),
+            .access_key = bytes_of("KEY"), .secret = bytes_of(""),
+            .terms = bytes_of_buf(TERMS("")), .read = bytes_of("{}"),
+            .time_ms = 3);
     add_sample(&one, &all);
-    command_key_used(&one, "KEY", "s3", 4);
+    COMMAND(&one, KEY_USED, .access_key = bytes_of("KEY"),
+            .service = bytes_of("s3"), .time_ms = 4);
     add_sample(&one, &all);
     if (getenv("GOLDEN_WRITE") != NULL) {
         assert_int_equal(fs_write(GOLDEN, all.data, all.len, 0644, NULL), 0);
@@ -152,19 +167,23 @@ static void a_user_is_removed_only_as_it_was_read(void **state)
 
     (void)state;
     base_init(&b);
-    command_user_put(&b.command, "ann", true, "q", 1, 1);
+    COMMAND(&b.command, USER_PUT, .name = bytes_of("ann"),
+            .mode = COMMAND_PUT_CREATE, .policy = bytes_of("q"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_user_remove_if(&b.command, "ann", "p", 1);
+    COMMAND(&b.command, USER_REMOVE_IF, .name = bytes_of("ann"),
+            .read = bytes_of("p"));
     assert_int_equal(b.command.data[0], 132);
     assert_memory_equal(b.command.data + b.command.len - (sizeof bytes - 1),
                         bytes, sizeof bytes - 1);
     assert_int_equal(command_decode(b.command.data, b.command.len, &c, NULL),
                      0);
-    assert_int_equal(format_of_options(&c), 8);
+    assert_int_equal(c.format, 8);
     assert_int_equal(go(&b), ERR_PRECONDITION);
-    command_user_remove_if(&b.command, "ann", "q", 1);
+    COMMAND(&b.command, USER_REMOVE_IF, .name = bytes_of("ann"),
+            .read = bytes_of("q"));
     assert_int_equal(go(&b), 0);
-    command_user_remove_if(&b.command, "ann", "q", 1);
+    COMMAND(&b.command, USER_REMOVE_IF, .name = bytes_of("ann"),
+            .read = bytes_of("q"));
     assert_int_equal(go(&b), ERR_NOT_FOUND);
     base_close(&b);
 }

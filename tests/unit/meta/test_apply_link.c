@@ -20,6 +20,7 @@
 #include "meta/command/command_timeline.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define OWED "SELECT count(*) FROM owed"
 #define READY "SELECT count(*) FROM owed WHERE next < 9223372036854775807"
@@ -27,21 +28,21 @@
 
 static int add_remote(struct base *b, const char *name)
 {
-    const struct command_remote r = {.name = name,
-                                     .url = "https://there",
-                                     .region = "us-east-1",
-                                     .access_key = "key",
-                                     .secret = "sealed",
-                                     .secret_len = 6,
-                                     .users = "me"};
+    const struct command_remote r = {.name = bytes_of(name),
+                                     .url = BYTES("https://there"),
+                                     .region = BYTES("us-east-1"),
+                                     .access_key = BYTES("key"),
+                                     .secret = bytes_of("sealed"),
+                                     .users = BYTES("me")};
 
-    command_remote_put(&b->command, &r, 1);
+    command_remote_put(&b->command, &r, NULL, 1);
     return go(b);
 }
 
 static int keep_versions(struct base *b, uint8_t state)
 {
-    command_bucket_config(&b->command, "b", META_CONFIG_VERSIONING, &state, 1);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&state, 1));
     return go(b);
 }
 
@@ -55,9 +56,8 @@ static int link_bucket(struct base *b, const char *bucket, const char *remote)
         command_link_begin(&value, remote);
         buf_str(&value, "<x/>");
     }
-    command_bucket_config(&b->command, bucket, META_CONFIG_REPLICATION,
-                          value.data != NULL ? value.data : (uint8_t *)"",
-                          value.len);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = META_CONFIG_REPLICATION, .value = bytes_of_buf(&value));
     rc = go(b);
     buf_free(&value);
     return rc;
@@ -71,7 +71,8 @@ static int link_to(struct base *b, const char *remote)
 static void begin(struct base *b)
 {
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(b), 0);
     assert_int_equal(keep_versions(b, META_VERSIONING_ENABLED), 0);
     assert_int_equal(add_remote(b, "dr"), 0);
@@ -82,15 +83,16 @@ static uint64_t put(struct base *b, const char *key)
 {
     struct meta_content c = {.size_bytes = 3, .inline_bytes = "abc"};
 
-    command_object_put(&b->command, "b", key, NULL, &c, "e", "at", 2, 2);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&c),
+            .etag = bytes_of("e"), .attrs = bytes_of("at"), .time_ms = 2);
     assert_int_equal(go(b), 0);
     return b->version;
 }
 
 static int set_tags(struct base *b, const char *key, uint64_t version)
 {
-    struct command_more more = {
-        .version = version, .tags = "a=b", .tags_len = 3};
+    struct command_more more = {.version = version, .tags = bytes_of("a=b")};
 
     command_object_set(&b->command, COMMAND_OBJECT_TAGS, "b", key, &more, 3);
     return go(b);
@@ -100,7 +102,8 @@ static int drop(struct base *b, const char *key, uint64_t version)
 {
     struct command_more more = {.version = version};
 
-    command_object_delete(&b->command, "b", key, NULL, 3);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 3);
     if (version != 0) {
         command_add_more(&b->command, 0, &more);
     }
@@ -110,7 +113,7 @@ static int drop(struct base *b, const char *key, uint64_t version)
 /* The first that may be sent. */
 static struct command_owed next_of(struct base *b, char key[32])
 {
-    struct command_owed o = {.key = key, .trouble = ""};
+    struct command_owed o = {.key = BYTES(""), .trouble = BYTES("")};
     sqlite3_stmt *q = meta_db_stmt(&b->db, STMT_OWED_NEXT);
 
     bind_u64(q, 1, number(b, "SELECT id FROM bucket"));
@@ -119,6 +122,7 @@ static struct command_owed next_of(struct base *b, char key[32])
     if (sqlite3_step(q) == SQLITE_ROW) {
         snprintf(key, 32, "%.*s", sqlite3_column_bytes(q, 0),
                  (const char *)sqlite3_column_blob(q, 0));
+        o.key = bytes_of(key);
         o.version = column_u64(q, 1);
         o.number = column_u64(q, 2);
     }
@@ -128,7 +132,7 @@ static struct command_owed next_of(struct base *b, char key[32])
 
 static int told(struct base *b, const struct command_owed *o)
 {
-    command_owed_told(&b->command, "b", o);
+    COMMAND(&b->command, OWED_TOLD, .bucket = bytes_of("b"), .owed = *o);
     return go(b);
 }
 
@@ -148,7 +152,7 @@ static void a_change_is_owed_until_it_is_confirmed(void **state)
     assert_int_equal(number(&b, "SELECT bytes FROM link"), 3);
     o = next_of(&b, key);
     assert_int_equal(o.version, version);
-    assert_string_equal(o.key, "k");
+    assert_string_equal((const char *)o.key.p, "k");
     assert_int_equal(told(&b, &o), 0);
     assert_int_equal(number(&b, OWED), 0);
     assert_int_equal(told(&b, &o), 0); /* once more is nothing */
@@ -157,15 +161,16 @@ static void a_change_is_owed_until_it_is_confirmed(void **state)
 
 static void walk_second(struct base *b, uint64_t id)
 {
-    command_owed_walk(&b->command, "b", id | META_OWED_SECOND, "", true, true,
-                      NULL, 0, 4);
+    COMMAND(&b->command, OWED_HISTORY, .bucket = bytes_of("b"),
+            .id = id | META_OWED_SECOND, .reached = bytes_of(""), .end = true,
+            .time_ms = 4);
     assert_int_equal(go(b), 0);
 }
 
 static void each_queue_is_confirmed_by_itself(void **state)
 {
     static const char second[] = OWED " WHERE bucket >> 62";
-    struct command_owed o = {.key = "k", .trouble = ""};
+    struct command_owed o = {.key = BYTES("k"), .trouble = BYTES("")};
     struct base b;
 
     (void)state;
@@ -259,7 +264,7 @@ static void what_is_sent_may_get_behind_an_older_version(void **state)
     failed = sent;
     failed.again_ms = 5;
     failed.fails = 1;
-    failed.trouble = "no";
+    failed.trouble = bytes_of("no");
     assert_int_equal(told(&b, &failed), 0);
     assert_int_equal(next_of(&b, key).version, old);
     assert_int_equal(sent.version, new);
@@ -281,7 +286,7 @@ static void what_failed_holds_up_its_key_alone(void **state)
     o = next_of(&b, key);
     o.again_ms = 5000;
     o.fails = 3;
-    o.trouble = "no";
+    o.trouble = bytes_of("no");
     assert_int_equal(told(&b, &o), 0);
     assert_int_equal(next_of(&b, key).version, 0);
     put(&b, "other");
@@ -308,7 +313,7 @@ static void of_a_removed_version_only_the_removal_is_owed(void **state)
     assert_int_equal(number(&b, OWED), 2);
     assert_int_equal(number(&b, "SELECT bytes FROM link"), 0);
     assert_int_equal(next_of(&b, key).version, first | META_OWED_REMOVAL);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM link"), 0);
     base_close(&b);
@@ -316,7 +321,8 @@ static void of_a_removed_version_only_the_removal_is_owed(void **state)
 
 static void a_walk_takes_what_keys_still_name(void **state)
 {
-    struct command_walked items[3] = {{"a", 0}, {"b", 0}, {"none", 7}};
+    struct command_walked items[3] = {
+        {BYTES("a"), 0}, {BYTES("b"), 0}, {BYTES("none"), 7}};
     struct base b;
     char key[32];
 
@@ -325,11 +331,15 @@ static void a_walk_takes_what_keys_still_name(void **state)
     assert_int_equal(link_to(&b, NULL), 0);
     items[0].version = put(&b, "a");
     items[1].version = put(&b, "b");
-    command_owed_walk(&b.command, "b", 5, "b", true, false, items, 3, 4);
+    COMMAND(&b.command, OWED_WALK, .bucket = bytes_of("b"), .id = 5,
+            .reached = bytes_of("b"), .end = true,
+            .items = COMMAND_LIST(items, 3), .time_ms = 4);
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(link_to(&b, "dr"), 0);
     put(&b, "b");
-    command_owed_walk(&b.command, "b", 5, "b", true, false, items, 3, 4);
+    COMMAND(&b.command, OWED_WALK, .bucket = bytes_of("b"), .id = 5,
+            .reached = bytes_of("b"), .end = true,
+            .items = COMMAND_LIST(items, 3), .time_ms = 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, OWED), 2);
     assert_int_equal(number(&b, "SELECT walk * walked FROM link"), 5);
@@ -346,7 +356,8 @@ static void what_cannot_be_linked_is_refused(void **state)
 
     (void)state;
     base_init(&b);
-    command_bucket_create(&b.command, "b", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(link_to(&b, "dr"), ERR_NOT_FOUND);
     assert_int_equal(add_remote(&b, "dr"), 0);
@@ -359,13 +370,13 @@ static void what_cannot_be_linked_is_refused(void **state)
                      ERR_BUCKET_STATE);
     assert_int_equal(keep_versions(&b, META_VERSIONING_ENABLED), 0);
     assert_int_equal(number(&b, LINKED), 1);
-    command_remote_remove(&b.command, "dr");
+    COMMAND(&b.command, REMOTE_REMOVE, .name = bytes_of("dr"));
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(link_to(&b, NULL), 0);
     assert_int_equal(number(&b, LINKED), 0);
-    command_remote_remove(&b.command, "dr");
+    COMMAND(&b.command, REMOTE_REMOVE, .name = bytes_of("dr"));
     assert_int_equal(go(&b), 0);
-    command_remote_remove(&b.command, "dr");
+    COMMAND(&b.command, REMOTE_REMOVE, .name = bytes_of("dr"));
     assert_int_equal(go(&b), ERR_NOT_FOUND);
     base_close(&b);
 }
@@ -376,8 +387,8 @@ static int keep_in_a_zone(struct base *b)
         "{\"version\":1,\"bucket\":\"abc\",\"rules\":[{\"name\":\"all\"}],"
         "\"residency\":{\"data\":[\"eu\"]}}";
 
-    command_bucket_config(&b->command, "abc", META_CONFIG_STORE_POLICY, policy,
-                          strlen(policy));
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("abc"),
+            .kind = META_CONFIG_STORE_POLICY, .value = bytes_of(policy));
     return go(b);
 }
 
@@ -389,10 +400,11 @@ static void data_that_must_stay_in_its_zones_is_not_linked(void **state)
 
     (void)state;
     begin(&b);
-    command_bucket_create(&b.command, "abc", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("abc"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_bucket_config(&b.command, "abc", META_CONFIG_VERSIONING, &enabled,
-                          1);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("abc"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&enabled, 1));
     assert_int_equal(go(&b), 0);
     assert_int_equal(link_bucket(&b, "abc", "dr"), 0);
     assert_int_equal(keep_in_a_zone(&b), ERR_POLICY);
@@ -404,11 +416,10 @@ static void data_that_must_stay_in_its_zones_is_not_linked(void **state)
 
 static void it_waits_for_all_servers_to_know_it(void **state)
 {
-    struct command c = {.type = COMMAND_BUCKET_CONFIG,
-                        .config = META_CONFIG_REPLICATION};
-
     (void)state;
-    assert_int_equal(format_of_options(&c), 5);
+    assert_int_equal(command_config_format(&(struct command_bucket_config){
+                         .kind = META_CONFIG_REPLICATION}),
+                     5);
     assert_int_equal(format_of_command(COMMAND_OWED_TOLD), 5);
 }
 
@@ -416,7 +427,7 @@ static void it_waits_for_all_servers_to_know_it(void **state)
 
 static void upgrade(struct base *b)
 {
-    command_timeline_begin(&b->command, 7, 1);
+    COMMAND(&b->command, TIMELINE_BEGIN, .id = 7, .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 
@@ -461,7 +472,7 @@ static void a_change_that_came_meanwhile_is_not_parked_or_skipped(void **state)
     put(&b, "k");
     o = next_of(&b, key);
     assert_int_equal(set_tags(&b, "k", o.version), 0);
-    command_owed_skipped(&b.command, "b", &o);
+    COMMAND(&b.command, OWED_SKIPPED, .bucket = bytes_of("b"), .owed = o);
     assert_int_equal(go(&b), 0);
     o.again_ms = META_OWED_PARKED_BY(UINT64_MAX);
     assert_int_equal(told(&b, &o), 0);
@@ -478,7 +489,7 @@ static void a_change_that_came_meanwhile_is_not_parked_or_skipped(void **state)
 
 static void a_confirmation_does_not_answer_a_later_walk(void **state)
 {
-    struct command_walked item = {.key = "k"};
+    struct command_walked item = {.key = BYTES("k")};
     struct command_owed o;
     struct base b;
     char key[32];
@@ -491,7 +502,9 @@ static void a_confirmation_does_not_answer_a_later_walk(void **state)
     assert_int_equal(told(&b, &o), 0);
     assert_int_equal(set_tags(&b, "k", item.version), 0);
     o = next_of(&b, key);
-    command_owed_walk(&b.command, "b", 5, "k", true, true, &item, 1, 4);
+    COMMAND(&b.command, OWED_HISTORY, .bucket = bytes_of("b"), .id = 5,
+            .reached = bytes_of("k"), .end = true,
+            .items = COMMAND_LIST(&item, 1), .time_ms = 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(told(&b, &o), 0);
     assert_int_equal(number(&b, "SELECT what & 1 FROM owed"), META_OWED_NEW);
@@ -544,7 +557,7 @@ static void step(struct base *b, uint64_t *seed, uint64_t sent[KEYS],
             }
             k = (uint64_t)(key[0] - 'a');
             o.again_ms = draw(seed, 4) == 0 ? 1 + draw(seed, 2000) : 0;
-            o.trouble = o.again_ms != 0 ? "no" : "";
+            o.trouble = bytes_of(o.again_ms != 0 ? "no" : "");
             assert_int_equal(told(b, &o), 0);
             if (o.again_ms == 0 && o.version > sent[k]) {
                 sent[k] = o.version;

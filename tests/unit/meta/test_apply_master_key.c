@@ -16,16 +16,19 @@
 
 #include "meta/read/meta_user.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 static int put(struct base *b, const char *name, uint32_t number)
 {
-    command_master_key_put(&b->command, name, number, "wrapped", 7, 5);
+    COMMAND(&b->command, MASTER_KEY_PUT, .name = bytes_of(name),
+            .number = number, .wrapped = bytes_of("wrapped"), .time_ms = 5);
     return go(b);
 }
 
 static int set(struct base *b, const char *name, bool disabled)
 {
-    command_master_key_state(&b->command, name, disabled);
+    COMMAND(&b->command, MASTER_KEY_STATE, .name = bytes_of(name),
+            .disabled = disabled);
     return go(b);
 }
 
@@ -89,21 +92,24 @@ static const uint8_t new_mark[META_ROOT_MARK] = "newmark";
 static int change(struct base *b, const uint8_t *from, const uint8_t *to,
                   uint32_t count, uint64_t revision)
 {
-    struct meta_master_key keys[4] = {{.number = 0}};
+    struct command_rewrapped keys[4];
 
     for (uint32_t i = 0; i < count; i++) {
-        strcpy(keys[i].name, "k");
-        keys[i].number = i + 1;
-        keys[i].wrapped_len = META_ROOT_MARK;
-        memcpy(keys[i].wrapped, to, META_ROOT_MARK);
+        keys[i] =
+            (struct command_rewrapped){.name = BYTES("k"),
+                                       .number = i + 1,
+                                       .wrapped = bytes_at(to, META_ROOT_MARK)};
     }
-    command_root_key(&b->command, from, to, revision, keys, count, 9);
+    COMMAND(&b->command, ROOT_KEY, .from = from, .to = to, .revision = revision,
+            .keys = COMMAND_LIST(keys, count), .time_ms = 9);
     return go(b);
 }
 
 static int put_by(struct base *b, const uint8_t *mark, uint32_t number)
 {
-    command_master_key_put(&b->command, "k", number, mark, META_ROOT_MARK, 5);
+    COMMAND(&b->command, MASTER_KEY_PUT, .name = bytes_of("k"),
+            .number = number, .wrapped = bytes_at(mark, META_ROOT_MARK),
+            .time_ms = 5);
     return go(b);
 }
 
@@ -138,10 +144,10 @@ static void another_root_key_wraps_all_or_nothing(void **state)
 static void a_server_that_came_meanwhile_stops_the_change(void **state)
 {
     static const uint8_t id[META_FINGERPRINT] = "id";
-    struct command_server server = {.name = "a",
-                                    .address = "127.0.0.1:1",
-                                    .endpoint = "",
-                                    .zone = "z",
+    struct command_server server = {.name = BYTES("a"),
+                                    .address = BYTES("127.0.0.1:1"),
+                                    .endpoint = BYTES(""),
+                                    .zone = BYTES("z"),
                                     .roles = META_SERVER_ROLES,
                                     .fingerprint = id,
                                     .format = 1};
@@ -151,7 +157,8 @@ static void a_server_that_came_meanwhile_stops_the_change(void **state)
     (void)state;
     base_init(&b);
     assert_int_equal(put(&b, "k", 1), 0);
-    command_cluster_init(&b.command, id, &server, 5);
+    COMMAND(&b.command, CLUSTER_INIT, .cluster = id, .server = server,
+            .time_ms = 5);
     assert_int_equal(go(&b), 0);
     revision = (uint64_t)number(&b, "SELECT revision FROM cluster");
     assert_int_equal(change(&b, old_mark, new_mark, 1, revision - 1),

@@ -17,6 +17,7 @@
 #include "meta/command/command_link.h"
 #include "meta/command/command_mend.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define GOLDEN "tests/golden/commands-mend-v9.bin"
 #define HERE 10
@@ -29,7 +30,8 @@ static void begin(struct base *b)
     const struct command_more locked = {.locked = true};
 
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     command_add_more(&b->command, 0, &locked);
     assert_int_equal(go(b), 0);
 }
@@ -46,7 +48,9 @@ static int put(struct base *b, const struct command_more *more)
 {
     const struct meta_content c = {.size_bytes = 3, .inline_bytes = "abc"};
 
-    command_object_put(&b->command, "b", "k", NULL, &c, "e", "at", 2, 9);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .content = command_content(&c),
+            .etag = bytes_of("e"), .attrs = bytes_of("at"), .time_ms = 9);
     command_add_more(&b->command, 0, more);
     return go(b);
 }
@@ -54,7 +58,8 @@ static int put(struct base *b, const struct command_more *more)
 static void take_away(struct base *b, struct command_more more)
 {
     more.replica.how = REPLICA_REMOVE;
-    command_object_delete(&b->command, "b", "k", NULL, 9);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .time_ms = 9);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
     assert_int_equal(number(b, VERSIONS), 0);
@@ -63,7 +68,10 @@ static void take_away(struct base *b, struct command_more more)
 static void mark(struct base *b, const struct command_more *more,
                  enum command_mark how)
 {
-    command_replica_mark(&b->command, "b", "k", &more->replica, how);
+    COMMAND(&b->command, REPLICA_MARK, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .site = more->replica.site,
+            .origin = more->replica.origin,
+            .modified_ms = more->replica.modified_ms, .mark = how);
     assert_int_equal(go(b), 0);
 }
 
@@ -92,10 +100,11 @@ static void a_known_version_returns_only_when_expected(void **state)
 
 static void nothing_is_queued_behind_a_newer_version(void **state)
 {
-    const struct command_remote r = {"dr", "https://x", "r", "key",
-                                     "s",  1,           "",  NULL};
+    const struct command_remote r = {BYTES("dr"),   BYTES("https://x"),
+                                     BYTES("r"),    BYTES("key"),
+                                     bytes_of("s"), BYTES("")};
     const struct command_more plain = {.locked = false};
-    struct command_again again = {.key = "k", .what = META_OWED_NEW};
+    struct command_again again = {.key = BYTES("k"), .what = META_OWED_NEW};
     struct buf rules = {0};
     struct base b;
 
@@ -103,20 +112,23 @@ static void nothing_is_queued_behind_a_newer_version(void **state)
     begin(&b);
     assert_int_equal(put(&b, &plain), 0);
     again.version = again.newest = number(&b, "SELECT seq FROM version");
-    command_object_delete(&b.command, "b", "k", NULL, 10);
+    COMMAND(&b.command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .time_ms = 10);
     assert_int_equal(go(&b), 0);
-    command_remote_put(&b.command, &r, 1);
+    command_remote_put(&b.command, &r, NULL, 1);
     assert_int_equal(go(&b), 0);
     command_link_begin(&rules, "dr");
     buf_str(&rules, "<x/>");
-    command_bucket_config(&b.command, "b", META_CONFIG_REPLICATION, rules.data,
-                          rules.len);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_REPLICATION, .value = bytes_of_buf(&rules));
     assert_int_equal(go(&b), 0);
-    command_owed_again(&b.command, "b", &again, 11);
+    COMMAND(&b.command, OWED_AGAIN, .bucket = bytes_of("b"), .again = again,
+            .time_ms = 11);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM owed"), 0);
     again.newest = number(&b, "SELECT max(seq) FROM history");
-    command_owed_again(&b.command, "b", &again, 11);
+    COMMAND(&b.command, OWED_AGAIN, .bucket = bytes_of("b"), .again = again,
+            .time_ms = 11);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT what FROM owed"),
                      META_OWED_NEW | META_OWED_WALK);
@@ -136,15 +148,18 @@ static void assert_read_whole(const uint8_t *p, size_t len)
 
 static void the_golden_file_is_written_and_read_the_same(void **state)
 {
-    const struct command_again again = {"k", 1ull << 40, 1ull << 41, 7};
+    const struct command_again again = {BYTES("k"), 1ull << 40, 1ull << 41, 7};
     const struct command_more v = made_at(THERE);
     struct buf both = {0}, have = {0};
     size_t first;
 
     (void)state;
-    command_owed_again(&both, "b", &again, 11);
+    COMMAND(&both, OWED_AGAIN, .bucket = bytes_of("b"), .again = again,
+            .time_ms = 11);
     first = both.len;
-    command_replica_mark(&both, "b", "k", &v.replica, MARK_ERASED);
+    COMMAND(&both, REPLICA_MARK, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .site = v.replica.site, .origin = v.replica.origin,
+            .modified_ms = v.replica.modified_ms, .mark = MARK_ERASED);
     if (getenv("GOLDEN_WRITE") != NULL) {
         assert_int_equal(fs_write(GOLDEN, both.data, both.len, 0644, NULL), 0);
     }

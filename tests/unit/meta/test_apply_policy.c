@@ -20,6 +20,7 @@
 #include "meta/command/command_away.h"
 #include "policy/store_policy.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define DAY ((uint64_t)86400000)
 #define NOW (100 * DAY)
@@ -32,14 +33,15 @@ static void clock_is(struct base *b, uint64_t time_ms)
 {
     struct command_clock vote = {1, time_ms};
 
-    command_clock_vote(&b->command, &vote, 1);
+    COMMAND(&b->command, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     assert_int_equal(go(b), 0);
 }
 
 static void init(struct base *b)
 {
     base_init(b);
-    command_bucket_create(&b->command, "clinic", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("clinic"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(b), 0);
     clock_is(b, NOW);
 }
@@ -51,8 +53,9 @@ static int set_policy(struct base *b, const char *rules)
         mem_printf("{\"version\":1,\"bucket\":\"clinic\",\"rules\":[%s]}",
                    rules != NULL ? rules : "");
 
-    command_bucket_config(&b->command, "clinic", META_CONFIG_STORE_POLICY, text,
-                          rules != NULL ? strlen(text) : 0);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("clinic"),
+            .kind = META_CONFIG_STORE_POLICY,
+            .value = bytes_at(text, rules != NULL ? strlen(text) : 0));
     free(text);
     return go(b);
 }
@@ -67,8 +70,10 @@ static int put_with(struct base *b, const char *key, const char *attr)
         put_text(&attrs, attr);
         put_text(&attrs, "s3 1 xyz");
     }
-    command_object_put(&b->command, "clinic", key, NULL, &content, "e",
-                       attrs.data, attrs.len, NOW);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("clinic"),
+            .key = bytes_of(key), .content = command_content(&content),
+            .etag = bytes_of("e"), .attrs = bytes_of_buf(&attrs),
+            .time_ms = NOW);
     buf_free(&attrs);
     return go(b);
 }
@@ -85,32 +90,38 @@ static bool stays(struct base *b, const char *key, uint64_t version,
 {
     struct command_more more = {.version = version, .bypass = bypass};
     const char *keys[] = {key};
-    struct command_expiry due = {key, version, NOW, 3, 1};
-    struct command_erased erased = {key, version, NOW, 3, META_ERASED_BYTES};
-    struct command_erase erase = {.bucket = "clinic",
+    struct command_expiry due = {bytes_of(key), version, NOW, 3, 1};
+    struct command_erased erased = {bytes_of(key), version, NOW, 3,
+                                    META_ERASED_BYTES};
+    struct command_erase erase = {.bucket = BYTES("clinic"),
                                   .selector = META_ERASE_KEY,
-                                  .key = key,
-                                  .field = "",
-                                  .value = "",
-                                  .reason = "",
-                                  .by = ""};
+                                  .key = bytes_of(key),
+                                  .field = BYTES(""),
+                                  .value = BYTES(""),
+                                  .reason = BYTES(""),
+                                  .by = BYTES("")};
     uint64_t before = number(b, "SELECT count(*) FROM body");
 
-    command_object_delete(&b->command, "clinic", key, NULL, NOW);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("clinic"),
+            .key = bytes_of(key), .time_ms = NOW);
     command_add_more(&b->command, 0, &more);
     if (go(b) != ERR_RETAINED) {
         return false;
     }
-    more = (struct command_more){.versions = &version, .bypass = bypass};
-    command_objects_delete(&b->command, "clinic", keys, NULL, 1, NOW);
+    more = (struct command_more){.versions = bytes_at(&version, sizeof version),
+                                 .bypass = bypass};
+    encode_objects_delete(&b->command, "clinic", keys, NULL, 1, NOW);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
     assert_int_equal(b->codes[0], ERR_RETAINED);
-    command_expire(&b->command, "clinic", &due, 1, NOW);
+    COMMAND(&b->command, EXPIRE, .bucket = bytes_of("clinic"),
+            .items = COMMAND_LIST(&due, 1), .time_ms = NOW);
     assert_int_equal(go(b), 0);
-    command_erase_begin(&b->command, &erase, NOW);
+    COMMAND(&b->command, ERASE_BEGIN, .erase = erase, .time_ms = NOW);
     assert_int_equal(go(b), 0);
-    command_erase_some(&b->command, b->body, true, true, &erased, 1, NOW);
+    COMMAND(&b->command, ERASE_SOME, .request = b->body,
+            .flags = command_erase_flags(true, true),
+            .items = COMMAND_LIST(&erased, 1), .time_ms = NOW);
     assert_int_equal(go(b), 0);
     return number(b, "SELECT count(*) FROM body") == before;
 }
@@ -190,8 +201,9 @@ static void a_short_lock_does_not_shorten_what_outlives_the_rule(void **state)
     (void)state;
     init(&b);
     assert_int_equal(set_policy(&b, KEEP("governance")), 0);
-    command_object_put(&b.command, "clinic", "k/a", NULL, &content, "e", "", 0,
-                       NOW);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("clinic"),
+            .key = bytes_of("k/a"), .content = command_content(&content),
+            .etag = bytes_of("e"), .time_ms = NOW);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), 0);
     version = b.version;
@@ -218,8 +230,9 @@ static void who_may_bypass_governance_ends_it_with_another_retention(
     (void)state;
     init(&b);
     assert_int_equal(set_policy(&b, KEEP("governance")), 0);
-    command_object_put(&b.command, "clinic", "k/a", NULL, &content, "e", "", 0,
-                       NOW);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("clinic"),
+            .key = bytes_of("k/a"), .content = command_content(&content),
+            .etag = bytes_of("e"), .time_ms = NOW);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), 0);
     version = b.version;
@@ -271,7 +284,7 @@ static void a_hold_beats_all_and_ends_with_its_rule(void **state)
 static void what_must_be_sealed_comes_sealed(void **state)
 {
     static const uint8_t upload[META_UPLOAD_ID] = {1};
-    struct command_part part = {1, "e"};
+    struct command_part part = {1, BYTES("e")};
     struct meta_content content = {.size_bytes = 3, .inline_bytes = "abc"};
     struct base b;
     uint64_t body;
@@ -290,15 +303,23 @@ static void what_must_be_sealed_comes_sealed(void **state)
     assert_int_equal(put_with(&b, "s/k", NULL), ERR_POLICY);
     assert_int_equal(put_with(&b, "s/k", "godwit-sse-c-key"), ERR_POLICY);
     assert_int_equal(put_with(&b, "s/k", "godwit-sse-key"), 0);
-    command_object_copy(&b.command, "clinic", "plain", body, "clinic", "s/copy",
-                        NULL, "e", "\1", 1, NOW);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("clinic"),
+            .src_key = bytes_of("plain"), .body = body,
+            .bucket = bytes_of("clinic"), .key = bytes_of("s/copy"),
+            .etag = bytes_of("e"), .attrs = bytes_at("\1", 1), .time_ms = NOW);
     assert_int_equal(go(&b), ERR_POLICY);
-    command_upload_create(&b.command, "clinic", "s/up", upload, "\1", 1, NOW);
+    COMMAND(&b.command, UPLOAD_CREATE, .bucket = bytes_of("clinic"),
+            .key = bytes_of("s/up"), .upload = upload,
+            .attrs = bytes_at("\1", 1), .time_ms = NOW);
     assert_int_equal(go(&b), 0);
-    command_part_put(&b.command, upload, 1, &content, "e", NULL, NOW);
+    COMMAND(&b.command, PART_PUT, .upload = upload, .number = 1,
+            .content = command_content(&content), .etag = bytes_of("e"),
+            .time_ms = NOW);
     assert_int_equal(go(&b), 0);
-    command_upload_complete(&b.command, "clinic", "s/up", upload, &part, 1, 0,
-                            NULL, "e", "\1", 1, NOW);
+    COMMAND(&b.command, UPLOAD_COMPLETE, .bucket = bytes_of("clinic"),
+            .key = bytes_of("s/up"), .upload = upload,
+            .parts = COMMAND_LIST(&part, 1), .etag = bytes_of("e"),
+            .attrs = bytes_at("\1", 1), .time_ms = NOW);
     assert_int_equal(go(&b), ERR_POLICY);
     base_close(&b);
 }
@@ -342,14 +363,18 @@ static void no_readable_name_comes_in(void **state)
     put(&b, "p/" SEALED "/" SEALED);
     assert_int_equal(put_with(&b, "p/" SEALED "/ann", NULL), ERR_POLICY);
     assert_int_equal(put_with(&b, "p/old", NULL), ERR_POLICY);
-    command_object_copy(&b.command, "clinic", "elsewhere", 0, "clinic", "p/ann",
-                        NULL, "e", "\1", 1, NOW);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("clinic"),
+            .src_key = bytes_of("elsewhere"), .bucket = bytes_of("clinic"),
+            .key = bytes_of("p/ann"), .etag = bytes_of("e"),
+            .attrs = bytes_at("\1", 1), .time_ms = NOW);
     assert_int_equal(go(&b), ERR_POLICY);
-    command_upload_create(&b.command, "clinic", "p/up", upload, "\1", 1, NOW);
+    COMMAND(&b.command, UPLOAD_CREATE, .bucket = bytes_of("clinic"),
+            .key = bytes_of("p/up"), .upload = upload,
+            .attrs = bytes_at("\1", 1), .time_ms = NOW);
     assert_int_equal(go(&b), ERR_POLICY);
     /* A marker is a name, too; what is there can be deleted, also twice. */
     for (int i = 0; i < 2; i++) {
-        command_objects_delete(&b.command, "clinic", keys, NULL, 2, NOW);
+        encode_objects_delete(&b.command, "clinic", keys, NULL, 2, NOW);
         assert_int_equal(go(&b), 0);
         assert_int_equal(b.codes[0], ERR_POLICY);
         assert_int_equal(b.codes[1], META_CODE_MADE_MARKER);
@@ -387,8 +412,9 @@ static void put_kept(struct base *b, const char *bucket, const char *key,
                                 .lock = (enum meta_lock_mode)k->mode,
                                 .retain_ms = NOW + (k->ended ? 0 : 1)};
 
-    command_object_put(&b->command, bucket, key, NULL, &content, "e", "", 0,
-                       time_ms);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of(bucket),
+            .key = bytes_of(key), .content = command_content(&content),
+            .etag = bytes_of("e"), .time_ms = time_ms);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
 }
@@ -398,27 +424,33 @@ static void ask(struct base *b, const char *bucket, const char *key,
 {
     struct command_more more = {.version = version,
                                 .bypass = wish == WISH_DELETE_BYPASS};
-    struct command_expiry due = {key, version, time_ms, 3, 1};
-    struct command_erased gone = {key, version, time_ms, 3, META_ERASED_BYTES};
-    struct command_erase erase = {.bucket = bucket,
+    struct command_expiry due = {bytes_of(key), version, time_ms, 3, 1};
+    struct command_erased gone = {bytes_of(key), version, time_ms, 3,
+                                  META_ERASED_BYTES};
+    struct command_erase erase = {.bucket = bytes_of(bucket),
                                   .selector = META_ERASE_KEY,
-                                  .key = key,
-                                  .field = "",
-                                  .value = "",
-                                  .reason = "",
-                                  .by = ""};
+                                  .key = bytes_of(key),
+                                  .field = BYTES(""),
+                                  .value = BYTES(""),
+                                  .reason = BYTES(""),
+                                  .by = BYTES("")};
 
     if (wish == WISH_EXPIRE) {
         /* It only takes what the key does not name any more. */
-        command_object_delete(&b->command, bucket, key, NULL, NOW);
+        COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of(bucket),
+                .key = bytes_of(key), .time_ms = NOW);
         assert_int_equal(go(b), 0);
-        command_expire(&b->command, bucket, &due, 1, NOW);
+        COMMAND(&b->command, EXPIRE, .bucket = bytes_of(bucket),
+                .items = COMMAND_LIST(&due, 1), .time_ms = NOW);
     } else if (wish == WISH_ERASE) {
-        command_erase_begin(&b->command, &erase, NOW);
+        COMMAND(&b->command, ERASE_BEGIN, .erase = erase, .time_ms = NOW);
         assert_int_equal(go(b), 0);
-        command_erase_some(&b->command, b->body, true, true, &gone, 1, NOW);
+        COMMAND(&b->command, ERASE_SOME, .request = b->body,
+                .flags = command_erase_flags(true, true),
+                .items = COMMAND_LIST(&gone, 1), .time_ms = NOW);
     } else {
-        command_object_delete(&b->command, bucket, key, NULL, NOW);
+        COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of(bucket),
+                .key = bytes_of(key), .time_ms = NOW);
         command_add_more(&b->command, 0, &more);
     }
     go(b);
@@ -433,7 +465,8 @@ static void try_all_wishes(struct base *b, unsigned n, const struct keeps *k)
     char *policy;
 
     snprintf(bucket, sizeof bucket, "b%u", 100 + n);
-    command_bucket_create(&b->command, bucket, "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of(bucket),
+            .owner = bytes_of("me"), .time_ms = 1);
     command_add_more(&b->command, 0, &locked);
     assert_int_equal(go(b), 0);
     for (int w = 0; w < WISHES; w++) {
@@ -448,8 +481,8 @@ static void try_all_wishes(struct base *b, unsigned n, const struct keeps *k)
         "{\"version\":1,\"bucket\":\"%s\",\"rules\":[{\"name\":"
         "\"a\",\"retention\":{\"hold\":%s%s}}]}",
         bucket, k->rule_hold ? "true" : "false", retention);
-    command_bucket_config(&b->command, bucket, META_CONFIG_STORE_POLICY, policy,
-                          strlen(policy));
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
+            .kind = META_CONFIG_STORE_POLICY, .value = bytes_of(policy));
     assert_int_equal(go(b), 0);
     for (int w = 0; w < WISHES; w++) {
         uint64_t before = number(b, "SELECT count(*) FROM body"), after;
@@ -500,7 +533,8 @@ static void make_layout(struct base *b)
     assert_int_equal(map_make(one, 1, drives, 2, &l.maps[0], NULL), 0);
     assert_int_equal(map_list_add(&l, one, &eu, drives, 2, NULL), 0);
     map_list_encode(&l, &bytes);
-    command_layout_set(&b->command, 1, bytes.data, bytes.len);
+    COMMAND(&b->command, LAYOUT_SET, .epoch = 1,
+            .layout = bytes_of_buf(&bytes));
     assert_int_equal(go(b), 0);
     buf_free(&bytes);
     map_list_free(&l);
@@ -531,30 +565,38 @@ static void what_keeps_to_a_zone_is_put_nowhere_else(void **state)
     init(&b);
     make_layout(&b);
     put(&b, "before");
-    command_bucket_create(&b.command, "other", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("other"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_bucket_config(&b.command, "clinic", META_CONFIG_STORE_POLICY,
-                          RESIDENT, strlen(RESIDENT));
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("clinic"),
+            .kind = META_CONFIG_STORE_POLICY, .value = bytes_of(RESIDENT));
     assert_int_equal(go(&b), 0);
-    command_upload_create(&b.command, "clinic", "up", upload, "", 0, NOW);
+    COMMAND(&b.command, UPLOAD_CREATE, .bucket = bytes_of("clinic"),
+            .key = bytes_of("up"), .upload = upload, .time_ms = NOW);
     assert_int_equal(go(&b), 0);
     for (int i = 0; i < 4; i++) {
         uint32_t group = (uint32_t[]){0, 2, 99, 1}[i];
         int want = group == 1 ? 0 : ERR_POLICY;
         content = content_in(group, manifest);
-        command_object_put(&b.command, "clinic", "k", NULL, &content, "e", "",
-                           0, NOW);
+        COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("clinic"),
+                .key = bytes_of("k"), .content = command_content(&content),
+                .etag = bytes_of("e"), .time_ms = NOW);
         assert_int_equal(go(&b), want);
         body = b.body;
-        command_part_put(&b.command, upload, 1, &content, "e", NULL, NOW);
+        COMMAND(&b.command, PART_PUT, .upload = upload, .number = 1,
+                .content = command_content(&content), .etag = bytes_of("e"),
+                .time_ms = NOW);
         assert_int_equal(go(&b), want);
     }
     /* Nor does it share bytes with a bucket that does not. */
-    command_object_copy(&b.command, "clinic", "k", body, "other", "k", NULL,
-                        "e", "", 0, NOW);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("clinic"),
+            .src_key = bytes_of("k"), .body = body, .bucket = bytes_of("other"),
+            .key = bytes_of("k"), .etag = bytes_of("e"), .time_ms = NOW);
     assert_int_equal(go(&b), ERR_POLICY);
-    command_object_copy(&b.command, "clinic", "k", body, "clinic", "l", NULL,
-                        "e", "", 0, NOW);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("clinic"),
+            .src_key = bytes_of("k"), .body = body,
+            .bucket = bytes_of("clinic"), .key = bytes_of("l"),
+            .etag = bytes_of("e"), .time_ms = NOW);
     assert_int_equal(go(&b), 0);
     base_close(&b);
 }
@@ -570,10 +612,11 @@ static void what_keeps_to_a_zone_can_be_moved_in(void **state)
         if (layout) {
             make_layout(&b);
         }
-        command_bucket_config(&b.command, "clinic", META_CONFIG_STORE_POLICY,
-                              RESIDENT, strlen(RESIDENT));
+        COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("clinic"),
+                .kind = META_CONFIG_STORE_POLICY, .value = bytes_of(RESIDENT));
         assert_int_equal(go(&b), 0);
-        command_upload_create(&b.command, "clinic", "up", upload, "", 0, NOW);
+        COMMAND(&b.command, UPLOAD_CREATE, .bucket = bytes_of("clinic"),
+                .key = bytes_of("up"), .upload = upload, .time_ms = NOW);
         assert_int_equal(go(&b), 0);
         for (int sealed = 0; sealed < 2; sealed++) {
             const struct meta_away a = {
@@ -591,10 +634,13 @@ static void what_keeps_to_a_zone_can_be_moved_in(void **state)
             command_away_encode(&a, &manifest);
             content =
                 (struct meta_content){3, NULL, manifest.data, manifest.len};
-            command_object_put(&b.command, "clinic", "k", NULL, &content, "e",
-                               "", 0, NOW);
+            COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("clinic"),
+                    .key = bytes_of("k"), .content = command_content(&content),
+                    .etag = bytes_of("e"), .time_ms = NOW);
             assert_int_equal(go(&b), sealed ? ERR_POLICY : 0);
-            command_part_put(&b.command, upload, 1, &content, "e", NULL, NOW);
+            COMMAND(&b.command, PART_PUT, .upload = upload, .number = 1,
+                    .content = command_content(&content), .etag = bytes_of("e"),
+                    .time_ms = NOW);
             assert_int_equal(go(&b), sealed ? ERR_POLICY : 0);
             buf_free(&manifest);
         }
@@ -611,10 +657,11 @@ static void a_document_that_is_none_is_refused(void **state)
     (void)state;
     init(&b);
     assert_int_equal(set_policy(&b, "{\"name\":3}"), ERR_BAD_INPUT);
-    command_bucket_create(&b.command, "other", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("other"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_bucket_config(&b.command, "other", META_CONFIG_STORE_POLICY,
-                          of_another, strlen(of_another));
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("other"),
+            .kind = META_CONFIG_STORE_POLICY, .value = bytes_of(of_another));
     assert_int_equal(go(&b), ERR_BAD_INPUT);
     assert_int_equal(number(&b, "SELECT sum(flags) FROM bucket"), 0);
     base_close(&b);

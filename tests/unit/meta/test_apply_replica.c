@@ -18,6 +18,7 @@
 #include "meta/command/command_move.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define SITES_MAX 3
 #define DAY_MS ((uint64_t)86400000)
@@ -34,21 +35,23 @@ static uint64_t site_id(unsigned i)
 
 static void begin(struct base *b)
 {
-    const struct command_remote r = {"dr", "https://x", "r", "key",
-                                     "s",  1,           "",  NULL};
+    const struct command_remote r = {BYTES("dr"),   BYTES("https://x"),
+                                     BYTES("r"),    BYTES("key"),
+                                     bytes_of("s"), BYTES("")};
     struct command_more locked = {.locked = true};
     struct buf value = {0};
 
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     command_add_more(&b->command, 0, &locked);
     assert_int_equal(go(b), 0);
-    command_remote_put(&b->command, &r, 1);
+    command_remote_put(&b->command, &r, NULL, 1);
     assert_int_equal(go(b), 0);
     command_link_begin(&value, "dr");
     buf_str(&value, "<x/>");
-    command_bucket_config(&b->command, "b", META_CONFIG_REPLICATION, value.data,
-                          value.len);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_REPLICATION, .value = bytes_of_buf(&value));
     assert_int_equal(go(b), 0);
     buf_free(&value);
 }
@@ -58,7 +61,9 @@ static void encode_put(struct buf *out, const char *key, const char *etag,
 {
     struct meta_content c = {.size_bytes = 3, .inline_bytes = "abc"};
 
-    command_object_put(out, "b", key, NULL, &c, etag, "at", 2, time_ms);
+    COMMAND(out, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .content = command_content(&c), .etag = bytes_of(etag),
+            .attrs = bytes_of("at"), .time_ms = time_ms);
     if (more != NULL) {
         command_add_more(out, 0, more);
     }
@@ -67,7 +72,8 @@ static void encode_put(struct buf *out, const char *key, const char *etag,
 static void encode_delete(struct buf *out, const char *key, uint64_t time_ms,
                           const struct command_more *more)
 {
-    command_object_delete(out, "b", key, NULL, time_ms);
+    COMMAND(out, OBJECT_DELETE, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .time_ms = time_ms);
     if (more != NULL) {
         command_add_more(out, 0, more);
     }
@@ -196,7 +202,7 @@ static void removals_are_forgotten_after_a_week(void **state)
     begin(&b);
     assert_int_equal(remove_there(&b, 6, 100), 0);
     assert_int_equal(arrive(&b, "a", 7, 200), 0);
-    command_clock_vote(&b.command, &vote, 1);
+    COMMAND(&b.command, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     assert_int_equal(go(&b), 0);
     assert_int_equal(remove_there(&b, 8, 300), 0);
     assert_int_equal(number(&b, "SELECT sum(origin) FROM replica"), 7 + 8);
@@ -205,13 +211,15 @@ static void removals_are_forgotten_after_a_week(void **state)
 
 static void an_expiry_hides_no_later_write_of_another_site(void **state)
 {
-    struct command_expiry expiry = {"k", META_VERSION_CURRENT, 200, 3, 0};
+    struct command_expiry expiry = {BYTES("k"), META_VERSION_CURRENT, 200, 3,
+                                    0};
     struct base b;
 
     (void)state;
     begin(&b);
     put_here(&b, "b", 200);
-    command_expire(&b.command, "b", &expiry, 1, 900);
+    COMMAND(&b.command, EXPIRE, .bucket = bytes_of("b"),
+            .items = COMMAND_LIST(&expiry, 1), .time_ms = 900);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM owed"), 1);
     assert_int_equal(arrive(&b, "a", 6, 100), 0);
@@ -258,7 +266,8 @@ static void a_bucket_without_versions_takes_no_replica(void **state)
 
     (void)state;
     base_init(&b);
-    command_bucket_create(&b.command, "b", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     put_here(&b, "a", 50);
     assert_int_equal(arrive(&b, "b", 6, 100), ERR_BUCKET_STATE);
@@ -277,7 +286,7 @@ static void it_waits_for_all_servers_to_know_it(void **state)
     (void)state;
     encode_put(&bytes, "k", "a", 1, &more);
     assert_int_equal(command_decode(bytes.data, bytes.len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), 7);
+    assert_int_equal(c.format, 7);
     buf_free(&bytes);
 }
 
@@ -319,7 +328,8 @@ static void remove_here(struct base *b, uint64_t name)
 
 static void set_versioning(struct base *b, uint8_t state)
 {
-    command_bucket_config(&b->command, "b", META_CONFIG_VERSIONING, &state, 1);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&state, 1));
     assert_int_equal(go(b), 0);
 }
 
@@ -351,7 +361,8 @@ static void a_foreign_null_version_replaces_only_an_older_one(void **state)
     for (uint8_t versioning = 0; versioning < 3; versioning++) {
         struct base b;
         base_init(&b);
-        command_bucket_create(&b.command, "b", "me", 1);
+        COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+                .owner = bytes_of("me"), .time_ms = 1);
         assert_int_equal(go(&b), 0);
         put_here(&b, "a", 200);
         if (versioning != 0) {
@@ -398,7 +409,7 @@ static void no_two_versions_of_a_key_get_one_id(void **state)
 
 static void watch(struct base *b, bool on)
 {
-    command_move_watch(&b->command, "b", on);
+    COMMAND(&b->command, MOVE_WATCH, .bucket = bytes_of("b"), .on = on);
     assert_int_equal(go(b), 0);
 }
 
@@ -473,7 +484,8 @@ static void a_move_brings_no_overwritten_null_version_back(void **state)
 
     (void)state;
     base_init(&b);
-    command_bucket_create(&b.command, "b", "me", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     watch(&b, true);
     /* The old store may write a key several times within one second. */
@@ -620,8 +632,7 @@ static void send_version(struct ring *r, unsigned from, const char *key,
     char *tags = of_version(b, "tags", key, version);
 
     m->replica.modified_ms = strtoull(ms, NULL, 10);
-    m->tags = tags;
-    m->tags_len = strlen(tags);
+    m->tags = bytes_of(tags);
     if (is_new && etag[0] == '\0') {
         m->replica.how = REPLICA_MARKER;
         encode_delete(out, key, r->now_ms, m);
@@ -648,7 +659,8 @@ static bool send_one(struct ring *r, unsigned from, bool answered)
     sqlite3_stmt *q = meta_db_stmt(&b->db, STMT_OWED_NEXT);
     struct command_more m = {.replica.here = site_id(to)};
     char key[2] = "";
-    struct command_owed o = {.key = key, .trouble = ""};
+    struct command_owed o = {.key = {(const uint8_t *)key, 1},
+                             .trouble = BYTES("")};
     uint64_t what = 0, version, site;
 
     bind_u64(q, 1, number(b, "SELECT id FROM bucket"));
@@ -678,7 +690,7 @@ static bool send_one(struct ring *r, unsigned from, bool answered)
         send_version(r, from, key, version, (what & META_OWED_NEW) != 0, &m);
     }
     if (answered) {
-        command_owed_told(&b->command, "b", &o);
+        COMMAND(&b->command, OWED_TOLD, .bucket = bytes_of("b"), .owed = o);
         assert_int_equal(go(b), 0);
     }
     return true;
@@ -715,8 +727,7 @@ static void client_step(struct ring *r, unsigned at)
         free(etag);
         encode_delete(&b->command, key, ms, &m);
     } else {
-        m.tags = word;
-        m.tags_len = strlen(word);
+        m.tags = bytes_of(word);
         command_object_set(&b->command, COMMAND_OBJECT_TAGS, "b", key, &m, ms);
     }
     kind = (uint64_t)go(b);

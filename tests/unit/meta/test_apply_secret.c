@@ -16,6 +16,7 @@
 #include "base/fs.h"
 #include "meta/command/command_secret.h"
 #include "meta/command/command_site.h"
+#include "meta/command/command_user.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
 
@@ -30,7 +31,7 @@ static void encode(struct buf *out, const char *from, const char *to)
     buf_str(&site_items_add(&rows, "KEY")->value, from);
     buf_str(&site_items_add(&rows, "KEY")->value, to);
     command_secret_put(&list, META_SECRET_OF_KEY, &rows.list[0], &rows.list[1]);
-    command_secrets_replace(out, &list);
+    COMMAND(out, SECRETS_REPLACE, .list = bytes_of_buf(&list));
     buf_free(&list);
     site_items_free(&rows);
 }
@@ -43,9 +44,12 @@ static void only_the_expected_secret_is_replaced(void **state)
 
     (void)state;
     base_init(&b);
-    command_user_put(&b.command, "ann", true, "", 0, 1);
+    COMMAND(&b.command, USER_PUT, .name = bytes_of("ann"),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_key_put(&b.command, "ann", "KEY", "the-new-secret", 1);
+    COMMAND(&b.command, KEY_PUT, .user = bytes_of("ann"),
+            .access_key = bytes_of("KEY"), .secret = bytes_of("the-new-secret"),
+            .time_ms = 1);
     assert_int_equal(go(&b), 0);
     encode(&b.command, "the-old-secret", STORED);
     assert_int_equal(go(&b), 0);
@@ -62,9 +66,11 @@ static uint32_t format_of_key(const char *secret)
     struct command c;
     uint32_t format;
 
-    command_key_put(&one, "ann", "KEY", secret, 1);
+    COMMAND(&one, KEY_PUT, .user = bytes_of("ann"),
+            .access_key = bytes_of("KEY"), .secret = bytes_of(secret),
+            .time_ms = 1);
     assert_int_equal(command_decode(one.data, one.len, &c, NULL), 0);
-    format = format_of_options(&c);
+    format = c.format;
     buf_free(&one);
     return format;
 }

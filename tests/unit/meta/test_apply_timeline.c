@@ -18,24 +18,26 @@
 #include "base/fs.h"
 #include "base/wire.h"
 #include "meta/command/command_doubt.h"
-#include "meta/command/command_erase_again.h"
+#include "meta/command/command_erase.h"
 #include "meta/command/command_timeline.h"
 #include "meta/db/query.h"
 #include "meta/restore/new_era.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 
 #define GOLDEN "tests/golden/commands-timeline-v9.bin"
 #define YEAR_MS ((uint64_t)365 * 86400000)
 
 static void begin(struct base *b, uint64_t id)
 {
-    command_timeline_begin(&b->command, id, 1);
+    COMMAND(&b->command, TIMELINE_BEGIN, .id = id, .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 
 static int change(struct base *b, const char *bucket)
 {
-    command_bucket_create(&b->command, bucket, "o", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of(bucket),
+            .owner = bytes_of("o"), .time_ms = 1);
     return go(b);
 }
 
@@ -64,7 +66,8 @@ static void only_changes_move_the_point(void **state)
     assert_int_equal(change(&b, "one"), 0);
     index = b.apply.state.applied;
     assert_int_equal(change(&b, "one"), ERR_BUCKET_EXISTS);
-    command_clock_follow(&b.command, &(struct command_clock){0, 5}, 1);
+    COMMAND(&b.command, CLOCK_FOLLOW,
+            .votes = COMMAND_LIST((&(struct command_clock){0, 5}), 1));
     assert_int_equal(go(&b), 0);
     assert_true(passed(&b, 7, index));
     assert_false(passed(&b, 7, index + 1));
@@ -101,7 +104,8 @@ static void the_oldest_timelines_are_forgotten(void **state)
 static uint64_t raise_doubt(struct base *b, enum doubt_kind kind,
                             uint64_t evidence)
 {
-    command_doubt_raise(&b->command, 3, kind, evidence, 1);
+    COMMAND(&b->command, DOUBT_RAISE, .drive = 3, .kind = kind,
+            .evidence = evidence, .time_ms = 1);
     assert_int_equal(go(b), 0);
     return number(b, "SELECT kind * NOT resolved FROM doubt");
 }
@@ -115,14 +119,14 @@ static void a_resolved_doubt_permits_only_what_was_seen(void **state)
     assert_int_equal(raise_doubt(&b, DOUBT_ORPHANS, 1), DOUBT_ORPHANS);
     assert_int_equal(raise_doubt(&b, DOUBT_HISTORY, 2), DOUBT_HISTORY);
     assert_int_equal(raise_doubt(&b, DOUBT_ORPHANS, 3), DOUBT_HISTORY);
-    command_deletion_resume(&b.command, 1);
+    COMMAND(&b.command, DELETION_RESUME, .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(raise_doubt(&b, DOUBT_HISTORY, 2), 0);
     assert_int_equal(raise_doubt(&b, DOUBT_HISTORY, 4), DOUBT_HISTORY);
-    command_doubt_forget(&b.command, 3, 2);
+    COMMAND(&b.command, DOUBT_FORGET, .drive = 3, .evidence = 2);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM doubt"), 1);
-    command_doubt_forget(&b.command, 3, 4);
+    COMMAND(&b.command, DOUBT_FORGET, .drive = 3, .evidence = 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM doubt"), 0);
     base_close(&b);
@@ -149,16 +153,19 @@ static void no_number_of_restores_uses_up_a_counter(void **state)
 static void the_golden_file_is_written_and_read_the_same(void **state)
 {
     const struct command_erase e = {
-        "bkt", META_ERASE_PREFIX, "a/", 5, "", "", "why", "who"};
+        BYTES("bkt"), META_ERASE_PREFIX, BYTES("a/"),  5,
+        BYTES(""),    BYTES(""),         BYTES("why"), BYTES("who")};
     struct buf one[5] = {{0}}, all = {0}, have = {0};
     struct command c;
 
     (void)state;
-    command_timeline_begin(&one[0], 7, 12);
-    command_doubt_raise(&one[1], 3, DOUBT_HISTORY, 9, 13);
-    command_deletion_resume(&one[2], 14);
-    command_doubt_forget(&one[3], 3, 9);
-    command_erase_again(&one[4], 4, ERASE_AGAIN_RUN, &e, 15);
+    COMMAND(&one[0], TIMELINE_BEGIN, .id = 7, .time_ms = 12);
+    COMMAND(&one[1], DOUBT_RAISE, .drive = 3, .kind = DOUBT_HISTORY,
+            .evidence = 9, .time_ms = 13);
+    COMMAND(&one[2], DELETION_RESUME, .time_ms = 14);
+    COMMAND(&one[3], DOUBT_FORGET, .drive = 3, .evidence = 9);
+    COMMAND(&one[4], ERASE_AGAIN, .request = 4, .mode = ERASE_AGAIN_RUN,
+            .erase = e, .created_ms = 15);
     for (size_t i = 0; i < 5; i++) {
         assert_int_equal(command_decode(one[i].data, one[i].len, &c, NULL), 0);
         assert_int_equal(command_decode(one[i].data, one[i].len - 1, &c, NULL),

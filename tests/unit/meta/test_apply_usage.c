@@ -14,6 +14,7 @@
 #include "meta/command/command_usage.h"
 #include "meta/format.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
 
 #define GOLDEN "tests/golden/commands-usage-v6.bin"
@@ -25,14 +26,15 @@ static const uint8_t bytes[META_INLINE_MAX];
 
 static bool count(struct base *b, uint32_t rows)
 {
-    command_usage_count(&b->command, rows);
+    COMMAND(&b->command, USAGE_COUNT, .rows = rows);
     assert_int_equal(go(b), 0);
     return b->body != 0;
 }
 
 static void make(struct base *b, const char *bucket, const char *owner)
 {
-    command_bucket_create(&b->command, bucket, owner, 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of(bucket),
+            .owner = bytes_of(owner), .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 
@@ -55,7 +57,9 @@ static void encode_put(struct buf *out, const char *bucket, const char *key,
 {
     struct meta_content content = sized(size);
 
-    command_object_put(out, bucket, key, NULL, &content, "e", "", 0, 2);
+    COMMAND(out, OBJECT_PUT, .bucket = bytes_of(bucket), .key = bytes_of(key),
+            .content = command_content(&content), .etag = bytes_of("e"),
+            .time_ms = 2);
 }
 
 static int put(struct base *b, const char *bucket, const char *key,
@@ -67,7 +71,8 @@ static int put(struct base *b, const char *bucket, const char *key,
 
 static int drop(struct base *b, const char *key, uint64_t version)
 {
-    command_object_delete(&b->command, "b", key, NULL, 3);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 3);
     command_add_more(&b->command, 0,
                      &(struct command_more){.version = version});
     return go(b);
@@ -75,7 +80,8 @@ static int drop(struct base *b, const char *key, uint64_t version)
 
 static int begin_upload(struct base *b)
 {
-    command_upload_create(&b->command, "b", "big", upload, "", 0, 4);
+    COMMAND(&b->command, UPLOAD_CREATE, .bucket = bytes_of("b"),
+            .key = bytes_of("big"), .upload = upload, .time_ms = 4);
     return go(b);
 }
 
@@ -83,22 +89,27 @@ static int put_part(struct base *b, uint32_t part, uint64_t size)
 {
     struct meta_content content = sized(size);
 
-    command_part_put(&b->command, upload, part, &content, "p", NULL, 5);
+    COMMAND(&b->command, PART_PUT, .upload = upload, .number = part,
+            .content = command_content(&content), .etag = bytes_of("p"),
+            .time_ms = 5);
     return go(b);
 }
 
 static int complete_with_first_part(struct base *b)
 {
-    static const struct command_part first = {1, "p"};
+    static const struct command_part first = {1, BYTES("p")};
 
-    command_upload_complete(&b->command, "b", "big", upload, &first, 1, 0, NULL,
-                            "e", "", 0, 6);
+    COMMAND(&b->command, UPLOAD_COMPLETE, .bucket = bytes_of("b"),
+            .key = bytes_of("big"), .upload = upload,
+            .parts = COMMAND_LIST(&first, 1), .etag = bytes_of("e"),
+            .time_ms = 6);
     return go(b);
 }
 
 static void keep_versions(struct base *b, uint8_t state)
 {
-    command_bucket_config(&b->command, "b", META_CONFIG_VERSIONING, &state, 1);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&state, 1));
     assert_int_equal(go(b), 0);
 }
 
@@ -108,9 +119,11 @@ static void allow(struct base *b, const char *subject, uint64_t most_bytes,
     const uint64_t amount[META_QUOTAS] = {most_bytes, objects};
     uint64_t turn = b->next;
 
-    command_allowance_lower(&b->command, subject, turn, amount);
+    COMMAND(&b->command, ALLOWANCE_LOWER, .subject = bytes_of(subject),
+            .turn = turn, .amounts = bytes_at(amount, META_QUOTAS_BYTES));
     assert_int_equal(go(b), 0);
-    command_allowance_set(&b->command, subject, turn, amount);
+    COMMAND(&b->command, ALLOWANCE_SET, .subject = bytes_of(subject),
+            .turn = turn, .amounts = bytes_at(amount, META_QUOTAS_BYTES));
     assert_int_equal(go(b), 0);
 }
 
@@ -215,8 +228,9 @@ static void only_growth_is_refused(void **state)
     assert_int_equal(need[META_LIMIT_BYTES], 41);
     assert_int_equal(need[META_LIMIT_OBJECTS], 1);
     assert_int_equal(put(&b, "b", "k", 100), 0);
-    command_object_copy(&b.command, "b", "k", b.body, "b", "l", NULL, "e", "",
-                        0, 3);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of("k"), .body = b.body, .bucket = bytes_of("b"),
+            .key = bytes_of("l"), .etag = bytes_of("e"), .time_ms = 3);
     assert_int_equal(go(&b), ERR_QUOTA);
     assert_int_equal(put(&b, "b", "l", 0), 0);
     assert_int_equal(put(&b, "b", "m", 0), ERR_QUOTA);
@@ -254,7 +268,8 @@ static void an_upload_whose_parts_were_taken_can_be_ended(void **state)
     put_part(&b, 1, 100);
     for (int again = 0; again < 2; again++) {
         encode_put(&b.command, "b", "big", 95);
-        command_add_upload(&b.command, 0, upload);
+        command_add_more(&b.command, 0,
+                         &(struct command_more){.upload = upload});
         assert_int_equal(go(&b), again ? ERR_NO_UPLOAD : 0);
         assert_counts(&b, "95 1 1 0 0 0");
     }
@@ -300,18 +315,23 @@ static void a_turn_that_was_overtaken_raises_nothing(void **state)
     (void)state;
     begin(&b);
     put(&b, "b", "k", 60);
-    command_allowance_lower(&b.command, "b", 1, low);
+    COMMAND(&b.command, ALLOWANCE_LOWER, .subject = bytes_of("b"), .turn = 1,
+            .amounts = bytes_at(low, META_QUOTAS_BYTES));
     assert_int_equal(go(&b), 0);
-    command_allowance_lower(&b.command, "b", 1, low);
+    COMMAND(&b.command, ALLOWANCE_LOWER, .subject = bytes_of("b"), .turn = 1,
+            .amounts = bytes_at(low, META_QUOTAS_BYTES));
     assert_int_equal(go(&b), ERR_PRECONDITION);
-    command_allowance_lower(&b.command, "b", 2, high);
+    COMMAND(&b.command, ALLOWANCE_LOWER, .subject = bytes_of("b"), .turn = 2,
+            .amounts = bytes_at(high, META_QUOTAS_BYTES));
     assert_int_equal(go(&b), 0);
     assert_int_equal(b.body, 60);
     assert_int_equal(b.version, 1);
-    command_allowance_set(&b.command, "b", 1, high);
+    COMMAND(&b.command, ALLOWANCE_SET, .subject = bytes_of("b"), .turn = 1,
+            .amounts = bytes_at(high, META_QUOTAS_BYTES));
     assert_int_equal(go(&b), ERR_PRECONDITION);
     assert_int_equal(put(&b, "b", "l", 1), ERR_QUOTA);
-    command_allowance_set(&b.command, "b", 2, high);
+    COMMAND(&b.command, ALLOWANCE_SET, .subject = bytes_of("b"), .turn = 2,
+            .amounts = bytes_at(high, META_QUOTAS_BYTES));
     assert_int_equal(go(&b), 0);
     assert_int_equal(put(&b, "b", "l", 1), 0);
     base_close(&b);
@@ -322,7 +342,8 @@ static int set(struct base *b, const char *subject, uint64_t most_bytes,
 {
     const uint64_t value[] = {most_bytes, KEEP, warn, KEEP, KEEP, KEEP};
 
-    command_limit_set(&b->command, subject, value, 7);
+    COMMAND(&b->command, LIMIT_SET, .subject = bytes_of(subject),
+            .values = bytes_at(value, META_LIMITS_BYTES), .time_ms = 7);
     return go(b);
 }
 
@@ -332,7 +353,8 @@ static void limits_go_with_their_bucket_or_account(void **state)
 
     (void)state;
     begin(&b);
-    command_user_put(&b.command, "me", true, NULL, 0, 1);
+    COMMAND(&b.command, USER_PUT, .name = bytes_of("me"),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(set(&b, "missing", 5, KEEP), ERR_NO_BUCKET);
     assert_int_equal(set(&b, "b", KEEP, 80), ERR_BAD_INPUT);
@@ -342,9 +364,9 @@ static void limits_go_with_their_bucket_or_account(void **state)
     assert_int_equal(number(&b, "SELECT bytes + warn FROM limits"), 85);
     assert_int_equal(set(&b, "account/me", 5, KEEP), 0);
     allow(&b, "b", 5, NONE);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
-    command_user_remove(&b.command, "me");
+    COMMAND(&b.command, USER_REMOVE, .name = bytes_of("me"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM limits"), 0);
     make(&b, "b", "me");
@@ -369,9 +391,11 @@ static uint8_t *next_entry(struct random_command *r, size_t *len)
     uint8_t *p;
 
     if (r->index == LIMIT_FROM) {
-        command_allowance_lower(&own, "account/owner", 1, amount);
+        COMMAND(&own, ALLOWANCE_LOWER, .subject = bytes_of("account/owner"),
+                .turn = 1, .amounts = bytes_at(amount, META_QUOTAS_BYTES));
     } else if (r->index >= COUNT_FROM && r->index % 4 == 1) {
-        command_usage_count(&own, r->index + 4 < LIMIT_FROM ? 3 : 10000);
+        COMMAND(&own, USAGE_COUNT,
+                .rows = r->index + 4 < LIMIT_FROM ? 3 : 10000);
     } else {
         return random_entry(r, 12, len);
     }
@@ -472,7 +496,7 @@ static void add_sample(struct buf *one, struct buf *all)
     assert_int_equal(command_decode(one->data, one->len - 1, &c, NULL),
                      ERR_BAD_INPUT);
     assert_int_equal(command_decode(one->data, one->len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), 6);
+    assert_int_equal(c.format, 6);
     put_blob(all, one->data, one->len);
     buf_clear(one);
 }
@@ -484,19 +508,22 @@ static void the_commands_keep_their_bytes_and_wait_for_all_servers(void **state)
     struct buf one = {0}, all = {0}, golden = {0};
 
     (void)state;
-    command_usage_count(&one, META_COUNT_ROWS_MAX);
+    COMMAND(&one, USAGE_COUNT, .rows = META_COUNT_ROWS_MAX);
     add_sample(&one, &all);
-    command_limit_set(&one, "account/me", value, 7);
+    COMMAND(&one, LIMIT_SET, .subject = bytes_of("account/me"),
+            .values = bytes_at(value, META_LIMITS_BYTES), .time_ms = 7);
     add_sample(&one, &all);
-    command_allowance_lower(&one, "b", 3, amount);
+    COMMAND(&one, ALLOWANCE_LOWER, .subject = bytes_of("b"), .turn = 3,
+            .amounts = bytes_at(amount, META_QUOTAS_BYTES));
     add_sample(&one, &all);
-    command_allowance_set(&one, "b", 3, amount);
+    COMMAND(&one, ALLOWANCE_SET, .subject = bytes_of("b"), .turn = 3,
+            .amounts = bytes_at(amount, META_QUOTAS_BYTES));
     add_sample(&one, &all);
-    command_bucket_shadow(
-        &one, &(struct command_shadow){.bucket = "b", .owner = "me"});
+    encode_shadow(&one, &(struct command_bucket_shadow){.bucket = BYTES("b")},
+                  &(struct command_more){.owner = BYTES("me")});
     add_sample(&one, &all);
     encode_put(&one, "b", "k", 1);
-    command_add_upload(&one, 0, upload);
+    command_add_more(&one, 0, &(struct command_more){.upload = upload});
     add_sample(&one, &all);
     if (getenv("GOLDEN_WRITE") != NULL) {
         assert_int_equal(fs_write(GOLDEN, all.data, all.len, 0644, NULL), 0);

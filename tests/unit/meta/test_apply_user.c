@@ -13,29 +13,36 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
+#include "meta/command/command_user.h"
 #include "tests/lib/apply_base.h"
 
 static int user_put(struct base *b, const char *name, bool create)
 {
-    command_user_put(&b->command, name, create, "p", 1, 7);
+    COMMAND(&b->command, USER_PUT, .name = bytes_of(name),
+            .mode = command_put_mode(create), .policy = bytes_of("p"),
+            .time_ms = 7);
     return go(b);
 }
 
 static int user_remove(struct base *b, const char *name)
 {
-    command_user_remove(&b->command, name);
+    COMMAND(&b->command, USER_REMOVE, .name = bytes_of(name));
     return go(b);
 }
 
 static int key_put(struct base *b, const char *user, const char *key)
 {
-    command_key_put(&b->command, user, key, "secret-secret", 8);
+    COMMAND(&b->command, KEY_PUT, .user = bytes_of(user),
+            .access_key = bytes_of(key), .secret = bytes_of("secret-secret"),
+            .time_ms = 8);
     return go(b);
 }
 
 static int key_remove(struct base *b, const char *key)
 {
-    command_key_remove(&b->command, key);
+    COMMAND(&b->command, KEY_REMOVE, .access_key = bytes_of(key));
     return go(b);
 }
 
@@ -71,10 +78,11 @@ static void who_owns_buckets_stays(void **state)
     (void)state;
     base_init(&b);
     assert_int_equal(user_put(&b, "u", true), 0);
-    command_bucket_create(&b.command, "b", "u", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("u"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(user_remove(&b, "u"), ERR_PRECONDITION);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(user_remove(&b, "u"), 0);
     base_close(&b);
@@ -83,8 +91,9 @@ static void who_owns_buckets_stays(void **state)
 static int user_replace(struct base *b, const char *name, const char *read,
                         const char *policy)
 {
-    command_user_replace(&b->command, name, read, strlen(read), policy,
-                         strlen(policy), 9);
+    COMMAND(&b->command, USER_PUT, .name = bytes_of(name),
+            .mode = COMMAND_PUT_REPLACE, .read = bytes_of(read),
+            .policy = bytes_of(policy), .time_ms = 9);
     return go(b);
 }
 
@@ -109,7 +118,8 @@ static void a_policy_is_replaced_if_it_is_what_was_read(void **state)
 
 static int user_rename(struct base *b, const char *name, const char *to)
 {
-    command_user_rename(&b->command, name, to);
+    COMMAND(&b->command, USER_RENAME, .name = bytes_of(name),
+            .to = bytes_of(to));
     return go(b);
 }
 
@@ -135,22 +145,25 @@ static void a_user_takes_its_keys_to_another_name(void **state)
 
 static int group_put(struct base *b, const char *name)
 {
-    command_group_put(&b->command, name, true, "p", 1, 7);
-    command_add_alone(&b->command, 0);
+    COMMAND(&b->command, GROUP_PUT, .name = bytes_of(name),
+            .mode = COMMAND_PUT_CREATE, .policy = bytes_of("p"), .time_ms = 7);
+    command_add_more(&b->command, 0, &(struct command_more){.alone = true});
     return go(b);
 }
 
 static int put_alone(struct base *b, const char *name)
 {
-    command_user_put(&b->command, name, true, "p", 1, 7);
-    command_add_alone(&b->command, 0);
+    COMMAND(&b->command, USER_PUT, .name = bytes_of(name),
+            .mode = COMMAND_PUT_CREATE, .policy = bytes_of("p"), .time_ms = 7);
+    command_add_more(&b->command, 0, &(struct command_more){.alone = true});
     return go(b);
 }
 
 static int rename_alone(struct base *b, const char *name, const char *to)
 {
-    command_user_rename(&b->command, name, to);
-    command_add_alone(&b->command, 0);
+    COMMAND(&b->command, USER_RENAME, .name = bytes_of(name),
+            .to = bytes_of(to));
+    command_add_more(&b->command, 0, &(struct command_more){.alone = true});
     return go(b);
 }
 
@@ -211,23 +224,30 @@ static void what_access_goes_by_tells_that_it_has_changed(void **state)
 
     (void)state;
     base_init(&b);
-    command_user_put(&b.command, "u", true, NULL, 0, 1);
+    COMMAND(&b.command, USER_PUT, .name = bytes_of("u"),
+            .mode = COMMAND_PUT_CREATE, .time_ms = 1);
     assert_true(changes(&b));
-    command_key_put(&b.command, "u", "KEY", "secret-secret", 1);
+    COMMAND(&b.command, KEY_PUT, .user = bytes_of("u"),
+            .access_key = bytes_of("KEY"), .secret = bytes_of("secret-secret"),
+            .time_ms = 1);
     assert_true(changes(&b));
-    command_bucket_create(&b.command, "b", "u", 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("u"), .time_ms = 1);
     assert_true(changes(&b));
-    command_bucket_config(&b.command, "b", META_CONFIG_POLICY, "x", 1);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_POLICY, .value = bytes_of("x"));
     assert_true(changes(&b));
-    command_object_delete(&b.command, "b", "k", NULL, 1);
+    COMMAND(&b.command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .time_ms = 1);
     assert_false(changes(&b));
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_true(changes(&b));
-    command_key_remove(&b.command, "KEY");
+    COMMAND(&b.command, KEY_REMOVE, .access_key = bytes_of("KEY"));
     assert_true(changes(&b));
-    command_key_remove(&b.command, "KEY"); /* refused */
+    COMMAND(&b.command, KEY_REMOVE,
+            .access_key = bytes_of("KEY")); /* refused */
     assert_false(changes(&b));
-    command_user_remove(&b.command, "u");
+    COMMAND(&b.command, USER_REMOVE, .name = bytes_of("u"));
     assert_true(changes(&b));
     base_close(&b);
 }
@@ -238,16 +258,16 @@ static void root_is_named_once(void **state)
 
     (void)state;
     base_init(&b);
-    command_root_account(&b.command, "OLDKEY", 7);
+    COMMAND(&b.command, ROOT_ACCOUNT, .name = bytes_of("OLDKEY"), .time_ms = 7);
     assert_true(changes(&b));
     assert_int_equal(number(&b,
                             "SELECT number FROM account WHERE"
                             " name = 'OLDKEY' AND created = 7"),
                      1);
-    command_root_account(&b.command, "NEWKEY", 8);
+    COMMAND(&b.command, ROOT_ACCOUNT, .name = bytes_of("NEWKEY"), .time_ms = 8);
     assert_int_equal(go(&b), ERR_EXISTS);
     assert_int_equal(number(&b, "SELECT count(*) FROM account"), 1);
-    command_root_account(&b.command, "", 8);
+    COMMAND(&b.command, ROOT_ACCOUNT, .name = bytes_of(""), .time_ms = 8);
     assert_int_equal(go(&b), ERR_BAD_INPUT);
     base_close(&b);
 }
@@ -268,7 +288,9 @@ static void fields_out_of_bounds_are_refused(void **state)
     text[META_USER_MAX + 1] = 'a';
     text[META_ACCESS_KEY_MAX + 1] = '\0';
     assert_int_equal(key_put(&b, "u", text), ERR_BAD_INPUT);
-    command_key_put(&b.command, "u", "KEY", "short", 1);
+    COMMAND(&b.command, KEY_PUT, .user = bytes_of("u"),
+            .access_key = bytes_of("KEY"), .secret = bytes_of("short"),
+            .time_ms = 1);
     assert_int_equal(go(&b), ERR_BAD_INPUT);
     base_close(&b);
 }

@@ -18,6 +18,7 @@
 
 #include "base/wire.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
 
 #define DAY ((uint64_t)86400000)
@@ -27,7 +28,8 @@ static const uint8_t up[META_UPLOAD_ID] = "upload-number-1";
 
 static int versioning(struct base *b, uint8_t state)
 {
-    command_bucket_config(&b->command, "b", META_CONFIG_VERSIONING, &state, 1);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&state, 1));
     return go(b);
 }
 
@@ -38,15 +40,17 @@ static int lock_config(struct base *b, uint8_t mode, uint8_t unit,
     uint8_t value[META_LOCK_CONFIG] = {mode, unit};
 
     store_u32(value + 4, count);
-    command_bucket_config(&b->command, "b", META_CONFIG_OBJECT_LOCK, value,
-                          sizeof value);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_OBJECT_LOCK,
+            .value = bytes_at(value, sizeof value));
     return go(b);
 }
 
 static void init(struct base *b)
 {
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 
@@ -55,7 +59,8 @@ static void init_locked(struct base *b)
     struct command_more more = {.locked = true};
 
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
 }
@@ -70,8 +75,10 @@ static int put_with(struct base *b, const char *key, uint64_t run,
                                    .manifest_len = RANDOM_MANIFEST_SIZE};
 
     random_manifest(run, manifest);
-    command_object_put(&b->command, "b", key, c, &content, "e", "at", 2,
-                       time_ms);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .condition = command_condition(c),
+            .content = command_content(&content), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = time_ms);
     if (more != NULL) {
         command_add_more(&b->command, 0, more);
     }
@@ -90,14 +97,16 @@ static int delete_version(struct base *b, const char *key, uint64_t version,
 {
     struct command_more more = {.version = version, .bypass = bypass};
 
-    command_object_delete(&b->command, "b", key, NULL, time_ms);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = time_ms);
     command_add_more(&b->command, 0, &more);
     return go(b);
 }
 
 static int delete_key(struct base *b, const char *key)
 {
-    command_object_delete(&b->command, "b", key, NULL, 100);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 100);
     return go(b);
 }
 
@@ -186,7 +195,7 @@ static void a_bucket_that_keeps_versions_loses_none(void **state)
     assert_int_equal(markers(&b), 2);
     assert_int_equal(kept(&b), 3);
     assert_int_equal(garbage(&b), 0);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), ERR_BUCKET_NOT_EMPTY);
     base_close(&b);
 }
@@ -216,7 +225,7 @@ static void removing_the_newest_brings_back_the_one_before(void **state)
     assert_int_equal(delete_version(&b, "k", META_VERSION_NULL, false, 9), 0);
     assert_int_equal(garbage(&b), 3);
     assert_int_equal(number(&b, "SELECT objects FROM state"), 0);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
     base_close(&b);
 }
@@ -297,7 +306,8 @@ static void many_are_deleted_by_version_or_by_a_marker_each(void **state)
     struct base b;
     const char *keys[] = {"a", "a", "a", "b", "none"};
     uint64_t versions[5] = {0};
-    struct command_more more = {.versions = versions};
+    struct command_more more = {.versions =
+                                    bytes_at(versions, sizeof versions)};
 
     (void)state;
     init(&b);
@@ -305,7 +315,7 @@ static void many_are_deleted_by_version_or_by_a_marker_each(void **state)
     versions[0] = put(&b, "a", 1);
     put(&b, "a", 2);
     versions[3] = 12345;
-    command_objects_delete(&b.command, "b", keys, NULL, 5, 9);
+    encode_objects_delete(&b.command, "b", keys, NULL, 5, 9);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), 0);
     assert_int_equal(b.codes[0], 0);
@@ -317,7 +327,7 @@ static void many_are_deleted_by_version_or_by_a_marker_each(void **state)
     versions[0] = b.version + 1;
     versions[1] = b.version + 2;
     versions[2] = versions[3] = versions[4] = META_VERSION_NULL;
-    command_objects_delete(&b.command, "b", keys, NULL, 5, 9);
+    encode_objects_delete(&b.command, "b", keys, NULL, 5, 9);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), 0);
     assert_int_equal(b.codes[0], META_CODE_WAS_MARKER);
@@ -330,7 +340,7 @@ static void many_are_deleted_by_version_or_by_a_marker_each(void **state)
 static void a_copy_of_an_old_version_shares_its_bytes(void **state)
 {
     struct base b;
-    struct command_more more = {.tags = "t", .tags_len = 1};
+    struct command_more more = {.tags = bytes_of("t")};
     uint64_t body;
 
     (void)state;
@@ -338,14 +348,18 @@ static void a_copy_of_an_old_version_shares_its_bytes(void **state)
     versioning(&b, META_VERSIONING_ENABLED);
     assert_int_equal(put_with(&b, "k", 1, NULL, &more, 5), 0);
     body = b.body;
-    more.tags = NULL;
+    more.tags = bytes_of(NULL);
     more.version = b.version;
     put(&b, "k", 2);
-    command_object_copy(&b.command, "b", "k", body, "b", "c", NULL, "e", "at",
-                        2, 4);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of("k"), .body = body, .bucket = bytes_of("b"),
+            .key = bytes_of("c"), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = 4);
     assert_int_equal(go(&b), ERR_PRECONDITION); /* k is another by now */
-    command_object_copy(&b.command, "b", "k", body, "b", "c", NULL, "e", "at",
-                        2, 4);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of("k"), .body = body, .bucket = bytes_of("b"),
+            .key = bytes_of("c"), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = 4);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b,
@@ -354,8 +368,10 @@ static void a_copy_of_an_old_version_shares_its_bytes(void **state)
                      1);
     assert_int_equal(delete_version(&b, "k", more.version, false, 9), 0);
     assert_int_equal(garbage(&b), 0);
-    command_object_copy(&b.command, "b", "k", body, "b", "d", NULL, "e", "at",
-                        2, 4);
+    COMMAND(&b.command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of("k"), .body = body, .bucket = bytes_of("b"),
+            .key = bytes_of("d"), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = 4);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), ERR_NO_VERSION);
     base_close(&b);
@@ -367,11 +383,13 @@ static void versioning_is_not_unset(void **state)
 
     (void)state;
     init(&b);
-    command_bucket_config(&b.command, "b", META_CONFIG_VERSIONING, NULL, 0);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING);
     assert_int_equal(go(&b), 0); /* it is not set */
     assert_int_equal(versioning(&b, 3), ERR_BAD_INPUT);
     assert_int_equal(versioning(&b, META_VERSIONING_SUSPENDED), 0);
-    command_bucket_config(&b.command, "b", META_CONFIG_VERSIONING, NULL, 0);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING);
     assert_int_equal(go(&b), ERR_BAD_INPUT);
     base_close(&b);
 }
@@ -381,7 +399,7 @@ static void versioning_is_not_unset(void **state)
 static void tags_are_of_a_version_and_change_without_a_new_one(void **state)
 {
     struct base b;
-    struct command_more more = {.tags = "abc", .tags_len = 3};
+    struct command_more more = {.tags = bytes_of("abc")};
     uint64_t first;
 
     (void)state;
@@ -390,8 +408,7 @@ static void tags_are_of_a_version_and_change_without_a_new_one(void **state)
     assert_int_equal(put_with(&b, "k", 1, NULL, &more, 5), 0);
     first = b.version;
     put(&b, "k", 2);
-    more =
-        (struct command_more){.version = first, .tags = "defgh", .tags_len = 5};
+    more = (struct command_more){.version = first, .tags = bytes_of("defgh")};
     command_object_set(&b.command, COMMAND_OBJECT_TAGS, "b", "k", &more, 9);
     assert_int_equal(go(&b), 0);
     assert_int_equal(b.version, first);
@@ -417,8 +434,8 @@ static void tags_are_of_a_version_and_change_without_a_new_one(void **state)
 static int set_attrs(struct base *b, uint64_t which, const char *read,
                      const char *attrs)
 {
-    command_object_attrs(&b->command, "b", "k", which, read, strlen(read),
-                         attrs, strlen(attrs), 9);
+    encode_object_attrs(&b->command, "b", "k", which, read, strlen(read), attrs,
+                        strlen(attrs), 9);
     return go(b);
 }
 
@@ -469,23 +486,27 @@ static void attrs_change_of_a_version_that_is_still_as_it_was_read(void **state)
 static void an_upload_hands_on_what_it_was_created_with(void **state)
 {
     struct base b;
-    struct command_more more = {.tags = "tt",
-                                .tags_len = 2,
+    struct command_more more = {.tags = bytes_of("tt"),
                                 .lock = META_LOCK_COMPLIANCE,
                                 .retain_ms = 5000,
                                 .hold = true};
     struct meta_content empty = {.size_bytes = 0};
-    struct command_part part = {1, "p"};
+    struct command_part part = {1, BYTES("p")};
 
     (void)state;
     init_locked(&b);
-    command_upload_create(&b.command, "b", "k", up, "at", 2, 7);
+    COMMAND(&b.command, UPLOAD_CREATE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .upload = up, .attrs = bytes_of("at"),
+            .time_ms = 7);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), 0);
-    command_part_put(&b.command, up, 1, &empty, "p", NULL, 8);
+    COMMAND(&b.command, PART_PUT, .upload = up, .number = 1,
+            .content = command_content(&empty), .etag = bytes_of("p"),
+            .time_ms = 8);
     assert_int_equal(go(&b), 0);
-    command_upload_complete(&b.command, "b", "k", up, &part, 1, 0, NULL, "m",
-                            "at", 2, 9);
+    COMMAND(&b.command, UPLOAD_COMPLETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .upload = up, .parts = COMMAND_LIST(&part, 1),
+            .etag = bytes_of("m"), .attrs = bytes_of("at"), .time_ms = 9);
     assert_int_equal(go(&b), 0);
     assert_true(b.version > META_VERSION_NULL);
     assert_int_equal(number(&b, "SELECT length(tags) FROM version"), 2);
@@ -516,9 +537,11 @@ static void object_lock_stays_and_keeps_versioning_on(void **state)
     assert_int_equal(lock_config(&b, 1, META_LOCK_YEARS, 100), 0);
     assert_int_equal(versioning(&b, META_VERSIONING_SUSPENDED),
                      ERR_BUCKET_STATE);
-    command_bucket_config(&b.command, "b", META_CONFIG_OBJECT_LOCK, NULL, 0);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_OBJECT_LOCK);
     assert_int_equal(go(&b), ERR_BUCKET_STATE);
-    command_bucket_config(&b.command, "b", META_CONFIG_VERSIONING, NULL, 0);
+    COMMAND(&b.command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING);
     assert_int_equal(go(&b), ERR_BUCKET_STATE);
     assert_int_equal(versioning(&b, META_VERSIONING_ENABLED), 0);
     assert_int_equal(lock_config(&b, 0, 0, 0), 0); /* no default any more */
@@ -537,7 +560,9 @@ static void what_needs_object_lock_is_refused_without(void **state)
     more =
         (struct command_more){.lock = META_LOCK_GOVERNANCE, .retain_ms = 1000};
     assert_int_equal(put_with(&b, "k", 1, NULL, &more, 5), ERR_NO_LOCK);
-    command_upload_create(&b.command, "b", "k", up, "at", 2, 7);
+    COMMAND(&b.command, UPLOAD_CREATE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .upload = up, .attrs = bytes_of("at"),
+            .time_ms = 7);
     command_add_more(&b.command, 0, &more);
     assert_int_equal(go(&b), ERR_NO_LOCK);
     put(&b, "k", 1);
@@ -552,7 +577,7 @@ static void time_is(struct base *b, uint64_t now)
 {
     struct command_clock vote = {.time_ms = now};
 
-    command_clock_vote(&b->command, &vote, 1);
+    COMMAND(&b->command, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     assert_int_equal(go(b), 0);
 }
 
@@ -561,7 +586,7 @@ static void time_was_set(struct base *b, uint64_t now)
 {
     struct command_clock vote = {.time_ms = now};
 
-    command_clock_follow(&b->command, &vote, 1);
+    COMMAND(&b->command, CLOCK_FOLLOW, .votes = COMMAND_LIST(&vote, 1));
     assert_int_equal(go(b), 0);
 }
 
@@ -571,18 +596,19 @@ static void assert_stays(struct base *b, uint64_t version, bool bypass,
                          uint64_t now)
 {
     const char *keys[] = {"k"};
-    struct command_more more = {.versions = &version, .bypass = bypass};
+    struct command_more more = {.versions = bytes_at(&version, sizeof version),
+                                .bypass = bypass};
     uint64_t rows = kept(b) + (current(b) != 0);
 
     assert_int_equal(delete_version(b, "k", version, bypass, now),
                      ERR_RETAINED);
-    command_objects_delete(&b->command, "b", keys, NULL, 1, now);
+    encode_objects_delete(&b->command, "b", keys, NULL, 1, now);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
     assert_int_equal(b->codes[0], ERR_RETAINED);
     assert_int_equal(versioning(b, META_VERSIONING_SUSPENDED),
                      ERR_BUCKET_STATE);
-    command_bucket_delete(&b->command, "b");
+    COMMAND(&b->command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(b), ERR_BUCKET_NOT_EMPTY);
     assert_int_equal(kept(b) + (current(b) != 0), rows);
     put(b, "k", 1000 + b->next); /* hides it, and takes nothing */
@@ -634,7 +660,8 @@ static void a_lock_holds_though_the_time_was_far_ahead(void **state)
     assert_int_equal(put_with(&b, "k", 1, NULL, &more, 50 * DAY), 0);
     v = b.version;
     assert_stays(&b, v, true, 50 * DAY);
-    command_clock_set_back(&b.command, 50 * DAY, 10 * DAY);
+    COMMAND(&b.command, CLOCK_SET_BACK, .latest_ms = 50 * DAY,
+            .time_ms = 10 * DAY);
     assert_int_equal(go(&b), 0);
     time_was_set(&b, 40 * DAY - 1);
     assert_int_equal(delete_version(&b, "k", v, true, 1), ERR_RETAINED);

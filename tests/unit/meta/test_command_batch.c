@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "tests/lib/command_samples.h"
+#include "tests/lib/commands.h"
 
 #define GOLDEN "tests/golden/commands-v1.bin"
 #define GOLDEN_CLUSTER "tests/golden/commands-cluster-v1.bin"
@@ -138,8 +139,8 @@ static void options_stand_behind_the_fields_of_any_command(void **state)
     static const uint64_t versions[] = {META_VERSION_NULL, 77};
     const char *keys[] = {"a", "b"};
     struct command_more more = {.version = 5,
-                                .versions = versions,
-                                .tags = "",
+                                .versions = bytes_at(versions, sizeof versions),
+                                .tags = bytes_of(""),
                                 .lock = META_LOCK_COMPLIANCE,
                                 .retain_ms = 9,
                                 .hold = true,
@@ -151,18 +152,18 @@ static void options_stand_behind_the_fields_of_any_command(void **state)
 
     (void)state;
     buf_str(&b, "before"); /* a command may be one of several in a buf */
-    command_objects_delete(&b, "bucket", keys, NULL, 2, 14);
+    encode_objects_delete(&b, "bucket", keys, NULL, 2, 14);
     fields = b.len - 6;
     command_add_more(&b, 6, &more);
     assert_int_equal(command_decode(b.data + 6, b.len - 6, &c, NULL), 0);
-    assert_int_equal(c.version, 5);
-    assert_int_equal(c.versions.len, sizeof versions);
-    assert_int_equal(load_u64(c.versions.p + 8), 77);
-    assert_non_null(c.tags.p);
-    assert_int_equal(c.tags.len, 0);
-    assert_int_equal(c.lock, META_LOCK_COMPLIANCE);
-    assert_int_equal(c.retain_ms, 9);
-    assert_true(c.hold && c.bypass && c.locked);
+    assert_int_equal(c.more.version, 5);
+    assert_int_equal(c.more.versions.len, sizeof versions);
+    assert_int_equal(load_u64(c.more.versions.p + 8), 77);
+    assert_non_null(c.more.tags.p);
+    assert_int_equal(c.more.tags.len, 0);
+    assert_int_equal(c.more.lock, META_LOCK_COMPLIANCE);
+    assert_int_equal(c.more.retain_ms, 9);
+    assert_true(c.more.hold && c.more.bypass && c.more.locked);
     /* The first option has 1 + 4 + 8 bytes. */
     for (size_t len = fields + 1; len < fields + 13; len++) {
         assert_int_equal(command_decode(b.data + 6, len, &c, NULL),
@@ -176,6 +177,7 @@ static void options_stand_behind_the_fields_of_any_command(void **state)
                      ERR_BAD_INPUT);
     buf_free(&b);
 
+    more.versions = bytes_of(NULL);
     command_object_set(&b, COMMAND_OBJECT_RETAIN, "bucket", "key", &more, 8);
     must_decode(&b, &c);
     assert_int_equal(c.type, COMMAND_OBJECT_RETAIN);
@@ -196,25 +198,27 @@ static void encode_more(int i, struct buf *out)
 
     switch (i) {
         case 0:
-            command_bucket_create(out, "bucket", "owner", 1);
+            COMMAND(out, BUCKET_CREATE, .bucket = bytes_of("bucket"),
+                    .owner = bytes_of("owner"), .time_ms = 1);
             more.locked = true;
             break;
         case 1:
-            command_objects_delete(out, "bucket", keys, NULL, 2, 2);
-            more.versions = versions;
+            encode_objects_delete(out, "bucket", keys, NULL, 2, 2);
+            more.versions = bytes_at(versions, sizeof versions);
             more.bypass = true;
             break;
         case 2:
-            command_upload_create(out, "bucket", "key", upload, "at", 2, 3);
-            more.tags = "a=1&b=2";
-            more.tags_len = 7;
+            COMMAND(out, UPLOAD_CREATE, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("key"), .upload = upload,
+                    .attrs = bytes_of("at"), .time_ms = 3);
+            more.tags = bytes_of("a=1&b=2");
             more.lock = META_LOCK_COMPLIANCE;
             more.retain_ms = 1798761600000;
             more.hold = true;
             break;
         case 6:
-            command_object_attrs(out, "bucket", "key", 9 << 20, "read", 4,
-                                 "attrs", 5, 5);
+            encode_object_attrs(out, "bucket", "key", 9 << 20, "read", 4,
+                                "attrs", 5, 5);
             return;
         default:
             more.version = 9 << 20;

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "tests/lib/command_samples.h"
+#include "tests/lib/commands.h"
 
 static void a_command_cut_short_or_lengthened_is_refused(void **state)
 {
@@ -42,6 +43,17 @@ static void a_command_cut_short_or_lengthened_is_refused(void **state)
     }
 }
 
+static void assert_items_end(const struct command_list *items)
+{
+    struct command_list rest =
+        items != NULL ? *items : (struct command_list){0};
+
+    while (rest.count > 0) {
+        field_next_encoded(&rest);
+    }
+    assert_int_equal(rest.encoded.len, 0);
+}
+
 static void any_changed_byte_is_decoded_or_refused_within_bounds(void **state)
 {
     (void)state;
@@ -54,12 +66,7 @@ static void any_changed_byte_is_decoded_or_refused_within_bounds(void **state)
                 uint8_t was = b.data[i];
                 b.data[i] = (uint8_t)v;
                 if (command_decode(b.data, b.len, &c, NULL) == 0) {
-                    size_t at = 0;
-                    for (uint32_t k = 0; k < c.count; k++) {
-                        struct command_item item;
-                        command_item(&c, &at, &item);
-                    }
-                    assert_int_equal(at, c.items.len);
+                    assert_items_end(command_field(&c, AS_ITEMS));
                 }
                 b.data[i] = was;
             }
@@ -78,7 +85,9 @@ static void refuse_put(const char *bucket, const char *key, size_t attrs_len,
     struct meta_content none = {0};
     uint8_t *attrs = mem_alloc(attrs_len + 1);
 
-    command_object_put(&b, bucket, key, NULL, &none, etag, attrs, attrs_len, 1);
+    COMMAND(&b, OBJECT_PUT, .bucket = bytes_of(bucket), .key = bytes_of(key),
+            .content = command_content(&none), .etag = bytes_of(etag),
+            .attrs = bytes_at(attrs, attrs_len), .time_ms = 1);
     assert_int_equal(command_decode(b.data, b.len, &c, &err), ERR_BAD_INPUT);
     if (strstr(err.text, field) == NULL) {
         fail_msg("%s: %s", field, err.text);
@@ -122,7 +131,7 @@ static void refuse_server(struct command_server s, const char *field)
 {
     struct buf b = {0};
 
-    command_server_join(&b, token, &s, 1);
+    COMMAND(&b, SERVER_JOIN, .token = token, .server = s, .time_ms = 1);
     refuse(&b, field);
     buf_free(&b);
 }
@@ -140,33 +149,31 @@ static void fields_of_a_server_out_of_bounds_are_refused_by_name(void **state)
     char longer[META_ADDRESS_MAX + 2];
     struct command_drive same[] = {{1, "u"}, {1, "v"}, {2, "u"}};
     struct command_drive none[] = {{1, "u"}, {0, "v"}};
-    struct command_server one = server;
 
     (void)state;
     memset(longer, 'x', sizeof longer);
     longer[sizeof longer - 1] = '\0';
-    BUT(server, name, "", "name");
-    BUT(server, name, "two words", "name");
-    BUT(server, name, "a/b", "name");
-    BUT(server, name, longer + sizeof longer - 65, "name");
-    BUT(server, address, "", "address");
-    BUT(server, address, "a b", "address");
-    BUT(server, address, "a\n", "address");
-    BUT(server, address, "\xc3\xa4", "address");
-    BUT(server, address, longer, "address");
-    BUT(server, endpoint, NULL, "endpoint");
-    BUT(server, endpoint, longer, "endpoint");
-    BUT(server, zone, "", "zone");
-    BUT(server, zone, "Hall", "zone");
-    BUT(server, zone, "a.b", "zone");
-    BUT(server, zone, longer + sizeof longer - 65, "zone");
+    BUT(server, name, bytes_of(""), "name");
+    BUT(server, name, bytes_of("two words"), "name");
+    BUT(server, name, bytes_of("a/b"), "name");
+    BUT(server, name, bytes_of(longer + sizeof longer - 65), "name");
+    BUT(server, address, bytes_of(""), "address");
+    BUT(server, address, bytes_of("a b"), "address");
+    BUT(server, address, bytes_of("a\n"), "address");
+    BUT(server, address, bytes_of("\xc3\xa4"), "address");
+    BUT(server, address, bytes_of(longer), "address");
+    BUT(server, endpoint, bytes_of(NULL), "endpoint");
+    BUT(server, endpoint, bytes_of(longer), "endpoint");
+    BUT(server, zone, bytes_of(""), "zone");
+    BUT(server, zone, bytes_of("Hall"), "zone");
+    BUT(server, zone, bytes_of("a.b"), "zone");
+    BUT(server, zone, bytes_of(longer + sizeof longer - 65), "zone");
     BUT(server, roles, 0, "roles");
     BUT(server, roles, META_SERVER_ROLES + 1, "roles");
     BUT(server, roles, META_SERVER_META, "drives"); /* of no node */
     BUT(server, format, 0, "format");
-    BUT(server, drives, none, "drive weight");
-    one.drive_count = 3;
-    BUT(one, drives, same, "drives");
+    BUT(server, drives, COMMAND_LIST(none, 2), "weight");
+    BUT(server, drives, COMMAND_LIST(same, 3), "drives");
 }
 
 static void fields_of_the_registry_out_of_bounds_are_refused_by_name(
@@ -175,8 +182,8 @@ static void fields_of_the_registry_out_of_bounds_are_refused_by_name(
     struct buf b = {0};
     struct command_server no_meta = server;
     struct command_drive weightless = {0, "u"};
-    struct command_server_update bad_zone = {.zone = "Z"};
-    struct command_server_update no_address = {.address = ""};
+    struct command_server_update bad_zone = {.zone = BYTES("Z")};
+    struct command_server_update no_address = {.address = BYTES("")};
     struct command_server_update roles = {.roles = 8};
     char note[META_NOTE_MAX + 2];
 
@@ -184,44 +191,55 @@ static void fields_of_the_registry_out_of_bounds_are_refused_by_name(
     memset(note, 'n', sizeof note);
     note[sizeof note - 1] = '\0';
     no_meta.roles = META_SERVER_NODE;
-    command_cluster_init(&b, cluster, &no_meta, 1);
+    COMMAND(&b, CLUSTER_INIT, .cluster = cluster, .server = no_meta,
+            .time_ms = 1);
     refuse(&b, "roles");
-    command_cluster_init(&b, cluster, &server, UINT64_MAX);
-    refuse(&b, "time");
-    command_token_create(&b, token, 1, 5, "", 5);
-    refuse(&b, "expires");
-    command_token_create(&b, token, 1, UINT64_MAX, "", 5);
-    refuse(&b, "expires");
-    command_token_create(&b, token, 0, 6, "", 5);
+    COMMAND(&b, CLUSTER_INIT, .cluster = cluster, .server = server,
+            .time_ms = UINT64_MAX);
+    refuse(&b, "time_ms");
+    COMMAND(&b, TOKEN_CREATE, .token = token, .uses = 1, .expires_ms = 5,
+            .note = bytes_of(""), .time_ms = 5);
+    refuse(&b, "expires_ms");
+    COMMAND(&b, TOKEN_CREATE, .token = token, .uses = 1,
+            .expires_ms = UINT64_MAX, .note = bytes_of(""), .time_ms = 5);
+    refuse(&b, "expires_ms");
+    COMMAND(&b, TOKEN_CREATE, .token = token, .expires_ms = 6,
+            .note = bytes_of(""), .time_ms = 5);
     refuse(&b, "uses");
-    command_token_create(&b, token, META_USES_MAX + 1, 6, "", 5);
+    COMMAND(&b, TOKEN_CREATE, .token = token, .uses = META_USES_MAX + 1,
+            .expires_ms = 6, .note = bytes_of(""), .time_ms = 5);
     refuse(&b, "uses");
-    command_token_create(&b, token, 1, 6, note, 5);
+    COMMAND(&b, TOKEN_CREATE, .token = token, .uses = 1, .expires_ms = 6,
+            .note = bytes_of(note), .time_ms = 5);
     refuse(&b, "note");
-    command_token_create(&b, token, 1, 6, "\xff", 5);
+    COMMAND(&b, TOKEN_CREATE, .token = token, .uses = 1, .expires_ms = 6,
+            .note = bytes_of("\xff"), .time_ms = 5);
     refuse(&b, "note");
-    command_server_update(&b, 0, &roles);
+    encode_server_update(&b, 0, &roles);
     refuse(&b, "server");
-    command_server_update(&b, META_SERVER_ID_MAX + 1, &roles);
+    encode_server_update(&b, META_SERVER_ID_MAX + 1, &roles);
     refuse(&b, "server");
-    command_server_update(&b, 1, &roles);
+    encode_server_update(&b, 1, &roles);
     refuse(&b, "roles");
-    command_server_update(&b, 1, &bad_zone);
+    encode_server_update(&b, 1, &bad_zone);
     refuse(&b, "zone");
-    command_server_update(&b, 1, &no_address);
+    encode_server_update(&b, 1, &no_address);
     refuse(&b, "address");
-    command_server_state(&b, 1, META_SERVER_REMOVED); /* has its own command */
+    COMMAND(&b, SERVER_STATE, .server = 1,
+            .state = META_SERVER_REMOVED); /* has its own command */
     refuse(&b, "state");
-    command_server_remove(&b, 1, false);
+    COMMAND(&b, SERVER_REMOVE, .server = 1);
     b.data[b.len - 1] = 2;
     refuse(&b, "force");
-    command_drive_add(&b, 1, &weightless, 1);
-    refuse(&b, "drive weight");
-    command_drive_state(&b, 0xffff, META_DRIVE_UP, 1, false);
+    COMMAND(&b, DRIVE_ADD, .server = 1, .drive = weightless, .time_ms = 1);
+    refuse(&b, "weight");
+    COMMAND(&b, DRIVE_STATE, .drive = 0xffff, .state = META_DRIVE_UP,
+            .epoch = 1);
     refuse(&b, "drive");
-    command_drive_state(&b, 1, META_DRIVE_REMOVED + 1, 1, false);
+    COMMAND(&b, DRIVE_STATE, .drive = 1, .state = META_DRIVE_REMOVED + 1,
+            .epoch = 1);
     refuse(&b, "state");
-    command_drive_weight(&b, 1, 0);
+    COMMAND(&b, DRIVE_WEIGHT, .drive = 1);
     refuse(&b, "weight");
     buf_free(&b);
 }
@@ -234,7 +252,9 @@ static void content_that_contradicts_itself_is_refused(void **state)
         .size_bytes = 1, .manifest = manifest, .manifest_len = 23};
 
     (void)state;
-    command_part_put(&b, upload, 1, &short_run, "e", NULL, 1);
+    COMMAND(&b, PART_PUT, .upload = upload, .number = 1,
+            .content = command_content(&short_run), .etag = bytes_of("e"),
+            .time_ms = 1);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), ERR_BAD_INPUT);
     buf_clear(&b);
     encode(COMMAND_OBJECT_PUT, &b);
@@ -247,11 +267,14 @@ static void content_that_contradicts_itself_is_refused(void **state)
     }
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), ERR_BAD_INPUT);
     buf_clear(&b);
-    command_part_put(&b, upload, 0, &(struct meta_content){0}, "e", NULL, 1);
+    COMMAND(&b, PART_PUT, .upload = upload,
+            .content = command_content(&(struct meta_content){0}),
+            .etag = bytes_of("e"), .time_ms = 1);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), ERR_BAD_INPUT);
     buf_clear(&b);
-    command_part_put(&b, upload, META_PARTS_MAX + 1, &(struct meta_content){0},
-                     "e", NULL, 1);
+    COMMAND(&b, PART_PUT, .upload = upload, .number = META_PARTS_MAX + 1,
+            .content = command_content(&(struct meta_content){0}),
+            .etag = bytes_of("e"), .time_ms = 1);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), ERR_BAD_INPUT);
     buf_free(&b);
 }

@@ -19,6 +19,7 @@
 #include "meta/command/command_decode.h"
 #include "meta/command/command_device.h"
 #include "meta/format.h"
+#include "tests/lib/commands.h"
 
 #define GOLDEN "tests/golden/commands-device-v1.bin"
 #define GOLDEN_FLEET "tests/golden/commands-fleet-v1.bin"
@@ -31,51 +32,64 @@ static const uint8_t key[META_FINGERPRINT] = "key";
 static void encode(int i, struct buf *out)
 {
     struct command_more more = {.device = 5, .sequence = 9, .floor = 3};
-    const struct command_device_group group = {"g", "{}", "{ }", code, 77, 500};
+    const struct command_device_group group = {
+        BYTES("g"), BYTES("{}"), BYTES("{ }"), code, 77, 500};
 
     buf_clear(out);
     switch (i) {
         case 0:
-            command_device_put(out, "dev", "policy", 6, "{}", 2, code, 77, 12);
+            COMMAND(out, DEVICE_PUT, .device.name = bytes_of("dev"),
+                    .device.policy = bytes_of("policy"),
+                    .device.settings = bytes_of("{}"), .device.code_hash = code,
+                    .device.expires_ms = 77, .time_ms = 12);
             break;
         case 1:
-            command_device_put(out, "dev", NULL, 0, NULL, 0, NULL, 0, 12);
+            COMMAND(out, DEVICE_PUT, .device.name = bytes_of("dev"),
+                    .time_ms = 12);
             break;
         case 2:
-            command_device_enroll(out, code, key, 13);
+            COMMAND(out, DEVICE_ENROLL, .code_hash = code, .fingerprint = key,
+                    .time_ms = 13);
             break;
         case 3:
-            command_device_key(out, 5, key, 14);
+            COMMAND(out, DEVICE_KEY, .number = 5, .fingerprint = key,
+                    .time_ms = 14);
             break;
         case 4:
-            command_device_revoke(out, "dev", 15);
+            COMMAND(out, DEVICE_REVOKE, .name = bytes_of("dev"), .time_ms = 15);
             break;
         case 5:
-            command_device_remove(out, "dev");
+            COMMAND(out, DEVICE_REMOVE, .name = bytes_of("dev"));
             break;
         case 6:
-            command_device_report(out, 5, "{\"a\":1}", 7, 16);
+            COMMAND(out, DEVICE_REPORT, .number = 5,
+                    .report = bytes_at("{\"a\":1}", 7), .time_ms = 16);
             break;
         case 7:
-            command_object_delete(out, "bucket", "k", NULL, 17);
+            COMMAND(out, OBJECT_DELETE, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("k"), .time_ms = 17);
             command_add_more(out, 0, &more);
             break;
         case 9:
-            command_device_group_put(out, &group, 18);
+            COMMAND(out, DEVICE_GROUP_PUT, .group = group, .time_ms = 18);
             break;
         case 10:
-            command_device_group_remove(out, "g", 19);
+            COMMAND(out, DEVICE_GROUP_REMOVE, .name = bytes_of("g"),
+                    .time_ms = 19);
             break;
         case 11:
-            command_device_join(out, "dev", "policy", "{}", code, key, 20);
+            COMMAND(out, DEVICE_JOIN, .name = bytes_of("dev"),
+                    .policy = bytes_of("policy"), .settings = bytes_of("{}"),
+                    .code_hash = code, .fingerprint = key, .time_ms = 20);
             break;
         case 12:
             more.mark = 1ull << 62;
-            command_object_delete(out, "bucket", "k", NULL, 17);
+            COMMAND(out, OBJECT_DELETE, .bucket = bytes_of("bucket"),
+                    .key = bytes_of("k"), .time_ms = 17);
             command_add_more(out, 0, &more);
             break;
         default:
-            command_device_end(out, 1ull << 40);
+            COMMAND(out, DEVICE_END, .number = 1ull << 40);
     }
 }
 
@@ -96,39 +110,39 @@ static void what_was_encoded_is_decoded(void **state)
     (void)state;
     encode(0, &b);
     must_decode(&b, &c);
-    assert_memory_equal(c.name.p, "dev", 3);
-    assert_memory_equal(c.content.p, "policy", 6);
-    assert_int_equal(c.settings.len, 2);
-    assert_memory_equal(c.code, code, sizeof code);
-    assert_int_equal(c.expires_ms, 77);
+    assert_memory_equal(c.as_DEVICE_PUT.device.name.p, "dev", 3);
+    assert_memory_equal(c.as_DEVICE_PUT.device.policy.p, "policy", 6);
+    assert_int_equal(c.as_DEVICE_PUT.device.settings.len, 2);
+    assert_memory_equal(c.as_DEVICE_PUT.device.code_hash, code, sizeof code);
+    assert_int_equal(c.as_DEVICE_PUT.device.expires_ms, 77);
     assert_int_equal(c.time_ms, 12);
     encode(1, &b);
     must_decode(&b, &c);
-    assert_null(c.code);
+    assert_null(c.as_DEVICE_PUT.device.code_hash);
     encode(2, &b);
     must_decode(&b, &c);
-    assert_memory_equal(c.code, code, sizeof code);
-    assert_memory_equal(c.fingerprint, key, sizeof key);
+    assert_memory_equal(c.as_DEVICE_ENROLL.code_hash, code, sizeof code);
+    assert_memory_equal(c.as_DEVICE_ENROLL.fingerprint, key, sizeof key);
     encode(3, &b);
     must_decode(&b, &c);
-    assert_int_equal(c.device, 5);
+    assert_int_equal(c.as_DEVICE_KEY.number, 5);
     encode(6, &b);
     must_decode(&b, &c);
-    assert_int_equal(c.content.len, 7);
+    assert_int_equal(c.as_DEVICE_REPORT.report.len, 7);
     encode(7, &b);
     must_decode(&b, &c);
-    assert_int_equal(c.device, 5);
-    assert_int_equal(c.sequence, 9);
-    assert_int_equal(c.floor, 3);
+    assert_int_equal(c.more.device, 5);
+    assert_int_equal(c.more.sequence, 9);
+    assert_int_equal(c.more.floor, 3);
     encode(8, &b);
     must_decode(&b, &c);
-    assert_int_equal(c.device, 1ull << 40);
+    assert_int_equal(c.as_DEVICE_END.number, 1ull << 40);
     for (int i = 0; i < KINDS + KINDS_FLEET; i++) {
         encode(i, &b);
         must_decode(&b, &c);
-        assert_int_equal(format_of_options(&c), i < KINDS ? 1 : 7);
+        assert_int_equal(c.format, i < KINDS ? 1 : 7);
     }
-    assert_int_equal(c.mark, 1ull << 62);
+    assert_int_equal(c.more.mark, 1ull << 62);
     buf_free(&b);
 }
 
@@ -181,7 +195,8 @@ static void a_delivery_has_a_device_and_a_number(void **state)
     assert_int_equal(with_delivery(1, 2, 3), 0); /* given up meanwhile */
     assert_int_equal(with_delivery(1, 2, UINT64_MAX), ERR_BAD_INPUT);
     assert_int_equal(with_delivery(1, UINT64_MAX, 1), ERR_BAD_INPUT);
-    command_bucket_delete(&b, "bucket"); /* devices do not do that */
+    COMMAND(&b, BUCKET_DELETE,
+            .bucket = bytes_of("bucket")); /* devices do not do that */
     command_add_more(&b, 0, &more);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), ERR_BAD_INPUT);
     buf_free(&b);

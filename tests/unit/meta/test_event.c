@@ -18,9 +18,7 @@
 #include "meta/command/command_decode.h"
 #include "meta/command/event.h"
 #include "meta/format.h"
-
-#define BYTES(text) \
-    ((struct command_bytes){(const uint8_t *)(text), strlen(text)})
+#include "tests/lib/commands.h"
 
 static void names_make_sets(void **state)
 {
@@ -47,12 +45,12 @@ static void rules_stand_before_a_document(void **state)
         "\1\2"
         "\1\0\0\0\1\0t\1\0i\2\0a/\4\0.jpg"
         "\x10\0\0\0\1\0u\0\0\0\0\0\0<doc/>";
-    struct event_rule first = {1 << EVENT_PUT, BYTES("t"), BYTES("i"),
-                               BYTES("a/"), BYTES(".jpg")};
-    struct event_rule second = {1 << EVENT_DELETE, BYTES("u"), BYTES(""),
-                                BYTES(""), BYTES("")};
-    const struct command_bytes in = BYTES("a/b.jpg"), out = BYTES("b.jpg"),
-                               brief = BYTES("a");
+    struct event_rule first = {1 << EVENT_PUT, bytes_of("t"), bytes_of("i"),
+                               bytes_of("a/"), bytes_of(".jpg")};
+    struct event_rule second = {1 << EVENT_DELETE, bytes_of("u"), bytes_of(""),
+                                bytes_of(""), bytes_of("")};
+    const struct command_bytes in = bytes_of("a/b.jpg"),
+                               out = bytes_of("b.jpg"), brief = bytes_of("a");
     struct event_rules rules;
     struct event_rule rule;
     struct buf b = {0};
@@ -91,14 +89,14 @@ static void an_event_is_read_back(void **state)
                             .time_ms = 7,
                             .size_bytes = 5,
                             .version = META_VERSION_NULL,
-                            .bucket = BYTES("b"),
-                            .key = BYTES("k"),
-                            .etag = BYTES("e"),
-                            .rule = BYTES("r"),
-                            .request = BYTES("q"),
-                            .user = BYTES("u"),
-                            .access_key = BYTES("a"),
-                            .address = BYTES("i")};
+                            .bucket = bytes_of("b"),
+                            .key = bytes_of("k"),
+                            .etag = bytes_of("e"),
+                            .rule = bytes_of("r"),
+                            .request = bytes_of("q"),
+                            .user = bytes_of("u"),
+                            .access_key = bytes_of("a"),
+                            .address = bytes_of("i")};
     struct event got;
     struct buf b = {0};
 
@@ -124,25 +122,30 @@ static void commands_are_read_back(void **state)
     struct command c;
 
     (void)state;
-    command_event_target(&b, "t", "http://a", secret, 3, 4);
+    COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
+            .url = bytes_of("http://a"), .secret = bytes_of(secret), .room = 3,
+            .time_ms = 4);
     assert_memory_equal(b.data, "\x5f\1\1\0\0\0t\x8\0\0\0http://a\x10\0\0", 22);
     for (size_t len = 0; len < b.len; len++) {
         assert_int_not_equal(command_decode(b.data, len, &c, NULL), 0);
     }
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
-    assert_memory_equal(c.secret.p, secret, 16);
-    assert_int_equal(c.revision, 3);
+    assert_memory_equal(c.as_EVENT_TARGET.secret.p, secret, 16);
+    assert_int_equal(c.as_EVENT_TARGET.room, 3);
     assert_int_equal(c.time_ms, 4);
     buf_clear(&b);
-    command_event_target(&b, "t", "http://a", "too short", 3, 4);
+    COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
+            .url = bytes_of("http://a"), .secret = bytes_of("too short"),
+            .room = 3, .time_ms = 4);
     assert_int_not_equal(command_decode(b.data, b.len, &c, NULL), 0);
     buf_clear(&b);
-    command_event_sent(&b, "t", 7, "why", 8);
+    COMMAND(&b, EVENT_SENT, .target = bytes_of("t"), .upto = 7,
+            .trouble = bytes_of("why"), .time_ms = 8);
     assert_memory_equal(b.data,
                         "\x61\1\1\0\0\0t\7\0\0\0\0\0\0\0\3\0\0\0why\x8\0", 24);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
-    assert_int_equal(c.revision, 7);
-    assert_memory_equal(c.reason.p, "why", 3);
+    assert_int_equal(c.as_EVENT_SENT.upto, 7);
+    assert_memory_equal(c.as_EVENT_SENT.trouble.p, "why", 3);
     buf_free(&b);
 }
 
@@ -155,16 +158,21 @@ static void a_broker_target_needs_format_7(void **state)
     struct command c;
 
     (void)state;
-    command_event_target(&b, "t", "https://a", NULL, 3, 4);
+    COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
+            .url = bytes_of("https://a"), .room = 3, .time_ms = 4);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), 1);
+    assert_int_equal(c.format, 1);
     memset(sealed, 'x', EVENT_SEALED_MAX);
     buf_clear(&b);
-    command_event_target(&b, "t", "kafka://a/t", sealed, 3, 4);
+    COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
+            .url = bytes_of("kafka://a/t"), .secret = bytes_of(sealed),
+            .room = 3, .time_ms = 4);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
-    assert_int_equal(format_of_options(&c), 7);
+    assert_int_equal(c.format, 7);
     buf_clear(&b);
-    command_event_target(&b, "t", "https://a", sealed, 3, 4);
+    COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
+            .url = bytes_of("https://a"), .secret = bytes_of(sealed), .room = 3,
+            .time_ms = 4);
     assert_int_not_equal(command_decode(b.data, b.len, &c, NULL), 0);
     buf_free(&b);
 }

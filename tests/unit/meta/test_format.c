@@ -13,6 +13,7 @@
 #include "meta/command/command_decode.h"
 #include "meta/format.h"
 #include "meta/read/meta_cluster.h"
+#include "tests/lib/commands.h"
 
 static void a_cluster_reads_what_its_oldest_server_does(void **state)
 {
@@ -40,21 +41,36 @@ static void this_program_reads_what_it_writes(void **state)
     }
 }
 
+static uint32_t needed(struct buf *b)
+{
+    struct command c;
+
+    assert_int_equal(command_decode(b->data, b->len, &c, NULL), 0);
+    buf_free(b);
+    return c.format;
+}
+
 static void an_option_may_need_more_than_its_command(void **state)
 {
-    struct command c = {.type = COMMAND_USER_PUT};
+    const struct command_user_put user = {.name = BYTES("u"),
+                                          .mode = COMMAND_PUT_CREATE};
+    struct buf b = {0};
 
     (void)state;
-    assert_int_equal(format_of_options(&c), 1);
-    c.alone = true;
-    assert_int_equal(format_of_options(&c), 3);
-    c = (struct command){.type = COMMAND_BUCKET_CONFIG,
-                         .config = META_CONFIG_STORE_POLICY};
-    assert_int_equal(format_of_options(&c), 1);
-    c.config = META_CONFIG_WEBSITE;
-    assert_int_equal(format_of_options(&c), 5);
-    c = (struct command){.type = COMMAND_REPLICA_MARK, .mark = 1};
-    assert_int_equal(format_of_options(&c), 9); /* and never less */
+    command_encode(&b, COMMAND_USER_PUT, &user);
+    assert_int_equal(needed(&b), 1);
+    command_encode(&b, COMMAND_USER_PUT, &user);
+    command_add_more(&b, 0, &(struct command_more){.alone = true});
+    assert_int_equal(needed(&b), 3);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = BYTES("b"),
+            .kind = META_CONFIG_STORE_POLICY);
+    assert_int_equal(needed(&b), 1);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = BYTES("b"),
+            .kind = META_CONFIG_WEBSITE);
+    assert_int_equal(needed(&b), 5);
+    COMMAND(&b, SHARES_RENEW, 0);
+    command_add_more(&b, 0, &(struct command_more){.hold = true});
+    assert_int_equal(needed(&b), 9); /* and never less */
 }
 
 int main(void)

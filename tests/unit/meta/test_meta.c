@@ -38,6 +38,7 @@
 #include "meta/meta_core.h"
 #include "meta/raft/raft_log.h"
 #include "meta/read/meta_internal.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/random_command.h"
 #include "tests/lib/temp_dir.h"
@@ -99,7 +100,7 @@ static void deletes_of_many_answer_with_codes(void **state)
     bucket_create(m, "b");
     put(m, "a", "1");
     put(m, "b", "2");
-    command_objects_delete(&b, "b", keys, etags, 2, 1);
+    encode_objects_delete(&b, "b", keys, etags, 2, 1);
     assert_int_equal(meta_propose_wait(m, &b, &p, NULL), 0);
     assert_int_equal(codes[0], 0);
     assert_int_equal(codes[1], ERR_PRECONDITION);
@@ -188,10 +189,11 @@ static void below_the_reserve_only_what_frees_is_taken(void **state)
     assert_int_equal(put(m, "k", "2"), ERR_FULL);
     assert_int_equal(bucket_create(m, "c"), ERR_FULL);
     expect_text(m, "k", "1");
-    command_object_delete(&b, "b", "k", NULL, 1);
+    COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .time_ms = 1);
     assert_int_equal(meta_propose_wait(m, &b, NULL, &err), 0);
     buf_clear(&b);
-    command_bucket_delete(&b, "b");
+    COMMAND(&b, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(meta_propose_wait(m, &b, NULL, &err), 0);
     buf_free(&b);
     meta_close(m);
@@ -222,7 +224,7 @@ static void large_command(struct buf *out)
     for (size_t i = 0; i < META_DELETE_MAX; i++) {
         keys[i] = key;
     }
-    command_objects_delete(out, "b", keys, NULL, META_DELETE_MAX, 1);
+    encode_objects_delete(out, "b", keys, NULL, META_DELETE_MAX, 1);
 }
 
 /* Nothing is applied meanwhile: the log takes what may be behind, the queue
@@ -243,7 +245,8 @@ static void a_full_queue_says_busy(void **state)
     latch_init(&latch);
     latch_init(&gate.closed);
     latch_init(&gate.open);
-    command_object_delete(&small, "b", "k", NULL, 1);
+    COMMAND(&small, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .time_ms = 1);
     gate.p.command = small.data;
     gate.p.command_len = small.len;
     meta_propose(m, &gate.p);
@@ -284,7 +287,7 @@ static void closing_answers_what_was_proposed(void **state)
 
     (void)state;
     latch_init(&latch);
-    command_bucket_delete(&b, "none");
+    COMMAND(&b, BUCKET_DELETE, .bucket = bytes_of("none"));
     for (int i = 0; i < COUNT; i++) {
         all[i] = (struct loose){
             .p = {.command = b.data, .command_len = b.len, .done = loose_done},

@@ -25,6 +25,7 @@
 #include "meta/command/command.h"
 #include "meta/read/meta_internal.h"
 #include "tests/lib/apply_base.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
 
 static const uint8_t up1[META_UPLOAD_ID] = "upload-number-1";
@@ -40,7 +41,8 @@ static struct meta_content run_content(uint64_t run, uint8_t *manifest)
 
 static int bucket_create(struct base *b, const char *name)
 {
-    command_bucket_create(&b->command, name, "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of(name),
+            .owner = bytes_of("me"), .time_ms = 1);
     return go(b);
 }
 
@@ -51,7 +53,10 @@ static int put_if(struct base *b, const char *key, uint64_t run,
     struct meta_condition c = {.if_match = if_match, .if_none_match = if_none};
     struct meta_content content = run_content(run, manifest);
 
-    command_object_put(&b->command, "b", key, &c, &content, etag, "at", 2, 2);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .condition = command_condition(&c),
+            .content = command_content(&content), .etag = bytes_of(etag),
+            .attrs = bytes_of("at"), .time_ms = 2);
     return go(b);
 }
 
@@ -62,14 +67,17 @@ static int put(struct base *b, const char *key, uint64_t run)
 
 static int delete_key(struct base *b, const char *key)
 {
-    command_object_delete(&b->command, "b", key, NULL, 3);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 3);
     return go(b);
 }
 
 static int copy(struct base *b, const char *from, uint64_t body, const char *to)
 {
-    command_object_copy(&b->command, "b", from, body, "b", to, NULL, "e", "at",
-                        2, 4);
+    COMMAND(&b->command, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of(from), .body = body, .bucket = bytes_of("b"),
+            .key = bytes_of(to), .etag = bytes_of("e"), .attrs = bytes_of("at"),
+            .time_ms = 4);
     return go(b);
 }
 
@@ -80,7 +88,9 @@ static int part(struct base *b, const uint8_t *upload, uint32_t number,
     struct meta_content c = run_content(run, manifest);
 
     c.size_bytes = size;
-    command_part_put(&b->command, upload, number, &c, etag, NULL, 5);
+    COMMAND(&b->command, PART_PUT, .upload = upload, .number = number,
+            .content = command_content(&c), .etag = bytes_of(etag),
+            .time_ms = 5);
     return go(b);
 }
 
@@ -88,14 +98,19 @@ static int complete(struct base *b, const uint8_t *upload,
                     const struct command_part *parts, size_t n,
                     const struct meta_condition *c)
 {
-    command_upload_complete(&b->command, "b", "k", upload, parts, n, 100, c,
-                            "multi", "at", 2, 6);
+    COMMAND(&b->command, UPLOAD_COMPLETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .upload = upload,
+            .parts = COMMAND_LIST(parts, n), .part_min = 100,
+            .condition = command_condition(c), .etag = bytes_of("multi"),
+            .attrs = bytes_of("at"), .time_ms = 6);
     return go(b);
 }
 
 static int upload_create(struct base *b, const uint8_t *upload)
 {
-    command_upload_create(&b->command, "b", "k", upload, "at", 2, 7);
+    COMMAND(&b->command, UPLOAD_CREATE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .upload = upload, .attrs = bytes_of("at"),
+            .time_ms = 7);
     return go(b);
 }
 
@@ -115,17 +130,18 @@ static void buckets_are_made_once_and_deleted_when_empty(void **state)
     assert_int_equal(bucket_create(&b, "b"), 0);
     assert_int_equal(bucket_create(&b, "b"), ERR_BUCKET_EXISTS);
     assert_int_equal(put(&b, "k", 1), 0);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), ERR_BUCKET_NOT_EMPTY);
     assert_int_equal(delete_key(&b, "k"), 0);
     assert_int_equal(upload_create(&b, up1), 0);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), ERR_BUCKET_NOT_EMPTY);
-    command_upload_abort(&b.command, "b", "k", up1, 9);
+    COMMAND(&b.command, UPLOAD_ABORT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .upload = up1, .time_ms = 9);
     assert_int_equal(go(&b), 0);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), 0);
-    command_bucket_delete(&b.command, "b");
+    COMMAND(&b.command, BUCKET_DELETE, .bucket = bytes_of("b"));
     assert_int_equal(go(&b), ERR_NO_BUCKET);
     assert_int_equal(put(&b, "k", 2), ERR_NO_BUCKET);
     base_close(&b);
@@ -164,15 +180,22 @@ static void deleting_what_is_missing_is_no_error_unless_it_must_match(
     base_init(&b);
     bucket_create(&b, "b");
     assert_int_equal(delete_key(&b, "k"), 0);
-    command_object_delete(&b.command, "b", "k", &c, 3);
+    COMMAND(&b.command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .condition = command_condition(&c),
+            .time_ms = 3);
     assert_int_equal(go(&b), ERR_NO_KEY);
     put(&b, "k", 1);
-    command_object_delete(&b.command, "b", "k", &c, 3);
+    COMMAND(&b.command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .condition = command_condition(&c),
+            .time_ms = 3);
     assert_int_equal(go(&b), ERR_PRECONDITION);
     c.if_match = "e";
-    command_object_delete(&b.command, "b", "k", &c, 3);
+    COMMAND(&b.command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .condition = command_condition(&c),
+            .time_ms = 3);
     assert_int_equal(go(&b), 0);
-    command_object_delete(&b.command, "none", "k", NULL, 3);
+    COMMAND(&b.command, OBJECT_DELETE, .bucket = bytes_of("none"),
+            .key = bytes_of("k"), .time_ms = 3);
     assert_int_equal(go(&b), ERR_NO_BUCKET);
     base_close(&b);
 }
@@ -189,7 +212,7 @@ static void a_delete_of_many_has_a_code_for_each(void **state)
     put(&b, "a", 1);
     put(&b, "b", 2);
     put(&b, "c", 3);
-    command_objects_delete(&b.command, "b", keys, etags, 5, 4);
+    encode_objects_delete(&b.command, "b", keys, etags, 5, 4);
     assert_int_equal(go(&b), 0);
     assert_int_equal(b.codes[0], 0);
     assert_int_equal(b.codes[1], ERR_PRECONDITION);
@@ -197,7 +220,7 @@ static void a_delete_of_many_has_a_code_for_each(void **state)
     assert_int_equal(b.codes[3], ERR_NO_KEY);
     assert_int_equal(b.codes[4], 0); /* gone by now */
     assert_int_equal(number(&b, "SELECT objects FROM state"), 1);
-    command_objects_delete(&b.command, "none", keys, etags, 5, 4);
+    encode_objects_delete(&b.command, "none", keys, etags, 5, 4);
     assert_int_equal(go(&b), ERR_NO_BUCKET);
     base_close(&b);
 }
@@ -206,7 +229,7 @@ static void a_refused_command_changes_nothing(void **state)
 {
     struct base b;
     struct buf before = {0}, after = {0};
-    struct command_part parts[] = {{1, "p"}, {2, "wrong"}};
+    struct command_part parts[] = {{1, BYTES("p")}, {2, BYTES("wrong")}};
     struct meta_condition c = {.if_none_match = "*"};
 
     (void)state;
@@ -229,7 +252,7 @@ static void a_refused_command_changes_nothing(void **state)
                                  ERR_BAD_PART);
                 break;
             case 2:
-                parts[1].etag = "p";
+                parts[1].etag = bytes_of("p");
                 assert_int_equal(complete(&b, up1, parts, 2, &c),
                                  ERR_PRECONDITION);
                 break;
@@ -306,10 +329,11 @@ static void a_run_that_is_garbage_is_not_named_again(void **state)
     upload_create(&b, up1);
     assert_int_equal(part(&b, up1, 1, 1, 10, "p"), ERR_BUSY);
     id = number(&b, "SELECT id FROM garbage");
-    command_garbage_done(&b.command, &id, 1);
+    COMMAND(&b.command, GARBAGE_DONE, .ids = COMMAND_LIST(&id, 1));
     assert_int_equal(go(&b), 0);
     assert_int_equal(garbage(&b), 0);
-    command_garbage_done(&b.command, &id, 1); /* once more is no error */
+    COMMAND(&b.command, GARBAGE_DONE,
+            .ids = COMMAND_LIST(&id, 1)); /* once more is no error */
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM run"), 1);
     base_close(&b);
@@ -351,14 +375,15 @@ static void a_run_is_garbage_exactly_when_nothing_names_it(void **state)
     put(&b, "gone", 2);
     delete_key(&b, "gone");
     buf_clear(&b.command);
-    command_object_put(&b.command, "b", "again", NULL, &content, "e", "at", 2,
-                       2);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("again"), .content = command_content(&content),
+            .etag = bytes_of("e"), .attrs = bytes_of("at"), .time_ms = 2);
     finds_damage(&b, "UPDATE run SET garbage = 9 WHERE refs = 1",
                  "1 references, but is marked as garbage");
     finds_damage(&b, "UPDATE run SET refs = 0", "0 references, but is not");
     id = number(&b, "SELECT id FROM garbage");
     buf_clear(&b.command);
-    command_garbage_done(&b.command, &id, 1);
+    COMMAND(&b.command, GARBAGE_DONE, .ids = COMMAND_LIST(&id, 1));
     finds_damage(&b, "UPDATE run SET refs = 1, garbage = 0",
                  "cannot be deleted");
     buf_clear(&b.command);
@@ -373,8 +398,10 @@ static int recode(struct base *b, uint64_t body, uint32_t part, uint64_t from,
     struct meta_content content = run_content(to, manifest);
 
     random_manifest(from, old);
-    command_body_recode(&b->command, body, part, load_u64(old + 8),
-                        load_u64(old + 16) & ~(uint64_t)0xffffff, &content, 8);
+    COMMAND(&b->command, BODY_RECODE, .body = body, .part = part,
+            .run_hi = load_u64(old + 8),
+            .run_lo = load_u64(old + 16) & ~(uint64_t)0xffffff,
+            .content = command_content(&content), .time_ms = 8);
     return go(b);
 }
 
@@ -409,7 +436,7 @@ static void a_recoded_run_takes_the_place_of_that_one_only(void **state)
 static void parts_are_recoded_each_by_itself(void **state)
 {
     struct base b;
-    struct command_part parts[] = {{2, "p2"}, {5, "p5"}};
+    struct command_part parts[] = {{2, BYTES("p2")}, {5, BYTES("p5")}};
     uint64_t body;
 
     (void)state;
@@ -442,7 +469,7 @@ static void ids_of_garbage_are_never_used_again(void **state)
     put(&b, "k", 1);
     delete_key(&b, "k");
     first = number(&b, "SELECT id FROM garbage");
-    command_garbage_done(&b.command, &first, 1);
+    COMMAND(&b.command, GARBAGE_DONE, .ids = COMMAND_LIST(&first, 1));
     assert_int_equal(go(&b), 0);
     put(&b, "k", 2);
     delete_key(&b, "k");
@@ -460,9 +487,13 @@ static void inline_and_empty_objects_leave_no_garbage(void **state)
     (void)state;
     base_init(&b);
     bucket_create(&b, "b");
-    command_object_put(&b.command, "b", "k", NULL, &empty, "e", NULL, 0, 1);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .content = command_content(&empty),
+            .etag = bytes_of("e"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
-    command_object_put(&b.command, "b", "k", NULL, &in_row, "e", NULL, 0, 1);
+    COMMAND(&b.command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .content = command_content(&in_row),
+            .etag = bytes_of("e"), .time_ms = 1);
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT length(content) FROM body"), 3);
     assert_int_equal(delete_key(&b, "k"), 0);
@@ -475,7 +506,8 @@ static void inline_and_empty_objects_leave_no_garbage(void **state)
 static void parts_are_joined_in_order_and_the_rest_is_garbage(void **state)
 {
     struct base b;
-    struct command_part parts[] = {{2, "p2"}, {5, "p5"}, {7, "p7"}};
+    struct command_part parts[] = {
+        {2, BYTES("p2")}, {5, BYTES("p5")}, {7, BYTES("p7")}};
 
     (void)state;
     base_init(&b);
@@ -506,12 +538,13 @@ static void parts_are_joined_in_order_and_the_rest_is_garbage(void **state)
 static void wrong_lists_of_parts_are_refused(void **state)
 {
     struct base b;
-    struct command_part down[] = {{2, "p"}, {1, "p"}};
-    struct command_part twice[] = {{1, "p"}, {1, "p"}};
-    struct command_part missing[] = {{1, "p"}, {9, "p"}};
-    struct command_part changed[] = {{1, "q"}};
-    struct command_part small[] = {{1, "p"}, {3, "s"}, {4, "p"}};
-    struct command_part last_small[] = {{1, "p"}, {3, "s"}};
+    struct command_part down[] = {{2, BYTES("p")}, {1, BYTES("p")}};
+    struct command_part twice[] = {{1, BYTES("p")}, {1, BYTES("p")}};
+    struct command_part missing[] = {{1, BYTES("p")}, {9, BYTES("p")}};
+    struct command_part changed[] = {{1, BYTES("q")}};
+    struct command_part small[] = {
+        {1, BYTES("p")}, {3, BYTES("s")}, {4, BYTES("p")}};
+    struct command_part last_small[] = {{1, BYTES("p")}, {3, BYTES("s")}};
 
     (void)state;
     base_init(&b);
@@ -529,8 +562,10 @@ static void wrong_lists_of_parts_are_refused(void **state)
     assert_int_equal(complete(&b, up1, NULL, 0, NULL), ERR_BAD_PART);
     assert_int_equal(complete(&b, up1, small, 3, NULL), ERR_PART_TOO_SMALL);
     assert_int_equal(complete(&b, up2, small, 3, NULL), ERR_NO_UPLOAD);
-    command_upload_complete(&b.command, "b", "other", up1, last_small, 2, 100,
-                            NULL, "multi", "at", 2, 6);
+    COMMAND(&b.command, UPLOAD_COMPLETE, .bucket = bytes_of("b"),
+            .key = bytes_of("other"), .upload = up1,
+            .parts = COMMAND_LIST(last_small, 2), .part_min = 100,
+            .etag = bytes_of("multi"), .attrs = bytes_of("at"), .time_ms = 6);
     assert_int_equal(go(&b), ERR_NO_UPLOAD);
     assert_int_equal(complete(&b, up1, last_small, 2, NULL), 0);
     base_close(&b);
@@ -546,9 +581,11 @@ static void an_aborted_upload_leaves_only_garbage(void **state)
     upload_create(&b, up1);
     part(&b, up1, 1, 1, 500, "p");
     part(&b, up1, 2, 2, 500, "p");
-    command_upload_abort(&b.command, "b", "other", up1, 9);
+    COMMAND(&b.command, UPLOAD_ABORT, .bucket = bytes_of("b"),
+            .key = bytes_of("other"), .upload = up1, .time_ms = 9);
     assert_int_equal(go(&b), ERR_NO_UPLOAD);
-    command_upload_abort(&b.command, "b", "k", up1, 9);
+    COMMAND(&b.command, UPLOAD_ABORT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .upload = up1, .time_ms = 9);
     assert_int_equal(go(&b), 0);
     assert_int_equal(garbage(&b), 2);
     assert_int_equal(number(&b, "SELECT count(*) FROM part"), 0);
@@ -558,7 +595,7 @@ static void an_aborted_upload_leaves_only_garbage(void **state)
 static void a_multipart_object_is_copied_without_its_parts(void **state)
 {
     struct base b;
-    struct command_part parts[] = {{1, "p"}, {2, "p"}};
+    struct command_part parts[] = {{1, BYTES("p")}, {2, BYTES("p")}};
     uint64_t body;
 
     (void)state;
@@ -599,7 +636,7 @@ static uint64_t steps_for_parts(uint32_t n)
         part(&b, up1, i, i, 100, "p");
     }
     for (uint32_t i = 0; i < n / 2; i++) {
-        parts[i] = (struct command_part){2 * i + 1, "p"};
+        parts[i] = (struct command_part){2 * i + 1, BYTES("p")};
     }
     sqlite3_progress_handler(b.db.sqlite, 1, count_step, &steps);
     assert_int_equal(complete(&b, up1, parts, n / 2, NULL), 0);
@@ -632,7 +669,7 @@ static void the_largest_object_has_its_size(void **state)
     assert_int_equal(bucket_create(&b, "b"), 0);
     assert_int_equal(upload_create(&b, up1), 0);
     for (uint32_t i = 0; i < META_PARTS_MAX; i++) {
-        parts[i] = (struct command_part){i + 1, "p"};
+        parts[i] = (struct command_part){i + 1, BYTES("p")};
         assert_int_equal(part(&b, up1, i + 1, i + 1, part_bytes, "p"), 0);
     }
     assert_int_equal(complete(&b, up1, parts, META_PARTS_MAX, NULL), 0);
@@ -651,13 +688,13 @@ static void a_layout_follows_the_one_in_place(void **state)
 
     (void)state;
     base_init(&b);
-    command_layout_set(&b.command, 2, "x", 1);
+    COMMAND(&b.command, LAYOUT_SET, .epoch = 2, .layout = bytes_of("x"));
     assert_int_equal(go(&b), ERR_PRECONDITION);
-    command_layout_set(&b.command, 1, "x", 1);
+    COMMAND(&b.command, LAYOUT_SET, .epoch = 1, .layout = bytes_of("x"));
     assert_int_equal(go(&b), 0);
-    command_layout_set(&b.command, 1, "y", 1);
+    COMMAND(&b.command, LAYOUT_SET, .epoch = 1, .layout = bytes_of("y"));
     assert_int_equal(go(&b), ERR_PRECONDITION);
-    command_layout_set(&b.command, 2, "y", 1);
+    COMMAND(&b.command, LAYOUT_SET, .epoch = 2, .layout = bytes_of("y"));
     assert_int_equal(go(&b), 0);
     assert_int_equal(number(&b, "SELECT count(*) FROM layout"), 1);
     base_close(&b);

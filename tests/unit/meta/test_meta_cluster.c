@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "meta/read/meta_cluster.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
 
@@ -38,25 +39,24 @@ static struct command_server first(void)
 {
     static const uint8_t key[META_FINGERPRINT] = "key-1";
 
-    return (struct command_server){.name = "one",
-                                   .address = "one:7000",
-                                   .endpoint = "http://one:9000",
-                                   .zone = "west",
+    return (struct command_server){.name = BYTES("one"),
+                                   .address = BYTES("one:7000"),
+                                   .endpoint = BYTES("http://one:9000"),
+                                   .zone = BYTES("west"),
                                    .roles = META_SERVER_ROLES,
                                    .fingerprint = key,
                                    .format = 1,
-                                   .drives = drives,
-                                   .drive_count = 2};
+                                   .drives = COMMAND_LIST(drives, 2)};
 }
 
 static struct command_server second(void)
 {
     static const uint8_t key[META_FINGERPRINT] = "key-2";
 
-    return (struct command_server){.name = "two",
-                                   .address = "two:7000",
-                                   .endpoint = "",
-                                   .zone = "east",
+    return (struct command_server){.name = BYTES("two"),
+                                   .address = BYTES("two:7000"),
+                                   .endpoint = BYTES(""),
+                                   .zone = BYTES("east"),
                                    .roles = META_SERVER_META,
                                    .fingerprint = key,
                                    .format = 4};
@@ -69,15 +69,17 @@ static void make(struct meta *m)
     struct buf b = {0};
     uint64_t body;
 
-    command_cluster_init(&b, cluster, &one, 10);
+    COMMAND(&b, CLUSTER_INIT, .cluster = cluster, .server = one, .time_ms = 10);
     assert_int_equal(ask(m, &b, &body), 0);
     assert_int_equal(body, 1);
-    command_token_create(&b, token, 2, 1000, "for two", 20);
+    COMMAND(&b, TOKEN_CREATE, .token = token, .uses = 2, .expires_ms = 1000,
+            .note = bytes_of("for two"), .time_ms = 20);
     assert_int_equal(ask(m, &b, &body), 0);
-    command_server_join(&b, token, &two, 30);
+    COMMAND(&b, SERVER_JOIN, .token = token, .server = two, .time_ms = 30);
     assert_int_equal(ask(m, &b, &body), 0);
     assert_int_equal(body, 2);
-    command_layout_change(&b, 1, 2, "layout", 6);
+    COMMAND(&b, LAYOUT_CHANGE, .epoch = 1, .revision = 2,
+            .layout = bytes_of("layout"));
     assert_int_equal(ask(m, &b, &body), 0);
     buf_free(&b);
 }
@@ -175,7 +177,7 @@ static void a_server_is_found_by_its_id(void **state)
     assert_int_equal(meta_server_get(m, 3, &s, &err), ERR_NOT_FOUND);
     assert_non_null(strstr(err.text, "server 3"));
     assert_int_equal(s.id, 77); /* untouched */
-    command_server_remove(&b, 2, false);
+    COMMAND(&b, SERVER_REMOVE, .server = 2);
     assert_int_equal(ask(m, &b, &body), 0);
     assert_int_equal(meta_server_get(m, 2, &s, NULL), 0);
     assert_string_equal(s.name, "two");
@@ -206,9 +208,11 @@ static void a_registry_is_of_one_moment(void **state)
     meta_registry_free(&local);
 
     /* What was planned from it is refused when it is no longer so. */
-    command_drive_state(&b, 1, META_DRIVE_REMOVED, r.epoch, false);
+    COMMAND(&b, DRIVE_STATE, .drive = 1, .state = META_DRIVE_REMOVED,
+            .epoch = r.epoch);
     assert_int_equal(ask(m, &b, &body), 0);
-    command_layout_change(&b, r.epoch + 1, r.cluster.revision, "x", 1);
+    COMMAND(&b, LAYOUT_CHANGE, .epoch = r.epoch + 1,
+            .revision = r.cluster.revision, .layout = bytes_of("x"));
     assert_int_equal(ask(m, &b, &body), ERR_PRECONDITION);
     assert_int_equal(body, COMMAND_REFUSED_REGISTRY_CHANGED);
     meta_registry_free(&r);
@@ -235,16 +239,19 @@ static void who_wants_to_know_hears_of_each_layout(void **state)
     meta_on_layout(m, count, &heard);
     make(m);
     assert_int_equal(heard, 1);
-    command_layout_change(&b, 2, 1, "planned from what was", 21);
+    COMMAND(&b, LAYOUT_CHANGE, .epoch = 2, .revision = 1,
+            .layout = bytes_of("planned from what was"));
     assert_int_equal(ask(m, &b, &body), ERR_PRECONDITION);
-    command_drive_state(&b, 1, META_DRIVE_DRAINING, 0, false);
+    COMMAND(&b, DRIVE_STATE, .drive = 1, .state = META_DRIVE_DRAINING);
     assert_int_equal(ask(m, &b, &body), 0);
     assert_int_equal(heard, 1);
-    command_layout_change(&b, 2, 3, "moved", 5);
+    COMMAND(&b, LAYOUT_CHANGE, .epoch = 2, .revision = 3,
+            .layout = bytes_of("moved"));
     assert_int_equal(ask(m, &b, &body), 0);
     assert_int_equal(heard, 2);
     meta_on_layout(m, NULL, NULL);
-    command_layout_change(&b, 3, 3, "moved again", 11);
+    COMMAND(&b, LAYOUT_CHANGE, .epoch = 3, .revision = 3,
+            .layout = bytes_of("moved again"));
     assert_int_equal(ask(m, &b, &body), 0);
     assert_int_equal(heard, 2);
     buf_free(&b);
@@ -263,12 +270,12 @@ static void a_refusal_comes_with_its_reason(void **state)
     (void)state;
     make(m);
     other.fingerprint = token;
-    other.drive_count = 0;
-    command_server_join(&b, token, &other, 30);
+    other.drives.count = 0;
+    COMMAND(&b, SERVER_JOIN, .token = token, .server = other, .time_ms = 30);
     assert_int_equal(ask(m, &b, &body), ERR_EXISTS);
     assert_string_equal(command_refusal_text(body),
                         "another server has this name");
-    command_server_join(&b, token, &other, 1001);
+    COMMAND(&b, SERVER_JOIN, .token = token, .server = other, .time_ms = 1001);
     assert_int_equal(ask(m, &b, &body), ERR_DENIED);
     assert_string_equal(command_refusal_text(body),
                         "the join token has expired");

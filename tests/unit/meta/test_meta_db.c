@@ -23,6 +23,7 @@
 #include "meta/apply/meta_apply.h"
 #include "meta/command/command.h"
 #include "meta/read/meta_internal.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/temp_dir.h"
 
 #define OLD "tests/golden/catalogue-v1.db"
@@ -158,10 +159,10 @@ static void an_old_database_keeps_its_rows_and_gets_the_new_tables(void **state)
 static void an_old_database_goes_on_with_old_and_new_commands(void **state)
 {
     static const uint8_t id[META_FINGERPRINT] = "id";
-    struct command_server server = {.name = "a",
-                                    .address = "127.0.0.1:1",
-                                    .endpoint = "",
-                                    .zone = "z",
+    struct command_server server = {.name = BYTES("a"),
+                                    .address = BYTES("127.0.0.1:1"),
+                                    .endpoint = BYTES(""),
+                                    .zone = BYTES("z"),
                                     .roles = META_SERVER_ROLES,
                                     .fingerprint = id,
                                     .format = 1};
@@ -174,13 +175,15 @@ static void an_old_database_goes_on_with_old_and_new_commands(void **state)
     must_open(&c);
     assert_int_equal(meta_apply_init(&a, &c.db, NULL), 0);
     assert_int_equal(a.state.applied, 60);
-    command_bucket_create(&b, "four", "me", 1);
+    COMMAND(&b, BUCKET_CREATE, .bucket = bytes_of("four"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(apply(&a, 61, &b), 0);
     buf_clear(&b);
-    command_object_delete(&b, "three", "a/b/0", NULL, 1);
+    COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("three"),
+            .key = bytes_of("a/b/0"), .time_ms = 1);
     assert_int_equal(apply(&a, 62, &b), 0);
     buf_clear(&b);
-    command_cluster_init(&b, id, &server, 5);
+    COMMAND(&b, CLUSTER_INIT, .cluster = id, .server = server, .time_ms = 5);
     assert_int_equal(apply(&a, 63, &b), 0);
     assert_int_equal(meta_verify_on(&c.db, report, NULL), 0);
     meta_db_close(&c.db);

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "meta/read/meta_due.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
 
@@ -44,11 +45,13 @@ static struct meta *open_bucket(const char *dir)
     struct meta_bucket bucket;
 
     bucket_create(m, "b");
-    command_bucket_config(&b, "b", META_CONFIG_VERSIONING, &enabled, 1);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&enabled, 1));
     propose(m, &b);
-    command_due_rules(&b, "b", META_DUE_FILLING, 0);
+    COMMAND(&b, DUE_RULES, .bucket = bytes_of("b"), .rules = META_DUE_FILLING);
     propose(m, &b);
-    command_due_rules(&b, "b", RULES, position(m));
+    COMMAND(&b, DUE_RULES, .bucket = bytes_of("b"), .rules = RULES,
+            .position = position(m));
     propose(m, &b);
     assert_int_equal(meta_bucket_get(m, "b", &bucket, NULL), 0);
     assert_int_equal(bucket.due, RULES);
@@ -95,7 +98,7 @@ static void a_changed_key_comes_once_with_all_its_versions(void **state)
 {
     char *dir = temp_dir_new(), want[VERSIONS + 3] = "c";
     struct meta *m = open_bucket(dir);
-    struct command_more tags = {.tags = "t", .tags_len = 1};
+    struct command_more tags = {.tags = bytes_of("t")};
     struct buf b = {0};
     uint64_t number;
 
@@ -116,7 +119,8 @@ static void a_changed_key_comes_once_with_all_its_versions(void **state)
     propose(m, &b);
     want[VERSIONS + 1] = 'c';
     must_name(m, META_DUE_BY_CHANGE, INT64_MAX, want + 1);
-    command_due_times(&b, "b", position(m), number, NULL, 0);
+    COMMAND(&b, DUE_TIMES, .bucket = bytes_of("b"), .position = position(m),
+            .changes = number);
     propose(m, &b);
     must_name(m, META_DUE_BY_CHANGE, INT64_MAX, want + 1);
     verify(m);
@@ -126,8 +130,11 @@ static void a_changed_key_comes_once_with_all_its_versions(void **state)
 
 static void keys_come_by_their_time(void **state)
 {
-    const struct command_due times[] = {
-        {"a", 30}, {"b", 10}, {"c", 30}, {"d", 31}, {"none", 5}};
+    const struct command_due times[] = {{BYTES("a"), 30},
+                                        {BYTES("b"), 10},
+                                        {BYTES("c"), 30},
+                                        {BYTES("d"), 31},
+                                        {BYTES("none"), 5}};
     char *dir = temp_dir_new();
     struct meta *m = open_bucket(dir);
     struct buf b = {0};
@@ -138,7 +145,8 @@ static void keys_come_by_their_time(void **state)
     put(m, "b", "x");
     put(m, "c", "x");
     put(m, "d", "x");
-    command_due_times(&b, "b", position(m), 0, times, 5);
+    COMMAND(&b, DUE_TIMES, .bucket = bytes_of("b"), .position = position(m),
+            .items = COMMAND_LIST(times, 5));
     propose(m, &b);
     must_name(m, META_DUE_BY_TIME, 9, "");
     must_name(m, META_DUE_BY_TIME, 30, "bbac");

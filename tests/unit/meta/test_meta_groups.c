@@ -18,6 +18,7 @@
 #include "meta/read/meta_audit.h"
 #include "meta/read/meta_device.h"
 #include "meta/read/meta_event.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/partitions.h"
 
 #define KEYS 240
@@ -29,7 +30,8 @@ static void upload(struct meta *m, const char *key, uint8_t number,
 
     memset(id, number, META_UPLOAD_ID);
     meta_mark_upload(m, "b", key, id);
-    command_upload_create(&b, "b", key, id, NULL, 0, 10 + number);
+    COMMAND(&b, UPLOAD_CREATE, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .upload = id, .time_ms = 10 + number);
     assert_int_equal(ask(m, &b, NULL), 0);
     buf_free(&b);
 }
@@ -112,7 +114,8 @@ static void fill(struct meta *m)
         snprintf(key, sizeof key, "%d/%d/%d", i % 7, i % 31, i % 160);
         assert_int_equal(put(m, key, "text"), 0);
         if (i % 10 == 9) {
-            command_object_delete(&b, "b", key, NULL, 5);
+            COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"),
+                    .key = bytes_of(key), .time_ms = 5);
             assert_int_equal(ask(m, &b, NULL), 0);
         }
         if (i % 20 == 3) {
@@ -196,7 +199,7 @@ static void deletes_of_many_answer_in_order(void **state)
         etags[i] = i % 3 == 0 ? "other" : NULL;
         assert_int_equal(put(s.m, keys[i], "x"), 0);
     }
-    command_objects_delete(&b, "b", keys, etags, 40, 9);
+    encode_objects_delete(&b, "b", keys, etags, 40, 9);
     assert_int_equal(ask(s.m, &b, &p), 0);
     for (int i = 0; i < 40; i++) {
         struct meta_object o;
@@ -225,7 +228,7 @@ static void garbage_and_uploads_are_found_by_their_ids(void **state)
     uint8_t manifest[32] = {0}, id[META_UPLOAD_ID];
     struct meta_content content = {
         .size_bytes = 9, .manifest = manifest, .manifest_len = sizeof manifest};
-    struct command_part parts[] = {{1, "p"}};
+    struct command_part parts[] = {{1, BYTES("p")}};
     struct meta_proposal p = {0};
     struct buf b = {0};
     uint64_t ids[100];
@@ -238,13 +241,17 @@ static void garbage_and_uploads_are_found_by_their_ids(void **state)
         manifest[8] = i + 1;
         snprintf(key, sizeof key, "k%d", i);
         upload(s.m, key, i, id);
-        command_part_put(&b, id, 1, &content, "p", NULL, 3);
+        COMMAND(&b, PART_PUT, .upload = id, .number = 1,
+                .content = command_content(&content), .etag = bytes_of("p"),
+                .time_ms = 3);
         assert_int_equal(ask(s.m, &b, NULL), 0);
         if (i % 2 == 0) {
             continue;
         }
-        command_upload_complete(&b, "b", key, id, parts, 1, 1, NULL, "e", NULL,
-                                0, 4);
+        COMMAND(&b, UPLOAD_COMPLETE, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .upload = id,
+                .parts = COMMAND_LIST(parts, 1), .part_min = 1,
+                .etag = bytes_of("e"), .time_ms = 4);
         assert_int_equal(ask(s.m, &b, &p), 0);
         assert_int_equal(meta_part_at(s.m, p.body, 3, &part, NULL), 0);
         assert_memory_equal(part.manifest, manifest, sizeof manifest);
@@ -256,8 +263,9 @@ static void garbage_and_uploads_are_found_by_their_ids(void **state)
                      0);
     assert_int_equal(count, 10);
     for (size_t i = 0; i < count; i++) {
-        command_upload_abort(&b, uploads[i].bucket, uploads[i].key,
-                             uploads[i].id, 5);
+        COMMAND(&b, UPLOAD_ABORT, .bucket = bytes_of(uploads[i].bucket),
+                .key = bytes_of(uploads[i].key), .upload = uploads[i].id,
+                .time_ms = 5);
         assert_int_equal(ask(s.m, &b, NULL), 0);
         meta_upload_free(&uploads[i]);
     }
@@ -270,7 +278,7 @@ static void garbage_and_uploads_are_found_by_their_ids(void **state)
         meta_garbage_free(&garbage[i]);
     }
     free(garbage);
-    command_garbage_done(&b, ids, count);
+    COMMAND(&b, GARBAGE_DONE, .ids = COMMAND_LIST(ids, count));
     assert_int_equal(ask(s.m, &b, NULL), 0);
     assert_int_equal(meta_garbage_list(s.m, 1000, 100, &garbage, &count, NULL),
                      0);
@@ -288,9 +296,11 @@ static void the_time_is_that_of_the_first_partition(void **state)
     struct buf b = {0};
 
     (void)state;
-    command_clock_vote(&b, &votes[0], 1);
+    COMMAND(&b, CLOCK_VOTE, .votes = COMMAND_LIST(&votes[0], 1));
     assert_int_equal(ask(s.m, &b, NULL), 0);
-    command_clock_vote(&b, votes, 2); /* nobody of two, as it is one machine */
+    COMMAND(&b, CLOCK_VOTE,
+            .votes = COMMAND_LIST(votes,
+                                  2)); /* nobody of two, as it is one machine */
     assert_int_equal(ask(s.m, &b, NULL), ERR_PRECONDITION);
     for (unsigned i = 0; i < PARTITIONS; i++) {
         meta_stats(meta_partition(s.m, i), &stats);
@@ -312,17 +322,20 @@ static void each_change_is_in_the_audit_log_once(void **state)
     size_t count;
 
     (void)state;
-    command_bucket_create(&b, "b", "me", 1);
+    COMMAND(&b, BUCKET_CREATE, .bucket = bytes_of("b"), .owner = bytes_of("me"),
+            .time_ms = 1);
     command_add_more(&b, 0, &locked);
     assert_int_equal(ask(s.m, &b, NULL), 0);
     /* All partitions are told of this. */
-    command_event_target(&b, "t", "http://a", "0123456789abcdef", 100, 5);
+    COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
+            .url = bytes_of("http://a"), .secret = bytes_of("0123456789abcdef"),
+            .room = 100, .time_ms = 5);
     assert_int_equal(ask(s.m, &b, NULL), 0);
     for (int i = 0; i < 30; i++) {
         if (i == 15) {
             assert_int_equal(meta_gather_audit(s.m, NULL), 0);
             set.hash_keys = true;
-            command_audit_append(&b, &set, NULL, 0, 0);
+            COMMAND(&b, AUDIT_APPEND, .set = true, .settings = set);
             assert_int_equal(ask(s.m, &b, NULL), 0);
         }
         snprintf(key, sizeof key, "k%d", i);
@@ -377,7 +390,9 @@ static void a_copy_to_another_partition_is_refused(void **state)
     for (int i = 0; i < 20; i++) {
         char key[16];
         snprintf(key, sizeof key, "k%d", i);
-        command_object_copy(&b, "b", "k", 0, "b", key, NULL, "e", NULL, 0, 6);
+        COMMAND(&b, OBJECT_COPY, .src_bucket = bytes_of("b"),
+                .src_key = bytes_of("k"), .bucket = bytes_of("b"),
+                .key = bytes_of(key), .etag = bytes_of("e"), .time_ms = 6);
         if (!meta_together(s.m, "b", "k", "b", key)) {
             assert_int_equal(ask(s.m, &b, NULL), ERR_UNSUPPORTED);
             apart++;
@@ -420,8 +435,8 @@ static void send_to(struct meta *m, const char *target)
         event_rules_begin(&rules, 1);
         event_rules_add(&rules, &rule);
     }
-    command_bucket_config(&b, "b", META_CONFIG_NOTIFICATION, rules.data,
-                          rules.len);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_NOTIFICATION, .value = bytes_of_buf(&rules));
     assert_int_equal(ask(m, &b, NULL), 0);
     buf_free(&rules);
     buf_free(&b);
@@ -437,7 +452,9 @@ static void events_wait_where_their_objects_are(void **state)
 
     (void)state;
     assert_int_equal(bucket_create(s.m, "b"), 0);
-    command_event_target(&b, "t", "http://a", "0123456789abcdef", 100, 5);
+    COMMAND(&b, EVENT_TARGET, .name = bytes_of("t"),
+            .url = bytes_of("http://a"), .secret = bytes_of("0123456789abcdef"),
+            .room = 100, .time_ms = 5);
     assert_int_equal(ask(s.m, &b, NULL), 0);
     send_to(s.m, "t");
     for (int i = 0; i < 20; i++) {
@@ -451,12 +468,12 @@ static void events_wait_where_their_objects_are(void **state)
     assert_int_equal(list[0].waiting, 21);
     meta_event_targets_free(list, count);
 
-    command_event_target_remove(&b, "t");
+    COMMAND(&b, EVENT_TARGET_REMOVE, .name = bytes_of("t"));
     assert_int_equal(ask(s.m, &b, NULL), ERR_PRECONDITION);
     send_to(s.m, NULL);
     assert_int_equal(put(s.m, "k0", "x"), 0);
     assert_int_equal(waiting(s.m, &count), 21);
-    command_event_target_remove(&b, "t");
+    COMMAND(&b, EVENT_TARGET_REMOVE, .name = bytes_of("t"));
     assert_int_equal(ask(s.m, &b, NULL), 0);
     assert_int_equal(waiting(s.m, &count), 0);
     assert_int_equal(count, 0);
@@ -473,9 +490,12 @@ static uint64_t enroll(struct meta *m, uint8_t number)
     struct meta_proposal p = {0};
     struct buf b = {0};
 
-    command_device_put(&b, "dev", NULL, 0, "{}", 2, code, 1000, 1);
+    COMMAND(&b, DEVICE_PUT, .device.name = bytes_of("dev"),
+            .device.settings = bytes_of("{}"), .device.code_hash = code,
+            .device.expires_ms = 1000, .time_ms = 1);
     assert_int_equal(ask(m, &b, NULL), 0);
-    command_device_enroll(&b, code, key, 2);
+    COMMAND(&b, DEVICE_ENROLL, .code_hash = code, .fingerprint = key,
+            .time_ms = 2);
     assert_int_equal(ask(m, &b, &p), 0);
     buf_free(&b);
     return p.body;
@@ -495,7 +515,9 @@ static void deliver_all(struct meta *m, uint64_t device, int status)
         char key[16];
         more.sequence = (uint64_t)i;
         snprintf(key, sizeof key, "%d", i);
-        command_object_put(&b, "b", key, NULL, &none, "e", NULL, 0, 5);
+        COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+                .content = command_content(&none), .etag = bytes_of("e"),
+                .time_ms = 5);
         command_add_more(&b, 0, &more);
         assert_int_equal(ask(m, &b, NULL), status);
         assert_int_equal(meta_delivered(m, "b", key, &more, &yes, NULL), 0);
@@ -520,10 +542,10 @@ static void a_device_delivers_once_until_it_ends_everywhere(void **state)
     second = enroll(s.m, 2); /* counts anew */
     deliver_all(s.m, first, ERR_DENIED);
     deliver_all(s.m, second, 0);
-    command_device_revoke(&b, "dev", 6);
+    COMMAND(&b, DEVICE_REVOKE, .name = bytes_of("dev"), .time_ms = 6);
     assert_int_equal(ask(s.m, &b, NULL), 0);
     deliver_all(s.m, second, ERR_DENIED);
-    command_device_remove(&b, "dev");
+    COMMAND(&b, DEVICE_REMOVE, .name = bytes_of("dev"));
     assert_int_equal(ask(s.m, &b, NULL), 0);
     deliver_all(s.m, second, ERR_DENIED);
     buf_free(&b);

@@ -17,6 +17,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/partitions.h"
 
 #define ROUNDS 20
@@ -34,7 +35,8 @@ static void a_bucket_with_something_anywhere_stays(void **state)
         assert_int_equal(put(s.m, key, "x"), 0);
         assert_int_equal(bucket_delete(s.m, "b"), ERR_BUCKET_NOT_EMPTY);
         assert_int_equal(put(s.m, key, "y"), 0);
-        command_object_delete(&b, "b", key, NULL, 5);
+        COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .time_ms = 5);
         assert_int_equal(ask(s.m, &b, NULL), 0);
         assert_int_equal(bucket_delete(s.m, "b"), 0);
         assert_int_equal(put(s.m, key, "z"), ERR_NO_BUCKET);
@@ -103,7 +105,8 @@ static void no_bucket_is_deleted_over_a_put(void **state)
         for (int i = 0; i < atomic_load(&r.next); i++) {
             struct buf b = {0};
             snprintf(name, sizeof name, "k%d", i);
-            command_object_delete(&b, "b", name, NULL, 5);
+            COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"),
+                    .key = bytes_of(name), .time_ms = 5);
             assert_int_equal(ask(s.m, &b, NULL), 0);
             buf_free(&b);
         }
@@ -156,7 +159,7 @@ static void what_a_gateway_left_is_ended(void **state)
     }
     /* closed, and neither deleted nor opened again */
     assert_int_equal(bucket_create(s.m, "c"), 0);
-    command_bucket_close(&b, "c", 0);
+    COMMAND(&b, BUCKET_CLOSE, .bucket = bytes_of("c"));
     assert_int_equal(ask(first, &b, &p), 0);
     assert_int_equal(bucket_delete(s.m, "c"), ERR_BUSY);
     assert_int_equal(meta_settle_buckets(s.m, NULL), 0);
@@ -184,19 +187,20 @@ static void a_new_bucket_is_not_told_when_to_look_at_keys(void **state)
 {
     struct store s = store_new(PARTITIONS);
     struct meta *other = meta_partition(s.m, 1);
-    struct command_shadow shadow = {
-        .bucket = "b", .revision = 1ull << 30, .state = META_SHADOW_CLOSED};
+    struct command_bucket_shadow shadow = {.bucket = BYTES("b"),
+                                           .revision = 1ull << 30,
+                                           .state = META_SHADOW_CLOSED};
     struct buf b = {0};
 
     (void)state;
     assert_int_equal(bucket_create(s.m, "b"), 0);
-    command_due_rules(&b, "b", META_DUE_FILLING, 0);
+    COMMAND(&b, DUE_RULES, .bucket = bytes_of("b"), .rules = META_DUE_FILLING);
     assert_int_equal(ask(other, &b, NULL), 0);
     assert_int_equal(due_in(other), META_DUE_FILLING);
-    command_bucket_shadow(&b, &shadow);
+    encode_shadow(&b, &shadow, NULL);
     assert_int_equal(ask(other, &b, NULL), 0);
     shadow.state = META_SHADOW_OPEN;
-    command_bucket_shadow(&b, &shadow);
+    encode_shadow(&b, &shadow, NULL);
     assert_int_equal(ask(other, &b, NULL), 0);
     assert_int_equal(due_in(other), META_DUE_NONE);
     buf_free(&b);

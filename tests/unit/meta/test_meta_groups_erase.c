@@ -15,23 +15,24 @@
 
 #include "meta/command/command_decode.h"
 #include "meta/read/meta_erase.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/partitions.h"
 
 #define ERASED 30
 
 static uint64_t ask_to_erase(struct meta *m)
 {
-    const struct command_erase e = {.bucket = "b",
+    const struct command_erase e = {.bucket = BYTES("b"),
                                     .selector = META_ERASE_PREFIX,
-                                    .key = "k",
-                                    .field = "",
-                                    .value = "",
-                                    .reason = "",
-                                    .by = ""};
+                                    .key = BYTES("k"),
+                                    .field = BYTES(""),
+                                    .value = BYTES(""),
+                                    .reason = BYTES(""),
+                                    .by = BYTES("")};
     struct meta_proposal p = {0};
     struct buf b = {0};
 
-    command_erase_begin(&b, &e, 5);
+    COMMAND(&b, ERASE_BEGIN, .erase = e, .time_ms = 5);
     assert_int_equal(ask(m, &b, &p), 0);
     buf_free(&b);
     return p.body;
@@ -53,10 +54,13 @@ static int pass_over(struct meta *m, uint64_t id, struct meta_erase *out)
     assert_int_equal(meta_list_versions(m, &q, &list, NULL), 0);
     for (size_t i = 0; i < list.count; i++) {
         const struct meta_list_entry *e = &list.entries[i];
-        items[i] = (struct command_erased){e->name, e->version, e->modified_ms,
-                                           e->size_bytes, META_ERASED_BYTES};
+        items[i] = (struct command_erased){bytes_of(e->name), e->version,
+                                           e->modified_ms, e->size_bytes,
+                                           META_ERASED_BYTES};
     }
-    command_erase_some(&b, id, true, true, items, list.count, 6);
+    COMMAND(&b, ERASE_SOME, .request = id,
+            .flags = command_erase_flags(true, true),
+            .items = COMMAND_LIST(items, list.count), .time_ms = 6);
     meta_list_free(&list);
     rc = ask(m, &b, NULL);
     buf_free(&b);
@@ -81,7 +85,8 @@ static void with_keys(struct store *s)
     char key[16];
 
     *s = store_new(PARTITIONS);
-    command_bucket_create(&b, "b", "me", 1);
+    COMMAND(&b, BUCKET_CREATE, .bucket = bytes_of("b"), .owner = bytes_of("me"),
+            .time_ms = 1);
     command_add_more(&b, 0, &locked);
     assert_int_equal(ask(s->m, &b, NULL), 0);
     for (int i = 0; i < ERASED; i++) {
@@ -136,7 +141,7 @@ static void an_erasure_is_done_when_it_is_everywhere(void **state)
 
 static void a_cancelled_erasure_takes_nothing_anywhere(void **state)
 {
-    struct command_erased item = {"k10", META_VERSION_NULL, 2, 1,
+    struct command_erased item = {BYTES("k10"), META_VERSION_NULL, 2, 1,
                                   META_ERASED_BYTES};
     struct buf b = {0}, share = {0};
     const uint16_t of[1] = {0};
@@ -148,16 +153,18 @@ static void a_cancelled_erasure_takes_nothing_anywhere(void **state)
     (void)state;
     with_keys(&s);
     id = ask_to_erase(s.m);
-    command_erase_cancel(&b, id);
+    COMMAND(&b, ERASE_CANCEL, .request = id);
     assert_int_equal(ask(s.m, &b, NULL), 0);
     assert_int_equal(pass_over(s.m, id, &e), ERR_PRECONDITION);
     assert_int_equal(e.state, META_ERASE_CANCELLED);
     assert_int_equal(e.versions, 0);
     meta_erase_free(&e);
     /* Nor by a pass that was on its way. */
-    command_erase_some(&b, id, true, true, &item, 1, 6);
+    COMMAND(&b, ERASE_SOME, .request = id,
+            .flags = command_erase_flags(true, true),
+            .items = COMMAND_LIST(&item, 1), .time_ms = 6);
     assert_int_equal(command_decode(b.data, b.len, &c, NULL), 0);
-    command_erase_share(&share, &c, "b", of, 0, false);
+    command_erase_share(&share, &c.as_ERASE_SOME, "b", of, 0, false);
     for (unsigned i = 0; i < PARTITIONS; i++) {
         assert_int_equal(
             meta_propose_wait(meta_partition(s.m, i), &share, NULL, NULL),

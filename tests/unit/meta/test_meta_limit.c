@@ -12,6 +12,8 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_object.h"
+#include "meta/command/command_usage.h"
 #include "meta/limit_plan.h"
 #include "meta/meta_limit.h"
 #include "meta/read/meta_usage.h"
@@ -76,7 +78,8 @@ static void set_bytes(struct meta *m, const char *subject, uint64_t bytes)
     const uint64_t value[META_LIMIT_KINDS] = {bytes};
     struct buf b = {0};
 
-    command_limit_set(&b, subject, value, 1);
+    COMMAND(&b, LIMIT_SET, .subject = bytes_of(subject),
+            .values = bytes_at(value, META_LIMITS_BYTES), .time_ms = 1);
     assert_int_equal(ask(m, &b, NULL), 0);
     buf_free(&b);
 }
@@ -99,9 +102,12 @@ static int write_key(struct meta *m, const char *bucket, unsigned number,
 
     snprintf(key, sizeof key, "k%u", number);
     if (size > 0) {
-        command_object_put(&b, bucket, key, NULL, &content, "e", "", 0, 2);
+        COMMAND(&b, OBJECT_PUT, .bucket = bytes_of(bucket),
+                .key = bytes_of(key), .content = command_content(&content),
+                .etag = bytes_of("e"), .time_ms = 2);
     } else {
-        command_object_delete(&b, bucket, key, NULL, 2);
+        COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of(bucket),
+                .key = bytes_of(key), .time_ms = 2);
     }
     rc = meta_propose_within(m, bucket, key, &b, NULL, NULL);
     buf_free(&b);

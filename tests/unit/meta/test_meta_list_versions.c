@@ -15,6 +15,8 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_object.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/random_command.h"
 
@@ -31,7 +33,9 @@ static void put(struct base *b, const char *key)
 {
     struct meta_content empty = {.size_bytes = 0};
 
-    command_object_put(&b->command, "b", key, NULL, &empty, "e", "at", 2, 2);
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .content = command_content(&empty),
+            .etag = bytes_of("e"), .attrs = bytes_of("at"), .time_ms = 2);
     assert_int_equal(go(b), 0);
 }
 
@@ -39,21 +43,24 @@ static void del(struct base *b, const char *key, uint64_t version)
 {
     struct command_more more = {.version = version};
 
-    command_object_delete(&b->command, "b", key, NULL, 3);
+    COMMAND(&b->command, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(key), .time_ms = 3);
     command_add_more(&b->command, 0, &more);
     assert_int_equal(go(b), 0);
 }
 
 static void versioning(struct base *b, uint8_t state)
 {
-    command_bucket_config(&b->command, "b", META_CONFIG_VERSIONING, &state, 1);
+    COMMAND(&b->command, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&state, 1));
     assert_int_equal(go(b), 0);
 }
 
 static void init(struct base *b)
 {
     base_init(b);
-    command_bucket_create(&b->command, "b", "me", 1);
+    COMMAND(&b->command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("me"), .time_ms = 1);
     assert_int_equal(go(b), 0);
 }
 

@@ -24,6 +24,7 @@
 #include "meta/command/command_cluster.h"
 #include "meta/meta.h"
 #include "meta/read/meta_erase.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/link_proxy.h"
 #include "tests/lib/net_world.h"
 #include "tests/lib/temp_dir.h"
@@ -215,7 +216,8 @@ static int make_bucket(struct world *w, uint32_t by, const char *name,
     struct buf command = {0};
     int rc;
 
-    command_bucket_create(&command, name, "root", 1000);
+    COMMAND(&command, BUCKET_CREATE, .bucket = bytes_of(name),
+            .owner = bytes_of("root"), .time_ms = 1000);
     rc = meta_propose_wait(w->members[by].meta, &command, NULL, err);
     buf_free(&command);
     return rc;
@@ -345,20 +347,24 @@ static void any_member_is_told_the_version_that_it_made(void **state)
     uint64_t last = 0;
 
     must_make(w, 1, "versions");
-    command_bucket_config(&b, "versions", META_CONFIG_VERSIONING, &enabled, 1);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("versions"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&enabled, 1));
     ask(w, 1, &b, &p);
     assert_int_equal(p.version, 0);
     for (uint32_t by = 1; by <= MEMBERS; by++) {
-        command_object_put(&b, "versions", "k", NULL, &empty, "e", NULL, 0, 5);
+        COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("versions"),
+                .key = bytes_of("k"), .content = command_content(&empty),
+                .etag = bytes_of("e"), .time_ms = 5);
         ask(w, by, &b, &p);
         assert_true(p.version > last);
         last = p.version;
         more.version = last;
-        command_object_delete(&b, "versions", "k", NULL, 6);
+        COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("versions"),
+                .key = bytes_of("k"), .time_ms = 6);
         command_add_more(&b, 0, &more);
         ask(w, by, &b, &p);
         assert_int_equal(p.version, last);
-        command_objects_delete(&b, "versions", keys, NULL, 2, 7);
+        encode_objects_delete(&b, "versions", keys, NULL, 2, 7);
         ask(w, by, &b, &p);
         assert_true(p.version > last);
         assert_int_equal(codes[0], META_CODE_MADE_MARKER);
@@ -545,22 +551,27 @@ static void put_secret(struct world *w, uint32_t by, const char *secret)
     struct buf command = {0};
 
     must_make(w, by, "b");
-    command_object_put(&command, "b", "k", NULL, &three, "e", secret,
-                       strlen(secret), 100);
+    COMMAND(&command, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .content = command_content(&three), .etag = bytes_of("e"),
+            .attrs = bytes_of(secret), .time_ms = 100);
     ask(w, by, &command, NULL);
     buf_free(&command);
 }
 
 static void erase_it(struct world *w, uint32_t by)
 {
-    struct command_erase e = {"b", META_ERASE_KEY, "k", 0, "", "", "", ""};
-    struct command_erased item = {"k", META_VERSION_NULL, 100, 3,
+    struct command_erase e = {BYTES("b"), META_ERASE_KEY, BYTES("k"),
+                              0,          BYTES(""),      BYTES(""),
+                              BYTES(""),  BYTES("")};
+    struct command_erased item = {BYTES("k"), META_VERSION_NULL, 100, 3,
                                   META_ERASED_KEY};
     struct buf command = {0};
 
-    command_erase_begin(&command, &e, 1);
+    COMMAND(&command, ERASE_BEGIN, .erase = e, .time_ms = 1);
     ask(w, by, &command, NULL);
-    command_erase_some(&command, 1, true, true, &item, 1, 2);
+    COMMAND(&command, ERASE_SOME, .request = 1,
+            .flags = command_erase_flags(true, true),
+            .items = COMMAND_LIST(&item, 1), .time_ms = 2);
     ask(w, by, &command, NULL);
     buf_free(&command);
 }
@@ -684,8 +695,9 @@ static void fill(struct world *w, uint32_t by, unsigned buckets)
         snprintf(name, sizeof name, "large-%u", i);
         must_make(w, by, name);
         memset(value, (int)i + 1, sizeof value);
-        command_bucket_config(&command, name, META_CONFIG_TAGGING, value,
-                              sizeof value);
+        COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(name),
+                .kind = META_CONFIG_TAGGING,
+                .value = bytes_at(value, sizeof value));
         ask(w, by, &command, NULL);
     }
     buf_free(&command);
@@ -820,10 +832,10 @@ static void the_member_that_is_asked_checks_the_format(void **state)
 static void who_can_read_the_registry_has_its_format(void **state)
 {
     static const uint8_t cluster[META_CLUSTER_ID], key[META_FINGERPRINT];
-    const struct command_server server = {.name = "one",
-                                          .address = "one:7000",
-                                          .endpoint = "",
-                                          .zone = "west",
+    const struct command_server server = {.name = BYTES("one"),
+                                          .address = BYTES("one:7000"),
+                                          .endpoint = BYTES(""),
+                                          .zone = BYTES("west"),
                                           .roles = META_SERVER_META,
                                           .fingerprint = key,
                                           .format = 3};
@@ -831,7 +843,8 @@ static void who_can_read_the_registry_has_its_format(void **state)
     struct buf command = {0};
 
     assert_int_equal(meta_format(w->members[2].meta), 1);
-    command_cluster_init(&command, cluster, &server, 10);
+    COMMAND(&command, CLUSTER_INIT, .cluster = cluster, .server = server,
+            .time_ms = 10);
     ask(w, 1, &command, NULL);
     buf_free(&command);
     for (uint32_t on = 1; on <= MEMBERS; on++) {

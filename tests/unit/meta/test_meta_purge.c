@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_object.h"
+#include "meta/command/command_purge.h"
 #include "meta/read/meta_bundle.h"
 #include "meta/read/meta_purge.h"
 #include "tests/lib/meta_store.h"
@@ -39,7 +41,9 @@ static uint64_t put_slices(struct meta *m, unsigned chunk, unsigned count)
         char key[32];
         snprintf(key, sizeof key, "%u-%u", chunk, i);
         random_slice(RANDOM_SHARED + chunk, i, manifest);
-        command_object_put(&command, "b", key, NULL, &content, "e", "a", 1, 2);
+        COMMAND(&command, OBJECT_PUT, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .content = command_content(&content),
+                .etag = bytes_of("e"), .attrs = bytes_of("a"), .time_ms = 2);
         propose(m, &command);
     }
     return load_u64(manifest + 8);
@@ -80,15 +84,18 @@ static void a_late_answer_does_not_count_for_the_next_step(void **state)
     uint64_t first, second;
 
     (void)state;
-    command_purge_ask(&command, META_PURGE_CHECK, 0);
+    COMMAND(&command, PURGE_ASK, .task = META_PURGE_CHECK);
     first = propose(m, &command);
-    command_purge_tell(&command, 1, first, "");
+    COMMAND(&command, PURGE_TELL, .server = 1, .step = first,
+            .waiting = bytes_of(""));
     propose(m, &command);
-    command_purge_ask(&command, META_PURGE_WIPE, 0);
+    COMMAND(&command, PURGE_ASK, .task = META_PURGE_WIPE);
     second = propose(m, &command);
-    command_purge_tell(&command, 2, second, "a drive is down");
+    COMMAND(&command, PURGE_TELL, .server = 2, .step = second,
+            .waiting = bytes_of("a drive is down"));
     propose(m, &command);
-    command_purge_tell(&command, 2, first, "");
+    COMMAND(&command, PURGE_TELL, .server = 2, .step = first,
+            .waiting = bytes_of(""));
     propose(m, &command);
     assert_int_equal(meta_purge_get(m, &p, NULL), 0);
     assert_int_equal(p.task, META_PURGE_WIPE);

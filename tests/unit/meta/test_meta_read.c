@@ -21,6 +21,7 @@
 #include "meta/meta.h"
 #include "meta/read/meta_internal.h"
 #include "meta/read/meta_manifests.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/random_command.h"
 #include "tests/lib/temp_dir.h"
@@ -62,7 +63,8 @@ static int set_config(struct meta *m, enum meta_config_kind kind,
     struct buf b = {0};
     int rc;
 
-    command_bucket_config(&b, "a", kind, value, strlen(value));
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("a"), .kind = kind,
+            .value = bytes_of(value));
     rc = meta_propose_wait(m, &b, NULL, NULL);
     buf_free(&b);
     return rc;
@@ -93,7 +95,7 @@ static void a_bucket_keeps_what_it_was_told_until_it_is_told_nothing(
     assert_null(b.config[META_CONFIG_CORS].value);
     meta_bucket_free(&b);
     /* One made again under the name starts with nothing. */
-    command_bucket_delete(&command, "a");
+    COMMAND(&command, BUCKET_DELETE, .bucket = bytes_of("a"));
     assert_int_equal(meta_propose_wait(m, &command, NULL, NULL), 0);
     bucket_create(m, "a");
     assert_int_equal(meta_bucket_get(m, "a", &b, NULL), 0);
@@ -114,7 +116,9 @@ static void put_part(struct meta *m, const uint8_t *id, uint32_t number,
                              .manifest_len = sizeof manifest};
 
     random_manifest(run, manifest);
-    command_part_put(&b, id, number, &c, "p", number == 3 ? NULL : "crc", 5);
+    COMMAND(&b, PART_PUT, .upload = id, .number = number,
+            .content = command_content(&c), .etag = bytes_of("p"),
+            .check = bytes_of(number == 3 ? NULL : "crc"), .time_ms = 5);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     buf_free(&b);
 }
@@ -122,19 +126,23 @@ static void put_part(struct meta *m, const uint8_t *id, uint32_t number,
 /* An upload of parts 2, 3 and 4 with @size bytes each and one of none. */
 static uint64_t make_multipart(struct meta *m, const uint8_t *id, uint64_t size)
 {
-    struct command_part parts[] = {{2, "p"}, {3, "p"}, {4, "p"}, {5, "p"}};
+    struct command_part parts[] = {
+        {2, BYTES("p")}, {3, BYTES("p")}, {4, BYTES("p")}, {5, BYTES("p")}};
     struct meta_proposal p = {0};
     struct buf b = {0};
 
-    command_upload_create(&b, "b", "big", id, "up", 2, 4);
+    COMMAND(&b, UPLOAD_CREATE, .bucket = bytes_of("b"), .key = bytes_of("big"),
+            .upload = id, .attrs = bytes_of("up"), .time_ms = 4);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     for (uint32_t n = 1; n <= 4; n++) {
         put_part(m, id, n, size, n);
     }
     put_part(m, id, 5, 0, 5);
     buf_clear(&b);
-    command_upload_complete(&b, "b", "big", id, parts, 4, 1, NULL, "multi", "a",
-                            1, 6);
+    COMMAND(&b, UPLOAD_COMPLETE, .bucket = bytes_of("b"),
+            .key = bytes_of("big"), .upload = id,
+            .parts = COMMAND_LIST(parts, 4), .part_min = 1,
+            .etag = bytes_of("multi"), .attrs = bytes_of("a"), .time_ms = 6);
     assert_int_equal(meta_propose_wait(m, &b, &p, NULL), 0);
     buf_free(&b);
     return p.body;
@@ -194,7 +202,8 @@ static void uploads_and_their_parts_are_listed(void **state)
 
     (void)state;
     bucket_create(m, "b");
-    command_upload_create(&b, "b", "big", id, "up", 2, 40);
+    COMMAND(&b, UPLOAD_CREATE, .bucket = bytes_of("b"), .key = bytes_of("big"),
+            .upload = id, .attrs = bytes_of("up"), .time_ms = 40);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     put_part(m, id, 1, 10, 1);
     put_part(m, id, 2, 20, 2);
@@ -290,7 +299,8 @@ static void runs_are_known_until_their_garbage_is_done(void **state)
     w = (struct walk){.stop_after = 2};
     assert_int_equal(meta_each_manifest(m, walk_one, &w, NULL), 0);
     assert_int_equal(w.count, 2);
-    command_object_delete(&b, "b", "big", NULL, 70);
+    COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"), .key = bytes_of("big"),
+            .time_ms = 70);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     assert_true(find_run(m, hi, lo).known);
     assert_int_equal(meta_garbage_list(m, 70, 9, &g, &n, NULL), 0);
@@ -301,7 +311,7 @@ static void runs_are_known_until_their_garbage_is_done(void **state)
     assert_int_equal(n, 5);
     for (size_t i = 0; i < n; i++) {
         buf_clear(&b);
-        command_garbage_done(&b, &g[i].id, 1);
+        COMMAND(&b, GARBAGE_DONE, .ids = COMMAND_LIST(&g[i].id, 1));
         assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
         meta_garbage_free(&g[i]);
     }
@@ -331,7 +341,9 @@ static void each_manifest_of_many_names_is_visited_once(void **state)
         char key[16];
         random_manifest(i + 1, manifest);
         snprintf(key, sizeof key, "k%u", i);
-        command_object_put(&b[i], "b", key, NULL, &c, "e", NULL, 0, 1);
+        COMMAND(&b[i], OBJECT_PUT, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .content = command_content(&c),
+                .etag = bytes_of("e"), .time_ms = 1);
     }
     assert_int_equal(propose_all(m, b, COUNT), 0);
     assert_int_equal(meta_each_manifest(m, walk_one, &w, NULL), 0);
@@ -349,10 +361,13 @@ static void rename_object(struct meta *m, const char *from, const char *to)
     struct buf b = {0};
 
     assert_int_equal(meta_object_get(m, "b", from, false, &o, NULL), 0);
-    command_object_copy(&b, "b", from, o.body, "b", to, NULL, "e", NULL, 0, 2);
+    COMMAND(&b, OBJECT_COPY, .src_bucket = bytes_of("b"),
+            .src_key = bytes_of(from), .body = o.body, .bucket = bytes_of("b"),
+            .key = bytes_of(to), .etag = bytes_of("e"), .time_ms = 2);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     buf_clear(&b);
-    command_object_delete(&b, "b", from, NULL, 3);
+    COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"), .key = bytes_of(from),
+            .time_ms = 3);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     meta_object_free(&o);
     buf_free(&b);
@@ -396,7 +411,9 @@ static void a_scan_misses_no_manifest_that_is_renamed(void **state)
         char key[16];
         random_manifest(i + 1000, manifest);
         snprintf(key, sizeof key, "k%04u", i);
-        command_object_put(&b[i], "b", key, NULL, &c, "e", NULL, 0, 1);
+        COMMAND(&b[i], OBJECT_PUT, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .content = command_content(&c),
+                .etag = bytes_of("e"), .time_ms = 1);
     }
     assert_int_equal(propose_all(m, b, COUNT), 0);
     assert_int_equal(meta_scan_manifests(m, scan_one, &s, NULL), 0);
@@ -428,12 +445,14 @@ static uint64_t put_version(struct meta *m, uint64_t run)
     struct meta_content c = {.size_bytes = run,
                              .manifest = manifest,
                              .manifest_len = sizeof manifest};
-    struct command_more more = {.tags = "a=1", .tags_len = 3};
+    struct command_more more = {.tags = bytes_of("a=1")};
     struct buf b = {0};
     uint64_t version;
 
     random_manifest(run, manifest);
-    command_object_put(&b, "b", "k", NULL, &c, "e", "at", 2, 5);
+    COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .content = command_content(&c), .etag = bytes_of("e"),
+            .attrs = bytes_of("at"), .time_ms = 5);
     command_add_more(&b, 0, &more);
     version = version_of(m, &b);
     buf_free(&b);
@@ -473,7 +492,8 @@ static void versions_are_read_by_number_or_as_null(void **state)
     expect_version(m, META_VERSION_NULL, 1, 0);
     assert_int_equal(meta_version_get(m, "b", "k", 99, false, &o, NULL),
                      ERR_NO_VERSION);
-    command_bucket_config(&b, "b", META_CONFIG_VERSIONING, &enabled, 1);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("b"),
+            .kind = META_CONFIG_VERSIONING, .value = bytes_at(&enabled, 1));
     version_of(m, &b);
     expect_version(m, META_VERSION_CURRENT, 1, META_VERSION_NULL);
     first = put_version(m, 2);
@@ -482,7 +502,8 @@ static void versions_are_read_by_number_or_as_null(void **state)
     expect_version(m, META_VERSION_NULL, 1, META_VERSION_NULL);
     expect_version(m, first, 2, first);
     expect_version(m, second, 3, second);
-    command_object_delete(&b, "b", "k", NULL, 70);
+    COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .time_ms = 70);
     marker = version_of(m, &b);
     assert_int_equal(meta_object_get(m, "b", "k", false, &o, NULL), ERR_NO_KEY);
     assert_int_equal(meta_version_get(m, "b", "k", 0, false, &o, NULL), 0);
@@ -521,7 +542,7 @@ static void the_layout_is_kept(void **state)
 
     (void)state;
     assert_int_equal(meta_layout(m, &epoch, &layout, NULL), ERR_NOT_FOUND);
-    command_layout_set(&b, 1, "groups", 6);
+    COMMAND(&b, LAYOUT_SET, .epoch = 1, .layout = bytes_of("groups"));
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), ERR_PRECONDITION);
     meta_close(m);

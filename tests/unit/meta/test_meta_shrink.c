@@ -25,6 +25,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "meta/command/command_object.h"
 #include "meta/db/meta_db.h"
 #include "meta/meta.h"
 #include "meta/meta_shrink.h"
@@ -48,7 +49,9 @@ static void put_key(struct buf *out, unsigned i)
 
     memset(text, 'a' + (int)(i % 26), OBJECT_BYTES);
     snprintf(key, sizeof key, "k%05u", i);
-    command_object_put(out, "b", key, NULL, &content, "e", "", 0, 2);
+    COMMAND(out, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .content = command_content(&content), .etag = bytes_of("e"),
+            .time_ms = 2);
 }
 
 static void delete_key(struct buf *out, unsigned i)
@@ -56,7 +59,8 @@ static void delete_key(struct buf *out, unsigned i)
     char key[16];
 
     snprintf(key, sizeof key, "k%05u", i);
-    command_object_delete(out, "b", key, NULL, 3);
+    COMMAND(out, OBJECT_DELETE, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .time_ms = 3);
 }
 
 /* What @fn says of the keys from @from on, but of each @but-th, if it is not 0.

@@ -29,6 +29,7 @@
 #include "base/rng.h"
 #include "meta/read/meta_erase.h"
 #include "meta/read/meta_internal.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
 
@@ -114,8 +115,10 @@ static struct object *fill(struct meta *m)
                  (unsigned long long)rng_u64() & 0xffffffff, i);
         o->len = SECRET + rng_u64() % (ATTRS_MAX - SECRET);
         rng_bytes(o->attrs, o->len);
-        command_object_put(&command, "b", o->key, NULL, &content, "e", o->attrs,
-                           o->len, 100);
+        COMMAND(&command, OBJECT_PUT, .bucket = bytes_of("b"),
+                .key = bytes_of(o->key), .content = command_content(&content),
+                .etag = bytes_of("e"), .attrs = bytes_at(o->attrs, o->len),
+                .time_ms = 100);
         assert_int_equal(meta_propose_wait(m, &command, NULL, NULL), 0);
         buf_free(&command);
     }
@@ -125,22 +128,26 @@ static struct object *fill(struct meta *m)
 /* Erase every second one, in commands of some. */
 static void erase(struct meta *m, const struct object *objects)
 {
-    struct command_erase e = {"b", META_ERASE_PREFIX, "", 0, "", "", "", ""};
+    struct command_erase e = {BYTES("b"), META_ERASE_PREFIX, BYTES(""),
+                              0,          BYTES(""),         BYTES(""),
+                              BYTES(""),  BYTES("")};
     struct command_erased items[50];
     struct meta_proposal p = {.status = 0};
     struct buf command = {0};
     size_t count = 0;
 
-    command_erase_begin(&command, &e, 1);
+    COMMAND(&command, ERASE_BEGIN, .erase = e, .time_ms = 1);
     assert_int_equal(meta_propose_wait(m, &command, &p, NULL), 0);
     assert_int_equal(p.body, 1);
     for (size_t i = 0; i < OBJECTS; i += 2) {
-        items[count++] = (struct command_erased){
-            objects[i].key, META_VERSION_NULL, 100, 3, META_ERASED_KEY};
+        items[count++] =
+            (struct command_erased){bytes_of(objects[i].key), META_VERSION_NULL,
+                                    100, 3, META_ERASED_KEY};
         if (count == 50 || i + 2 >= OBJECTS) {
             buf_clear(&command);
-            command_erase_some(&command, 1, i < 100, i + 2 >= OBJECTS, items,
-                               count, 2);
+            COMMAND(&command, ERASE_SOME, .request = 1,
+                    .flags = command_erase_flags(i < 100, i + 2 >= OBJECTS),
+                    .items = COMMAND_LIST(items, count), .time_ms = 2);
             assert_int_equal(meta_propose_wait(m, &command, NULL, NULL), 0);
             count = 0;
         }

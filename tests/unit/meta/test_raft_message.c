@@ -42,7 +42,7 @@ static const char members[] =
     "01020000000000000001000000000000003132372e302e302e313a31000107"
     "000000000000003132372e302e302e313a3200020000000000";
 
-static struct buf bytes_of(const char *hex)
+static struct buf from_hex(const char *hex)
 {
     struct buf b = {0};
 
@@ -56,7 +56,7 @@ static void each_message_is_as_release_0_1_has_it(void **state)
 {
     (void)state;
     for (size_t i = 0; i < EXAMPLES; i++) {
-        struct buf a = bytes_of(examples[i]), b = {0};
+        struct buf a = from_hex(examples[i]), b = {0};
         struct raft_message m;
         assert_int_equal(raft_message_decode(a.data, a.len, &m, NULL), 0);
         raft_message_encode(&m, &b);
@@ -70,7 +70,7 @@ static void each_message_is_as_release_0_1_has_it(void **state)
 
 static void fields_stand_where_they_are_said_to(void **state)
 {
-    struct buf b = bytes_of(examples[0]);
+    struct buf b = from_hex(examples[0]);
     struct raft_message m;
 
     (void)state;
@@ -87,7 +87,7 @@ static void fields_stand_where_they_are_said_to(void **state)
     assert_string_equal((char *)m.entries[1]->data, "entry 2, longer");
     raft_message_free(&m);
     buf_free(&b);
-    b = bytes_of(examples[6]);
+    b = from_hex(examples[6]);
     assert_int_equal(raft_message_decode(b.data, b.len, &m, NULL), 0);
     assert_int_equal(m.base->index, 18);
     assert_int_equal(m.base->term, 19);
@@ -104,7 +104,7 @@ static void what_is_cut_off_or_longer_is_none(void **state)
 {
     (void)state;
     for (size_t i = 0; i < EXAMPLES; i++) {
-        struct buf b = bytes_of(examples[i]);
+        struct buf b = from_hex(examples[i]);
         struct raft_message m;
         for (size_t n = 0; n < b.len; n++) {
             assert_int_equal(raft_message_decode(b.data, n, &m, NULL),
@@ -122,7 +122,7 @@ static void a_turned_bit_does_no_harm(void **state)
 {
     (void)state;
     for (size_t i = 0; i < EXAMPLES; i++) {
-        struct buf b = bytes_of(examples[i]);
+        struct buf b = from_hex(examples[i]);
         for (size_t bit = 0; bit < 8 * b.len; bit++) {
             struct raft_message m;
             uint8_t *at = (uint8_t *)b.data + bit / 8;
@@ -142,7 +142,7 @@ static void a_turned_bit_does_no_harm(void **state)
 
 static void members_are_as_release_0_1_has_them(void **state)
 {
-    struct buf b = bytes_of(members);
+    struct buf b = from_hex(members);
     struct raft_servers s;
     struct raft_entry *e;
 

@@ -15,6 +15,9 @@
 
 #include "base/lane.h"
 #include "client/credentials.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_device.h"
+#include "meta/command/command_user.h"
 #include "meta/read/meta_device.h"
 #include "store/documents/owner_id.h"
 #include "store/identity/access.h"
@@ -78,9 +81,11 @@ static void add_user(struct world *w, const char *name, const char *key,
 {
     struct buf b = {0};
 
-    command_user_put(&b, name, true, policy, strlen(policy), 1);
+    COMMAND(&b, USER_PUT, .name = bytes_of(name), .mode = COMMAND_PUT_CREATE,
+            .policy = bytes_of(policy), .time_ms = 1);
     tell(w, &b);
-    command_key_put(&b, name, key, "secret-secret", 1);
+    COMMAND(&b, KEY_PUT, .user = bytes_of(name), .access_key = bytes_of(key),
+            .secret = bytes_of("secret-secret"), .time_ms = 1);
     tell(w, &b);
     buf_free(&b);
 }
@@ -90,7 +95,8 @@ static void set_config(struct world *w, enum meta_config_kind kind,
 {
     struct buf b = {0};
 
-    command_bucket_config(&b, "b", kind, text, strlen(text));
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("b"), .kind = kind,
+            .value = bytes_of(text));
     tell(w, &b);
     buf_free(&b);
 }
@@ -201,7 +207,7 @@ static void what_was_taken_away_is_gone_at_once_but_for_who_holds_it(
     assert_int_equal(access_user(&w->g, "ANN", &again, &err), 0);
     assert_ptr_equal(u, again); /* kept */
     access_user_free(again);
-    command_key_remove(&b, "ANN");
+    COMMAND(&b, KEY_REMOVE, .access_key = bytes_of("ANN"));
     tell(w, &b);
     assert_int_equal(access_user(&w->g, "ANN", &again, &err), ERR_NOT_FOUND);
     assert_int_equal(access_user(&w->g, "ANN", &again, &err), ERR_NOT_FOUND);
@@ -230,7 +236,7 @@ static void a_change_of_keys_counts_in_every_lane(void **state)
     check_in_all_lanes(w, "ROOT", true);
     check_in_all_lanes(w, "ANN", true);
     set_root(w, "OTHER", "other-secret", NULL);
-    command_key_remove(&b, "ANN");
+    COMMAND(&b, KEY_REMOVE, .access_key = bytes_of("ANN"));
     tell(w, &b);
     buf_free(&b);
     check_in_all_lanes(w, "ROOT", false);
@@ -295,8 +301,10 @@ static void put_device(struct world *w, const char *name, const char *policy)
     struct buf b = {0};
 
     memcpy(code, name, strlen(name));
-    command_device_put(&b, name, policy, strlen(policy), "{}", 2, code, 1000,
-                       1);
+    COMMAND(&b, DEVICE_PUT, .device.name = bytes_of(name),
+            .device.policy = bytes_of(policy),
+            .device.settings = bytes_of("{}"), .device.code_hash = code,
+            .device.expires_ms = 1000, .time_ms = 1);
     tell(w, &b);
     buf_free(&b);
 }
@@ -310,7 +318,8 @@ static uint64_t enroll(struct world *w, const char *name)
 
     memcpy(code, name, strlen(name));
     memcpy(key, name, strlen(name));
-    command_device_enroll(&b, code, key, 2);
+    COMMAND(&b, DEVICE_ENROLL, .code_hash = code, .fingerprint = key,
+            .time_ms = 2);
     assert_int_equal(meta_propose_wait(w->g.meta, &b, &p, NULL), 0);
     buf_free(&b);
     return p.body;
@@ -338,7 +347,7 @@ static void a_device_is_who_its_row_says_until_it_is_revoked(void **state)
     held = u; /* a request under way keeps it */
     assert_int_equal(access_device(&w->g, number + 1, &u, &err), ERR_NOT_FOUND);
     assert_int_equal(access_device(&w->g, 0, &u, &err), ERR_NOT_FOUND);
-    command_device_revoke(&b, "dev1", 3);
+    COMMAND(&b, DEVICE_REVOKE, .name = bytes_of("dev1"), .time_ms = 3);
     tell(w, &b);
     assert_int_equal(access_device(&w->g, number, &u, &err), ERR_NOT_FOUND);
     assert_string_equal(held->name, "device/dev1");

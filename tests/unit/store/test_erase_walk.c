@@ -21,6 +21,7 @@
 #include "store/jobs/erase_walk.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
+#include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
 
@@ -68,7 +69,9 @@ static void put_all(struct catalogue *s, const char *name, uint64_t time_ms)
     for (int i = 0; i < KEYS; i++) {
         snprintf(key, sizeof key, "%s%d", name, i);
         buf_clear(&b);
-        command_object_put(&b, "b", key, NULL, &none, "e", NULL, 0, time_ms);
+        COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+                .content = command_content(&none), .etag = bytes_of("e"),
+                .time_ms = time_ms);
         assert_int_equal(meta_propose_wait(s->g.meta, &b, NULL, NULL), 0);
     }
     buf_free(&b);
@@ -78,12 +81,13 @@ static void put_all(struct catalogue *s, const char *name, uint64_t time_ms)
  * meta_position. */
 static uint64_t ask(struct meta *m, uint64_t before)
 {
-    const struct command_erase e = {
-        "b", META_ERASE_PREFIX, "", before, "", "", "", ""};
+    const struct command_erase e = {BYTES("b"), META_ERASE_PREFIX, BYTES(""),
+                                    before,     BYTES(""),         BYTES(""),
+                                    BYTES(""),  BYTES("")};
     struct meta_proposal p = {.status = 0};
     struct buf b = {0};
 
-    command_erase_begin(&b, &e, ASKED);
+    COMMAND(&b, ERASE_BEGIN, .erase = e, .time_ms = ASKED);
     assert_int_equal(meta_propose_wait(m, &b, &p, NULL), 0);
     buf_free(&b);
     return p.body;
@@ -94,7 +98,7 @@ static void place_again(struct meta *m, uint64_t id)
 {
     struct buf b = {0};
 
-    command_erase_place(&b, "b", id);
+    COMMAND(&b, ERASE_PLACE, .bucket = bytes_of("b"), .request = id);
     assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
     buf_free(&b);
 }

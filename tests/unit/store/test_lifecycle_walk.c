@@ -20,6 +20,10 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "base/text.h"
+#include "meta/command/command_bucket.h"
+#include "meta/command/command_clock.h"
+#include "meta/command/command_erase.h"
+#include "meta/command/command_object.h"
 #include "meta/read/meta_erase.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/erase_walk.h"
@@ -112,7 +116,7 @@ static void pass_time(struct world *w, uint64_t ms)
     struct command_clock vote = {.time_ms = w->now_ms += ms};
     struct buf b = {0};
 
-    command_clock_vote(&b, &vote, 1);
+    COMMAND(&b, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     propose(w, &b);
 }
 
@@ -122,7 +126,7 @@ static void pass_time_in_first(struct world *w, uint64_t ms)
     struct command_clock vote = {.time_ms = w->now_ms += ms};
     struct buf b = {0};
 
-    command_clock_vote(&b, &vote, 1);
+    COMMAND(&b, CLOCK_VOTE, .votes = COMMAND_LIST(&vote, 1));
     meta_propose_wait(meta_partition(w->g.meta, 0), &b, NULL, NULL);
     buf_free(&b);
 }
@@ -278,7 +282,8 @@ static int erase_it(void *arg, const struct meta_list_entry *e,
 
     (void)how;
     (void)err;
-    command_object_delete(&b, "b", e->name, NULL, w->now_ms);
+    COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"),
+            .key = bytes_of(e->name), .time_ms = w->now_ms);
     command_add_more(&b, 0, &more);
     propose(w, &b);
     return 0;
@@ -374,14 +379,15 @@ static void put_some(struct world *w)
     struct buf b = {0};
 
     if (draw(w, 3) == 0) {
-        more.tags = "t=1";
-        more.tags_len = 3;
+        more.tags = bytes_at("t=1", 3);
     }
     if (draw(w, 6) == 0) {
         more.lock = META_LOCK_GOVERNANCE;
         more.retain_ms = w->now_ms + draw(w, 4) * DAY + 1;
     }
-    command_object_put(&b, "b", key, NULL, &content, "e", "", 0, time);
+    COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .content = command_content(&content), .etag = bytes_of("e"),
+            .time_ms = time);
     command_add_more(&b, 0, &more);
     propose(w, &b);
 }
@@ -393,8 +399,10 @@ static void copy_one(struct world *w)
     struct buf b = {0};
 
     if (meta_object_get(w->g.meta, "b", from, false, &o, NULL) == 0) {
-        command_object_copy(&b, "b", from, o.body, "b", to, NULL, "e", "", 0,
-                            w->now_ms);
+        COMMAND(&b, OBJECT_COPY, .src_bucket = bytes_of("b"),
+                .src_key = bytes_of(from), .body = o.body,
+                .bucket = bytes_of("b"), .key = bytes_of(to),
+                .etag = bytes_of("e"), .time_ms = w->now_ms);
         propose(w, &b);
         meta_object_free(&o);
     }
@@ -425,14 +433,14 @@ static void say_or_delete(struct world *w, bool delete)
 
     pick(w, &key, &more.version, s);
     more.hold = draw(w, 3) == 0;
-    more.tags = "t=1";
-    more.tags_len = draw(w, 2) == 0 ? 3 : 0;
+    more.tags = bytes_at("t=1", draw(w, 2) == 0 ? 3 : 0);
     if (type == COMMAND_OBJECT_RETAIN && draw(w, 3) > 0) {
         more.lock = META_LOCK_GOVERNANCE;
         more.retain_ms = w->now_ms + draw(w, 4) * DAY + 1;
     }
     if (delete) {
-        command_object_delete(&b, "b", key, NULL, w->now_ms);
+        COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .time_ms = w->now_ms);
         more = (struct command_more){.version = more.version,
                                      .bypass = more.bypass};
         command_add_more(&b, 0, &more);
@@ -448,7 +456,8 @@ static void config(struct world *w, enum meta_config_kind kind,
 {
     struct buf b = {0};
 
-    command_bucket_config(&b, "b", kind, value, len);
+    COMMAND(&b, BUCKET_CONFIG, .bucket = bytes_of("b"), .kind = kind,
+            .value = bytes_at(value, len));
     propose(w, &b);
 }
 
@@ -515,13 +524,14 @@ static void make_bucket_again(struct world *w)
     for (size_t i = 0; i < s->count; i++) {
         struct command_more more = {.version = s->all[i].version,
                                     .bypass = true};
-        command_object_delete(&b, "b", s->all[i].name, NULL, w->now_ms);
+        COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"),
+                .key = bytes_of(s->all[i].name), .time_ms = w->now_ms);
         command_add_more(&b, 0, &more);
         propose(w, &b);
     }
     free(s);
     meta_bucket_get(w->g.meta, "b", &was, NULL);
-    command_bucket_delete(&b, "b");
+    COMMAND(&b, BUCKET_DELETE, .bucket = bytes_of("b"));
     propose(w, &b);
     if (bucket_create(w->g.meta, "b") == 0) {
         const struct meta_config *c = &was.config[META_CONFIG_LIFECYCLE];
@@ -688,19 +698,21 @@ static void what_cannot_be_read_is_not_forgotten(void **state)
         "<Expiration><Days>1</Days></Expiration></Rule>"
         "</LifecycleConfiguration>";
     const struct meta_content none = {.size_bytes = 0};
-    const struct command_more tags = {.tags = "t=1", .tags_len = 3};
+    const struct command_more tags = {.tags = bytes_of("t=1")};
     struct buf b = {0};
     struct world w, empty;
 
     (void)state;
     world_new(&w, 1, 1);
     world_new(&empty, 1, 1);
-    command_bucket_delete(&b, "b");
+    COMMAND(&b, BUCKET_DELETE, .bucket = bytes_of("b"));
     propose(&empty, &b);
     w.calm = true;
     config(&w, META_CONFIG_LIFECYCLE, rules, strlen(rules));
     assert_int_equal(walk(&w), 0);
-    command_object_put(&b, "b", "k", NULL, &none, "e", "", 0, w.now_ms);
+    COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of("k"),
+            .content = command_content(&none), .etag = bytes_of("e"),
+            .time_ms = w.now_ms);
     command_add_more(&b, 0, &tags);
     propose(&w, &b);
     w.instead = empty.g.meta;
@@ -735,7 +747,9 @@ static void a_partition_whose_clock_lags_lets_go_later(void **state)
     assert_int_equal(walk(&w), 0);
     for (int i = 0; i < 20; i++) {
         snprintf(key, sizeof key, "%d", i);
-        command_object_put(&b, "b", key, NULL, &none, "e", "", 0, w.now_ms);
+        COMMAND(&b, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+                .content = command_content(&none), .etag = bytes_of("e"),
+                .time_ms = w.now_ms);
         propose(&w, &b);
     }
     pass_time_in_first(&w, 3 * DAY);
@@ -773,8 +787,9 @@ static void a_key_with_many_versions_is_looked_at_few_times(void **state)
     w.calm = true;
     config(&w, META_CONFIG_VERSIONING, &enabled, 1);
     for (int i = 0; i < MANY; i++) {
-        command_object_put(&commands[i], "b", "log", NULL, &none, "e", "", 0,
-                           w.now_ms);
+        COMMAND(&commands[i], OBJECT_PUT, .bucket = bytes_of("b"),
+                .key = bytes_of("log"), .content = command_content(&none),
+                .etag = bytes_of("e"), .time_ms = w.now_ms);
     }
     assert_int_equal(propose_all(w.g.meta, commands, MANY), 0);
     config(&w, META_CONFIG_LIFECYCLE, rules, strlen(rules));

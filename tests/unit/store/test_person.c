@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "client/credentials.h"
+#include "meta/command/command_user.h"
 #include "store/identity/access.h"
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"
@@ -157,8 +158,10 @@ static void expect_keys_to_last(struct world *w, uint64_t lasts_ms)
     read_only_row(w, PERSON_KEY_ROWS, &row);
     buf_printf(&terms, "{\"expires_ms\":%llu}",
                (unsigned long long)(now_ms + DAY_MS));
-    command_key_create(&command, row.stored.name, "KEY", "secret-key", &terms,
-                       1);
+    COMMAND(&command, KEY_SET, .user = bytes_of(row.stored.name),
+            .access_key = bytes_of("KEY"), .create = true,
+            .secret = bytes_of("secret-key"), .terms = bytes_of_buf(&terms),
+            .time_ms = 1);
     assert_int_equal(tell(w, &command), 0);
     assert_int_equal(use_key(w), ERR_NOT_FOUND);
     confirm(w, &c, now_ms - lasts_ms + HOUR_MS);

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "meta/command/command_site.h"
 #include "store/sites/site_state.h"
 #include "tests/lib/apply_base.h"
 
@@ -120,7 +121,7 @@ static void items_in_any_order_end_equal(void **state)
         for (size_t i = 0; i < items.count; i++) {
             struct buf encoded = {0};
             site_item_encode(&items.list[(first + i) % items.count], &encoded);
-            command_site_items(&b.command, false, &encoded);
+            COMMAND(&b.command, SITE_ITEMS, .encoded = bytes_of_buf(&encoded));
             assert_int_equal(go(&b), 0);
             buf_free(&encoded);
         }

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "meta/command/command_object.h"
 #include "store/documents/s3_attrs.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/bucket_rules.h"
@@ -107,8 +108,9 @@ static void write_object(struct place *p, const char *key,
     assert_int_equal(store_put_commit(put, p->size, &content, NULL), 0);
     s3_attrs_begin(&attrs);
     sse_attrs(put_how.sse, &attrs);
-    command_object_put(&command, "b", key, NULL, &content, "etag", attrs.data,
-                       attrs.len, 2);
+    COMMAND(&command, OBJECT_PUT, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .content = command_content(&content), .etag = bytes_of("etag"),
+            .attrs = bytes_of_buf(&attrs), .time_ms = 2);
     assert_int_equal(meta_propose_wait(p->store.meta, &command, NULL, NULL), 0);
     store_put_close(put, true);
     sse_free(put_how.sse);

@@ -1,0 +1,276 @@
+/* The options that may follow the fields of a command (struct command_more).
+ * Each is its number in one byte, and a blob with its own fields. */
+#include "meta/command/command_decode.h"
+#include "meta/command/partition.h"
+
+#define FORMAT_ALONE 3
+#define FORMAT_USAGE 6
+#define FORMAT_MARK 7
+#define OPTION_REPLICA 23
+#define OPTION_FIELDS_MAX 6
+
+struct option {
+    uint8_t number;
+    const char *name;
+    /* The option is written unless this member is zero. If the option has no
+     * fields, the member is a bool that says so. */
+    size_t offset, size;
+    uint32_t format;
+    struct field fields[OPTION_FIELDS_MAX + 1];
+    enum command_type only[3]; /* if any, only these commands may have it */
+};
+
+typedef struct command_more self;
+#define OPTION(number, name, m, ...)                             \
+    {                                                            \
+        number, name, offsetof(self, m), sizeof(((self *)0)->m), \
+            .format = __VA_ARGS__                                \
+    }
+
+/* In the order of the log. The actor is last, so that it can be added behind
+ * any other. */
+/* clang-format off */
+static const struct option options[] = {
+    OPTION(1, "version", version, 1, {FIELD_U64(version, FIELD_ANY)}),
+    OPTION(2, "versions", versions.len, 1,
+           {FIELD_REST(versions, 0, META_DELETE_MAX * sizeof(uint64_t))}),
+    OPTION(3, "tags", tags.p, 1, {FIELD_REST(tags, 0, META_TAGS_MAX)}),
+    OPTION(4, "lock", lock, 1,
+           {FIELD_U8(lock, META_LOCK_GOVERNANCE, META_LOCK_COMPLIANCE),
+            FIELD_U64(retain_ms, FIELD_SIGNED)}),
+    OPTION(5, "hold", hold, 1),
+    OPTION(6, "bypass", bypass, 1),
+    OPTION(7, "locked", locked, 1),
+    OPTION(8, "device", device, 1,
+           {FIELD_U64(device, 1, UINT64_MAX),
+            FIELD_U64(sequence, 1, INT64_MAX), FIELD_U64(floor, FIELD_SIGNED)},
+           {COMMAND_OBJECT_PUT, COMMAND_OBJECT_DELETE,
+            COMMAND_UPLOAD_COMPLETE}),
+    OPTION(10, "versioned", versioned, META_FORMAT_BACKLOG),
+    OPTION(20, "posted", posted, 1),
+    OPTION(21, "copied", copied, 1),
+    OPTION(22, "mark", mark, FORMAT_MARK, {FIELD_U64(mark, 1, INT64_MAX)}),
+    OPTION(OPTION_REPLICA, "replica", replica.site, META_FORMAT_REPLICAS,
+           {FIELD_U64(replica.site, 1, INT64_MAX),
+            FIELD_U64(replica.origin, 1, META_OWED_REMOVAL - 1),
+            FIELD_U64(replica.modified_ms, 0, REPLICA_TIME_MAX),
+            FIELD_U64(replica.here, 1, INT64_MAX),
+            FIELD_U64(replica.stamp, 0, REPLICA_STAMP_MAX),
+            FIELD_U8(replica.how, 0, REPLICA_ERASE)}),
+    OPTION(40, "ticket", ticket, 1, {FIELD_U64(ticket, FIELD_ANY)}),
+    OPTION(41, "rules", rules.len, 1, {FIELD_REST(rules, 0, META_CONFIG_MAX)}),
+    OPTION(42, "origin", origin.partition, 1,
+           {FIELD_U64(origin.partition, 1, META_PARTITIONS_MAX - 1),
+            FIELD_U64(origin.after, FIELD_ANY),
+            FIELD_U64(origin.upto, FIELD_ANY)},
+           {COMMAND_AUDIT_APPEND}),
+    OPTION(43, "policy", policy.len, 1,
+           {FIELD_REST(policy, 0, META_CONFIG_MAX)}),
+    OPTION(44, "alone", alone, FORMAT_ALONE),
+    OPTION(45, "owner", owner.p, FORMAT_USAGE,
+           {FIELD_REST(owner, 0, META_USER_MAX)}, {COMMAND_BUCKET_SHADOW}),
+    OPTION(46, "upload", upload, FORMAT_USAGE,
+           {FIELD_ID(upload, META_UPLOAD_ID)}, {COMMAND_OBJECT_PUT}),
+    OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),
+};
+/* clang-format on */
+static const struct option *const options_end =
+    options + sizeof options / sizeof options[0];
+
+/* ---- encoding ---- */
+
+static void put_option(struct buf *out, const struct option *o,
+                       const struct command_more *more)
+{
+    size_t at;
+
+    put_u8(out, o->number);
+    put_u32(out, 0);
+    at = out->len;
+    field_encode(out, o->fields, more);
+    if (o->number == OPTION_REPLICA && more->replica.id != NULL) {
+        put_u8(out, more->replica.moved);
+        put_bytes(out, more->replica.id, more->replica.id_len);
+    }
+    store_u32(out->data + at - sizeof(uint32_t), (uint32_t)(out->len - at));
+}
+
+void command_add_more(struct buf *out, size_t start,
+                      const struct command_more *more)
+{
+    static const uint64_t zero;
+
+    out->data[start + 1] = COMMAND_WITH_OPTIONS;
+    for (const struct option *o = options; o < options_end; o++) {
+        if (memcmp((const char *)more + o->offset, &zero, o->size) != 0) {
+            put_option(out, o, more);
+        }
+    }
+}
+
+static void put_short(struct buf *out, const char *s, size_t max)
+{
+    size_t len = s != NULL ? strlen(s) : 0;
+
+    len = len < max ? len : max;
+    put_u8(out, (uint8_t)len);
+    put_bytes(out, s, len);
+}
+
+void command_add_actor(struct buf *out, size_t start,
+                       const struct command_actor *actor)
+{
+    struct buf value = {0};
+    struct command c;
+
+    /* A bad command stays as it is, and is refused when it is proposed. */
+    if (command_decode(out->data + start, out->len - start, &c, NULL) != 0 ||
+        c.more.actor.p != NULL) {
+        return;
+    }
+    put_u32(&value, actor->server);
+    put_short(&value, actor->request, 32);
+    put_short(&value, actor->user, 192);
+    put_short(&value, actor->access_key, 128);
+    put_short(&value, actor->address, 64);
+    command_add_more(out, start,
+                     &(struct command_more){.actor = bytes_of_buf(&value)});
+    buf_free(&value);
+}
+
+/* ---- decoding ---- */
+
+bool command_read_actor(const struct command *c, uint32_t *server,
+                        struct command_bytes out[4])
+{
+    struct wire_reader r;
+
+    if (c->more.actor.p == NULL) {
+        return false;
+    }
+    wire_init(&r, c->more.actor.p, c->more.actor.len);
+    *server = get_u32(&r);
+    for (int i = 0; i < 4; i++) {
+        out[i].len = get_u8(&r);
+        out[i].p = get_bytes(&r, out[i].len);
+    }
+    return wire_done(&r);
+}
+
+static void get_replica_id(struct wire_reader *r, struct command_replica *to)
+{
+    to->moved = get_u8(r) != 0;
+    to->id_len = r->left;
+    to->id = (const char *)get_bytes(r, to->id_len);
+    to->name = version_name_of(to->id, to->id_len);
+    if (to->name == 0) {
+        wire_fail(r);
+    }
+}
+
+static bool get_option(struct wire_reader *r, const struct option *o,
+                       struct command *c)
+{
+    struct field_decoder d = {.failed = NULL};
+    size_t len;
+    const uint8_t *value = get_blob(r, META_COMMAND_MAX, &len);
+
+    if (value == NULL) {
+        return false;
+    }
+    wire_init(&d.r, value, len);
+    field_decode(&d, o->fields, &c->more);
+    if (o->fields[0].kind == FIELD_IS_END) {
+        *(bool *)((char *)&c->more + o->offset) = true;
+    }
+    if (o->number == OPTION_REPLICA && wire_ok(&d.r) && d.r.left > 0) {
+        get_replica_id(&d.r, &c->more.replica);
+    }
+    return wire_done(&d.r) && (o->only[0] == 0 || c->type == o->only[0] ||
+                               c->type == o->only[1] || c->type == o->only[2]);
+}
+
+static bool replica_fits(const struct command *c)
+{
+    switch (c->type) {
+        case COMMAND_OBJECT_DELETE:
+            return c->more.replica.how != 0;
+        case COMMAND_OBJECT_PUT:
+        case COMMAND_UPLOAD_COMPLETE:
+        case COMMAND_OBJECT_TAGS:
+        case COMMAND_OBJECT_RETAIN:
+        case COMMAND_OBJECT_HOLD:
+            return c->more.replica.how == 0;
+        case COMMAND_OBJECT_ATTRS:
+            return c->more.replica.how == 0 && c->more.replica.moved;
+        default:
+            return false;
+    }
+}
+
+static bool alone_fits(const struct command *c)
+{
+    if (c->type == COMMAND_USER_PUT || c->type == COMMAND_GROUP_PUT) {
+        return c->as_USER_PUT.mode == COMMAND_PUT_CREATE;
+    }
+    return c->type == COMMAND_USER_RENAME || c->type == COMMAND_GROUP_RENAME;
+}
+
+/* Returns the name of an option that does not fit the rest of @c, or NULL. */
+static const char *find_misfit(const struct command *c)
+{
+    const struct command_list *items = command_field(c, AS_ITEMS);
+    const struct command_more *m = &c->more;
+    size_t count = items != NULL ? items->count : 0;
+    struct command_bytes who[4];
+    uint32_t server;
+
+    if (m->versions.p != NULL && m->versions.len != count * sizeof(uint64_t)) {
+        return "versions";
+    }
+    if (m->mark != 0 && m->device == 0) {
+        return "mark";
+    }
+    if (m->replica.site != 0 && !replica_fits(c)) {
+        return "replica";
+    }
+    if (m->origin.upto < m->origin.after) {
+        return "origin";
+    }
+    if (m->alone && !alone_fits(c)) {
+        return "alone";
+    }
+    return m->actor.p != NULL && !command_read_actor(c, &server, who) ? "actor"
+                                                                      : NULL;
+}
+
+static void need(struct field_decoder *d, uint32_t format)
+{
+    d->format = format > d->format ? format : d->format;
+}
+
+void command_options_decode(struct field_decoder *d, struct command *c)
+{
+    const struct command_replica *replica = &c->more.replica;
+    const struct option *o = options;
+
+    while (d->failed == NULL && d->r.left > 0) {
+        unsigned number = get_u8(&d->r);
+        while (o < options_end && o->number != number) {
+            o++;
+        }
+        if (o == options_end) {
+            d->failed = "option";
+        } else if (!get_option(&d->r, o, c)) {
+            d->failed = o->name;
+        } else {
+            need(d, o++->format);
+        }
+    }
+    d->failed = d->failed != NULL ? d->failed : find_misfit(c);
+    if (d->failed != NULL) {
+        wire_fail(&d->r);
+    }
+    need(d, replica->name != 0 ? META_FORMAT_IDS : 0);
+    need(d, replica->site != 0 && c->more.bypass ? META_FORMAT_BACKLOG : 0);
+}
