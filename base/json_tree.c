@@ -449,6 +449,7 @@ void json_tree_free(struct json_tree *t)
         return;
     }
     free(t->nodes);
+    mem_wipe(t->text, t->used); /* a document may hold secrets */
     free(t->text);
     free(t);
 }

@@ -19,11 +19,14 @@
 
 /* ---- options ---- */
 
+struct admin_options {
+    struct cli_options common;
+};
+
 const struct config_row cli_admin_table[] = {
-    CLI_ROW(struct cli_admin_options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
-    CLI_ROW_DATA(struct cli_admin_options),
-    CLI_ROWS(struct cli_admin_options),
+    CLI_ROW_JSON(struct admin_options),
+    CLI_ROW_DATA(struct admin_options),
+    CLI_ROWS(struct admin_options),
     CLI_ROWS_END,
 };
 
@@ -151,22 +154,20 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     return false;
 }
 
-int cli_do(const struct cli_command *c, void *options, int argc, char **argv,
-           int rest_min, int rest_max,
-           int (*act)(void *options, int rest, char **argv, struct err *err))
+int cli_do(const struct cli_command *c, int argc, char **argv)
 {
+    void *options = mem_calloc(1, c->options_size);
     struct err err = {{0}};
     int code = CLI_OK;
-    int rest, rc;
+    int rest;
 
-    if (!cli_args(c, options, argc, argv, rest_min, rest_max, &rest, &code)) {
-        return code;
+    if (cli_args(c, options, argc, argv, c->rest_min, c->rest_max, &rest,
+                 &code)) {
+        int rc = c->act(options, rest, argv, &err);
+        code = rc != 0 ? cli_fail(c, rc, &err) : CLI_OK;
+        config_free(c->table, options);
     }
-    rc = act(options, rest, argv, &err);
-    if (rc != 0) {
-        code = cli_fail(c, rc, &err);
-    }
-    config_free(c->table, options);
+    free(options);
     return code;
 }
 
@@ -236,8 +237,8 @@ int cli_open(const struct cli_options *o, struct s3_client **out,
     return rc;
 }
 
-int cli_open_admin(const struct cli_options *o, const char *data,
-                   struct s3_client **out, struct err *err)
+int cli_open_admin(const struct cli_options *o, struct s3_client **out,
+                   struct err *err)
 {
     struct credentials keys = {0};
     struct s3_client_options options = {
@@ -248,15 +249,15 @@ int cli_open_admin(const struct cli_options *o, const char *data,
     char *path;
     int rc;
 
-    if (data == NULL) {
+    if (o->data == NULL) {
         return cli_open(o, out, err);
     }
-    path = mem_printf("%s/control", data);
+    path = mem_printf("%s/control", o->data);
     rc = credentials_of_file(path, &keys, err);
     if (rc == ERR_NOT_FOUND) {
         rc = err_set(err, rc,
                      "--data: no server is running with the data folder %s",
-                     data);
+                     o->data);
     }
     if (rc == 0) {
         options.endpoint = either(o->endpoint, keys.endpoint);
@@ -272,64 +273,20 @@ int cli_open_admin(const struct cli_options *o, const char *data,
     return rc;
 }
 
-char *cli_admin_endpoint(const struct cli_options *o, const char *data)
+char *cli_admin_endpoint(const struct cli_options *o)
 {
     struct credentials keys = {0};
     char *path, *out;
 
-    if (data == NULL || o->endpoint != NULL) {
+    if (o->data == NULL || o->endpoint != NULL) {
         return mem_strdup(cli_endpoint(o));
     }
-    path = mem_printf("%s/control", data);
+    path = mem_printf("%s/control", o->data);
     credentials_of_file(path, &keys, NULL);
-    out = mem_strdup(keys.endpoint != NULL ? keys.endpoint : data);
+    out = mem_strdup(keys.endpoint != NULL ? keys.endpoint : o->data);
     credentials_free(&keys);
     free(path);
     return out;
-}
-
-int cli_ask(const struct cli_options *o, const char *data, const char *method,
-            const char *path, const char *const *pairs, struct buf *json,
-            struct err *err)
-{
-    struct s3_client *c;
-    int rc = cli_open_admin(o, data, &c, err);
-
-    if (rc == 0) {
-        rc = s3_client_ask(c, method, path, pairs, json, err);
-        s3_client_free(c);
-    }
-    if (rc == 0) {
-        buf_char(json, '\0');
-    }
-    return rc;
-}
-
-int cli_order(const struct cli_options *o, const char *data, const char *method,
-              const char *path, const char *const *pairs, struct err *err)
-{
-    struct buf json = {0};
-    int rc = cli_ask(o, data, method, path, pairs, &json, err);
-
-    buf_free(&json);
-    return rc;
-}
-
-int cli_tell(const struct cli_options *o, const char *data, const char *path,
-             const char *const *pairs, const void *body, size_t len,
-             struct buf *json, struct err *err)
-{
-    struct s3_client *c;
-    int rc = cli_open_admin(o, data, &c, err);
-
-    if (rc == 0) {
-        rc = s3_client_tell(c, path, pairs, body, len, json, err);
-        s3_client_free(c);
-    }
-    if (rc == 0) {
-        buf_char(json, '\0');
-    }
-    return rc;
 }
 
 /* ---- names ---- */
@@ -401,11 +358,9 @@ int cli_fail(const struct cli_command *c, int rc, const struct err *err)
 
 void cli_print_name(const char *name)
 {
-    bool terminal = isatty(STDOUT_FILENO) == 1;
-
     for (; *name != '\0'; name++) {
         unsigned char ch = (unsigned char)*name;
-        putchar(terminal && (ch < ' ' || ch == 0x7f) ? '?' : ch);
+        putchar((ch < ' ' || ch == 0x7f) && isatty(STDOUT_FILENO) ? '?' : ch);
     }
 }
 

@@ -26,17 +26,24 @@ struct server_options;
 #define CLI_USAGE 2
 
 struct cli_command {
-    const char *name;                  /* "ls" */
-    const char *usage;                 /* forms, separated by " | " */
-    const char *summary;               /* one line, no full stop */
-    const char *details;               /* blank lines separate paragraphs */
-    const struct config_row *table;    /* options; NULL for none */
-    int (*run)(int argc, char **argv); /* argv[0] is the name */
+    const char *name;               /* "ls" */
+    const char *usage;              /* forms, separated by " | " */
+    const char *summary;            /* one line, no full stop */
+    const char *details;            /* blank lines separate paragraphs */
+    const struct config_row *table; /* options; NULL for none */
+    /* A command that stops at its first error needs only CLI_ACT. Any other has
+     * a run function, which returns the exit code; argv[0] is the name. */
+    int (*run)(int argc, char **argv);
+    int (*act)(void *options, int rest, char **argv, struct err *err);
+    size_t options_size;
+    int rest_min, rest_max;
 };
 
-/* Commands whose files export no struct of their own. */
-int cmd_server(int argc, char **argv);
-int cmd_verify(int argc, char **argv);
+/* @function gets the options in a @type, and from @min to @max positional
+ * arguments in argv[1] onwards. */
+#define CLI_ACT(function, type, min, max)                               \
+    .act = (function), .options_size = sizeof(type), .rest_min = (min), \
+    .rest_max = (max)
 
 /* Reads a server's options: defaults, then the --config file, then the flags.
  * Returns ERR_BAD_INPUT for a bad option. The caller must call
@@ -44,49 +51,21 @@ int cmd_verify(int argc, char **argv);
 int cli_server_options(int argc, char **argv, struct server_options *o,
                        struct err *err);
 
-extern const struct cli_command cli_status;
-extern const struct cli_command cli_mb;
-extern const struct cli_command cli_ls;
-extern const struct cli_command cli_find;
-extern const struct cli_command cli_cp;
-extern const struct cli_command cli_cat;
-extern const struct cli_command cli_rm;
-extern const struct cli_command cli_stat;
-extern const struct cli_command cli_share;
-extern const struct cli_command cli_bench;
-extern const struct cli_command cli_token;
-extern const struct cli_command cli_node;
-extern const struct cli_command cli_drive;
-extern const struct cli_command cli_explain;
-extern const struct cli_command cli_account;
-extern const struct cli_command cli_user;
-extern const struct cli_command cli_key;
-extern const struct cli_command cli_group;
-extern const struct cli_command cli_edge;
-extern const struct cli_command cli_kms;
-extern const struct cli_command cli_erase;
-extern const struct cli_command cli_event;
-extern const struct cli_command cli_remote;
-extern const struct cli_command cli_provider;
-extern const struct cli_command cli_link;
-extern const struct cli_command cli_site;
-extern const struct cli_command cli_usage_command;
-extern const struct cli_command cli_limit;
-extern const struct cli_command cli_move;
-extern const struct cli_command cli_receipt;
-extern const struct cli_command cli_audit;
-extern const struct cli_command cli_policy;
-extern const struct cli_command cli_catalogue;
-extern const struct cli_command cli_bucket;
-extern const struct cli_command cli_class;
-extern const struct cli_command cli_clock;
-extern const struct cli_command cli_cluster;
-extern const struct cli_command cli_job;
-extern const struct cli_command cli_access;
-extern const struct cli_command cli_simulate;
-extern const struct cli_command cli_identity;
-extern const struct cli_command cli_seal;
-extern const struct cli_command cli_open_command;
+/* Every command, in the order of `godwit help`. X(name) stands for the struct
+ * cli_name. */
+/* clang-format off */
+#define CLI_COMMANDS(X)                                                       \
+    X(server) X(status) X(mb) X(ls) X(find) X(cp) X(cat) X(rm) X(stat)        \
+    X(share) X(explain) X(account) X(user) X(access) X(key) X(group) X(kms)   \
+    X(event) X(erase) X(receipt) X(audit) X(edge) X(token) X(node) X(drive)   \
+    X(catalogue) X(bucket) X(clock) X(cluster) X(job) X(identity) X(seal)     \
+    X(open_command) X(verify) X(bench) X(simulate) X(policy) X(remote)        \
+    X(link) X(site) X(move) X(provider) X(usage_command) X(limit) X(class)
+/* clang-format on */
+
+#define X(name) extern const struct cli_command cli_##name;
+CLI_COMMANDS(X)
+#undef X
 
 /* ---- options ---- */
 
@@ -98,6 +77,9 @@ struct cli_options {
     char *ca;
     bool insecure;
     uint64_t answer_timeout_ms; /* 0: 60 s */
+    /* Only administrative commands have rows for these. */
+    char *data;
+    bool json;
 };
 
 #define CLI_ROW(type, key, kind, field, deflt, min, max, arg, help)           \
@@ -128,9 +110,12 @@ struct cli_options {
                 "How long to wait for the next bytes of a response. Default: " \
                 "60s, or 1h for catalogue backup.")
 
-/* The --data row of administrative commands; @type must have `char *data`. */
+#define CLI_ROW_JSON(type)                                     \
+    CLI_ROW(type, "json", BOOL, common.json, NULL, 0, 0, NULL, \
+            "Print the server's JSON response.")
+
 #define CLI_ROW_DATA(type)                                           \
-    CLI_ROW(type, "data", STRING, data, NULL, 0, 0, "DIR",           \
+    CLI_ROW(type, "data", STRING, common.data, NULL, 0, 0, "DIR",    \
             "Connect to the local server whose data folder is DIR; " \
             "no credentials are needed.")
 
@@ -139,12 +124,8 @@ struct cli_options {
         NULL, CONFIG_BOOL, 0, NULL, 0, 0, NULL, NULL \
     }
 
-/* The options of an administrative command that has none of its own. */
-struct cli_admin_options {
-    struct cli_options common;
-    char *data;
-    bool json;
-};
+/* The options of an administrative command that has only a struct cli_options.
+ */
 extern const struct config_row cli_admin_table[];
 
 /* Returns true if "-h" or "--help" appears before any "--". */
@@ -156,11 +137,9 @@ bool cli_wants_help(int argc, char **argv);
 bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
               int rest_min, int rest_max, int *rest, int *code);
 
-/* Runs a command that stops at its first error: calls cli_args, passes the
- * positional arguments to @act, prints its error, and returns the exit code. */
-int cli_do(const struct cli_command *c, void *options, int argc, char **argv,
-           int rest_min, int rest_max,
-           int (*act)(void *options, int rest, char **argv, struct err *err));
+/* Calls cli_args and then the command's act function, prints its error, and
+ * returns the exit code. */
+int cli_do(const struct cli_command *c, int argc, char **argv);
 
 /* Appends each form of the command as a line "godwit NAME ...". The first line
  * begins with @first_lead, and the other lines with @other_lead. If the command
@@ -175,31 +154,17 @@ void cli_usage(const struct cli_command *c);
 int cli_open(const struct cli_options *o, struct s3_client **out,
              struct err *err);
 
-/* Creates a client for the local server whose data folder is @data, using the
- * keys that a running server keeps there. Calls cli_open if @data is NULL. */
-int cli_open_admin(const struct cli_options *o, const char *data,
-                   struct s3_client **out, struct err *err);
-
-/* Sends a request to the admin API and appends the JSON response to @json. */
-int cli_ask(const struct cli_options *o, const char *data, const char *method,
-            const char *path, const char *const *pairs, struct buf *json,
-            struct err *err);
-
-/* Like cli_ask, but discards the response body. */
-int cli_order(const struct cli_options *o, const char *data, const char *method,
-              const char *path, const char *const *pairs, struct err *err);
-
-/* Like cli_ask, but sends a POST with a body. */
-int cli_tell(const struct cli_options *o, const char *data, const char *path,
-             const char *const *pairs, const void *body, size_t len,
-             struct buf *json, struct err *err);
+/* Creates a client for the local server whose data folder is --data, using the
+ * keys that a running server keeps there. Without --data it calls cli_open. */
+int cli_open_admin(const struct cli_options *o, struct s3_client **out,
+                   struct err *err);
 
 /* Finds the credentials and the region that cli_open would use. */
 int cli_credentials(const struct cli_options *o, struct credentials *out,
                     struct err *err);
 
 /* Returns the endpoint that cli_open_admin would use; the caller frees it. */
-char *cli_admin_endpoint(const struct cli_options *o, const char *data);
+char *cli_admin_endpoint(const struct cli_options *o);
 /* Returns the endpoint that cli_open would use; the caller must not free it. */
 const char *cli_endpoint(const struct cli_options *o);
 

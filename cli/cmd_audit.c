@@ -5,13 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 #include "meta/command/audit_check.h"
 
 #define PATH "/-/audit"
@@ -19,9 +19,9 @@
 
 struct options {
     struct cli_options common;
-    char *data, *since, *bucket, *user, *keys, *keep;
+    char *since, *bucket, *user, *keys, *keep;
     struct config_list key;
-    bool follow, json;
+    bool follow;
 };
 
 static const struct config_row table[] = {
@@ -34,7 +34,7 @@ static const struct config_row table[] = {
             "ls: only entries of this user."),
     CLI_ROW(struct options, "follow", BOOL, follow, NULL, 0, 0, NULL,
             "ls: keep printing new entries until interrupted."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "ls, level: print the server's JSON response."),
     CLI_ROW(struct options, "key", LIST, key, NULL, 0, 0, "HEX",
             "verify: trust only checkpoints signed by this public key. `godwit "
@@ -53,7 +53,7 @@ static const struct config_row table[] = {
 /* The numbers of a log's lines are found in it without reading all. */
 struct pages {
     const struct options *o;
-    struct buf page;
+    struct answer page;
     const char *at; /* NULL: no page was read */
     uint64_t after; /* the last entry that was given */
     uint64_t since;
@@ -71,15 +71,14 @@ static int next_page(struct pages *p, struct err *err)
 
     snprintf(after, sizeof after, "%llu", (unsigned long long)p->after);
     snprintf(since, sizeof since, "%llu", (unsigned long long)p->since);
-    buf_clear(&p->page);
-    rc = cli_ask(&p->o->common, p->o->data, "GET", PATH,
+    rc = cli_ask(&p->o->common, "GET", PATH,
                  p->begun        ? behind
                  : p->whole      ? from_start
                  : p->since != 0 ? from_time
                                  : behind,
                  &p->page, err);
     p->begun = true;
-    p->at = rc == 0 ? (const char *)p->page.data : NULL;
+    p->at = rc == 0 ? (const char *)p->page.text.data : NULL;
     return rc;
 }
 
@@ -96,13 +95,14 @@ static const char *next_line(struct pages *p, size_t *len)
     return line;
 }
 
-/* A line as JSON of its own. */
-static const char *as_text(struct buf *b, const char *line, size_t len)
+/* Replaces @a by one line of the log, and returns its root. */
+static const struct json_node *parse_line(struct answer *a, const char *line,
+                                          size_t len)
 {
-    buf_clear(b);
-    buf_append(b, line, len);
-    buf_char(b, '\0');
-    return (const char *)b->data;
+    buf_clear(&a->text);
+    buf_append(&a->text, line, len);
+    answer_parse(a);
+    return a->root;
 }
 
 /* ---- ls ---- */
@@ -128,67 +128,43 @@ static int read_since(const struct options *o, uint64_t *out, struct err *err)
                          o->since);
 }
 
-static bool is_asked(const struct options *o, const char *json, uint64_t since)
+static bool is_asked(const struct options *o, const struct json_node *json,
+                     uint64_t since)
 {
-    char *bucket = json_text(json, "bucket");
-    char *user = json_text(json, "user");
-    uint64_t told = json_u64(json, "clock_ms"),
-             said = json_u64(json, "time_ms");
-    bool good = (o->bucket == NULL || strcmp(o->bucket, bucket) == 0) &&
-                (o->user == NULL || strcmp(o->user, user) == 0) &&
-                (told >= since || said >= since);
-
-    free(bucket);
-    free(user);
-    return good;
+    return (o->bucket == NULL || answer_is(json, "bucket", o->bucket)) &&
+           (o->user == NULL || answer_is(json, "user", o->user)) &&
+           (answer_u64(json, "clock_ms") >= since ||
+            answer_u64(json, "time_ms") >= since);
 }
 
-static void show(const char *json)
+static void show(const struct json_node *json)
 {
-    static const char *const texts[] = {"user", "address", "operation"};
-    char *kind = json_text(json, "kind"), *bucket = json_text(json, "bucket"),
-         *key = json_text(json, "key"), *rule = json_text(json, "rule"),
-         *detail = json_text(json, "detail");
-    uint64_t ms = json_u64(json, "clock_ms"), count = json_u64(json, "count");
-    char time[40];
+    static const struct column columns[] = {{"", 8, "{number:n}"},
+                                            COLUMN_GAP,
+                                            {"", -19, "{clock_ms:time|-}"},
+                                            COLUMN_GAP,
+                                            {"", -8, NULL},
+                                            COLUMNS_END};
 
-    printf("%8llu  %-19s  %-8s", (unsigned long long)json_u64(json, "number"),
-           ms != 0 ? cli_time(ms, time) : "-",
-           strcmp(kind, "decision") != 0 ? kind
-           : json_true(json, "denied")   ? "denied"
-                                         : "allowed");
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        char *text = json_text(json, texts[i]);
-        printf("  ");
-        cli_print_name(text[0] != '\0' ? text : "-");
-        free(text);
-    }
-    if (bucket[0] != '\0') {
-        printf("  %s%s", bucket, key[0] != '\0' ? "/" : "");
-        cli_print_name(key);
-    }
-    if (count > 0) {
-        printf("  %llu", (unsigned long long)count);
-    }
-    if (rule[0] != '\0') {
-        printf("  (%s)", rule);
-    }
-    if (detail[0] != '\0') {
-        printf("  ");
-        cli_print_name(detail);
-    }
+    table_cells(
+        columns, json,
+        STRINGS(!answer_is(json, "kind", "decision") ? answer_text(json, "kind")
+                : answer_bool(json, "denied")        ? "denied"
+                                                     : "allowed"));
+    answer_print(json, "  {user|-}  {address|-}  {operation|-}");
+    answer_print_if(
+        json, "bucket",
+        answer_is(json, "key", "") ? "  {bucket}" : "  {bucket}/{key}");
+    answer_print_if(json, "count", "  {count:n}");
+    answer_print_if(json, "rule", "  ({rule})");
+    answer_print_if(json, "detail", "  {detail}");
     printf("\n");
-    free(kind);
-    free(bucket);
-    free(key);
-    free(rule);
-    free(detail);
 }
 
 static int list(const struct options *o, struct err *err)
 {
     struct pages p = {.o = o};
-    struct buf text = {0};
+    struct answer text = {0};
     int rc = read_since(o, &p.since, err);
 
     while (rc == 0) {
@@ -197,17 +173,17 @@ static int list(const struct options *o, struct err *err)
         size_t len;
         rc = next_page(&p, err);
         while (rc == 0 && (line = next_line(&p, &len)) != NULL) {
-            const char *json = as_text(&text, line, len);
-            if (json_find(json, "kind", &len) == NULL) {
+            const struct json_node *json = parse_line(&text, line, len);
+            if (answer_at(json, "kind?") == NULL) {
                 continue; /* a checkpoint */
             }
             some = true;
-            p.after = json_u64(json, "number");
+            p.after = answer_u64(json, "number");
             if (!is_asked(o, json, p.since)) {
                 continue;
             }
-            if (o->json) {
-                printf("%s\n", json);
+            if (o->common.json) {
+                answer_print_raw(json);
             } else {
                 show(json);
             }
@@ -219,8 +195,8 @@ static int list(const struct options *o, struct err *err)
             break;
         }
     }
-    buf_free(&text);
-    buf_free(&p.page);
+    answer_free(&text);
+    answer_free(&p.page);
     return rc;
 }
 
@@ -234,13 +210,13 @@ static int each_line(const struct options *o,
 {
     const char *const ask[] = {"checkpoint", "", NULL};
     struct pages p = {.o = o, .whole = true};
-    struct buf json = {0}, text = {0};
+    struct answer a = {0}, text = {0};
     uint64_t end = 0;
     bool done = false;
-    int rc = cli_ask(&o->common, o->data, "POST", PATH, ask, &json, err);
+    int rc = cli_ask(&o->common, "POST", PATH, ask, &a, err);
 
     if (rc == 0) {
-        end = json_u64((char *)json.data, "checkpoint");
+        end = answer_u64(a.root, "checkpoint");
     }
     while (rc == 0 && !done) {
         uint64_t before = p.after;
@@ -248,10 +224,9 @@ static int each_line(const struct options *o,
         size_t len;
         rc = next_page(&p, err);
         while (rc == 0 && !done && (line = next_line(&p, &len)) != NULL) {
-            const char *j = as_text(&text, line, len);
-            size_t n;
-            uint64_t number = json_u64(j, "number");
-            bool point = json_find(j, "signature", &n) != NULL;
+            const struct json_node *j = parse_line(&text, line, len);
+            uint64_t number = answer_u64(j, "number?");
+            bool point = answer_at(j, "signature?") != NULL;
             rc = fn(arg, line, len, err);
             p.after = number > p.after ? number : p.after;
             done = point && number >= end;
@@ -262,9 +237,9 @@ static int each_line(const struct options *o,
                          (unsigned long long)end);
         }
     }
-    buf_free(&p.page);
-    buf_free(&json);
-    buf_free(&text);
+    answer_free(&p.page);
+    answer_free(&a);
+    answer_free(&text);
     return rc;
 }
 
@@ -390,68 +365,30 @@ static int verify(const struct options *o, const char *path, struct err *err)
 
 /* ---- level ---- */
 
-static int show_level(const struct options *o, struct err *err)
+static void print_level(const struct json_node *json)
 {
-    static const char *const ask[] = {"state", "", NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", PATH, ask, &json, err);
-    const char *j = (const char *)json.data;
-
-    if (rc == 0 && o->json) {
-        fputs(j, stdout);
-    } else if (rc == 0) {
-        char *level = json_text(j, "level"), *keys = json_text(j, "keys"),
-             *key = json_text(j, "key");
-        printf("level       %s\n", level);
-        printf("keys        %s\n", keys);
-        printf("keep        %llud\n",
-               (unsigned long long)json_u64(j, "keep_ms") / 86400000);
-        printf("entries     %llu to %llu\n",
-               (unsigned long long)json_u64(j, "base") + 1,
-               (unsigned long long)json_u64(j, "number"));
-        printf("checkpoint  %llu\n",
-               (unsigned long long)json_u64(j, "checkpoint"));
-        printf("signed by   %s\n", key[0] != '\0' ? key : "-");
-        free(level);
-        free(keys);
-        free(key);
-    }
-    buf_free(&json);
-    return rc;
+    answer_print(json, "level       {level}\nkeys        {keys}\n");
+    printf("keep        %llud\n", answer_u64(json, "keep_ms") / 86400000);
+    printf("entries     %llu to %llu\n", answer_u64(json, "base") + 1,
+           answer_u64(json, "number"));
+    answer_print(json, "checkpoint  {checkpoint:n}\nsigned by   {key|-}\n");
 }
 
 static int set_level(const struct options *o, const char *level,
                      struct err *err)
 {
-    const char *pairs[8];
-    struct buf json = {0};
-    uint64_t keep;
+    uint64_t keep = 0;
     char ms[24];
-    size_t n = 0;
-    int rc;
 
-    if (level != NULL) {
-        pairs[n++] = "level";
-        pairs[n++] = level;
+    if (o->keep != NULL && !text_duration_ms(o->keep, &keep)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--keep %s: expected a duration such as 365d", o->keep);
     }
-    if (o->keys != NULL) {
-        pairs[n++] = "keys";
-        pairs[n++] = o->keys;
-    }
-    if (o->keep != NULL) {
-        if (!text_duration_ms(o->keep, &keep)) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "--keep %s: expected a duration such as 365d",
-                           o->keep);
-        }
-        snprintf(ms, sizeof ms, "%llu", (unsigned long long)keep);
-        pairs[n++] = "keep_ms";
-        pairs[n++] = ms;
-    }
-    pairs[n] = NULL;
-    rc = cli_ask(&o->common, o->data, "POST", PATH, pairs, &json, err);
-    buf_free(&json);
-    return rc;
+    cli_size(keep, false, ms);
+    return cli_ask(&o->common, "POST", PATH,
+                   STRINGS("level", level, "keys", o->keys, "keep_ms",
+                           o->keep != NULL ? ms : NULL),
+                   NULL, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
@@ -468,7 +405,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = verify(o, word, err);
     } else if (strcmp(argv[1], "level") == 0) {
         rc = rest == 1 && o->keys == NULL && o->keep == NULL
-                 ? show_level(o, err)
+                 ? cli_show(&o->common, "GET", PATH, STRINGS("state", ""),
+                            print_level, err)
                  : set_level(o, word, err);
     } else {
         rc =
@@ -476,13 +414,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
                     "expected ls, export FILE, verify [FILE] or level [LEVEL]");
     }
     return rc;
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_audit, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_audit = {
@@ -499,5 +430,5 @@ const struct cli_command cli_audit = {
     "Anyone with the root key could sign a different log, so keep exports "
     "elsewhere and compare them.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

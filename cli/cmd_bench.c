@@ -531,13 +531,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return bench(o, argv[1], err);
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_bench, &o, argc, argv, 1, 1, act);
-}
-
 const struct cli_command cli_bench = {
     "bench",
     "put|get|list|delete|mixed [options]",
@@ -551,5 +544,5 @@ const struct cli_command cli_bench = {
     "itself uses little processor time. Exits with 1 if more than 1 % of the "
     "requests failed.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 1),
 };

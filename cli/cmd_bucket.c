@@ -1,20 +1,15 @@
 /* godwit bucket: how a bucket stores its bytes. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 
 struct options {
     struct cli_options common;
-    char *data;
     char *compression;
     char *ec;
-    bool json;
 };
 
 static const struct config_row table[] = {
@@ -25,46 +20,39 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "ec", STRING, ec, NULL, 0, 0, "K+M",
             "set: the bucket's erasure code, K+M or K+L+G, such as 1+2, 4+2 or "
             "6+2+2; or \"default\"."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static void print_setting(const char *json, const char *name, const char *set)
+static void print_setting(const struct json_node *json, const char *name,
+                          const char *set)
 {
-    char *value = json_text(json, name);
-
-    printf("%-12s %s%s\n", name, value,
-           json_true(json, set) ? "" : " (default)");
-    free(value);
+    printf("%-12s %s%s\n", name, answer_text(json, name),
+           answer_bool(json, set) ? "" : " (default)");
 }
 
-static void print_bucket(const char *json)
+static void print_bucket(const struct json_node *json)
 {
     print_setting(json, "ec", "ec_set");
     print_setting(json, "compression", "compression_set");
-    if (!json_true(json, "recoding.wanted")) {
+    if (!answer_bool(json, "recoding.wanted")) {
         return;
     }
-    if (!json_true(json, "recoding.here")) {
+    if (!answer_bool(json, "recoding.here")) {
         printf(
             "recoding     pending; run this command on the catalogue's leader "
             "to see the progress\n");
         return;
     }
-    printf("recoding     %llu of %llu objects, %llu of %llu bytes",
-           (unsigned long long)json_u64(json, "recoding.objects_done"),
-           (unsigned long long)json_u64(json, "recoding.objects"),
-           (unsigned long long)json_u64(json, "recoding.bytes_done"),
-           (unsigned long long)json_u64(json, "recoding.bytes"));
-    printf(", about %llu s left",
-           (unsigned long long)json_u64(json, "recoding.eta_s"));
-    if (json_u64(json, "recoding.failed") > 0) {
-        printf("; %llu failed and will be retried",
-               (unsigned long long)json_u64(json, "recoding.failed"));
-    }
+    answer_print(json,
+                 "recoding     {recoding.objects_done:n} of "
+                 "{recoding.objects:n} objects, "
+                 "{recoding.bytes_done:n} of {recoding.bytes:n} bytes, about "
+                 "{recoding.eta_s:n} s left");
+    answer_print_if(json, "recoding.failed",
+                    "; {recoding.failed:n} failed and will be retried");
     putchar('\n');
 }
 
@@ -84,33 +72,17 @@ static int bucket_of(const char *text, struct cli_target *out, struct err *err)
 static int ask(const struct options *o, bool set, const char *name,
                struct err *err)
 {
-    struct buf json = {0};
     struct cli_target t;
     int rc = bucket_of(name, &t, err);
 
-    if (rc != 0) {
-        return rc;
+    if (rc == 0) {
+        rc = cli_show(
+            &o->common, set ? "POST" : "GET", "/-/buckets",
+            STRINGS("bucket", t.bucket, "compression",
+                    set ? o->compression : NULL, "ec", set ? o->ec : NULL),
+            print_bucket, err);
+        cli_target_free(&t);
     }
-    const char *pairs[7] = {"bucket", t.bucket};
-    size_t n = 2;
-
-    if (set && o->compression != NULL) {
-        pairs[n++] = "compression";
-        pairs[n++] = o->compression;
-    }
-    if (set && o->ec != NULL) {
-        pairs[n++] = "ec";
-        pairs[n++] = o->ec;
-    }
-    rc = cli_ask(&o->common, o->data, set ? "POST" : "GET", "/-/buckets", pairs,
-                 &json, err);
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0) {
-        print_bucket((char *)json.data);
-    }
-    buf_free(&json);
-    cli_target_free(&t);
     return rc;
 }
 
@@ -133,13 +105,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_bucket, &o, argc, argv, 2, 2, act);
-}
-
 const struct cli_command cli_bucket = {
     "bucket",
     "show|set [options] BUCKET",
@@ -148,5 +113,5 @@ const struct cli_command cli_bucket = {
     "new objects. Existing objects are rewritten in the background, and show "
     "reports the progress.",
     table,
-    run,
+    CLI_ACT(act, struct options, 2, 2),
 };

@@ -164,5 +164,5 @@ const struct cli_command cli_cat = {
     "fails after the last byte. With --identity, each object is decrypted, so "
     "it must have been sealed by Godwit or age.",
     table,
-    run,
+    .run = run,
 };

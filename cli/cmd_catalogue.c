@@ -7,11 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/mem.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/follow.h"
 #include "cli/moment.h"
@@ -26,7 +25,7 @@
 
 struct options {
     struct cli_options common;
-    char *data, *output, *from;
+    char *output, *from;
     char *master_key, *master_key_passphrase, *master_key_command;
     char *until;
     bool incomplete, stop;
@@ -35,7 +34,7 @@ struct options {
 };
 
 static const struct config_row table[] = {
-    CLI_ROW(struct options, "data", STRING, data, NULL, 0, 0, "DIR",
+    CLI_ROW(struct options, "data", STRING, common.data, NULL, 0, 0, "DIR",
             "The data folder of the local server. Without it, backup, "
             "follow, shrink and resume use the server at --endpoint."),
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
@@ -93,7 +92,7 @@ static int need(const char *value, const char *option, struct err *err)
 static struct server_options of_server(const struct options *o)
 {
     return (struct server_options){
-        .data = o->data,
+        .data = o->common.data,
         .drive = o->drive,
         .master_key = o->master_key,
         .master_key_passphrase = o->master_key_passphrase,
@@ -136,7 +135,7 @@ static int fetch(const struct options *o, const char *path, struct err *err)
     if (common.answer_timeout_ms == 0) {
         common.answer_timeout_ms = PATIENCE_MS;
     }
-    rc = cli_open_admin(&common, o->data, &c, err);
+    rc = cli_open_admin(&common, &c, err);
     if (rc != 0) {
         return rc;
     }
@@ -186,10 +185,10 @@ static int backup(const struct options *o, struct err *err)
     struct meta_backup_info info = {.format = 0};
     int rc = need(o->output, "--output FILE", err);
 
-    if (rc == 0 && o->data != NULL) {
+    if (rc == 0 && o->common.data != NULL) {
         rc = store_catalogue_backup(&server, o->output, &info, err);
     }
-    if (rc == ERR_LOCKED || (rc == 0 && o->data == NULL)) {
+    if (rc == ERR_LOCKED || (rc == 0 && o->common.data == NULL)) {
         rc = ask_backup(o, &info, err);
     }
     if (rc == 0) {
@@ -204,11 +203,8 @@ static int backup(const struct options *o, struct err *err)
 
 static int ask_shrink(const struct options *o, struct err *err)
 {
-    struct buf json = {0};
-    int rc =
-        cli_ask(&o->common, o->data, "POST", "/-/catalogue", NULL, &json, err);
+    int rc = cli_ask(&o->common, "POST", "/-/catalogue", NULL, NULL, err);
 
-    buf_free(&json);
     if (rc == 0) {
         printf("the database is shrinking; godwit status shows its size\n");
     }
@@ -329,7 +325,7 @@ static int restore(const struct options *o, struct err *err)
                              .confirm = confirm_restore,
                              .arg = (void *)o};
     char made[40];
-    int rc = need(o->data, "--data DIR", err);
+    int rc = need(o->common.data, "--data DIR", err);
 
     rc = rc == 0 ? read_until(o, &r, err) : rc;
     rc = rc == 0 ? check_origin(o, err) : rc;
@@ -370,7 +366,7 @@ static int restore(const struct options *o, struct err *err)
 
 static int sure(const struct options *o, const char *what, struct err *err)
 {
-    int rc = need(o->data, "--data DIR", err);
+    int rc = need(o->common.data, "--data DIR", err);
 
     if (rc == 0 && !o->yes) {
         rc = err_set(err, ERR_BAD_INPUT, "%s Add --yes to confirm", what);
@@ -389,7 +385,7 @@ static int confirm_recovery(const struct meta_rebuild *r, const char *report,
             "%s: this server is not in a cluster, so it cannot have "
             "lost a majority, and its catalogue is not older than its "
             "drives",
-            o->data);
+            o->common.data);
     }
     print_report(report);
     return 0;
@@ -434,7 +430,7 @@ static int rejoin(const struct options *o, struct err *err)
         err);
 
     if (rc == 0) {
-        rc = store_catalogue_rejoin(o->data, &aside, err);
+        rc = store_catalogue_rejoin(o->common.data, &aside, err);
     }
     if (rc == 0) {
         printf("the previous catalogue was moved to %s; start the server\n",
@@ -447,7 +443,7 @@ static int rejoin(const struct options *o, struct err *err)
 static int resume(const struct options *o, struct err *err)
 {
     static const char *const force[] = {"force", "", NULL};
-    struct buf json = {0};
+    struct answer a = {0};
     int rc;
 
     if (!o->yes) {
@@ -459,15 +455,15 @@ static int resume(const struct options *o, struct err *err)
             "no other catalogue can be put back. godwit status shows "
             "what is kept. Add --yes to confirm");
     }
-    rc = cli_ask(&o->common, o->data, "POST", "/-/catalogue/resume",
-                 o->force ? force : NULL, &json, err);
+    rc = cli_ask(&o->common, "POST", "/-/catalogue/resume",
+                 o->force ? force : NULL, &a, err);
     if (rc == 0) {
-        puts(json_true((const char *)json.data, "resumed")
+        puts(answer_bool(a.root, "resumed")
                  ? "deletion has resumed; the kept shards are freed once they "
                    "are older than --orphan-age"
                  : "nothing was paused or kept");
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -480,8 +476,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = err_set(err, ERR_BAD_INPUT, "%s: only restore takes it",
                      o->dry_run ? "--dry-run" : "--until");
     } else if (strcmp(argv[1], "follow") == 0) {
-        rc = follow_run(&o->common, o->data, rest > 1 ? argv[2] : NULL, o->stop,
-                        err);
+        rc = follow_run(&o->common, rest > 1 ? argv[2] : NULL, o->stop, err);
     } else if (rest > 1 || o->stop) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "%s: only follow takes it; quote a time that has spaces",
@@ -504,13 +499,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
                      "rejoin or resume");
     }
     return rc;
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_catalogue, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_catalogue = {
@@ -551,5 +539,5 @@ const struct cli_command cli_catalogue = {
     "then, a store that was restored or recovered, or whose drives do not fit "
     "its catalogue, deletes nothing.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

@@ -1,20 +1,15 @@
 /* godwit class: storage classes. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 
 /* The server checks the values, so that the API gives the same errors. */
 struct options {
     struct cli_options common;
-    char *data;
-    bool json;
     char *ec, *drives, *remote, *bucket;
     char *keep, *read_max, *check_every, *piece_bytes;
 };
@@ -48,83 +43,44 @@ static const struct config_row table[] = {
             "BYTES",
             "add: objects larger than this are stored at the remote in pieces "
             "of this size. Default: 128MiB."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-/* Returns where the class stores its objects; the caller frees it. */
-static char *place_of(const char *item, bool remote)
+/* Returns the template that says where the class stores its objects. */
+static const char *place_of(const struct json_node *item)
 {
-    char *first = json_text(item, remote ? "remote" : "ec");
-    bool labelled = !json_is(item, "label", "");
-    char *second = json_text(item, remote     ? "bucket"
-                                   : labelled ? "label"
-                                              : "drives");
-    char *place = mem_printf("%s%s%s", first,
-                             remote              ? "/"
-                             : labelled          ? " on "
-                             : second[0] != '\0' ? " in "
-                                                 : "",
-                             second);
-
-    free(first);
-    free(second);
-    return place;
+    return json_at(item, "remote") != NULL  ? "{remote}/{bucket}"
+           : !answer_is(item, "label", "")  ? "{ec} on {label}"
+           : !answer_is(item, "drives", "") ? "{ec} in {drives}"
+                                            : "{ec}";
 }
 
-static void print_class(const char *item)
+static void print_classes(const struct json_node *json)
 {
-    char *name = json_text(item, "name"), *state = json_text(item, "state");
-    char *trouble = json_text(item, "trouble");
-    char *unread = json_text(item, "read_trouble");
-    size_t len;
-    bool remote = json_find(item, "remote", &len) != NULL;
-    char *place = place_of(item, remote);
-    char size[TEXT_SIZE_MAX];
+    static const struct column remote[] = {{"CLASS", -16, "{name}"},
+                                           {"PLACE", -28, NULL},
+                                           {"STATE", -8, "{state}"},
+                                           {"AT REMOTE", 10, "{bytes:size}"},
+                                           {"TO DELETE", 9, "{to_delete:n}"},
+                                           {"MISSING", 7, "{missing:n}"},
+                                           COLUMNS_END};
+    const struct column local[] = {
+        remote[0], remote[1], {"", 0, "{state}"}, COLUMNS_END};
 
-    printf("%-16s %-28s ", name, place);
-    if (remote) {
-        printf("%-8s %10s %9llu %7llu\n", state,
-               text_size_human(json_u64(item, "bytes"), size),
-               (unsigned long long)json_u64(item, "to_delete"),
-               (unsigned long long)json_u64(item, "missing"));
-    } else {
-        printf("%s\n", state);
+    table_head(remote);
+    ANSWER_EACH (item, json, "classes") {
+        struct buf place = {0};
+        answer_format(item, place_of(item), &place);
+        table_row(json_at(item, "remote") != NULL ? remote : local, item,
+                  STRINGS((const char *)place.data));
+        answer_print_if(item, "trouble", "  moves are failing: {trouble}\n");
+        answer_print_if(item, "read_trouble?",
+                        "  reads are failing: {read_trouble}\n");
+        buf_free(&place);
     }
-    if (trouble[0] != '\0') {
-        printf("  moves are failing: %s\n", trouble);
-    }
-    if (unread[0] != '\0') {
-        printf("  reads are failing: %s\n", unread);
-    }
-    free(unread);
-    free(name);
-    free(state);
-    free(trouble);
-    free(place);
-}
-
-static int list(const struct options *o, struct err *err)
-{
-    struct buf json = {0};
-    int rc =
-        cli_ask(&o->common, o->data, "GET", "/-/classes", NULL, &json, err);
-    const char *item;
-
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0) {
-        printf("%-16s %-28s %-8s %10s %9s %7s\n", "CLASS", "PLACE", "STATE",
-               "AT REMOTE", "TO DELETE", "MISSING");
-        item = json_item((const char *)json.data, "classes", 0);
-        for (; item != NULL; item = json_next(item)) {
-            print_class(item);
-        }
-    }
-    buf_free(&json);
-    return rc;
 }
 
 /* Sends a change, and prints the server's warning if there is one. The warning
@@ -132,20 +88,16 @@ static int list(const struct options *o, struct err *err)
 static int order(const struct options *o, const char *method, const char *path,
                  const char *const *pairs, struct err *err)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, method, path, pairs, &json, err);
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, method, path, pairs, &a, err);
 
-    if (rc == 0 && !json_is((const char *)json.data, "warning", "")) {
-        char *warning = json_text((const char *)json.data, "warning");
-        if (strcmp(path, "/-/classes/check") == 0) {
-            rc = err_set(err, ERR_PRECONDITION, "%s; the server keeps trying",
-                         warning);
-        } else {
-            fprintf(stderr, "warning: %s\n", warning);
-        }
-        free(warning);
+    if (strcmp(path, "/-/classes/check") != 0) {
+        answer_warn(&a);
+    } else if (!answer_is(a.root, "warning?", "")) {
+        rc = err_set(err, ERR_PRECONDITION, "%s; the server keeps trying",
+                     answer_text(a.root, "warning"));
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -164,7 +116,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct options *o = options;
 
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
-        return list(o, err);
+        return cli_show(&o->common, "GET", "/-/classes", NULL, print_classes,
+                        err);
     }
     for (size_t i = 0; rest == 2 && i < sizeof changes / sizeof changes[0];
          i++) {
@@ -186,13 +139,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
                    "expected ls, or add, check, empty or rm and a NAME");
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_class, &o, argc, argv, 1, 2, act);
-}
-
 const struct cli_command cli_class = {
     "class",
     "ls | add NAME | check NAME | empty NAME | rm NAME",
@@ -209,5 +155,5 @@ const struct cli_command cli_class = {
     "empty closes a class to new objects, and moves its objects out in the "
     "background. rm removes a class that is empty.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

@@ -1,59 +1,30 @@
 /* godwit clock: the time that a store goes by, and the way back when it was
  * ahead. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 
-static void show(const char *json)
+static void show(const struct json_node *json)
 {
-    static const struct {
-        const char *name, *path;
-    } rows[] = {{"This machine's clock", "own_ms"},
-                {"The store's time", "agreed_ms"},
-                {"Latest time ever seen", "latest_ms"}};
-    char *says = json_text(json, "says"), *todo = json_text(json, "todo");
-
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        uint64_t ms = json_u64(json, rows[i].path);
-        char time[40];
-        printf("%-23s %s\n", rows[i].name,
-               ms > 0 ? cli_time(ms, time) : "not known");
-    }
-    printf("%s%s%s\n", says, *todo != '\0' ? ": " : "", todo);
-    free(says);
-    free(todo);
+    answer_print(json,
+                 "This machine's clock    {own_ms:time|not known}\n"
+                 "The store's time        {agreed_ms:time|not known}\n"
+                 "Latest time ever seen   {latest_ms:time|not known}\n"
+                 "{says}");
+    answer_print_if(json, "todo", ": {todo}");
+    putchar('\n');
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
-    struct cli_admin_options *o = options;
-    struct buf json = {0};
-    int rc;
-
     if (rest == 1 && strcmp(argv[1], "set-back") != 0) {
         return err_set(err, ERR_BAD_INPUT, "expected set-back, or no argument");
     }
-    rc = cli_ask(&o->common, o->data, rest == 1 ? "POST" : "GET", "/-/clock",
-                 NULL, &json, err);
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0) {
-        show((char *)json.data);
-    }
-    buf_free(&json);
-    return rc;
-}
-
-static int run(int argc, char **argv)
-{
-    struct cli_admin_options o;
-
-    return cli_do(&cli_clock, &o, argc, argv, 0, 1, act);
+    return cli_show(options, rest == 1 ? "POST" : "GET", "/-/clock", NULL, show,
+                    err);
 }
 
 const struct cli_command cli_clock = {
@@ -68,5 +39,5 @@ const struct cli_command cli_clock = {
     "present time again. The command shortens no retention period, and the "
     "audit log records who ran it.",
     cli_admin_table,
-    run,
+    CLI_ACT(act, struct cli_options, 0, 1),
 };

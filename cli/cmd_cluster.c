@@ -3,10 +3,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 
 #define POLL_MS 500
@@ -15,7 +14,6 @@
 
 struct options {
     struct cli_options common;
-    char *data;
     bool wait;
 };
 
@@ -32,18 +30,16 @@ struct progress {
     uint64_t left, homeless, degraded;
 };
 
+/* The layout is empty until the server knows its cluster. */
 static int look(const struct options *o, struct progress *p, struct err *err)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/status", NULL, &json, err);
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", "/-/status", NULL, &a, err);
 
-    if (rc == 0) {
-        const char *s = (const char *)json.data;
-        p->left = json_u64(s, "cluster.layout.moves_left");
-        p->homeless = json_u64(s, "cluster.layout.homeless");
-        p->degraded = json_u64(s, "cluster.layout.degraded");
-    }
-    buf_free(&json);
+    p->left = answer_u64(a.root, "cluster.layout.moves_left?");
+    p->homeless = answer_u64(a.root, "cluster.layout.homeless?");
+    p->degraded = answer_u64(a.root, "cluster.layout.degraded?");
+    answer_free(&a);
     return rc;
 }
 
@@ -97,7 +93,7 @@ static int follow(const struct options *o, struct err *err)
 
 static int rebalance(const struct options *o, struct err *err)
 {
-    int rc = cli_order(&o->common, o->data, "POST", "/-/rebalance", NULL, err);
+    int rc = cli_ask(&o->common, "POST", "/-/rebalance", NULL, NULL, err);
 
     if (rc == 0 && o->wait) {
         rc = follow(o, err);
@@ -109,23 +105,10 @@ static int rebalance(const struct options *o, struct err *err)
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
-    struct options *o = options;
-    int rc;
-
     (void)rest;
-    if (strcmp(argv[1], "rebalance") == 0) {
-        rc = rebalance(o, err);
-    } else {
-        rc = err_set(err, ERR_BAD_INPUT, "say rebalance");
-    }
-    return rc;
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_cluster, &o, argc, argv, 1, 1, act);
+    return strcmp(argv[1], "rebalance") == 0
+               ? rebalance(options, err)
+               : err_set(err, ERR_BAD_INPUT, "say rebalance");
 }
 
 const struct cli_command cli_cluster = {
@@ -137,5 +120,5 @@ const struct cli_command cli_cluster = {
     "servers or drives are added or removed. Use the command to start it at "
     "once, or to wait for it.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 1),
 };

@@ -477,5 +477,5 @@ const struct cli_command cli_cp = {
     "metadata and tags, but not older versions, retention, legal holds, ACLs "
     "or dates.",
     table,
-    run,
+    .run = run,
 };

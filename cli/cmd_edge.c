@@ -3,14 +3,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/edge_groups.h"
 #include "cli/edge_update.h"
+#include "cli/table.h"
 #include "cli/unseal.h"
 #include "crypto/pki.h"
 #include "crypto/seal_name.h"
@@ -71,8 +72,7 @@ static const struct config_row table[] = {
         "update: offer the release to this percentage of the group's devices. "
         "0 withdraws the offer of this release. If you give 0 and omit "
         "--release, all offers to the group are withdrawn."),
-    CLI_ROW(struct edge_options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct edge_options),
     CLI_ROW_DATA(struct edge_options),
     CLI_ROWS(struct edge_options),
     CLI_ROWS_END,
@@ -111,17 +111,14 @@ static int read_prefix(const struct edge_options *o, const char *name,
 static void put_enrolment(struct buf *b, const struct edge_options *o,
                           const char *name, const char *prefix)
 {
-    buf_char(b, '{');
-    put_json_member(b, "name", name, false);
-    if (o->group != NULL) {
-        put_json_member(b, "group", o->group, false);
-    }
-    put_json_u64(b, "expires_ms", o->expires_ms, o->bucket == NULL);
+    struct json_writer w = json_write_start(b);
+
+    cli_write_texts(&w, STRINGS("name", name, "group", o->group));
+    json_write_u64(&w, "expires_ms", o->expires_ms);
     if (o->bucket != NULL) {
-        edge_put_terms(o, prefix, b);
-    } else {
-        buf_char(b, '}');
+        edge_put_terms(o, prefix, &w);
     }
+    json_write_finish(&w);
 }
 
 /* Returns true if an option that a group's defaults would replace was given. */
@@ -135,7 +132,7 @@ static bool has_terms(const struct edge_options *o)
 /* Where devices reach the server, as far as is known here. */
 static void print_next(const struct edge_options *o, const char *code)
 {
-    char *endpoint = cli_admin_endpoint(&o->common, o->data);
+    char *endpoint = cli_admin_endpoint(&o->common);
 
     printf(
         "On the device:\n\n    godwit-edge enroll --gateway %s --code "
@@ -167,7 +164,8 @@ static int add_names(const struct edge_options *o, char **code, struct err *err)
 static int enroll(const struct edge_options *o, const char *name,
                   struct err *err)
 {
-    struct buf body = {0}, json = {0};
+    struct buf body = {0};
+    struct answer a = {0};
     char *prefix;
     int rc;
 
@@ -181,7 +179,7 @@ static int enroll(const struct edge_options *o, const char *name,
                        "--limit applies only to a group's enrolment code: omit "
                        "the device's name");
     }
-    if (o->names != NULL && o->json) {
+    if (o->names != NULL && o->common.json) {
         return err_set(
             err, ERR_BAD_INPUT,
             "--names cannot be used with --json: the enrolment code in the "
@@ -193,14 +191,11 @@ static int enroll(const struct edge_options *o, const char *name,
     }
     put_enrolment(&body, o, name, prefix);
     free(prefix);
-    rc = cli_tell(&o->common, o->data, "/-/devices", NULL, body.data, body.len,
-                  &json, err);
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0) {
-        char *code = json_text((char *)json.data, "code");
+    rc = cli_post(&o->common, "/-/devices", NULL, &body, &a, err);
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        char *code = mem_strdup(answer_text(a.root, "code"));
         rc = add_names(o, &code, err);
-        if (rc == 0 && json_true((char *)json.data, "enrolled")) {
+        if (rc == 0 && answer_bool(a.root, "enrolled?")) {
             fprintf(stderr,
                     "%s is enrolled already, and has the new rights from now "
                     "on. If the code is for another machine, run godwit edge "
@@ -214,11 +209,13 @@ static int enroll(const struct edge_options *o, const char *name,
         free(code);
     }
     buf_free(&body);
-    buf_wipe(&json);
+    answer_free(&a);
     return rc;
 }
 
-/* ---- ls and show ---- */
+/* ---- ls and show ----
+ *
+ * A device's report has whatever members its agent sends. */
 
 /* How long ago, in the largest unit that fits: "12s", "3d". */
 static const char *ago(uint64_t now_ms, uint64_t then_ms, char out[24])
@@ -240,89 +237,75 @@ static const char *ago(uint64_t now_ms, uint64_t then_ms, char out[24])
     return out;
 }
 
-/* Prints a text from a device's report, which may hold any bytes. */
-static void print_reported(const char *before, const char *d, const char *path)
-{
-    char *text = json_text(d, path);
-
-    if (*text != '\0') {
-        fputs(before, stdout);
-        cli_print_name(text);
-    }
-    free(text);
-}
-
 /* Prints "failed 0.2.0" or the like. Returns false if no update is pending. */
-static bool print_update(const char *before, const char *d)
+static bool print_update(const char *before, const struct json_node *d)
 {
-    size_t len;
-
-    if (json_find(d, "report.update_version", &len) == NULL) {
+    if (answer_at(d, "report.update_version?") == NULL) {
         return false;
     }
-    print_reported(before, d, "report.update");
-    print_reported(" ", d, "report.update_version");
+    fputs(answer_is(d, "report.update?", "") ? "" : before, stdout);
+    answer_print(d, "{report.update?}");
+    answer_print_if(d, "report.update_version", " {report.update_version?}");
     return true;
 }
 
-static void print_row(const char *d, uint64_t now_ms)
-{
-    char *name = json_text(d, "name"), *state = json_text(d, "state");
-    char *version = json_text(d, "report.version");
-    char seen[24], oldest[24], bytes[24];
+static const struct column columns[] = {
+    {"DEVICE", -24, "{name}"},
+    {"STATE", -8, NULL},
+    {"SEEN", 6, NULL},
+    {"OBJECTS", 10, "{report.backlog_objects?:n}"},
+    {"BYTES", 10, "{report.backlog_bytes?:size}"},
+    {"OLDEST", 6, NULL},
+    {"SHED", 8, "{report.shed?:n}"},
+    COLUMN_GAP,
+    {"VERSION", -8, "{report.version?|-}"},
+    {"REJECTED", 8, "{report.rejected?:n}"},
+    {"DAMAGED", 8, "{report.damaged?:n}"},
+    COLUMN_GAP,
+    {"UPDATE", 0, ""},
+    COLUMNS_END};
 
-    printf("%-24s %-8s %6s %10llu %10s %6s %8llu  %-8s %8llu %8llu", name,
-           json_true(d, "overdue") ? "overdue" : state,
-           ago(now_ms, json_u64(d, "seen_ms"), seen),
-           (unsigned long long)json_u64(d, "report.backlog_objects"),
-           cli_size(json_u64(d, "report.backlog_bytes"), true, bytes),
-           ago(now_ms, json_u64(d, "report.oldest_ms"), oldest),
-           (unsigned long long)json_u64(d, "report.shed"),
-           version[0] != '\0' ? version : "-",
-           (unsigned long long)json_u64(d, "report.rejected"),
-           (unsigned long long)json_u64(d, "report.damaged"));
-    fputs(print_update("  ", d) ? "" : "  -", stdout);
-    print_reported("  source down: ", d, "report.source_error");
-    print_reported("  set aside: ", d, "report.set_aside_reason");
-    printf("\n");
-    free(name);
-    free(state);
-    free(version);
+static void print_rows(const struct json_node *page)
+{
+    uint64_t now_ms = answer_u64(page, "now_ms");
+    char seen[24], oldest[24];
+
+    ANSWER_EACH (d, page, "devices") {
+        table_cells(
+            columns, d,
+            STRINGS(answer_bool(d, "overdue?") ? "overdue"
+                                               : answer_text(d, "state"),
+                    ago(now_ms, answer_u64(d, "seen_ms"), seen),
+                    ago(now_ms, answer_u64(d, "report.oldest_ms?"), oldest)));
+        fputs(print_update("", d) ? "" : "-", stdout);
+        answer_print_if(d, "report.source_error?",
+                        "  source down: {report.source_error?}");
+        answer_print_if(d, "report.set_aside_reason?",
+                        "  set aside: {report.set_aside_reason?}");
+        putchar('\n');
+    }
 }
 
 /* A device keeps the recipients of its enrolment, so its report is the better
  * source. Agents of release 0.2.0 and older report none. */
-static void print_recipients(const char *d)
+static void print_recipients(const struct json_node *d)
 {
-    bool reported = json_count(d, "report.recipients") > 0;
-    const char *list = reported ? "report.recipients" : "settings.recipients";
-    size_t count = json_count(d, list);
+    bool reported = answer_list(d, "report.recipients?")->count > 0;
 
-    for (size_t i = 0; i < count; i++) {
-        char *path = mem_printf("%s.%zu", list, i);
-        print_reported("seals to      ", d, path);
-        printf("\n");
-        free(path);
+    ANSWER_EACH (r, d, reported ? "report.recipients" : "settings.recipients") {
+        answer_print(r, "seals to      {?}\n");
     }
     if (!reported) {
         printf("note          the device has not reported its recipients\n");
-    } else if (json_u64(d, "report.settings_ignored") > 0) {
+    } else if (answer_u64(d, "report.settings_ignored?") > 0) {
         printf("note          the settings have changed");
-        print_reported(", but ", d, "report.settings_error");
+        answer_print_if(d, "report.settings_error?",
+                        ", but {report.settings_error?}");
         printf("\n");
     }
 }
 
-static void print_time(const char *label, uint64_t ms)
-{
-    char text[40];
-
-    if (ms != 0) {
-        printf("%-13s %s\n", label, cli_time(ms, text));
-    }
-}
-
-static void print_report(const char *d)
+static void print_report(const struct json_node *d)
 {
     static const struct {
         const char *label, *path;
@@ -340,125 +323,101 @@ static void print_report(const char *d)
         {"data today", "report.data_day"},
         {"data month", "report.data_month"},
     };
-    size_t len;
+    const struct json_node *skew = answer_at(d, "report.skew_ms?");
 
-    print_time("oldest", json_u64(d, "report.oldest_ms"));
+    answer_print_if(d, "report.oldest_ms?",
+                    "oldest        {report.oldest_ms?:time}\n");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (json_find(d, rows[i].path, &len) != NULL) {
-            printf("%-13s %llu\n", rows[i].label,
-                   (unsigned long long)json_u64(d, rows[i].path));
+        const struct json_node *count = json_at(d, rows[i].path);
+        if (count != NULL) {
+            printf("%-13s %llu\n", rows[i].label, answer_u64(count, "?"));
         }
     }
-    if (json_find(d, "report.skew_ms", &len) != NULL) {
-        const char *skew = json_find(d, "report.skew_ms", &len);
-        printf("clock skew    %.*s ms\n", (int)len, skew);
+    if (skew != NULL && skew->kind == JSON_NUMBER) {
+        printf("clock skew    %s ms\n", skew->text);
     }
+    answer_print_if(d, "report.data_budget?",
+                    "data budget   {report.data_budget?}\n");
 }
 
-static void print_device(const char *d, uint64_t now_ms)
+static void print_device(const struct json_node *d)
 {
-    char *name = json_text(d, "name"), *state = json_text(d, "state");
-    char *bucket = json_text(d, "settings.bucket");
-    char *prefix = json_text(d, "settings.prefix");
-    char *version = json_text(d, "report.version");
-    char *group = json_text(d, "settings.group");
-    char *budget = json_text(d, "report.data_budget");
+    uint64_t seen_ms = answer_u64(d, "seen_ms");
+    uint64_t grace_ms = answer_u64(d, "overdue_after_ms?");
+    char time[40];
 
-    (void)now_ms;
-    printf(
-        "device        %s\n"
-        "state         %s\n"
-        "puts below    s3://%s/%s\n",
-        name, state, bucket, prefix);
-    if (*group != '\0') {
-        printf("group         %s\n", group);
-    }
+    answer_print(d,
+                 "device        {name}\n"
+                 "state         {state}\n"
+                 "puts below    s3://{settings.bucket}/{settings.prefix}\n");
+    answer_print_if(d, "settings.group?", "group         {settings.group}\n");
     print_recipients(d);
-    print_time("made", json_u64(d, "created_ms"));
-    print_time("enrolled", json_u64(d, "enrolled_ms"));
-    print_time("code until", json_u64(d, "code_expires_ms"));
-    print_time("last seen", json_u64(d, "seen_ms"));
-    if (json_u64(d, "seen_ms") != 0 && json_u64(d, "overdue_after_ms") != 0) {
-        print_time(json_true(d, "overdue") ? "overdue since" : "expected by",
-                   json_u64(d, "seen_ms") + json_u64(d, "overdue_after_ms"));
+    answer_print_if(d, "created_ms", "made          {created_ms:time}\n");
+    answer_print_if(d, "enrolled_ms", "enrolled      {enrolled_ms:time}\n");
+    answer_print_if(d, "code_expires_ms",
+                    "code until    {code_expires_ms:time}\n");
+    answer_print_if(d, "seen_ms", "last seen     {seen_ms:time}\n");
+    if (seen_ms != 0 && grace_ms != 0) {
+        printf("%-13s %s\n",
+               answer_bool(d, "overdue") ? "overdue since" : "expected by",
+               cli_time(seen_ms + grace_ms, time));
     }
-    if (version[0] != '\0') {
-        printf("version       %s\n", version);
-    }
+    answer_print_if(d, "report.version?", "version       {report.version?}\n");
     if (print_update("update        ", d)) {
-        print_reported(": ", d, "report.update_error");
+        answer_print_if(d, "report.update_error?", ": {report.update_error?}");
         printf("\n");
     }
-    if (json_u64(d, "report.sources_down") > 0) {
-        printf("sources down  %llu",
-               (unsigned long long)json_u64(d, "report.sources_down"));
-        print_reported(": ", d, "report.source_error");
+    if (answer_u64(d, "report.sources_down?") > 0) {
+        answer_print(d, "sources down  {report.sources_down:n}");
+        answer_print_if(d, "report.source_error?", ": {report.source_error?}");
         printf("\n");
     }
-    if (json_u64(d, "report.set_aside_objects") > 0) {
-        printf("set aside     %llu",
-               (unsigned long long)json_u64(d, "report.set_aside_objects"));
-        print_reported(": ", d, "report.set_aside_reason");
+    if (answer_u64(d, "report.set_aside_objects?") > 0) {
+        answer_print(d, "set aside     {report.set_aside_objects:n}");
+        answer_print_if(d, "report.set_aside_reason?",
+                        ": {report.set_aside_reason?}");
         printf("\n");
     }
     print_report(d);
-    if (*budget != '\0') {
-        printf("data budget   %s\n", budget);
-    }
-    if (json_u64(d, "settings.policy.version") != 0) {
-        printf(
-            "policy        version %llu; the device has applied version %llu\n",
-            (unsigned long long)json_u64(d, "settings.policy.version"),
-            (unsigned long long)json_u64(d, "report.policy_version"));
-    }
-    free(name);
-    free(state);
-    free(bucket);
-    free(prefix);
-    free(version);
-    free(group);
-    free(budget);
+    answer_print_if(d, "settings.policy.version?",
+                    "policy        version {settings.policy.version:n}; the "
+                    "device has applied version {report.policy_version?:n}\n");
 }
 
-/* Calls @print for the device @name, or for every device if it is NULL. With
- * @raw it prints the server's JSON instead. *@total counts the devices. */
-static int each_device(const struct edge_options *o, const char *name, bool raw,
-                       void (*print)(const char *d, uint64_t now_ms),
-                       size_t *total, struct err *err)
+static void print_devices(const struct json_node *page)
 {
-    char *after = mem_strdup("");
+    ANSWER_EACH (d, page, "devices") {
+        print_device(d);
+    }
+}
+
+/* Shows the device @name, or each page of devices if it is NULL. *@total counts
+ * the devices. */
+static int show_pages(const struct cli_options *o, const char *group,
+                      const char *name, answer_printer *print, size_t *total,
+                      struct err *err)
+{
+    struct answer page = {0};
+    const char *after = "";
     size_t count = PAGE;
     int rc = 0;
 
-    for (*total = 0; rc == 0 && count == PAGE; *total += count) {
-        const char *const of_one[] = {"name", name, NULL};
-        const char *const of_page[] = {"after",
-                                       after,
-                                       "max",
-                                       PAGE_TEXT,
-                                       o->group != NULL ? "group" : NULL,
-                                       o->group,
-                                       NULL};
-        struct buf json = {0};
-        const char *text;
-        rc = cli_ask(&o->common, o->data, "GET", "/-/devices",
-                     name != NULL ? of_one : of_page, &json, err);
-        text = rc == 0 ? (const char *)json.data : "";
-        fputs(raw ? text : "", stdout);
-        count = 0;
-        for (const char *d = json_item(text, "devices", 0); d != NULL;
-             d = json_next(d)) {
-            if (!raw) {
-                print(d, json_u64(text, "now_ms"));
-            }
-            if (++count == PAGE) {
-                free(after);
-                after = json_text(d, "name");
-            }
+    for (*total = 0; count == PAGE; *total += count) {
+        rc = cli_ask(o, "GET", "/-/devices",
+                     name != NULL ? STRINGS("name", name)
+                                  : STRINGS("after", after, "max", PAGE_TEXT,
+                                            "group", group),
+                     &page, err);
+        if (rc != 0) {
+            break;
         }
-        buf_free(&json);
+        answer_show(o, &page, print);
+        count = answer_list(page.root, "devices")->count;
+        ANSWER_EACH (d, page.root, "devices") {
+            after = answer_text(d, "name");
+        }
     }
-    free(after);
+    answer_free(&page);
     return rc;
 }
 
@@ -466,47 +425,10 @@ static int list(const struct edge_options *o, struct err *err)
 {
     size_t total;
 
-    if (!o->json) {
-        printf("%-24s %-8s %6s %10s %10s %6s %8s  %-8s %8s %8s  %s\n", "DEVICE",
-               "STATE", "SEEN", "OBJECTS", "BYTES", "OLDEST", "SHED", "VERSION",
-               "REJECTED", "DAMAGED", "UPDATE");
+    if (!o->common.json) {
+        table_head(columns);
     }
-    return each_device(o, NULL, o->json, print_row, &total, err);
-}
-
-static int show(const struct edge_options *o, const char *name, struct err *err)
-{
-    size_t total;
-
-    return each_device(o, name, o->json, print_device, &total, err);
-}
-
-/* ---- revoke and remove ---- */
-
-static int end(const struct edge_options *o, bool forget, const char *name,
-               struct err *err)
-{
-    const char *const pairs[] = {"name", name, NULL};
-
-    return cli_order(&o->common, o->data, forget ? "DELETE" : "POST",
-                     forget ? "/-/devices" : "/-/devices/revoke", pairs, err);
-}
-
-static int move(const struct edge_options *o, const char *name, struct err *err)
-{
-    const char *const pairs[] = {"name", name, "group",
-                                 o->group != NULL ? o->group : "", NULL};
-
-    return cli_order(&o->common, o->data, "POST", "/-/devices/move", pairs,
-                     err);
-}
-
-static int remove_group(const struct edge_options *o, struct err *err)
-{
-    const char *const pairs[] = {"name", o->group, NULL};
-
-    return cli_order(&o->common, o->data, "DELETE", "/-/devices/groups", pairs,
-                     err);
+    return show_pages(&o->common, o->group, NULL, print_rows, &total, err);
 }
 
 /* ---- policies ---- */
@@ -516,128 +438,99 @@ static int no_devices(struct err *err)
     return err_set(err, ERR_NOT_FOUND, "there are no devices");
 }
 
-static void print_version(const char *name, const char *json)
-{
-    printf("%s: version %llu\n", name,
-           (unsigned long long)json_u64(json, "version"));
-}
-
-/* Prints a line for each device with --all, and their number for a group. */
-static void print_changed(const struct edge_options *o, const char *json)
-{
-    size_t count = 0;
-
-    for (const char *d = json_item(json, "devices", 0); d != NULL;
-         d = json_next(d)) {
-        if (o->all) {
-            char *name = json_text(d, "name");
-            print_version(name, d);
-            free(name);
-        }
-        count++;
-    }
-    if (!o->all) {
-        printf("%s: the policy was updated for %zu devices\n", o->group, count);
-    }
-}
-
 /* Sets the policy of @device; if that is NULL, of --group or of all devices. */
 static int tell_policy(const struct edge_options *o, const char *device,
-                       const char *policy, size_t len, struct err *err)
+                       const struct buf *policy, struct err *err)
 {
-    const char *const pairs[] = {device != NULL ? "name"
-                                 : o->all       ? "all"
-                                                : "group",
-                                 device != NULL ? device
-                                 : o->all       ? "true"
-                                                : o->group,
-                                 NULL};
     struct cli_options common = o->common;
-    struct buf json = {0};
-    const char *text;
+    struct answer a = {0};
     int rc;
 
     if (device == NULL && common.answer_timeout_ms == 0) {
         common.answer_timeout_ms = POLICY_PATIENCE_MS;
     }
-    rc = cli_tell(&common, o->data, "/-/devices/policy", pairs, policy, len,
-                  &json, err);
-    text = (const char *)json.data;
+    rc = cli_post(&common, "/-/devices/policy",
+                  STRINGS("name", device, "all", o->all ? "true" : NULL,
+                          "group", o->group),
+                  policy, &a, err);
     if (rc == 0 && device != NULL) {
-        print_version(device, text);
+        printf("%s: version %llu\n", device, answer_u64(a.root, "version"));
+    } else if (rc == 0 && o->all) {
+        ANSWER_EACH (d, a.root, "devices") {
+            answer_print(d, "{name}: version {version:n}\n");
+        }
     } else if (rc == 0) {
-        print_changed(o, text);
+        printf("%s: the policy was updated for %zu devices\n", o->group,
+               answer_list(a.root, "devices")->count);
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
 /* The part of a document that the operator wrote, and what the device says. */
-static void print_policy(const char *d, uint64_t now_ms)
+static void print_policy(const struct json_node *d)
 {
-    char *name = json_text(d, "name");
-    char *document = json_text(d, "settings.policy.document");
-    char *refused = json_text(d, "report.policy_error");
-    size_t len = 0, redact_len = 0;
-    const char *policy = json_find(document, "policy", &len);
-    const char *redact = json_find(document, "redact", &redact_len);
+    struct json_tree *document =
+        json_tree_of(answer_text(d, "settings.policy.document?"));
+    const struct json_node *policy =
+        json_at(json_tree_root(document), "policy");
+    const struct json_node *redact =
+        json_at(json_tree_root(document), "redact");
 
-    (void)now_ms;
     if (policy == NULL) {
-        printf("%s: no policy\n", name);
+        answer_print(d, "{name}: no policy\n");
     } else {
-        uint64_t version = json_u64(d, "settings.policy.version");
-        uint64_t obeyed = json_u64(d, "report.policy_version");
-        printf("%s: version %llu, the device has applied ", name,
-               (unsigned long long)version);
-        if (obeyed == 0) {
-            printf("none\n");
-        } else {
-            printf("%llu\n", (unsigned long long)obeyed);
-        }
-        if (json_true(d, "settings.policy.inherited")) {
-            printf("%s: this policy is inherited from the device's group\n",
-                   name);
-        }
-        if (refused[0] != '\0') {
-            printf("%s: %s\n", name, refused);
-        }
+        answer_print(d,
+                     "{name}: version {settings.policy.version:n}, the device "
+                     "has applied {report.policy_version?:n|none}\n");
+        answer_print_if(
+            d, "settings.policy.inherited?",
+            "{name}: this policy is inherited from the device's group\n");
+        answer_print_if(d, "report.policy_error?",
+                        "{name}: {report.policy_error?}\n");
         if (redact != NULL) {
-            printf("%s: the policy of the device's bucket also redacts %.*s\n",
-                   name, (int)redact_len, redact);
+            answer_print(
+                d, "{name}: the policy of the device's bucket also redacts ");
+            answer_print_raw(redact);
         }
-        printf("%.*s\n", (int)len, policy);
+        answer_print_raw(policy);
     }
-    free(name);
-    free(document);
-    free(refused);
+    json_tree_free(document);
+}
+
+static void print_policies(const struct json_node *page)
+{
+    ANSWER_EACH (d, page, "devices") {
+        print_policy(d);
+    }
 }
 
 static int show_policy(const struct edge_options *o, const char *device,
                        struct err *err)
 {
+    struct cli_options common = o->common;
     size_t total;
     int rc;
 
     if (o->group != NULL) {
         return edge_group_show_policy(o, err);
     }
-    rc = each_device(o, device, false, print_policy, &total, err);
+    common.json = false; /* a policy is JSON anyway */
+    rc = show_pages(&common, NULL, device, print_policies, &total, err);
     return rc == 0 && total == 0 ? no_devices(err) : rc;
 }
 
 /* Returns ERR_NOT_FOUND if the store has no device. */
 static int check_any(const struct edge_options *o, struct err *err)
 {
-    const char *const pairs[] = {"max", "1", NULL};
-    struct buf json = {0};
+    struct answer a = {0};
     int rc =
-        cli_ask(&o->common, o->data, "GET", "/-/devices", pairs, &json, err);
+        cli_ask(&o->common, "GET", "/-/devices", STRINGS("max", "1"), &a, err);
 
-    if (rc == 0 && json_count((char *)json.data, "devices") == 0) {
+    if (rc == 0 && answer_list(a.root, "devices")->count == 0) {
         rc = no_devices(err);
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -658,7 +551,7 @@ static int set_policy(const struct edge_options *o, const char *device,
         rc = check_any(o, err);
     }
     if (rc == 0) {
-        rc = tell_policy(o, device, (char *)policy.data, policy.len, err);
+        rc = tell_policy(o, device, &policy, err);
     }
     buf_free(&policy);
     return rc;
@@ -714,7 +607,8 @@ static int act_alone(const struct edge_options *o, const char *verb,
                    : edge_group_code(o, err);
     }
     if (o->group != NULL && strcmp(verb, "remove") == 0) {
-        return remove_group(o, err);
+        return cli_ask(&o->common, "DELETE", "/-/devices/groups",
+                       STRINGS("name", o->group), NULL, err);
     }
     return usage(err);
 }
@@ -743,22 +637,24 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return edge_update_sign(o, argv[2], err);
     }
     if (strcmp(verb, "move") == 0) {
-        return move(o, argv[2], err);
+        return cli_ask(
+            &o->common, "POST", "/-/devices/move",
+            STRINGS("name", argv[2], "group", o->group != NULL ? o->group : ""),
+            NULL, err);
     }
     if (strcmp(verb, "show") == 0) {
-        return show(o, argv[2], err);
+        return cli_show(&o->common, "GET", "/-/devices",
+                        STRINGS("name", argv[2]), print_devices, err);
     }
-    if (strcmp(verb, "revoke") == 0 || strcmp(verb, "remove") == 0) {
-        return end(o, strcmp(verb, "remove") == 0, argv[2], err);
+    if (strcmp(verb, "revoke") == 0) {
+        return cli_ask(&o->common, "POST", "/-/devices/revoke",
+                       STRINGS("name", argv[2]), NULL, err);
+    }
+    if (strcmp(verb, "remove") == 0) {
+        return cli_ask(&o->common, "DELETE", "/-/devices",
+                       STRINGS("name", argv[2]), NULL, err);
     }
     return usage(err);
-}
-
-static int run(int argc, char **argv)
-{
-    struct edge_options o;
-
-    return cli_do(&cli_edge, &o, argc, argv, 1, 3, act);
 }
 
 const struct cli_command cli_edge = {
@@ -792,5 +688,5 @@ const struct cli_command cli_edge = {
     "release to a --share of the group, and shows the progress "
     "(docs/UPDATES.md).",
     table,
-    run,
+    CLI_ACT(act, struct edge_options, 1, 3),
 };

@@ -4,15 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
 #include "base/wire.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 #include "crypto/digest.h"
 #include "crypto/jws.h"
 #include "meta/command/command.h"
@@ -27,9 +27,8 @@
 
 struct options {
     struct cli_options common;
-    char *data;
     char *version, *subject, *device, *reason, *key;
-    bool recursive, dry_run, wait, json;
+    bool recursive, dry_run, wait;
 };
 
 static const struct config_row table[] = {
@@ -53,8 +52,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "wait", BOOL, wait, NULL, 0, 0, NULL,
             "Wait until every server has finished; fail if a hold or retention "
             "blocks the erasure."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -64,7 +62,7 @@ static const struct config_row receipt_table[] = {
     CLI_ROW(
         struct options, "key", STRING, key, NULL, 0, 0, "KEY",
         "verify: require a signature by this key (see godwit receipt key)."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "verify: print what was signed, as JSON."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
@@ -134,189 +132,145 @@ static int read_asked(const struct options *o, const struct cli_target *t,
     return 0;
 }
 
-static void print_dry_run(const char *json)
+static void print_dry_run(const struct json_node *json)
 {
-    char bytes[24];
+    answer_print(
+        json,
+        "would erase {versions:n} versions ({bytes:size}), destroy "
+        "{keys_destroyed:n} encryption keys (except those that a copy of an "
+        "object still uses), and remove {uploads:n} unfinished uploads\n");
+    if (answer_u64(json, "held") + answer_u64(json, "retained") > 0) {
+        answer_print(json,
+                     "would wait for {held:n} versions under legal hold and "
+                     "{retained:n} under retention\n");
+    }
+    answer_print_if(json, "moves?",
+                    "would also prevent `godwit move` from copying these "
+                    "objects' versions from the old store\n");
+}
 
-    printf(
-        "would erase %llu versions (%s), destroy %llu encryption keys (except "
-        "those that a copy of an object still uses), and remove %llu "
-        "unfinished uploads\n",
-        (unsigned long long)json_u64(json, "versions"),
-        cli_size(json_u64(json, "bytes"), true, bytes),
-        (unsigned long long)json_u64(json, "keys_destroyed"),
-        (unsigned long long)json_u64(json, "uploads"));
-    if (json_u64(json, "held") + json_u64(json, "retained") > 0) {
-        printf(
-            "would wait for %llu versions under legal hold and %llu under "
-            "retention\n",
-            (unsigned long long)json_u64(json, "held"),
-            (unsigned long long)json_u64(json, "retained"));
-    }
-    if (json_u64(json, "moves") > 0) {
-        printf(
-            "would also prevent `godwit move` from copying these objects' "
-            "versions from the old store\n");
-    }
+static void print_id(const struct json_node *json)
+{
+    answer_print(json, "erasure {id:n}\n");
 }
 
 /* ---- showing ---- */
 
-static void print_target(const char *e)
+static void print_target(const struct json_node *e)
 {
-    char *selector = json_text(e, "selector"), *bucket = json_text(e, "bucket");
-    char *key = json_text(e, "key"), *field = json_text(e, "field");
-    char *value = json_text(e, "value"), *version = json_text(e, "version");
-
-    printf("s3://%s", bucket);
-    if (strcmp(selector, "subject") == 0) {
-        printf(" with %s=%s", field, value);
-    } else if (strcmp(selector, "device") == 0) {
-        printf(" of device %s", value);
-    } else {
-        printf("/%s%s", key, strcmp(selector, "prefix") == 0 ? "*" : "");
-    }
-    printf("%s%s", version[0] != '\0' ? " version " : "", version);
-    free(selector);
-    free(bucket);
-    free(key);
-    free(field);
-    free(value);
-    free(version);
+    answer_print(e, answer_is(e, "selector", "subject")
+                        ? "s3://{bucket} with {field}={value}"
+                    : answer_is(e, "selector", "device")
+                        ? "s3://{bucket} of device {value}"
+                    : answer_is(e, "selector", "prefix")
+                        ? "s3://{bucket}/{key}*"
+                        : "s3://{bucket}/{key}");
+    answer_print_if(e, "version", " version {version}");
 }
 
-static const char *what_waits(const char *e)
+static const char *what_waits(const struct json_node *e)
 {
-    return json_is(e, "drives", "pending") ? "the drives are not yet wiped"
-                                           : "the receipt waits";
+    return answer_is(e, "drives?", "pending") ? "the drives are not yet wiped"
+                                              : "the receipt waits";
 }
 
-static void print_unclean(const char *e)
+static void print_unclean(const struct json_node *e)
 {
-    char *aside = json_text(e, "aside"), *waiting = json_text(e, "waiting");
-    size_t servers = json_count(e, "unclean");
+    const char *waiting = answer_text(e, "waiting?");
+    size_t servers = answer_list(e, "unclean")->count;
 
     if (servers > 0) {
         printf(", but traces of the erased objects remain on server");
     }
-    for (size_t i = 0; i < servers; i++) {
-        printf(" %llu", strtoull(json_item(e, "unclean", i), NULL, 10));
+    ANSWER_EACH (server, e, "unclean") {
+        printf(" %llu", answer_u64(server, ""));
     }
-    if (aside[0] != '\0') {
-        printf("; remove the old catalogue %s", aside);
-    }
+    answer_print_if(e, "aside", "; remove the old catalogue {aside}");
     if (waiting[0] != '\0') {
         printf("%s %s (%s)", servers > 0 ? ";" : ", but", what_waits(e),
                waiting);
     }
-    free(waiting);
-    free(aside);
 }
 
 /* How many were shared is told of one request alone. */
-static void print_clean(const char *e)
+static void print_clean(const struct json_node *e)
 {
-    uint64_t shared = json_u64(e, "shared");
-
-    printf(json_is(e, "drives", "wiped")
+    printf(answer_is(e, "drives?", "wiped")
                ? ", no traces remain on any server"
                : ", no traces remain in any server's catalogue, but the drives "
                  "were not wiped");
-    if (shared > 0) {
-        printf(
-            ", but the data of %llu versions was kept, because copies of these "
-            "objects still use it",
-            (unsigned long long)shared);
-    }
-    printf(json_true(e, "in_backups")
+    answer_print_if(e, "shared?",
+                    ", but the data of {shared:n} versions was kept, because "
+                    "copies of these objects still use it");
+    printf(answer_bool(e, "in_backups")
                ? "; earlier backups still reveal the erased data until you run "
                  "`godwit kms root rotate`"
                : "; earlier backups can no longer be decrypted");
 }
 
 /* "running", "blocked: 2 held", "done, not clean on server 3" */
-static void print_state(const char *e)
+static void print_state(const struct json_node *e)
 {
-    char *state = json_text(e, "state");
-    uint64_t held = json_u64(e, "held"), retained = json_u64(e, "retained");
-    uint64_t until = json_u64(e, "until_ms");
-    char time[40];
+    bool blocked = answer_is(e, "state", "blocked");
+    bool done = answer_is(e, "state", "done");
 
-    printf("%s", state);
-    if (strcmp(state, "blocked") == 0 && held + retained == 0) {
+    answer_print(e, "{state}");
+    if (blocked && answer_u64(e, "held") + answer_u64(e, "retained") == 0) {
         printf(": it goes on when deletion is not paused");
-    } else if (strcmp(state, "blocked") == 0) {
-        printf(": %llu on hold, %llu retained", (unsigned long long)held,
-               (unsigned long long)retained);
-        if (until > 0) {
-            printf(" (the earliest retention ends %s)", cli_time(until, time));
-        }
-    } else if (strcmp(state, "done") == 0 && !json_true(e, "clean")) {
+    } else if (blocked) {
+        answer_print(e, ": {held:n} on hold, {retained:n} retained");
+        answer_print_if(e, "until_ms",
+                        " (the earliest retention ends {until_ms:time})");
+    } else if (done && !answer_bool(e, "clean")) {
         print_unclean(e);
-    } else if (strcmp(state, "done") == 0) {
+    } else if (done) {
         print_clean(e);
     }
-    free(state);
 }
 
-static void print_row(const char *e)
+static void print_erasures(const struct json_node *json)
 {
-    char created[40], bytes[24];
+    static const struct column columns[] = {{"ID", 6, "{id:n}"},
+                                            COLUMN_GAP,
+                                            {"ASKED", -19, "{created_ms:time}"},
+                                            COLUMN_GAP,
+                                            {"ERASED", 10, "{versions:n}"},
+                                            {"BYTES", 10, "{bytes:size}"},
+                                            COLUMN_GAP,
+                                            {"OF, STATE", 0, ""},
+                                            COLUMNS_END};
 
-    printf("%6llu  %-19s  %10llu %10s  ", (unsigned long long)json_u64(e, "id"),
-           cli_time(json_u64(e, "created_ms"), created),
-           (unsigned long long)json_u64(e, "versions"),
-           cli_size(json_u64(e, "bytes"), true, bytes));
-    print_target(e);
-    printf("  ");
-    print_state(e);
-    printf("\n");
-}
-
-static int list(const struct options *o, const char *id, struct err *err)
-{
-    const char *pairs[] = {"id", id, NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", PATH,
-                     id != NULL ? pairs : NULL, &json, err);
-    size_t count = rc == 0 ? json_count((char *)json.data, "erasures") : 0;
-
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-        count = 0;
-    } else if (rc == 0) {
-        printf("%6s  %-19s  %10s %10s  %s\n", "ID", "ASKED", "ERASED", "BYTES",
-               "OF, STATE");
+    table_head(columns);
+    ANSWER_EACH (e, json, "erasures") {
+        table_cells(columns, e, NULL);
+        print_target(e);
+        printf("  ");
+        print_state(e);
+        printf("\n");
     }
-    for (size_t i = 0; i < count; i++) {
-        print_row(json_item((char *)json.data, "erasures", i));
-    }
-    buf_free(&json);
-    return rc;
 }
 
 /* ---- waiting ---- */
 
 /* Prints the reason in @e if it is another than *@shown, once the erasure has
  * taken longer than usual. */
-static void print_waiting(const char *e, uint64_t began_ms, char **shown)
+static void print_waiting(const struct json_node *e, uint64_t began_ms,
+                          char **shown)
 {
-    char *waiting = json_text(e, "waiting");
+    const char *waiting = answer_text(e, "waiting?");
 
     if (waiting[0] != '\0' && clock_mono_ms() - began_ms >= USUAL_MS &&
         (*shown == NULL || strcmp(*shown, waiting) != 0)) {
         fprintf(stderr, "%s (%s)\n", what_waits(e), waiting);
         free(*shown);
-        *shown = waiting;
-    } else {
-        free(waiting);
+        *shown = mem_strdup(waiting);
     }
 }
 
 static int await(const struct options *o, uint64_t id, struct err *err)
 {
     char text[24];
-    const char *pairs[] = {"id", text, NULL};
+    struct answer a = {0};
     uint64_t shown = UINT64_MAX, began_ms = clock_mono_ms();
     char *waiting = NULL;
     bool ended = false;
@@ -324,13 +278,13 @@ static int await(const struct options *o, uint64_t id, struct err *err)
 
     snprintf(text, sizeof text, "%llu", (unsigned long long)id);
     while (rc == 0 && !ended) {
-        struct buf json = {0};
-        rc = cli_ask(&o->common, o->data, "GET", PATH, pairs, &json, err);
+        rc = cli_ask(&o->common, "GET", PATH, STRINGS("id", text), &a, err);
         if (rc == 0) {
-            const char *e = json_item((char *)json.data, "erasures", 0);
-            char *state = json_text(e, "state"), *aside = json_text(e, "aside");
-            uint64_t versions = json_u64(e, "versions");
-            ended = json_true(e, "clean");
+            const struct json_node *e = answer_list(a.root, "erasures")->first;
+            const char *state = answer_text(e, "state");
+            const char *aside = answer_text(e, "aside");
+            uint64_t versions = answer_u64(e, "versions");
+            ended = answer_bool(e, "clean");
             if (versions != shown || ended) {
                 fprintf(stderr, "%llu versions erased\n",
                         (unsigned long long)versions);
@@ -348,15 +302,13 @@ static int await(const struct options *o, uint64_t id, struct err *err)
                              "still contains the data: remove that folder",
                              text, aside);
             }
-            free(aside);
-            free(state);
         }
-        buf_free(&json);
         if (rc == 0 && !ended) {
             clock_sleep_ms(LOOK_MS);
         }
     }
     free(waiting);
+    answer_free(&a);
     return rc;
 }
 
@@ -366,18 +318,18 @@ static int look_for_key(const struct options *o, struct asked *a,
                         const char *target, struct err *err)
 {
     static const char *const counts[] = {"versions", "uploads", "held",
-                                         "retained", "moves"};
-    struct buf json = {0};
+                                         "retained", "moves?"};
+    struct answer found = {0};
     size_t count = a->count;
     uint64_t there = 0;
     int rc;
 
     add(a, "dry-run", "");
-    rc = cli_ask(&o->common, o->data, "POST", PATH, a->pairs, &json, err);
+    rc = cli_ask(&o->common, "POST", PATH, a->pairs, &found, err);
     a->count = count;
     a->pairs[count] = NULL;
     for (size_t i = 0; rc == 0 && i < sizeof counts / sizeof counts[0]; i++) {
-        there += json_u64((char *)json.data, counts[i]);
+        there += answer_u64(found.root, counts[i]);
     }
     if (rc == 0 && there == 0) {
         rc = err_set(
@@ -386,7 +338,7 @@ static int look_for_key(const struct options *o, struct asked *a,
             "erase a prefix that has no objects, with --recursive",
             target);
     }
-    buf_free(&json);
+    answer_free(&found);
     return rc;
 }
 
@@ -394,8 +346,7 @@ static int erase(const struct options *o, const char *target, struct err *err)
 {
     struct cli_target t = {NULL, NULL};
     struct asked a = {.count = 0};
-    struct buf json = {0};
-    uint64_t id = 0;
+    struct answer made = {0};
     int rc = cli_target(target, true, &t, err);
 
     if (rc == 0 && t.bucket[0] == '\0') {
@@ -409,32 +360,19 @@ static int erase(const struct options *o, const char *target, struct err *err)
         rc = look_for_key(o, &a, target, err);
     }
     if (rc == 0) {
-        rc = cli_ask(&o->common, o->data, "POST", PATH, a.pairs, &json, err);
+        rc = cli_ask(&o->common, "POST", PATH, a.pairs, &made, err);
     }
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0 && o->dry_run) {
-        print_dry_run((char *)json.data);
-    } else if (rc == 0) {
-        printf("erasure %llu\n",
-               (unsigned long long)json_u64((char *)json.data, "id"));
+    if (rc == 0) {
+        answer_show(&o->common, &made, o->dry_run ? print_dry_run : print_id);
     }
     fflush(stdout);
     if (rc == 0 && o->wait && !o->dry_run) {
-        id = json_u64((char *)json.data, "id");
-        rc = await(o, id, err);
+        rc = await(o, answer_u64(made.root, "id"), err);
     }
-    buf_free(&json);
+    answer_free(&made);
     free(a.field);
     cli_target_free(&t);
     return rc;
-}
-
-static int cancel(const struct options *o, const char *id, struct err *err)
-{
-    const char *pairs[] = {"id", id, NULL};
-
-    return cli_order(&o->common, o->data, "DELETE", PATH, pairs, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
@@ -442,26 +380,21 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct options *o = options;
 
     if (strcmp(argv[1], "ls") == 0 && rest == 1) {
-        return list(o, NULL, err);
+        return cli_show(&o->common, "GET", PATH, NULL, print_erasures, err);
     }
     if (strcmp(argv[1], "show") == 0 && rest == 2) {
-        return list(o, argv[2], err);
+        return cli_show(&o->common, "GET", PATH, STRINGS("id", argv[2]),
+                        print_erasures, err);
     }
     if (strcmp(argv[1], "cancel") == 0 && rest == 2) {
-        return cancel(o, argv[2], err);
+        return cli_ask(&o->common, "DELETE", PATH, STRINGS("id", argv[2]), NULL,
+                       err);
     }
     if (rest == 1 && cli_is_remote(argv[1])) {
         return erase(o, argv[1], err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected s3://BUCKET/KEY, ls, show ID or cancel ID");
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_erase, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_erase = {
@@ -480,57 +413,43 @@ const struct cli_command cli_erase = {
     "Earlier backups of the catalogue still contain the encryption keys, and "
     "copies made by clients still contain the data.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };
 
 /* ---- receipts ---- */
 
+/* Prints the receipt of the erasure @id, or the signing key if that is NULL. */
 static int get_receipt(const struct options *o, const char *id, struct err *err)
 {
-    const char *pairs[] = {"id", id, NULL};
-    struct buf token = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", PATH "/receipt", pairs, &token,
-                     err);
-
-    if (rc == 0) {
-        fputs((char *)token.data, stdout);
-    }
-    buf_free(&token);
-    return rc;
-}
-
-static int show_key(const struct options *o, struct err *err)
-{
-    struct buf json = {0};
+    struct answer a = {0};
     int rc =
-        cli_ask(&o->common, o->data, "GET", PATH "/receipt", NULL, &json, err);
+        cli_ask(&o->common, "GET", PATH "/receipt", STRINGS("id", id), &a, err);
 
-    if (rc == 0) {
-        char *key = json_text((char *)json.data, "key");
-        printf("%s\n", key);
-        free(key);
+    if (rc == 0 && id != NULL) {
+        fputs((char *)a.text.data, stdout);
+    } else if (rc == 0) {
+        answer_print(a.root, "{key}\n");
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
-static size_t count_shared(const char *json)
+static size_t count_shared(const struct json_node *json)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < json_count(json, "erased"); i++) {
-        char *how = json_text(json_item(json, "erased", i), "how");
-        count += strcmp(how, SHARED) == 0;
-        free(how);
+    ANSWER_EACH (e, json, "erased") {
+        count += answer_is(e, "how", SHARED);
     }
     return count;
 }
 
 /* One link of the digest, as meta/read/meta_erase.h has it. */
-static void link_of(uint8_t digest[DIGEST], const char *e)
+static void link_of(uint8_t digest[DIGEST], const struct json_node *e)
 {
-    char *key = json_text(e, "key"), *version = json_text(e, "version");
-    char *etag = json_text(e, "etag"), *how = json_text(e, "how");
+    const char *key = answer_text(e, "key"), *how = answer_text(e, "how");
+    const char *version = answer_text(e, "version");
+    const char *etag = answer_text(e, "etag");
     uint8_t out[DIGEST_MAX];
     struct buf b = {0};
 
@@ -538,7 +457,7 @@ static void link_of(uint8_t digest[DIGEST], const char *e)
     put_u16(&b, (uint16_t)strlen(key));
     buf_str(&b, key);
     put_u64(&b, version_name_of(version, strlen(version)));
-    put_u64(&b, json_u64(e, "size"));
+    put_u64(&b, answer_u64(e, "size"));
     put_u16(&b, (uint16_t)strlen(etag));
     buf_str(&b, etag);
     put_u8(&b, strcmp(how, "key destroyed") == 0    ? META_ERASED_KEY
@@ -548,78 +467,50 @@ static void link_of(uint8_t digest[DIGEST], const char *e)
     digest_of(DIGEST_SHA256, b.data, b.len, out);
     memcpy(digest, out, DIGEST);
     buf_free(&b);
-    free(key);
-    free(version);
-    free(etag);
-    free(how);
 }
 
 /* Does the list, if it is whole, give the digest? */
-static int check_list(const char *json, struct err *err)
+static int check_list(const struct json_node *json, struct err *err)
 {
-    size_t count = json_count(json, "erased");
-    char *want = json_text(json, "sha256");
     uint8_t digest[DIGEST] = {0};
     char hex[2 * DIGEST + 1];
-    int rc = 0;
 
-    if (count == json_u64(json, "versions")) {
-        for (size_t i = 0; i < count; i++) {
-            link_of(digest, json_item(json, "erased", i));
-        }
-        if (strcmp(text_hex(digest, DIGEST, hex), want) != 0) {
-            rc = err_set(
-                err, ERR_MISMATCH,
-                "the list of erased versions does not match its digest");
-        }
+    if (answer_list(json, "erased")->count != answer_u64(json, "versions")) {
+        return 0;
     }
-    free(want);
-    return rc;
+    ANSWER_EACH (e, json, "erased") {
+        link_of(digest, e);
+    }
+    return answer_is(json, "sha256", text_hex(digest, DIGEST, hex))
+               ? 0
+               : err_set(
+                     err, ERR_MISMATCH,
+                     "the list of erased versions does not match its digest");
 }
 
-static void print_places(const char *json, const char *list, const char *lead)
+static void print_replicas(const struct json_node *json)
 {
-    for (const char *item = json_item(json, list, 0); item != NULL;
-         item = json_next(item)) {
-        char *name = json_text(item, "");
-        fputs(lead, stdout);
-        cli_print_name(name);
-        putchar('\n');
-        free(name);
+    if (!answer_is(json, "replicas?", "none")) {
+        answer_print_if(json, "replicas?", "Erasure of replicas: {replicas}\n");
+    }
+    ANSWER_EACH (place, json, "replicas_may_remain?") {
+        answer_print(place, "Replicas may remain in: {}\n");
+    }
+    ANSWER_EACH (place, json, "catalogue_copies_may_remain?") {
+        answer_print(place, "A copy of the catalogue may remain in: {}\n");
     }
 }
 
-static void print_replicas(const char *json)
+static void print_receipt(const struct json_node *json, const char *key)
 {
-    char *replicas = json_text(json, "replicas");
-
-    if (replicas[0] != '\0' && strcmp(replicas, "none") != 0) {
-        fputs("Erasure of replicas: ", stdout);
-        cli_print_name(replicas);
-        putchar('\n');
-    }
-    print_places(json, "replicas_may_remain", "Replicas may remain in: ");
-    print_places(json, "catalogue_copies_may_remain",
-                 "A copy of the catalogue may remain in: ");
-    free(replicas);
-}
-
-static void print_receipt(const char *json, const char *key)
-{
-    char *requested = json_text(json, "requested");
-    char *done = json_text(json, "done"), *by = json_text(json, "by");
-    char *reason = json_text(json, "reason");
     size_t shared = count_shared(json);
-    char bytes[24];
 
-    printf("Erased: %llu versions, %s, of ",
-           (unsigned long long)json_u64(json, "versions"),
-           cli_size(json_u64(json, "bytes"), true, bytes));
+    answer_print(json, "Erased: {versions:n} versions, {bytes:size}, of ");
     print_target(json);
-    printf("\nKeys destroyed: %llu\nRequest: %llu, by %s, %s\nDone: %s\n",
-           (unsigned long long)json_u64(json, "keys_destroyed"),
-           (unsigned long long)json_u64(json, "id"), by, requested, done);
-    printf(json_is(json, "drives", "wiped")
+    answer_print(json,
+                 "\nKeys destroyed: {keys_destroyed:n}\n"
+                 "Request: {id:n}, by {by}, {requested}\nDone: {done}\n");
+    printf(answer_is(json, "drives?", "wiped")
                ? "Drives: the erased bytes were wiped\n"
                : "Drives: not wiped, so unencrypted bytes may remain\n");
     if (shared > 0) {
@@ -629,24 +520,19 @@ static void print_receipt(const char *json, const char *key)
             shared);
     }
     print_replicas(json);
-    if (json_is(json, "old_store", "not erased")) {
+    if (answer_is(json, "old_store?", "not erased")) {
         printf(
             "The bucket was moved here from another store. The objects were "
             "not erased in that store.\n");
     }
-    if (reason[0] != '\0') {
-        printf("Reason: %s\n", reason);
-    }
+    answer_print_if(json, "reason", "Reason: {reason}\n");
     printf("Signed by: %s\n", key);
-    free(requested);
-    free(done);
-    free(by);
-    free(reason);
 }
 
 static int verify(const struct options *o, const char *path, struct err *err)
 {
-    struct buf token = {0}, payload = {0};
+    struct buf token = {0};
+    struct answer receipt = {0};
     uint8_t key[JWS_KEY];
     char text[JWS_KEY_TEXT];
     int rc = text_file_value(path, RECEIPT_MAX, &token, err);
@@ -654,12 +540,11 @@ static int verify(const struct options *o, const char *path, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    rc = jws_open((char *)token.data, token.len, &payload, key, err);
-    buf_char(&payload, '\0');
+    rc = jws_open((char *)token.data, token.len, &receipt.text, key, err);
+    answer_parse(&receipt);
     if (rc == 0) {
-        char *kind = json_text((char *)payload.data, "godwit");
         jws_key_text(key, text);
-        if (strcmp(kind, "erasure receipt") != 0) {
+        if (!answer_is(receipt.root, "godwit?", "erasure receipt")) {
             rc = err_set(err, ERR_BAD_INPUT,
                          "the file is not an erasure receipt");
         } else if (o->key != NULL && strcmp(o->key, text) != 0) {
@@ -668,15 +553,14 @@ static int verify(const struct options *o, const char *path, struct err *err)
                          "given with --key",
                          text);
         }
-        free(kind);
     }
     if (rc == 0) {
-        rc = check_list((char *)payload.data, err);
+        rc = check_list(receipt.root, err);
     }
-    if (rc == 0 && o->json) {
-        printf("%s\n", (char *)payload.data);
+    if (rc == 0 && o->common.json) {
+        printf("%s\n", (char *)receipt.text.data);
     } else if (rc == 0) {
-        print_receipt((char *)payload.data, text);
+        print_receipt(receipt.root, text);
     }
     if (rc == 0 && o->key == NULL) {
         fprintf(stderr,
@@ -684,7 +568,7 @@ static int verify(const struct options *o, const char *path, struct err *err)
                 "who signed it\n");
     }
     buf_free(&token);
-    buf_free(&payload);
+    answer_free(&receipt);
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
 }
 
@@ -696,19 +580,12 @@ static int act_receipt(void *options, int rest, char **argv, struct err *err)
         return get_receipt(o, argv[2], err);
     }
     if (strcmp(argv[1], "key") == 0 && rest == 1) {
-        return show_key(o, err);
+        return get_receipt(o, NULL, err);
     }
     if (strcmp(argv[1], "verify") == 0 && rest == 2) {
         return verify(o, argv[2], err);
     }
     return err_set(err, ERR_BAD_INPUT, "expected get ID, verify FILE or key");
-}
-
-static int run_receipt(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_receipt, &o, argc, argv, 1, 2, act_receipt);
 }
 
 const struct cli_command cli_receipt = {
@@ -722,5 +599,5 @@ const struct cli_command cli_receipt = {
     "key. `godwit receipt key` prints the store's public key; keep a copy "
     "outside the store.",
     receipt_table,
-    run_receipt,
+    CLI_ACT(act_receipt, struct options, 1, 2),
 };

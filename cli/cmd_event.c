@@ -1,22 +1,19 @@
 /* godwit event: where buckets send what happens to their objects. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/mem.h"
+#include "base/json_write.h"
 #include "base/text_file.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/misspelt.h"
+#include "cli/table.h"
 
 #define SECRET_FILE_MAX 4096
 
 struct options {
     struct cli_options common;
-    char *data;
-    bool json;
     char *url;
     char *secret_file;
     char *password_file;
@@ -47,122 +44,80 @@ static const struct config_row table[] = {
             "target add: the maximum number of events queued for the target. "
             "The limit applies to each partition of the catalogue. Further "
             "events are dropped and counted."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "ls, refused: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static void print_state(const char *item, const char *trouble)
+static void print_state(const struct json_node *item)
 {
-    uint64_t refused = json_u64(item, "refused");
-    const char *state = trouble[0] != '\0'           ? trouble
-                        : json_u64(item, "held") > 0 ? "paused for some buckets"
-                        : json_u64(item, "waiting") > 0 ? "sending"
-                                                        : "";
+    const char *trouble = answer_text(item, "trouble");
+    const char *state = trouble[0] != '\0' ? trouble
+                        : answer_u64(item, "held?") > 0
+                            ? "paused for some buckets"
+                        : answer_u64(item, "waiting") > 0 ? "sending"
+                                                          : "";
 
-    if (refused > 0) {
-        printf("%llu refused%s", (unsigned long long)refused,
-               state[0] != '\0' ? "; " : "");
-    }
+    answer_print_if(
+        item, "refused?",
+        state[0] != '\0' ? "{refused:n} refused; " : "{refused:n} refused");
     puts(state);
 }
 
-static int list(const struct options *o, struct err *err)
+static void print_targets(const struct json_node *json)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/events", NULL, &json, err);
-    const char *item;
+    static const struct column columns[] = {
+        {"TARGET", -20, "{name}"},
+        {"WAITING", 10, "{waiting:n}"},
+        {"SENT", 10, "{sent:n}"},
+        {"LOST", 10, "{lost:n}"},
+        COLUMN_GAP,
+        {"LAST", -19, "{sent_ms:time|never}"},
+        COLUMN_GAP,
+        COLUMN_GAP,
+        COLUMNS_END};
 
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0) {
-        printf("%-20s %10s %10s %10s  %-19s  %s\n", "TARGET", "WAITING", "SENT",
-               "LOST", "LAST", "");
-        item = json_item((const char *)json.data, "targets", 0);
-        for (; item != NULL; item = json_next(item)) {
-            char *name = json_text(item, "name");
-            char *trouble = json_text(item, "trouble");
-            uint64_t last = json_u64(item, "sent_ms");
-            char when[40];
-            printf("%-20s %10llu %10llu %10llu  %-19s  ", name,
-                   (unsigned long long)json_u64(item, "waiting"),
-                   (unsigned long long)json_u64(item, "sent"),
-                   (unsigned long long)json_u64(item, "lost"),
-                   last > 0 ? cli_time(last, when) : "never");
-            print_state(item, trouble);
-            free(name);
-            free(trouble);
-        }
+    table_head(columns);
+    ANSWER_EACH (item, json, "targets") {
+        table_cells(columns, item, NULL);
+        print_state(item);
     }
-    buf_free(&json);
-    return rc;
 }
 
-static void print_refused(const char *item)
+static void print_refused(const struct json_node *json)
 {
-    char *id = json_text(item, "id"), *event = json_text(item, "event");
-    char *bucket = json_text(item, "bucket"), *key = json_text(item, "key");
-    char *reason = json_text(item, "reason");
-    char when[40];
+    unsigned long long shown = answer_list(json, "refused")->count;
 
-    printf("%s  %s  %s  s3://%s/", id,
-           cli_time(json_u64(item, "time_ms"), when), event, bucket);
-    cli_print_name(json_true(item, "erased") ? "(erased)" : key);
-    printf("\n    %s\n", reason);
-    free(id);
-    free(event);
-    free(bucket);
-    free(key);
-    free(reason);
-}
-
-static int list_refused(const struct options *o, const char *name,
-                        struct err *err)
-{
-    const char *const pairs[] = {"name", name, NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/events/refused", pairs,
-                     &json, err);
-    const char *text = (const char *)json.data;
-    uint64_t shown = 0;
-
-    if (rc == 0 && o->json) {
-        fputs(text, stdout);
-    } else if (rc == 0) {
-        for (const char *item = json_item(text, "refused", 0); item != NULL;
-             item = json_next(item), shown++) {
-            print_refused(item);
-        }
-        if (json_u64(text, "total") > shown) {
-            printf("and %llu more\n",
-                   (unsigned long long)(json_u64(text, "total") - shown));
-        }
+    ANSWER_EACH (item, json, "refused") {
+        answer_print(item, "{id}  {time_ms?:time}  {event?}  s3://{bucket?}/");
+        answer_print(item, answer_bool(item, "erased") ? "(erased)" : "{key?}");
+        answer_print(item, "\n    {reason}\n");
     }
-    buf_free(&json);
-    return rc;
+    if (answer_u64(json, "total") > shown) {
+        printf("and %llu more\n", answer_u64(json, "total") - shown);
+    }
 }
 
 static int retry_or_drop(const struct options *o, bool retry, const char *name,
                          const char *id, struct err *err)
 {
-    const char *const pairs[] = {"name", name, "id", id, NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, retry ? "POST" : "DELETE",
-                     "/-/events/refused", pairs, &json, err);
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, retry ? "POST" : "DELETE", "/-/events/refused",
+                     STRINGS("name", name, "id", id), &a, err);
 
     if (rc == 0) {
         printf("events %s: %llu\n", retry ? "queued again" : "dropped",
-               (unsigned long long)json_u64((const char *)json.data, "events"));
+               answer_u64(a.root, "events"));
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
 static int add(const struct options *o, const char *name, struct err *err)
 {
-    struct buf json = {0}, secret = {0}, password = {0}, body = {0};
-    char *drawn;
+    struct buf secret = {0}, password = {0}, body = {0};
+    struct answer a = {0};
     int rc = 0;
 
     if (o->url == NULL) {
@@ -175,35 +130,22 @@ static int add(const struct options *o, const char *name, struct err *err)
         rc = text_file_value(o->password_file, SECRET_FILE_MAX, &password, err);
     }
     if (rc == 0) {
-        buf_char(&body, '{');
-        put_json_member(&body, "name", name, false);
-        put_json_member(&body, "url", o->url, false);
-        if (secret.len > 0) {
-            put_json_member(&body, "secret", (const char *)secret.data, false);
-        }
-        if (password.len > 0) {
-            put_json_member(&body, "password", (const char *)password.data,
-                            false);
-        }
-        if (o->users != NULL) {
-            put_json_member(&body, "users", o->users, false);
-        }
-        put_json_u64(&body, "room", o->room, true);
-        buf_char(&body, '}');
-        rc = cli_tell(&o->common, o->data, "/-/events", NULL, body.data,
-                      body.len, &json, err);
+        struct json_writer w = json_write_start(&body);
+        cli_write_texts(
+            &w, STRINGS("name", name, "url", o->url, "secret",
+                        secret.len > 0 ? (char *)secret.data : NULL, "password",
+                        password.len > 0 ? (char *)password.data : NULL,
+                        "users", o->users));
+        json_write_u64(&w, "room", o->room);
+        json_write_finish(&w);
+        rc = cli_post(&o->common, "/-/events", NULL, &body, &a, err);
     }
     if (rc == 0) {
-        drawn = json_text((const char *)json.data, "secret");
-        if (drawn[0] != '\0') {
-            printf("secret: %s\n", drawn);
-        }
-        mem_wipe(drawn, strlen(drawn));
-        free(drawn);
+        answer_print_if(a.root, "secret", "secret: {secret}\n");
         printf("ARN for notification rules: arn:aws:sqs:::%s\n", name);
-        misspelt_users(&o->common, o->data, o->users);
+        misspelt_users(&o->common, o->users);
     }
-    buf_wipe(&json);
+    answer_free(&a);
     buf_wipe(&secret);
     buf_wipe(&password);
     buf_wipe(&body);
@@ -216,10 +158,12 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const char *const noun = argv[1];
 
     if (rest == 1 && strcmp(noun, "ls") == 0) {
-        return list(o, err);
+        return cli_show(&o->common, "GET", "/-/events", NULL, print_targets,
+                        err);
     }
     if (rest == 2 && strcmp(noun, "refused") == 0) {
-        return list_refused(o, argv[2], err);
+        return cli_show(&o->common, "GET", "/-/events/refused",
+                        STRINGS("name", argv[2]), print_refused, err);
     }
     if (rest == 3 &&
         (strcmp(noun, "retry") == 0 || strcmp(noun, "drop") == 0)) {
@@ -232,20 +176,12 @@ static int act(void *options, int rest, char **argv, struct err *err)
             return add(o, argv[3], err);
         }
         if (strcmp(argv[2], "rm") == 0) {
-            return cli_order(&o->common, o->data, "DELETE", "/-/events", pairs,
-                             err);
+            return cli_ask(&o->common, "DELETE", "/-/events", pairs, NULL, err);
         }
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, target add NAME --url URL, target rm NAME, "
                    "refused NAME, retry NAME ID, or drop NAME ID");
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_event, &o, argc, argv, 1, 3, act);
 }
 
 const struct cli_command cli_event = {
@@ -272,5 +208,5 @@ const struct cli_command cli_event = {
     "go on. refused lists such events with their ids and the reasons. retry "
     "sends one again, and drop deletes it. The ID all means all of them.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 3),
 };

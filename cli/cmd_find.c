@@ -3,11 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
 
@@ -29,39 +28,31 @@ static const struct config_row table[] = {
     CLI_ROWS_END,
 };
 
-static void print_object(const struct options *o, const char *item)
+static void print_object(const struct options *o, const struct json_node *item)
 {
-    char *key = json_text(item, "key");
-    char *modified = json_text(item, "modified");
     uint64_t time_ms = 0;
     char when[40];
     char size[24];
 
-    text_parse_iso8601(modified, &time_ms);
+    text_parse_iso8601(answer_text(item, "modified"), &time_ms);
     printf("%s  %12s  ", cli_time(time_ms, when),
-           cli_size(json_u64(item, "size"), o->human, size));
-    cli_print_name(key);
-    putchar('\n');
-    free(key);
-    free(modified);
+           cli_size(answer_u64(item, "size"), o->human, size));
+    answer_print(item, "{key}\n");
 }
 
-static uint64_t print_page(const struct options *o, const char *json,
-                           uint64_t left)
+/* Returns how many of the @left objects are still to be printed. */
+static uint64_t print_page(const struct options *o,
+                           const struct json_node *json, uint64_t left)
 {
-    const char *item = json_item(json, "objects", 0);
-    uint64_t count = 0;
-    size_t len;
-
-    for (; item != NULL && count < left; item = json_next(item)) {
-        if (o->json && json_find(item, "", &len) != NULL) {
-            printf("%.*s\n", (int)len, item);
+    for (const struct json_node *item = answer_list(json, "objects")->first;
+         item != NULL && left > 0; item = item->next, left--) {
+        if (o->json) {
+            answer_print_raw(item);
         } else {
             print_object(o, item);
         }
-        count++;
     }
-    return count;
+    return left;
 }
 
 static int find(const struct options *o, const struct cli_target *target,
@@ -69,7 +60,8 @@ static int find(const struct options *o, const struct cli_target *target,
 {
     uint64_t left = o->limit > 0 ? o->limit : UINT64_MAX;
     char *path = mem_printf("/%s", target->bucket);
-    char *next = NULL;
+    const char *next = NULL;
+    struct answer page = {0};
     struct s3_client *c;
     int rc = cli_open(&o->common, &c, err);
 
@@ -78,20 +70,16 @@ static int find(const struct options *o, const struct cli_target *target,
         return rc;
     }
     do {
-        const char *pairs[] = {"query",     expression,           "prefix",
-                               target->key, "continuation-token", next,
-                               NULL};
-        struct buf page = {0};
-        rc = s3_client_ask(c, "GET", path, pairs, &page, err);
-        free(next);
-        next = NULL;
+        rc = answer_ask(c, "GET", path,
+                        STRINGS("query", expression, "prefix", target->key,
+                                "continuation-token", next),
+                        &page, err);
         if (rc == 0) {
-            left -= print_page(o, (const char *)page.data, left);
-            next = json_text((const char *)page.data, "next");
+            left = print_page(o, page.root, left);
+            next = answer_text(page.root, "next?");
         }
-        buf_free(&page);
     } while (rc == 0 && next[0] != '\0' && left > 0);
-    free(next);
+    answer_free(&page);
     free(path);
     s3_client_free(c);
     return rc;
@@ -119,13 +107,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_find, &o, argc, argv, 2, 64, act);
-}
-
 const struct cli_command cli_find = {
     "find",
     "[options] s3://BUCKET[/PREFIX] EXPRESSION",
@@ -140,5 +121,5 @@ const struct cli_command cli_find = {
     "Write sizes as 4096 or 1MiB, times as 2026-01-31 or 2026-01-31T08:00:00Z "
     "(UTC), and ages as 24h or 7d.",
     table,
-    run,
+    CLI_ACT(act, struct options, 2, 64),
 };

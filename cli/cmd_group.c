@@ -1,20 +1,19 @@
 /* godwit group: users who may the same. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/ready_policy.h"
+#include "cli/table.h"
 
 #define PATH "/-/groups"
 
 struct options {
     struct cli_options common;
-    char *data, *policy;
-    bool json, clear;
+    char *policy;
+    bool clear;
 };
 
 static const struct config_row table[] = {
@@ -24,8 +23,7 @@ static const struct config_row table[] = {
             "policies."),
     CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
             "policy: remove the policy."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -35,17 +33,15 @@ static const struct config_row table[] = {
 static int put(const struct options *o, const char *name, bool update,
                struct err *err)
 {
-    const char *const pairs[] = {"name", name, update ? "update" : NULL, "",
-                                 NULL};
-    struct buf policy = {0}, json = {0};
+    struct buf policy = {0};
     int rc = o->policy != NULL ? ready_policy_read(o->policy, &policy, err) : 0;
 
     if (rc == 0) {
-        rc = cli_tell(&o->common, o->data, PATH, pairs, policy.data, policy.len,
-                      &json, err);
+        rc = cli_post(&o->common, PATH,
+                      STRINGS("name", name, "update", update ? "" : NULL),
+                      &policy, NULL, err);
     }
     buf_free(&policy);
-    buf_free(&json);
     return rc;
 }
 
@@ -53,57 +49,41 @@ static int put(const struct options *o, const char *name, bool update,
 static int ask(const struct options *o, const char *method, const char *name,
                const char *user, struct err *err)
 {
-    const char *const pairs[] = {"name", name, user != NULL ? "user" : NULL,
-                                 user, NULL};
-
-    return cli_order(&o->common, o->data, method,
-                     user != NULL ? PATH "/members" : PATH, pairs, err);
+    return cli_ask(&o->common, method, user != NULL ? PATH "/members" : PATH,
+                   STRINGS("name", name, "user", user), NULL, err);
 }
 
-static void print_members(const char *group, const char *between)
+static void print_groups(const struct json_node *json)
 {
-    for (size_t i = 0; i < json_count(group, "members"); i++) {
-        char path[32];
-        char *user;
-        snprintf(path, sizeof path, "members.%zu", i);
-        user = json_text(group, path);
-        printf("%s%s", i > 0 ? between : "", user);
-        free(user);
+    static const struct column columns[] = {{"GROUP", -24, "{name}"},
+                                            {"POLICY", -6, NULL},
+                                            COLUMN_GAP,
+                                            {"MEMBERS", 0, ""},
+                                            COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (g, json, "groups") {
+        table_cells(columns, g,
+                    STRINGS(answer_is(g, "policy", "") ? "-" : "own"));
+        answer_print_list(g, "members", " ");
     }
-    putchar('\n');
 }
 
-static int list(const struct options *o, const char *only, struct err *err)
+static int show(const struct options *o, const char *name, struct err *err)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", PATH, NULL, &json, err);
-    size_t count = rc == 0 ? json_count((char *)json.data, "groups") : 0;
-    bool found = only == NULL;
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", PATH, NULL, &a, err);
+    const struct json_node *g =
+        rc == 0 ? answer_find(a.root, "groups", "name", name) : NULL;
 
-    if (rc == 0 && o->json && only == NULL) {
-        fputs((char *)json.data, stdout);
-        count = 0;
-    } else if (rc == 0 && only == NULL) {
-        printf("%-24s %-6s  %s\n", "GROUP", "POLICY", "MEMBERS");
+    if (g != NULL) {
+        const char *policy = answer_text(g, "policy");
+        answer_print_list(g, "members", "\n");
+        printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such group", name);
     }
-    for (size_t i = 0; i < count; i++) {
-        const char *g = json_item((char *)json.data, "groups", i);
-        char *name = json_text(g, "name"), *policy = json_text(g, "policy");
-        if (only == NULL) {
-            printf("%-24s %-6s  ", name, policy[0] != '\0' ? "own" : "-");
-            print_members(g, " ");
-        } else if (strcmp(only, name) == 0) {
-            found = true;
-            print_members(g, "\n");
-            printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");
-        }
-        free(name);
-        free(policy);
-    }
-    if (rc == 0 && !found) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such group", only);
-    }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -114,9 +94,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
     int rc;
 
     if (strcmp(argv[1], "ls") == 0 && rest == 1) {
-        rc = list(o, NULL, err);
+        rc = cli_show(&o->common, "GET", PATH, NULL, print_groups, err);
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
-        rc = list(o, name, err);
+        rc = show(o, name, err);
     } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
         rc = put(o, name, false, err);
     } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
@@ -124,7 +104,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
             o->policy != NULL && o->clear
                 ? err_set(err, ERR_BAD_INPUT, "give either --policy or --clear")
             : o->policy != NULL || o->clear ? put(o, name, true, err)
-                                            : list(o, name, err);
+                                            : show(o, name, err);
     } else if (strcmp(argv[1], "add") == 0 && rest == 3) {
         rc = ask(o, "POST", name, user, err);
     } else if (strcmp(argv[1], "remove") == 0 && rest >= 2) {
@@ -138,13 +118,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_group, &o, argc, argv, 1, 3, act);
-}
-
 const struct cli_command cli_group = {
     "group",
     "ls | show|policy GROUP | add|remove GROUP [USER]",
@@ -156,5 +129,5 @@ const struct cli_command cli_group = {
     "membership. policy replaces the policy with --policy FILE, or removes it "
     "with --clear. Changes take effect at once on every server.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 3),
 };

@@ -116,13 +116,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_identity, &o, argc, argv, 1, 2, act);
-}
-
 const struct cli_command cli_identity = {
     "identity",
     "create|show [options] [FILE]",
@@ -134,5 +127,5 @@ const struct cli_command cli_identity = {
     "nobody can open what was sealed. show FILE prints the recipients of the "
     "identities in FILE.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

@@ -1,84 +1,63 @@
 /* godwit job: what a server does in the background. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 
-static void print_job(const char *job)
+static void print_jobs(const struct json_node *status)
 {
-    char *name = json_text(job, "name"), *state = json_text(job, "state");
-    char *task = json_text(job, "task"), *purpose = json_text(job, "purpose");
-    uint64_t done = json_u64(job, "done"), total = json_u64(job, "total");
+    static const struct column columns[] = {{"JOB", -11, "{name}"},
+                                            {"STATE", -10, "{state}"},
+                                            {"WHAT IT DOES", 0, NULL},
+                                            COLUMNS_END};
 
-    printf("%-11s %-10s %s", name, state, task[0] != '\0' ? task : purpose);
-    if (task[0] != '\0' && total > 0) {
-        printf(", %llu%%",
-               (unsigned long long)(done < total ? done * 100 / total : 100));
+    table_head(columns);
+    ANSWER_EACH (job, status, "jobs?") {
+        bool busy = !answer_is(job, "task", "");
+        unsigned long long done = answer_u64(job, "done"),
+                           total = answer_u64(job, "total");
+        table_cells(columns, job,
+                    STRINGS(answer_text(job, busy ? "task" : "purpose")));
+        if (busy && total > 0) {
+            printf(", %llu%%", done < total ? done * 100 / total : 100);
+        }
+        answer_print_if(job, "eta_s?", ", about {eta_s:n} s left");
+        putchar('\n');
     }
-    if (json_u64(job, "eta_s") > 0) {
-        printf(", about %llu s left",
-               (unsigned long long)json_u64(job, "eta_s"));
-    }
-    putchar('\n');
-    free(name);
-    free(state);
-    free(task);
-    free(purpose);
 }
 
-static int list(const struct cli_admin_options *o, struct err *err)
+static int list(const struct cli_options *o, struct err *err)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/status", NULL, &json, err);
-    const char *status = (const char *)json.data;
+    struct answer a = {0};
+    int rc = cli_ask(o, "GET", "/-/status", NULL, &a, err);
 
     if (rc == 0 && o->json) {
-        size_t len;
-        const char *jobs = json_find(status, "jobs", &len);
-        printf("%.*s\n", (int)len, jobs);
+        answer_print_raw(answer_list(a.root, "jobs"));
     } else if (rc == 0) {
-        printf("%-11s %-10s %s\n", "JOB", "STATE", "WHAT IT DOES");
-        for (const char *job = json_item(status, "jobs", 0); job != NULL;
-             job = json_next(job)) {
-            print_job(job);
-        }
+        print_jobs(a.root);
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
-}
-
-static int pause_job(const struct cli_admin_options *o, const char *name,
-                     bool paused, struct err *err)
-{
-    const char *const pairs[] = {"name", name, "paused",
-                                 paused ? "true" : "false", NULL};
-
-    return cli_order(&o->common, o->data, "POST", "/-/jobs", pairs, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
-    const struct cli_admin_options *o = options;
+    const struct cli_options *o = options;
 
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
         return list(o, err);
     }
     if (rest == 2 &&
         (strcmp(argv[1], "pause") == 0 || strcmp(argv[1], "resume") == 0)) {
-        return pause_job(o, argv[2], argv[1][0] == 'p', err);
+        return cli_ask(o, "POST", "/-/jobs",
+                       STRINGS("name", argv[2], "paused",
+                               argv[1][0] == 'p' ? "true" : "false"),
+                       NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT, "expected ls, pause JOB or resume JOB");
-}
-
-static int run(int argc, char **argv)
-{
-    struct cli_admin_options o;
-
-    return cli_do(&cli_job, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_job = {
@@ -93,5 +72,5 @@ const struct cli_command cli_job = {
     "While a job is paused, its work is not done: for example, expired objects "
     "stay, or lost shards go unnoticed.",
     cli_admin_table,
-    run,
+    CLI_ACT(act, struct cli_options, 1, 2),
 };

@@ -1,154 +1,114 @@
 /* godwit kms: the keys that wrap the keys of objects. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 
 #define PATH "/-/master-keys"
 
 struct options {
     struct cli_options common;
-    char *data;
-    bool json, accept_loss;
+    bool accept_loss;
 };
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "accept-loss", BOOL, accept_loss, NULL, 0, 0, NULL,
             "With root rotate: replace a lost root key even though objects or "
             "secrets were encrypted with it."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static int list(const struct options *o, struct err *err)
+static void print_keys(const struct json_node *json)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", PATH, NULL, &json, err);
-    size_t count = rc == 0 ? json_count((char *)json.data, "keys") : 0;
+    static const struct column columns[] = {
+        {"KEY", -24, "{name}"},
+        {"NUMBER", 6, "{number:n}"},
+        COLUMN_GAP,
+        {"CREATED", -19, "{created_ms:time}"},
+        COLUMN_GAP,
+        {"ROTATED", -19, "{rotated_ms:time}"},
+        COLUMN_GAP,
+        {"STATE", 0, NULL},
+        COLUMNS_END};
 
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-        count = 0;
-    } else if (rc == 0) {
-        printf("%-24s %6s  %-19s  %-19s  %s\n", "KEY", "NUMBER", "CREATED",
-               "ROTATED", "STATE");
-    }
-    for (size_t i = 0; i < count; i++) {
-        const char *k = json_item((char *)json.data, "keys", i);
-        char *name = json_text(k, "name");
-        char created[40], rotated[40];
-        printf("%-24s %6llu  %-19s  %-19s  %s", name,
-               (unsigned long long)json_u64(k, "number"),
-               cli_time(json_u64(k, "created_ms"), created),
-               cli_time(json_u64(k, "rotated_ms"), rotated),
-               json_true(k, "disabled") ? "disabled" : "enabled");
-        if (json_u64(k, "unreadable_versions") > 0) {
-            printf(", versions without their root key: %llu",
-                   (unsigned long long)json_u64(k, "unreadable_versions"));
-        }
+    table_head(columns);
+    ANSWER_EACH (k, json, "keys") {
+        table_cells(
+            columns, k,
+            STRINGS(answer_bool(k, "disabled") ? "disabled" : "enabled"));
+        answer_print_if(
+            k, "unreadable_versions?",
+            ", versions without their root key: {unreadable_versions:n}");
         putchar('\n');
-        free(name);
     }
-    buf_free(&json);
-    return rc;
 }
 
-static int change(const struct options *o, const char *what, const char *name,
-                  struct err *err)
+static void print_change(const struct json_node *json)
 {
-    const char *const pairs[] = {"name", name, what, "", NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "POST", PATH, pairs, &json, err);
-
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0 && json_u64((char *)json.data, "number") > 0) {
-        printf("%s: number %llu\n", name,
-               (unsigned long long)json_u64((char *)json.data, "number"));
-    }
-    buf_free(&json);
-    return rc;
+    answer_print_if(json, "number", "{name}: number {number:n}\n");
 }
 
 /* A server of an earlier release says nothing about them. */
-static void show_secrets(const char *all)
+static void print_secrets(const struct json_node *s)
 {
-    unsigned long long plain = json_u64(all, "secrets.plaintext");
-    char *aside = json_text(all, "secrets.aside");
-
-    if (!json_true(all, "secrets.encrypting")) {
+    if (!answer_bool(s, "encrypting?")) {
         puts(
             "Secret keys: in plaintext until all servers are upgraded and "
             "have a root key");
-    } else if (plain > 0) {
-        printf("Secret keys: being encrypted, %llu are left\n", plain);
+    } else if (answer_u64(s, "plaintext") > 0) {
+        answer_print(s,
+                     "Secret keys: being encrypted, {plaintext:n} are left\n");
     } else {
         printf("Secret keys: encrypted%s%s\n",
-               json_true(all, "secrets.clean") ? ""
-               : aside[0] != '\0' ? "; plaintext may remain until you remove "
-                                  : "; their plaintext is being overwritten",
-               aside);
+               answer_bool(s, "clean") ? ""
+               : !answer_is(s, "aside", "")
+                   ? "; plaintext may remain until you remove "
+                   : "; their plaintext is being overwritten",
+               answer_text(s, "aside"));
     }
-    free(aside);
 }
 
 /* What wraps them all. */
-static int show_root(const struct options *o, struct err *err)
+static void print_root(const struct json_node *json)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", PATH, NULL, &json, err);
-    const char *all = (char *)json.data;
+    const struct json_node *root = answer_at(json, "root");
 
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0) {
-        char *mark = json_text(all, "root.mark");
-        char *from = json_text(all, "root.source");
-        char *aside = json_text(all, "root.aside");
-        uint64_t changed_ms = json_u64(all, "root.changed_ms");
-        char when[40];
-        printf("Key      %s\nFrom     %s\nChanged  %s\n",
-               mark[0] != '\0' ? mark : "none", from,
-               changed_ms != 0 ? cli_time(changed_ms, when) : "never");
-        if (changed_ms != 0) {
-            printf("Traces of the previous root key on disk: %s%s\n",
-                   json_true(all, "root.clean") ? "none"
-                   : aside[0] != '\0'           ? "remain until you remove "
-                                                : "being overwritten",
-                   aside);
-        }
-        show_secrets(all);
-        if (mark[0] != '\0' && strcmp(from, "--master-key none") == 0) {
-            puts(
-                "The key is in master.key in each server's data folder. Keep "
-                "a copy, and restart the servers without --master-key none.");
-        }
-        free(aside);
-        free(mark);
-        free(from);
+    answer_print(root,
+                 "Key      {mark|none}\nFrom     {source}\nChanged  "
+                 "{changed_ms:time|never}\n");
+    if (answer_u64(root, "changed_ms") != 0) {
+        printf("Traces of the previous root key on disk: %s%s\n",
+               answer_bool(root, "clean")      ? "none"
+               : !answer_is(root, "aside", "") ? "remain until you remove "
+                                               : "being overwritten",
+               answer_text(root, "aside"));
     }
-    buf_free(&json);
-    return rc;
+    print_secrets(answer_at(json, "secrets?"));
+    if (!answer_is(root, "mark", "") &&
+        answer_is(root, "source", "--master-key none")) {
+        puts(
+            "The key is in master.key in each server's data folder. Keep "
+            "a copy, and restart the servers without --master-key none.");
+    }
 }
 
 /* @what is "root" to rotate the key, or "save-root". */
 static int change_root(const struct options *o, const char *what,
                        struct err *err)
 {
-    const char *const pairs[] = {
-        what, "", o->accept_loss ? "accept-loss" : NULL, "true", NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "POST", PATH, pairs, &json, err);
+    int rc = cli_ask(
+        &o->common, "POST", PATH,
+        STRINGS(what, "", "accept-loss", o->accept_loss ? "true" : NULL), NULL,
+        err);
 
-    buf_free(&json);
-    return rc == 0 ? show_root(o, err) : rc;
+    return rc == 0 ? cli_show(&o->common, "GET", PATH, NULL, print_root, err)
+                   : rc;
 }
 
 static bool is_change(const char *word)
@@ -174,15 +134,16 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (o->accept_loss && strcmp(of_root, "rotate") != 0) {
         rc = err_set(err, ERR_BAD_INPUT, "--accept-loss requires root rotate");
     } else if (strcmp(argv[1], "ls") == 0 && rest == 1) {
-        rc = list(o, err);
+        rc = cli_show(&o->common, "GET", PATH, NULL, print_keys, err);
     } else if (strcmp(argv[1], "root") == 0 && rest == 1) {
-        rc = show_root(o, err);
+        rc = cli_show(&o->common, "GET", PATH, NULL, print_root, err);
     } else if (strcmp(of_root, "rotate") == 0) {
         rc = change_root(o, "root", err);
     } else if (strcmp(of_root, "save") == 0) {
         rc = change_root(o, "save-root", err);
     } else if (is_change(argv[1]) && rest == 2) {
-        rc = change(o, argv[1], argv[2], err);
+        rc = cli_show(&o->common, "POST", PATH,
+                      STRINGS("name", argv[2], argv[1], ""), print_change, err);
     } else {
         rc = err_set(
             err, ERR_BAD_INPUT,
@@ -190,13 +151,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
             "NAME, disable NAME or enable NAME");
     }
     return rc;
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_kms, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_kms = {
@@ -219,5 +173,5 @@ const struct cli_command cli_kms = {
     "again. If the key is lost altogether, start the servers with --master-key "
     "none, and \"kms root rotate\" makes a new one.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

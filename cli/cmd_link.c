@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 #include "client/s3_client.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
@@ -20,8 +20,6 @@
 
 struct options {
     struct cli_options common;
-    char *data;
-    bool json;
     char *prefix;
     bool removals;
     bool both;
@@ -48,137 +46,104 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "check: also send what the check would withhold. This can undo "
             "deletions at the remote, but no erasure at a Godwit."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "ls, check: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static unsigned long long unmended(const char *link)
+static unsigned long long unmended(const struct json_node *link)
 {
-    return json_u64(link, "check.different") + json_u64(link, "check.withheld");
+    return answer_u64(link, "check.different") +
+           answer_u64(link, "check.withheld");
 }
 
 /* Returns the column CHECK, which the caller frees. */
-static char *check_text(const char *link)
+static char *check_text(const struct json_node *link)
 {
-    uint64_t ended_ms = json_u64(link, "check.ended_ms");
+    uint64_t ended_ms = answer_u64(link, "check.ended_ms?");
     uint64_t now_ms = clock_real_ms();
-    uint64_t minutes = (now_ms > ended_ms ? now_ms - ended_ms : 0) / 60000;
+    unsigned long long minutes =
+        (now_ms > ended_ms ? now_ms - ended_ms : 0) / 60000;
 
-    if (json_u64(link, "check.number") == 0 || json_true(link, "disabled")) {
+    if (answer_u64(link, "check.number?") == 0 ||
+        answer_bool(link, "disabled")) {
         return mem_strdup("-");
     }
-    if (!json_is(link, "check.state", "idle")) {
-        return mem_strdup(json_is(link, "check.trouble", "") ? "running"
-                                                             : "stuck");
+    if (!answer_is(link, "check.state", "idle")) {
+        return mem_strdup(answer_is(link, "check.trouble", "") ? "running"
+                                                               : "stuck");
     }
-    if (unmended(link) == 0 && json_u64(link, "check.hidden") > 0) {
-        return mem_printf("%llu hidden",
-                          (unsigned long long)json_u64(link, "check.hidden"));
+    if (unmended(link) > 0) {
+        return mem_printf("%llu differ", unmended(link));
     }
-    return unmended(link) > 0
-               ? mem_printf("%llu differ", unmended(link))
-               : mem_printf("%s %llu%s ago",
-                            json_u64(link, "check.uncompared") +
-                                        json_u64(link, "check.pending") >
-                                    0
-                                ? "partial"
-                                : "ok",
-                            (unsigned long long)(minutes < 60 ? minutes
-                                                              : minutes / 60),
-                            minutes < 60 ? "m" : "h");
+    if (answer_u64(link, "check.hidden") > 0) {
+        return mem_printf("%llu hidden", answer_u64(link, "check.hidden"));
+    }
+    return mem_printf("%s %llu%s ago",
+                      answer_u64(link, "check.uncompared") > 0 ||
+                              answer_u64(link, "check.pending") > 0
+                          ? "partial"
+                          : "ok",
+                      minutes < 60 ? minutes : minutes / 60,
+                      minutes < 60 ? "m" : "h");
 }
 
-static void show(const char *item)
+static const char *remark(const struct json_node *link)
 {
-    uint64_t oldest = json_u64(item, "oldest_ms"), now = clock_real_ms();
-    char *bucket = json_text(item, "bucket");
-    char *remote = json_text(item, "remote");
-    char *target = json_text(item, "target");
-    char *existing = json_text(item, "existing");
-    char *trouble = json_text(
-        item, json_u64(item, "failed") > 0 ? "trouble" : "check.trouble");
-    char *check = check_text(item);
-    char *forbidden = json_text(item, "forbidden");
-    char *to = mem_printf("%s/%s", remote, target);
-    char size[24], age[24] = "-";
+    const char *trouble = answer_text(
+        link, answer_u64(link, "failed") > 0 ? "trouble" : "check.trouble?");
 
-    if (oldest != 0) {
-        snprintf(age, sizeof age, "%llus",
-                 (unsigned long long)(now > oldest ? now - oldest : 0) / 1000);
-    }
-    printf("%-24s %-32s %10llu %10s %8s %8llu  %-8s  %-15s  %s\n", bucket, to,
-           (unsigned long long)json_u64(item, "owed"),
-           cli_size(json_u64(item, "owed_bytes"), true, size), age,
-           (unsigned long long)json_u64(item, "failed"), existing, check,
-           forbidden[0] != '\0' ? forbidden
-           : json_true(item, "disabled") && trouble[0] == '\0'
+    return !answer_is(link, "forbidden?", "") ? answer_text(link, "forbidden")
+           : answer_bool(link, "disabled?") && trouble[0] == '\0'
                ? "all rules are disabled"
-           : json_true(item, "paused") ? "outside its hours"
-                                       : trouble);
-    free(check);
-    free(forbidden);
-    free(bucket);
-    free(remote);
-    free(target);
-    free(existing);
-    free(trouble);
-    free(to);
+           : answer_bool(link, "paused") ? "outside its hours"
+                                         : trouble;
 }
 
-static int list(const struct options *o, struct err *err)
+static void print_links(const struct json_node *json)
 {
-    struct buf json = {0};
-    const char *item;
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/links", NULL, &json, err);
+    static const struct column columns[] = {{"BUCKET", -24, "{bucket}"},
+                                            {"TO", -32, "{remote}/{target}"},
+                                            {"OWED", 10, "{owed:n}"},
+                                            {"BYTES", 10, "{owed_bytes:size}"},
+                                            {"OLDEST", 8, NULL},
+                                            {"FAILED", 8, "{failed:n}"},
+                                            COLUMN_GAP,
+                                            {"EXISTING", -8, "{existing}"},
+                                            COLUMN_GAP,
+                                            {"CHECK", -15, NULL},
+                                            COLUMN_GAP,
+                                            {"", 0, NULL},
+                                            COLUMNS_END};
 
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0) {
-        printf("%-24s %-32s %10s %10s %8s %8s  %-8s  %-15s  %s\n", "BUCKET",
-               "TO", "OWED", "BYTES", "OLDEST", "FAILED", "EXISTING", "CHECK",
-               "");
-        item = json_item((const char *)json.data, "links", 0);
-        for (; item != NULL; item = json_next(item)) {
-            show(item);
+    table_head(columns);
+    ANSWER_EACH (link, json, "links") {
+        unsigned long long oldest = answer_u64(link, "oldest_ms"),
+                           now = clock_real_ms();
+        char *check = check_text(link), age[24] = "-";
+        if (oldest != 0) {
+            snprintf(age, sizeof age, "%llus",
+                     (now > oldest ? now - oldest : 0) / 1000);
         }
+        table_row(columns, link, STRINGS(age, check, remark(link)));
+        free(check);
     }
-    buf_free(&json);
-    return rc;
-}
-
-/* Replaces @json by the list of links, and sets *@link to that of @bucket in
- * it, or to NULL. */
-static int find_link(struct s3_client *client, const char *bucket,
-                     struct buf *json, const char **link, struct err *err)
-{
-    int rc;
-
-    buf_clear(json);
-    rc = s3_client_ask(client, "GET", "/-/links", NULL, json, err);
-    buf_char(json, '\0');
-    *link = rc == 0 ? json_item((const char *)json->data, "links", 0) : NULL;
-    while (*link != NULL && !json_is(*link, "bucket", bucket)) {
-        *link = json_next(*link);
-    }
-    return rc;
 }
 
 /* ---- check ---- */
 
-static void show_counts(const char *link)
+static void show_counts(const struct json_node *link)
 {
-#define X(constant, name, words)                                          \
-    if (json_u64(link, "check." name) > 0 ||                              \
-        LINK_##constant == LINK_COMPARED) {                               \
-        printf("%10llu %s\n",                                             \
-               (unsigned long long)json_u64(link, "check." name), words); \
+#define X(constant, name, words)                                       \
+    if (answer_u64(link, "check." name) > 0 ||                         \
+        LINK_##constant == LINK_COMPARED) {                            \
+        printf("%10llu %s\n", answer_u64(link, "check." name), words); \
     }
     LINK_COUNTS(X)
 #undef X
     puts("Sizes and ETags were compared, but not bytes or metadata.");
-    if (json_is(link, "check.store", "S3")) {
+    if (answer_is(link, "check.store", "S3")) {
         puts(
             "The remote keeps no version ids, so noncurrent delete markers "
             "and versions that were noncurrent before the link were not "
@@ -186,44 +151,42 @@ static void show_counts(const char *link)
     }
 }
 
-static int judge_check(const char *link, struct err *err)
+static int judge_check(const struct json_node *link, struct err *err)
 {
-    char *trouble = json_text(link, "trouble");
-    unsigned long long failed = json_u64(link, "failed");
-    int rc = 0;
-
     if (unmended(link) > 0) {
-        rc = err_set(err, ERR_MISMATCH,
-                     "differences are left: %llu; the server's log names them",
-                     unmended(link));
-    } else if (failed > 0) {
-        rc = err_set(err, ERR_MISMATCH, "changes have failed: %llu; %s", failed,
-                     trouble);
+        return err_set(
+            err, ERR_MISMATCH,
+            "differences are left: %llu; the server's log names them",
+            unmended(link));
     }
-    free(trouble);
-    return rc;
+    if (answer_u64(link, "failed") > 0) {
+        return err_set(err, ERR_MISMATCH, "changes have failed: %llu; %s",
+                       answer_u64(link, "failed"),
+                       answer_text(link, "trouble"));
+    }
+    return 0;
 }
 
+/* After a success, *@link is that of @bucket in @links. */
 static int await_check(struct s3_client *client, const char *bucket,
-                       uint64_t number, struct buf *json, const char **link,
-                       struct err *err)
+                       uint64_t number, struct answer *links,
+                       const struct json_node **link, struct err *err)
 {
     uint64_t pause_ms = LOOK_MIN_MS;
     int rc;
 
-    while ((rc = find_link(client, bucket, json, link, err)) == 0) {
-        if (*link == NULL || json_u64(*link, "check.number") < number) {
+    while ((rc = answer_ask(client, "GET", "/-/links", NULL, links, err)) ==
+           0) {
+        *link = answer_find(links->root, "links", "bucket", bucket);
+        if (*link == NULL || answer_u64(*link, "check.number") < number) {
             return err_set(err, ERR_NOT_FOUND,
                            "the link was removed meanwhile");
         }
-        if (!json_is(*link, "check.trouble", "")) {
-            char *why = json_text(*link, "check.trouble");
-            rc = err_set(err, ERR_UNAVAILABLE, "%s; the server keeps trying",
-                         why);
-            free(why);
-            return rc;
+        if (!answer_is(*link, "check.trouble", "")) {
+            return err_set(err, ERR_UNAVAILABLE, "%s; the server keeps trying",
+                           answer_text(*link, "check.trouble"));
         }
-        if (json_is(*link, "check.state", "idle")) {
+        if (answer_is(*link, "check.state", "idle")) {
             break;
         }
         clock_sleep_ms(pause_ms);
@@ -237,30 +200,26 @@ static int check(const struct options *o, const char *bucket, struct err *err)
     const char *const pairs[] = {"bucket", bucket, "force",
                                  o->force ? "true" : NULL, NULL};
     struct s3_client *client;
-    struct buf json = {0};
-    const char *link;
-    int rc = cli_open_admin(&o->common, o->data, &client, err);
+    struct answer a = {0};
+    const struct json_node *link = NULL;
+    int rc = cli_open_admin(&o->common, &client, err);
 
     if (rc != 0) {
         return rc;
     }
-    rc = s3_client_ask(client, "POST", "/-/links/check", pairs, &json, err);
-    buf_char(&json, '\0');
+    rc = answer_ask(client, "POST", "/-/links/check", pairs, &a, err);
     if (rc == 0) {
-        rc = await_check(client, bucket,
-                         json_u64((const char *)json.data, "number"), &json,
+        rc = await_check(client, bucket, answer_u64(a.root, "number"), &a,
                          &link, err);
     }
-    if (rc == 0 && o->json) {
-        size_t len;
-        const char *result = json_find(link, "check", &len);
-        printf("%.*s\n", (int)len, result);
+    if (rc == 0 && o->common.json) {
+        answer_print_raw(answer_at(link, "check"));
     } else if (rc == 0) {
         show_counts(link);
     }
     fflush(stdout);
     rc = rc == 0 ? judge_check(link, err) : rc;
-    buf_free(&json);
+    answer_free(&a);
     s3_client_free(client);
     return rc;
 }
@@ -342,7 +301,7 @@ static int set_link(const struct options *o, const char *bucket, const char *to,
 {
     struct s3_client *client;
     struct buf rules = {0};
-    int rc = cli_open_admin(&o->common, o->data, &client, err);
+    int rc = cli_open_admin(&o->common, &client, err);
 
     if (rc != 0) {
         return rc;
@@ -370,7 +329,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return check(options, bucket, err);
     }
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
-        return list(options, err);
+        return cli_show(options, "GET", "/-/links", NULL, print_links, err);
     }
     if (rest == 3 && strcmp(argv[1], "add") == 0) {
         return set_link(options, bucket, argv[3], err);
@@ -381,13 +340,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return err_set(
         err, ERR_BAD_INPUT,
         "expected ls, add BUCKET REMOTE[/BUCKET], check BUCKET, or rm BUCKET");
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_link, &o, argc, argv, 1, 3, act);
 }
 
 const struct cli_command cli_link = {
@@ -411,5 +363,5 @@ const struct cli_command cli_link = {
     "are being scanned, and \"done\" afterwards. The column CHECK has the "
     "result of the last check.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 3),
 };

@@ -280,5 +280,5 @@ const struct cli_command cli_ls = {
     "--recursive or --versions, keys that contain a further '/' are grouped "
     "into folders. Times are UTC. Exits with 1 if nothing begins with PREFIX.",
     table,
-    run,
+    .run = run,
 };

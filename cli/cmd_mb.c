@@ -59,14 +59,11 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return make_bucket(o, argv[1], err);
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_mb, &o, argc, argv, 1, 1, act);
-}
-
 const struct cli_command cli_mb = {
-    "mb", "[options] s3://BUCKET", "make a bucket", "Make a bucket.", table,
-    run,
+    "mb",
+    "[options] s3://BUCKET",
+    "make a bucket",
+    "Make a bucket.",
+    table,
+    CLI_ACT(act, struct options, 1, 1),
 };

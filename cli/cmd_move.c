@@ -5,10 +5,10 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/move_left_out.h"
 #include "cli/move_report.h"
@@ -29,8 +29,8 @@
 
 struct options {
     struct cli_options common;
-    char *data, *users, *key, *proofs, *rate, *remote_ca;
-    bool force, bytes, json, check, keep_key;
+    char *users, *key, *proofs, *rate, *remote_ca;
+    bool force, bytes, check, keep_key;
 };
 
 static const struct config_row table[] = {
@@ -58,7 +58,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "key", STRING, key, NULL, 0, 0, "HEX",
             "verify: require a signature by this public key. `godwit audit "
             "level` shows the store's key."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "status: print all details, as a line of JSON for each bucket."),
     CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "DIR",
             "Create MinIO's users, groups and access keys here. DIR is the "
@@ -75,26 +75,21 @@ struct run {
     const struct options *o;
     struct s3_client *client;
     const char *action, *remote;
-    char rate[24];     /* in bytes, or "" */
-    struct buf before; /* /-/moves when the command began */
-    bool whole;        /* nothing has failed */
+    char rate[24];        /* in bytes, or "" */
+    struct answer before; /* /-/moves when the command began */
+    bool whole;           /* nothing has failed */
 };
 
-static int read_moves(const struct run *r, struct buf *out, struct err *err)
+static int read_moves(const struct run *r, struct answer *out, struct err *err)
 {
-    buf_clear(out);
-    return s3_client_ask(r->client, "GET", "/-/moves", NULL, out, err);
+    return answer_ask(r->client, "GET", "/-/moves", NULL, out, err);
 }
 
 /* Returns the item of @bucket in @moves, or NULL. */
-static const char *find_move(const struct buf *moves, const char *bucket)
+static const struct json_node *find_move(const struct answer *moves,
+                                         const char *bucket)
 {
-    const char *item = json_item((const char *)moves->data, "moves", 0);
-
-    while (item != NULL && !json_is(item, "bucket", bucket)) {
-        item = json_next(item);
-    }
-    return item;
+    return answer_find(moves->root, "moves", "bucket", bucket);
 }
 
 static int request_with(struct run *r, const char *bucket, const char *left_out,
@@ -109,11 +104,8 @@ static int request_with(struct run *r, const char *bucket, const char *left_out,
         "rate",     r->rate[0] != '\0' ? r->rate : NULL,
         "left_out", left_out,
         NULL};
-    struct buf answer = {0};
-    int rc = s3_client_ask(r->client, "POST", "/-/moves", pairs, &answer, err);
 
-    buf_free(&answer);
-    return rc;
+    return answer_ask(r->client, "POST", "/-/moves", pairs, NULL, err);
 }
 
 static int request(struct run *r, const char *bucket, struct err *err)
@@ -123,28 +115,24 @@ static int request(struct run *r, const char *bucket, struct err *err)
 
 /* Polls until the server has carried out the request. *@move is then the
  * bucket's item in @moves, or NULL if its move has ended. */
-static int await(const struct run *r, const char *bucket, struct buf *moves,
-                 const char **move, struct err *err)
+static int await(const struct run *r, const char *bucket, struct answer *moves,
+                 const struct json_node **move, struct err *err)
 {
     bool proof = strcmp(r->action, "prove") == 0;
 
     for (uint64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 4 : 0) {
-        char *trouble;
+        const char *trouble;
         int rc = read_moves(r, moves, err);
         if (rc != 0 || (*move = find_move(moves, bucket)) == NULL ||
-            (proof ? json_u64(*move, "proof.done_ms") != 0
-                   : json_is(*move, "order", ""))) {
+            (proof ? answer_u64(*move, "proof.done_ms") != 0
+                   : answer_is(*move, "order", ""))) {
             return rc;
         }
-        trouble = json_text(*move, proof ? "proof.trouble" : "pass.trouble");
+        trouble = answer_text(*move, proof ? "proof.trouble" : "pass.trouble");
         if (trouble[0] != '\0') {
-            rc = err_set(err, ERR_UNAVAILABLE,
-                         "the server will keep trying; its last error was: %s",
-                         trouble);
-        }
-        free(trouble);
-        if (rc != 0) {
-            return rc;
+            return err_set(
+                err, ERR_UNAVAILABLE,
+                "the server will keep trying; its last error was: %s", trouble);
         }
         clock_sleep_ms(ms);
     }
@@ -180,50 +168,49 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
 
 static int show_status(struct run *r, const char *bucket, struct err *err)
 {
-    const char *move = find_move(&r->before, bucket);
-    size_t len;
+    const struct json_node *move = find_move(&r->before, bucket);
 
     if (move == NULL) {
         return err_set(err, ERR_NOT_FOUND,
                        "the bucket is not being moved from another store");
     }
-    if (!r->o->json) {
+    if (!r->o->common.json) {
         move_report_row(move);
-    } else if (json_find(move, "", &len) != NULL) {
-        printf("%.*s\n", (int)len, move);
+    } else {
+        answer_print_raw(move);
     }
     return 0;
 }
 
-static int refuse_failures(const char *move, struct err *err)
+static int refuse_failures(const struct json_node *move, struct err *err)
 {
     move_report_lines(move, "last.problems");
     return err_set(
         err, ERR_IO,
         "%llu versions could not be copied; try again, or use --force",
-        (unsigned long long)json_u64(move, "last.failed"));
+        answer_u64(move, "last.failed"));
 }
 
 static int finish_switch(const struct run *r, const char *bucket,
-                         const char *move, struct err *err)
+                         const struct json_node *move, struct err *err)
 {
     struct buf left_out = {0};
     const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
-    const char *before = find_move(&r->before, bucket);
+    const struct json_node *before = find_move(&r->before, bucket);
     int rc;
 
-    if (json_u64(move, "switched_ms") == 0 ||
-        (json_u64(move, "last.failed") > 0 && !r->o->force)) {
+    if (answer_u64(move, "switched_ms") == 0 ||
+        (answer_u64(move, "last.failed") > 0 && !r->o->force)) {
         return refuse_failures(move, err);
     }
     printf(
         "%s: switched; the last check of the old store found %llu new versions "
         "and %llu deletions\n",
-        bucket, (unsigned long long)json_u64(move, "last.taken"),
-        (unsigned long long)json_u64(move, "last.removed"));
+        bucket, answer_u64(move, "last.taken"),
+        answer_u64(move, "last.removed"));
     move_report_lines(move, "last.problems");
     rc = move_lifecycle(
-        &b, before != NULL && json_u64(before, "switched_ms") == 0, err);
+        &b, before != NULL && answer_u64(before, "switched_ms") == 0, err);
     move_report_left_out((char *)left_out.data);
     buf_free(&left_out);
     return rc;
@@ -247,7 +234,7 @@ static int write_proof(const char *path, const struct buf *token,
 }
 
 static int finish_prove(const struct run *r, const char *bucket,
-                        const char *move, struct err *err)
+                        const struct json_node *move, struct err *err)
 {
     const char *const pairs[] = {"bucket", bucket, NULL};
     char *path = mem_printf("%s/%s.proof", r->o->proofs, bucket);
@@ -264,7 +251,8 @@ static int finish_prove(const struct run *r, const char *bucket,
     }
     /* New versions may have come, or another command may have begun a proof. */
     if (rc == 0 && r->o->bytes &&
-        (!json_true(move, "proof_bytes") || json_u64(move, "proof.away") > 0)) {
+        (!answer_bool(move, "proof_bytes") ||
+         answer_u64(move, "proof.away") > 0)) {
         rc = err_set(err, ERR_PRECONDITION,
                      "not all bytes were compared between the two stores; run "
                      "prove --bytes again");
@@ -277,14 +265,14 @@ static int finish_prove(const struct run *r, const char *bucket,
 /* A forced end does not wait for the pass that adds what a listing omits. */
 static int begin_end(struct run *r, const char *bucket, struct err *err)
 {
-    const char *move = find_move(&r->before, bucket);
+    const struct json_node *move = find_move(&r->before, bucket);
     int rc = request(r, bucket, err);
     uint64_t listed = 0;
 
     if (rc == 0 && r->o->force && move != NULL) {
-        listed = json_u64(move, json_u64(move, "last.done_ms") != 0
-                                    ? "last.only_listed"
-                                    : "pass.only_listed");
+        listed = answer_u64(move, answer_u64(move, "last.done_ms") != 0
+                                      ? "last.only_listed"
+                                      : "pass.only_listed");
     }
     if (listed > 0) {
         printf(
@@ -296,11 +284,11 @@ static int begin_end(struct run *r, const char *bucket, struct err *err)
 }
 
 /* It is called only if the move is still there. */
-static int finish_end(const struct run *r, const char *bucket, const char *move,
-                      struct err *err)
+static int finish_end(const struct run *r, const char *bucket,
+                      const struct json_node *move, struct err *err)
 {
     (void)bucket;
-    return json_u64(move, "last.failed") > 0 && !r->o->force
+    return answer_u64(move, "last.failed") > 0 && !r->o->force
                ? refuse_failures(move, err)
                : err_set(err, ERR_IO,
                          "new versions were found in the old store; stop the "
@@ -311,8 +299,8 @@ static int finish_end(const struct run *r, const char *bucket, const char *move,
 static const struct action {
     const char *name;
     int (*begin)(struct run *r, const char *bucket, struct err *err);
-    int (*finish)(const struct run *r, const char *bucket, const char *move,
-                  struct err *err);
+    int (*finish)(const struct run *r, const char *bucket,
+                  const struct json_node *move, struct err *err);
 } actions[] = {
     {"start", begin_start, NULL},       {"status", show_status, NULL},
     {"switch", request, finish_switch}, {"prove", request, finish_prove},
@@ -322,8 +310,8 @@ static const struct action {
 static int finish(const struct run *r, const struct action *a,
                   const char *bucket, struct err *err)
 {
-    struct buf moves = {0};
-    const char *move = NULL;
+    struct answer moves = {0};
+    const struct json_node *move = NULL;
     int rc = await(r, bucket, &moves, &move, err);
 
     if (rc == 0 && move != NULL) {
@@ -333,7 +321,7 @@ static int finish(const struct run *r, const struct action *a,
     } else if (rc == 0) {
         rc = err_set(err, ERR_NOT_FOUND, "the bucket's move has already ended");
     }
-    buf_free(&moves);
+    answer_free(&moves);
     return rc;
 }
 
@@ -377,25 +365,24 @@ static void act_on_all(struct run *r, const struct action *a,
 static int find_names(const struct run *r, bool starts, struct buf *out,
                       struct err *err)
 {
-    const char *const pairs[] = {"remote", r->remote, NULL};
-    struct buf source = {0};
-    const char *item = json_item((const char *)r->before.data, "moves", 0);
-    int rc = 0;
+    struct answer source = {0};
+    int rc = starts ? answer_ask(r->client, "GET", "/-/moves/source",
+                                 STRINGS("remote", r->remote), &source, err)
+                    : 0;
 
-    if (starts) {
-        rc = s3_client_ask(r->client, "GET", "/-/moves/source", pairs, &source,
-                           err);
-        item = rc == 0 ? json_item((char *)source.data, "buckets", 0) : NULL;
+    if (rc != 0) {
+        return rc;
     }
-    for (; item != NULL; item = json_next(item)) {
-        char *name = json_text(item, starts ? "name" : "bucket");
-        if (starts || r->remote == NULL || json_is(item, "remote", r->remote)) {
+    ANSWER_EACH (item, starts ? source.root : r->before.root,
+                 starts ? "buckets" : "moves") {
+        const char *name = answer_text(item, starts ? "name" : "bucket");
+        if (starts || r->remote == NULL ||
+            answer_is(item, "remote", r->remote)) {
             buf_append(out, name, strlen(name) + 1);
         }
-        free(name);
     }
-    buf_free(&source);
-    if (rc == 0 && out->len == 0 && r->remote != NULL) {
+    answer_free(&source);
+    if (out->len == 0 && r->remote != NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "%s: %s", r->remote,
                      starts ? "the remote has no buckets"
                             : "no bucket is being moved from this remote");
@@ -407,18 +394,16 @@ static int keep_key(const struct run *r, struct err *err)
 {
     const char *const pairs[] = {"action", "keep-key", "remote", r->remote,
                                  NULL};
-    struct buf json = {0};
-    int rc = s3_client_ask(r->client, "POST", "/-/moves", pairs, &json, err);
+    struct answer a = {0};
+    int rc = answer_ask(r->client, "POST", "/-/moves", pairs, &a, err);
 
     if (rc == 0) {
-        char *key = json_text((char *)json.data, "access_key");
-        printf("key %s: %s\n", key,
-               json_true((char *)json.data, "added")
+        printf("key %s: %s\n", answer_text(a.root, "access_key"),
+               answer_bool(a.root, "added")
                    ? "is now a root access key of this store"
                    : "works here already");
-        free(key);
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc != 0 ? err_wrap(err, rc, "--keep-key") : 0;
 }
 
@@ -438,14 +423,14 @@ static int run_action(struct run *r, const struct action *a, char **buckets,
     if (rc == 0 && r->o->keep_key) {
         rc = keep_key(r, err);
     }
-    if (rc == 0 && a->begin == show_status && !r->o->json) {
+    if (rc == 0 && a->begin == show_status && !r->o->common.json) {
         move_report_head();
     }
     if (rc == 0) {
         act_on_all(r, a, &names);
     }
     buf_free(&names);
-    buf_free(&r->before);
+    answer_free(&r->before);
     return rc;
 }
 
@@ -518,10 +503,10 @@ static int act(void *options, int rest, char **argv, struct err *err)
     }
     rc = read_start_options(&r, a, err);
     if (rc == 0 && o->remote_ca != NULL) {
-        rc = remote_ca_replace(&o->common, o->data, argv[2], o->remote_ca, err);
+        rc = remote_ca_replace(&o->common, argv[2], o->remote_ca, err);
     }
     if (rc == 0) {
-        rc = cli_open_admin(&o->common, o->data, &r.client, err);
+        rc = cli_open_admin(&o->common, &r.client, err);
     }
     if (rc == 0 && a == NULL) {
         rc = move_users(o->users, r.client, o->check, &r.whole, err);
@@ -534,13 +519,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc == 0 && !r.whole
                ? err_set(err, ERR_IO, "the move is incomplete: see above")
                : rc;
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_move, &o, argc, argv, 0, NAMED_MAX + 2, act);
 }
 
 const struct cli_command cli_move = {
@@ -569,5 +547,5 @@ const struct cli_command cli_move = {
     "end stops following the old store. It refuses while bytes remain to be "
     "fetched.",
     table,
-    run,
+    CLI_ACT(act, struct options, 0, NAMED_MAX + 2),
 };

@@ -1,20 +1,17 @@
 /* godwit node and godwit drive: what a cluster is made of. */
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 
 struct options {
     struct cli_options common;
-    char *data;
     bool force;
     bool accept_loss;
-    bool json;
 };
 
 static const struct config_row table[] = {
@@ -24,103 +21,63 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "accept-loss", BOOL, accept_loss, NULL, 0, 0, NULL,
             "remove --force: proceed even if objects become unreadable. godwit "
             "explain --lost lists them."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "list: print the server's JSON response."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static void print_nodes(const char *json)
+static void print_nodes(const struct json_node *json)
 {
-    size_t count = json_count(json, "cluster.servers");
+    static const struct column columns[] = {
+        {"ID", -4, "{id:n}"},           {"NAME", -20, "{name}"},
+        {"ZONE", -10, "{zone}"},        {"STATE", -9, "{state}"},
+        {"CATALOGUE", -9, NULL},        {"HEARD", -6, NULL},
+        {"VERSION", -8, "{version|?}"}, {"ADDRESS", -22, "{address}"},
+        {"ENDPOINT", 0, "{endpoint}"},  COLUMNS_END};
 
-    printf("%-4s %-20s %-10s %-9s %-9s %-6s %-8s %-22s %s\n", "ID", "NAME",
-           "ZONE", "STATE", "CATALOGUE", "HEARD", "VERSION", "ADDRESS",
-           "ENDPOINT");
-    for (size_t i = 0; i < count; i++) {
-        const char *s = json_item(json, "cluster.servers", i);
-        char *name = json_text(s, "name"), *zone = json_text(s, "zone");
-        char *state = json_text(s, "state"), *role = json_text(s, "catalogue");
-        char *address = json_text(s, "address");
-        char *endpoint = json_text(s, "endpoint");
-        char *version = json_text(s, "version");
-        uint64_t id = json_u64(s, "id");
-        bool leads = json_u64(json, "catalogue.leader") == id;
-        printf("%-4llu %-20s %-10s %-9s %-9s %-6s %-8s %-22s %s\n",
-               (unsigned long long)id, name, zone, state,
-               leads ? "leads" : role, json_true(s, "heard") ? "yes" : "NO",
-               *version != '\0' ? version : "?", address, endpoint);
-        free(name);
-        free(zone);
-        free(state);
-        free(role);
-        free(address);
-        free(endpoint);
-        free(version);
+    table_head(columns);
+    ANSWER_EACH (s, json, "cluster.servers") {
+        bool leads =
+            answer_u64(json, "catalogue.leader") == answer_u64(s, "id");
+        table_row(columns, s,
+                  STRINGS(leads ? "leads" : answer_text(s, "catalogue"),
+                          answer_bool(s, "heard") ? "yes" : "NO"));
     }
 }
 
-static void print_drives(const char *json)
+static void print_drives(const struct json_node *json)
 {
-    size_t count = json_count(json, "cluster.drives");
+    static const struct column columns[] = {
+        {"DRIVE", -5, "{id:n}"},           {"NODE", -6, "{server:n}"},
+        {"ZONE", -10, "{zone}"},           {"STATE", -9, "{state}"},
+        {"SLOTS", 8, "{slots:n}"},         {"SHARDS", 8, "{shards:n}"},
+        {"USED", 10, "{used_bytes:size}"}, {"FREE", 10, "{free_bytes:size}"},
+        {"SIZE", 10, "{size_bytes:size}"}, COLUMN_GAP,
+        {"LABEL", 0, "{label?|-}"},        COLUMNS_END};
 
-    printf("%-5s %-6s %-10s %-9s %8s %8s %10s %10s %10s  %s\n", "DRIVE", "NODE",
-           "ZONE", "STATE", "SLOTS", "SHARDS", "USED", "FREE", "SIZE", "LABEL");
-    for (size_t i = 0; i < count; i++) {
-        const char *d = json_item(json, "cluster.drives", i);
-        char *zone = json_text(d, "zone"), *state = json_text(d, "state");
-        char *reason = json_text(d, "reason"), *label = json_text(d, "label");
-        char used[24], room[24], size[24];
-        printf("%-5llu %-6llu %-10s %-9s %8llu %8llu %10s %10s %10s  %s\n",
-               (unsigned long long)json_u64(d, "id"),
-               (unsigned long long)json_u64(d, "server"), zone, state,
-               (unsigned long long)json_u64(d, "slots"),
-               (unsigned long long)json_u64(d, "shards"),
-               cli_size(json_u64(d, "used_bytes"), true, used),
-               cli_size(json_u64(d, "free_bytes"), true, room),
-               cli_size(json_u64(d, "size_bytes"), true, size),
-               label[0] != '\0' ? label : "-");
-        if (reason[0] != '\0') {
-            printf("      %s\n", reason);
-        }
-        free(zone);
-        free(state);
-        free(reason);
-        free(label);
+    table_head(columns);
+    ANSWER_EACH (d, json, "cluster.drives") {
+        table_row(columns, d, NULL);
+        answer_print_if(d, "reason", "      {reason}\n");
     }
 }
 
 static int list(const struct options *o, bool nodes, struct err *err)
 {
-    struct buf json = {0};
-    size_t len;
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/status", NULL, &json, err);
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", "/-/status", NULL, &a, err);
 
-    if (rc == 0 && json_find((char *)json.data, "cluster", &len) == NULL) {
+    if (rc == 0 && answer_at(a.root, "cluster?") == NULL) {
         rc = err_set(
             err, ERR_PRECONDITION,
             "this server is not in a cluster; godwit status shows its drives");
-    }
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0 && nodes) {
-        print_nodes((char *)json.data);
     } else if (rc == 0) {
-        print_drives((char *)json.data);
+        answer_show(&o->common, &a, nodes ? print_nodes : print_drives);
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
-}
-
-static void print_warning(const char *json)
-{
-    char *warning = json_text(json, "warning");
-
-    if (warning[0] != '\0') {
-        fprintf(stderr, "warning: %s\n", warning);
-    }
-    free(warning);
 }
 
 static int act(const struct options *o, bool node, const char *action,
@@ -135,9 +92,9 @@ static int act(const struct options *o, bool node, const char *action,
                                  "accept-loss",
                                  o->accept_loss ? "true" : NULL,
                                  NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "POST",
-                     node ? "/-/servers" : "/-/drives", pairs, &json, err);
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "POST", node ? "/-/servers" : "/-/drives",
+                     pairs, &a, err);
 
     if (rc == 0 && strcmp(action, "drain") == 0) {
         printf("%s %s is being emptied; godwit status shows the progress\n",
@@ -147,10 +104,8 @@ static int act(const struct options *o, bool node, const char *action,
                strcmp(action, "remove") == 0 ? "was removed"
                                              : "accepts new data again");
     }
-    if (rc == 0) {
-        print_warning((char *)json.data);
-    }
-    buf_free(&json);
+    answer_warn(&a);
+    answer_free(&a);
     return rc;
 }
 
@@ -158,21 +113,20 @@ static int act(const struct options *o, bool node, const char *action,
 static int set_label(const struct options *o, const char *label, char **ids,
                      int count, struct err *err)
 {
-    const char *pairs[] = {"drive", NULL,  "action", "label",
-                           "label", label, NULL};
-    struct buf drives = {0}, json = {0};
+    struct buf drives = {0};
+    struct answer a = {0};
     int rc;
 
     for (int i = 0; i < count; i++) {
         buf_printf(&drives, "%s%s", i > 0 ? "," : "", ids[i]);
     }
-    pairs[1] = (const char *)drives.data;
-    rc = cli_ask(&o->common, o->data, "POST", "/-/drives", pairs, &json, err);
-    if (rc == 0) {
-        print_warning((char *)json.data);
-    }
+    rc = cli_ask(&o->common, "POST", "/-/drives",
+                 STRINGS("drive", (const char *)drives.data, "action", "label",
+                         "label", label),
+                 &a, err);
+    answer_warn(&a);
     buf_free(&drives);
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -221,20 +175,6 @@ static int act_on_drive(void *options, int rest, char **argv, struct err *err)
     return act_on(options, false, rest, argv, err);
 }
 
-static int run_node(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_node, &o, argc, argv, 1, 2, act_on_node);
-}
-
-static int run_drive(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_drive, &o, argc, argv, 1, INT_MAX, act_on_drive);
-}
-
 const struct cli_command cli_node = {
     "node",
     "list|drain|resume|remove [options] [SERVER]",
@@ -244,7 +184,7 @@ const struct cli_command cli_node = {
     "empty or, with --force, lost. Name a server by its id or its name. To add "
     "a server, use godwit server --join.",
     table,
-    run_node,
+    CLI_ACT(act_on_node, struct options, 1, 2),
 };
 
 const struct cli_command cli_drive = {
@@ -262,5 +202,5 @@ const struct cli_command cli_drive = {
     "After that, a drive's data is moved whenever the drive gains or loses the "
     "label.",
     table,
-    run_drive,
+    CLI_ACT(act_on_drive, struct options, 1, INT_MAX),
 };

@@ -4,22 +4,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/ready_policy.h"
+#include "cli/table.h"
 #include "store/identity/provider.h"
 
 #define FILE_MAX 20000 /* a token; the server has lower limits for the rest */
 
 struct options {
     struct cli_options common;
-    char *data;
-    bool json;
     char *oidc, *clients, *secret_file, *jwks, *policy_claim, *scopes;
     char *ldap, *base, *bind_dn, *bind_password_file, *user_filter, *group_base;
     bool console, starttls, nested, keys;
@@ -91,7 +90,7 @@ static const struct config_row table[] = {
          "or " READY_POLICY_NAMES "."),
     TEXT("token-file", token_file, "FILE", "test: the token."),
     TEXT("password-file", password_file, "FILE", "test: the user's password."),
-    FLAG("json", json, "ls, test: print all details as JSON."),
+    FLAG("json", common.json, "ls, test: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -106,7 +105,7 @@ static struct flags from_on;
 static void read_flags(int argc, char **argv)
 {
     char **copy = mem_dup(argv, (size_t)argc * sizeof *argv);
-    struct options o = {.json = false};
+    struct options o = {.oidc = NULL};
     int rest;
 
     config_init(table, &o);
@@ -119,89 +118,44 @@ static void read_flags(int argc, char **argv)
 
 /* ---- printing ---- */
 
-/* Prints the strings of the array @name, with @between them. */
-static void print_texts(const char *item, const char *name, const char *between)
+static void print_providers(const struct json_node *json)
 {
-    const char *one = json_item(item, name, 0);
+    static const struct column columns[] = {{"NAME", -12, "{name|-}"},
+                                            {"URL", -48, "{url}"},
+                                            {"CLIENTS", 0, ""},
+                                            COLUMNS_END};
 
-    for (bool first = true; one != NULL; one = json_next(one), first = false) {
-        char *text = json_text(one, "");
-        fputs(first ? "" : between, stdout);
-        cli_print_name(text);
-        free(text);
-    }
-    putchar('\n');
-}
-
-static void print_provider(const char *item)
-{
-    char *name = json_text(item, "name"), *url = json_text(item, "url");
-
-    printf("%-12s %-48s ", name[0] != '\0' ? name : "-", url);
-    print_texts(item, "clients", ",");
-    for (const char *rule = json_item(item, "rules", 0); rule != NULL;
-         rule = json_next(rule)) {
-        char *match = json_text(rule, "match");
-        printf("    %s -> ", match);
-        print_texts(rule, "policies", ",");
-        free(match);
-    }
-    free(name);
-    free(url);
-}
-
-static int list(const struct options *o, struct err *err)
-{
-    struct buf json = {0};
-    int rc =
-        cli_ask(&o->common, o->data, "GET", "/-/providers", NULL, &json, err);
-
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0) {
-        printf("%-12s %-48s %s\n", "NAME", "URL", "CLIENTS");
-        for (const char *item = json_item((char *)json.data, "providers", 0);
-             item != NULL; item = json_next(item)) {
-            print_provider(item);
+    table_head(columns);
+    ANSWER_EACH (item, json, "providers") {
+        table_cells(columns, item, NULL);
+        answer_print_list(item, "clients", ",");
+        ANSWER_EACH (rule, item, "rules") {
+            answer_print(rule, "    {match} -> ");
+            answer_print_list(rule, "policies", ",");
         }
     }
-    buf_free(&json);
-    return rc;
 }
 
-static void print_test(const char *json)
+static void print_test(const struct json_node *json)
 {
     printf("%-12s ", "passed");
-    print_texts(json, "checks", ", ");
-    for (const char *item = json_item(json, "claims", 0); item != NULL;
-         item = json_next(item)) {
-        char *name = json_text(item, "name");
-        printf("%-12s ", "claim");
-        cli_print_name(name);
-        putchar(' ');
-        print_texts(item, "values", "; ");
-        free(name);
+    answer_print_list(json, "checks", ", ");
+    ANSWER_EACH (item, json, "claims") {
+        answer_print(item, "claim        {name} ");
+        answer_print_list(item, "values", "; ");
     }
-    if (json_count(json, "policies") > 0) {
+    if (answer_list(json, "policies?")->count > 0) {
         printf("%-12s ", "rules");
-        print_texts(json, "rules", "; ");
+        answer_print_list(json, "rules", "; ");
         printf("%-12s ", "policies");
-        print_texts(json, "policies", ", ");
+        answer_print_list(json, "policies", ", ");
     }
 }
 
 /* ---- bodies ---- */
 
-/* Each member is followed by a comma, which post() removes. */
-static void put_given(struct buf *body, const char *name, const char *text)
-{
-    if (text != NULL) {
-        put_json_member(body, name, text, false);
-    }
-}
-
 /* An empty @path gives an empty text, which removes a setting. */
-static int put_file(struct buf *body, const char *name, const char *path,
+static int put_file(struct json_writer *w, const char *name, const char *path,
                     struct err *err)
 {
     struct buf text = {0};
@@ -211,35 +165,32 @@ static int put_file(struct buf *body, const char *name, const char *path,
 
     if (rc == 0 && path != NULL) {
         buf_char(&text, '\0');
-        put_json_member(body, name, (const char *)text.data, false);
+        json_write_text(w, name, (const char *)text.data);
     }
     buf_wipe(&text);
     return rc;
 }
 
-static void put_list(struct buf *body, const char *name, const char *items)
+static void put_list(struct json_writer *w, const char *name, const char *items)
 {
-    const char *comma = "";
     char *item;
 
-    buf_printf(body, "\"%s\":[", name);
+    json_write_array(w, name);
     while ((item = provider_list_next(&items)) != NULL) {
-        buf_str(body, comma);
-        put_json_text(body, item);
-        comma = ",";
+        json_write_text(w, NULL, item);
         free(item);
     }
-    buf_str(body, "],");
+    json_write_end(w);
 }
 
-static void put_flag(struct buf *body, const char *name, bool off, bool on)
+static void put_flag(struct json_writer *w, const char *name, bool off, bool on)
 {
     if (off == on) {
-        put_json_bool(body, name, on, false);
+        json_write_bool(w, name, on);
     }
 }
 
-static int put_settings(const struct options *o, struct buf *body,
+static int put_settings(const struct options *o, struct json_writer *w,
                         struct err *err)
 {
     bool jwks_is_url = o->jwks != NULL && strstr(o->jwks, "://") != NULL;
@@ -251,48 +202,27 @@ static int put_settings(const struct options *o, struct buf *body,
     };
     int rc = 0;
 
-    put_given(body, "jwks", jwks_is_url ? o->jwks : NULL);
-    put_given(body, "policy_claim", o->policy_claim);
-    put_given(body, "scopes", o->scopes);
-    put_given(body, "base", o->base);
-    put_given(body, "bind_dn", o->bind_dn);
-    put_given(body, "user_filter", o->user_filter);
-    put_given(body, "group_base", o->group_base);
-    put_flag(body, "console", o->console, from_on.console);
-    put_flag(body, "starttls", o->starttls, from_on.starttls);
-    put_flag(body, "nested", o->nested, from_on.nested);
-    put_flag(body, "keys", o->keys, from_on.keys);
+    cli_write_texts(
+        w, STRINGS("jwks", jwks_is_url ? o->jwks : NULL, "policy_claim",
+                   o->policy_claim, "scopes", o->scopes, "base", o->base,
+                   "bind_dn", o->bind_dn, "user_filter", o->user_filter,
+                   "group_base", o->group_base));
+    put_flag(w, "console", o->console, from_on.console);
+    put_flag(w, "starttls", o->starttls, from_on.starttls);
+    put_flag(w, "nested", o->nested, from_on.nested);
+    put_flag(w, "keys", o->keys, from_on.keys);
     if (o->clients != NULL) {
-        put_list(body, "clients", o->clients);
+        put_list(w, "clients", o->clients);
     }
     if (o->timeout_ms > 0) {
-        put_json_u64(body, "timeout_ms", o->timeout_ms, false);
+        json_write_u64(w, "timeout_ms", o->timeout_ms);
     }
     if (o->recheck_ms > 0) {
-        put_json_u64(body, "recheck_ms", o->recheck_ms, false);
+        json_write_u64(w, "recheck_ms", o->recheck_ms);
     }
     for (size_t i = 0; i < sizeof files / sizeof files[0] && rc == 0; i++) {
-        rc = put_file(body, files[i][0], files[i][1], err);
+        rc = put_file(w, files[i][0], files[i][1], err);
     }
-    return rc;
-}
-
-/* Sends the @members as an object, and wipes them. */
-static int post(const struct cli_options *common, const char *data,
-                const char *path, const char *const *pairs, struct buf *members,
-                struct buf *json, struct err *err)
-{
-    struct buf body = {0}, ignored = {0};
-    int rc;
-
-    buf_char(&body, '{');
-    buf_append(&body, members->data, members->len > 0 ? members->len - 1 : 0);
-    buf_char(&body, '}');
-    rc = cli_tell(common, data, path, pairs, body.data, body.len,
-                  json != NULL ? json : &ignored, err);
-    buf_free(&ignored);
-    buf_wipe(&body);
-    buf_wipe(members);
     return rc;
 }
 
@@ -324,18 +254,20 @@ static int save(const struct options *o, const char *which, bool is_new,
     bool by_url = strstr(which, "://") != NULL;
     struct cli_options common = o->common;
     struct buf body = {0};
+    struct json_writer w = json_write_start(&body);
     int rc = is_new ? check_add(o, by_url, err) : 0;
 
     common.ca = NULL; /* it is the provider's */
-    put_given(&body, by_url ? "url" : "name",
-              is_new || o->oidc != NULL ? which : NULL);
-    put_given(&body, "url", o->ldap != NULL ? o->ldap : o->oidc);
+    cli_write_texts(&w, STRINGS(by_url ? "url" : "name",
+                                is_new || o->oidc != NULL ? which : NULL, "url",
+                                o->ldap != NULL ? o->ldap : o->oidc));
     if (rc == 0) {
-        rc = put_settings(o, &body, err);
+        rc = put_settings(o, &w, err);
     }
+    json_write_finish(&w);
     if (rc == 0) {
-        rc = post(&common, o->data, "/-/providers", is_new ? NULL : pairs,
-                  &body, NULL, err);
+        rc = cli_post(&common, "/-/providers", is_new ? NULL : pairs, &body,
+                      NULL, err);
     }
     buf_wipe(&body);
     return rc;
@@ -345,7 +277,9 @@ static int map(const struct options *o, const char *which, bool removes,
                struct err *err)
 {
     struct buf body = {0};
+    struct json_writer w;
     char *match;
+    int rc;
 
     if ((o->claim != NULL) + (o->group != NULL) + (o->user != NULL) != 1) {
         return err_set(err, ERR_BAD_INPUT,
@@ -361,46 +295,43 @@ static int map(const struct options *o, const char *which, bool removes,
     match = o->group != NULL  ? mem_printf("group=%s", o->group)
             : o->user != NULL ? mem_printf("user=%s", o->user)
                               : mem_strdup(o->claim);
-    put_given(&body, "provider", which);
-    put_given(&body, "match", match);
-    put_list(&body, "policies", o->attach);
+    w = json_write_start(&body);
+    cli_write_texts(&w, STRINGS("provider", which, "match", match));
+    put_list(&w, "policies", o->attach);
+    json_write_finish(&w);
+    rc = cli_post(&o->common, "/-/providers/rules", NULL, &body, NULL, err);
     free(match);
-    return post(&o->common, o->data, "/-/providers/rules", NULL, &body, NULL,
-                err);
+    buf_free(&body);
+    return rc;
 }
 
 static int test(const struct options *o, const char *which, struct err *err)
 {
-    struct buf json = {0}, body = {0};
-    char *refusal;
+    struct buf body = {0};
+    struct json_writer w = json_write_start(&body);
+    struct answer a = {0};
     int rc =
         which == NULL && o->token_file == NULL
             ? err_set(err, ERR_BAD_INPUT,
                       "give the name of an LDAP directory, or --token-file")
-            : put_file(&body, "token", o->token_file, err);
+            : put_file(&w, "token", o->token_file, err);
 
-    put_given(&body, "provider", which);
-    put_given(&body, "user", o->user);
+    cli_write_texts(&w, STRINGS("provider", which, "user", o->user));
     if (rc == 0) {
-        rc = put_file(&body, "password", o->password_file, err);
+        rc = put_file(&w, "password", o->password_file, err);
+    }
+    json_write_finish(&w);
+    if (rc == 0) {
+        rc = cli_post(&o->common, "/-/providers/test", NULL, &body, &a, err);
     }
     if (rc == 0) {
-        rc = post(&o->common, o->data, "/-/providers/test", NULL, &body, &json,
-                  err);
-    }
-    if (rc == 0) {
-        if (o->json) {
-            fputs((const char *)json.data, stdout);
-        } else {
-            print_test((const char *)json.data);
-        }
+        const char *refusal = answer_text(a.root, "refusal?");
+        answer_show(&o->common, &a, print_test);
         fflush(stdout);
-        refusal = json_text((const char *)json.data, "refusal");
         rc = refusal[0] != '\0' ? err_set(err, ERR_DENIED, "%s", refusal) : 0;
-        free(refusal);
     }
     buf_wipe(&body);
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -411,7 +342,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const char *const pairs[] = {"provider", which, NULL};
 
     if (which == NULL && strcmp(verb, "ls") == 0) {
-        return list(o, err);
+        return cli_show(&o->common, "GET", "/-/providers", NULL,
+                        print_providers, err);
     }
     if (strcmp(verb, "test") == 0) {
         return test(o, which, err);
@@ -423,8 +355,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return map(o, which, verb[0] == 'u', err);
     }
     if (which != NULL && strcmp(verb, "rm") == 0) {
-        return cli_order(&o->common, o->data, "DELETE", "/-/providers", pairs,
-                         err);
+        return cli_ask(&o->common, "DELETE", "/-/providers", pairs, NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, or add, set, map, unmap, test or rm with the "
@@ -433,10 +364,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
 static int run(int argc, char **argv)
 {
-    struct options o;
-
     read_flags(argc, argv);
-    return cli_do(&cli_provider, &o, argc, argv, 1, 2, act);
+    return cli_do(&cli_provider, argc, argv);
 }
 
 const struct cli_command cli_provider = {
@@ -457,5 +386,6 @@ const struct cli_command cli_provider = {
     "You can give an issuer's URL instead of NAME. To give a name to a "
     "provider that was created through the IAM API, use set NAME --oidc URL.",
     table,
-    run,
+    .run = run,
+    CLI_ACT(act, struct options, 1, 2),
 };

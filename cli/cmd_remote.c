@@ -1,20 +1,18 @@
 /* godwit remote: other stores, to which buckets may be linked. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/misspelt.h"
 #include "cli/remote_ca.h"
 #include "cli/remote_secret.h"
+#include "cli/table.h"
 
 struct options {
     struct cli_options common;
-    char *data;
-    bool json;
     char *url;
     char *region;
     char *access_key;
@@ -53,46 +51,32 @@ static const struct config_row table[] = {
         "add: the object properties that replicas are allowed to lose. Stores "
         "other than Godwit and MinIO cannot preserve all properties. Run add "
         "without this option to see which ones would be lost."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static int list(const struct options *o, struct err *err)
+static void print_remotes(const struct json_node *json)
 {
-    struct buf json = {0};
-    int rc =
-        cli_ask(&o->common, o->data, "GET", "/-/remotes", NULL, &json, err);
-    const char *item;
+    static const struct column columns[] = {{"REMOTE", -16, "{name}"},
+                                            {"URL", -40, "{url}"},
+                                            {"ACCESS KEY", -20, "{access_key}"},
+                                            COLUMN_GAP,
+                                            {"USERS", 0, "{users}"},
+                                            COLUMNS_END};
 
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0) {
-        printf("%-16s %-40s %-20s  %s\n", "REMOTE", "URL", "ACCESS KEY",
-               "USERS");
-        item = json_item((const char *)json.data, "remotes", 0);
-        for (; item != NULL; item = json_next(item)) {
-            char *name = json_text(item, "name");
-            char *url = json_text(item, "url");
-            char *key = json_text(item, "access_key");
-            char *users = json_text(item, "users");
-            printf("%-16s %-40s %-20s  %s\n", name, url, key, users);
-            remote_ca_show(item);
-            free(name);
-            free(url);
-            free(key);
-            free(users);
-        }
+    table_head(columns);
+    ANSWER_EACH (item, json, "remotes") {
+        table_row(columns, item, NULL);
+        remote_ca_show(item);
     }
-    buf_free(&json);
-    return rc;
 }
 
-static int show_ca(const struct options *o, const char *name, const char *json,
-                   struct err *err)
+static int show_ca(const struct options *o, const char *name,
+                   const struct json_node *json, struct err *err)
 {
-    if (json_count(json, "ca") > 0) {
+    if (answer_list(json, "ca?")->count > 0) {
         printf("For %s, the servers %s only this CA:\n", name,
                o->remote_ca != NULL ? "trust" : "still trust");
         remote_ca_show(json);
@@ -106,30 +90,29 @@ static int show_ca(const struct options *o, const char *name, const char *json,
 
 static int add(const struct options *o, const char *name, struct err *err)
 {
-    struct buf json = {0}, secret = {0}, body = {0};
+    struct buf secret = {0}, body = {0};
+    struct answer a = {0};
+    struct json_writer w;
     int rc;
 
     if (o->url == NULL || o->access_key == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
     }
-    buf_str(&body, o->system_ca ? "{\"ca\":\"\"," : "{");
-    rc = remote_ca_put(&body, "ca", "--remote-ca", o->remote_ca, err);
+    w = json_write_start(&body);
+    rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
     rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;
     if (rc == 0) {
-        put_json_member(&body, "name", name, false);
-        put_json_member(&body, "url", o->url, false);
-        put_json_member(&body, "region", o->region, false);
-        put_json_member(&body, "access_key", o->access_key, false);
-        put_json_member(&body, "secret", (const char *)secret.data, false);
-        put_json_member(&body, "users", o->users, false);
-        put_json_member(&body, "accept", o->accept, true);
-        buf_char(&body, '}');
-        rc = cli_tell(&o->common, o->data, "/-/remotes", NULL, body.data,
-                      body.len, &json, err);
+        cli_write_texts(
+            &w, STRINGS("ca", o->system_ca ? "" : NULL, "name", name, "url",
+                        o->url, "region", o->region, "access_key",
+                        o->access_key, "secret", (const char *)secret.data,
+                        "users", o->users, "accept", o->accept));
+        json_write_finish(&w);
+        rc = cli_post(&o->common, "/-/remotes", NULL, &body, &a, err);
     }
-    rc = rc == 0 ? show_ca(o, name, (const char *)json.data, err) : rc;
+    rc = rc == 0 ? show_ca(o, name, a.root, err) : rc;
     if (rc == 0) {
-        char *store = json_text((const char *)json.data, "store");
+        const char *store = answer_text(a.root, "store");
         if (strcmp(store, "Godwit") == 0 || strcmp(store, "MinIO") == 0) {
             printf(
                 "The remote %s runs %s, so replicas keep their version ids, "
@@ -139,12 +122,11 @@ static int add(const struct options *o, const char *name, struct err *err)
         printf(
             "In replication rules, use the destination arn:aws:s3:%s::BUCKET\n",
             name);
-        free(store);
-        misspelt_users(&o->common, o->data, o->users);
+        misspelt_users(&o->common, o->users);
     }
     buf_wipe(&secret);
     buf_wipe(&body);
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -153,7 +135,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct options *o = options;
 
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
-        return list(o, err);
+        return cli_show(&o->common, "GET", "/-/remotes", NULL, print_remotes,
+                        err);
     }
     if (o->remote_ca != NULL && o->system_ca) {
         return err_set(err, ERR_BAD_INPUT,
@@ -161,8 +144,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     }
     if (rest == 2 && strcmp(argv[1], "trust") == 0) {
         return o->remote_ca != NULL || o->system_ca
-                   ? remote_ca_replace(&o->common, o->data, argv[2],
-                                       o->remote_ca, err)
+                   ? remote_ca_replace(&o->common, argv[2], o->remote_ca, err)
                    : err_set(err, ERR_BAD_INPUT,
                              "--remote-ca or --system-ca is needed");
     }
@@ -170,20 +152,12 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return add(o, argv[2], err);
     }
     if (rest == 2 && strcmp(argv[1], "rm") == 0) {
-        const char *const pairs[] = {"name", argv[2], NULL};
-        return cli_order(&o->common, o->data, "DELETE", "/-/remotes", pairs,
-                         err);
+        return cli_ask(&o->common, "DELETE", "/-/remotes",
+                       STRINGS("name", argv[2]), NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, add NAME --url URL --access-key KEY, trust "
                    "NAME, or rm NAME");
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_remote, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_remote = {
@@ -200,5 +174,5 @@ const struct cli_command cli_remote = {
     "group, the other sites follow.\n\n"
     "rm removes a remote that no bucket is linked to.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

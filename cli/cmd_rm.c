@@ -283,5 +283,5 @@ const struct cli_command cli_rm = {
     "for confirmation if run on a terminal. --bucket removes the bucket "
     "itself. Exits with 1 if something did not exist or could not be removed.",
     table,
-    run,
+    .run = run,
 };

@@ -261,13 +261,6 @@ static int act_seal(void *options, int rest, char **argv, struct err *err)
     return seal_file(options, argv[1], err);
 }
 
-static int run_seal(int argc, char **argv)
-{
-    struct seal_options o;
-
-    return cli_do(&cli_seal, &o, argc, argv, 1, 1, act_seal);
-}
-
 /* ---- open ---- */
 
 static int open_bytes(struct unseal *u, int in, struct err *err)
@@ -379,7 +372,7 @@ const struct cli_command cli_seal = {
     "reveals only its length and its recipients' ids. docs/SEAL.md describes "
     "the format; with --age it is a standard age file.",
     seal_table,
-    run_seal,
+    CLI_ACT(act_seal, struct seal_options, 1, 1),
 };
 
 const struct cli_command cli_open_command = {
@@ -391,5 +384,5 @@ const struct cli_command cli_open_command = {
     "complete. Bytes written to standard output are authentic, but complete "
     "only if the command succeeds.",
     open_table,
-    run_open,
+    .run = run_open,
 };

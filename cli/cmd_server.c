@@ -217,7 +217,7 @@ int cli_server_options(int argc, char **argv, struct server_options *o,
     return rc;
 }
 
-int cmd_server(int argc, char **argv)
+static int run(int argc, char **argv)
 {
     struct server_options o = {0};
     struct gateway *g = NULL;
@@ -267,3 +267,17 @@ int cmd_server(int argc, char **argv)
     config_free(server_table, &o);
     return 0;
 }
+
+const struct cli_command cli_server = {
+    "server",
+    "--data DIR [options]",
+    "serve S3 from a folder or drives",
+    "Serve S3 from DIR: catalogue, drives and gateway in one process. Root "
+    "credentials come from GODWIT_ACCESS_KEY_ID and "
+    "GODWIT_SECRET_ACCESS_KEY, or else from DIR/credentials, which the first "
+    "start creates. Every option can also be set in a file of "
+    "\"key = value\" lines, given with --config FILE; flags override the "
+    "file.",
+    server_table,
+    .run = run,
+};

@@ -133,13 +133,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_share, &o, argc, argv, 1, 1, act);
-}
-
 const struct cli_command cli_share = {
     "share",
     "[options] s3://BUCKET/KEY",
@@ -150,5 +143,5 @@ const struct cli_command cli_share = {
     "recipient can reach. To revoke a link early, remove the access key that "
     "signed it.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 1),
 };

@@ -207,13 +207,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_simulate, &o, argc, argv, 0, 0, act);
-}
-
 const struct cli_command cli_simulate = {
     "simulate",
     "[options]",
@@ -224,5 +217,5 @@ const struct cli_command cli_simulate = {
     "server. Damaged blocks, the loss of whole sites and human error are not "
     "modelled.",
     table,
-    run,
+    CLI_ACT(act, struct options, 0, 0),
 };

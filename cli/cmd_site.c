@@ -3,17 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/remote_ca.h"
 #include "cli/remote_secret.h"
+#include "cli/table.h"
 #include "store/sites/site_group.h"
 
 struct options {
     struct cli_options common;
-    char *data;
     char *region;
     char *access_key;
     char *secret_file;
@@ -21,7 +22,6 @@ struct options {
     char *remote_ca;
     char *own_ca;
     bool force;
-    bool json;
 };
 
 static const struct config_row table[] = {
@@ -47,77 +47,56 @@ static const struct config_row table[] = {
             "system's."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "leave: proceed even if a site is behind or unreachable."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "ls: print all details as JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static void show(const char *item)
+static void print_sites(const struct json_node *json)
 {
-    char *id = json_text(item, "id");
-    char *url = json_text(item, "url");
-    char *state = json_text(item, "state");
-    char *trouble = json_text(item, "trouble");
+    static const struct column columns[] = {{"SITE", -17, NULL},
+                                            {"URL", -36, "{url}"},
+                                            {"STATE", -12, "{state}"},
+                                            {"OWED", 8, "{owed:n}"},
+                                            COLUMNS_END};
 
-    printf("%-16s%c %-36s %-12s %8llu  %s\n", id,
-           json_true(item, "own") ? '*' : ' ', url, state,
-           (unsigned long long)json_u64(item, "owed"), trouble);
-    free(id);
-    free(url);
-    free(state);
-    free(trouble);
-}
-
-static int list(const struct options *o, struct err *err)
-{
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", SITE_PATH, NULL, &json, err);
-    const char *item =
-        rc == 0 ? json_item((const char *)json.data, "sites", 0) : NULL;
-
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0 && item == NULL) {
+    if (answer_list(json, "sites")->count == 0) {
         puts("This cluster is in no site group.");
-    } else if (rc == 0) {
-        printf("%-17s %-36s %-12s %8s\n", "SITE", "URL", "STATE", "OWED");
-        for (; item != NULL; item = json_next(item)) {
-            show(item);
-        }
+        return;
     }
-    buf_free(&json);
-    return rc;
+    table_head(columns);
+    ANSWER_EACH (item, json, "sites") {
+        char *id = mem_printf("%-16s%c", answer_text(item, "id"),
+                              answer_bool(item, "own") ? '*' : ' ');
+        table_cells(columns, item, STRINGS(id));
+        answer_print(item, "  {trouble}\n");
+        free(id);
+    }
 }
 
 static int join(const struct options *o, const char *url, struct err *err)
 {
-    struct buf json = {0}, secret = {0}, body = {0};
+    struct buf secret = {0}, body = {0};
+    struct json_writer w;
     char *endpoint;
     int rc;
 
     if (o->access_key == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--access-key is needed");
     }
-    endpoint = cli_admin_endpoint(&o->common, o->data);
-    buf_char(&body, '{');
-    rc = remote_ca_put(&body, "ca", "--remote-ca", o->remote_ca, err);
-    rc = rc == 0 ? remote_ca_put(&body, "own_ca", "--own-ca", o->own_ca, err)
-                 : rc;
+    endpoint = cli_admin_endpoint(&o->common);
+    w = json_write_start(&body);
+    rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
+    rc = rc == 0 ? remote_ca_put(&w, "own_ca", "--own-ca", o->own_ca, err) : rc;
     rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;
     if (rc == 0) {
-        put_json_member(&body, "url", url, false);
-        put_json_member(&body, "region", o->region, false);
-        put_json_member(&body, "access_key", o->access_key, false);
-        put_json_member(&body, "secret", (const char *)secret.data, false);
-        put_json_member(&body, "own_url",
-                        o->own_url != NULL ? o->own_url
-                        : endpoint != NULL ? endpoint
-                                           : "",
-                        true);
-        buf_char(&body, '}');
-        rc = cli_tell(&o->common, o->data, SITE_PATH, NULL, body.data, body.len,
-                      &json, err);
+        cli_write_texts(
+            &w, STRINGS("url", url, "region", o->region, "access_key",
+                        o->access_key, "secret", (const char *)secret.data,
+                        "own_url", o->own_url != NULL ? o->own_url : endpoint));
+        json_write_finish(&w);
+        rc = cli_post(&o->common, SITE_PATH, NULL, &body, NULL, err);
     }
     if (rc == 0) {
         puts(
@@ -126,7 +105,6 @@ static int join(const struct options *o, const char *url, struct err *err)
     }
     buf_wipe(&secret);
     buf_wipe(&body);
-    buf_free(&json);
     free(endpoint);
     return rc;
 }
@@ -136,7 +114,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct options *o = options;
 
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
-        return list(o, err);
+        return cli_show(&o->common, "GET", SITE_PATH, NULL, print_sites, err);
     }
     if (rest == 2 && strcmp(argv[1], "join") == 0) {
         return join(o, argv[2], err);
@@ -144,17 +122,10 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(argv[1], "leave") == 0) {
         const char *const pairs[] = {"id", rest == 2 ? argv[2] : NULL, "force",
                                      o->force ? "true" : NULL, NULL};
-        return cli_order(&o->common, o->data, "DELETE", SITE_PATH, pairs, err);
+        return cli_ask(&o->common, "DELETE", SITE_PATH, pairs, NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, join URL --access-key KEY, or leave [SITE]");
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_site, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_site = {
@@ -173,5 +144,5 @@ const struct cli_command cli_site = {
     "leave removes this cluster, or the one with the id SITE, from the group. "
     "Every cluster keeps its data.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

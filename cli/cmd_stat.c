@@ -127,5 +127,5 @@ const struct cli_command cli_stat = {
     "show size, time, ETag and metadata of objects",
     "Show an object's size, time, ETag, content type, checksum and metadata.",
     table,
-    run,
+    .run = run,
 };

@@ -3,14 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/follow.h"
+#include "cli/table.h"
 
 /* An election takes less when a majority is there. */
 #define ELECTION_MS 5000
@@ -18,26 +17,6 @@
  * command right after a start need not repeat it. */
 #define CHECK_WAIT_MS 2000
 #define CHECK_POLL_MS 50
-
-/* The bucket that this server stores anew, if any. */
-static void print_recoding(const char *json)
-{
-    char *bucket = json_text(json, "recoding.bucket");
-
-    if (bucket != NULL && bucket[0] != '\0') {
-        printf("Recoding   %s: %llu of %llu objects, about %llu s left\n",
-               bucket,
-               (unsigned long long)json_u64(json, "recoding.objects_done"),
-               (unsigned long long)json_u64(json, "recoding.objects"),
-               (unsigned long long)json_u64(json, "recoding.eta_s"));
-    }
-    free(bucket);
-}
-
-static char *human(const char *json, const char *path, char out[24])
-{
-    return cli_size(json_u64(json, path), true, out);
-}
 
 static void print_uptime(uint64_t s)
 {
@@ -53,139 +32,107 @@ static void print_uptime(uint64_t s)
 }
 
 /* One line for each drive; gives how many are not up. */
-static size_t print_drives(const char *json)
+static size_t print_drives(const struct json_node *json)
 {
-    size_t count = json_count(json, "drives");
+    static const struct column columns[] = {{"DRIVE", -6, "{id:n}"},
+                                            {"STATE", -7, "{state}"},
+                                            {"USED", 10, "{used_bytes:size}"},
+                                            {"FREE", 10, "{free_bytes:size}"},
+                                            {"SIZE", 10, "{size_bytes:size}"},
+                                            {"SHARDS", 8, "{shards:n}"},
+                                            {"CORRUPT", 8, "{corrupt:n}"},
+                                            COLUMN_GAP,
+                                            {"PATH", 0, "{path}"},
+                                            COLUMNS_END};
     size_t bad = 0;
 
-    printf("\n%-6s %-7s %10s %10s %10s %8s %8s  %s\n", "DRIVE", "STATE", "USED",
-           "FREE", "SIZE", "SHARDS", "CORRUPT", "PATH");
-    for (size_t i = 0; i < count; i++) {
-        const char *drive = json_item(json, "drives", i);
-        char *state = json_text(drive, "state");
-        char *reason = json_text(drive, "reason");
-        char *path = json_text(drive, "path");
-        char used[24], free_text[24], size[24];
-        printf("%-6llu %-7s %10s %10s %10s %8llu %8llu  ",
-               (unsigned long long)json_u64(drive, "id"), state,
-               human(drive, "used_bytes", used),
-               human(drive, "free_bytes", free_text),
-               human(drive, "size_bytes", size),
-               (unsigned long long)json_u64(drive, "shards"),
-               (unsigned long long)json_u64(drive, "corrupt"));
-        cli_print_name(path);
-        putchar('\n');
-        if (strcmp(state, "up") != 0 && strcmp(state, "removed") != 0) {
+    putchar('\n');
+    table_head(columns);
+    ANSWER_EACH (d, json, "drives") {
+        table_row(columns, d, NULL);
+        if (!answer_is(d, "state", "up") && !answer_is(d, "state", "removed")) {
             bad++;
-            printf("       %s\n", reason);
+            answer_print(d, "       {reason}\n");
         }
-        free(state);
-        free(reason);
-        free(path);
     }
     return bad;
 }
 
-static void print_labels(const char *json)
+static void print_labels(const struct json_node *json)
 {
-    for (const char *label = json_item(json, "labels", 0); label != NULL;
-         label = json_next(label)) {
-        char *name = json_text(label, "name");
-        const char *first = json_item(label, "drives", 0);
-        printf("Label      %s: %s", name,
-               json_count(label, "drives") > 1 ? "drives" : "drive");
-        for (const char *id = first; id != NULL; id = json_next(id)) {
-            printf(" %lu", strtoul(id, NULL, 10));
+    ANSWER_EACH (label, json, "labels?") {
+        answer_print(label, "Label      {name}: drive");
+        fputs(answer_list(label, "drives")->count > 1 ? "s" : "", stdout);
+        ANSWER_EACH (id, label, "drives") {
+            printf(" %llu", answer_u64(id, ""));
         }
-        puts(json_true(label, "reserved") ? ", reserved by a storage class"
-                                          : "");
-        free(name);
+        puts(answer_bool(label, "reserved") ? ", reserved by a storage class"
+                                            : "");
     }
 }
 
 /* Returns false if slots must still move. */
-static bool print_moves(uint64_t moves, uint64_t eta_s)
+static bool print_moves(const struct json_node *layout)
 {
-    if (moves > 0) {
-        printf(
-            "Moving     %llu slots are left to move (a slot is one drive's "
-            "share of a placement group)",
-            (unsigned long long)moves);
-        if (eta_s > 0) {
-            printf(", about %llu s left", (unsigned long long)eta_s);
-        }
-        putchar('\n');
+    if (answer_u64(layout, "moves_left?") == 0) {
+        return true;
     }
-    return moves == 0;
-}
-
-/* Returns the width of the servers' column @member. */
-static int column_width(const char *json, const char *member, size_t least)
-{
-    size_t count = json_count(json, "cluster.servers");
-
-    for (size_t i = 0; i < count; i++) {
-        char *text = json_text(json_item(json, "cluster.servers", i), member);
-        size_t len = text != NULL ? strlen(text) : 0;
-        least = len > least ? len : least;
-        free(text);
-    }
-    return (int)least;
+    answer_print(layout,
+                 "Moving     {moves_left:n} slots are left to move (a slot is "
+                 "one drive's share of a placement group)");
+    answer_print_if(layout, "eta_s?", ", about {eta_s:n} s left");
+    putchar('\n');
+    return false;
 }
 
 /* A line for each server; gives how many are not heard. */
-static size_t print_servers(const char *json)
+static size_t print_servers(const struct json_node *json)
 {
-    size_t count = json_count(json, "cluster.servers");
-    uint64_t leader = json_u64(json, "catalogue.leader");
-    int zones = column_width(json, "zone", 10);
-    int addresses = column_width(json, "address", 22);
+    const struct column columns[] = {
+        {"SERVER", -7, "{id:n}"},
+        {"NAME", -20, "{name}"},
+        {"ZONE", table_fit(json, "cluster.servers", "zone", 10), "{zone}"},
+        {"STATE", -9, NULL},
+        {"CATALOGUE", -10, NULL},
+        {"ADDRESS", table_fit(json, "cluster.servers", "address", 22),
+         "{address}"},
+        {"ENDPOINT", 0, "{endpoint}"},
+        COLUMNS_END};
     size_t bad = 0;
 
-    printf("\n%-7s %-20s %-*s %-9s %-10s %-*s %s\n", "SERVER", "NAME", zones,
-           "ZONE", "STATE", "CATALOGUE", addresses, "ADDRESS", "ENDPOINT");
-    for (size_t i = 0; i < count; i++) {
-        const char *s = json_item(json, "cluster.servers", i);
-        char *name = json_text(s, "name"), *zone = json_text(s, "zone");
-        char *state = json_text(s, "state"), *role = json_text(s, "catalogue");
-        char *endpoint = json_text(s, "endpoint");
-        char *address = json_text(s, "address");
-        uint64_t id = json_u64(s, "id");
-        bool heard = json_true(s, "heard");
-        const char *now = heard                     ? state
-                          : json_true(s, "awaited") ? "awaited"
-                                                    : "SILENT";
-        printf("%-7llu %-20s %-*s %-9s %-10s %-*s %s\n", (unsigned long long)id,
-               name, zones, zone, now, id == leader ? "leads" : role, addresses,
-               address, endpoint);
+    putchar('\n');
+    table_head(columns);
+    ANSWER_EACH (s, json, "cluster.servers") {
+        bool heard = answer_bool(s, "heard");
+        bool leads =
+            answer_u64(s, "id") == answer_u64(json, "catalogue.leader");
+        const char *state = heard ? answer_text(s, "state")
+                            : answer_bool(s, "awaited?") ? "awaited"
+                                                         : "SILENT";
+        table_row(
+            columns, s,
+            STRINGS(state, leads ? "leads" : answer_text(s, "catalogue")));
         bad += !heard;
-        free(name);
-        free(zone);
-        free(state);
-        free(role);
-        free(endpoint);
-        free(address);
     }
     return bad;
 }
 
 /* Gives how many drives do not answer as they should, or not yet. */
-static size_t print_capacity(const char *json)
+static size_t print_capacity(const struct json_node *json)
 {
-    size_t count = json_count(json, "cluster.drives"), bad = 0, awaited = 0;
+    size_t count = answer_list(json, "cluster.drives")->count, bad = 0,
+           awaited = 0;
     uint64_t used_bytes = 0, free_bytes = 0, shards = 0;
     char used[24], room[24];
 
-    for (size_t i = 0; i < count; i++) {
-        const char *d = json_item(json, "cluster.drives", i);
-        char *state = json_text(d, "state");
+    ANSWER_EACH (d, json, "cluster.drives") {
+        const char *state = answer_text(d, "state");
         awaited += strcmp(state, "awaited") == 0;
         bad += strcmp(state, "up") != 0 && strcmp(state, "draining") != 0 &&
                strcmp(state, "awaited") != 0;
-        used_bytes += json_u64(d, "used_bytes");
-        free_bytes += json_u64(d, "room_bytes"); /* drives may share a disk */
-        shards += json_u64(d, "shards");
-        free(state);
+        used_bytes += answer_u64(d, "used_bytes");
+        free_bytes += answer_u64(d, "room_bytes"); /* drives may share a disk */
+        shards += answer_u64(d, "shards");
     }
     printf(
         "\nDrives     %zu in all, %zu of them not up; %s used, %s free, "
@@ -201,108 +148,74 @@ static size_t print_capacity(const char *json)
     return bad + awaited;
 }
 
-/* What keeps drive @id, or a drive of @server, from being removed, as the
- * server would say it; NULL when nothing does. free(). */
-static char *held_by(const char *json, uint64_t server, uint64_t id)
+/* Says what keeps a server, or else a drive, from being removed. Returns true
+ * if nothing does. */
+static bool print_leaving(const struct json_node *json, bool server,
+                          unsigned long long id)
 {
-    for (size_t i = 0; i < json_count(json, "cluster.drives"); i++) {
-        const char *d = json_item(json, "cluster.drives", i);
-        if ((server != 0 ? json_u64(d, "server") == server
-                         : json_u64(d, "id") == id) &&
-            !json_is(d, "holds", "")) {
-            char *holds = json_text(d, "holds");
-            char *text = mem_printf(
-                "drive %llu %s", (unsigned long long)json_u64(d, "id"), holds);
-            free(holds);
-            return text;
+    printf("Draining   %s %llu", server ? "server" : "drive", id);
+    ANSWER_EACH (d, json, "cluster.drives") {
+        if (answer_u64(d, server ? "server" : "id") == id &&
+            !answer_is(d, "holds?", "")) {
+            answer_print(d, ": drive {id:n} {holds}\n");
+            return false;
         }
     }
-    return NULL;
-}
-
-/* Gives whether it is empty. */
-static bool print_leaving(const char *json, const char *what, uint64_t server,
-                          uint64_t drive)
-{
-    char *held = held_by(json, server, drive);
-    unsigned long long id = server != 0 ? server : drive;
-    bool empty = held == NULL;
-
-    if (empty) {
-        printf("Draining   %s %llu is empty: godwit %s remove %llu\n",
-               server != 0 ? "server" : "drive", id, what, id);
-    } else {
-        printf("Draining   %s %llu: %s\n", server != 0 ? "server" : "drive", id,
-               held);
-    }
-    free(held);
-    return empty;
+    printf(" is empty: godwit %s remove %llu\n", server ? "node" : "drive", id);
+    return true;
 }
 
 /* Servers and drives that are being emptied; false while one is not yet. */
-static bool print_draining(const char *json)
+static bool print_draining(const struct json_node *json)
 {
     bool empty = true;
 
-    for (size_t i = 0; i < json_count(json, "cluster.servers"); i++) {
-        const char *s = json_item(json, "cluster.servers", i);
-        if (json_is(s, "state", "draining")) {
-            empty = print_leaving(json, "node", json_u64(s, "id"), 0) && empty;
+    ANSWER_EACH (s, json, "cluster.servers") {
+        if (answer_is(s, "state", "draining")) {
+            empty = print_leaving(json, true, answer_u64(s, "id")) && empty;
         }
     }
-    for (size_t i = 0; i < json_count(json, "cluster.drives"); i++) {
-        const char *d = json_item(json, "cluster.drives", i);
-        if (json_true(d, "draining")) {
-            empty = print_leaving(json, "drive", 0, json_u64(d, "id")) && empty;
+    ANSWER_EACH (d, json, "cluster.drives") {
+        if (answer_bool(d, "draining?")) {
+            empty = print_leaving(json, false, answer_u64(d, "id")) && empty;
         }
     }
     return empty;
 }
 
-/* Gives false when something is lost, degraded or not where it should be. */
-static bool print_layout(const char *json)
+/* Gives false when something is lost, degraded or not where it should be. The
+ * layout is empty until the server knows its cluster. */
+static bool print_layout(const struct json_node *layout)
 {
-    char *survives = json_text(json, "cluster.layout.survives");
-    uint64_t degraded = json_u64(json, "cluster.layout.degraded");
-    uint64_t lost = json_u64(json, "cluster.layout.lost");
-    uint64_t moves = json_u64(json, "cluster.layout.moves_left");
-    uint64_t eta = json_u64(json, "cluster.layout.eta_s");
+    bool whole = answer_u64(layout, "degraded?") == 0 &&
+                 answer_u64(layout, "lost?") == 0;
 
-    printf("Layout     %llu placement groups; the data %s\n",
-           (unsigned long long)json_u64(json, "cluster.layout.groups"),
-           survives);
-    if (degraded > 0 || lost > 0) {
-        printf(
-            "           %llu placement groups are missing shards, %llu CANNOT "
-            "BE READ\n",
-            (unsigned long long)degraded, (unsigned long long)lost);
+    answer_print(
+        layout,
+        "Layout     {groups?:n} placement groups; the data {survives?}\n");
+    if (!whole) {
+        answer_print(layout,
+                     "           {degraded:n} placement groups are missing "
+                     "shards, {lost:n} CANNOT BE READ\n");
     }
-    free(survives);
-    return print_moves(moves, eta) && degraded == 0 && lost == 0;
+    return print_moves(layout) && whole;
 }
 
 /* While a cluster is being upgraded: who is not yet of the newest format. */
-static void print_upgrade(const char *json)
+static void print_upgrade(const struct json_node *json)
 {
-    size_t count = json_count(json, "cluster.servers"), older = 0;
+    size_t older = 0;
     uint64_t newest = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        uint64_t format =
-            json_u64(json_item(json, "cluster.servers", i), "format");
+    ANSWER_EACH (s, json, "cluster.servers") {
+        uint64_t format = answer_u64(s, "format");
         newest = format > newest ? format : newest;
     }
-    for (size_t i = 0; i < count; i++) {
-        const char *s = json_item(json, "cluster.servers", i);
-        if (json_u64(s, "format") < newest) {
-            char *name = json_text(s, "name"),
-                 *version = json_text(s, "version");
-            printf("%s%s", older++ == 0 ? "Upgrade    to come: " : ", ", name);
-            if (*version != '\0') {
-                printf(" (%s)", version);
-            }
-            free(name);
-            free(version);
+    ANSWER_EACH (s, json, "cluster.servers") {
+        if (answer_u64(s, "format") < newest) {
+            answer_print(
+                s, older++ == 0 ? "Upgrade    to come: {name}" : ", {name}");
+            answer_print_if(s, "version", " ({version})");
         }
     }
     if (older > 0) {
@@ -311,17 +224,17 @@ static void print_upgrade(const char *json)
 }
 
 /* Gives false when not all is well. */
-static bool print_cluster(const char *json)
+static bool print_cluster(const struct json_node *json)
 {
     size_t silent = print_servers(json);
     size_t bad = print_capacity(json);
-    bool whole = print_layout(json);
+    bool whole = print_layout(answer_at(json, "cluster.layout"));
     bool empty = print_draining(json);
-    bool led = json_u64(json, "catalogue.leader") != 0;
+    bool led = answer_u64(json, "catalogue.leader") != 0;
 
     print_upgrade(json);
-    if (!led && (json_true(json, "cluster.starting") ||
-                 json_u64(json, "catalogue.leaderless_ms") < ELECTION_MS)) {
+    if (!led && (answer_bool(json, "cluster.starting?") ||
+                 answer_u64(json, "catalogue.leaderless_ms?") < ELECTION_MS)) {
         printf("Catalogue  has no leader yet\n");
     } else if (!led) {
         printf(
@@ -332,24 +245,16 @@ static bool print_cluster(const char *json)
 }
 
 /* Gives false, and says why, when the catalogue's disk is full or read-only. */
-static bool print_room(const char *json)
+static bool print_room(const struct json_node *json)
 {
-    char *why = json_text(json, "catalogue.no_room");
-    bool room = *why == '\0';
-
-    if (!room) {
-        printf("NO ROOM    %s\n", why);
-    }
-    free(why);
-    return room;
+    answer_print_if(json, "catalogue.no_room?",
+                    "NO ROOM    {catalogue.no_room}\n");
+    return answer_is(json, "catalogue.no_room?", "");
 }
 
-static void print_mirror(const char *json)
+static void print_mirror(const struct json_node *mirror)
 {
-    char *state = json_text(json, "mirror.state");
-    char *why = json_text(json, "mirror.why");
-    unsigned key = (unsigned)json_u64(json, "mirror.key_drives");
-    char size[TEXT_SIZE_MAX];
+    const char *state = answer_text(mirror, "state?");
 
     if (strcmp(state, "off") == 0 || text_starts(state, "no-")) {
         printf("Mirror     none: %s\n",
@@ -358,255 +263,165 @@ static void print_mirror(const char *json)
                : strcmp(state, "no-key") == 0 ? "this server has no root key"
                                               : "this server has no drives");
     } else if (state[0] != '\0') {
-        printf(
-            "Mirror     %s: %s on %llu drives, of which any %llu bring the "
-            "catalogue back\n",
-            state, human(json, "mirror.bytes", size),
-            (unsigned long long)json_u64(json, "mirror.drives"),
-            (unsigned long long)json_u64(json, "mirror.needed"));
-        printf("           %s (%s)\n",
-               json_true(json, "mirror.waits")
-                   ? "writes wait for the drives"
-                   : "the drives follow within a second",
-               why);
-        if (key == 0) {
-            printf("           the root key is not on the drives\n");
-        } else if (json_true(json, "mirror.key_shared")) {
-            printf(
-                "           any %u of the store's drives yield the root key\n",
-                key);
-        } else {
-            printf(
-                "           the root key may take more than %u drives: some "
-                "may lack its newest shares\n",
-                key);
-        }
-    }
-    free(state);
-    free(why);
-}
-
-/* What is wrong with the clocks, if anything is. */
-static void print_clock(const char *json)
-{
-    char *says = json_text(json, "clock.says");
-    char *todo = json_text(json, "clock.todo");
-
-    if (*todo != '\0') {
-        printf("CLOCK      %s\n           %s\n", says, todo);
-    }
-    free(says);
-    free(todo);
-}
-
-/* Names the buckets and accounts that are at a soft or hard limit. */
-static void print_limits(const char *json)
-{
-    for (const char *line = json_item(json, "limit_warnings", 0); line != NULL;
-         line = json_next(line)) {
-        char *bucket = json_text(line, "bucket");
-        char *account = json_text(line, "account");
-        printf(
-            "LIMIT      %s%s is at %llu%% of its limit: delete objects, or "
-            "raise it with godwit limit set\n",
-            *bucket != '\0' ? "s3://" : "account/",
-            *bucket != '\0' ? bucket : account,
-            (unsigned long long)json_u64(line, "percent"));
-        free(bucket);
-        free(account);
+        answer_print(
+            mirror,
+            "Mirror     {state}: {bytes:size} on {drives:n} drives, of which "
+            "any {needed:n} bring the catalogue back\n           ");
+        answer_print(mirror, answer_bool(mirror, "waits")
+                                 ? "writes wait for the drives"
+                                 : "the drives follow within a second");
+        answer_print(mirror, " ({why})\n           ");
+        answer_print(mirror,
+                     answer_u64(mirror, "key_drives") == 0
+                         ? "the root key is not on the drives\n"
+                     : answer_bool(mirror, "key_shared")
+                         ? "any {key_drives:n} of the store's drives yield the "
+                           "root key\n"
+                         : "the root key may take more than {key_drives:n} "
+                           "drives: some may lack its newest shares\n");
     }
 }
 
-static void print_undecided(const char *json)
+/* These do not change the exit code. */
+static void print_warnings(const struct json_node *json)
 {
-    uint64_t count = json_u64(json, "undecided_accounts.count");
-    char *names = json_text(json, "undecided_accounts.names");
-
-    if (count > 0) {
-        printf(
-            "ACCOUNTS   the policies of these %llu can grant access to other "
-            "accounts: %s\n"
-            "           an earlier release did not record whether that is "
-            "meant; say so with "
-            "godwit account kind NAME tenant|colleague\n",
-            (unsigned long long)count, names);
+    answer_print_if(json, "clock.todo?",
+                    "CLOCK      {clock.says}\n           {clock.todo}\n");
+    ANSWER_EACH (line, json, "limit_warnings?") {
+        answer_print(line, answer_is(line, "bucket?", "")
+                               ? "LIMIT      account/{account}"
+                               : "LIMIT      s3://{bucket}");
+        answer_print(line,
+                     " is at {percent?:n}% of its limit: delete objects, or "
+                     "raise it with godwit limit set\n");
     }
-    free(names);
-}
-
-static void print_indented(const char *json, const char *path)
-{
-    char *text = json_text(json, path);
-
-    printf("           ");
-    cli_print_name(text);
-    putchar('\n');
-    free(text);
+    answer_print_if(
+        answer_at(json, "undecided_accounts?"), "count?",
+        "ACCOUNTS   the policies of these {count:n} can grant access to other "
+        "accounts: {names}\n"
+        "           an earlier release did not record whether that is meant; "
+        "say so with godwit account kind NAME tenant|colleague\n");
 }
 
 /* Returns false if an alarm is raised. */
-static bool print_alarms(const char *json)
+static bool print_alarms(const struct json_node *json)
 {
-    const char *first = json_item(json, "alarms", 0);
-
-    for (const char *a = first; a != NULL; a = json_next(a)) {
-        char *name = json_text(a, "name"), *title = json_text(a, "title");
-        printf("ALARM      %s", name);
-        if (json_u64(a, "server") != 0) {
-            printf(" on server %llu",
-                   (unsigned long long)json_u64(a, "server"));
-        }
-        printf(": %s\n", title);
-        print_indented(a, "says");
-        print_indented(a, "todo");
-        free(name);
-        free(title);
+    ANSWER_EACH (a, json, "alarms?") {
+        answer_print(a, "ALARM      {name}");
+        answer_print_if(a, "server", " on server {server:n}");
+        answer_print(a, ": {title}\n           {says}\n           {todo}\n");
     }
-    return first == NULL;
+    return answer_list(json, "alarms?")->count == 0;
 }
 
 /* Returns false unless every object has all its shards. Earlier releases do not
  * report on that. */
-static bool print_redundancy(const char *json)
+static bool print_redundancy(const struct json_node *json)
 {
-    char *says = json_text(json, "redundancy.says");
-    char *todo = json_text(json, "redundancy.todo");
-    bool complete = *todo == '\0';
-
-    if (!complete) {
-        printf("SHARDS     %s\n           %s\n", says, todo);
-    }
-    free(says);
-    free(todo);
-    return complete;
+    answer_print_if(
+        json, "redundancy.todo?",
+        "SHARDS     {redundancy.says}\n           {redundancy.todo}\n");
+    return answer_is(json, "redundancy.todo?", "");
 }
 
 /* Gives false when the server serves nobody. */
-static bool print_ready(const char *json)
+static bool print_ready(const struct json_node *json)
 {
-    char *unready = json_text(json, "unready");
-    bool ready = json_true(json, "ready");
+    bool ready = answer_bool(json, "ready");
 
-    if (json_true(json, "removed")) {
+    if (answer_bool(json, "removed")) {
         printf(
             "REMOVED    this server was removed from the cluster: stop it\n");
     } else if (!ready) {
-        printf("NOT READY  %s\n", unready);
+        answer_print(json, "NOT READY  {unready}\n");
     }
-    free(unready);
     return ready;
 }
 
 /* Gives false when a drive is not up. */
-static bool print_status(const char *endpoint, const char *json)
+static bool print_status(const char *endpoint, const struct json_node *json)
 {
-    char *version = json_text(json, "version");
-    char *ec = json_text(json, "ec");
-    char log_size[24], db_size[24], free_size[24], used[24], budget[24];
-    uint64_t lost = json_u64(json, "redundancy.chunks_lost");
-    size_t bad, len;
+    unsigned long long lost = answer_u64(json, "redundancy.chunks_lost?");
     bool well = true;
 
-    printf("%s  godwit %s  erasure code %s  up ", endpoint, version, ec);
-    print_uptime(json_u64(json, "uptime_s"));
+    fputs(endpoint, stdout);
+    answer_print(json, "  godwit {version}  erasure code {ec}  up ");
+    print_uptime(answer_u64(json, "uptime_s"));
     putchar('\n');
-    if (json_find(json, "cluster", &len) != NULL) {
+    if (answer_at(json, "cluster?") != NULL) {
         well = print_cluster(json);
     }
     well = print_ready(json) && well;
     well = print_room(json) && well;
     well = print_redundancy(json) && well;
     well = print_alarms(json) && well;
-    print_clock(json);
-    print_limits(json);
-    print_undecided(json);
-    bad = print_drives(json);
+    print_warnings(json);
+    well = print_drives(json) == 0 && well;
     print_labels(json);
-    well = print_moves(json_u64(json, "moves_left"), 0) && well;
-    printf(
-        "\nCatalogue  %llu buckets, %llu objects, %llu uploads, %llu chunks "
-        "awaiting garbage collection\n",
-        (unsigned long long)json_u64(json, "catalogue.buckets"),
-        (unsigned long long)json_u64(json, "catalogue.objects"),
-        (unsigned long long)json_u64(json, "catalogue.uploads"),
-        (unsigned long long)json_u64(json, "catalogue.garbage"));
-    printf("           index %llu, log %s, database %s, of which %s free%s\n",
-           (unsigned long long)json_u64(json, "catalogue.applied_index"),
-           human(json, "catalogue.log_bytes", log_size),
-           human(json, "catalogue.database_bytes", db_size),
-           human(json, "catalogue.database_free_bytes", free_size),
-           json_true(json, "catalogue.shrinking") ? "; shrinking" : "");
+    well = print_moves(json) && well;
+    answer_print(
+        answer_at(json, "catalogue"),
+        "\nCatalogue  {buckets:n} buckets, {objects:n} objects, {uploads:n} "
+        "uploads, {garbage:n} chunks awaiting garbage collection\n"
+        "           index {applied_index:n}, log {log_bytes:size}, database "
+        "{database_bytes:size}, of which {database_free_bytes?:size} free");
+    puts(answer_bool(json, "catalogue.shrinking?") ? "; shrinking" : "");
     follow_print(json);
-    print_mirror(json);
-    printf("Memory     %s of %s for object data in transit\n",
-           human(json, "memory.pool_used", used),
-           human(json, "memory.pool_budget", budget));
-    printf(
-        "Repair     %llu degraded reads, %llu shards repaired, %llu "
-        "waiting\n",
-        (unsigned long long)json_u64(json, "object.reads_degraded"),
-        (unsigned long long)json_u64(json, "object.shards_repaired"),
-        (unsigned long long)json_u64(json, "object.repairs_waiting"));
-    lost = lost > 0 ? lost : json_u64(json, "object.chunks_lost");
+    print_mirror(answer_at(json, "mirror?"));
+    answer_print(json,
+                 "Memory     {memory.pool_used:size} of "
+                 "{memory.pool_budget:size} for object data in transit\n"
+                 "Repair     {object.reads_degraded:n} degraded reads, "
+                 "{object.shards_repaired:n} shards repaired, "
+                 "{object.repairs_waiting:n} waiting\n");
+    lost = lost > 0 ? lost : answer_u64(json, "object.chunks_lost");
     if (lost > 0) {
         printf(
             "           %llu chunks CANNOT BE READ; to list the affected "
             "objects, run godwit explain --lost s3://BUCKET\n",
-            (unsigned long long)lost);
-        well = false;
+            lost);
     }
-    print_recoding(json);
-    free(version);
-    free(ec);
-    return bad == 0 && well;
+    answer_print_if(answer_at(json, "recoding"), "bucket",
+                    "Recoding   {bucket}: {objects_done:n} of {objects:n} "
+                    "objects, about {eta_s:n} s left\n");
+    return well && lost == 0;
 }
 
-static int ask(const struct cli_admin_options *o, struct buf *json,
-               struct err *err)
+static int ask(const struct cli_options *o, struct answer *a, struct err *err)
 {
     uint64_t end_ms = clock_mono_ms() + CHECK_WAIT_MS;
 
     for (;;) {
-        int rc =
-            cli_ask(&o->common, o->data, "GET", "/-/status", NULL, json, err);
+        int rc = cli_ask(o, "GET", "/-/status", NULL, a, err);
         if (rc != 0 || o->json || clock_mono_ms() >= end_ms ||
-            !json_true((char *)json->data, "ready") ||
-            !json_is((char *)json->data, "redundancy.state", "checking")) {
+            !answer_bool(a->root, "ready?") ||
+            !answer_is(a->root, "redundancy.state?", "checking")) {
             return rc;
         }
-        buf_clear(json);
         clock_sleep_ms(CHECK_POLL_MS);
     }
 }
 
-static int status(const struct cli_admin_options *o, bool *well,
-                  struct err *err)
+static int status(const struct cli_options *o, bool *well, struct err *err)
 {
-    char *endpoint = cli_admin_endpoint(&o->common, o->data);
-    struct buf json = {0};
-    size_t len;
-    int rc = ask(o, &json, err);
+    char *endpoint = cli_admin_endpoint(o);
+    struct answer a = {0};
+    int rc = ask(o, &a, err);
 
-    if (rc != 0) {
-        goto done;
-    }
-    if (json_find((char *)json.data, "version", &len) == NULL) {
+    if (rc == 0 && answer_at(a.root, "version?") == NULL) {
         rc = err_set(err, ERR_CORRUPT,
                      "%s does not answer like a Godwit server", endpoint);
-    } else if (o->json) {
-        fputs((char *)json.data, stdout);
-    } else {
-        *well = print_status(endpoint, (char *)json.data);
+    } else if (rc == 0 && answer_show(o, &a, NULL)) {
+        *well = print_status(endpoint, a.root);
     }
-done:
-    buf_free(&json);
+    answer_free(&a);
     free(endpoint);
     return rc;
 }
 
 static int run(int argc, char **argv)
 {
-    struct cli_admin_options o;
+    struct cli_options o;
     struct err err = {{0}};
     bool well = true;
     int code = CLI_OK;
@@ -637,5 +452,5 @@ const struct cli_command cli_status = {
     "leader, or the "
     "server does not answer.",
     cli_admin_table,
-    run,
+    .run = run,
 };

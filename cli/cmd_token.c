@@ -3,15 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/mem.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 
 struct options {
     struct cli_options common;
-    char *data;
     uint64_t expires_ms;
     uint64_t uses;
     char *note;
@@ -30,62 +29,38 @@ static const struct config_row table[] = {
     CLI_ROWS_END,
 };
 
+static void print_token(const struct json_node *json)
+{
+    answer_print(json, "{token}\n");
+}
+
+static void print_tokens(const struct json_node *json)
+{
+    static const struct column columns[] = {
+        {"TOKEN", -16, "{id}"},
+        {"CREATED", -19, "{created_ms:time}"},
+        {"EXPIRES", -19, "{expires_ms:time}"},
+        {"USES", 5, "{uses:n}"},
+        COLUMN_GAP,
+        {"NOTE", 0, "{note}"},
+        COLUMNS_END};
+
+    table_print(columns, json, "tokens");
+}
+
 static int create(const struct options *o, struct err *err)
 {
     char *expires =
         mem_printf("%llu", (unsigned long long)(o->expires_ms + 999) / 1000);
     char *uses = mem_printf("%llu", (unsigned long long)o->uses);
-    const char *const pairs[] = {"expires", expires, "uses", uses,
-                                 "note",    o->note, NULL};
-    struct buf json = {0};
     int rc =
-        cli_ask(&o->common, o->data, "POST", "/-/tokens", pairs, &json, err);
+        cli_show(&o->common, "POST", "/-/tokens",
+                 STRINGS("expires", expires, "uses", uses, "note", o->note),
+                 print_token, err);
 
-    if (rc == 0) {
-        char *token = json_text((char *)json.data, "token");
-        printf("%s\n", token);
-        mem_wipe(token, strlen(token));
-        free(token);
-    }
-    buf_wipe(&json);
     free(expires);
     free(uses);
     return rc;
-}
-
-static int list(const struct options *o, struct err *err)
-{
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/tokens", NULL, &json, err);
-    size_t count = rc == 0 ? json_count((char *)json.data, "tokens") : 0;
-
-    if (rc == 0) {
-        printf("%-16s %-19s %-19s %5s  %s\n", "TOKEN", "CREATED", "EXPIRES",
-               "USES", "NOTE");
-    }
-    for (size_t i = 0; i < count; i++) {
-        const char *t = json_item((char *)json.data, "tokens", i);
-        char *id = json_text(t, "id");
-        char *note = json_text(t, "note");
-        char created[40], expires[40];
-        printf("%-16s %-19s %-19s %5llu  ", id,
-               cli_time(json_u64(t, "created_ms"), created),
-               cli_time(json_u64(t, "expires_ms"), expires),
-               (unsigned long long)json_u64(t, "uses"));
-        cli_print_name(note);
-        putchar('\n');
-        free(id);
-        free(note);
-    }
-    buf_free(&json);
-    return rc;
-}
-
-static int revoke(const struct options *o, const char *id, struct err *err)
-{
-    const char *const pairs[] = {"id", id, NULL};
-
-    return cli_order(&o->common, o->data, "DELETE", "/-/tokens", pairs, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
@@ -96,22 +71,16 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(argv[1], "create") == 0 && rest == 1) {
         rc = create(o, err);
     } else if (strcmp(argv[1], "list") == 0 && rest == 1) {
-        rc = list(o, err);
+        rc = cli_show(&o->common, "GET", "/-/tokens", NULL, print_tokens, err);
     } else if (strcmp(argv[1], "revoke") == 0 && rest == 2) {
-        rc = revoke(o, argv[2], err);
+        rc = cli_ask(&o->common, "DELETE", "/-/tokens", STRINGS("id", argv[2]),
+                     NULL, err);
     } else {
         rc = err_set(
             err, ERR_BAD_INPUT,
             "expected create, list, or revoke followed by an id from list");
     }
     return rc;
-}
-
-static int run(int argc, char **argv)
-{
-    struct options o;
-
-    return cli_do(&cli_token, &o, argc, argv, 1, 2, act);
 }
 
 const struct cli_command cli_token = {
@@ -123,5 +92,5 @@ const struct cli_command cli_token = {
     "and recent tokens, each identified by the start of its hash. revoke "
     "invalidates a token.",
     table,
-    run,
+    CLI_ACT(act, struct options, 1, 2),
 };

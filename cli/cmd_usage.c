@@ -1,13 +1,12 @@
 /* godwit usage and godwit limit: what buckets and accounts hold, and may. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/table.h"
 
 #define ACCOUNT "account/"
 #define NUMBER_MAX 24
@@ -31,7 +30,7 @@ static const struct kind {
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
 struct limit_options {
-    struct cli_admin_options admin;
+    struct cli_options common;
     char *value[KINDS];
 };
 
@@ -53,10 +52,9 @@ static const struct config_row limit_table[] = {
         "Maximum bytes received per second, over the whole cluster."),
     ROW("download", 5, "SIZE/s",
         "Maximum bytes sent per second, over the whole cluster."),
-    CLI_ROW(struct limit_options, "json", BOOL, admin.json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
-    CLI_ROW_DATA(struct cli_admin_options), /* admin stands first */
-    CLI_ROWS(struct cli_admin_options),
+    CLI_ROW_JSON(struct limit_options),
+    CLI_ROW_DATA(struct limit_options),
+    CLI_ROWS(struct limit_options),
     CLI_ROWS_END,
 };
 
@@ -64,13 +62,13 @@ static const struct config_row limit_table[] = {
 
 /* Appends "bytes 1 TiB" and so on; with @quotas_only "1 TiB, 9 objects".
  */
-static void put_limits(struct buf *b, const char *line, bool quotas_only)
+static void put_limits(struct buf *b, const struct json_node *line,
+                       bool quotas_only)
 {
-    size_t len;
-    const char *limits = json_find(line, "limits", &len);
+    const struct json_node *limits = answer_at(line, "limits");
 
-    for (size_t k = 0; k < KINDS && limits != NULL; k++) {
-        uint64_t value = json_u64(limits, kinds[k].name);
+    for (size_t k = 0; k < KINDS; k++) {
+        uint64_t value = json_u64_or(limits, kinds[k].name, 0);
         char text[NUMBER_MAX];
         if (value == 0 || (quotas_only && kinds[k].suffix[0] != '\0')) {
             continue;
@@ -87,104 +85,70 @@ static void put_limits(struct buf *b, const char *line, bool quotas_only)
 }
 
 /* Appends how much of the limits is used. */
-static void put_state(struct buf *b, const char *line)
+static void put_state(struct buf *b, const struct json_node *line)
 {
-    size_t len;
-
-    if (!json_true(line, "counted")) {
+    if (!answer_bool(line, "counted")) {
         buf_str(b, b->len > 0 ? " (counting)" : "counting");
-    } else if (json_find(line, "percent", &len) != NULL) {
-        buf_printf(b, " (%llu%% used)%s",
-                   (unsigned long long)json_u64(line, "percent"),
-                   json_true(line, "warning") ? " WARNING" : "");
+    } else if (answer_at(line, "percent?") != NULL) {
+        answer_format(line, " ({percent:n}% used)", b);
+        buf_str(b, answer_bool(line, "warning") ? " WARNING" : "");
     }
-}
-
-/* Returns the width of the longest @member in @list, at least that of a head.
- */
-static int widest(const char *json, const char *list, const char *member)
-{
-    size_t most = strlen(member);
-
-    for (const char *line = json_item(json, list, 0); line != NULL;
-         line = json_next(line)) {
-        char *text = json_text(line, member);
-        most = strlen(text) > most ? strlen(text) : most;
-        free(text);
-    }
-    return (int)most;
-}
-
-static void print_usage(const char *line, int bucket_width, int account_width)
-{
-    char *bucket = json_text(line, "bucket");
-    char *account = json_text(line, "account");
-    char bytes[NUMBER_MAX], uploads[NUMBER_MAX];
-    struct buf limit = {0};
-
-    put_limits(&limit, line, true);
-    put_state(&limit, line);
-    printf("%-*s  %-*s  %10s %10llu %10llu %10s  %s\n", bucket_width,
-           bucket[0] != '\0' ? bucket : "(all)", account_width, account,
-           cli_size(json_u64(line, "bytes"), true, bytes),
-           (unsigned long long)json_u64(line, "objects"),
-           (unsigned long long)json_u64(line, "versions"),
-           cli_size(json_u64(line, "upload_bytes"), true, uploads),
-           limit.len > 0 ? (const char *)limit.data : "-");
-    buf_free(&limit);
-    free(bucket);
-    free(account);
 }
 
 static const char *const lists[] = {"buckets", "accounts"};
 
-static void print_usages(const char *json)
+static void print_usages(const struct json_node *json)
 {
-    int buckets = widest(json, "buckets", "bucket");
-    int accounts = widest(json, "accounts", "account");
+    const struct column columns[] = {
+        {"BUCKET", table_fit(json, "buckets", "bucket", 6), "{bucket?|(all)}"},
+        COLUMN_GAP,
+        {"ACCOUNT", table_fit(json, "accounts", "account", 7), "{account}"},
+        COLUMN_GAP,
+        {"BYTES", 10, "{bytes:size}"},
+        {"OBJECTS", 10, "{objects:n}"},
+        {"VERSIONS", 10, "{versions:n}"},
+        {"UPLOADS", 10, "{upload_bytes:size}"},
+        COLUMN_GAP,
+        {"LIMIT", 0, NULL},
+        COLUMNS_END};
 
-    printf("%-*s  %-*s  %10s %10s %10s %10s  %s\n", buckets, "BUCKET", accounts,
-           "ACCOUNT", "BYTES", "OBJECTS", "VERSIONS", "UPLOADS", "LIMIT");
+    table_head(columns);
     for (size_t i = 0; i < 2; i++) {
-        for (const char *line = json_item(json, lists[i], 0); line != NULL;
-             line = json_next(line)) {
-            print_usage(line, buckets, accounts);
+        ANSWER_EACH (line, json, lists[i]) {
+            struct buf limit = {0};
+            put_limits(&limit, line, true);
+            put_state(&limit, line);
+            table_row(columns, line,
+                      STRINGS(limit.len > 0 ? (const char *)limit.data : "-"));
+            buf_free(&limit);
         }
     }
 }
 
-static void print_limits(const char *json)
+static void print_limits(const struct json_node *json)
 {
     for (size_t i = 0; i < 2; i++) {
-        for (const char *line = json_item(json, lists[i], 0); line != NULL;
-             line = json_next(line)) {
-            char *name = json_text(line, i == 0 ? "bucket" : "account");
+        ANSWER_EACH (line, json, lists[i]) {
             struct buf text = {0};
             put_limits(&text, line, false);
             if (text.len > 0) {
                 put_state(&text, line);
-                printf("%s%s: %s\n", i == 0 ? "s3://" : ACCOUNT, name,
-                       (const char *)text.data);
+                answer_print(
+                    line, i == 0 ? "s3://{bucket}: " : ACCOUNT "{account}: ");
+                puts((const char *)text.data);
             }
             buf_free(&text);
-            free(name);
         }
     }
 }
 
-static int show(const struct cli_admin_options *o,
-                void (*print)(const char *json), struct err *err)
+static void print_counting(const struct json_node *json)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", "/-/usage", NULL, &json, err);
-
-    if (rc == 0 && o->json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0) {
-        print((const char *)json.data);
+    if (!answer_bool(json, "counted")) {
+        printf(
+            "Limits on bytes and objects apply once the store has finished "
+            "counting its objects (see godwit job ls).\n");
     }
-    buf_free(&json);
-    return rc;
 }
 
 /* ---- setting ---- */
@@ -244,7 +208,6 @@ static int set_limits(const struct limit_options *o, const char *subject,
     bool bucket = cli_is_remote(subject);
     const char *pairs[2 * KINDS + 3] = {bucket ? "bucket" : "account"};
     char values[KINDS][NUMBER_MAX];
-    struct buf json = {0};
     size_t n = 2;
     int rc = 0;
 
@@ -262,20 +225,9 @@ static int set_limits(const struct limit_options *o, const char *subject,
             pairs[n++] = values[k];
         }
     }
-    if (rc == 0) {
-        rc = cli_ask(&o->admin.common, o->admin.data, "POST", "/-/limits",
-                     pairs, &json, err);
-    }
-    if (rc == 0 && o->admin.json) {
-        fputs((const char *)json.data, stdout);
-    } else if (rc == 0 && !remove &&
-               !json_true((const char *)json.data, "counted")) {
-        printf(
-            "Limits on bytes and objects apply once the store has finished "
-            "counting its objects (see godwit job ls).\n");
-    }
-    buf_free(&json);
-    return rc;
+    return rc != 0 ? rc
+                   : cli_show(&o->common, "POST", "/-/limits", pairs,
+                              remove ? NULL : print_counting, err);
 }
 
 /* ---- the commands ---- */
@@ -303,28 +255,15 @@ static int act_limit(void *options, int rest, char **argv, struct err *err)
                        "set needs a limit, such as --bytes 500GiB");
     }
     return set || remove ? set_limits(o, argv[2], remove, err)
-                         : show(&o->admin, print_limits, err);
-}
-
-static int run_limit(int argc, char **argv)
-{
-    struct limit_options o;
-
-    return cli_do(&cli_limit, &o, argc, argv, 1, 2, act_limit);
+                         : cli_show(&o->common, "GET", "/-/usage", NULL,
+                                    print_limits, err);
 }
 
 static int act_usage(void *options, int rest, char **argv, struct err *err)
 {
     (void)rest;
     (void)argv;
-    return show(options, print_usages, err);
-}
-
-static int run_usage(int argc, char **argv)
-{
-    struct cli_admin_options o;
-
-    return cli_do(&cli_usage_command, &o, argc, argv, 0, 0, act_usage);
+    return cli_show(options, "GET", "/-/usage", NULL, print_usages, err);
 }
 
 const struct cli_command cli_usage_command = {
@@ -339,7 +278,7 @@ const struct cli_command cli_usage_command = {
     "versions, without delete markers. After an upgrade, LIMIT says "
     "\"counting\" until the existing objects are counted.",
     cli_admin_table,
-    run_usage,
+    CLI_ACT(act_usage, struct cli_options, 0, 0),
 };
 
 const struct cli_command cli_limit = {
@@ -355,5 +294,5 @@ const struct cli_command cli_limit = {
     "Transfers "
     "above --upload or --download are slowed.",
     limit_table,
-    run_limit,
+    CLI_ACT(act_limit, struct limit_options, 1, 2),
 };

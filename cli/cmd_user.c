@@ -1,15 +1,14 @@
 /* godwit account, godwit user, godwit key: who may use the store. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/mem.h"
+#include "base/json_write.h"
 #include "base/text_file.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/ready_policy.h"
+#include "cli/table.h"
 #include "store/identity/iam_record.h"
 
 #define SECRET_FILE_MAX 4096
@@ -18,11 +17,10 @@
 
 struct options {
     struct cli_options common;
-    char *data;
     char *access_key, *secret_key, *secret_key_file, *policy;
     char *account, *attach, *detach, *expires, *old_for;
     const char *kind;
-    bool json, clear, own;
+    bool clear, own;
 };
 
 #define KEY_ROWS                                                              \
@@ -51,8 +49,7 @@ static const struct config_row user_table[] = {
             "policy: detach these policies, separated by commas."),
     CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
             "policy: remove the policy that --policy has set."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -65,8 +62,7 @@ static const struct config_row account_table[] = {
             ". It restricts the account and its users, and grants nothing. "
             "Without a policy, the account can create buckets and has full "
             "access to them."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -87,8 +83,7 @@ static const struct config_row key_table[] = {
             "Manage your own access keys instead of those of USER. Use this "
             "option if you signed in through an identity provider and have "
             "temporary credentials."),
-    CLI_ROW(struct options, "json", BOOL, json, NULL, 0, 0, NULL,
-            "Print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -124,17 +119,10 @@ static int read_secret(const struct options *o, struct buf *out,
                : text_file_value(o->secret_key_file, SECRET_FILE_MAX, out, err);
 }
 
-static void put_option(struct buf *body, const char *name, const char *text)
-{
-    if (text != NULL) {
-        put_json_member(body, name, text, false);
-    }
-}
-
 /* Posts the options, and @value as the member @subject. */
 static int tell(const struct options *o, const char *path,
                 const char *const *pairs, const char *subject,
-                const char *value, struct buf *json, struct err *err)
+                const char *value, struct answer *out, struct err *err)
 {
     struct buf policy = {0}, secret = {0}, body = {0};
     int rc = read_policy(o, &policy, err);
@@ -143,21 +131,18 @@ static int tell(const struct options *o, const char *path,
         rc = read_secret(o, &secret, err);
     }
     if (rc == 0) {
-        buf_char(&body, '{');
-        put_option(&body, "access_key", o->access_key);
-        put_option(&body, "secret_key", (char *)secret.data);
-        put_option(&body, strcmp(path, KEYS) == 0 ? "key_policy" : "policy",
-                   o->policy != NULL || o->clear ? (char *)policy.data : NULL);
-        put_option(&body, "account", o->account);
-        put_option(&body, "attach", o->attach);
-        put_option(&body, "detach", o->detach);
-        put_option(&body, "kind", o->kind);
-        put_option(&body, "expires", o->expires);
-        put_option(&body, "old_for", o->old_for);
-        put_json_member(&body, subject, value, true);
-        buf_char(&body, '}');
-        rc = cli_tell(&o->common, o->data, path, pairs, body.data, body.len,
-                      json, err);
+        struct json_writer w = json_write_start(&body);
+        cli_write_texts(
+            &w,
+            STRINGS("access_key", o->access_key, "secret_key",
+                    (char *)secret.data,
+                    strcmp(path, KEYS) == 0 ? "key_policy" : "policy",
+                    o->policy != NULL || o->clear ? (char *)policy.data : NULL,
+                    "account", o->account, "attach", o->attach, "detach",
+                    o->detach, "kind", o->kind, "expires", o->expires,
+                    "old_for", o->old_for, subject, value));
+        json_write_finish(&w);
+        rc = cli_post(&o->common, path, pairs, &body, out, err);
     }
     buf_free(&policy);
     buf_wipe(&secret);
@@ -171,22 +156,21 @@ static const char *shown_name(const char *name)
     return strcmp(name, "/") == 0 ? "root" : name;
 }
 
-static void print_text(const char *label, const char *json, const char *member)
+static void print_names(const struct json_node *json)
 {
-    char *text = json_text(json, member);
-
-    printf("%-13s %s\n", label, shown_name(text));
-    mem_wipe(text, strlen(text));
-    free(text);
+    printf("user          %s\n", shown_name(answer_text(json, "name")));
+    answer_print(json, "canonical id  {canonical_id}\n");
 }
 
-static void print_time(const char *label, const char *json, const char *member)
+static void print_new_key(const struct json_node *json)
 {
-    char time[40];
-
-    if (json_u64(json, member) != 0) {
-        printf("%-13s %s UTC\n", label, cli_time(json_u64(json, member), time));
-    }
+    print_names(json);
+    answer_print(json,
+                 "access key    {access_key}\nsecret key    {secret_key}\n");
+    answer_print_if(json, "expires_ms?",
+                    "expires       {expires_ms:time} UTC\n");
+    answer_print_if(json, "old_expires_ms?",
+                    "old key ends  {old_expires_ms:time} UTC\n");
 }
 
 /* Creates a user or a key, and prints the key. */
@@ -194,21 +178,13 @@ static int add(const struct options *o, const char *path,
                const char *const *pairs, const char *subject, const char *value,
                struct err *err)
 {
-    struct buf json = {0};
-    int rc = tell(o, path, pairs, subject, value, &json, err);
-    const char *made = (char *)json.data;
+    struct answer a = {0};
+    int rc = tell(o, path, pairs, subject, value, &a, err);
 
-    if (rc == 0 && o->json) {
-        fputs(made, stdout);
-    } else if (rc == 0) {
-        print_text("user", made, "name");
-        print_text("canonical id", made, "canonical_id");
-        print_text("access key", made, "access_key");
-        print_text("secret key", made, "secret_key");
-        print_time("expires", made, "expires_ms");
-        print_time("old key ends", made, "old_expires_ms");
+    if (rc == 0) {
+        answer_show(&o->common, &a, print_new_key);
     }
-    buf_wipe(&json);
+    answer_free(&a);
     return rc;
 }
 
@@ -216,35 +192,15 @@ static int set_policy(const struct options *o, const char *name,
                       struct err *err)
 {
     static const char *const update[] = {"update", "", NULL};
-    struct buf json = {0};
-    int rc = tell(o, USERS, update, "name", name, &json, err);
+    struct answer a = {0};
+    int rc = tell(o, USERS, update, "name", name, &a, err);
 
-    if (rc == 0 && !json_is((char *)json.data, "warning", "")) {
-        char *warning = json_text((char *)json.data, "warning");
-        fprintf(stderr, "warning: %s\n", warning);
-        free(warning);
-    }
-    buf_free(&json);
+    answer_warn(&a);
+    answer_free(&a);
     return rc;
 }
 
 /* ---- showing ---- */
-
-/* Asks for the list @list. Unless --json has it printed as it is, *@first is
- * its first item, if there is one. */
-static int ask_list(const struct options *o, const char *path,
-                    const char *const *pairs, const char *list,
-                    struct buf *json, const char **first, struct err *err)
-{
-    int rc = cli_ask(&o->common, o->data, "GET", path, pairs, json, err);
-
-    *first =
-        rc == 0 && !o->json ? json_item((char *)json->data, list, 0) : NULL;
-    if (rc == 0 && o->json) {
-        fputs((char *)json->data, stdout);
-    }
-    return rc;
-}
 
 enum listing {
     LIST_FIRST, /* the four columns of release 0.1.0 */
@@ -253,98 +209,106 @@ enum listing {
     LIST_KINDS
 };
 
-static void print_user(const char *u, const char *name, enum listing what)
+static void print_users(const struct json_node *json, enum listing what)
 {
-    char *id = json_text(u, "canonical_id"), *policy = json_text(u, "policy");
-    char *account = json_text(u, "account"), *kind = json_text(u, "kind");
-    char *state = json_text(u, "state");
-    char created[40];
+    static const struct column kinds[] = {
+        {"ACCOUNT", -24, "{name}"}, {"KIND", 0, "{kind?}"}, COLUMNS_END};
+    struct column users[] = {{"USER", -24, "{name}"},
+                             {"CREATED", -19, "{created_ms:time}"},
+                             {"POLICY", -6, NULL},
+                             COLUMN_GAP,
+                             {"CANONICAL ID", -65, "{canonical_id}"},
+                             {"ACCOUNT", 0, "{account?}"},
+                             COLUMNS_END};
+    const struct column *columns = what == LIST_KINDS ? kinds : users;
 
-    if (what == LIST_KINDS) {
-        printf("%-24s %s\n", name, kind);
-    } else {
-        printf("%-24s %-19s %-6s  %-*s%s%s\n", name,
-               cli_time(json_u64(u, "created_ms"), created),
-               policy[0] != '\0' ? "own" : "-", what != LIST_FIRST ? 66 : 0, id,
-               what != LIST_FIRST ? account : "",
-               strcmp(state, "disabled") == 0 ? "  disabled" : "");
+    if (what == LIST_FIRST) {
+        users[4].width = 0;
+        users[5].head = NULL;
     }
-    free(id);
-    free(policy);
-    free(account);
-    free(kind);
-    free(state);
+    table_head(columns);
+    ANSWER_EACH (u, json, "users") {
+        const char *name = answer_text(u, "name");
+        if (what < LIST_ACCOUNTS ? strstr(name, "/" IAM_POLICY) == NULL
+                                 : strchr(name, '/') == NULL) {
+            table_cells(columns, u,
+                        STRINGS(answer_is(u, "policy", "") ? "-" : "own"));
+            puts(what != LIST_KINDS && answer_is(u, "state?", "disabled")
+                     ? "  disabled"
+                     : "");
+        }
+    }
 }
 
 static int list_users(const struct options *o, enum listing what,
                       struct err *err)
 {
-    struct buf json = {0};
-    const char *u;
-    int rc = ask_list(o, USERS, NULL, "users", &json, &u, err);
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", USERS, NULL, &a, err);
 
-    if (rc == 0 && !o->json && what == LIST_KINDS) {
-        printf("%-24s %s\n", "ACCOUNT", "KIND");
-    } else if (rc == 0 && !o->json) {
-        printf("%-24s %-19s %-6s  %-*s%s\n", "USER", "CREATED", "POLICY",
-               what != LIST_FIRST ? 66 : 0, "CANONICAL ID",
-               what != LIST_FIRST ? "ACCOUNT" : "");
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        print_users(a.root, what);
     }
-    for (; u != NULL; u = json_next(u)) {
-        char *name = json_text(u, "name");
-        if (what < LIST_ACCOUNTS ? strstr(name, "/" IAM_POLICY) == NULL
-                                 : strchr(name, '/') == NULL) {
-            print_user(u, name, what);
-        }
-        free(name);
-    }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
 /* An older server ignores ?name and lists all users. */
-static bool is_called(const char *user, const char *asked)
+static bool is_called(const struct json_node *user, const char *asked)
 {
-    char *name = json_text(user, "name");
-    size_t len;
-    bool is =
-        strcmp(name, asked) == 0 || json_find(user, "account", &len) != NULL;
-
-    free(name);
-    return is;
+    return answer_is(user, "name", asked) ||
+           answer_at(user, "account?") != NULL;
 }
 
 static int show_user(const struct options *o, const char *name, struct err *err)
 {
     const char *const pairs[] = {"name", name, NULL};
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", USERS, pairs, &json, err);
-    const char *u = rc == 0 ? json_item((char *)json.data, "users", 0) : NULL;
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", USERS, pairs, &a, err);
+    const struct json_node *u =
+        rc == 0 ? answer_list(a.root, "users")->first : NULL;
 
     while (u != NULL && !is_called(u, name)) {
-        u = json_next(u);
+        u = u->next;
     }
     if (u != NULL) {
-        char *policy = json_text(u, "policy");
-        print_text("user", u, "name");
-        print_text("canonical id", u, "canonical_id");
+        const char *policy = answer_text(u, "policy");
+        print_names(u);
         printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");
-        free(policy);
     } else if (rc == 0) {
         rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such user", name);
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
-static const char *time_or_dash(const char *key, const char *member,
-                                char out[40])
+static void print_keys(const struct json_node *json)
 {
-    return json_u64(key, member) != 0 ? cli_time(json_u64(key, member), out)
-                                      : "-";
+    static const struct column columns[] = {
+        {"ACCESS KEY", -24, "{access_key}"},
+        {"USER", -16, NULL},
+        {"STATE", -8, "{state?}"},
+        {"POLICY", -6, NULL},
+        {"EXPIRES", -19, "{expires_ms?:time|-}"},
+        COLUMN_GAP,
+        {"LAST USED", 0, "{used_ms?:time|-}"},
+        COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (k, json, "keys") {
+        table_row(columns, k,
+                  STRINGS(shown_name(answer_text(k, "user?")),
+                          answer_is(k, "key_policy?", "") ? "-" : "own"));
+    }
 }
 
-#define KEY_COLUMNS "%-24s %-16s %-8s %-6s %-19s  %s\n"
+static void print_key_times(const struct json_node *json)
+{
+    ANSWER_EACH (k, json, "keys") {
+        printf("%-24s ", answer_text(k, "access_key"));
+        answer_print(k, "{created_ms:time|-}\n");
+    }
+}
 
 /* Lists the keys of @user, or of all users if it is NULL. Without @details it
  * prints only each key and when it was created. */
@@ -355,34 +319,9 @@ static int list_keys(const struct options *o, const char *user, bool details,
                                  : user != NULL ? "user"
                                                 : "all",
                                  user != NULL ? user : "", NULL};
-    struct buf json = {0};
-    const char *k;
-    int rc = ask_list(o, KEYS, pairs, "keys", &json, &k, err);
 
-    if (rc == 0 && details && !o->json) {
-        printf(KEY_COLUMNS, "ACCESS KEY", "USER", "STATE", "POLICY", "EXPIRES",
-               "LAST USED");
-    }
-    for (; k != NULL; k = json_next(k)) {
-        char *access = json_text(k, "access_key"), *of = json_text(k, "user");
-        char *state = json_text(k, "state");
-        char *policy = json_text(k, "key_policy");
-        char one[40], two[40];
-        if (details) {
-            printf(KEY_COLUMNS, access, shown_name(of), state,
-                   policy[0] != '\0' ? "own" : "-",
-                   time_or_dash(k, "expires_ms", one),
-                   time_or_dash(k, "used_ms", two));
-        } else {
-            printf("%-24s %s\n", access, time_or_dash(k, "created_ms", one));
-        }
-        free(access);
-        free(of);
-        free(state);
-        free(policy);
-    }
-    buf_free(&json);
-    return rc;
+    return cli_show(&o->common, "GET", KEYS, pairs,
+                    details ? print_keys : print_key_times, err);
 }
 
 static int take_away(const struct options *o, const char *path,
@@ -390,7 +329,7 @@ static int take_away(const struct options *o, const char *path,
 {
     const char *const pairs[] = {what, value, o->own ? "own" : NULL, "", NULL};
 
-    return cli_order(&o->common, o->data, "DELETE", path, pairs, err);
+    return cli_ask(&o->common, "DELETE", path, pairs, NULL, err);
 }
 
 /* ---- the commands ---- */
@@ -435,14 +374,6 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-/* No table has a row for every option, so each command starts with zeroes. */
-static int run_user(int argc, char **argv)
-{
-    struct options o = {.policy = NULL};
-
-    return cli_do(&cli_user, &o, argc, argv, 1, 2, act_user);
-}
-
 static int act_account(void *options, int rest, char **argv, struct err *err)
 {
     static const char *const unique[] = {"unique", "", NULL};
@@ -472,13 +403,6 @@ static int act_account(void *options, int rest, char **argv, struct err *err)
                          "tenant|colleague");
 }
 
-static int run_account(int argc, char **argv)
-{
-    struct options o = {.policy = NULL};
-
-    return cli_do(&cli_account, &o, argc, argv, 1, 3, act_account);
-}
-
 static int act_key(void *options, int rest, char **argv, struct err *err)
 {
     struct options *o = options;
@@ -506,13 +430,6 @@ static int act_key(void *options, int rest, char **argv, struct err *err)
     return rc;
 }
 
-static int run_key(int argc, char **argv)
-{
-    struct options o = {.policy = NULL};
-
-    return cli_do(&cli_key, &o, argc, argv, 1, 2, act_key);
-}
-
 const struct cli_command cli_account = {
     "account",
     "ls | add|rm NAME | kind [NAME tenant|colleague]",
@@ -525,7 +442,7 @@ const struct cli_command cli_account = {
     "besides root's. rm removes an account that has no buckets, users or "
     "roles.",
     account_table,
-    run_account,
+    CLI_ACT(act_account, struct options, 1, 3),
 };
 
 const struct cli_command cli_user = {
@@ -544,7 +461,7 @@ const struct cli_command cli_user = {
     "them in --detach. remove deletes a user and its keys; it fails if the "
     "user still owns buckets.",
     user_table,
-    run_user,
+    CLI_ACT(act_user, struct options, 1, 2),
 };
 
 const struct cli_command cli_key = {
@@ -557,5 +474,5 @@ const struct cli_command cli_key = {
     "key's state and last use; list shows only each key's creation time. rm "
     "invalidates a key at once on every server.",
     key_table,
-    run_key,
+    CLI_ACT(act_key, struct options, 1, 2),
 };

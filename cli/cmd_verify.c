@@ -63,7 +63,7 @@ static bool take_repair(int *argc, char **argv)
     return false;
 }
 
-int cmd_verify(int argc, char **argv)
+static int run(int argc, char **argv)
 {
     struct server_options o = {0};
     struct tally tally = {0};
@@ -89,3 +89,16 @@ int cmd_verify(int argc, char **argv)
            defects == 1 ? "" : "s", repair ? "; repaired where possible" : "");
     return defects > 0 ? 1 : 0;
 }
+
+const struct cli_command cli_verify = {
+    "verify",
+    "--data DIR [--repair] [options of godwit server]",
+    "check the catalogue and every shard of a stopped store",
+    "Check a stopped store: the catalogue's database and references, and "
+    "every shard of every object. Prints one line for each defect. With "
+    "--repair, damaged shards are rebuilt where possible. Exits with 0 if "
+    "there "
+    "are no defects, 1 if there are, and 2 if the check could not run.",
+    NULL,
+    .run = run,
+};

@@ -4,34 +4,34 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
+#include "cli/table.h"
 
 #define GROUPS "/-/devices/groups"
 
 void edge_put_terms(const struct edge_options *o, const char *prefix,
-                    struct buf *b)
+                    struct json_writer *w)
 {
-    put_json_member(b, "bucket", o->bucket, false);
-    put_json_member(b, "prefix", prefix, false);
-    put_json_member(b, "seal", o->seal, false);
-    put_json_bool(b, "read", o->read, false);
-    put_json_bool(b, "names", o->names != NULL, false);
-    buf_str(b, "\"recipients\":[");
+    cli_write_texts(
+        w, STRINGS("bucket", o->bucket, "prefix", prefix, "seal", o->seal));
+    json_write_bool(w, "read", o->read);
+    json_write_bool(w, "names", o->names != NULL);
+    json_write_array(w, "recipients");
     for (size_t i = 0; i < o->recipient.count; i++) {
-        buf_str(b, i > 0 ? "," : "");
-        put_json_text(b, o->recipient.items[i]);
+        json_write_text(w, NULL, o->recipient.items[i]);
     }
-    buf_str(b, "]}");
+    json_write_end(w);
 }
 
 int edge_group_put(const struct edge_options *o, const char *name,
                    struct err *err)
 {
-    struct buf body = {0}, json = {0};
+    struct buf body = {0};
+    struct json_writer w;
     char *prefix;
     int rc;
 
@@ -42,25 +42,23 @@ int edge_group_put(const struct edge_options *o, const char *name,
     }
     prefix =
         o->prefix != NULL ? mem_strdup(o->prefix) : mem_printf("%s/", name);
-    buf_char(&body, '{');
-    put_json_member(&body, "name", name, false);
-    edge_put_terms(o, prefix, &body);
-    rc = cli_tell(&o->common, o->data, GROUPS, NULL, body.data, body.len, &json,
-                  err);
+    w = json_write_start(&body);
+    json_write_text(&w, "name", name);
+    edge_put_terms(o, prefix, &w);
+    json_write_finish(&w);
+    rc = cli_post(&o->common, GROUPS, NULL, &body, NULL, err);
     if (rc == 0) {
         printf("New devices of %s deliver to s3://%s/%sDEVICE/\n", name,
                o->bucket, prefix);
     }
     free(prefix);
     buf_free(&body);
-    buf_free(&json);
     return rc;
 }
 
-static void print_code(const struct edge_options *o, const char *json)
+static void print_code(const struct edge_options *o, const char *code)
 {
-    char *endpoint = cli_admin_endpoint(&o->common, o->data);
-    char *code = json_text(json, "code");
+    char *endpoint = cli_admin_endpoint(&o->common);
 
     printf(
         "On each device:\n\n    godwit-edge enroll --gateway %s --code CODE "
@@ -68,8 +66,6 @@ static void print_code(const struct edge_options *o, const char *json)
         "%s\n",
         endpoint, o->limit, (unsigned long long)(o->expires_ms + 59999) / 60000,
         code);
-    mem_wipe(code, strlen(code));
-    free(code);
     free(endpoint);
 }
 
@@ -78,7 +74,7 @@ int edge_group_code(const struct edge_options *o, struct err *err)
     char expires[24];
     const char *const pairs[] = {"name",       o->group, "limit", o->limit,
                                  "expires_ms", expires,  NULL};
-    struct buf json = {0};
+    struct answer a = {0};
     uint64_t limit;
     int rc;
 
@@ -89,81 +85,60 @@ int edge_group_code(const struct edge_options *o, struct err *err)
     }
     snprintf(expires, sizeof expires, "%llu",
              (unsigned long long)o->expires_ms);
-    rc =
-        cli_ask(&o->common, o->data, "POST", GROUPS "/code", pairs, &json, err);
-    if (rc == 0 && o->json) {
-        fputs((char *)json.data, stdout);
-    } else if (rc == 0 && limit == 0) {
-        printf("%s now has no valid enrolment code\n", o->group);
-    } else if (rc == 0) {
-        print_code(o, (char *)json.data);
+    rc = cli_ask(&o->common, "POST", GROUPS "/code", pairs, &a, err);
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        if (limit == 0) {
+            printf("%s now has no valid enrolment code\n", o->group);
+        } else {
+            print_code(o, answer_text(a.root, "code"));
+        }
     }
-    buf_wipe(&json);
+    answer_free(&a);
     return rc;
 }
 
-static void print_group(const char *g, uint64_t now_ms)
+static void print_groups(const struct json_node *json)
 {
-    char *name = json_text(g, "name");
-    char *bucket = json_text(g, "defaults.bucket");
-    char *prefix = json_text(g, "defaults.prefix");
-    bool valid = json_u64(g, "code_expires_ms") > now_ms;
-    char bytes[24];
+    static const struct column columns[] = {
+        {"GROUP", -20, "{name}"},
+        {"DEVICES", 8, "{devices:n}"},
+        {"OVERDUE", 8, "{overdue:n}"},
+        {"OBJECTS", 10, "{backlog_objects:n}"},
+        {"BYTES", 10, "{backlog_bytes:size}"},
+        {"SHED", 8, "{shed_objects:n}"},
+        {"CODE-USES", 10, NULL},
+        COLUMN_GAP,
+        {"BELOW", 0, "s3://{defaults.bucket}/{defaults.prefix}"},
+        COLUMNS_END};
 
-    printf("%-20s %8llu %8llu %10llu %10s %8llu %10llu  s3://%s/%s\n", name,
-           (unsigned long long)json_u64(g, "devices"),
-           (unsigned long long)json_u64(g, "overdue"),
-           (unsigned long long)json_u64(g, "backlog_objects"),
-           cli_size(json_u64(g, "backlog_bytes"), true, bytes),
-           (unsigned long long)json_u64(g, "shed_objects"),
-           (unsigned long long)(valid ? json_u64(g, "code_uses") : 0), bucket,
-           prefix);
-    free(name);
-    free(bucket);
-    free(prefix);
+    table_head(columns);
+    ANSWER_EACH (g, json, "groups") {
+        bool valid =
+            answer_u64(g, "code_expires_ms") > answer_u64(json, "now_ms");
+        char uses[24];
+        cli_size(valid ? answer_u64(g, "code_uses") : 0, false, uses);
+        table_row(columns, g, STRINGS(uses));
+    }
 }
 
 int edge_groups_list(const struct edge_options *o, struct err *err)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", GROUPS, NULL, &json, err);
-    const char *text = (const char *)json.data;
-
-    if (rc == 0 && o->json) {
-        fputs(text, stdout);
-    } else if (rc == 0) {
-        printf("%-20s %8s %8s %10s %10s %8s %10s  %s\n", "GROUP", "DEVICES",
-               "OVERDUE", "OBJECTS", "BYTES", "SHED", "CODE-USES", "BELOW");
-        for (const char *g = json_item(text, "groups", 0); g != NULL;
-             g = json_next(g)) {
-            print_group(g, json_u64(text, "now_ms"));
-        }
-    }
-    buf_free(&json);
-    return rc;
+    return cli_show(&o->common, "GET", GROUPS, NULL, print_groups, err);
 }
 
 int edge_group_show_policy(const struct edge_options *o, struct err *err)
 {
-    struct buf json = {0};
-    int rc = cli_ask(&o->common, o->data, "GET", GROUPS, NULL, &json, err);
-    const char *g = rc == 0 ? json_item((char *)json.data, "groups", 0) : NULL;
-    const char *policy = NULL;
-    size_t len = 0;
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", GROUPS, NULL, &a, err);
+    const struct json_node *g =
+        rc == 0 ? answer_find(a.root, "groups", "name", o->group) : NULL;
 
-    for (; g != NULL && policy == NULL; g = json_next(g)) {
-        char *name = json_text(g, "name");
-        if (strcmp(name, o->group) == 0) {
-            policy = json_find(g, "policy", &len);
-        }
-        free(name);
-    }
-    if (policy != NULL) {
-        printf("%.*s\n", (int)len, policy);
+    if (g != NULL) {
+        answer_print_raw(answer_at(g, "policy"));
     } else if (rc == 0) {
         rc =
             err_set(err, ERR_NOT_FOUND, "%s: there is no such group", o->group);
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }

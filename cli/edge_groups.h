@@ -11,25 +11,23 @@
 
 #include "cli/cli.h"
 
-struct buf;
 struct err;
+struct json_writer;
 
 /* The options of `godwit edge`. */
 struct edge_options {
     struct cli_options common;
-    char *data;
     char *bucket, *prefix, *seal, *names;
     struct config_list recipient;
     uint64_t expires_ms;
-    bool read, json, all;
+    bool read, all;
     char *set, *group, *limit;
     char *key, *version, *output, *release, *share;
 };
 
-/* Appends the JSON members for the bucket, @prefix and the sealing options, and
- * the closing brace. */
+/* Writes the members for the bucket, @prefix and the sealing options. */
 void edge_put_terms(const struct edge_options *o, const char *prefix,
-                    struct buf *b);
+                    struct json_writer *w);
 
 /* Creates the group @name, or replaces its defaults. */
 int edge_group_put(const struct edge_options *o, const char *name,

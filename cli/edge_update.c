@@ -2,16 +2,15 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
 #include "base/text_file.h"
+#include "cli/answer.h"
 #include "cli/edge_groups.h"
+#include "cli/table.h"
 #include "fleet/release.h"
 
 /* ---- keys and signatures ---- */
@@ -115,56 +114,38 @@ int edge_update_sign(const struct edge_options *o, const char *program,
 
 /* ---- offers ---- */
 
-static void print_offer(const char *offer)
+static void print_unreached(const struct json_node *json)
 {
-    char *arch = json_text(offer, "arch");
-    char *version = json_text(offer, "version");
-    char *bucket = json_text(offer, "bucket"), *key = json_text(offer, "key");
+    unsigned long long left = answer_u64(json, "unreached?");
 
-    printf("%-7s %-10s %4llu%% %8llu %8llu %8llu %8llu  s3://%s/", arch,
-           version, (unsigned long long)json_u64(offer, "share"),
-           (unsigned long long)json_u64(offer, "devices"),
-           (unsigned long long)json_u64(offer, "selected"),
-           (unsigned long long)json_u64(offer, "updated"),
-           (unsigned long long)json_u64(offer, "failed"), bucket);
-    cli_print_name(key);
-    printf("\n");
-    free(arch);
-    free(version);
-    free(bucket);
-    free(key);
-}
-
-static void print_unreached(const char *json)
-{
-    uint64_t left = json_u64(json, "unreached");
-
-    for (const char *d = json_item(json, "unreached_devices", 0); d != NULL;
-         d = json_next(d), left--) {
-        char *name = json_text(d, "name"), *reason = json_text(d, "reason");
-        printf("%s cannot take the update: %s\n", name, reason);
-        free(name);
-        free(reason);
+    ANSWER_EACH (d, json, "unreached_devices?") {
+        answer_print(d, "{name} cannot take the update: {reason}\n");
+        left--;
     }
     if (left > 0) {
-        printf("%llu more devices cannot take it\n", (unsigned long long)left);
+        printf("%llu more devices cannot take it\n", left);
     }
 }
 
-static void print_offers(const struct edge_options *o, const char *json)
+static void print_offers(const struct edge_options *o,
+                         const struct json_node *json)
 {
-    const char *offer = json_item(json, "updates", 0);
+    static const struct column columns[] = {
+        {"ARCH", -7, "{arch}"},
+        {"VERSION", -10, "{version}"},
+        {"SHARE", 5, "{share:n}%"},
+        {"DEVICES", 8, "{devices:n}"},
+        {"SELECTED", 8, "{selected:n}"},
+        {"UPDATED", 8, "{updated:n}"},
+        {"FAILED", 8, "{failed:n}"},
+        COLUMN_GAP,
+        {"RELEASE", 0, "s3://{bucket}/{key}"},
+        COLUMNS_END};
 
-    if (o->json) {
-        fputs(json, stdout);
-    } else if (offer == NULL) {
+    if (answer_list(json, "updates")->count == 0) {
         printf("no update is offered to the group %s\n", o->group);
     } else {
-        printf("%-7s %-10s %5s %8s %8s %8s %8s  %s\n", "ARCH", "VERSION",
-               "SHARE", "DEVICES", "SELECTED", "UPDATED", "FAILED", "RELEASE");
-        for (; offer != NULL; offer = json_next(offer)) {
-            print_offer(offer);
-        }
+        table_print(columns, json, "updates");
         print_unreached(json);
     }
 }
@@ -172,7 +153,7 @@ static void print_offers(const struct edge_options *o, const char *json)
 int edge_update_offer(const struct edge_options *o, struct err *err)
 {
     struct cli_target t = {NULL, NULL};
-    struct buf json = {0};
+    struct answer a = {0};
     int rc = 0;
 
     if (o->group == NULL ||
@@ -186,23 +167,16 @@ int edge_update_offer(const struct edge_options *o, struct err *err)
         rc = cli_object(o->release, true, &t, err);
     }
     if (rc == 0) {
-        /* The list ends at the first name that is NULL. */
-        const char *const pairs[] = {"name",
-                                     o->group,
-                                     o->share != NULL ? "share" : NULL,
-                                     o->share,
-                                     t.bucket != NULL ? "bucket" : NULL,
-                                     t.bucket,
-                                     "key",
-                                     t.key,
-                                     NULL};
-        rc = cli_ask(&o->common, o->data, o->share != NULL ? "POST" : "GET",
-                     "/-/devices/groups/updates", pairs, &json, err);
+        rc = cli_ask(&o->common, o->share != NULL ? "POST" : "GET",
+                     "/-/devices/groups/updates",
+                     STRINGS("name", o->group, "share", o->share, "bucket",
+                             t.bucket, "key", t.key),
+                     &a, err);
     }
-    if (rc == 0) {
-        print_offers(o, (char *)json.data);
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        print_offers(o, a.root);
     }
     cli_target_free(&t);
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }

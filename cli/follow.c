@@ -4,10 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/mem.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
 #include "meta/meta_rebuild.h"
@@ -15,33 +14,23 @@
 
 #define ROUTE "/-/catalogue/follow"
 
-static void print_member(const char *before, const char *json, const char *path)
+bool follow_print(const struct json_node *json)
 {
-    char *text = json_text(json, path);
+    const struct json_node *follow = answer_at(json, "follow?");
 
-    fputs(before, stdout);
-    cli_print_name(text);
-    free(text);
-}
-
-bool follow_print(const char *json)
-{
-    if (json_is(json, "follow.remote", "")) {
+    if (answer_is(follow, "remote?", "")) {
         return false;
     }
-    print_member("Followed   to ", json, "follow.remote");
-    print_member("/", json, "follow.path");
-    if (json_is(json, "follow.state", "following")) {
+    answer_print(follow, "Followed   to {remote}/{path}");
+    if (answer_is(follow, "state", "following")) {
         printf(", at most %llu s behind",
-               (unsigned long long)json_u64(json, "follow.age_ms") / 1000 + 1);
-    } else if (json_is(json, "follow.state", "starting")) {
+               answer_u64(follow, "age_ms?") / 1000 + 1);
+    } else if (answer_is(follow, "state", "starting")) {
         printf(", which waits for a new base");
     } else {
         printf(", by the leader");
     }
-    if (!json_is(json, "follow.trouble", "")) {
-        print_member("\n           ", json, "follow.trouble");
-    }
+    answer_print_if(follow, "trouble", "\n           {trouble}");
     putchar('\n');
     return true;
 }
@@ -57,8 +46,8 @@ static char *trimmed(const char *path)
     return mem_strndup(path, len);
 }
 
-static int start(const struct cli_options *o, const char *data,
-                 const char *place, struct err *err)
+static int start(const struct cli_options *o, const char *place,
+                 struct err *err)
 {
     char *remote = trimmed(place), *slash = strchr(remote, '/');
     int rc;
@@ -70,7 +59,7 @@ static int start(const struct cli_options *o, const char *data,
     } else {
         const char *const pairs[] = {"remote", remote, "path", slash + 1, NULL};
         *slash = '\0';
-        rc = cli_order(o, data, "POST", ROUTE, pairs, err);
+        rc = cli_ask(o, "POST", ROUTE, pairs, NULL, err);
     }
     if (rc == 0) {
         printf(
@@ -83,23 +72,23 @@ static int start(const struct cli_options *o, const char *data,
     return rc;
 }
 
-int follow_run(const struct cli_options *o, const char *data, const char *place,
-               bool stop, struct err *err)
+int follow_run(const struct cli_options *o, const char *place, bool stop,
+               struct err *err)
 {
-    struct buf json = {0};
+    struct answer a = {0};
     int rc;
 
     if (place != NULL) {
         return stop ? err_set(err, ERR_BAD_INPUT, "--stop: takes no place")
-                    : start(o, data, place, err);
+                    : start(o, place, err);
     }
-    rc = cli_ask(o, data, stop ? "DELETE" : "GET", ROUTE, NULL, &json, err);
+    rc = cli_ask(o, stop ? "DELETE" : "GET", ROUTE, NULL, &a, err);
     if (rc == 0 && stop) {
         puts("stopped; the copy stays, and later erasures do not reach it");
-    } else if (rc == 0 && !follow_print((const char *)json.data)) {
+    } else if (rc == 0 && !follow_print(a.root)) {
         puts("the catalogue is not being followed");
     }
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 

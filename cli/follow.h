@@ -9,16 +9,17 @@
 
 struct cli_options;
 struct err;
+struct json_node;
 struct meta_rebuild;
 struct server_options;
 
 /* Follows to @place, which is REMOTE/BUCKET[/PREFIX], or stops. With neither,
  * it shows the state. */
-int follow_run(const struct cli_options *o, const char *data, const char *place,
-               bool stop, struct err *err);
+int follow_run(const struct cli_options *o, const char *place, bool stop,
+               struct err *err);
 /* Prints the lines of `godwit status` for the member "follow" of @json. Returns
  * false if that is null or missing. */
-bool follow_print(const char *json);
+bool follow_print(const struct json_node *json);
 
 /* Restores from @r->from, which is s3://BUCKET[/PREFIX] in the store that @o
  * names. */

@@ -13,81 +13,11 @@
 #include "cli/completion.h"
 #include "gateway/gateway.h"
 #include "meta/format.h"
-#include "store/options.h"
-
-static const struct cli_command server_command = {
-    "server",
-    "--data DIR [options]",
-    "serve S3 from a folder or drives",
-    "Serve S3 from DIR: catalogue, drives and gateway in one process. Root "
-    "credentials come from GODWIT_ACCESS_KEY_ID and "
-    "GODWIT_SECRET_ACCESS_KEY, or else from DIR/credentials, which the first "
-    "start creates. Every option can also be set in a file of "
-    "\"key = value\" lines, given with --config FILE; flags override the "
-    "file.",
-    server_table,
-    cmd_server,
-};
-
-static const struct cli_command verify_command = {
-    "verify",
-    "--data DIR [--repair] [options of godwit server]",
-    "check the catalogue and every shard of a stopped store",
-    "Check a stopped store: the catalogue's database and references, and "
-    "every shard of every object. Prints one line for each defect. With "
-    "--repair, damaged shards are rebuilt where possible. Exits with 0 if "
-    "there "
-    "are no defects, 1 if there are, and 2 if the check could not run.",
-    NULL,
-    cmd_verify,
-};
 
 static const struct cli_command *const commands[] = {
-    &server_command,
-    &cli_status,
-    &cli_mb,
-    &cli_ls,
-    &cli_find,
-    &cli_cp,
-    &cli_cat,
-    &cli_rm,
-    &cli_stat,
-    &cli_share,
-    &cli_explain,
-    &cli_account,
-    &cli_user,
-    &cli_access,
-    &cli_key,
-    &cli_group,
-    &cli_kms,
-    &cli_event,
-    &cli_erase,
-    &cli_receipt,
-    &cli_audit,
-    &cli_edge,
-    &cli_token,
-    &cli_node,
-    &cli_drive,
-    &cli_catalogue,
-    &cli_bucket,
-    &cli_clock,
-    &cli_cluster,
-    &cli_job,
-    &cli_identity,
-    &cli_seal,
-    &cli_open_command,
-    &verify_command,
-    &cli_bench,
-    &cli_simulate,
-    &cli_policy,
-    &cli_remote,
-    &cli_link,
-    &cli_site,
-    &cli_move,
-    &cli_provider,
-    &cli_usage_command,
-    &cli_limit,
-    &cli_class,
+#define X(name) &cli_##name,
+    CLI_COMMANDS(X)
+#undef X
 };
 
 #define COMMANDS (sizeof commands / sizeof commands[0])
@@ -100,6 +30,11 @@ static const struct cli_command *find_command(const char *name)
         }
     }
     return NULL;
+}
+
+static int run(const struct cli_command *c, int argc, char **argv)
+{
+    return c->run != NULL ? c->run(argc, argv) : cli_do(c, argc, argv);
 }
 
 static void print_help(FILE *out)
@@ -264,7 +199,7 @@ static int help(int argc, char **argv)
         return unknown_command(argv[1]);
     }
     help_args[0] = argv[1];
-    return c->run(2, help_args);
+    return run(c, 2, help_args);
 }
 
 static int dispatch(int argc, char **argv)
@@ -292,7 +227,7 @@ static int dispatch(int argc, char **argv)
         return print_completion();
     }
     c = find_command(argv[0]);
-    return c != NULL ? c->run(argc, argv) : unknown_command(argv[0]);
+    return c != NULL ? run(c, argc, argv) : unknown_command(argv[0]);
 }
 
 /* Standard output is a pipe whose reader had enough, as head. */

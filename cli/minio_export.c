@@ -80,8 +80,7 @@ const struct json_node *minio_export_file(const struct minio_export *e,
 
 const char *minio_export_text(const struct json_node *item, const char *name)
 {
-    const struct json_node *member =
-        item != NULL ? json_tree_member(item, name) : NULL;
+    const struct json_node *member = json_tree_member(item, name);
 
     return member != NULL ? member->text : "";
 }

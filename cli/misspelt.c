@@ -5,12 +5,11 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "gateway/http/s3_ops.h"
 #include "policy/pattern.h"
@@ -21,7 +20,7 @@ static void warn_about(const char *what, const char *name, const char *problem)
 {
     struct buf quoted = {0};
 
-    put_json_text(&quoted, name); /* escapes control bytes */
+    json_write_quoted(&quoted, name); /* escapes control bytes */
     fprintf(stderr, "warning: %s %.*s %s\n", what, (int)quoted.len,
             (char *)quoted.data, problem);
     buf_free(&quoted);
@@ -124,28 +123,22 @@ void misspelt_actions(const void *p, size_t len)
 /* ---- users ---- */
 
 /* The list @users of the admin API leaves out root and devices. */
-static bool is_known(const char *users, const char *name)
+static bool is_known(const struct json_node *users, const char *name)
 {
-    const char *u = json_item(users, "users", 0);
-
-    while (u != NULL && !json_is(u, "name", name)) {
-        u = json_next(u);
-    }
-    return u != NULL || strcmp(name, "root") == 0 ||
-           text_starts(name, ACCESS_DEVICE_PREFIX);
+    return answer_find(users, "users", "name", name) != NULL ||
+           strcmp(name, "root") == 0 || text_starts(name, ACCESS_DEVICE_PREFIX);
 }
 
-void misspelt_users(const struct cli_options *o, const char *data,
-                    const char *list)
+void misspelt_users(const struct cli_options *o, const char *list)
 {
-    struct buf json = {0};
+    struct answer a = {0};
     struct err unused = {{0}};
 
     if (list != NULL && list[0] != '\0' && strcmp(list, "*") != 0 &&
-        cli_ask(o, data, "GET", "/-/users", NULL, &json, &unused) == 0) {
+        cli_ask(o, "GET", "/-/users", NULL, &a, &unused) == 0) {
         char *names = mem_strdup(list), *rest = names, *name;
         while ((name = strtok_r(rest, ",", &rest)) != NULL) {
-            if (!is_known((char *)json.data, name)) {
+            if (!is_known(a.root, name)) {
                 warn_about("--users:", name,
                            "is no account, user or role; whoever gets that "
                            "name will have the right");
@@ -153,5 +146,5 @@ void misspelt_users(const struct cli_options *o, const char *data,
         }
         free(names);
     }
-    buf_free(&json);
+    answer_free(&a);
 }

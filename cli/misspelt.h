@@ -18,7 +18,6 @@ void misspelt_actions(const void *p, size_t len);
 /* Warns about each name in @list (store/tasks/grantees.h) that no account, user
  * or role has. It does nothing if @list is NULL, or if the caller may not list
  * the users. */
-void misspelt_users(const struct cli_options *o, const char *data,
-                    const char *list);
+void misspelt_users(const struct cli_options *o, const char *list);
 
 #endif

@@ -3,10 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "client/s3_client.h"
 #include "client/xml_walk.h"
 #include "store/documents/s3_encryption.h"
@@ -92,22 +91,26 @@ static char *read_or_note(const struct move_bucket *b, const char *sub,
     return document;
 }
 
+/* The document is MinIO's or Godwit's, so every member is optional. */
 static void find_quota(const struct move_bucket *b)
 {
     char *json = read_or_note(b, "quota", "the quota"), text[TEXT_SIZE_MAX];
-    uint64_t bytes = json_u64(json, "bytes");
+    struct json_tree *tree = json_tree_of(json);
+    const struct json_node *q = json_tree_root(tree);
+    uint64_t bytes = answer_u64(q, "bytes?");
 
-    bytes = bytes > 0 ? bytes : json_u64(json, "size"); /* MinIO's two names */
-    bytes = bytes > 0 ? bytes : json_u64(json, "quota");
+    bytes = bytes > 0 ? bytes : answer_u64(q, "size?"); /* MinIO's two names */
+    bytes = bytes > 0 ? bytes : answer_u64(q, "quota?");
     if (bytes > 0) {
         move_leave_out(b, "the quota of %s: set it with godwit limit",
                        text_size_human(bytes, text));
     }
-    if (json_u64(json, "objects") > 0 || json_u64(json, "requests") > 0 ||
-        json_u64(json, "upload") > 0 || json_u64(json, "download") > 0) {
+    if (answer_u64(q, "objects?") > 0 || answer_u64(q, "requests?") > 0 ||
+        answer_u64(q, "upload?") > 0 || answer_u64(q, "download?") > 0) {
         move_leave_out(
             b, "the limits on objects or rates: set them with godwit limit");
     }
+    json_tree_free(tree);
     free(json);
 }
 

@@ -7,12 +7,13 @@
 
 struct buf;
 struct err;
+struct json_node;
 
 /* Print the table of `godwit move status`. @move is an item of /-/moves. */
 void move_report_head(void);
-void move_report_row(const char *move);
+void move_report_row(const struct json_node *move);
 /* Prints the lines of the text at @path in @json, indented. */
-void move_report_lines(const char *json, const char *path);
+void move_report_lines(const struct json_node *json, const char *path);
 
 /* Checks the signature of the proof @token, and prints what it says. If @key is
  * not NULL, it is the hex key that must have signed. Returns ERR_MISMATCH for
@@ -20,8 +21,7 @@ void move_report_lines(const char *json, const char *path);
  * the move is not complete. */
 int move_report_proof(const struct buf *token, const char *key,
                       struct err *err);
-/* Prints @lines as things that are not copied, and changes them. It accepts
- * NULL. */
-void move_report_left_out(char *lines);
+/* Prints @lines as things that are not copied. It accepts NULL. */
+void move_report_left_out(const char *lines);
 
 #endif

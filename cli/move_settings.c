@@ -5,10 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/json_tree.h"
+#include "base/mem.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "client/s3_client.h"
 #include "store/documents/minio_lifecycle.h"
@@ -33,14 +32,12 @@ static int read_document(const struct move_bucket *b, const char *sub,
 {
     const char *const pairs[] = {"remote",  b->remote, "bucket", b->name,
                                  "setting", sub,       NULL};
-    struct buf json = {0};
-    int rc =
-        s3_client_ask(b->client, "GET", "/-/moves/source", pairs, &json, err);
-    const char *answer = json.len > 0 ? (char *)json.data : "{}";
+    struct answer a = {0};
+    int rc = answer_ask(b->client, "GET", "/-/moves/source", pairs, &a, err);
 
-    *out = json_text(answer, "document");
-    *of_minio = json_true(answer, "minio");
-    buf_free(&json);
+    *out = mem_strdup(rc == 0 ? answer_text(a.root, "document") : "");
+    *of_minio = answer_bool(a.root, "minio?");
+    answer_free(&a);
     return rc;
 }
 
@@ -174,18 +171,13 @@ bool move_settings(const struct move_bucket *b)
 bool move_has_named(const struct move_bucket *b, const char *path,
                     const char *list, const char *name)
 {
-    const char *item = NULL;
-    struct buf json = {0};
+    struct answer a = {0};
+    bool has =
+        answer_ask(b->client, "GET", path, NULL, &a, &(struct err){{0}}) == 0 &&
+        answer_find(a.root, list, "name", name) != NULL;
 
-    if (s3_client_ask(b->client, "GET", path, NULL, &json,
-                      &(struct err){{0}}) == 0) {
-        item = json_item((char *)json.data, list, 0);
-    }
-    while (item != NULL && !json_is(item, "name", name)) {
-        item = json_next(item);
-    }
-    buf_free(&json);
-    return item != NULL;
+    answer_free(&a);
+    return has;
 }
 
 /* ---- lifecycle rules ---- */

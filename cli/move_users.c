@@ -4,13 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
-#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/minio_export.h"
 #include "client/s3_client.h"
@@ -20,7 +19,7 @@ struct mover {
     struct minio_export from;
     struct s3_client *to;
     bool check, whole;
-    struct buf groups_here; /* the answer to GET /-/groups */
+    struct answer groups_here; /* the answer to GET /-/groups */
     /* Of each group and user of the export, in its order: it is here as it is
      * there, or with @check it could be. */
     bool *group_good, *user_good;
@@ -73,52 +72,19 @@ static int policy_of(const struct mover *m, enum minio_file mappings,
 
 /* ---- this store ---- */
 
-static int order(struct mover *m, const char *method, const char *path,
-                 const char *const *pairs, struct err *err)
-{
-    struct buf json = {0};
-    int rc = s3_client_ask(m->to, method, path, pairs, &json, err);
-
-    buf_free(&json);
-    return rc;
-}
-
-/* Posts the @pairs as a JSON object. Gives the access key of the answer in
- * *@key unless that is NULL; the caller frees it. */
+/* Posts the @pairs as a JSON object. */
 static int post(struct mover *m, const char *path, const char *const *pairs,
-                char **key, struct err *err)
+                struct answer *out, struct err *err)
 {
-    struct buf body = {0}, json = {0};
+    struct buf body = {0};
+    struct json_writer w = json_write_start(&body);
     int rc;
 
-    buf_char(&body, '{');
-    for (; pairs[0] != NULL; pairs += 2) {
-        put_json_member(&body, pairs[0], pairs[1], pairs[2] == NULL);
-    }
-    buf_char(&body, '}');
-    rc = s3_client_tell(m->to, path, NULL, body.data, body.len, &json, err);
-    if (rc == 0 && key != NULL) {
-        *key = json_text((char *)json.data, "access_key");
-    }
+    cli_write_texts(&w, pairs);
+    json_write_finish(&w);
+    rc = answer_post(m->to, path, NULL, &body, out, err);
     buf_wipe(&body);
-    buf_wipe(&json);
     return rc;
-}
-
-/* Returns the item of the list @list in @json whose @member is @text. */
-static const char *find(const struct buf *json, const char *list,
-                        const char *member, const char *text)
-{
-    const char *item = json_item((char *)json->data, list, 0);
-    bool same = false;
-
-    while (item != NULL && !same) {
-        char *is = json_text(item, member);
-        same = strcmp(is, text) == 0;
-        item = same ? item : json_next(item);
-        free(is);
-    }
-    return item;
 }
 
 /* ERR_NOT_FOUND: there is no such user. */
@@ -126,12 +92,12 @@ static int has_key(struct mover *m, const char *user, const char *key,
                    bool *has, struct err *err)
 {
     const char *const pairs[] = {"user", user, NULL};
-    struct buf json = {0};
-    int rc = s3_client_ask(m->to, "GET", "/-/keys", pairs, &json, err);
+    struct answer a = {0};
+    int rc = answer_ask(m->to, "GET", "/-/keys", pairs, &a, err);
 
     /* The server also finds /NAME, in root's account, by this name. */
-    *has = rc == 0 && find(&json, "keys", "access_key", key) != NULL;
-    buf_free(&json);
+    *has = rc == 0 && answer_find(a.root, "keys", "access_key", key) != NULL;
+    answer_free(&a);
     return rc;
 }
 
@@ -155,25 +121,22 @@ static int move_group(struct mover *m, const struct json_node *group,
                       struct outcome *o)
 {
     const char *const pairs[] = {"name", group->name, NULL};
-    const char *here = find(&m->groups_here, "groups", "name", group->name);
-    struct buf policy = {0}, json = {0};
+    const struct json_node *here =
+        answer_find(m->groups_here.root, "groups", "name", group->name);
+    struct buf policy = {0};
     int rc = policy_of(m, MINIO_GROUP_POLICIES, group->name, &policy, o);
 
     if (rc == 0 && here != NULL) {
-        char *has = json_text(here, "policy");
         o->was_here = true;
-        if (strcmp(has, (char *)policy.data) != 0) {
+        if (!answer_is(here, "policy", (char *)policy.data)) {
             rc = err_set(&o->err, ERR_EXISTS,
                          "a group with this name already exists here, with a "
                          "different policy");
         }
-        free(has);
     } else if (rc == 0 && !m->check) {
-        rc = s3_client_tell(m->to, "/-/groups", pairs, policy.data, policy.len,
-                            &json, &o->err);
+        rc = answer_post(m->to, "/-/groups", pairs, &policy, NULL, &o->err);
     }
     buf_free(&policy);
-    buf_free(&json);
     return rc;
 }
 
@@ -200,7 +163,7 @@ static int add_user(struct mover *m, const struct json_node *user,
 {
     const char *const made[] = {"name", user->name, "policy", policy, NULL};
     const char *const named[] = {"name", user->name, NULL};
-    char *drawn = NULL;
+    struct answer drawn = {0};
     int rc = post(m, "/-/users", made, &drawn, err);
 
     if (rc != 0) {
@@ -210,20 +173,22 @@ static int add_user(struct mover *m, const struct json_node *user,
          g != NULL && rc == 0; g = g->next) {
         const char *const pairs[] = {"name", g->name, "user", user->name, NULL};
         if (has_member(g, user->name)) {
-            rc = order(m, "POST", "/-/groups/members", pairs, err);
+            rc = answer_ask(m->to, "POST", "/-/groups/members", pairs, NULL,
+                            err);
         }
     }
     if (rc == 0) {
         rc = add_key(m, user->name, user, "", "", err);
     }
     if (rc == 0) {
-        const char *const pairs[] = {"access_key", drawn, NULL};
-        rc = order(m, "DELETE", "/-/keys", pairs, err);
+        const char *const pairs[] = {
+            "access_key", answer_text(drawn.root, "access_key"), NULL};
+        rc = answer_ask(m->to, "DELETE", "/-/keys", pairs, NULL, err);
     }
     if (rc != 0) {
-        order(m, "DELETE", "/-/users", named, NULL);
+        answer_ask(m->to, "DELETE", "/-/users", named, NULL, NULL);
     }
-    free(drawn);
+    answer_free(&drawn);
     return rc;
 }
 
@@ -358,7 +323,7 @@ int move_users(const char *folder, struct s3_client *to, bool check,
     int rc = minio_export_read(folder, &m.from, err);
 
     if (rc == 0) {
-        rc = s3_client_ask(to, "GET", "/-/groups", NULL, &m.groups_here, err);
+        rc = answer_ask(to, "GET", "/-/groups", NULL, &m.groups_here, err);
     }
     if (rc == 0) {
         m.group_good = move_each(&m, MINIO_GROUPS, "group", move_group);
@@ -368,7 +333,7 @@ int move_users(const char *folder, struct s3_client *to, bool check,
     }
     free(m.group_good);
     free(m.user_good);
-    buf_free(&m.groups_here);
+    answer_free(&m.groups_here);
     minio_export_close(&m.from);
     return rc;
 }

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 
 static void put_value(struct buf *b, const struct json_node *n)
 {
@@ -12,7 +12,7 @@ static void put_value(struct buf *b, const struct json_node *n)
 
     switch (n->kind) {
         case JSON_STRING:
-            put_json_text(b, n->text);
+            json_write_quoted(b, n->text);
             break;
         case JSON_NUMBER:
             buf_str(b, n->text);
@@ -22,7 +22,7 @@ static void put_value(struct buf *b, const struct json_node *n)
             buf_char(b, object ? '{' : '[');
             for (const struct json_node *i = n->first; i != NULL; i = i->next) {
                 if (object) {
-                    put_json_text(b, i->name);
+                    json_write_quoted(b, i->name);
                     buf_char(b, ':');
                 }
                 put_value(b, i);
@@ -40,9 +40,7 @@ static void put_value(struct buf *b, const struct json_node *n)
 /* What an element of an array is told by; NULL: nothing. */
 static const char *name_of(const struct json_node *n)
 {
-    const struct json_node *name = json_tree_member(n, "name");
-
-    return name != NULL && name->kind == JSON_STRING ? name->text : NULL;
+    return json_text_or(n, "name", NULL);
 }
 
 static const struct json_node *find(const struct json_node *in,
@@ -51,7 +49,7 @@ static const struct json_node *find(const struct json_node *in,
     const struct json_node *n = in != NULL ? in->first : NULL;
 
     if (in == NULL || in->kind == JSON_OBJECT) {
-        return in != NULL ? json_tree_member(in, name) : NULL;
+        return json_tree_member(in, name);
     }
     while (n != NULL && (name_of(n) == NULL || strcmp(name_of(n), name) != 0)) {
         n = n->next;

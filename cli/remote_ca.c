@@ -1,15 +1,14 @@
 #include "cli/remote_ca.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "crypto/ca_bundle.h"
 
-int remote_ca_put(struct buf *body, const char *name, const char *option,
+int remote_ca_put(struct json_writer *w, const char *name, const char *option,
                   const char *file, struct err *err)
 {
     struct buf bundle = {0};
@@ -20,45 +19,40 @@ int remote_ca_put(struct buf *body, const char *name, const char *option,
     if (ca_bundle_of_file(file, &bundle, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "%s", option);
     }
-    put_json_member(body, name, (const char *)bundle.data, false);
+    json_write_text(w, name, (const char *)bundle.data);
     buf_free(&bundle);
     return 0;
 }
 
-int remote_ca_replace(const struct cli_options *o, const char *data,
-                      const char *name, const char *file, struct err *err)
+int remote_ca_replace(const struct cli_options *o, const char *name,
+                      const char *file, struct err *err)
 {
-    struct buf body = {0}, json = {0};
-    int rc;
+    struct buf body = {0};
+    struct answer a = {0};
+    struct json_writer w = json_write_start(&body);
+    int rc = remote_ca_put(&w, "ca", "--remote-ca", file, err);
 
-    buf_str(&body, file != NULL ? "{" : "{\"ca\":\"\",");
-    rc = remote_ca_put(&body, "ca", "--remote-ca", file, err);
-    put_json_member(&body, "name", name, true);
-    buf_char(&body, '}');
+    cli_write_texts(&w, STRINGS("ca", file == NULL ? "" : NULL, "name", name));
+    json_write_finish(&w);
     if (rc == 0) {
-        rc = cli_tell(o, data, "/-/remotes/ca", NULL, body.data, body.len,
-                      &json, err);
+        rc = cli_post(o, "/-/remotes/ca", NULL, &body, &a, err);
     }
     if (rc == 0) {
         printf("For %s, the servers now trust only %s\n", name,
                file != NULL ? "this CA:" : "the system's CAs.");
-        remote_ca_show((const char *)json.data);
+        remote_ca_show(a.root);
     }
     buf_free(&body);
-    buf_free(&json);
+    answer_free(&a);
     return rc;
 }
 
-void remote_ca_show(const char *json)
+void remote_ca_show(const struct json_node *json)
 {
-    for (const char *item = json_item(json, "ca", 0); item != NULL;
-         item = json_next(item)) {
-        char *subject = json_text(item, "subject");
-        char *sha256 = json_text(item, "sha256");
+    ANSWER_EACH (item, json, "ca?") {
         char until[40];
-        printf("  CA %s, SHA-256 %.16s, expires %.10s\n", subject, sha256,
-               cli_time(json_u64(item, "expires_ms"), until));
-        free(subject);
-        free(sha256);
+        answer_print(item, "  CA {subject}");
+        printf(", SHA-256 %.16s, expires %.10s\n", answer_text(item, "sha256"),
+               cli_time(answer_u64(item, "expires_ms"), until));
     }
 }

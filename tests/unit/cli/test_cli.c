@@ -92,7 +92,7 @@ static const struct config_row table[] = {
 };
 
 static const struct cli_command command = {
-    "test", "[options] A [B]", "test", "Test.", table, NULL,
+    "test", "[options] A [B]", "test", "Test.", table, .run = NULL,
 };
 
 /* Split @line at blanks and read it; gives -1 when it was taken. */
