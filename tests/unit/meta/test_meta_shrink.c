@@ -83,11 +83,22 @@ static void change(struct meta *m, void (*fn)(struct buf *out, unsigned i),
     free(commands);
 }
 
-/* The file becomes large, and then most of it is free. */
+/* With its WAL, which may not have been copied into it yet. */
+static void assert_large(struct meta *m)
+{
+    struct meta_stats s;
+
+    meta_stats(m, &s);
+    assert_true(s.database_bytes > 16 * MIB);
+}
+
+/* The database becomes large, and then most of it is free. From then on, it may
+ * shrink unasked. */
 static void fill_and_delete(struct meta *m)
 {
     assert_int_equal(bucket_create(m, "b"), 0);
     change(m, put_key, 0, KEYS, 0);
+    assert_large(m);
     change(m, delete_key, 0, KEYS, LEFT_EVERY);
 }
 
@@ -159,7 +170,6 @@ static void a_file_shrinks_while_writes_go_on(void **state)
 
     (void)state;
     fill_and_delete(m);
-    assert_true(file_bytes(dir) > 16 * MIB);
     memset(w.large, 'x', META_INLINE_MAX);
     assert_int_equal(pthread_create(&thread, NULL, write_on, &w), 0);
     for (int i = 0; i < 5; i++) { /* also when there is little to give back */
@@ -192,15 +202,15 @@ static void a_long_read_is_waited_for(void **state)
     struct meta_db *db;
 
     (void)state;
-    fill_and_delete(m);
     assert_int_equal(meta_read_begin(m, &db, NULL), 0);
+    fill_and_delete(m);
     meta_shrink(m);
     for (int i = 0; i < 100; i++) {
         assert_int_equal(put(m, "while", "it is read"), 0);
         expect_text(m, "while", "it is read");
         clock_sleep_ms(10);
     }
-    assert_true(file_bytes(dir) > 16 * MIB);
+    assert_large(m);
     meta_read_end(m, db);
     wait_until_small(dir);
     all_is_there(m);
