@@ -656,6 +656,9 @@ int apply_owed_walk(struct step *s, const struct command_owed_walk *c)
     struct command_list rest = c->items;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
+    /* Programs of format 8 log each OWED_HISTORY, and all servers must agree.
+     */
+    s->audit.skip = timeline_has_begun(s);
     if (rc == 0 && s->status == 0 && (s->bucket_flags & BUCKET_LINKED) == 0) {
         s->status = ERR_PRECONDITION;
     }

@@ -511,6 +511,23 @@ static void a_confirmation_does_not_answer_a_later_walk(void **state)
     base_close(&b);
 }
 
+static void a_scan_is_audited_only_until_the_upgrade(void **state)
+{
+    static const char entries[] = "SELECT count(*) FROM audit";
+    struct base b;
+    uint64_t before;
+
+    (void)state;
+    begin(&b);
+    before = number(&b, entries);
+    walk_second(&b, 5);
+    assert_int_equal(number(&b, entries), before + 1);
+    upgrade(&b);
+    walk_second(&b, 6);
+    assert_int_equal(number(&b, entries), before + 1);
+    base_close(&b);
+}
+
 /* ---- by seeds ---- */
 
 #define KEYS 4
@@ -596,6 +613,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_owed_until_it_is_confirmed),
         cmocka_unit_test(each_queue_is_confirmed_by_itself),
+        cmocka_unit_test(a_scan_is_audited_only_until_the_upgrade),
         cmocka_unit_test(removals_wait_for_each_other_only_until_the_upgrade),
         cmocka_unit_test(a_change_that_came_meanwhile_is_not_parked_or_skipped),
         cmocka_unit_test(a_confirmation_does_not_answer_a_later_walk),
