@@ -32,7 +32,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/list.h"
 #include "base/mem.h"
 
@@ -193,9 +193,9 @@ static int open_tap(const char *device, const char *space)
     return fd;
 }
 
-static unsigned port_of(const char *json)
+static unsigned port_of(const struct json_node *n)
 {
-    unsigned long port = json != NULL ? strtoul(json, NULL, 10) : PORTS;
+    uint64_t port = json_u64_or(n, "", PORTS);
 
     if (port >= PORTS) {
         errno = EINVAL;
@@ -206,28 +206,25 @@ static unsigned port_of(const char *json)
 
 static void obey(const char *line)
 {
-    size_t len;
-    const char *add = json_find(line, "add", &len);
-    const char *link = json_find(line, "link", &len);
-    const char *delay = json_find(line, "delay", &len);
+    struct json_tree *tree = json_tree_of(line);
+    const struct json_node *order = json_tree_root(tree);
+    const struct json_node *add = json_at(order, "add");
+    const struct json_node *link = json_first(order, "link");
+    const struct json_node *delay = json_at(order, "delay");
 
     if (add != NULL) {
-        char *device = json_text(line, "device");
-        char *space = json_text(line, "namespace");
-        fds[port_of(add)].fd = open_tap(device, space);
-        free(device);
-        free(space);
-    } else if (link != NULL && json_find(line, "jitter", &len) == NULL &&
-               json_find(line, "loss", &len) == NULL &&
-               json_find(line, "rate", &len) == NULL) {
-        unsigned from = port_of(json_item(line, "link", 0));
-        unsigned to = port_of(json_item(line, "link", 1));
-        links[from][to].delay_ns =
-            delay != NULL ? (uint64_t)(strtod(delay, NULL) * 1e9) : 0;
+        fds[port_of(add)].fd = open_tap(json_text_or(order, "device", ""),
+                                        json_text_or(order, "namespace", ""));
+    } else if (link != NULL && json_at(order, "jitter") == NULL &&
+               json_at(order, "loss") == NULL &&
+               json_at(order, "rate") == NULL) {
+        links[port_of(link)][port_of(link->next)].delay_ns =
+            delay != NULL ? (uint64_t)(strtod(delay->text, NULL) * 1e9) : 0;
     } else {
         errno = EINVAL;
         die(line);
     }
+    json_tree_free(tree);
     printf("ok\n");
     fflush(stdout);
 }

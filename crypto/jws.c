@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/sign.h"
@@ -92,23 +92,19 @@ void jws_sign(const uint8_t seed[JWS_KEY], const void *payload, size_t len,
 static bool read_header(const char *token, size_t len, uint8_t key[JWS_KEY])
 {
     struct buf header = {0}, x = {0};
-    char *alg = NULL, *crv = NULL, *text = NULL;
-    bool good = len <= HEADER_MAX && jws_bytes(token, len, &header);
+    struct json_tree *tree = len <= HEADER_MAX && jws_bytes(token, len, &header)
+                                 ? json_tree_of((char *)header.data)
+                                 : NULL;
+    const struct json_node *root = json_tree_root(tree);
+    const char *text = json_text_or(root, "jwk.x", "");
+    bool good = json_is_text(root, "alg", "EdDSA") &&
+                json_is_text(root, "jwk.crv", "Ed25519") &&
+                jws_bytes(text, strlen(text), &x) && x.len == JWS_KEY;
 
-    if (good) {
-        buf_char(&header, '\0');
-        alg = json_text((char *)header.data, "alg");
-        crv = json_text((char *)header.data, "jwk.crv");
-        text = json_text((char *)header.data, "jwk.x");
-        good = strcmp(alg, "EdDSA") == 0 && strcmp(crv, "Ed25519") == 0 &&
-               jws_bytes(text, strlen(text), &x) && x.len == JWS_KEY;
-    }
     if (good) {
         memcpy(key, x.data, JWS_KEY);
     }
-    free(alg);
-    free(crv);
-    free(text);
+    json_tree_free(tree);
     buf_free(&header);
     buf_free(&x);
     return good;

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
@@ -399,49 +399,44 @@ static struct outages find_outages(const struct agent *a)
     return o;
 }
 
-static void put_recipients(const struct agent *a, struct buf *out)
+static void put_recipients(const struct agent *a, struct json_writer *w)
 {
-    buf_str(out, ",\"recipients\":[");
+    json_write_array(w, "recipients");
     for (size_t i = 0; i < a->c.recipient.count; i++) {
-        buf_str(out, i > 0 ? "," : "");
-        put_json_text(out, a->c.recipient.items[i]);
+        json_write_text(w, NULL, a->c.recipient.items[i]);
     }
-    buf_char(out, ']');
+    json_write_end(w);
 }
 
-static void on_status(void *arg, struct buf *out)
+static void on_status(void *arg, struct json_writer *w)
 {
     struct agent *a = arg;
     const struct outages outages = find_outages(a);
     struct watch_status st;
 
     if (a->sync != NULL) {
-        sync_status(a->sync, out);
-        buf_str(out, ",\"below\":");
-        put_json_text(out, a->below);
+        sync_status(a->sync, w);
+        json_write_text(w, "below", a->below);
         if (a->orders != NULL) {
-            orders_report(a->orders, out);
+            orders_report(a->orders, w);
         }
     } else {
-        buf_str(out, ",\"link\":\"off\"");
+        json_write_text(w, "link", "off");
     }
-    put_recipients(a, out);
-    intake_status(a->intake, out);
+    put_recipients(a, w);
+    intake_status(a->intake, w);
     if (a->fetch != NULL) {
-        fetch_status(a->fetch, out);
+        fetch_status(a->fetch, w);
     }
     if (a->mqtt != NULL) {
-        mqtt_status(a->mqtt, out);
+        mqtt_status(a->mqtt, w);
     }
-    outages_put(&outages, out);
-    buf_printf(out, ",\"lines_waiting\":%llu",
-               (unsigned long long)sources_waiting(a->sources));
+    outages_put(&outages, w);
+    json_write_u64(w, "lines_waiting", sources_waiting(a->sources));
     watch_status(a->watch, &st);
-    buf_printf(out,
-               ",\"watch_taken\":%llu,\"watch_refused\":%llu,"
-               "\"watch_waiting\":%llu",
-               (unsigned long long)st.taken, (unsigned long long)st.refused,
-               (unsigned long long)st.waiting);
+    json_write_u64(w, "watch_taken", st.taken);
+    json_write_u64(w, "watch_refused", st.refused);
+    json_write_u64(w, "watch_waiting", st.waiting);
 }
 
 static int subscribe(struct agent *a, const struct agent_config *c,
@@ -599,7 +594,7 @@ static bool has_news(void *arg)
     return outages_are_news(&a->outages_told, &outages, clock_elapsed_ms());
 }
 
-static void on_report(void *arg, struct buf *out)
+static void on_report(void *arg, struct json_writer *w)
 {
     struct agent *a = arg;
     const struct outages outages = find_outages(a);
@@ -607,15 +602,14 @@ static void on_report(void *arg, struct buf *out)
     struct watch_status watched;
 
     spool_status(intake_spool(a->intake), &st);
-    buf_printf(out, ",\"expired\":%llu", (unsigned long long)st.expired);
+    json_write_u64(w, "expired", st.expired);
     watch_status(a->watch, &watched);
-    buf_printf(out, ",\"watch_waiting\":%llu",
-               (unsigned long long)watched.waiting);
-    outages_put(&outages, out);
+    json_write_u64(w, "watch_waiting", watched.waiting);
+    outages_put(&outages, w);
     outages_tell(&a->outages_told, &outages, clock_elapsed_ms());
-    put_recipients(a, out);
-    intake_status(a->intake, out);
-    orders_report(a->orders, out);
+    put_recipients(a, w);
+    intake_status(a->intake, w);
+    orders_report(a->orders, w);
 }
 
 static int start_sync(struct agent *a, struct err *err)

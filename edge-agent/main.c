@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -91,18 +91,17 @@ static char *default_place(const struct agent_config *c)
 {
     struct ask a = {.method = "GET", .body_fd = -1};
     struct buf body = {0};
-    char *below = NULL;
+    struct json_tree *status =
+        ask_path(c, &a, "/-/status", &body, NULL, NULL) == 0
+            ? json_tree_of((char *)body.data)
+            : NULL;
+    const char *below = json_text_or(json_tree_root(status), "below", "");
+    char *place = *below != '\0' ? mem_strdup(below)
+                                 : mem_printf("%s/%s", c->bucket, c->prefix);
 
-    if (ask_path(c, &a, "/-/status", &body, NULL, NULL) == 0) {
-        buf_char(&body, '\0');
-        below = json_text((char *)body.data, "below");
-    }
+    json_tree_free(status);
     buf_free(&body);
-    if (below == NULL || *below == '\0') {
-        free(below);
-        below = mem_printf("%s/%s", c->bucket, c->prefix);
-    }
-    return below;
+    return place;
 }
 
 /* "/BUCKET/KEY", escaped, from "BUCKET/KEY"; a name without '/', and that of a
@@ -314,27 +313,19 @@ static int cmd_ls(const struct agent_config *c, char **args, int count,
 /* {"name":value,...}, a line for each; strings without their quotes. */
 static void print_members(const char *json)
 {
-    const char *p = json + (*json == '{');
+    struct json_tree *tree = json_tree_of(json);
+    const struct json_node *root = json_tree_root(tree);
 
-    while (*p == '"') {
-        const char *end = strchr(p + 1, '"');
-        char *name =
-            end != NULL ? mem_strndup(p + 1, (size_t)(end - p - 1)) : NULL;
-        size_t len = 0;
-        const char *value = name != NULL ? json_find(json, name, &len) : NULL;
-        char *text = value != NULL && *value == '"'
-                         ? json_text(json, name)
-                         : mem_strndup(value != NULL ? value : "", len);
-        if (value != NULL) {
-            printf("%-22s %s\n", name, text);
+    for (const struct json_node *m =
+             root != NULL && root->kind == JSON_OBJECT ? root->first : NULL;
+         m != NULL; m = m->next) {
+        if (m->kind == JSON_STRING) {
+            printf("%-22s %s\n", m->name, m->text);
+        } else {
+            printf("%-22s %.*s\n", m->name, (int)m->raw_len, m->raw);
         }
-        free(text);
-        free(name);
-        if (value == NULL) {
-            return;
-        }
-        p = value + len + (value[len] == ',');
     }
+    json_tree_free(tree);
 }
 
 static int cmd_status(const struct agent_config *c, char **args, int count,
@@ -352,7 +343,6 @@ static int cmd_status(const struct agent_config *c, char **args, int count,
     if (code == 0 && count > 0) {
         fwrite(body.data, 1, body.len, stdout);
     } else if (code == 0) {
-        buf_char(&body, '\0');
         print_members((char *)body.data);
     }
     buf_free(&body);
@@ -371,21 +361,22 @@ static int cmd_flush(const struct agent_config *c, char **args, int count,
 
 /* ---- refused objects ---- */
 
-static void print_refused(const char *o)
+static void print_refused(const struct json_node *o)
 {
-    unsigned long long behind = json_u64(o, "waits_for");
-    char *key = json_text(o, "key");
+    unsigned long long behind = json_u64_or(o, "waits_for", 0);
+    char *key = mem_strdup(json_text_or(o, "key", ""));
     char *reason = behind != 0 ? mem_printf("waiting behind %llu", behind)
-                               : json_text(o, "reason");
+                               : mem_strdup(json_text_or(o, "reason", ""));
     char time[TEXT_TIME_MAX];
 
     for (char *p = key; *p != '\0'; p++) {
         *p = (unsigned char)*p < ' ' ? '?' : *p;
     }
-    printf("%llu %s %12llu %s%s (%s)\n", (unsigned long long)json_u64(o, "id"),
-           text_iso8601(json_u64(o, "time_ms"), time),
-           (unsigned long long)json_u64(o, "size"),
-           json_true(o, "delete") ? "deletion of " : "", key, reason);
+    printf("%llu %s %12llu %s%s (%s)\n",
+           (unsigned long long)json_u64_or(o, "id", 0),
+           text_iso8601(json_u64_or(o, "time_ms", 0), time),
+           (unsigned long long)json_u64_or(o, "size", 0),
+           json_is_true(o, "delete") ? "deletion of " : "", key, reason);
     free(key);
     free(reason);
 }
@@ -410,17 +401,18 @@ static int download(const struct agent_config *c, const char *path,
 }
 
 /* Writes FOLDER/ID, and then its description @o as FOLDER/ID.json. */
-static int export_refused(const struct agent_config *c, const char *o,
-                          size_t len, const char *folder, struct err *err)
+static int export_refused(const struct agent_config *c,
+                          const struct json_node *o, const char *folder,
+                          struct err *err)
 {
-    unsigned long long id = json_u64(o, "id");
+    unsigned long long id = json_u64_or(o, "id", 0);
     char *path = mem_printf("/-/refused/%llu", id);
     char *file = mem_printf("%s/%llu", folder, id);
     char *about = mem_printf("%s.json", file);
-    int code = json_true(o, "delete") ? 0 : download(c, path, file, err);
+    int code = json_is_true(o, "delete") ? 0 : download(c, path, file, err);
 
     if (code == 0) {
-        code = fs_write(about, o, len, 0600, err);
+        code = fs_write(about, o->raw, o->raw_len, 0600, err);
     }
     free(path);
     free(file);
@@ -441,19 +433,20 @@ static int walk_refused(const struct agent_config *c, const char *folder,
         char *path =
             mem_printf("/-/refused?after=%llu", (unsigned long long)after);
         struct buf body = {0};
+        struct json_tree *page;
         before = after;
         code = ask_path(c, &a, path, &body, NULL, err);
-        buf_char(&body, '\0');
-        for (const char *o = json_item((char *)body.data, "objects", 0);
-             code == 0 && o != NULL; o = json_next(o)) {
-            size_t len = 0;
-            after = json_u64(o, "id");
+        page = json_tree_of((char *)body.data);
+        for (const struct json_node *o =
+                 json_first(json_tree_root(page), "objects");
+             code == 0 && o != NULL; o = o->next) {
+            after = json_u64_or(o, "id", 0);
             print_refused(o);
-            if (folder != NULL && json_u64(o, "waits_for") == 0 &&
-                json_find(o, "", &len) != NULL) {
-                code = export_refused(c, o, len, folder, err);
+            if (folder != NULL && json_u64_or(o, "waits_for", 0) == 0) {
+                code = export_refused(c, o, folder, err);
             }
         }
+        json_tree_free(page);
         buf_free(&body);
         free(path);
     }
@@ -469,9 +462,11 @@ static int drop_refused(const struct agent_config *c, const char *which,
     int code = ask_path(c, &a, path, &body, NULL, err);
 
     if (code == 0) {
-        buf_char(&body, '\0');
+        struct json_tree *answer = json_tree_of((char *)body.data);
         printf("objects dropped: %llu\n",
-               (unsigned long long)json_u64((char *)body.data, "dropped"));
+               (unsigned long long)json_u64_or(json_tree_root(answer),
+                                               "dropped", 0));
+        json_tree_free(answer);
     }
     buf_free(&body);
     free(path);

@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -625,16 +625,15 @@ void edge_policy_document(const char *device, uint64_t version,
                           const void *policy, size_t policy_len,
                           const struct buf *redact, struct buf *out)
 {
-    buf_char(out, '{');
-    put_json_member(out, "device", device, false);
-    put_json_u64(out, "version", version, false);
-    buf_str(out, "\"policy\":");
-    buf_append(out, policy, policy_len);
+    struct json_writer w = json_write_start(out);
+
+    json_write_text(&w, "device", device);
+    json_write_u64(&w, "version", version);
+    buf_append(json_write_value(&w, "policy"), policy, policy_len);
     if (redact->len > 0) {
-        buf_str(out, ",\"redact\":");
-        buf_append(out, redact->data, redact->len);
+        buf_append(json_write_value(&w, "redact"), redact->data, redact->len);
     }
-    buf_char(out, '}');
+    json_write_finish(&w);
 }
 
 static int open_root(const struct json_node *root, const char *device,

@@ -4,7 +4,8 @@
 
 #include "base/buf.h"
 #include "base/check.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/text.h"
 
 #define WEEK_MS (7 * HABIT_DAY_MS)
@@ -43,42 +44,54 @@ void habit_put(const struct habit *h, const char *report, size_t len,
                struct buf *out)
 {
     const char *members = memchr(report, '{', len);
+    struct json_writer w;
     size_t rest;
 
     CHECK(members != NULL);
     members++;
     rest = len - (size_t)(members - report);
-    buf_str(out, MEMBER "{");
-    put_json_u64(out, "since_ms", h->since_ms, false);
-    put_json_u64(out, "gap_ms", h->gap_ms, false);
-    put_json_u64(out, "earlier_gap_ms", h->earlier_gap_ms, true);
+    buf_str(out, MEMBER);
+    w = json_write_start(out);
+    json_write_u64(&w, "since_ms", h->since_ms);
+    json_write_u64(&w, "gap_ms", h->gap_ms);
+    json_write_u64(&w, "earlier_gap_ms", h->earlier_gap_ms);
+    json_write_finish(&w);
     /* Only an empty object has no quote. */
-    buf_str(out, memchr(members, '"', rest) != NULL ? "}," : "}");
+    buf_str(out, memchr(members, '"', rest) != NULL ? "," : "");
     buf_append(out, members, rest);
+}
+
+/* Parses only the habit, and not the report that follows it. */
+static struct json_tree *parse_habit(const char *stored)
+{
+    return stored != NULL && text_starts(stored, MEMBER)
+               ? json_tree_of(stored + strlen(MEMBER))
+               : NULL;
 }
 
 void habit_read(const char *stored, struct habit *out)
 {
-    *out = (struct habit){0};
-    if (stored != NULL && text_starts(stored, MEMBER)) {
-        const char *habit = stored + strlen(MEMBER);
-        out->since_ms = json_u64(habit, "since_ms");
-        out->gap_ms = json_u64(habit, "gap_ms");
-        out->earlier_gap_ms = json_u64(habit, "earlier_gap_ms");
-    }
+    struct json_tree *tree = parse_habit(stored);
+    const struct json_node *habit = json_tree_root(tree);
+
+    *out = (struct habit){
+        .since_ms = json_u64_or(habit, "since_ms", 0),
+        .gap_ms = json_u64_or(habit, "gap_ms", 0),
+        .earlier_gap_ms = json_u64_or(habit, "earlier_gap_ms", 0)};
+    json_tree_free(tree);
 }
 
 void habit_strip(const char *stored, struct buf *out)
 {
-    size_t len = 0;
-    const char *habit = text_starts(stored, MEMBER)
-                            ? json_find(stored, "godwit_habit", &len)
-                            : NULL;
+    struct json_tree *tree = parse_habit(stored);
+    const struct json_node *habit = json_tree_root(tree);
 
     if (habit != NULL) {
-        stored = habit + len + strspn(habit + len, " \t\r\n");
+        stored = habit->raw + habit->raw_len;
+        stored += strspn(stored, " \t\r\n");
         stored += *stored == ',';
         buf_char(out, '{');
     }
     buf_str(out, stored);
+    json_tree_free(tree);
 }

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -32,7 +32,7 @@ static void edit(struct editor *e, const struct json_node *n)
                          : mem_printf("%s" IAM_REMOVED, n->text);
         size_t start = (size_t)(n->raw - e->document);
         buf_append(e->out, e->document + e->copied, start - e->copied);
-        put_json_text(e->out, text);
+        json_write_quoted(e->out, text);
         e->copied = start + n->raw_len;
         free(text);
     }

@@ -7,9 +7,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_take.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/seal_key.h"
@@ -460,7 +460,7 @@ static int take_json_name(const struct json_node *n,
 
 /* Append the member @name of @object, whose names @take judges; [] when it is
  * not there. */
-static int put_names(struct buf *b, const struct json_node *object,
+static int put_names(struct json_writer *w, const struct json_node *object,
                      const char *name, name_reader *take,
                      const struct json_place *up, struct err *err)
 {
@@ -475,18 +475,17 @@ static int put_names(struct buf *b, const struct json_node *object,
         return json_refuse(err, &at, "must be an array of at most %d names",
                            STORE_POLICY_REDACT_MAX);
     }
-    put_json_text(b, name);
-    buf_str(b, ":[");
+    json_write_array(w, name);
     for (; n != NULL && rc == 0; n = n->next) {
         char *text = NULL;
         rc = take(n, &here, &text, err);
         if (rc == 0) {
-            buf_str(b, here.index++ > 0 ? "," : "");
-            put_json_text(b, text);
+            json_write_text(w, NULL, text);
+            here.index++;
             free(text);
         }
     }
-    buf_char(b, ']');
+    json_write_end(w);
     return rc;
 }
 
@@ -508,17 +507,16 @@ static int read_redact(void *out, const struct json_node *n,
         {"metadata", pass}, {"json", pass}, {NULL, NULL}};
     struct store_policy *p = out;
     struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
     int rc = json_take_members(p, n, at, members, err);
 
-    buf_char(&b, '{');
     if (rc == 0) {
-        rc = put_names(&b, n, "metadata", take_field, at, err);
+        rc = put_names(&w, n, "metadata", take_field, at, err);
     }
-    buf_char(&b, ',');
     if (rc == 0) {
-        rc = put_names(&b, n, "json", take_json_name, at, err);
+        rc = put_names(&w, n, "json", take_json_name, at, err);
     }
-    buf_char(&b, '}');
+    json_write_finish(&w);
     if (rc == 0 && b.len > STORE_POLICY_REDACT_BYTES) {
         rc = json_refuse(
             err, at,

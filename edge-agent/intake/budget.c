@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "edge-agent/link/cert_time.h"
@@ -28,9 +28,10 @@ static void load(struct budget *b)
     struct buf json = {0};
 
     if (fs_read(b->path, FILE_MAX, &json, NULL) == 0) {
-        buf_char(&json, '\0');
-        b->day = json_u64((char *)json.data, "day");
-        b->base = json_u64((char *)json.data, "flash_bytes");
+        struct json_tree *tree = json_tree_of((char *)json.data);
+        b->day = json_u64_or(json_tree_root(tree), "day", 0);
+        b->base = json_u64_or(json_tree_root(tree), "flash_bytes", 0);
+        json_tree_free(tree);
         if (b->day <= CERT_TIME_FLOOR_MS / DAY_MS) {
             b->day = 0; /* counted without a clock, and perhaps before a boot */
         }
@@ -46,10 +47,8 @@ static void save(const struct budget *b)
     if (b->path == NULL) {
         return;
     }
-    buf_char(&json, '{');
-    put_json_u64(&json, "day", b->day, false);
-    put_json_u64(&json, "flash_bytes", b->base, true);
-    buf_str(&json, "}\n");
+    buf_printf(&json, "{\"day\":%llu,\"flash_bytes\":%llu}\n",
+               (unsigned long long)b->day, (unsigned long long)b->base);
     if (fs_write(b->path, json.data, json.len, 0600, &err) != 0) {
         log_line(LOG_WARN,
                  "could not save today's count of bytes written to flash",

@@ -7,8 +7,8 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
@@ -78,7 +78,7 @@ static void put_string(struct buf *out, const void *p, size_t len)
 
     buf_append(&copy, p, len);
     buf_char(&copy, '\0');
-    put_json_text(out, (const char *)copy.data);
+    json_write_quoted(out, (const char *)copy.data);
     buf_wipe(&copy);
 }
 
@@ -434,13 +434,13 @@ void gather_forget(struct gather *g, const void *arg)
     }
 }
 
-void gather_status(const struct gather *g, struct buf *out)
+void gather_status(const struct gather *g, struct json_writer *w)
 {
     uint64_t waiting = 0;
 
     for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
         waiting += g->groups[i].count;
     }
-    buf_printf(out, ",\"gathered_readings\":%llu,\"readings_waiting\":%llu",
-               (unsigned long long)g->taken, (unsigned long long)waiting);
+    json_write_u64(w, "gathered_readings", g->taken);
+    json_write_u64(w, "readings_waiting", waiting);
 }

@@ -20,6 +20,7 @@
 #define GATHER_GROUPS_MAX 16 /* bounds the memory; one more closes one */
 
 struct gather;
+struct json_writer;
 
 struct gather_reading {
     const char *key; /* "BUCKET/KEY" */
@@ -48,7 +49,7 @@ void gather_write(struct gather *g);
 /* Closes the groups whose time is up, or @all. Returns the milliseconds until a
  * group or a reading is next due, or UINT64_MAX. */
 uint64_t gather_close(struct gather *g, bool all);
-/* Appends JSON members that each begin with a comma. */
-void gather_status(const struct gather *g, struct buf *out);
+/* Writes members of the status. */
+void gather_status(const struct gather *g, struct json_writer *w);
 
 #endif

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_write.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -239,18 +239,15 @@ void intake_set_rules(struct intake *in, const struct intake_rules *r)
     intake_flush(in); /* the rules of the open groups are gone */
 }
 
-void intake_status(struct intake *in, struct buf *out)
+void intake_status(struct intake *in, struct json_writer *w)
 {
     uint64_t today = budget_today(&in->budget, spool_flash_bytes(in->spool),
                                   clock_real_ms());
 
-    buf_printf(out,
-               ",\"flash_today_bytes\":%llu,\"flash_budget_bytes\":%llu,"
-               "\"budget_refused_objects\":%llu",
-               (unsigned long long)today,
-               (unsigned long long)in->budget.per_day,
-               (unsigned long long)in->budget.refused);
-    gather_status(in->gather, out);
+    json_write_u64(w, "flash_today_bytes", today);
+    json_write_u64(w, "flash_budget_bytes", in->budget.per_day);
+    json_write_u64(w, "budget_refused_objects", in->budget.refused);
+    gather_status(in->gather, w);
 }
 
 void intake_rejected(struct intake *in, const char *key, size_t key_len,

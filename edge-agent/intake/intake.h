@@ -32,6 +32,7 @@ struct config_list;
 struct edge_gather;
 struct err;
 struct intake;
+struct json_writer;
 
 #define INTAKE_SMALL (64U * 1024)
 #define INTAKE_LARGE_MAX 16 /* large puts at a time: 200 KiB of memory each */
@@ -82,8 +83,8 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
 void intake_free(struct intake *in);
 struct spool *intake_spool(struct intake *in);
 void intake_set_rules(struct intake *in, const struct intake_rules *r);
-/* Append JSON members that each begin with a comma. */
-void intake_status(struct intake *in, struct buf *out);
+/* Writes members of the status. */
+void intake_status(struct intake *in, struct json_writer *w);
 
 /* ---- putting ---- */
 

@@ -7,7 +7,8 @@
 
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/seal_name.h"
@@ -57,26 +58,34 @@ static int read_json(const char *data, const char *name, struct buf *out,
     return code;
 }
 
+/* Returns a copy of the string at @path, or NULL if there is none. */
+static char *copy_text(const struct json_node *n, const char *path)
+{
+    const char *text = json_text_or(n, path, NULL);
+
+    return text != NULL ? mem_strdup(text) : NULL;
+}
+
 static int load_device(const char *data, struct device_id *id, struct err *err)
 {
     struct buf json = {0};
-    size_t len;
     int code = read_json(data, "device.json", &json, err);
 
     if (code == 0) {
-        id->gateway = json_text((char *)json.data, "gateway");
-        id->device = json_text((char *)json.data, "device");
-        id->number = json_u64((char *)json.data, "number");
-        if (json_find((char *)json.data, "moved_to", &len) != NULL) {
-            id->moved_from = json_text((char *)json.data, "moved_from");
-            id->moved_to = json_text((char *)json.data, "moved_to");
+        struct json_tree *tree = json_tree_of((char *)json.data);
+        const struct json_node *root = json_tree_root(tree);
+        id->gateway = mem_strdup(json_text_or(root, "gateway", ""));
+        id->device = mem_strdup(json_text_or(root, "device", ""));
+        id->number = json_u64_or(root, "number", 0);
+        id->moved_to = copy_text(root, "moved_to");
+        if (id->moved_to != NULL) {
+            id->moved_from = mem_strdup(json_text_or(root, "moved_from", ""));
         }
-        if (json_find((char *)json.data, "drop_outside", &len) != NULL) {
-            id->drop_outside = json_text((char *)json.data, "drop_outside");
-        }
+        id->drop_outside = copy_text(root, "drop_outside");
         if (*id->gateway == '\0' || id->number == 0) {
             code = err_set(err, ERR_CORRUPT, "device.json names no gateway");
         }
+        json_tree_free(tree);
     }
     buf_free(&json);
     return code;
@@ -201,22 +210,21 @@ int device_id_save(const char *data, const struct device_id *id,
                    struct err *err)
 {
     struct buf device = {0};
+    struct json_writer w = json_write_start(&device);
     int code = write_file(data, "identity.new", "key.pem", &id->key, 0600, err);
 
-    buf_str(&device, "{\"gateway\":");
-    put_json_text(&device, id->gateway);
-    buf_str(&device, ",\"device\":");
-    put_json_text(&device, id->device);
+    json_write_text(&w, "gateway", id->gateway);
+    json_write_text(&w, "device", id->device);
     if (id->moved_to != NULL) {
-        buf_char(&device, ',');
-        put_json_member(&device, "moved_from", id->moved_from, false);
-        put_json_member(&device, "moved_to", id->moved_to, true);
+        json_write_text(&w, "moved_from", id->moved_from);
+        json_write_text(&w, "moved_to", id->moved_to);
     }
     if (id->drop_outside != NULL) {
-        buf_char(&device, ',');
-        put_json_member(&device, "drop_outside", id->drop_outside, true);
+        json_write_text(&w, "drop_outside", id->drop_outside);
     }
-    buf_printf(&device, ",\"number\":%llu}\n", (unsigned long long)id->number);
+    json_write_u64(&w, "number", id->number);
+    json_write_finish(&w);
+    buf_char(&device, '\n');
     if (code == 0) {
         code =
             write_file(data, "identity.new", "cert.pem", &id->cert, 0644, err);
@@ -248,45 +256,44 @@ int device_id_save_cert(const char *data, const struct buf *cert,
 
 /* ---- settings ---- */
 
-/* NULL for what is not said. */
-static char *said(const struct buf *json, const char *path)
+struct json_tree *device_id_parse(const char *text)
 {
-    char *text = json_text((const char *)json->data, path);
+    struct json_tree *tree = NULL;
 
-    if (*text == '\0') {
-        free(text);
-        return NULL;
+    if (text != NULL) {
+        json_tree_read_lax(text, strlen(text), DEVICE_ID_VALUES_MAX, &tree,
+                           NULL);
     }
-    return text;
+    return tree;
 }
 
-static bool is_true(const struct buf *json, const char *path)
+/* NULL for what is not said. */
+static char *said(const struct json_node *n, const char *path)
 {
-    size_t len = 0;
-    const char *p = json_find((const char *)json->data, path, &len);
-
-    return p != NULL && len == 4 && memcmp(p, "true", 4) == 0;
+    return json_is_text(n, path, "") ? NULL : copy_text(n, path);
 }
 
 int device_id_settings_read(const struct buf *json,
                             struct device_id_settings *out, struct err *err)
 {
     struct device_id_settings s = {0};
-    size_t n = json_count((const char *)json->data, "recipients");
+    struct json_tree *tree = device_id_parse((const char *)json->data);
+    const struct json_node *root = json_tree_root(tree);
+    const struct json_node *list = json_at(root, "recipients");
 
-    s.bucket = said(json, "bucket");
-    s.prefix = said(json, "prefix");
-    s.cipher = said(json, "cipher");
-    s.format = said(json, "format");
-    s.when_full = said(json, "when_full");
-    s.names = is_true(json, "names");
-    s.recipients.items = mem_calloc(n + 1, sizeof s.recipients.items[0]);
-    for (size_t i = 0; i < n; i++) {
-        char *path = mem_printf("recipients.%zu", i);
+    s.bucket = said(root, "bucket");
+    s.prefix = said(root, "prefix");
+    s.cipher = said(root, "cipher");
+    s.format = said(root, "format");
+    s.when_full = said(root, "when_full");
+    s.names = json_is_true(root, "names");
+    s.recipients.items = mem_calloc((list != NULL ? list->count : 0) + 1,
+                                    sizeof s.recipients.items[0]);
+    JSON_EACH (item, list, "") {
         s.recipients.items[s.recipients.count++] =
-            json_text((const char *)json->data, path);
-        free(path);
+            mem_strdup(json_text_or(item, "", ""));
     }
+    json_tree_free(tree);
     if (s.bucket == NULL) {
         device_id_settings_free(&s);
         return err_set(err, ERR_BAD_INPUT,
@@ -427,14 +434,6 @@ int device_id_code_parse(const char *code, uint8_t ca[DEVICE_ID_CA_PIN],
 
 /* ---- memory ---- */
 
-static int64_t signed_of(const char *json, const char *name)
-{
-    size_t len = 0;
-    const char *p = json_find(json, name, &len);
-
-    return p != NULL ? strtoll(p, NULL, 10) : 0;
-}
-
 void sync_memory_load(const char *data, struct sync_memory *out)
 {
     char *path = mem_printf("%s/sync.json", data);
@@ -442,17 +441,19 @@ void sync_memory_load(const char *data, struct sync_memory *out)
 
     *out = (struct sync_memory){0};
     if (fs_read(path, DEVICE_ID_JSON_MAX, &json, NULL) == 0) {
-        const char *text;
-        buf_char(&json, '\0');
-        text = (char *)json.data;
-        out->number = json_u64(text, "number");
-        out->skew_ms = signed_of(text, "skew_ms");
-        out->seen_ms = json_u64(text, "seen_ms");
-        out->sequence = json_u64(text, "sequence");
-        out->refused = json_u64(text, "refused");
-        out->data = (struct data_used){
-            json_u64(text, "day"), json_u64(text, "month"),
-            json_u64(text, "day_bytes"), json_u64(text, "month_bytes")};
+        struct json_tree *tree = json_tree_of((char *)json.data);
+        const struct json_node *root = json_tree_root(tree);
+        const struct json_node *skew = json_at(root, "skew_ms");
+        out->number = json_u64_or(root, "number", 0);
+        out->skew_ms = skew != NULL ? strtoll(skew->text, NULL, 10) : 0;
+        out->seen_ms = json_u64_or(root, "seen_ms", 0);
+        out->sequence = json_u64_or(root, "sequence", 0);
+        out->refused = json_u64_or(root, "refused", 0);
+        out->data = (struct data_used){json_u64_or(root, "day", 0),
+                                       json_u64_or(root, "month", 0),
+                                       json_u64_or(root, "day_bytes", 0),
+                                       json_u64_or(root, "month_bytes", 0)};
+        json_tree_free(tree);
     }
     buf_free(&json);
     free(path);
@@ -463,19 +464,20 @@ int sync_memory_save(const char *data, const struct sync_memory *m,
 {
     char *path = mem_printf("%s/sync.json", data);
     struct buf json = {0};
+    struct json_writer w = json_write_start(&json);
     int code;
 
-    buf_printf(&json,
-               "{\"number\":%llu,\"skew_ms\":%lld,\"seen_ms\":%llu,"
-               "\"sequence\":%llu,\"refused\":%llu,",
-               (unsigned long long)m->number, (long long)m->skew_ms,
-               (unsigned long long)m->seen_ms, (unsigned long long)m->sequence,
-               (unsigned long long)m->refused);
-    put_json_u64(&json, "day", m->data.day, false);
-    put_json_u64(&json, "month", m->data.month, false);
-    put_json_u64(&json, "day_bytes", m->data.day_bytes, false);
-    put_json_u64(&json, "month_bytes", m->data.month_bytes, true);
-    buf_str(&json, "}\n");
+    json_write_u64(&w, "number", m->number);
+    json_write_i64(&w, "skew_ms", m->skew_ms);
+    json_write_u64(&w, "seen_ms", m->seen_ms);
+    json_write_u64(&w, "sequence", m->sequence);
+    json_write_u64(&w, "refused", m->refused);
+    json_write_u64(&w, "day", m->data.day);
+    json_write_u64(&w, "month", m->data.month);
+    json_write_u64(&w, "day_bytes", m->data.day_bytes);
+    json_write_u64(&w, "month_bytes", m->data.month_bytes);
+    json_write_finish(&w);
+    buf_char(&json, '\n');
     code = fs_write(path, json.data, json.len, 0600, err);
     buf_free(&json);
     free(path);

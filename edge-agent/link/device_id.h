@@ -28,9 +28,12 @@
 #include "base/config.h"
 
 struct err;
+struct json_tree;
 struct seal_names;
 
 #define DEVICE_ID_JSON_MAX (64U * 1024)
+/* Settings have a few dozen values. The limit keeps a tree under 400 KiB. */
+#define DEVICE_ID_VALUES_MAX 4096
 #define DEVICE_ID_CA_PIN 32
 #define DEVICE_ID_SECRET_TEXT 22
 
@@ -105,5 +108,9 @@ struct sync_memory {
 void sync_memory_load(const char *data, struct sync_memory *out); /* or zeros */
 int sync_memory_save(const char *data, const struct sync_memory *m,
                      struct err *err);
+
+/* Like json_tree_of, for a text that came from the network: it also returns
+ * NULL for more than DEVICE_ID_VALUES_MAX values. */
+struct json_tree *device_id_parse(const char *text);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_write.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/mem.h"
@@ -421,16 +422,15 @@ void fetch_changed(struct fetch *f, const char *name, size_t len)
                         memcmp(f->name.data, name, len) == 0);
 }
 
-void fetch_status(const struct fetch *f, struct buf *out)
+void fetch_status(const struct fetch *f, struct json_writer *w)
 {
     uint64_t objects, bytes;
 
     cache_status(f->cache, &objects, &bytes);
-    buf_printf(out,
-               ",\"cached_objects\":%llu,\"cached_bytes\":%llu,"
-               "\"cache_given\":%llu,\"cache_asked\":%llu",
-               (unsigned long long)objects, (unsigned long long)bytes,
-               (unsigned long long)f->given, (unsigned long long)f->asked);
+    json_write_u64(w, "cached_objects", objects);
+    json_write_u64(w, "cached_bytes", bytes);
+    json_write_u64(w, "cache_given", f->given);
+    json_write_u64(w, "cache_asked", f->asked);
 }
 
 /* ---- life ---- */

@@ -15,11 +15,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct buf;
 struct cache;
 struct cache_info;
 struct cache_read;
 struct fetch;
+struct json_writer;
 struct loop;
 struct sync;
 
@@ -42,7 +42,7 @@ void fetch_get(struct fetch *f, const char *name, size_t len, bool head,
 void fetch_forget(struct fetch *f, const void *arg); /* @done will not come */
 /* It was put or deleted here: what is cached is old. */
 void fetch_changed(struct fetch *f, const char *name, size_t len);
-/* Append JSON members that each begin with a comma. */
-void fetch_status(const struct fetch *f, struct buf *out);
+/* Writes members of the status. */
+void fetch_status(const struct fetch *f, struct json_writer *w);
 
 #endif

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/local/local_request.h"
@@ -14,68 +14,66 @@
 
 static const char json_type[] = "Content-Type: application/json\r\n";
 
-static void put_metadata(const struct spool_object *o, struct buf *out)
+static void put_metadata(const struct spool_object *o, struct json_writer *w)
 {
     struct intake_meta m;
 
-    buf_str(out, "\"metadata\":{");
+    json_write_object(w, "metadata");
     if (intake_meta_read(o, &m, NULL) == 0) {
         for (size_t i = 0; i < m.count; i++) {
-            put_json_member(out, m.pairs[2 * i], m.pairs[2 * i + 1],
-                            i + 1 == m.count);
+            json_write_text(w, m.pairs[2 * i], m.pairs[2 * i + 1]);
         }
-        buf_str(out, "},\"headers\":{");
+        json_write_end(w);
+        json_write_object(w, "headers");
         for (size_t i = 0; i < m.header_count; i++) {
-            put_json_member(out, m.headers[2 * i], m.headers[2 * i + 1], false);
+            json_write_text(w, m.headers[2 * i], m.headers[2 * i + 1]);
         }
-        put_json_member(
-            out, "Content-Type",
-            m.content_type != NULL ? m.content_type : "binary/octet-stream",
-            true);
+        json_write_text(
+            w, "Content-Type",
+            m.content_type != NULL ? m.content_type : "binary/octet-stream");
         intake_meta_free(&m);
     }
-    buf_str(out, "},");
+    json_write_end(w);
 }
 
 /* An object that cannot be read is listed without its key. */
 static void put_object(struct spool *s, const struct index_entry *e,
-                       uint64_t behind, struct buf *out)
+                       uint64_t behind, struct json_writer *w)
 {
     struct spool_object o;
     struct buf text = {0};
 
-    buf_char(out, '{');
-    put_json_u64(out, "id", e->id, false);
+    json_write_object(w, NULL);
+    json_write_u64(w, "id", e->id);
     if (spool_get(s, e->id, &o, &text, NULL) == 0) {
         char *key = mem_strndup(o.key, o.key_len);
-        put_json_member(out, "key", key, false);
-        put_json_u64(out, "time_ms", o.time_ms, false);
-        put_json_u64(out, "size", o.plain_size, false);
-        put_metadata(&o, out);
+        json_write_text(w, "key", key);
+        json_write_u64(w, "time_ms", o.time_ms);
+        json_write_u64(w, "size", o.plain_size);
+        put_metadata(&o, w);
         free(key);
     }
-    put_json_bool(out, "delete", e->kind == SPOOL_DELETE, false);
+    json_write_bool(w, "delete", e->kind == SPOOL_DELETE);
     if (e->refusal != 0) {
-        put_json_member(out, "reason", spool_refusal(s, e), true);
+        json_write_text(w, "reason", spool_refusal(s, e));
     } else {
-        put_json_u64(out, "waits_for", behind, true);
+        json_write_u64(w, "waits_for", behind);
     }
-    buf_char(out, '}');
+    json_write_end(w);
     buf_free(&text);
 }
 
 struct page {
     struct spool *spool;
-    struct buf objects;
+    struct json_writer w;
 };
 
 static bool add_to_page(void *arg, const struct index_entry *e, uint64_t behind)
 {
     struct page *p = arg;
 
-    buf_str(&p->objects, p->objects.len > 0 ? "," : "");
-    put_object(p->spool, e, behind, &p->objects);
-    return p->objects.len < PAGE_BYTES;
+    put_object(p->spool, e, behind, &p->w);
+    return p->w.out->len < PAGE_BYTES;
 }
 
 static void list(struct request *r)
@@ -89,13 +87,13 @@ static void list(struct request *r)
     if (bad || (*text != '\0' && !text_u64(text, &after))) {
         local_fail(r, ERR_BAD_INPUT, "after: must be the id of an object");
     } else {
-        buf_str(&b, "{\"objects\":[");
+        page.w = json_write_start(&b);
+        json_write_array(&page.w, "objects");
         spool_refused_walk(page.spool, after, add_to_page, &page);
-        buf_append(&b, page.objects.data, page.objects.len);
-        buf_str(&b, "]}\n");
+        json_write_finish(&page.w);
+        buf_char(&b, '\n');
         http_answer(r->x, 200, json_type, b.data, b.len);
     }
-    buf_free(&page.objects);
     buf_free(&b);
     free(text);
 }

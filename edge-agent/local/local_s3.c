@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake.h"
@@ -306,16 +307,17 @@ void local_s3_status(struct local_s3 *s, struct buf *out)
 {
     struct figure rows[FIGURES];
     size_t n = figures(s, rows);
+    struct json_writer w = json_write_start(out);
 
-    buf_printf(out, "{\"version\":\"%s\"", GODWIT_VERSION);
+    json_write_text(&w, "version", GODWIT_VERSION);
     for (size_t i = 0; i < n; i++) {
-        buf_printf(out, ",\"%s\":%llu", rows[i].name,
-                   (unsigned long long)rows[i].value);
+        json_write_u64(&w, rows[i].name, rows[i].value);
     }
     if (s->options.status != NULL) {
-        s->options.status(s->options.arg, out);
+        s->options.status(s->options.arg, &w);
     }
-    buf_str(out, "}\n");
+    json_write_finish(&w);
+    buf_char(out, '\n');
 }
 
 static void on_flushed(void *arg, int code, const char *why)

@@ -28,6 +28,7 @@ struct err;
 struct fetch;
 struct http_handler;
 struct intake;
+struct json_writer;
 struct local_s3;
 struct loop;
 
@@ -36,9 +37,8 @@ struct loop;
 struct local_s3_options {
     struct loop *loop; /* kept */
     const char *token; /* for other machines; NULL: none may. Kept. */
-    /* Append what /-/status shows beside the spool, as JSON members that each
-     * begin with a comma. May be NULL. */
-    void (*status)(void *arg, struct buf *out);
+    /* Writes the members that /-/status shows beside the spool. May be NULL. */
+    void (*status)(void *arg, struct json_writer *w);
     /* Deliver now, and call @done once with 0 or why not, but not before this
      * returns. NULL: the agent delivers nowhere. */
     void (*flush)(void *arg,

@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_write.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/loop.h"
@@ -818,13 +819,12 @@ void mqtt_free(struct mqtt *m)
     free(m);
 }
 
-void mqtt_status(const struct mqtt *m, struct buf *out)
+void mqtt_status(const struct mqtt *m, struct json_writer *w)
 {
-    buf_printf(out,
-               ",\"mqtt\":\"%s\",\"mqtt_taken\":%llu,\"mqtt_repeated\":%llu,"
-               "\"mqtt_refused\":%llu",
-               m->phase == UP ? "up" : "down", (unsigned long long)m->taken,
-               (unsigned long long)m->repeats, (unsigned long long)m->refused);
+    json_write_text(w, "mqtt", m->phase == UP ? "up" : "down");
+    json_write_u64(w, "mqtt_taken", m->taken);
+    json_write_u64(w, "mqtt_repeated", m->repeats);
+    json_write_u64(w, "mqtt_refused", m->refused);
 }
 
 void mqtt_outages(const struct mqtt *m, struct outages *out)

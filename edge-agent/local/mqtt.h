@@ -28,9 +28,9 @@
 
 #include "base/config.h"
 
-struct buf;
 struct err;
 struct intake;
+struct json_writer;
 struct loop;
 struct mqtt;
 struct outages;
@@ -55,8 +55,8 @@ struct mqtt_options {
 int mqtt_new(struct loop *loop, struct intake *in, const struct mqtt_options *o,
              struct mqtt **out, struct err *err);
 void mqtt_free(struct mqtt *m); /* NULL is nothing */
-/* Append JSON members that each begin with a comma. */
-void mqtt_status(const struct mqtt *m, struct buf *out);
+/* Writes members of the status. */
+void mqtt_status(const struct mqtt *m, struct json_writer *w);
 void mqtt_outages(const struct mqtt *m, struct outages *out);
 
 #endif

@@ -3,8 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/buf.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "crypto/digest.h"
 
 void outages_add(struct outages *o, const char *kind, const char *name,
@@ -25,12 +24,11 @@ void outages_add(struct outages *o, const char *kind, const char *name,
     o->which = crc32c(o->which, name, strlen(name) + 1);
 }
 
-void outages_put(const struct outages *o, struct buf *out)
+void outages_put(const struct outages *o, struct json_writer *w)
 {
-    buf_printf(out, ",\"sources_down\":%u", o->count);
+    json_write_u64(w, "sources_down", o->count);
     if (o->count > 0) {
-        buf_char(out, ',');
-        put_json_member(out, "source_error", o->text, true);
+        json_write_text(w, "source_error", o->text);
     }
 }
 

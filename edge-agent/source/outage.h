@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct buf;
+struct json_writer;
 
 #define OUTAGES_TEXT_MAX 400 /* a whole report has at most 4 KiB */
 /* A source that keeps going up and down must not use up a data plan. So only a
@@ -27,8 +27,8 @@ struct outages {
  * can read these texts, so they must hold no data and no names of objects. */
 void outages_add(struct outages *o, const char *kind, const char *name,
                  const char *why);
-/* Appends ,"sources_down":N and, unless N is 0, ,"source_error":TEXT. */
-void outages_put(const struct outages *o, struct buf *out);
+/* Writes the member "sources_down" and, unless that is 0, "source_error". */
+void outages_put(const struct outages *o, struct json_writer *w);
 
 /* What the cluster was told last. Starts zeroed. */
 struct outages_told {

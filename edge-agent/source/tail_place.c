@@ -8,21 +8,22 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 
 #define FILE_MAX 1024
 
-static void put_place(struct buf *b, const char *name,
+static void put_place(struct json_writer *w, const char *name,
                       const struct tail_place *p)
 {
-    buf_printf(b, "\"%s\":{", name);
-    put_json_u64(b, "inode", p->inode, false);
-    put_json_u64(b, "offset", p->offset, false);
-    put_json_u64(b, "check", p->check, false);
-    put_json_u64(b, "changed_ns", p->changed_ns, true);
-    buf_char(b, '}');
+    json_write_object(w, name);
+    json_write_u64(w, "inode", p->inode);
+    json_write_u64(w, "offset", p->offset);
+    json_write_u64(w, "check", p->check);
+    json_write_u64(w, "changed_ns", p->changed_ns);
+    json_write_end(w);
 }
 
 void tail_place_save(const char *data, const char *name,
@@ -32,15 +33,16 @@ void tail_place_save(const char *data, const char *name,
     char *folder = mem_printf("%s/tail", data);
     char *path = mem_printf("%s/%s", folder, name);
     struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
     struct err err = {{0}};
 
-    buf_char(&b, '{');
-    put_place(&b, "before", before);
+    put_place(&w, "before", before);
     if (id != 0) {
-        buf_printf(&b, ",\"id\":%llu,", (unsigned long long)id);
-        put_place(&b, "after", after);
+        json_write_u64(&w, "id", id);
+        put_place(&w, "after", after);
     }
-    buf_str(&b, "}\n");
+    json_write_finish(&w);
+    buf_char(&b, '\n');
     if (fs_mkdirs(folder, &err) != 0 ||
         fs_write(path, b.data, b.len, 0600, &err) != 0) {
         log_line(LOG_ERROR,
@@ -59,20 +61,17 @@ static bool read_place(const char *data, const char *name, uint64_t coming_id,
 {
     char *path = mem_printf("%s/tail/%s", data, name);
     struct buf b = {0};
-    const char *json = fs_read(path, FILE_MAX, &b, NULL) == 0 && b.len > 0
-                           ? (const char *)b.data
-                           : "";
-    uint64_t id = json_u64(json, "id");
-    size_t len;
-    const char *place =
-        json_find(json, id != 0 && id < coming_id ? "after" : "before", &len);
+    struct json_tree *tree = fs_read(path, FILE_MAX, &b, NULL) == 0
+                                 ? json_tree_of((const char *)b.data)
+                                 : NULL;
+    uint64_t id = json_u64_or(json_tree_root(tree), "id", 0);
+    const struct json_node *place = json_at(
+        json_tree_root(tree), id != 0 && id < coming_id ? "after" : "before");
 
-    *out = (struct tail_place){0};
-    if (place != NULL) {
-        *out = (struct tail_place){
-            json_u64(place, "inode"), json_u64(place, "offset"),
-            json_u64(place, "check"), json_u64(place, "changed_ns")};
-    }
+    *out = (struct tail_place){
+        json_u64_or(place, "inode", 0), json_u64_or(place, "offset", 0),
+        json_u64_or(place, "check", 0), json_u64_or(place, "changed_ns", 0)};
+    json_tree_free(tree);
     buf_free(&b);
     free(path);
     return id >= coming_id;

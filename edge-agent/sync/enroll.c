@@ -8,7 +8,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -47,9 +48,10 @@ void enroll_answer_error(int status, const uint8_t *body, size_t len,
                          struct buf *out)
 {
     char *text = mem_strndup(len > 0 ? (const char *)body : "", len);
-    char *error = *text == '{' ? json_text(text, "error") : mem_strdup("");
+    struct json_tree *tree = device_id_parse(text);
+    char error[REASON_MAX + 1];
 
-    error[strnlen(error, REASON_MAX)] = '\0';
+    json_copy_text(json_tree_root(tree), "error", error, sizeof error);
     for (char *p = error; *p != '\0'; p++) {
         *p = (unsigned char)*p < ' ' || *p == 0x7f ? ' ' : *p;
     }
@@ -58,7 +60,7 @@ void enroll_answer_error(int status, const uint8_t *body, size_t len,
     } else {
         buf_printf(out, "the gateway answered %d", status);
     }
-    free(error);
+    json_tree_free(tree);
     free(text);
 }
 
@@ -147,18 +149,16 @@ static int ask(struct enrolment *e, struct err *err)
         code = edge_tls_trust_new(&e->id.ca, NULL, NULL, &trust, err);
     }
     if (code == 0) {
+        struct json_writer w = json_write_start(&body);
         if (trust != NULL) {
             edge_tls_trust_time(trust, cert_time_sure(clock_real_ms(), 0));
         }
-        buf_str(&body, "{\"code\":");
-        put_json_text(&body, e->secret);
+        json_write_text(&w, "code", e->secret);
         if (e->name != NULL) {
-            buf_str(&body, ",\"name\":");
-            put_json_text(&body, e->name);
+            json_write_text(&w, "name", e->name);
         }
-        buf_str(&body, ",\"request\":");
-        put_json_text(&body, (char *)request.data);
-        buf_str(&body, "}");
+        json_write_text(&w, "request", (char *)request.data);
+        json_write_finish(&w);
         r.body = body.data;
         r.body_len = body.len;
         code = exchange(e, trust, &r, err);
@@ -195,39 +195,44 @@ static int ask_any(struct enrolment *e, struct err *err)
 }
 
 /* Step 3. */
-static int take_pem(const char *json, const char *name, struct buf *out)
+static bool take_pem(const struct json_node *answer, const char *name,
+                     struct buf *out)
 {
-    char *text = json_text(json, name);
-
     buf_clear(out);
-    buf_str(out, text);
-    free(text);
-    return out->len > 0 ? 0 : ERR_BAD_INPUT;
+    buf_str(out, json_text_or(answer, name, ""));
+    return out->len > 0;
+}
+
+static bool take_identity(const struct buf *body, struct device_id *id)
+{
+    struct json_tree *tree = device_id_parse((const char *)body->data);
+    const struct json_node *answer = json_tree_root(tree);
+    const struct json_node *settings = json_at(answer, "settings");
+    bool whole;
+
+    id->device = mem_strdup(json_text_or(answer, "device", ""));
+    id->number = json_u64_or(answer, "number", 0);
+    whole = *id->device != '\0' && id->number != 0 && settings != NULL &&
+            take_pem(answer, "certificate", &id->cert) &&
+            take_pem(answer, "ca", &id->ca);
+    if (whole) {
+        buf_append(&id->settings, settings->raw, settings->raw_len);
+    }
+    json_tree_free(tree);
+    return whole;
 }
 
 static int read_answer(struct enrolment *e, struct err *err)
 {
     struct device_id_settings settings = {0};
     struct edge_tls_cert ca;
-    const char *json, *found;
-    size_t len;
     int code;
 
-    buf_char(&e->body, '\0');
-    json = (const char *)e->body.data;
-    e->id.device = json_text(json, "device");
-    e->id.number = json_u64(json, "number");
-    found = json_find(json, "settings", &len);
-    if (*e->id.device == '\0' || e->id.number == 0 || found == NULL ||
-        take_pem(json, "certificate", &e->id.cert) != 0 ||
-        take_pem(json, "ca", &e->id.ca) != 0) {
+    if (!take_identity(&e->body, &e->id)) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s did not answer with a valid enrolment",
                        e->url.authority);
     }
-    buf_append(&e->id.settings, found, len);
-    buf_char(&e->id.settings, '\0');
-    e->id.settings.len--;
     code = edge_tls_cert_read(&e->id.ca, &ca, err);
     if (code == 0 && memcmp(ca.fingerprint, e->pin, sizeof e->pin) != 0) {
         code = err_set(err, ERR_DENIED,

@@ -7,7 +7,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -29,21 +30,21 @@ struct orders {
 /* As it travels and stands in the file. */
 struct sheet {
     uint64_t version;
-    char *document;
+    const char *document;
     uint8_t signature[PKI_SIGNATURE_MAX + 3];
     size_t signature_len;
 };
 
-static bool sheet_read(const char *json, struct sheet *out, struct err *err)
+static bool sheet_read(const struct json_node *json, struct sheet *out,
+                       struct err *err)
 {
-    char *text = json_text(json, "signature");
+    const char *text = json_text_or(json, "signature", "");
     size_t len = strlen(text);
     bool ok = len <= TEXT_BASE64_MAX(PKI_SIGNATURE_MAX) &&
               text_unbase64(text, len, out->signature, &out->signature_len);
 
-    free(text);
-    out->version = json_u64(json, "version");
-    out->document = json_text(json, "document");
+    out->version = json_u64_or(json, "version", 0);
+    out->document = json_text_or(json, "document", "");
     if (!ok) {
         err_set(err, ERR_BAD_INPUT, "signature: not valid base64");
     }
@@ -75,15 +76,16 @@ static void save(const struct orders *o, const struct sheet *s)
 {
     char text[TEXT_BASE64_MAX(PKI_SIGNATURE_MAX + 3)];
     struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
     struct err err;
 
-    buf_char(&b, '{');
-    put_json_u64(&b, "number", o->number, false);
-    put_json_u64(&b, "version", o->version, false);
-    put_json_member(&b, "document", s->document, false);
-    put_json_member(&b, "signature",
-                    text_base64(s->signature, s->signature_len, text), true);
-    buf_str(&b, "}\n");
+    json_write_u64(&w, "number", o->number);
+    json_write_u64(&w, "version", o->version);
+    json_write_text(&w, "document", s->document);
+    json_write_text(&w, "signature",
+                    text_base64(s->signature, s->signature_len, text));
+    json_write_finish(&w);
+    buf_char(&b, '\n');
     if (fs_write(o->path, b.data, b.len, 0600, &err) != 0) {
         log_line(LOG_ERROR, "could not save the policy", "err", err.text, NULL);
     }
@@ -102,13 +104,12 @@ static void refuse(struct orders *o, uint64_t version, const struct err *why)
     }
 }
 
-/* @json: what sheet_read reads, and a NUL at its end. */
-static bool take(struct orders *o, const char *json, bool keep)
+static bool take(struct orders *o, const struct json_node *json, bool keep)
 {
     struct sheet s = {.document = NULL};
     struct err err = {{0}};
     struct edge_policy policy;
-    uint64_t version = json_u64(json, "version");
+    uint64_t version = json_u64_or(json, "version", 0);
     bool ok = sheet_read(json, &s, &err) &&
               judge(o, &s, &version, &policy, &err) == 0;
 
@@ -127,7 +128,6 @@ static bool take(struct orders *o, const char *json, bool keep)
     } else {
         refuse(o, version, &err);
     }
-    free(s.document);
     return ok;
 }
 
@@ -150,23 +150,19 @@ static void note_ignored(struct orders *o, const struct buf *json)
 
 bool orders_take(struct orders *o, const struct buf *settings)
 {
-    size_t len = 0;
-    const char *raw = json_find((const char *)settings->data, "policy", &len);
+    struct json_tree *tree = device_id_parse((const char *)settings->data);
+    const struct json_node *sheet = json_at(json_tree_root(tree), "policy");
     bool changed = false;
-    char *json;
 
     note_ignored(o, settings);
-    if (raw == NULL) {
-        return false;
-    }
-    json = mem_strndup(raw, len);
     /* The one that counts comes with each look at the settings. */
-    if (o->version == 0 || json_u64(json, "version") != o->version) {
-        changed = take(o, json, true);
-    } else {
+    if (sheet != NULL &&
+        (o->version == 0 || json_u64_or(sheet, "version", 0) != o->version)) {
+        changed = take(o, sheet, true);
+    } else if (sheet != NULL) {
         o->refused[0] = '\0';
     }
-    free(json);
+    json_tree_free(tree);
     return changed;
 }
 
@@ -175,10 +171,11 @@ static void load(struct orders *o)
     struct buf json = {0};
 
     if (fs_read(o->path, DEVICE_ID_JSON_MAX, &json, NULL) == 0) {
-        buf_char(&json, '\0');
-        if (json_u64((char *)json.data, "number") == o->number) {
-            (void)take(o, (char *)json.data, false);
+        struct json_tree *tree = json_tree_of((char *)json.data);
+        if (json_u64_or(json_tree_root(tree), "number", 0) == o->number) {
+            (void)take(o, json_tree_root(tree), false);
         }
+        json_tree_free(tree);
     }
     buf_free(&json);
 }
@@ -215,17 +212,16 @@ const struct edge_policy *orders_policy(const struct orders *o)
     return &o->policy;
 }
 
-void orders_report(const struct orders *o, struct buf *out)
+void orders_report(const struct orders *o, struct json_writer *w)
 {
-    buf_printf(out, ",\"policy_version\":%llu", (unsigned long long)o->version);
+    json_write_u64(w, "policy_version", o->version);
     if (o->refused[0] != '\0') {
-        buf_str(out, ",\"policy_error\":");
-        put_json_text(out, o->refused);
+        json_write_text(w, "policy_error", o->refused);
     }
     if (o->ignored != NULL) {
-        buf_printf(out,
-                   ",\"settings_ignored\":1,\"settings_error\":\"the device "
-                   "keeps the %s of its enrolment\"",
-                   o->ignored);
+        json_write_u64(w, "settings_ignored", 1);
+        json_write_textf(w, "settings_error",
+                         "the device keeps the %s of its enrolment",
+                         o->ignored);
     }
 }

@@ -28,6 +28,7 @@
 struct buf;
 struct device_id;
 struct err;
+struct json_writer;
 struct orders;
 
 /* Read DATA/policy.json and what @id's settings hold, the newest that counts.
@@ -41,9 +42,9 @@ bool orders_take(struct orders *o, const struct buf *settings);
 /* What counts; an empty one at first. Until the next orders_take. */
 const struct edge_policy *orders_policy(const struct orders *o);
 
-/* Append "policy_version" and, when the newest was refused, "policy_error", as
- * members that each begin with a comma. "settings_ignored" and "settings_error"
- * follow if the server's settings differ from those of the enrolment. */
-void orders_report(const struct orders *o, struct buf *out);
+/* Writes the members "policy_version" and, when the newest was refused,
+ * "policy_error". "settings_ignored" and "settings_error" follow if the
+ * server's settings differ from those of the enrolment. */
+void orders_report(const struct orders *o, struct json_writer *w);
 
 #endif

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -796,7 +796,7 @@ void sync_free(struct sync *s)
     free(s);
 }
 
-void sync_status(struct sync *s, struct buf *out)
+void sync_status(struct sync *s, struct json_writer *w)
 {
     enum uplink_state best = UPLINK_DOWN;
     uint64_t sent = 0;
@@ -807,24 +807,19 @@ void sync_status(struct sync *s, struct buf *out)
         best = state > best ? state : best;
         sent += uplink_sent_bytes(s->flights[i].uplink);
     }
-    buf_str(out, ",\"gateway\":");
-    put_json_text(out, s->url.authority);
-    buf_str(out, ",\"device\":");
-    put_json_text(out, s->id.device != NULL ? s->id.device : "");
-    buf_printf(out,
-               ",\"link\":\"%s\",\"last_error\":", uplink_state_name(best));
-    put_json_text(out, s->error);
-    buf_printf(
-        out,
-        ",\"retry_in_ms\":%llu,\"in_flight\":%zu,\"refused_objects\":"
-        "%llu,\"repeated_objects\":%llu,\"batches\":%llu,\"sent_bytes\":"
-        "%llu,\"skew_ms\":%lld",
-        (unsigned long long)(s->pause_until_ms > now ? s->pause_until_ms - now
-                                                     : 0),
-        s->plan.busy_count, (unsigned long long)s->memory.refused,
-        (unsigned long long)s->repeated, (unsigned long long)s->batches,
-        (unsigned long long)sent, (long long)s->memory.skew_ms);
-    sync_refused_put(s, out);
-    sync_traffic_put(s, out);
-    sync_update_put(s, out);
+    json_write_text(w, "gateway", s->url.authority);
+    json_write_text(w, "device", s->id.device != NULL ? s->id.device : "");
+    json_write_text(w, "link", uplink_state_name(best));
+    json_write_text(w, "last_error", s->error);
+    json_write_u64(w, "retry_in_ms",
+                   s->pause_until_ms > now ? s->pause_until_ms - now : 0);
+    json_write_u64(w, "in_flight", s->plan.busy_count);
+    json_write_u64(w, "refused_objects", s->memory.refused);
+    json_write_u64(w, "repeated_objects", s->repeated);
+    json_write_u64(w, "batches", s->batches);
+    json_write_u64(w, "sent_bytes", sent);
+    json_write_i64(w, "skew_ms", s->memory.skew_ms);
+    sync_refused_put(s, w);
+    sync_traffic_put(s, w);
+    sync_update_put(s, w);
 }

@@ -29,9 +29,10 @@
 #include "fleet/edge_policy.h"
 
 struct buf;
-struct err;
 struct device_id;
+struct err;
 struct intake;
+struct json_writer;
 struct loop;
 struct s3_keys;
 struct seal_names;
@@ -66,9 +67,9 @@ struct sync_options {
     /* NULL if updates are off (sync_update.h). */
     const struct update_options *update;
     /* The cluster's settings came, with a NUL at their end; what else to
-     * report, as JSON members that each begin with a comma. May be NULL. */
+     * report, as JSON members. May be NULL. */
     void (*settings)(void *arg, const struct buf *json);
-    void (*report)(void *arg, struct buf *out);
+    void (*report)(void *arg, struct json_writer *w);
     /* Returns true if @report has something new to tell. May be NULL. */
     bool (*has_news)(void *arg);
     void *arg;
@@ -117,7 +118,7 @@ int sync_cloud_name(const struct sync *s, const char *name, size_t len,
 void sync_ask(struct sync *s, const struct uplink_request *r, uplink_done done,
               void *arg);
 
-/* Append JSON members that each begin with a comma. */
-void sync_status(struct sync *s, struct buf *out);
+/* Writes members of the status. */
+void sync_status(struct sync *s, struct json_writer *w);
 
 #endif

@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/spool/spool_refused.h"
@@ -52,35 +52,31 @@ static void put_report(struct sync *s, struct buf *b)
 {
     struct spool_status st;
     const struct spool_cursor *c = &st.counters;
+    struct json_writer w = json_write_start(b);
 
     spool_status(s->spool, &st);
-    buf_printf(b, "{\"version\":\"%s\",\"backlog_objects\":%llu,",
-               sync_update_version(s), (unsigned long long)st.objects);
-    buf_printf(b, "\"backlog_bytes\":%llu,\"oldest_ms\":%llu,",
-               (unsigned long long)st.bytes,
-               (unsigned long long)st.oldest_time_ms);
-    buf_printf(b, "\"delivered\":%llu,\"repeated\":%llu,\"refused\":%llu,",
-               (unsigned long long)c->delivered_objects,
-               (unsigned long long)s->repeated,
-               (unsigned long long)s->memory.refused);
-    buf_printf(b, "\"shed\":%llu,\"damaged\":%llu,\"flash_bytes\":%llu,",
-               (unsigned long long)c->shed_objects,
-               (unsigned long long)c->damaged_objects,
-               (unsigned long long)c->flash_bytes);
-    buf_printf(b, "\"rejected\":%llu,\"unredacted\":%llu,",
-               (unsigned long long)c->rejected_objects,
-               (unsigned long long)c->unredacted_objects);
-    buf_printf(b, "\"skew_ms\":%lld,\"time_ms\":%llu",
-               (long long)s->memory.skew_ms,
-               (unsigned long long)clock_real_ms());
-    buf_printf(b, ",\"set_aside_objects\":%zu", spool_refused_count(s->spool));
-    sync_refused_put(s, b);
-    sync_traffic_put(s, b);
-    sync_update_put(s, b);
+    json_write_text(&w, "version", sync_update_version(s));
+    json_write_u64(&w, "backlog_objects", st.objects);
+    json_write_u64(&w, "backlog_bytes", st.bytes);
+    json_write_u64(&w, "oldest_ms", st.oldest_time_ms);
+    json_write_u64(&w, "delivered", c->delivered_objects);
+    json_write_u64(&w, "repeated", s->repeated);
+    json_write_u64(&w, "refused", s->memory.refused);
+    json_write_u64(&w, "shed", c->shed_objects);
+    json_write_u64(&w, "damaged", c->damaged_objects);
+    json_write_u64(&w, "flash_bytes", c->flash_bytes);
+    json_write_u64(&w, "rejected", c->rejected_objects);
+    json_write_u64(&w, "unredacted", c->unredacted_objects);
+    json_write_i64(&w, "skew_ms", s->memory.skew_ms);
+    json_write_u64(&w, "time_ms", clock_real_ms());
+    json_write_u64(&w, "set_aside_objects", spool_refused_count(s->spool));
+    sync_refused_put(s, &w);
+    sync_traffic_put(s, &w);
+    sync_update_put(s, &w);
     if (s->on_report != NULL) {
-        s->on_report(s->arg, b);
+        s->on_report(s->arg, &w);
     }
-    buf_char(b, '}');
+    json_write_finish(&w);
 }
 
 /* Another policy than the one that came last: ask for it now. */
@@ -89,9 +85,14 @@ static void look_for_policy(struct sync *s, const struct http_head *head)
     const char *text = http_field(head, "x-godwit-policy");
     uint64_t version;
 
-    if (text != NULL && text_u64(text, &version) &&
-        version != json_u64((char *)s->id.settings.data, "policy.version")) {
-        s->settings_due = true;
+    if (text != NULL && text_u64(text, &version)) {
+        struct json_tree *settings =
+            device_id_parse((char *)s->id.settings.data);
+        if (version !=
+            json_u64_or(json_tree_root(settings), "policy.version", 0)) {
+            s->settings_due = true;
+        }
+        json_tree_free(settings);
     }
     if (clock_elapsed_ms() - s->settings_ms >= SETTINGS_MS) {
         s->settings_due = true; /* while the connection is open */
@@ -201,12 +202,12 @@ static int take_cert(struct sync *s, const struct uplink_answer *a,
                      struct err *err)
 {
     struct edge_tls_trust *trust = NULL;
-    char *pem = json_text((const char *)a->body, "certificate");
+    struct json_tree *answer = device_id_parse((const char *)a->body);
     struct buf cert = {0};
     int code;
 
-    buf_str(&cert, pem);
-    free(pem);
+    buf_str(&cert, json_text_or(json_tree_root(answer), "certificate", ""));
+    json_tree_free(answer);
     code = edge_tls_cert_check(&cert, &s->id.key, &s->id.ca, err);
     if (code == 0) {
         code = edge_tls_trust_new(&s->id.ca, &cert, &s->id.key, &trust, err);
@@ -277,7 +278,7 @@ static bool renew(struct flight *f)
     }
     buf_clear(&f->body);
     buf_str(&f->body, "{\"request\":");
-    put_json_text(&f->body, (char *)pem.data);
+    json_write_quoted(&f->body, (char *)pem.data);
     buf_str(&f->body, "}");
     buf_free(&pem);
     r.body = f->body.data;

@@ -20,6 +20,7 @@
 #include "edge-agent/sync/sync.h"
 
 struct edge_tls_trust;
+struct json_writer;
 
 #define SYNC_BATCH_OBJECTS 1000
 #define SYNC_ERROR_MAX 256
@@ -100,7 +101,7 @@ struct sync {
     uint64_t traffic, traffic_saved; /* since the start; at the last save */
     uint64_t report_ms; /* between reports, while the budget lasts */
     void (*on_settings)(void *arg, const struct buf *json);
-    void (*on_report)(void *arg, struct buf *out);
+    void (*on_report)(void *arg, struct json_writer *w);
     bool (*has_news)(void *arg);
     void *arg;
     struct sync_plan plan;
@@ -198,8 +199,8 @@ void sync_refused(struct sync *s, uint64_t id, const char *why);
 /* Lets all refused objects be sent again; or a few, if that is due. */
 void sync_retry_refused(struct sync *s);
 void sync_probe_refused(struct sync *s);
-/* Appends JSON members that each begin with a comma. */
-void sync_refused_put(const struct sync *s, struct buf *out);
+/* Writes members of the status. */
+void sync_refused_put(const struct sync *s, struct json_writer *w);
 
 /* sync_gateway.c: point @l at the gateway in use, and return its number. */
 size_t sync_gateway_aim(struct sync *s, struct uplink *l);
@@ -212,8 +213,8 @@ bool sync_gateway_judge(struct sync *s, size_t gateway, bool down);
 void sync_traffic_note(struct sync *s);
 /* Returns @max, or less if the data budget has less room for a request. */
 size_t sync_request_max(const struct sync *s, size_t max);
-/* Appends JSON members that each begin with a comma. */
-void sync_traffic_put(const struct sync *s, struct buf *out);
+/* Writes members of the status. */
+void sync_traffic_put(const struct sync *s, struct json_writer *w);
 
 /* sync_batch.c: begin one; false when there is nothing to send, or when the
  * next one is a large object, which is busy now: *@large is its id. */

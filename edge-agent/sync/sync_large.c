@@ -22,7 +22,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -91,15 +92,15 @@ static void keep_upload(struct sync *s)
 {
     char *path = file_path(s);
     struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
     struct err err = {{0}};
 
-    buf_printf(&b, "{\"number\":%llu,\"id\":%llu,\"upload\":",
-               (unsigned long long)s->id.number,
-               (unsigned long long)s->large->id);
-    put_json_text(&b, s->large->upload);
-    buf_str(&b, ",\"path\":");
-    put_json_text(&b, s->large->path);
-    buf_str(&b, "}\n");
+    json_write_u64(&w, "number", s->id.number);
+    json_write_u64(&w, "id", s->large->id);
+    json_write_text(&w, "upload", s->large->upload);
+    json_write_text(&w, "path", s->large->path);
+    json_write_finish(&w);
+    buf_char(&b, '\n');
     if (fs_write(path, b.data, b.len, 0600, &err) != 0) {
         log_line(LOG_WARN, "could not write upload.json", "err", err.text,
                  NULL);
@@ -117,12 +118,14 @@ static uint64_t find_upload(const struct sync *s, char **upload, char **of)
 
     *upload = *of = NULL;
     if (fs_read(path, DEVICE_ID_JSON_MAX, &b, NULL) == 0) {
-        buf_char(&b, '\0');
-        if (json_u64((char *)b.data, "number") == s->id.number) {
-            id = json_u64((char *)b.data, "id");
-            *upload = json_text((char *)b.data, "upload");
-            *of = json_text((char *)b.data, "path");
+        struct json_tree *tree = json_tree_of((char *)b.data);
+        const struct json_node *root = json_tree_root(tree);
+        if (json_u64_or(root, "number", 0) == s->id.number) {
+            id = json_u64_or(root, "id", 0);
+            *upload = mem_strdup(json_text_or(root, "upload", ""));
+            *of = mem_strdup(json_text_or(root, "path", ""));
         }
+        json_tree_free(tree);
     }
     buf_free(&b);
     free(path);

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/sync_internal.h"
@@ -131,10 +131,9 @@ int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
     return spool_save(s->spool, err);
 }
 
-void sync_refused_put(const struct sync *s, struct buf *out)
+void sync_refused_put(const struct sync *s, struct json_writer *w)
 {
     if (spool_refused_count(s->spool) > 0) {
-        buf_str(out, ",\"set_aside_reason\":");
-        put_json_text(out, s->aside.why);
+        json_write_text(w, "set_aside_reason", s->aside.why);
     }
 }

@@ -1,6 +1,6 @@
 /* sync_traffic.c: counts the traffic of all connections, and holds deliveries
  * to the data budget (data_budget.h). */
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "edge-agent/sync/sync_internal.h"
 
@@ -57,16 +57,14 @@ size_t sync_request_max(const struct sync *s, size_t max)
     return list_empty(&s->waiters) && left < max ? (size_t)left : max;
 }
 
-void sync_traffic_put(const struct sync *s, struct buf *out)
+void sync_traffic_put(const struct sync *s, struct json_writer *w)
 {
     uint8_t min = s->allowance.priority_min;
 
-    buf_char(out, ',');
-    put_json_u64(out, "data_day", s->memory.data.day_bytes, false);
-    put_json_u64(out, "data_month", s->memory.data.month_bytes, min == 0);
+    json_write_u64(w, "data_day", s->memory.data.day_bytes);
+    json_write_u64(w, "data_month", s->memory.data.month_bytes);
     if (min > 0) {
-        put_json_member(out, "data_budget",
-                        min == DATA_BUDGET_USED_UP ? "used up" : "reserve",
-                        true);
+        json_write_text(w, "data_budget",
+                        min == DATA_BUDGET_USED_UP ? "used up" : "reserve");
     }
 }

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -61,7 +61,7 @@ const char *sync_update_version(const struct sync *s)
     return s->update != NULL ? s->update->version : GODWIT_VERSION;
 }
 
-void sync_update_put(const struct sync *s, struct buf *out)
+void sync_update_put(const struct sync *s, struct json_writer *w)
 {
     const struct update_state *state;
 
@@ -69,17 +69,16 @@ void sync_update_put(const struct sync *s, struct buf *out)
         return;
     }
     state = &s->update->state;
-    buf_char(out, ',');
-    put_json_member(out, "arch", release_own_arch(), false);
+    json_write_text(w, "arch", release_own_arch());
     if (state->phase != UPDATE_NONE) {
-        put_json_member(out, "update_version", state->next.version, false);
+        json_write_text(w, "update_version", state->next.version);
     }
     if (state->phase == UPDATE_DOWNLOADING) {
-        put_json_u64(out, "update_bytes", s->update->have, false);
+        json_write_u64(w, "update_bytes", s->update->have);
     } else if (state->phase == UPDATE_FAILED) {
-        put_json_member(out, "update_error", state->error, false);
+        json_write_text(w, "update_error", state->error);
     }
-    put_json_member(out, "update", update_phase_name(state->phase), true);
+    json_write_text(w, "update", update_phase_name(state->phase));
 }
 
 /* ---- changes of the phase ---- */

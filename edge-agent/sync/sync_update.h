@@ -16,9 +16,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct buf;
 struct flight;
 struct http_head;
+struct json_writer;
 struct sync;
 struct sync_update;
 struct update_options;
@@ -29,8 +29,8 @@ struct sync_update *sync_update_new(struct sync *s,
 
 /* Returns the version of the running update, or else the program's own. */
 const char *sync_update_version(const struct sync *s);
-/* Appends JSON members that each begin with a comma. */
-void sync_update_put(const struct sync *s, struct buf *out);
+/* Writes members of the status. */
+void sync_update_put(const struct sync *s, struct json_writer *w);
 /* Call it with the answer to each report that the cluster has accepted. */
 void sync_update_reported(struct sync *s, const struct http_head *head);
 /* Keeps the running update if it has now passed its trial. */

@@ -9,7 +9,8 @@
 
 #include "base/buf.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -118,32 +119,23 @@ static void remove_others(const char *data, const struct update_state *s)
 
 /* ---- the state ---- */
 
-static void take_release(const char *json, const char *name,
-                         struct release *out)
-{
-    char *line = json_text(json, name);
-
-    (void)release_parse(line, out, NULL);
-    free(line);
-}
-
 static void take_state(const char *json, struct update_state *out)
 {
-    char *phase = json_text(json, "phase"), *error = json_text(json, "error");
+    struct json_tree *tree = json_tree_of(json);
+    const struct json_node *root = json_tree_root(tree);
 
-    take_release(json, "current", &out->current);
-    take_release(json, "next", &out->next);
+    (void)release_parse(json_text_or(root, "current", ""), &out->current, NULL);
+    (void)release_parse(json_text_or(root, "next", ""), &out->next, NULL);
     for (int i = 0; i <= UPDATE_FAILED && out->next.size > 0; i++) {
-        if (strcmp(phase, phases[i]) == 0) {
+        if (json_is_text(root, "phase", phases[i])) {
             out->phase = (enum update_phase)i;
         }
     }
-    out->given_up = json_true(json, "given_up");
-    out->offer = json_u64(json, "offer");
-    out->starts = json_u64(json, "starts");
-    snprintf(out->error, sizeof out->error, "%s", error);
-    free(phase);
-    free(error);
+    out->given_up = json_is_true(root, "given_up");
+    out->offer = json_u64_or(root, "offer", 0);
+    out->starts = json_u64_or(root, "starts", 0);
+    json_copy_text(root, "error", out->error, sizeof out->error);
+    json_tree_free(tree);
 }
 
 void update_state_load(const char *data, struct update_state *out)
@@ -159,14 +151,16 @@ void update_state_load(const char *data, struct update_state *out)
     free(path);
 }
 
-static void put_release(struct buf *b, const char *name,
+static void put_release(struct json_writer *w, const char *name,
                         const struct release *r)
 {
+    struct buf line = {0};
+
     if (r->size > 0) {
-        buf_printf(b, "\"%s\":\"", name);
-        release_format(r, b);
-        buf_str(b, "\",");
+        release_format(r, &line);
+        json_write_text(w, name, (const char *)line.data);
     }
+    buf_free(&line);
 }
 
 int update_state_save(const char *data, const struct update_state *s,
@@ -174,18 +168,20 @@ int update_state_save(const char *data, const struct update_state *s,
 {
     char *path = mem_printf("%s/update/state.json", data);
     struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
     int code;
 
-    buf_char(&b, '{');
-    put_release(&b, "current", &s->current);
-    buf_str(&b, s->given_up ? "\"given_up\":true," : "");
-    put_release(&b, "next", &s->next);
-    put_json_member(&b, "phase", phases[s->phase], false);
-    put_json_u64(&b, "offer", s->offer, false);
-    put_json_u64(&b, "starts", s->starts, false);
-    put_json_member(&b, "error", s->phase == UPDATE_FAILED ? s->error : "",
-                    true);
-    buf_str(&b, "}\n");
+    put_release(&w, "current", &s->current);
+    if (s->given_up) {
+        json_write_bool(&w, "given_up", true);
+    }
+    put_release(&w, "next", &s->next);
+    json_write_text(&w, "phase", phases[s->phase]);
+    json_write_u64(&w, "offer", s->offer);
+    json_write_u64(&w, "starts", s->starts);
+    json_write_text(&w, "error", s->phase == UPDATE_FAILED ? s->error : "");
+    json_write_finish(&w);
+    buf_char(&b, '\n');
     code = fs_write(path, b.data, b.len, 0600, err);
     if (code == 0) {
         remove_others(data, s);

@@ -10,7 +10,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "events/send/broker.h"
@@ -61,7 +62,7 @@ static void on_error(natsConnection *connection, natsSubscription *subscription,
  * escaped here. Returns the text without quotes, which lies in @b. */
 static const char *escape(struct buf *b, const char *text)
 {
-    put_json_text(b, text);
+    json_write_quoted(b, text);
     b->data[b->len - 1] = '\0';
     return (const char *)b->data + 1;
 }
@@ -168,24 +169,25 @@ int broker_connect(const struct broker_target *t,
 static int check_ack(const struct broker *b, natsMsg *reply, struct err *err)
 {
     int len = natsMsg_GetDataLength(reply);
-    char *json =
-        mem_strndup(len > 0 ? natsMsg_GetData(reply) : "", (size_t)len);
-    char *why = json_text(json, "error.description");
-    size_t ignored;
+    struct json_tree *tree = NULL;
+    const struct json_node *ack;
     int rc = 0;
 
-    if (json_find(json, "error", &ignored) != NULL) {
-        bool invalid = json_u64(json, "error.err_code") == EXCEEDS_MAXIMUM;
+    json_tree_read_lax(natsMsg_GetData(reply), (size_t)len, JSON_TREE_NODES_MAX,
+                       &tree, NULL);
+    ack = json_tree_root(tree);
+    if (json_at(ack, "error") != NULL) {
+        bool invalid = json_u64_or(ack, "error.err_code", 0) == EXCEEDS_MAXIMUM;
         rc = err_set(err, invalid ? ERR_BAD_INPUT : ERR_UNAVAILABLE,
-                     "subject %s: %s", b->subject, why);
-    } else if (json_find(json, "stream", &ignored) == NULL ||
-               json_u64(json, "seq") == 0) {
+                     "subject %s: %s", b->subject,
+                     json_text_or(ack, "error.description", ""));
+    } else if (json_at(ack, "stream") == NULL ||
+               json_u64_or(ack, "seq", 0) == 0) {
         rc = err_set(err, ERR_UNAVAILABLE,
                      "subject %s: the reply is not from a JetStream stream",
                      b->subject);
     }
-    free(why);
-    free(json);
+    json_tree_free(tree);
     return rc;
 }
 

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "edge-agent/source/outage.h"
 
 static void any_reasons_make_a_short_valid_report(void **state)
@@ -20,6 +20,7 @@ static void any_reasons_make_a_short_valid_report(void **state)
     struct outages o = {0};
     struct json_tree *tree;
     struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
 
     (void)state;
     outages_add(&o, "tail", "well", NULL);
@@ -27,11 +28,10 @@ static void any_reasons_make_a_short_valid_report(void **state)
     for (int i = 0; i < 50; i++) {
         outages_add(&o, "watch", "/m\xe4rz\n", "\"gone\" \xc3\xa4");
     }
-    buf_str(&b, "{\"a\":1");
-    outages_put(&o, &b);
-    buf_char(&b, '}');
+    outages_put(&o, &w);
+    json_write_finish(&w);
     assert_int_equal(json_tree_read(b.data, b.len, &tree, NULL), 0);
-    assert_int_equal(json_u64((char *)b.data, "sources_down"), 50);
+    assert_int_equal(json_u64_or(json_tree_root(tree), "sources_down", 0), 50);
     assert_in_range(b.len, OUTAGES_TEXT_MAX, 2 * OUTAGES_TEXT_MAX);
     json_tree_free(tree);
     buf_free(&b);
