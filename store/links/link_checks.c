@@ -48,6 +48,7 @@ struct place {
     char *after;
     uint64_t next_ms;
     uint64_t retry_until_ms; /* 0: failed changes were not retried yet */
+    uint64_t scanned_ms;     /* when the scan was first seen to be done, or 0 */
     unsigned fails, waits;   /* turns in a row */
     bool seen;               /* by the round at hand */
 };
@@ -185,48 +186,6 @@ static int retry_failed(struct turn *t, struct err *err)
                : rc;
 }
 
-static int compare(struct turn *t, struct err *err)
-{
-    struct link_comparison *c = &t->comparison;
-    struct link_check *s = &t->state;
-    char task[JOB_TASK_MAX];
-    bool end = false;
-    int rc;
-
-    if (t->link->walking) {
-        t->waits = true;
-        return t->link->failed == 0 && is_open(t->link)
-                   ? 0
-                   : err_set(err, ERR_BUSY,
-                             "the scan of existing objects must end first");
-    }
-    if (t->place->after == NULL) {
-        uint64_t sent = s->counts[LINK_SENT];
-        memset(s->counts, 0, sizeof s->counts);
-        s->counts[LINK_SENT] = sent;
-    }
-    snprintf(task, sizeof task, "checking %s", t->link->bucket);
-    job_begin(c->job, task, 0);
-    c->restored_ms = s->era > s->settled_era ? s->era : 0;
-    c->force = s->force;
-    c->mends = s->stage == LINK_COMPARING;
-    c->counts = s->counts;
-    rc = link_ask_lifecycle(c, err);
-    rc = rc == 0 ? link_compare(c, &t->place->after, &end, err) : rc;
-    if (!end) {
-        return rc;
-    }
-    free(t->place->after);
-    t->place->after = NULL;
-    s->compared_ms = clock_real_ms();
-    if (c->mends && (s->counts[LINK_SENT] > 0 || asks_back(t))) {
-        s->stage = LINK_SENDING;
-    } else {
-        finish(t);
-    }
-    return 0;
-}
-
 /* Sets *@busy if a change from before @before_ms has not been tried yet. */
 static int is_sending(struct meta *part, const char *bucket, uint64_t before_ms,
                       bool *busy, struct err *err)
@@ -255,6 +214,82 @@ static int is_sending(struct meta *part, const char *bucket, uint64_t before_ms,
     return rc;
 }
 
+/* Lets the check wait until the changes from before @before_ms have been tried.
+ */
+static int await_attempts(struct turn *t, uint64_t before_ms, struct err *err)
+{
+    struct meta *m = t->checker->store->meta;
+    int rc = 0;
+
+    for (unsigned i = 0;
+         i < meta_partitions(m) && rc == 0 && !t->waits && is_open(t->link);
+         i++) {
+        rc = is_sending(meta_partition(m, i), t->link->bucket, before_ms,
+                        &t->waits, err);
+    }
+    return rc;
+}
+
+/* A comparison leaves out what is queued, and the remote passes over a scanned
+ * version that it has seen once. So the first check of a link waits until what
+ * the scan has queued is sent. */
+static int await_scan(struct turn *t, struct err *err)
+{
+    struct place *p = t->place;
+
+    if (t->link->walking) {
+        t->waits = true;
+        return t->link->failed == 0 && is_open(t->link)
+                   ? 0
+                   : err_set(err, ERR_BUSY,
+                             "the scan of existing objects must end first");
+    }
+    if (t->link->rules->walk == 0 || t->state.ended_ms != 0 ||
+        t->state.stage != LINK_COMPARING) {
+        return 0;
+    }
+    p->scanned_ms = p->scanned_ms != 0 ? p->scanned_ms : clock_real_ms();
+    return await_attempts(t, p->scanned_ms, err);
+}
+
+static int compare(struct turn *t, struct err *err)
+{
+    struct link_comparison *c = &t->comparison;
+    struct link_check *s = &t->state;
+    char task[JOB_TASK_MAX];
+    bool end = false;
+    int rc = await_scan(t, err);
+
+    if (rc != 0 || t->waits) {
+        return rc;
+    }
+    if (t->place->after == NULL) {
+        uint64_t sent = s->counts[LINK_SENT];
+        memset(s->counts, 0, sizeof s->counts);
+        s->counts[LINK_SENT] = sent;
+    }
+    snprintf(task, sizeof task, "checking %s", t->link->bucket);
+    job_begin(c->job, task, 0);
+    c->restored_ms = s->era > s->settled_era ? s->era : 0;
+    c->force = s->force;
+    c->mends = s->stage == LINK_COMPARING;
+    c->counts = s->counts;
+    rc = link_ask_lifecycle(c, err);
+    rc = rc == 0 ? link_compare(c, &t->place->after, &end, err) : rc;
+    if (!end) {
+        return rc;
+    }
+    free(t->place->after);
+    t->place->after = NULL;
+    s->compared_ms = clock_real_ms();
+    if (c->mends && (s->counts[LINK_SENT] > 0 || asks_back(t))) {
+        s->stage = LINK_SENDING;
+    } else {
+        finish(t);
+    }
+    return 0;
+}
+
 static void confirm_if(struct turn *t, bool needed)
 {
     if (needed) {
@@ -266,15 +301,8 @@ static void confirm_if(struct turn *t, bool needed)
 
 static int await_queue(struct turn *t, struct err *err)
 {
-    struct meta *m = t->checker->store->meta;
-    int rc = 0;
+    int rc = await_attempts(t, t->state.compared_ms, err);
 
-    for (unsigned i = 0;
-         i < meta_partitions(m) && rc == 0 && !t->waits && is_open(t->link);
-         i++) {
-        rc = is_sending(meta_partition(m, i), t->link->bucket,
-                        t->state.compared_ms, &t->waits, err);
-    }
     if (rc == 0 && !t->waits) {
         t->state.stage = asks_back(t) ? LINK_WAITING : LINK_CONFIRMING;
     }
@@ -401,7 +429,8 @@ static struct place *place_of(struct checker *k, const struct link_backlog *b)
         p->after = NULL;
         p->since_ms = b->check->since_ms;
         p->step = b->check->step;
-        p->next_ms = p->retry_until_ms = p->fails = p->waits = 0;
+        p->next_ms = p->retry_until_ms = p->scanned_ms = p->fails = p->waits =
+            0;
     }
     p->seen = true;
     return p;

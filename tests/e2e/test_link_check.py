@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import shutil
+import threading
 
 import pytest
 
@@ -52,6 +53,10 @@ class Side:
     def state(self):
         links = json.loads(self.server.raw().request("GET", path="/-/links").body)["links"]
         return next(link for link in links if link["bucket"] == self.bucket)
+
+    def rounds(self, name):
+        jobs = json.loads(self.cli("job", "ls", "--json").stdout)
+        return next(job for job in jobs if job["name"] == name)["rounds"]
 
     def drain(self):
         eventually(lambda: (now := self.state())["owed"] == 0 and now["existing"] != "walking" and
@@ -141,7 +146,31 @@ def test_a_link_that_is_added_again_begins_with_a_check(sides):
     here.drain()
     there.s3.delete_object(**version)
     here.cli("link", "rm", here.bucket)
-    here.link("godwit")
+    # The check gets a turn while the scan's copy, which the remote will pass over, is on its way.
+    line, held, go_on = there.lines["godwit"], threading.Event(), threading.Event()
+
+    def hold_the_first(answer):
+        if not held.is_set():
+            held.set()
+            go_on.wait()
+        return answer
+
+    for job in ("links", "link_checks"):
+        here.cli("job", "pause", job)
+    here.cli("link", "add", here.bucket, "godwit")
+    line.change = hold_the_first
+    try:
+        here.cli("job", "resume", "links")
+        eventually(lambda: held.is_set() and here.state()["existing"] == "done")
+        rounds = here.rounds("link_checks")
+        here.cli("job", "resume", "link_checks")
+        eventually(lambda: here.rounds("link_checks") > rounds + 1 or
+                   here.state()["check"]["state"] == "idle")
+    finally:
+        line.change = None
+        go_on.set()
+        here.cli("job", "resume", "link_checks")
+    here.drain()
     assert there.rows() == here.rows()
 
 
