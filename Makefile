@@ -187,7 +187,12 @@ $(B)/commit: FORCE
 	    { [ "$$commit" = "$$(cat $@ 2>/dev/null)" ] || echo "$$commit" > $@; }
 
 # The console: console/*, packed, stands in the program by gateway/admin/console.c.
-$(B)/gateway/admin/console.o: $(patsubst %,$(B)/%.gz,$(wildcard console/*.*))
+# The folder is a prerequisite, so that a file that was removed leaves the pack.
+CONSOLE := $(sort $(wildcard $(addprefix console/*.,html css svg js)))
+$(B)/gateway/admin/console.o: $(B)/console.pack
+$(B)/console.pack: console $(CONSOLE:%=$(B)/%.gz)
+	$(Q)for f in $(notdir $(CONSOLE)); do gz=$(B)/console/$$f.gz; \
+	    echo $$f $$(wc -c < $$gz) && cat $$gz || exit; done > $@.new && mv $@.new $@
 $(B)/console/%.gz: console/%
 	@mkdir -p $(@D)
 	$(Q)gzip -9nc $< > $@

@@ -1,9 +1,10 @@
-/* GET /-/console: the web console. The Makefile compresses each file of
- * console/ with gzip, and the assembler embeds it in the program. The files
+/* GET /-/console: the web console. The Makefile packs the files of console/
+ * into one, and the assembler embeds that in the program. The files
  * hold no secret, so they need no signature; the requests that the console
  * makes for a user are signed.
  */
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -16,67 +17,16 @@
 
 #define ETAG_BYTES 8
 
-/* X(symbol, name, type) */
-#define CONSOLE_FILES(X)                                       \
-    X(console_index, "index.html", "text/html; charset=utf-8") \
-    X(console_style, "style.css", "text/css; charset=utf-8")   \
-    X(console_icon, "icon.svg", "image/svg+xml")               \
-    CONSOLE_SCRIPT(X, api)                                     \
-    CONSOLE_SCRIPT(X, archive)                                 \
-    CONSOLE_SCRIPT(X, audit)                                   \
-    CONSOLE_SCRIPT(X, bucket)                                  \
-    CONSOLE_SCRIPT(X, buckets)                                 \
-    CONSOLE_SCRIPT(X, calendar)                                \
-    CONSOLE_SCRIPT(X, chain)                                   \
-    CONSOLE_SCRIPT(X, chart)                                   \
-    CONSOLE_SCRIPT(X, classes)                                 \
-    CONSOLE_SCRIPT(X, demands)                                 \
-    CONSOLE_SCRIPT(X, devices)                                 \
-    CONSOLE_SCRIPT(X, document)                                \
-    CONSOLE_SCRIPT(X, dom)                                     \
-    CONSOLE_SCRIPT(X, encryption)                              \
-    CONSOLE_SCRIPT(X, erasures)                                \
-    CONSOLE_SCRIPT(X, events)                                  \
-    CONSOLE_SCRIPT(X, format)                                  \
-    CONSOLE_SCRIPT(X, groups)                                  \
-    CONSOLE_SCRIPT(X, health)                                  \
-    CONSOLE_SCRIPT(X, keys)                                    \
-    CONSOLE_SCRIPT(X, listing)                                 \
-    CONSOLE_SCRIPT(X, main)                                    \
-    CONSOLE_SCRIPT(X, moves)                                   \
-    CONSOLE_SCRIPT(X, notify)                                  \
-    CONSOLE_SCRIPT(X, object)                                  \
-    CONSOLE_SCRIPT(X, objects)                                 \
-    CONSOLE_SCRIPT(X, overview)                                \
-    CONSOLE_SCRIPT(X, policy)                                  \
-    CONSOLE_SCRIPT(X, preview)                                 \
-    CONSOLE_SCRIPT(X, replication)                             \
-    CONSOLE_SCRIPT(X, rules)                                   \
-    CONSOLE_SCRIPT(X, servers)                                 \
-    CONSOLE_SCRIPT(X, sha256)                                  \
-    CONSOLE_SCRIPT(X, sign)                                    \
-    CONSOLE_SCRIPT(X, signin)                                  \
-    CONSOLE_SCRIPT(X, trouble)                                 \
-    CONSOLE_SCRIPT(X, upload)                                  \
-    CONSOLE_SCRIPT(X, users)                                   \
-    CONSOLE_SCRIPT(X, zip)
-#define CONSOLE_SCRIPT(X, name) \
-    X(console_##name, #name ".js", "text/javascript; charset=utf-8")
+/* For each file, a line "NAME SIZE" and then its SIZE bytes of gzip. */
+__asm__(
+    ".pushsection .rodata\npack:\n.incbin \"console.pack\"\n"
+    ".byte 0\n.popsection");
+extern const char pack[];
 
-#define X(symbol, name, type)                                             \
-    __asm__(".pushsection .rodata\n" #symbol ":\n.incbin \"console/" name \
-            ".gz\"\n" #symbol "_end:\n.popsection");                      \
-    extern const uint8_t symbol[], symbol##_end[];
-CONSOLE_FILES(X)
-#undef X
-
-static const struct file {
-    const char *name, *type;
-    const uint8_t *data, *end;
-} files[] = {
-#define X(symbol, name, type) {name, type, symbol, symbol##_end},
-    CONSOLE_FILES(X)
-#undef X
+struct file {
+    const char *type;
+    const void *data;
+    size_t len;
 };
 
 /* The page loads nothing from other hosts, runs no inline script, cannot be
@@ -88,7 +38,18 @@ static const char security_policy[] =
     "frame-ancestors 'none'; base-uri 'none'; form-action 'none'; "
     "require-trusted-types-for 'script'; trusted-types godwit-xml";
 
-static const struct file *find_file(const char *path)
+/* The Makefile packs only these four kinds of file. */
+static const char *type_of(const char *name)
+{
+    const char *ending = strrchr(name, '.');
+
+    return strcmp(ending, ".js") == 0    ? "text/javascript; charset=utf-8"
+           : strcmp(ending, ".css") == 0 ? "text/css; charset=utf-8"
+           : strcmp(ending, ".svg") == 0 ? "image/svg+xml"
+                                         : "text/html; charset=utf-8";
+}
+
+static bool find_file(const char *path, struct file *out)
 {
     const char *name = path + strlen(CONSOLE_PATH);
 
@@ -96,37 +57,42 @@ static const struct file *find_file(const char *path)
     if (*name == '\0') {
         name = "index.html";
     }
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
-        if (strcmp(files[i].name, name) == 0) {
-            return &files[i];
+    for (const char *line = pack; *line != '\0';) {
+        size_t name_len = strcspn(line, " ");
+        char *end;
+        size_t len = strtoul(line + name_len, &end, 10);
+        if (strlen(name) == name_len && memcmp(line, name, name_len) == 0) {
+            *out = (struct file){type_of(name), end + 1, len};
+            return true;
         }
+        line = end + 1 + len;
     }
-    return NULL;
+    return false;
 }
 
 static void serve_file(struct request *r)
 {
-    const struct file *f = find_file(r->path);
     const char *known = request_header(r, "if-none-match");
     char etag[2 * ETAG_BYTES + 3] = "\"";
     uint8_t sum[DIGEST_MAX];
+    struct file f;
 
-    if (f == NULL) {
+    if (!find_file(r->path, &f)) {
         reply_error(r, S3_NotFound, NULL);
         request_done(r);
         return;
     }
-    digest_of(DIGEST_SHA256, f->data, (size_t)(f->end - f->data), sum);
+    digest_of(DIGEST_SHA256, f.data, f.len, sum);
     text_hex(sum, ETAG_BYTES, etag + 1);
     strcat(etag, "\"");
     if (known != NULL && strcmp(known, etag) == 0) {
         reply(r, 304);
-        reply_length(r, (uint64_t)(f->end - f->data));
+        reply_length(r, f.len);
     } else {
         reply(r, 200);
-        reply_header(r, "Content-Type", "%s", f->type);
+        reply_header(r, "Content-Type", "%s", f.type);
         reply_header(r, "Content-Encoding", "gzip");
-        buf_append(&r->reply_body, f->data, (size_t)(f->end - f->data));
+        buf_append(&r->reply_body, f.data, f.len);
     }
     reply_header(r, "x-godwit-region", "%s", r->store->region);
     reply_header(r, "ETag", "%s", etag);
