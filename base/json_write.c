@@ -74,6 +74,12 @@ struct json_writer json_write_start(struct buf *out)
     return w;
 }
 
+struct json_writer json_write_line(struct json_writer *w)
+{
+    buf_char(json_write_value(w, NULL), '\n');
+    return json_write_start(w->out);
+}
+
 void json_write_finish(struct json_writer *w)
 {
     while (w->depth > 0) {

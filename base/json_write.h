@@ -57,6 +57,10 @@ void json_write_raw(struct json_writer *w, const char *name, const char *fmt,
  * append exactly one JSON value. */
 struct buf *json_write_value(struct json_writer *w, const char *name);
 
+/* Returns a writer for the next item of the open array of @w: an object, on a
+ * line of its own. Finish it before @w is used again. */
+struct json_writer json_write_line(struct json_writer *w);
+
 /* Appends @s as a quoted and escaped JSON string, outside any writer. */
 void json_write_quoted(struct buf *out, const char *s);
 

@@ -318,11 +318,5 @@ int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
 int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
                          const char *note, const struct command_actor *by,
                          char **out, struct err *err);
-/* Creates a join token that is valid for @for_ms milliseconds. The function
- * appends the token to @out, as the JSON response that the admin API returns.
- * The caller must wipe @out after use, because the token is a secret. */
-int cluster_token_json(struct cluster *c, uint64_t for_ms, uint32_t uses,
-                       const char *note, const struct command_actor *by,
-                       struct buf *out, struct err *err);
 
 #endif

@@ -591,20 +591,3 @@ int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
     mem_wipe(&t, sizeof t);
     return rc;
 }
-
-int cluster_token_json(struct cluster *c, uint64_t for_ms, uint32_t uses,
-                       const char *note, const struct command_actor *by,
-                       struct buf *out, struct err *err)
-{
-    uint64_t expires_ms = clock_real_ms() + for_ms;
-    char *text;
-    int rc = cluster_token_create(c, expires_ms, uses, note, by, &text, err);
-
-    if (rc == 0) {
-        buf_printf(out, "{\"token\":\"%s\",\"expires_ms\":%llu,\"uses\":%u}\n",
-                   text, (unsigned long long)expires_ms, uses);
-        mem_wipe(text, strlen(text));
-        free(text);
-    }
-    return rc;
-}

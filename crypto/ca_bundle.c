@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/fs.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
@@ -152,7 +152,7 @@ int ca_bundle_of_file(const char *path, struct buf *out, struct err *err)
     return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
 }
 
-static void describe(const X509 *cert, struct buf *json)
+static void describe(const X509 *cert, struct json_writer *w)
 {
     uint8_t digest[EVP_MAX_MD_SIZE];
     char hex[2 * EVP_MAX_MD_SIZE + 1];
@@ -166,28 +166,26 @@ static void describe(const X509 *cert, struct buf *json)
     X509_NAME_print_ex(bio, X509_get_subject_name(cert), 0, XN_FLAG_RFC2253);
     subject = bio_finish(bio);
     CHECK(X509_digest(cert, EVP_sha256(), digest, &len) == 1);
-    buf_char(json, '{');
-    put_json_member(json, "subject", subject, false);
-    put_json_member(json, "sha256", text_hex(digest, len, hex), false);
-    put_json_u64(json, "expires_ms", end_s > 0 ? (uint64_t)end_s * 1000 : 0,
-                 true);
-    buf_char(json, '}');
+    json_write_object(w, NULL);
+    json_write_text(w, "subject", subject);
+    json_write_text(w, "sha256", text_hex(digest, len, hex));
+    json_write_u64(w, "expires_ms", end_s > 0 ? (uint64_t)end_s * 1000 : 0);
+    json_write_end(w);
     free(subject);
 }
 
-void ca_bundle_describe(const char *bundle, struct buf *json)
+void ca_bundle_describe(const char *bundle, struct json_writer *w,
+                        const char *name)
 {
     BIO *bio = BIO_new_mem_buf(bundle, -1);
     X509 *cert;
 
-    buf_char(json, '[');
-    for (size_t n = 0;
-         (cert = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL; n++) {
-        buf_str(json, n > 0 ? "," : "");
-        describe(cert, json);
+    json_write_array(w, name);
+    while ((cert = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL) {
+        describe(cert, w);
         X509_free(cert);
     }
-    buf_char(json, ']');
+    json_write_end(w);
     BIO_free(bio);
     ERR_clear_error();
 }

@@ -13,6 +13,7 @@
 
 struct buf;
 struct err;
+struct json_writer;
 
 /* Room for about 16 RSA certificates. One store needs one or two. */
 #define CA_BUNDLE_MAX ((size_t)32 << 10)
@@ -25,8 +26,10 @@ int ca_bundle_of_text(const char *text, struct buf *out, struct err *err);
  * in any encoding of base/text_file.h. Other errors are those of fs_read. */
 int ca_bundle_of_file(const char *path, struct buf *out, struct err *err);
 
-/* Appends a JSON array with the subject, SHA-256 fingerprint and expiry of each
- * certificate of @bundle, which may be "". The subjects are printable ASCII. */
-void ca_bundle_describe(const char *bundle, struct buf *json);
+/* Writes the array @name with the subject, SHA-256 fingerprint and expiry of
+ * each certificate of @bundle, which may be "". The subjects are printable
+ * ASCII. */
+void ca_bundle_describe(const char *bundle, struct json_writer *w,
+                        const char *name);
 
 #endif

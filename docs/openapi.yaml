@@ -8,7 +8,8 @@ info:
     Requests are signed as those of S3 are (Signature Version 4, service s3), by root, by a
     user whose policy allows `godwit:` and the operation (the operationId here, as in
     `godwit:AdminUsers`), or by temporary credentials of theirs. What changes something
-    takes query parameters, or a JSON body where secrets are in it. Errors are S3's: XML
+    takes query parameters, or a JSON body where secrets are in it. An unknown member of such
+    a body is an error, except in a device's own requests. Errors are S3's: XML
     with Code and Message; nothing has changed then. Members may come to be more: who
     reads an answer leaves out what he does not know.
 servers:

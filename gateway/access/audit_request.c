@@ -62,9 +62,8 @@ static bool is_wanted(const struct request *r, const char *bucket,
  * itself behind the first, of which each would make the next. */
 static bool is_silent(const struct request *r)
 {
-    return r->op == S3_OP_NONE || r->op == S3_OP_Live || r->op == S3_OP_Ready ||
-           r->op == S3_OP_Metrics || r->op == S3_OP_Health ||
-           r->op == S3_OP_Console || r->op == S3_OP_Preflight ||
+    return r->op == S3_OP_NONE || r->op == S3_OP_Preflight ||
+           s3_op_has(r->op, ROUTE_PUBLIC) ||
            (r->op == S3_OP_AdminAudit && request_param(r, "after") != NULL);
 }
 

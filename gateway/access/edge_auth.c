@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/ca_cert.h"
@@ -93,6 +93,7 @@ static struct edge_peer *peer_of(struct request *r)
 
 void edge_error(struct request *r, int status, const char *fmt, ...)
 {
+    struct json_writer w;
     struct err err;
     va_list ap;
 
@@ -100,11 +101,9 @@ void edge_error(struct request *r, int status, const char *fmt, ...)
     vsnprintf(err.text, sizeof err.text, fmt, ap);
     va_end(ap);
     r->err = err;
-    reply(r, status);
-    reply_header(r, "Content-Type", "application/json");
-    buf_str(&r->reply_body, "{\"error\":");
-    put_json_text(&r->reply_body, err.text);
-    buf_str(&r->reply_body, "}\n");
+    w = json_write_start(&r->reply_body);
+    json_write_text(&w, "error", err.text);
+    reply_json_finish(r, status, &w);
 }
 
 /* In the form that the path has. Not AccessDenied: that is about an object,

@@ -9,9 +9,7 @@
 
 bool own_keys_are_asked(const struct request *r)
 {
-    return (r->op == S3_OP_AdminKeys || r->op == S3_OP_AdminKeyPut ||
-            r->op == S3_OP_AdminKeyRemove) &&
-           request_param(r, "own") != NULL;
+    return s3_op_has(r->op, ROUTE_OWN_KEYS) && request_param(r, "own") != NULL;
 }
 
 int own_keys_check(const struct request *r, struct err *err)

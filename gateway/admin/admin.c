@@ -7,7 +7,7 @@
 
 #include "base/alarm.h"
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/metrics.h"
 #include "base/pool.h"
 #include "cluster/cluster.h"
@@ -26,50 +26,6 @@
 #include "store/mirror/mirror.h"
 #include "store/store.h"
 
-/* An election takes about a second, and load balancers need not hear of it. */
-
-bool admin_param_is_true(const struct request *r, const char *name)
-{
-    const char *value = request_param(r, name);
-
-    return value != NULL && strcmp(value, "true") == 0;
-}
-
-bool admin_is_ready(struct request *r)
-{
-    bool ready = atomic_load(&r->store->ready);
-
-    if (!ready) {
-        reply_error(r, S3_ServiceUnavailable, "the server is starting");
-    }
-    return ready;
-}
-
-bool admin_propose(struct request *r, const char *what)
-{
-    struct err err = {{0}};
-    int rc = request_propose_wait(r, NULL, &err);
-
-    buf_clear(&r->command);
-    switch (rc) {
-        case 0:
-            return true;
-        case ERR_EXISTS:
-            reply_error(r, S3_PreconditionFailed, "%s: already exists", what);
-            break;
-        case ERR_NOT_FOUND:
-            reply_error(r, S3_NotFound, "%s: does not exist", what);
-            break;
-        case ERR_PRECONDITION:
-            reply_error(r, S3_PreconditionFailed, "%s: still owns buckets",
-                        what);
-            break;
-        default:
-            reply_err(r, rc, &err);
-    }
-    return false;
-}
-
 void admin_live(struct request *r)
 {
     reply(r, 200);
@@ -78,6 +34,7 @@ void admin_live(struct request *r)
     request_done(r);
 }
 
+/* An election takes about a second, and load balancers need not hear of it. */
 const char *admin_unready(struct store *store)
 {
     struct meta_stats s;
@@ -156,7 +113,7 @@ static uint64_t room_of(struct drives *drives, size_t i, uint64_t free_bytes)
     return sharing > 0 ? free_bytes / sharing : free_bytes;
 }
 
-static void drive_json(struct buf *b, struct drives *drives,
+static void drive_json(struct json_writer *w, struct drives *drives,
                        const struct meta_registry *r, size_t i)
 {
     struct shard_store_stats s;
@@ -164,111 +121,109 @@ static void drive_json(struct buf *b, struct drives *drives,
 
     drives_stats(drives, i, &s);
     state = is_removed(r, s.drive) ? "removed" : state_name(s.state);
-    buf_char(b, '{');
-    put_json_u64(b, "id", s.drive, false);
-    buf_str(b, "\"path\":");
-    put_json_text(b, drives_path(drives, i));
-    buf_char(b, ',');
-    put_json_u64(b, "room_bytes", room_of(drives, i, s.free_bytes), true);
-    buf_printf(b, ",\"state\":\"%s\",\"reason\":", state);
-    put_json_text(b, s.state == DRIVE_UP ? "" : s.reason);
-    buf_char(b, ',');
-    put_json_u64(b, "shards", s.shards, false);
-    put_json_u64(b, "live_bytes", s.live_bytes, false);
-    put_json_u64(b, "used_bytes", s.used_bytes, false);
-    put_json_u64(b, "free_bytes", s.free_bytes, false);
-    put_json_u64(b, "size_bytes", s.size_bytes, false);
-    put_json_u64(b, "corrupt", s.corrupt, false);
-    put_json_u64(b, "scrubbed_bytes", s.scrubbed_bytes, false);
-    put_json_u64(b, "compacted_bytes", s.compacted_bytes, false);
-    put_json_u64(b, "puts", s.puts, false);
-    put_json_u64(b, "syncs", s.syncs, true);
-    buf_char(b, '}');
+    json_write_object(w, NULL);
+    json_write_u64(w, "id", s.drive);
+    json_write_text(w, "path", drives_path(drives, i));
+    json_write_u64(w, "room_bytes", room_of(drives, i, s.free_bytes));
+    json_write_text(w, "state", state);
+    json_write_text(w, "reason", s.state == DRIVE_UP ? "" : s.reason);
+    json_write_u64(w, "shards", s.shards);
+    json_write_u64(w, "live_bytes", s.live_bytes);
+    json_write_u64(w, "used_bytes", s.used_bytes);
+    json_write_u64(w, "free_bytes", s.free_bytes);
+    json_write_u64(w, "size_bytes", s.size_bytes);
+    json_write_u64(w, "corrupt", s.corrupt);
+    json_write_u64(w, "scrubbed_bytes", s.scrubbed_bytes);
+    json_write_u64(w, "compacted_bytes", s.compacted_bytes);
+    json_write_u64(w, "puts", s.puts);
+    json_write_u64(w, "syncs", s.syncs);
+    json_write_end(w);
 }
 
-static void catalogue_json(struct buf *b, struct meta *m)
+static void catalogue_json(struct json_writer *w, struct meta *m)
 {
     struct meta_stats s;
 
     meta_stats(m, &s);
-    buf_str(b, "\"catalogue\":{");
-    put_json_u64(b, "applied_index", s.applied_index, false);
-    put_json_u64(b, "clock_ms", s.clock_ms, false);
-    put_json_u64(b, "term", s.term, false);
-    put_json_u64(b, "leader", s.leader_server, false);
-    put_json_u64(b, "leaderless_ms", s.leaderless_ms, false);
-    put_json_u64(b, "buckets", s.buckets, false);
-    put_json_u64(b, "objects", s.objects, false);
-    put_json_u64(b, "uploads", s.uploads, false);
-    put_json_u64(b, "garbage", s.garbage, false);
-    put_json_u64(b, "commands", s.commands, false);
-    put_json_u64(b, "entries", s.entries, false);
-    put_json_u64(b, "log_bytes", s.log_bytes, false);
-    put_json_u64(b, "database_bytes", s.database_bytes, false);
-    put_json_u64(b, "database_free_bytes", s.database_free_bytes, false);
-    put_json_bool(b, "shrinking", s.shrinking, false);
-    put_json_bool(b, "checksums", s.checksums, false);
-    put_json_member(b, "no_room", s.room_why.text, true);
-    buf_str(b, "},");
+    json_write_object(w, "catalogue");
+    json_write_u64(w, "applied_index", s.applied_index);
+    json_write_u64(w, "clock_ms", s.clock_ms);
+    json_write_u64(w, "term", s.term);
+    json_write_u64(w, "leader", s.leader_server);
+    json_write_u64(w, "leaderless_ms", s.leaderless_ms);
+    json_write_u64(w, "buckets", s.buckets);
+    json_write_u64(w, "objects", s.objects);
+    json_write_u64(w, "uploads", s.uploads);
+    json_write_u64(w, "garbage", s.garbage);
+    json_write_u64(w, "commands", s.commands);
+    json_write_u64(w, "entries", s.entries);
+    json_write_u64(w, "log_bytes", s.log_bytes);
+    json_write_u64(w, "database_bytes", s.database_bytes);
+    json_write_u64(w, "database_free_bytes", s.database_free_bytes);
+    json_write_bool(w, "shrinking", s.shrinking);
+    json_write_bool(w, "checksums", s.checksums);
+    json_write_text(w, "no_room", s.room_why.text);
+    json_write_end(w);
 }
 
-static void mirror_json(struct buf *b, struct mirror *m)
+static void mirror_json(struct json_writer *w, struct mirror *m)
 {
     struct mirror_status s;
 
     mirror_status(m, &s);
-    buf_str(b, "\"mirror\":{");
-    put_json_member(b, "state", s.state, false);
-    put_json_u64(b, "drives", s.n, false);
-    put_json_u64(b, "needed", s.k, false);
-    put_json_u64(b, "key_drives", s.key_threshold, false);
-    put_json_bool(b, "key_shared", s.key_shared, false);
-    put_json_u64(b, "bytes", s.bytes, false);
-    put_json_bool(b, "waits", s.waits, false);
-    put_json_member(b, "why", s.why, true);
-    buf_str(b, "},");
+    json_write_object(w, "mirror");
+    json_write_text(w, "state", s.state);
+    json_write_u64(w, "drives", s.n);
+    json_write_u64(w, "needed", s.k);
+    json_write_u64(w, "key_drives", s.key_threshold);
+    json_write_bool(w, "key_shared", s.key_shared);
+    json_write_u64(w, "bytes", s.bytes);
+    json_write_bool(w, "waits", s.waits);
+    json_write_text(w, "why", s.why);
+    json_write_end(w);
 }
 
-static void traffic_json(struct buf *b)
+static void traffic_json(struct json_writer *w)
 {
     struct http_traffic t;
 
     http_traffic(&t);
-    buf_str(b, "\"traffic\":{");
-    put_json_u64(b, "received_bytes", t.received_bytes, false);
-    put_json_u64(b, "sent_bytes", t.sent_bytes, false);
-    put_json_u64(b, "ok", t.ok, false);
-    put_json_u64(b, "client_errors", t.client_errors, false);
-    put_json_u64(b, "server_errors", t.server_errors, false);
-    buf_str(b, "\"times\":[");
+    json_write_object(w, "traffic");
+    json_write_u64(w, "received_bytes", t.received_bytes);
+    json_write_u64(w, "sent_bytes", t.sent_bytes);
+    json_write_u64(w, "ok", t.ok);
+    json_write_u64(w, "client_errors", t.client_errors);
+    json_write_u64(w, "server_errors", t.server_errors);
+    json_write_array(w, "times");
     for (unsigned i = 0; i < METRIC_BUCKETS; i++) {
-        buf_str(b, i > 0 ? ",{" : "{");
+        json_write_object(w, NULL);
         if (i < METRIC_BUCKETS - 1) {
-            put_json_u64(b, "up_to_us", metric_bucket_us(i), false);
+            json_write_u64(w, "up_to_us", metric_bucket_us(i));
         }
-        put_json_u64(b, "requests", t.times[i], true);
-        buf_char(b, '}');
+        json_write_u64(w, "requests", t.times[i]);
+        json_write_end(w);
     }
-    buf_str(b, "]},");
+    json_write_end(w);
+    json_write_end(w);
 }
 
-static void alarms_json(struct buf *b, struct cluster *cluster)
+static void alarms_json(struct json_writer *w, struct cluster *cluster)
 {
     struct alarms alarms = {0};
 
     cluster_alarms(cluster, &alarms);
-    buf_str(b, "\"alarms\":[");
+    json_write_array(w, "alarms");
     for (size_t i = 0; i < alarms.count; i++) {
         const struct alarm *a = &alarms.items[i];
-        buf_str(b, i > 0 ? ",{" : "{");
-        put_json_member(b, "name", a->name, false);
-        put_json_u64(b, "server", a->server, false);
-        put_json_member(b, "title", a->title, false);
-        put_json_member(b, "says", a->says, false);
-        put_json_member(b, "todo", a->todo, true);
-        buf_char(b, '}');
+        json_write_object(w, NULL);
+        json_write_text(w, "name", a->name);
+        json_write_u64(w, "server", a->server);
+        json_write_text(w, "title", a->title);
+        json_write_text(w, "says", a->says);
+        json_write_text(w, "todo", a->todo);
+        json_write_end(w);
     }
-    buf_str(b, "],");
+    json_write_end(w);
     alarms_free(&alarms);
 }
 
@@ -281,28 +236,25 @@ void admin_survey(struct store *store, struct survey *out)
     }
 }
 
-static void redundancy_json(struct buf *b, struct store *store)
+static void redundancy_json(struct json_writer *w, struct store *store)
 {
     struct redundancy r;
     struct survey s;
 
     admin_survey(store, &s);
     redundancy_judge(&s, &r);
-    buf_str(b, "\"redundancy\":{");
-    put_json_member(b, "state", r.name, false);
-    put_json_member(b, "says", r.says, false);
-    put_json_member(b, "todo", r.todo, false);
-    put_json_u64(b, "servers_unchecked", s.unchecked.count + s.silent.count,
-                 false);
-    put_json_u64(b, "chunks_queued", s.chunks_queued, false);
-    put_json_u64(b, "chunks_lost", s.chunks_lost, true);
-    buf_str(b, "},");
+    json_write_object(w, "redundancy");
+    json_write_text(w, "state", r.name);
+    json_write_text(w, "says", r.says);
+    json_write_text(w, "todo", r.todo);
+    json_write_u64(w, "servers_unchecked", s.unchecked.count + s.silent.count);
+    json_write_u64(w, "chunks_queued", s.chunks_queued);
+    json_write_u64(w, "chunks_lost", s.chunks_lost);
+    json_write_end(w);
 }
 
-void admin_status(struct request *r)
+void admin_status_json(struct store *store, struct json_writer *w)
 {
-    struct store *store = r->store;
-    struct buf *b = &r->reply_body;
     struct object_store_stats s = {0};
     struct meta_registry registry = {0}; /* alone it stays empty */
     const char *unready = admin_unready(store);
@@ -312,53 +264,57 @@ void admin_status(struct request *r)
         meta_registry_local(store->meta, &registry, NULL) != 0) {
         meta_registry_free(&registry);
     }
-    reply_json(r);
-    buf_printf(b, "{\"version\":\"%s\",", format_program());
-    put_json_u64(b, "uptime_s", (clock_mono_ms() - store->start_ms) / 1000,
-                 false);
-    put_json_bool(b, "ready", unready == NULL, false);
-    put_json_member(b, "unready", unready != NULL ? unready : "", false);
-    put_json_bool(b, "removed", cluster_removed(store->cluster), false);
-    put_json_member(b, "ec", ec_policy_text(store->policy, policy), false);
-    buf_str(b, "\"drives\":[");
+    json_write_text(w, "version", format_program());
+    json_write_u64(w, "uptime_s", (clock_mono_ms() - store->start_ms) / 1000);
+    json_write_bool(w, "ready", unready == NULL);
+    json_write_text(w, "unready", unready != NULL ? unready : "");
+    json_write_bool(w, "removed", cluster_removed(store->cluster));
+    json_write_text(w, "ec", ec_policy_text(store->policy, policy));
+    json_write_array(w, "drives");
     for (size_t i = 0; i < drives_count(store->drives); i++) {
-        if (i > 0) {
-            buf_char(b, ',');
-        }
-        drive_json(b, store->drives, &registry, i);
+        drive_json(w, store->drives, &registry, i);
     }
-    buf_str(b, "],");
+    json_write_end(w);
     if (store->cluster != NULL) {
-        admin_cluster_json(store, &registry, b);
+        admin_cluster_json(store, &registry, w);
     }
-    admin_labels_json(store, &registry, b);
-    admin_recode_json(store, b);
-    admin_jobs_json(store, b);
-    admin_limits_json(store, b);
-    admin_access_json(store, b);
-    redundancy_json(b, store); /* after all that reports slots to move */
-    alarms_json(b, store->cluster);
-    catalogue_json(b, store->meta);
-    admin_follow_json(store, b);
-    mirror_json(b, store->mirror);
-    traffic_json(b);
-    buf_str(b, "\"clock\":");
-    timekeeper_json(store, b);
-    buf_str(b, ",\"memory\":{");
-    put_json_u64(b, "pool_used", pool_used(store->pool), false);
-    put_json_u64(b, "pool_budget", pool_budget(store->pool), true);
+    admin_labels_json(store, &registry, w);
+    admin_recode_json(store, w);
+    admin_jobs_json(store, w);
+    admin_limits_json(store, w);
+    admin_access_json(store, w);
+    redundancy_json(w, store); /* after all that reports slots to move */
+    alarms_json(w, store->cluster);
+    catalogue_json(w, store->meta);
+    admin_follow_json(store, w);
+    mirror_json(w, store->mirror);
+    traffic_json(w);
+    json_write_object(w, "clock");
+    timekeeper_json(store, w);
+    json_write_end(w);
+    json_write_object(w, "memory");
+    json_write_u64(w, "pool_used", pool_used(store->pool));
+    json_write_u64(w, "pool_budget", pool_budget(store->pool));
+    json_write_end(w);
     if (atomic_load(&store->ready)) {
         object_store_stats(store->objects, &s);
     }
-    buf_str(b, "},\"object\":{");
-    put_json_u64(b, "chunks_written", s.chunks_written, false);
-    put_json_u64(b, "shards_missed", s.shards_missed, false);
-    put_json_u64(b, "reads_degraded", s.reads_degraded, false);
-    put_json_u64(b, "reads_hedged", s.reads_hedged, false);
-    put_json_u64(b, "shards_repaired", s.shards_repaired, false);
-    put_json_u64(b, "orphans_collected", s.orphans_collected, false);
-    put_json_u64(b, "repairs_waiting", s.repairs_waiting, false);
-    put_json_u64(b, "chunks_lost", s.chunks_lost, true);
-    buf_str(b, "}}\n");
+    json_write_object(w, "object");
+    json_write_u64(w, "chunks_written", s.chunks_written);
+    json_write_u64(w, "shards_missed", s.shards_missed);
+    json_write_u64(w, "reads_degraded", s.reads_degraded);
+    json_write_u64(w, "reads_hedged", s.reads_hedged);
+    json_write_u64(w, "shards_repaired", s.shards_repaired);
+    json_write_u64(w, "orphans_collected", s.orphans_collected);
+    json_write_u64(w, "repairs_waiting", s.repairs_waiting);
+    json_write_u64(w, "chunks_lost", s.chunks_lost);
+    json_write_end(w);
     meta_registry_free(&registry);
+}
+
+int admin_status(struct request *r, struct err *err)
+{
+    (void)err;
+    admin_status_json(r->store, r->json);
+    return 0;
 }

@@ -1,5 +1,10 @@
 /* admin.h: what the files of the admin API share.
  *
+ * The handler of an admin route (gateway/http/admin_routes.h) runs on a worker.
+ * It writes the members of its answer to r->json, and returns 0. What it leaves
+ * open is closed for it. If it returns an ERR_* code, the client gets the reply
+ * of reply_err instead, and nothing of what was written.
+ *
  * Threads: as request.h.
  */
 #ifndef GODWIT_GATEWAY_ADMIN_H
@@ -8,31 +13,67 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "store/documents/s3_error.h"
+
 struct buf;
 struct err;
 struct gateway;
+struct json_writer;
 struct meta_registry;
 struct request;
 struct store;
 struct survey;
 
-/* ---- admin.c ---- */
+/* ---- admin_dispatch.c ---- */
 
-/* Returns false if the server is still starting: an error reply was sent. */
-bool admin_is_ready(struct request *r);
-/* Like admin_is_ready, but also requires a permanent access key of root,
- * because a site of a site group learns every secret key. */
-bool admin_may_manage_sites(struct request *r);
+/* What a handler returns if an error reply was sent. It is no ERR_* code. */
+#define ADMIN_REPLIED (-1)
+
+/* Replies with the error @e, and returns ADMIN_REPLIED. */
+int admin_refuse(struct request *r, enum s3_error e, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+/* reply_err keeps the messages of ERR_NOT_FOUND and ERR_PRECONDITION from the
+ * client. This replies with them, and returns any other @rc as it is. */
+int admin_show_error(struct request *r, int rc, const struct err *err);
+/* The same for the errors of gateway/access/identities.h. */
+int admin_identity_error(struct request *r, int rc, const struct err *err);
+/* Proposes r->command, and replies to an error with a message about @what. */
+int admin_propose(struct request *r, const char *what);
+/* Writes the member "warning", unless @text is empty. */
+void admin_warn(struct request *r, const char *text);
+
+/* Replies with r->reply_body, which is not JSON, and returns 0. */
+int admin_reply_raw(struct request *r, const char *content_type);
+
+struct admin_member {
+    const char *name;  /* NULL ends a list */
+    const char **text; /* NULL if the handler reads it from r->body */
+};
+
+/* Points each @text to the string or number in r->body, and leaves it as it is
+ * if the member is missing. Returns ERR_BAD_INPUT for a member that is not
+ * listed or has another type. If *@text is a default and not NULL, null counts
+ * as missing; otherwise null could mean "keep" as well as "remove". */
+int admin_read_body(const struct request *r, const struct admin_member *members,
+                    struct err *err);
 /* Returns true if the request has the parameter @name with the value "true". */
 bool admin_param_is_true(const struct request *r, const char *name);
+
+/* The checks behind the flags of a route, for a handler that needs one only for
+ * some requests. They return false if an error reply was sent. */
+bool admin_is_ready(struct request *r);
+bool admin_is_in_cluster(struct request *r);
+bool admin_may_manage_sites(struct request *r);
+
+/* ---- admin.c ---- */
+
+/* Writes the members of /-/status. Each admin_*_json below writes a part. */
+void admin_status_json(struct store *store, struct json_writer *w);
 /* Why S3 is not served here, as load balancers, people and monitors are told;
  * NULL: it is. */
 const char *admin_unready(struct store *store);
 /* Asks all servers whether shards are missing (cluster/survey.h). Blocks. */
 void admin_survey(struct store *store, struct survey *out);
-/* Propose r->command, which is about @what. Returns false if an error reply was
- * sent. */
-bool admin_propose(struct request *r, const char *what);
 /* Of users and groups: admin_users.c. */
 bool admin_is_user_name(const char *s);
 
@@ -43,23 +84,23 @@ void admin_register_metrics(struct store *store);
 
 /* ---- admin_bucket.c ---- */
 
-/* The member "recoding" of /-/status, with a comma behind. */
-void admin_recode_json(struct store *store, struct buf *b);
+/* Writes the member "recoding". */
+void admin_recode_json(struct store *store, struct json_writer *w);
 
 /* ---- admin_follow.c ---- */
 
-/* Appends the status member "follow", and a comma. */
-void admin_follow_json(struct store *store, struct buf *b);
+/* Writes the member "follow". */
+void admin_follow_json(struct store *store, struct json_writer *w);
 
 /* ---- admin_jobs.c ---- */
 
-/* The member "jobs" of /-/status, with a comma behind. */
-void admin_jobs_json(struct store *store, struct buf *b);
+/* Writes the member "jobs". */
+void admin_jobs_json(struct store *store, struct json_writer *w);
 
 /* ---- admin_access.c ---- */
 
-/* Appends the status member "undecided_accounts", and a comma. */
-void admin_access_json(struct store *store, struct buf *b);
+/* Writes the member "undecided_accounts". */
+void admin_access_json(struct store *store, struct json_writer *w);
 
 /* ---- admin_usage.c ---- */
 
@@ -67,30 +108,26 @@ void admin_access_json(struct store *store, struct buf *b);
  * describes them. *@counted tells whether they are enforced yet. */
 int admin_set_limits(struct request *r, const char *subject,
                      const uint64_t *value, bool *counted, struct err *err);
-/* Appends the member "limit_warnings" of /-/status, with a comma behind. */
-void admin_limits_json(struct store *store, struct buf *b);
+/* Writes the member "limit_warnings". */
+void admin_limits_json(struct store *store, struct json_writer *w);
 /* Appends the metrics of buckets, whose labels change from one time to the
  * next. */
 void admin_usage_metrics(struct store *store, struct buf *b);
 
 /* ---- admin_cluster.c ---- */
 
-/* The member "cluster" of /-/status, with a comma behind. @r is empty while no
- * cluster was made. */
+/* Writes the member "cluster". @r is empty while no cluster was made. */
 void admin_cluster_json(struct store *store, const struct meta_registry *r,
-                        struct buf *b);
-/* Replies 200 with a JSON object that has @warning, unless that is empty. */
-void admin_reply_warning(struct request *r, const char *warning);
+                        struct json_writer *w);
 
 /* ---- admin_labels.c ---- */
 
-/* Appends the member "labels" of /-/status and, on a single server,
- * "moves_left", each with a comma. @r is as above. */
+/* Writes the member "labels" and, on a single server, "moves_left". @r is as
+ * above. */
 void admin_labels_json(struct store *store, const struct meta_registry *r,
-                       struct buf *b);
-/* Labels the drives that the request names, as labels_set does. The caller
- * replies. */
-int admin_label_drives(struct request *r, char *warning, struct err *err);
+                       struct json_writer *w);
+/* Labels the drives that the request names, as labels_set does. */
+int admin_label_drives(struct request *r, struct err *err);
 
 /* ---- control.c ---- */
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/iam_role.h"
@@ -123,47 +123,39 @@ static const char *path_of(const char *resource)
                                            : NULL;
 }
 
-static const char *param(struct request *r, const char *name)
+static void put_decision(struct json_writer *w, const struct decision *d)
 {
-    const char *text = request_param(r, name);
-
-    return text != NULL ? text : "";
-}
-
-static void put_decision(struct buf *b, const struct decision *d)
-{
-    put_json_member(b, "rule", decision_rule_name(d->rule), false);
-    put_json_member(b, "statement", d->statement != NULL ? d->statement : "",
-                    true);
+    json_write_text(w, "rule", decision_rule_name(d->rule));
+    json_write_text(w, "statement", d->statement != NULL ? d->statement : "");
 }
 
 /* ---- who ---- */
 
-static void put_line(void *list, const struct review_line *line)
+static void put_line(void *writer, const struct review_line *line)
 {
     static const char *const deeds[REVIEW_DEEDS] = {"read", "write", "delete"};
-    struct buf *b = list;
+    struct json_writer *w = writer;
 
-    buf_str(b, b->len > 0 ? ",{" : "{");
+    json_write_object(w, NULL);
     for (size_t i = 0; i < REVIEW_DEEDS; i++) {
         const struct review_right *right = &line->rights[i];
         if (right->action != NULL) {
-            buf_printf(b, "\"%s\":{", deeds[i]);
-            put_json_member(b, "action", right->action, false);
-            put_json_bool(b, "some_keys", right->some_keys, false);
-            put_json_bool(b, "conditional", right->conditional, false);
-            put_decision(b, &right->decision);
-            buf_str(b, "},");
+            json_write_object(w, deeds[i]);
+            json_write_text(w, "action", right->action);
+            json_write_bool(w, "some_keys", right->some_keys);
+            json_write_bool(w, "conditional", right->conditional);
+            put_decision(w, &right->decision);
+            json_write_end(w);
         }
     }
-    put_json_member(b, "name", line->principal, false);
-    put_json_member(b, "kind", line->kind, true);
-    buf_char(b, '}');
+    json_write_text(w, "name", line->principal);
+    json_write_text(w, "kind", line->kind);
+    json_write_end(w);
 }
 
 static int take_place(struct request *r, struct asking *a, struct err *err)
 {
-    const char *path = path_of(param(r, "resource"));
+    const char *path = path_of(request_param_text(r, "resource"));
     int rc = path != NULL ? take_path(a, path, err)
                           : err_set(err, ERR_BAD_INPUT,
                                     "resource: must be s3://BUCKET[/KEY]");
@@ -175,34 +167,20 @@ static int take_place(struct request *r, struct asking *a, struct err *err)
     return rc == 0 && !a->q.any_key ? take_object(r, a, err) : rc;
 }
 
-void admin_access_who(struct request *r)
+int admin_access_who(struct request *r, struct err *err)
 {
-    struct buf list = {0};
-    struct err err = {{0}};
-    struct asking *a;
-    int rc;
+    struct asking *a = asking_new(r);
+    int rc = take_place(r, a, err);
 
-    if (!admin_is_ready(r)) {
-        return;
+    if (rc == 0) {
+        json_write_bool(
+            r->json, "object_acls",
+            a->q.any_key && a->bucket->ownership != ACCESS_OWNER_ENFORCED);
+        json_write_array(r->json, "principals");
+        rc = access_review(r->store, &a->q, put_line, r->json, err);
     }
-    a = asking_new(r);
-    rc = take_place(r, a, &err);
-    rc = rc == 0 ? access_review(r->store, &a->q, put_line, &list, &err) : rc;
-    if (rc != 0) {
-        identities_reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_json_bool(
-            &r->reply_body, "object_acls",
-            a->q.any_key && a->bucket->ownership != ACCESS_OWNER_ENFORCED,
-            false);
-        buf_str(&r->reply_body, "\"principals\":[");
-        buf_append(&r->reply_body, list.data, list.len);
-        buf_str(&r->reply_body, "]}\n");
-    }
-    buf_free(&list);
     asking_free(a);
+    return admin_identity_error(r, rc, err);
 }
 
 /* ---- can ---- */
@@ -285,7 +263,8 @@ static int take_s3(struct request *r, struct asking *a, const char *name,
 
 static int take_action(struct request *r, struct asking *a, struct err *err)
 {
-    const char *action = param(r, "action"), *resource = param(r, "resource");
+    const char *action = request_param_text(r, "action"),
+               *resource = request_param_text(r, "resource");
     const char *s3 = s3_action_spelling(
         strncasecmp(action, "s3:", 3) == 0 ? action + 3 : action);
     int rc = 0;
@@ -320,7 +299,8 @@ static int take_action(struct request *r, struct asking *a, struct err *err)
 }
 
 /* The answer is for a request from where the question came. */
-static void put_answer(struct request *r, struct asking *a, struct buf *b)
+static void put_answer(struct request *r, struct asking *a,
+                       struct json_writer *w)
 {
     bool conditional = access_review_is_conditional(r->store, &a->q);
     struct decision d;
@@ -330,48 +310,37 @@ static void put_answer(struct request *r, struct asking *a, struct buf *b)
     access_keys_add(&a->keys, "aws:securetransport",
                     r->is_https ? "true" : "false");
     d = access_judge(r->store, &a->q);
-    put_json_bool(b, "allowed", d.allow, false);
-    put_json_bool(b, "conditional", conditional, false);
-    put_decision(b, &d);
+    json_write_bool(w, "allowed", d.allow);
+    json_write_bool(w, "conditional", conditional);
+    put_decision(w, &d);
 }
 
-void admin_access_can(struct request *r)
+int admin_access_can(struct request *r, struct err *err)
 {
     struct access_user *user = NULL;
-    struct buf *b = &r->reply_body;
-    struct err err = {{0}};
-    struct asking *a;
-    int rc;
+    struct asking *a = asking_new(r);
+    int rc = meta_barrier(r->store->meta, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    a = asking_new(r);
-    rc = meta_barrier(r->store->meta, &err);
-    rc = rc == 0 ? take_action(r, a, &err) : rc;
-    rc = rc == 0 ? find_user(r, param(r, "user"), &user, &err) : rc;
+    rc = rc == 0 ? take_action(r, a, err) : rc;
+    rc = rc == 0 ? find_user(r, request_param_text(r, "user"), &user, err) : rc;
     a->q.user = user;
-    if (rc == 0 || rc == ERR_DENIED) {
-        reply_json(r);
-        buf_char(b, '{');
-        if (rc == 0) {
-            put_answer(r, a, b);
-        } else {
-            buf_str(b, "\"allowed\":false,\"conditional\":false,");
-            put_json_member(b, "rule", "inactive user", false);
-            put_json_member(b, "statement", err.text, true);
-        }
-        buf_str(b, "}\n");
-    } else {
-        identities_reply_err(r, rc, &err);
+    if (rc == 0) {
+        put_answer(r, a, r->json);
+    } else if (rc == ERR_DENIED) {
+        json_write_bool(r->json, "allowed", false);
+        json_write_bool(r->json, "conditional", false);
+        json_write_text(r->json, "rule", "inactive user");
+        json_write_text(r->json, "statement", err->text);
+        rc = 0;
     }
     access_user_free(user);
     asking_free(a);
+    return admin_identity_error(r, rc, err);
 }
 
 /* ---- status ---- */
 
-void admin_access_json(struct store *store, struct buf *b)
+void admin_access_json(struct store *store, struct json_writer *w)
 {
     struct buf names = {0};
     size_t count = 0;
@@ -381,9 +350,9 @@ void admin_access_json(struct store *store, struct buf *b)
                                 NULL);
     }
     buf_char(&names, '\0');
-    buf_str(b, "\"undecided_accounts\":{");
-    put_json_u64(b, "count", count, false);
-    put_json_member(b, "names", (const char *)names.data, true);
-    buf_str(b, "},");
+    json_write_object(w, "undecided_accounts");
+    json_write_u64(w, "count", count);
+    json_write_text(w, "names", (const char *)names.data);
+    json_write_end(w);
     buf_free(&names);
 }

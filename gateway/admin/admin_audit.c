@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
@@ -25,34 +25,30 @@
 #define PAGE_DEFAULT 1000
 #define PAGE_MAX 5000
 
-static void show_state(struct request *r)
+static int show_state(struct request *r, struct err *err)
 {
-    struct buf *b = &r->reply_body;
+    struct json_writer *w = r->json;
     struct meta_audit_state s;
-    struct err err = {{0}};
     uint8_t key[AUDIT_KEY];
     char hex[2 * AUDIT_KEY + 1] = "";
-    int rc = meta_audit_state(r->store->meta, &s, &err);
+    int rc = meta_audit_state(r->store->meta, &s, err);
 
     if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+        return rc;
     }
     if (audit_public(r->store, key)) {
         text_hex(key, sizeof key, hex);
     }
-    reply_json(r);
-    buf_char(b, '{');
-    put_json_member(b, "level", audit_level_name(s.set.level), false);
-    put_json_member(b, "keys", s.set.hash_keys ? "hashed" : "plain", false);
-    put_json_u64(b, "keep_ms", s.set.keep_ms, false);
-    put_json_u64(b, "number", s.number, false);
-    put_json_u64(b, "base", s.base, false);
-    put_json_u64(b, "checkpoint", s.checkpoint, false);
-    put_json_u64(b, "checkpoint_ms", s.checkpoint_ms, false);
-    put_json_u64(b, "dropped", audit_lost(r->store), false);
-    put_json_member(b, "key", hex, true);
-    buf_str(b, "}\n");
+    json_write_text(w, "level", audit_level_name(s.set.level));
+    json_write_text(w, "keys", s.set.hash_keys ? "hashed" : "plain");
+    json_write_u64(w, "keep_ms", s.set.keep_ms);
+    json_write_u64(w, "number", s.number);
+    json_write_u64(w, "base", s.base);
+    json_write_u64(w, "checkpoint", s.checkpoint);
+    json_write_u64(w, "checkpoint_ms", s.checkpoint_ms);
+    json_write_u64(w, "dropped", audit_lost(r->store));
+    json_write_text(w, "key", hex);
+    return 0;
 }
 
 /* ---- lines ---- */
@@ -124,126 +120,85 @@ static int put_head(struct request *r, struct buf *b, uint64_t *base,
     return rc;
 }
 
-static void show_lines(struct request *r)
+static int show_lines(struct request *r, struct err *err)
 {
-    struct err err = {{0}};
-    struct buf lines = {0};
+    struct buf *lines = &r->reply_body;
     uint64_t after, max, since;
     int rc = 0;
 
     if (!request_param_u64(r, "after", 0, 0, INT64_MAX, &after) ||
         !request_param_u64(r, "since", 0, 0, INT64_MAX, &since) ||
         !request_param_u64(r, "max", PAGE_DEFAULT, 1, PAGE_MAX, &max)) {
-        return;
+        return ADMIN_REPLIED;
     }
     if (request_param(r, "since") != NULL) {
-        rc = meta_audit_before(r->store->meta, since, &after, &err);
+        rc = meta_audit_before(r->store->meta, since, &after, err);
     } else if (request_param(r, "after") == NULL) {
-        rc = put_head(r, &lines, &after, &err);
+        rc = put_head(r, lines, &after, err);
     }
-    if (rc == 0) {
-        rc = put_page(r, &lines, after, (size_t)max, &err);
-    }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply(r, 200);
-        reply_header(r, "Content-Type", "application/x-ndjson");
-        buf_append(&r->reply_body, lines.data, lines.len);
-    }
-    buf_free(&lines);
+    rc = rc == 0 ? put_page(r, lines, after, (size_t)max, err) : rc;
+    return rc == 0 ? admin_reply_raw(r, "application/x-ndjson") : rc;
 }
 
-void admin_audit(struct request *r)
+int admin_audit(struct request *r, struct err *err)
 {
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    if (request_param(r, "state") != NULL) {
-        show_state(r);
-    } else {
-        show_lines(r);
-    }
+    return request_param(r, "state") != NULL ? show_state(r, err)
+                                             : show_lines(r, err);
 }
 
 /* ---- setting ---- */
 
-/* Read what is said into @set; false: a reply was made. */
-static bool read_settings(struct request *r, struct audit_settings *set)
+/* Changes the members of @set that the request names. */
+static int read_settings(struct request *r, struct audit_settings *set,
+                         struct err *err)
 {
     const char *level = request_param(r, "level");
     const char *keys = request_param(r, "keys");
     enum audit_level l = set->level;
 
     if (level == NULL && keys == NULL && request_param(r, "keep_ms") == NULL) {
-        reply_error(r, S3_InvalidArgument,
-                    "one of level, keys, keep_ms and checkpoint is required");
-        return false;
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "one of level, keys, keep_ms and checkpoint is required");
     }
     if (level != NULL && !audit_level_parse(level, &l)) {
-        reply_error(r, S3_InvalidArgument,
-                    "level: expected none, denied, writes or all, not %.32s",
-                    level);
-        return false;
+        return err_set(err, ERR_BAD_INPUT,
+                       "level: expected none, denied, writes or all, not %.32s",
+                       level);
     }
     if (keys != NULL && strcmp(keys, "plain") != 0 &&
         strcmp(keys, "hashed") != 0) {
-        reply_error(r, S3_InvalidArgument,
-                    "keys: expected plain or hashed, not %.32s", keys);
-        return false;
+        return err_set(err, ERR_BAD_INPUT,
+                       "keys: expected plain or hashed, not %.32s", keys);
     }
     set->level = (uint8_t)l;
     if (keys != NULL) {
         set->hash_keys = strcmp(keys, "hashed") == 0;
     }
     return request_param_u64(r, "keep_ms", set->keep_ms, 0, INT64_MAX,
-                             &set->keep_ms);
+                             &set->keep_ms)
+               ? 0
+               : ADMIN_REPLIED;
 }
 
-static void change(struct request *r)
+static int change(struct request *r, struct err *err)
 {
     struct meta_audit_state s;
-    struct err err = {{0}};
-    int rc = meta_audit_state(r->store->meta, &s, &err);
+    int rc = meta_audit_state(r->store->meta, &s, err);
 
-    if (rc == 0) {
-        if (!read_settings(r, &s.set)) {
-            return;
-        }
-        rc = audit_set(r, &s.set, &err);
-    }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_str(&r->reply_body, "{}\n");
+    rc = rc == 0 ? read_settings(r, &s.set, err) : rc;
+    return rc == 0 ? audit_set(r, &s.set, err) : rc;
 }
 
-void admin_audit_set(struct request *r)
+int admin_audit_set(struct request *r, struct err *err)
 {
-    struct err err = {{0}};
     uint64_t number = 0;
     int rc;
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
     if (request_param(r, "checkpoint") == NULL) {
-        change(r);
-        return;
+        return change(r, err);
     }
-    rc = audit_sign(r->store, &number, &err);
-    if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", err.text);
-        return;
-    }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_char(&r->reply_body, '{');
-    put_json_u64(&r->reply_body, "checkpoint", number, true);
-    buf_str(&r->reply_body, "}\n");
+    rc = audit_sign(r->store, &number, err);
+    json_write_u64(r->json, "checkpoint", number);
+    return admin_show_error(r, rc, err);
 }

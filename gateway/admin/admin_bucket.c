@@ -3,7 +3,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/command/command_bucket.h"
@@ -16,54 +16,43 @@
 #include "store/open/open.h"
 #include "store/store.h"
 
-/* The bucket that is asked for; false: a reply was made. */
-static bool get_bucket(struct request *r, struct meta_bucket *out)
+static int get_bucket(struct request *r, struct meta_bucket *out,
+                      struct err *err)
 {
     const char *name = request_param(r, "bucket");
-    struct err err = {{0}};
-    int rc;
 
-    if (!admin_is_ready(r)) {
-        return false;
-    }
-    if (name == NULL) {
-        reply_error(r, S3_InvalidArgument, "which bucket?");
-        return false;
-    }
-    rc = meta_bucket_get(r->store->meta, name, out, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    }
-    return rc == 0;
+    return name != NULL ? meta_bucket_get(r->store->meta, name, out, err)
+                        : err_set(err, ERR_BAD_INPUT, "which bucket?");
 }
 
-static void progress_json(struct buf *b, const struct recode_progress *p)
+static void progress_json(struct json_writer *w,
+                          const struct recode_progress *p)
 {
-    put_json_u64(b, "objects_done", p->objects_done, false);
-    put_json_u64(b, "objects", p->objects, false);
-    put_json_u64(b, "bytes_done", p->bytes_done, false);
-    put_json_u64(b, "bytes", p->bytes, false);
-    put_json_u64(b, "runs_recoded", p->runs_recoded, false);
-    put_json_u64(b, "failed", p->runs_failed, false);
-    put_json_u64(b, "eta_s", p->eta_s, true);
+    json_write_u64(w, "objects_done", p->objects_done);
+    json_write_u64(w, "objects", p->objects);
+    json_write_u64(w, "bytes_done", p->bytes_done);
+    json_write_u64(w, "bytes", p->bytes);
+    json_write_u64(w, "runs_recoded", p->runs_recoded);
+    json_write_u64(w, "failed", p->runs_failed);
+    json_write_u64(w, "eta_s", p->eta_s);
 }
 
-void admin_recode_json(struct store *store, struct buf *b)
+void admin_recode_json(struct store *store, struct json_writer *w)
 {
     struct recode_progress p = {0};
 
     if (atomic_load(&store->ready)) {
         recode_look(store->recode, &p);
     }
-    buf_str(b, "\"recoding\":{");
-    put_json_member(b, "bucket", p.bucket, false);
-    progress_json(b, &p);
-    buf_str(b, "},");
+    json_write_object(w, "recoding");
+    json_write_text(w, "bucket", p.bucket);
+    progress_json(w, &p);
+    json_write_end(w);
 }
 
 /* Whether it is gone through is known to all; how far, to who does it. */
 static void recode_json(struct store *store, const struct meta_bucket *bucket,
-                        const struct bucket_rule *rule, struct buf *b)
+                        const struct bucket_rule *rule, struct json_writer *w)
 {
     bool wanted = recode_wanted(store, bucket, rule);
     struct recode_progress p = {0};
@@ -74,16 +63,17 @@ static void recode_json(struct store *store, const struct meta_bucket *bucket,
     if (!here) {
         p = (struct recode_progress){0};
     }
-    buf_str(b, "\"recoding\":{");
-    put_json_bool(b, "wanted", wanted, false);
-    put_json_bool(b, "here", here, false);
-    progress_json(b, &p);
-    buf_char(b, '}');
+    json_write_object(w, "recoding");
+    json_write_bool(w, "wanted", wanted);
+    json_write_bool(w, "here", here);
+    progress_json(w, &p);
+    json_write_end(w);
 }
 
 /* Which sub-resources of S3 the bucket has, so that nobody need ask for those
  * that it has not. */
-static void configured_json(const struct meta_bucket *bucket, struct buf *b)
+static void configured_json(const struct meta_bucket *bucket,
+                            struct json_writer *w)
 {
     static const struct {
         enum meta_config_kind kind;
@@ -103,47 +93,43 @@ static void configured_json(const struct meta_bucket *bucket, struct buf *b)
         {META_CONFIG_NOTIFICATION, "notification"},
         {META_CONFIG_WEBSITE, "website"},
     };
-    const char *comma = "";
 
-    buf_str(b, "\"configured\":[");
+    json_write_array(w, "configured");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (bucket->config[rows[i].kind].len > 0) {
-            buf_printf(b, "%s\"%s\"", comma, rows[i].name);
-            comma = ",";
+            json_write_text(w, NULL, rows[i].name);
         }
     }
-    buf_str(b, "],");
+    json_write_end(w);
 }
 
-static void reply_bucket(struct request *r, const struct meta_bucket *bucket)
+static void bucket_json(struct store *store, const struct meta_bucket *bucket,
+                        struct json_writer *w)
 {
-    struct buf *b = &r->reply_body;
     char policy[EC_POLICY_TEXT_MAX];
     struct bucket_rule rule;
 
-    bucket_rule_of(r->store, bucket, &rule);
-    reply_json(r);
-    buf_char(b, '{');
-    put_json_member(b, "bucket", bucket->name, false);
-    put_json_u64(b, "created_ms", bucket->created_ms, false);
-    put_json_member(b, "compression", bucket_compression_text(rule.compress),
-                    false);
-    put_json_bool(b, "compression_set", rule.compress_set, false);
-    put_json_member(b, "ec", ec_policy_text(rule.policy, policy), false);
-    put_json_bool(b, "ec_set", rule.policy_set, false);
-    configured_json(bucket, b);
-    recode_json(r->store, bucket, &rule, b);
-    buf_str(b, "}\n");
+    bucket_rule_of(store, bucket, &rule);
+    json_write_text(w, "bucket", bucket->name);
+    json_write_u64(w, "created_ms", bucket->created_ms);
+    json_write_text(w, "compression", bucket_compression_text(rule.compress));
+    json_write_bool(w, "compression_set", rule.compress_set);
+    json_write_text(w, "ec", ec_policy_text(rule.policy, policy));
+    json_write_bool(w, "ec_set", rule.policy_set);
+    configured_json(bucket, w);
+    recode_json(store, bucket, &rule, w);
 }
 
-void admin_bucket(struct request *r)
+int admin_bucket(struct request *r, struct err *err)
 {
     struct meta_bucket bucket = {0};
+    int rc = get_bucket(r, &bucket, err);
 
-    if (get_bucket(r, &bucket)) {
-        reply_bucket(r, &bucket);
+    if (rc == 0) {
+        bucket_json(r->store, &bucket, r->json);
     }
     meta_bucket_free(&bucket);
+    return rc;
 }
 
 /* ---- setting ---- */
@@ -193,25 +179,23 @@ static const struct setting {
 
 #define SETTINGS (sizeof settings / sizeof settings[0])
 
-/* Judge all that is asked before any of it is done; false: a reply was made. */
-static bool judge_settings(struct request *r, const struct meta_bucket *b)
+/* Checks all settings of the request before any of them is stored. */
+static int judge_settings(struct request *r, const struct meta_bucket *b,
+                          struct err *err)
 {
     unsigned asked = 0;
 
     for (size_t i = 0; i < SETTINGS; i++) {
         const char *text = request_param(r, settings[i].param);
-        struct err err = {{0}};
         asked += text != NULL;
-        if (text != NULL && settings[i].judge(r->store, b, text, &err) != 0) {
-            reply_error(r, S3_InvalidArgument, "%s", err.text);
-            return false;
+        if (text != NULL && settings[i].judge(r->store, b, text, err) != 0) {
+            return ERR_BAD_INPUT;
         }
     }
-    if (asked == 0) {
-        reply_error(r, S3_InvalidArgument,
-                    "the request does not specify any setting to change");
-    }
-    return asked > 0;
+    return asked > 0
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "the request does not specify any setting to change");
 }
 
 static int propose_setting(struct request *r, const char *bucket,
@@ -229,26 +213,18 @@ static int propose_setting(struct request *r, const char *bucket,
     return rc;
 }
 
-void admin_bucket_set(struct request *r)
+int admin_bucket_set(struct request *r, struct err *err)
 {
     struct meta_bucket bucket = {0};
-    struct err err = {{0}};
-    int rc = 0;
+    int rc = get_bucket(r, &bucket, err);
 
-    if (!get_bucket(r, &bucket) || !judge_settings(r, &bucket)) {
-        meta_bucket_free(&bucket);
-        return;
-    }
+    rc = rc == 0 ? judge_settings(r, &bucket, err) : rc;
     for (size_t i = 0; i < SETTINGS && rc == 0; i++) {
         const char *text = request_param(r, settings[i].param);
         if (text != NULL) {
-            rc = propose_setting(r, bucket.name, &settings[i], text, &err);
+            rc = propose_setting(r, bucket.name, &settings[i], text, err);
         }
     }
     meta_bucket_free(&bucket);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        admin_bucket(r);
-    }
+    return rc == 0 ? admin_bucket(r, err) : rc;
 }

@@ -77,39 +77,31 @@ static int begin(struct store *store, struct meta_backup **out, struct err *err)
                : rc;
 }
 
-void admin_catalogue(struct request *r)
+int admin_catalogue(struct request *r, struct err *err)
 {
-    struct store *store = r->store;
     struct meta_backup *b = NULL;
-    struct err err = {{0}};
     int rc;
 
     if (strcmp(r->method, "GET") != 0) {
         reply_error(r, S3_MethodNotAllowed, NULL);
-        return;
+        return ADMIN_REPLIED;
     }
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = begin(store, &b, &err);
+    rc = begin(r->store, &b, err);
     if (rc == 0) {
         const struct sending s = {b, meta_backup_bytes(b)};
         r->state = mem_dup(&s, sizeof s);
         r->state_free = free_sending;
-        rc = reply_stream(r, 200, s.left, &backup, &err);
+        rc = reply_stream(r, 200, s.left, &backup, err);
     }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+    if (rc == 0) {
+        reply_header(r, "Content-Type", "application/octet-stream");
     }
-    reply_header(r, "Content-Type", "application/octet-stream");
+    return rc;
 }
 
-void admin_catalogue_shrink(struct request *r)
+int admin_catalogue_shrink(struct request *r, struct err *err)
 {
-    if (admin_is_ready(r)) {
-        meta_shrink(r->store->meta);
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    }
+    (void)err;
+    meta_shrink(r->store->meta);
+    return 0;
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
@@ -31,44 +31,33 @@
 #define PIECE_BYTES ((uint64_t)128 << 20)
 #define TRIES 5 /* a job may change the class between read and commit */
 
-void admin_classes(struct request *r)
+int admin_classes(struct request *r, struct err *err)
 {
-    struct buf *b = &r->reply_body;
+    struct json_writer *w = r->json;
     struct classes all = {0};
-    struct err err = {{0}};
-    int rc;
+    int rc = classes_read(r->store, false, &all, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = classes_read(r->store, false, &all, &err);
-    buf_str(b, "{\"classes\":[");
+    json_write_array(w, "classes");
     for (size_t i = 0; i < all.count && rc == 0; i++) {
         const struct storage_class *c = &all.items[i];
         struct meta_away_count count = {0};
-        buf_str(b, i > 0 ? ",{" : "{");
-        class_put_members(c, b);
+        json_write_object(w, NULL);
+        class_put_members(c, w);
         if (class_is_remote(c)) {
             char why[ERR_TEXT_SIZE];
             away_outage_why(c->name, why);
-            put_json_member(b, "read_trouble", why, false);
-            rc = meta_away_count(r->store->meta, c->name, false, &count, &err);
-            put_json_u64(b, "runs", count.runs, false);
-            put_json_u64(b, "bytes", count.bytes, false);
-            put_json_u64(b, "to_delete", count.unused, false);
-            put_json_u64(b, "missing", count.missing, false);
+            json_write_text(w, "read_trouble", why);
+            rc = meta_away_count(r->store->meta, c->name, false, &count, err);
+            json_write_u64(w, "runs", count.runs);
+            json_write_u64(w, "bytes", count.bytes);
+            json_write_u64(w, "to_delete", count.unused);
+            json_write_u64(w, "missing", count.missing);
         }
-        put_json_member(b, "name", c->name, true);
-        buf_char(b, '}');
+        json_write_text(w, "name", c->name);
+        json_write_end(w);
     }
-    buf_str(b, "]}\n");
     classes_free(&all);
-    if (rc != 0) {
-        buf_clear(b);
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-    }
+    return rc;
 }
 
 /* ---- parameters; these return ERR_BAD_INPUT with a message ---- */
@@ -152,12 +141,15 @@ static int take_zones(const char *list, struct storage_class *c,
                       struct store_policy **out, struct err *err)
 {
     struct buf doc = {0}, sorted = {0};
+    struct json_writer w = json_write_start(&doc);
     bool more = true;
     int rc = 0;
 
-    buf_str(&doc,
-            "{\"version\":1,\"bucket\":\"zones\",\"rules\":[{\"name\":\"a\"}],"
-            "\"residency\":{\"data\":[");
+    json_write_u64(&w, "version", 1);
+    json_write_text(&w, "bucket", "zones");
+    json_write_raw(&w, "rules", "[{\"name\":\"a\"}]");
+    json_write_object(&w, "residency");
+    json_write_array(&w, "data");
     while (more && rc == 0) {
         char *zone = mem_strndup(list, strcspn(list, ","));
         rc = command_is_zone(zone) ? 0
@@ -166,10 +158,10 @@ static int take_zones(const char *list, struct storage_class *c,
                                              "zones separated by commas");
         list += strlen(zone);
         more = *list++ == ',';
-        put_json_text(&doc, zone);
-        buf_str(&doc, more ? "," : "]}}");
+        json_write_text(&w, NULL, zone);
         free(zone);
     }
+    json_write_finish(&w);
     rc = rc == 0 ? store_policy_read(doc.data, doc.len, out, err) : rc;
     for (size_t i = 0; rc == 0 && i < (*out)->data.count; i++) {
         buf_printf(&sorted, "%s%s", i > 0 ? "," : "", (*out)->data.names[i]);
@@ -233,7 +225,7 @@ static int take_place(const struct request *r, const struct storage_class *old,
 
 /* What a change tells the caller. */
 struct outcome {
-    struct err err;
+    struct err *err;
     char warning[LABELS_WARNING_MAX]; /* "": none */
 };
 
@@ -288,7 +280,7 @@ static int add(struct request *r, struct storage_class *c, struct outcome *out)
 {
     struct storage_class asked = {.state = CLASS_OPEN};
     struct store_policy *zones = NULL;
-    struct err *err = &out->err;
+    struct err *err = out->err;
     int rc = take_place(r, c, &asked, &zones, err);
 
     memcpy(asked.name, c->name, sizeof asked.name);
@@ -311,7 +303,7 @@ static int empty(struct request *r, struct storage_class *c,
                  struct outcome *out)
 {
     c->state = c->state == CLASS_OPEN ? CLASS_EMPTYING : c->state;
-    return take_settings(r, c, &out->err);
+    return take_settings(r, c, out->err);
 }
 
 /* The comparison is requested even if the remote fails now. */
@@ -321,7 +313,7 @@ static int check(struct request *r, struct storage_class *c,
     struct err why = {{0}};
 
     if (!class_is_remote(c)) {
-        return err_set(&out->err, ERR_BUCKET_STATE,
+        return err_set(out->err, ERR_BUCKET_STATE,
                        "the class %s does not use a remote store", c->name);
     }
     c->checked_ms = 0;
@@ -361,7 +353,7 @@ static int may_remove(struct request *r, struct storage_class *c,
 {
     struct search s = {r->store, c->name};
     struct meta_away_count count;
-    struct err *err = &out->err;
+    struct err *err = out->err;
     int rc = meta_away_count(r->store->meta, c->name, false, &count, err);
 
     if (rc != 0) {
@@ -395,7 +387,7 @@ typedef int change_fn(struct request *r, struct storage_class *c,
 static int try_change(struct request *r, const char *name, change_fn *fn,
                       struct outcome *out)
 {
-    struct err *err = &out->err;
+    struct err *err = out->err;
     struct storage_class made = {.state = CLASS_OPEN};
     struct classes all = {0};
     int rc = classes_read(r->store, false, &all, err);
@@ -424,52 +416,45 @@ static int try_change(struct request *r, const char *name, change_fn *fn,
     return rc;
 }
 
-static void change(struct request *r, change_fn *fn)
+static int change(struct request *r, change_fn *fn, struct err *err)
 {
     const char *name = request_param(r, "name");
-    struct outcome out = {.warning = ""};
+    struct outcome out = {.err = err};
     int rc = ERR_PRECONDITION;
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
     if (name == NULL || !s3_lifecycle_is_class_name(name)) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: must have 1 to %d capital letters, digits, _ and -, "
-                    "and must not be STANDARD",
-                    META_CLASS_NAME_MAX);
-        return;
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "name: must have 1 to %d capital letters, digits, _ and -, "
+            "and must not be STANDARD",
+            META_CLASS_NAME_MAX);
     }
     for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
         rc = try_change(r, name, fn, &out);
     }
-    if (rc == ERR_BUCKET_STATE) {
-        reply_error(r, S3_PreconditionFailed, "%s", out.err.text);
-    } else if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", out.err.text);
-    } else if (rc != 0) {
-        reply_err(r, rc, &out.err);
-    } else {
-        admin_reply_warning(r, out.warning);
-    }
+    admin_warn(r, out.warning);
+    return rc == ERR_BUCKET_STATE
+               ? admin_refuse(r, S3_PreconditionFailed, "%s", err->text)
+           : rc == ERR_NOT_FOUND ? admin_show_error(r, rc, err)
+                                 : rc;
 }
 
-void admin_class_put(struct request *r)
+int admin_class_put(struct request *r, struct err *err)
 {
-    change(r, add);
+    return change(r, add, err);
 }
 
-void admin_class_empty(struct request *r)
+int admin_class_empty(struct request *r, struct err *err)
 {
-    change(r, empty);
+    return change(r, empty, err);
 }
 
-void admin_class_check(struct request *r)
+int admin_class_check(struct request *r, struct err *err)
 {
-    change(r, check);
+    return change(r, check, err);
 }
 
-void admin_class_remove(struct request *r)
+int admin_class_remove(struct request *r, struct err *err)
 {
-    change(r, may_remove);
+    return change(r, may_remove, err);
 }

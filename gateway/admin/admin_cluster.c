@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
@@ -17,7 +17,6 @@
 #include "meta/command/command.h"
 #include "meta/read/meta_cluster.h"
 #include "object/drives.h"
-#include "store/open/labels.h"
 #include "store/store.h"
 
 #define HOUR_S 3600
@@ -41,23 +40,15 @@ static const char *role_name(struct meta *m, uint32_t server)
     return "none";
 }
 
-static void roles_json(struct buf *b, uint32_t roles)
+static void roles_json(struct json_writer *w, uint32_t roles)
 {
-    const char *comma = "";
+    char *list =
+        mem_printf("%s%s%s", roles & CLUSTER_ROLE_GATEWAY ? ",gateway" : "",
+                   roles & CLUSTER_ROLE_NODE ? ",node" : "",
+                   roles & CLUSTER_ROLE_META ? ",meta" : "");
 
-    buf_str(b, "\"roles\":\"");
-    if (roles & CLUSTER_ROLE_GATEWAY) {
-        buf_str(b, "gateway");
-        comma = ",";
-    }
-    if (roles & CLUSTER_ROLE_NODE) {
-        buf_printf(b, "%snode", comma);
-        comma = ",";
-    }
-    if (roles & CLUSTER_ROLE_META) {
-        buf_printf(b, "%smeta", comma);
-    }
-    buf_str(b, "\",");
+    json_write_text(w, "roles", list + (list[0] == ','));
+    free(list);
 }
 
 static const char *server_state(const struct meta_server *s)
@@ -67,12 +58,10 @@ static const char *server_state(const struct meta_server *s)
                                               : "removed";
 }
 
-static void servers_json(struct store *store, struct buf *b,
+static void servers_json(struct store *store, struct json_writer *w,
                          const struct meta_registry *r)
 {
-    bool first = true;
-
-    buf_str(b, "\"servers\":[");
+    json_write_array(w, "servers");
     for (size_t i = 0; i < r->server_count; i++) {
         const struct meta_server *s = &r->servers[i];
         char version[CLUSTER_VERSION_MAX + 1];
@@ -81,25 +70,24 @@ static void servers_json(struct store *store, struct buf *b,
             continue;
         }
         cluster_version(store->cluster, s->id, version);
-        buf_str(b, first ? "{" : ",{");
-        first = false;
-        put_json_u64(b, "id", s->id, false);
-        put_json_member(b, "name", s->name, false);
-        put_json_member(b, "address", s->address, false);
-        put_json_member(b, "endpoint", s->endpoint, false);
-        put_json_member(b, "zone", s->zone, false);
-        roles_json(b, s->roles);
-        put_json_member(b, "version", version, false);
-        put_json_u64(b, "format", s->format, false);
-        put_json_member(b, "state", server_state(s), false);
-        put_json_member(b, "catalogue", role_name(store->meta, s->id), false);
+        json_write_object(w, NULL);
+        json_write_u64(w, "id", s->id);
+        json_write_text(w, "name", s->name);
+        json_write_text(w, "address", s->address);
+        json_write_text(w, "endpoint", s->endpoint);
+        json_write_text(w, "zone", s->zone);
+        roles_json(w, s->roles);
+        json_write_text(w, "version", version);
+        json_write_u64(w, "format", s->format);
+        json_write_text(w, "state", server_state(s));
+        json_write_text(w, "catalogue", role_name(store->meta, s->id));
         awaited = cluster_awaits(store->cluster, s->id);
-        put_json_bool(b, "heard",
-                      !awaited && cluster_hears(store->cluster, s->id), false);
-        put_json_bool(b, "awaited", awaited, true);
-        buf_char(b, '}');
+        json_write_bool(w, "heard",
+                        !awaited && cluster_hears(store->cluster, s->id));
+        json_write_bool(w, "awaited", awaited);
+        json_write_end(w);
     }
-    buf_str(b, "],");
+    json_write_end(w);
 }
 
 static bool is_draining(const struct cluster_drive *d)
@@ -142,13 +130,11 @@ static const char *zone_of(const struct meta_registry *r, uint32_t server)
     return "";
 }
 
-static void drives_json(struct store *store, struct buf *b,
+static void drives_json(struct store *store, struct json_writer *w,
                         const struct meta_registry *r,
                         const struct map_list *maps)
 {
-    bool first = true;
-
-    buf_str(b, "\"drives\":[");
+    json_write_array(w, "drives");
     for (size_t i = 0; i < r->drive_count; i++) {
         struct cluster_drive d;
         if (r->drives[i].state == META_DRIVE_REMOVED ||
@@ -156,27 +142,25 @@ static void drives_json(struct store *store, struct buf *b,
             continue;
         }
         cluster_drive_look(store->cluster, r, maps, i, &d);
-        buf_str(b, first ? "{" : ",{");
-        first = false;
-        put_json_u64(b, "id", d.row->id, false);
-        put_json_u64(b, "server", d.row->server, false);
-        put_json_member(b, "zone", zone_of(r, d.row->server), false);
-        put_json_member(b, "label", map_label_of(maps, d.row->id), false);
-        put_json_member(b, "state", drive_state_text(&d), false);
-        put_json_member(b, "reason", d.reason, false);
-        put_json_bool(b, "draining", d.row->state == META_DRIVE_DRAINING,
-                      false);
-        put_json_member(b, "holds", d.holds, false);
-        put_json_u64(b, "slots", d.slots, false);
-        put_json_u64(b, "shards", d.shards, false);
-        put_json_u64(b, "live_bytes", d.live_bytes, false);
-        put_json_u64(b, "used_bytes", d.used_bytes, false);
-        put_json_u64(b, "free_bytes", d.free_bytes, false);
-        put_json_u64(b, "room_bytes", room_of(&d), false);
-        put_json_u64(b, "size_bytes", d.size_bytes, true);
-        buf_char(b, '}');
+        json_write_object(w, NULL);
+        json_write_u64(w, "id", d.row->id);
+        json_write_u64(w, "server", d.row->server);
+        json_write_text(w, "zone", zone_of(r, d.row->server));
+        json_write_text(w, "label", map_label_of(maps, d.row->id));
+        json_write_text(w, "state", drive_state_text(&d));
+        json_write_text(w, "reason", d.reason);
+        json_write_bool(w, "draining", d.row->state == META_DRIVE_DRAINING);
+        json_write_text(w, "holds", d.holds);
+        json_write_u64(w, "slots", d.slots);
+        json_write_u64(w, "shards", d.shards);
+        json_write_u64(w, "live_bytes", d.live_bytes);
+        json_write_u64(w, "used_bytes", d.used_bytes);
+        json_write_u64(w, "free_bytes", d.free_bytes);
+        json_write_u64(w, "room_bytes", room_of(&d));
+        json_write_u64(w, "size_bytes", d.size_bytes);
+        json_write_end(w);
     }
-    buf_str(b, "],");
+    json_write_end(w);
 }
 
 /* Time left by the pace so far; 0 when it cannot be told. */
@@ -187,7 +171,7 @@ static uint64_t eta_s(const struct cluster_progress *p)
     return p->moves_made > 0 ? spent * p->moves_left / p->moves_made / 1000 : 0;
 }
 
-static void layout_json(struct store *store, struct buf *b,
+static void layout_json(struct store *store, struct json_writer *w,
                         const struct meta_registry *r,
                         const struct map_list *maps)
 {
@@ -196,47 +180,49 @@ static void layout_json(struct store *store, struct buf *b,
 
     cluster_layout_look(store->cluster, r, maps, &l);
     cluster_progress(store->cluster, &p);
-    buf_str(b, "\"layout\":{");
-    put_json_u64(b, "epoch", l.epoch, false);
-    put_json_u64(b, "groups", l.groups, false);
-    put_json_u64(b, "degraded", l.groups_degraded, false);
-    put_json_u64(b, "lost", l.groups_lost, false);
-    put_json_member(b, "survives", l.survives, false);
-    put_json_u64(b, "moves_left", l.moves_left, false);
-    put_json_u64(b, "moves_made", p.moves_made, false);
-    put_json_u64(b, "moved_bytes", p.bytes, false);
-    put_json_u64(b, "homeless", p.homeless, false);
-    put_json_u64(b, "eta_s", eta_s(&p), true);
-    buf_char(b, '}');
+    json_write_object(w, "layout");
+    json_write_u64(w, "epoch", l.epoch);
+    json_write_u64(w, "groups", l.groups);
+    json_write_u64(w, "degraded", l.groups_degraded);
+    json_write_u64(w, "lost", l.groups_lost);
+    json_write_text(w, "survives", l.survives);
+    json_write_u64(w, "moves_left", l.moves_left);
+    json_write_u64(w, "moves_made", p.moves_made);
+    json_write_u64(w, "moved_bytes", p.bytes);
+    json_write_u64(w, "homeless", p.homeless);
+    json_write_u64(w, "eta_s", eta_s(&p));
+    json_write_end(w);
 }
 
 void admin_cluster_json(struct store *store, const struct meta_registry *r,
-                        struct buf *b)
+                        struct json_writer *w)
 {
     struct map_list maps = {0};
     char hex[33];
 
-    buf_str(b, "\"cluster\":{");
-    put_json_member(b, "id",
-                    text_hex(store->cluster_id, sizeof store->cluster_id, hex),
-                    false);
-    put_json_u64(b, "server", cluster_server(store->cluster), false);
-    put_json_bool(b, "starting", cluster_is_starting(store->cluster), false);
+    json_write_object(w, "cluster");
+    json_write_text(w, "id",
+                    text_hex(store->cluster_id, sizeof store->cluster_id, hex));
+    json_write_u64(w, "server", cluster_server(store->cluster));
+    json_write_bool(w, "starting", cluster_is_starting(store->cluster));
     if (r->server_count > 0) {
         cluster_layout_read(r, &maps, NULL); /* else as if there were none */
-        servers_json(store, b, r);
-        drives_json(store, b, r, &maps);
-        layout_json(store, b, r, &maps);
+        servers_json(store, w, r);
+        drives_json(store, w, r, &maps);
+        layout_json(store, w, r, &maps);
         map_list_free(&maps);
     } else {
-        buf_str(b, "\"servers\":[],\"drives\":[],\"layout\":{}");
+        json_write_raw(w, "servers", "[]");
+        json_write_raw(w, "drives", "[]");
+        json_write_raw(w, "layout", "{}");
     }
-    buf_str(b, "},");
+    json_write_end(w);
 }
 
 /* ---- asking for something ---- */
 
-static void fail(struct request *r, int rc, const struct err *err)
+/* The operator is shown the message of any error of the cluster. */
+static int show_error(struct request *r, int rc, const struct err *err)
 {
     enum s3_error e = rc == ERR_NOT_FOUND      ? S3_NotFound
                       : rc == ERR_UNAVAILABLE  ? S3_ServiceUnavailable
@@ -245,125 +231,67 @@ static void fail(struct request *r, int rc, const struct err *err)
                       : rc == ERR_LIMIT        ? S3_InvalidRequest
                                                : S3_InternalError;
 
-    r->err = *err;
-    reply_error(r, e, "%s", err->text);
-}
-
-static bool in_cluster(struct request *r)
-{
-    if (r->store->cluster == NULL) {
-        reply_error(r, S3_InvalidRequest,
-                    "this server is not in a cluster: start it with --cluster "
-                    "ADDR:PORT to create one");
-        return false;
-    }
-    return true;
-}
-
-void admin_reply_warning(struct request *r, const char *warning)
-{
-    reply_json(r);
-    buf_char(&r->reply_body, '{');
-    if (warning[0] != '\0') {
-        put_json_member(&r->reply_body, "warning", warning, true);
-    }
-    buf_str(&r->reply_body, "}\n");
-}
-
-static void reply_warning(struct request *r, int rc, const char *warning,
-                          const struct err *err)
-{
-    if (rc != 0) {
-        fail(r, rc, err);
-    } else {
-        admin_reply_warning(r, warning);
-    }
-}
-
-static void reply_done(struct request *r, int rc, const struct err *err)
-{
-    reply_warning(r, rc, "", err);
-}
-
-static const char *param_or(const struct request *r, const char *name,
-                            const char *deflt)
-{
-    const char *value = request_param(r, name);
-
-    return value != NULL ? value : deflt;
+    return rc == 0 ? 0 : admin_refuse(r, e, "%s", err->text);
 }
 
 /* ---- tokens ---- */
 
-void admin_token_create(struct request *r)
+int admin_token_create(struct request *r, struct err *err)
 {
     struct command_actor who;
-    struct err err = {{0}};
-    uint64_t seconds, uses;
+    uint64_t seconds, uses, expires_ms;
+    char *token;
     int rc;
 
-    if (!in_cluster(r) ||
-        !request_param_u64(r, "expires", HOUR_S, 1, EXPIRES_MAX_S, &seconds) ||
+    if (!request_param_u64(r, "expires", HOUR_S, 1, EXPIRES_MAX_S, &seconds) ||
         !request_param_u64(r, "uses", 1, 1, USES_MAX, &uses)) {
-        return;
+        return ADMIN_REPLIED;
     }
     request_who(r, &who);
-    rc =
-        cluster_token_json(r->store->cluster, seconds * 1000, (uint32_t)uses,
-                           param_or(r, "note", ""), &who, &r->reply_body, &err);
-    if (rc != 0) {
-        fail(r, rc, &err);
-    } else {
-        reply_json(r);
+    expires_ms = clock_real_ms() + seconds * 1000;
+    rc = cluster_token_create(r->store->cluster, expires_ms, (uint32_t)uses,
+                              request_param_text(r, "note"), &who, &token, err);
+    if (rc == 0) {
+        json_write_text(r->json, "token", token);
+        json_write_u64(r->json, "expires_ms", expires_ms);
+        json_write_u64(r->json, "uses", uses);
+        mem_wipe(token, strlen(token));
+        free(token);
     }
+    return show_error(r, rc, err);
 }
 
-void admin_tokens(struct request *r)
+int admin_tokens(struct request *r, struct err *err)
 {
-    struct buf *b = &r->reply_body;
+    struct json_writer *w = r->json;
     struct meta_token *tokens = NULL;
     size_t count = 0;
-    struct err err = {{0}};
-    int rc;
+    int rc = meta_token_list(r->store->meta, &tokens, &count, err);
 
-    if (!in_cluster(r)) {
-        return;
-    }
-    rc = meta_token_list(r->store->meta, &tokens, &count, &err);
-    if (rc != 0) {
-        fail(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_str(b, "{\"tokens\":[");
+    json_write_array(w, "tokens");
     for (size_t i = 0; i < count; i++) {
         char hex[2 * META_TOKEN_HASH + 1];
         text_hex(tokens[i].hash, META_TOKEN_HASH, hex);
-        hex[16] = '\0';
-        buf_str(b, i > 0 ? ",{" : "{");
-        put_json_member(b, "id", hex, false);
-        put_json_u64(b, "created_ms", tokens[i].created_ms, false);
-        put_json_u64(b, "expires_ms", tokens[i].expires_ms, false);
-        put_json_u64(b, "uses", tokens[i].uses, false);
-        put_json_member(b, "note", tokens[i].note, true);
-        buf_char(b, '}');
+        json_write_object(w, NULL);
+        json_write_textf(w, "id", "%.16s", hex);
+        json_write_u64(w, "created_ms", tokens[i].created_ms);
+        json_write_u64(w, "expires_ms", tokens[i].expires_ms);
+        json_write_u64(w, "uses", tokens[i].uses);
+        json_write_text(w, "note", tokens[i].note);
+        json_write_end(w);
     }
-    buf_str(b, "]}\n");
     free(tokens);
+    return show_error(r, rc, err);
 }
 
-void admin_token_revoke(struct request *r)
+int admin_token_revoke(struct request *r, struct err *err)
 {
+    const char *id = request_param_text(r, "id");
     struct command_actor who;
-    struct err err = {{0}};
 
-    if (in_cluster(r)) {
-        int rc;
-        request_who(r, &who);
-        rc = cluster_token_revoke(r->store->cluster, param_or(r, "id", ""),
-                                  &who, &err);
-        reply_done(r, rc, &err);
-    }
+    request_who(r, &who);
+    return show_error(r, cluster_token_revoke(r->store->cluster, id, &who, err),
+                      err);
 }
 
 /* ---- servers and drives ---- */
@@ -387,159 +315,129 @@ static int unknown_action(const char *action, struct err *err)
                    action);
 }
 
-static void survival_json(struct buf *b, const char *name,
+static void survival_json(struct json_writer *w, const char *name,
                           const struct map_survival *s)
 {
-    buf_printf(b, "\"%s\":{", name);
-    put_json_u64(b, "drives", s->drives, false);
-    put_json_u64(b, "servers", s->nodes, false);
-    put_json_u64(b, "zones", s->zones, false);
-    put_json_u64(b, "lost", s->groups_lost, true);
-    buf_str(b, "},");
+    json_write_object(w, name);
+    json_write_u64(w, "drives", s->drives);
+    json_write_u64(w, "servers", s->nodes);
+    json_write_u64(w, "zones", s->zones);
+    json_write_u64(w, "lost", s->groups_lost);
+    json_write_end(w);
 }
 
 /* This is an action of its own and not a dry run of "drain": an older server
  * would ignore a parameter that it does not know, and drain. */
-static void reply_forecast(struct request *r, uint32_t server, uint16_t drive)
+static int forecast(struct request *r, uint32_t server, uint16_t drive,
+                    struct err *err)
 {
-    struct buf *b = &r->reply_body;
     struct cluster_forecast f;
-    struct err err = {{0}};
-    int rc = cluster_forecast(r->store->cluster, server, drive, &f, &err);
+    int rc = cluster_forecast(r->store->cluster, server, drive, &f, err);
 
-    if (rc != 0) {
-        fail(r, rc, &err);
-        return;
+    if (rc == 0) {
+        survival_json(r->json, "now", &f.now);
+        survival_json(r->json, "stopped", &f.stopped);
+        survival_json(r->json, "moved", &f.moved);
+        json_write_u64(r->json, "homeless", f.homeless);
     }
-    reply_json(r);
-    buf_char(b, '{');
-    survival_json(b, "now", &f.now);
-    survival_json(b, "stopped", &f.stopped);
-    survival_json(b, "moved", &f.moved);
-    put_json_u64(b, "homeless", f.homeless, true);
-    buf_str(b, "}\n");
+    return rc;
 }
 
-void admin_server(struct request *r)
+int admin_server(struct request *r, struct err *err)
 {
-    const char *action = param_or(r, "action", "");
+    const char *action = request_param_text(r, "action");
     char warning[CLUSTER_WARNING_MAX] = "";
     struct cluster *c = r->store->cluster;
     struct command_actor who;
-    struct err err = {{0}};
     uint32_t server = 0;
-    int rc;
+    int rc =
+        cluster_find_server(c, request_param_text(r, "server"), &server, err);
 
-    if (!in_cluster(r)) {
-        return;
-    }
     request_who(r, &who);
-    rc = cluster_find_server(c, param_or(r, "server", ""), &server, &err);
     if (rc == 0 && strcmp(action, "forecast") == 0) {
-        reply_forecast(r, server, 0);
-        return;
-    }
-    if (rc == 0 && is_drain(action)) {
+        rc = forecast(r, server, 0, err);
+    } else if (rc == 0 && is_drain(action)) {
         rc = cluster_drain_server(c, server, strcmp(action, "drain") == 0, &who,
-                                  warning, &err);
+                                  warning, err);
     } else if (rc == 0 && strcmp(action, "remove") == 0) {
-        rc = cluster_remove_server(c, server, how_to_remove(r), &who, &err);
+        rc = cluster_remove_server(c, server, how_to_remove(r), &who, err);
     } else if (rc == 0) {
-        rc = unknown_action(action, &err);
+        rc = unknown_action(action, err);
     }
-    reply_warning(r, rc, warning, &err);
+    admin_warn(r, warning);
+    return show_error(r, rc, err);
 }
 
-void admin_rebalance(struct request *r)
+int admin_rebalance(struct request *r, struct err *err)
 {
-    struct err err = {{0}};
-
-    if (in_cluster(r)) {
-        int rc = cluster_rebalance(r->store->cluster, &err);
-        reply_done(r, rc, &err);
-    }
+    return show_error(r, cluster_rebalance(r->store->cluster, err), err);
 }
 
 /* A store alone keeps its places. A drive that has failed needs no removal
  * there: an empty folder in its place is filled again. So the same steps
  * replace a disk as in a cluster. */
-static void remove_alone(struct request *r, uint64_t id)
+static int remove_alone(struct request *r, uint64_t id)
 {
     struct drives *drives = r->store->drives;
-    struct err none = {{0}};
     struct shard_store_stats s;
 
     for (size_t i = 0; i < drives_count(drives); i++) {
         drives_stats(drives, i, &s);
         if (s.drive == id && s.state == DRIVE_FAILED) {
-            reply_warning(
-                r, 0,
+            admin_warn(
+                r,
                 "a standalone server cannot remove drives; replace the disk "
-                "instead, and the drive's data will be rebuilt",
-                &none);
-            return;
+                "instead, and the drive's data will be rebuilt");
+            return 0;
         }
         if (s.drive == id) {
-            reply_error(r, S3_PreconditionFailed,
-                        "drive %u is healthy, and a standalone server cannot "
-                        "remove drives",
-                        (unsigned)s.drive);
-            return;
+            return admin_refuse(
+                r, S3_PreconditionFailed,
+                "drive %u is healthy, and a standalone server cannot "
+                "remove drives",
+                (unsigned)s.drive);
         }
     }
-    reply_error(r, S3_NotFound, "there is no drive %llu",
-                (unsigned long long)id);
+    return admin_refuse(r, S3_NotFound, "there is no drive %llu",
+                        (unsigned long long)id);
 }
 
-static void label_drives(struct request *r)
+/* What it needs of the server depends on the action. */
+int admin_drive(struct request *r, struct err *err)
 {
-    char warning[LABELS_WARNING_MAX] = "";
-    struct err err = {{0}};
-
-    if (admin_is_ready(r)) {
-        int rc = admin_label_drives(r, warning, &err);
-        reply_warning(r, rc, warning, &err);
-    }
-}
-
-void admin_drive(struct request *r)
-{
-    const char *action = param_or(r, "action", "");
+    const char *action = request_param_text(r, "action");
     char warning[CLUSTER_WARNING_MAX] = "";
     struct cluster *c = r->store->cluster;
     struct command_actor who;
-    struct err err = {{0}};
     uint64_t id;
     int rc;
 
     if (strcmp(action, "label") == 0) {
-        label_drives(r);
-        return;
+        return admin_is_ready(r)
+                   ? show_error(r, admin_label_drives(r, err), err)
+                   : ADMIN_REPLIED;
     }
     if (!request_param_u64(r, "drive", UINT16_MAX, 0, UINT16_MAX, &id)) {
-        return;
+        return ADMIN_REPLIED;
     }
     if (c == NULL && strcmp(action, "remove") == 0 &&
         admin_param_is_true(r, "force")) {
-        remove_alone(r, id);
-        return;
+        return remove_alone(r, id);
     }
-    if (!in_cluster(r)) {
-        return;
-    }
-    if (strcmp(action, "forecast") == 0) {
-        reply_forecast(r, 0, (uint16_t)id);
-        return;
+    if (!admin_is_in_cluster(r)) {
+        return ADMIN_REPLIED;
     }
     request_who(r, &who);
-    if (is_drain(action)) {
+    if (strcmp(action, "forecast") == 0) {
+        rc = forecast(r, 0, (uint16_t)id, err);
+    } else if (is_drain(action)) {
         rc = cluster_drain_drive(c, (uint16_t)id, strcmp(action, "drain") == 0,
-                                 &who, warning, &err);
+                                 &who, warning, err);
     } else if (strcmp(action, "remove") == 0) {
-        rc =
-            cluster_remove_drive(c, (uint16_t)id, how_to_remove(r), &who, &err);
+        rc = cluster_remove_drive(c, (uint16_t)id, how_to_remove(r), &who, err);
     } else {
-        rc = unknown_action(action, &err);
+        rc = unknown_action(action, err);
     }
-    reply_warning(r, rc, warning, &err);
+    admin_warn(r, warning);
+    return show_error(r, rc, err);
 }

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "crypto/digest.h"
 #include "crypto/pki.h"
@@ -61,47 +61,41 @@ static int read_group(struct store *store, const struct json_node *body,
     return rc == 0 ? device_terms_check(store, t, err) : rc;
 }
 
-void admin_device_group_put(struct request *r)
+int admin_device_group_put(struct request *r, struct err *err)
 {
     const char *name = "";
-    struct json_tree *tree = NULL;
     struct device_terms terms;
     struct buf defaults = {0};
-    struct err err = {{0}};
+    int rc = read_group(r->store, r->body, &name, &terms, err);
 
-    if (admin_is_ready(r) && admin_device_body(r, &tree) &&
-        admin_device_ok(
-            r, read_group(r->store, json_tree_root(tree), &name, &terms, &err),
-            &err)) {
+    if (rc == 0) {
         device_terms_put(&terms, &defaults);
-        if (admin_device_ok(r,
-                            admin_device_group_change(
-                                r, name, (char *)defaults.data, NULL, &err),
-                            &err)) {
-            reply_json(r);
-            buf_str(&r->reply_body, "{}\n");
-        }
+        rc = admin_device_group_change(r, name, (char *)defaults.data, NULL,
+                                       err);
     }
     buf_free(&defaults);
-    json_tree_free(tree);
+    return admin_device_error(r, rc, err);
 }
 
 /* ---- the code ---- */
 
 /* A limit of 0 replaces the present code by one that nobody can use. */
-void admin_device_group_code(struct request *r)
+int admin_device_group_code(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
     uint8_t hash[DIGEST_MAX];
     struct pki_token code;
     uint64_t uses, expires_ms;
+    int rc;
 
-    if (admin_is_ready(r) &&
-        request_param_u64(r, "limit", 1, 0, CODE_USES_MAX, &uses) &&
-        request_param_u64(r, "expires_ms", ADMIN_CODE_EXPIRES_MS, 1,
-                          ADMIN_CODE_EXPIRES_MAX_MS, &expires_ms) &&
-        admin_device_group_find(r, request_param(r, "name"), &group) &&
-        admin_device_code(r, &code, hash)) {
+    if (!request_param_u64(r, "limit", 1, 0, CODE_USES_MAX, &uses) ||
+        !request_param_u64(r, "expires_ms", ADMIN_CODE_EXPIRES_MS, 1,
+                           ADMIN_CODE_EXPIRES_MAX_MS, &expires_ms)) {
+        return ADMIN_REPLIED;
+    }
+    rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
+    rc = rc == 0 ? admin_device_code(r->store, &code, hash, err) : rc;
+    if (rc == 0) {
         const struct command_device_group g = {
             .name = bytes_of(group.name),
             .code_hash = hash,
@@ -109,62 +103,54 @@ void admin_device_group_code(struct request *r)
             .uses = (uint32_t)uses};
         COMMAND(&r->command, DEVICE_GROUP_PUT, .group = g,
                 .time_ms = r->time_ms);
-        if (admin_propose(r, group.name)) {
-            admin_device_reply_code(r, group.name, &code, g.expires_ms, false);
-        }
+        rc = admin_propose(r, group.name);
+    }
+    if (rc == 0) {
+        admin_device_code_json(r->json, group.name, &code,
+                               r->time_ms + expires_ms, false);
     }
     mem_wipe(&code, sizeof code);
     meta_device_group_free(&group);
+    return admin_device_error(r, rc, err);
 }
 
 /* ---- listing and removing ---- */
 
-static void put_group(struct buf *b, const struct meta_device_group *g,
+static void put_group(struct json_writer *w, const struct meta_device_group *g,
                       const struct fleet_group *sums)
 {
-    buf_char(b, '{');
-    put_json_member(b, "name", g->name, false);
-    put_json_u64(b, "code_expires_ms", g->code_expires_ms, false);
-    put_json_u64(b, "code_uses", g->code_uses, false);
+    json_write_object(w, NULL);
+    json_write_text(w, "name", g->name);
+    json_write_u64(w, "code_expires_ms", g->code_expires_ms);
+    json_write_u64(w, "code_uses", g->code_uses);
     for (int f = 0; f < FLEET_FIGURE_COUNT; f++) {
-        put_json_u64(b, fleet_figure_name((enum fleet_figure)f),
-                     sums != NULL ? sums->figures[f] : 0, false);
+        json_write_u64(w, fleet_figure_name((enum fleet_figure)f),
+                       sums != NULL ? sums->figures[f] : 0);
     }
-    buf_str(b, "\"defaults\":");
-    device_offers_put(g->defaults, "{}", NULL, b); /* without the offers */
-    buf_printf(b, ",\"policy\":%s}", *g->policy != '\0' ? g->policy : "{}");
+    /* The offers are left out. */
+    device_offers_put(g->defaults, "{}", NULL, json_write_value(w, "defaults"));
+    json_write_raw(w, "policy", "%s", *g->policy != '\0' ? g->policy : "{}");
+    json_write_end(w);
 }
 
-void admin_device_groups(struct request *r)
+int admin_device_groups(struct request *r, struct err *err)
 {
     struct meta_device_group *list = NULL;
     struct fleet_group *sums = NULL;
-    struct buf *b = &r->reply_body;
     size_t count = 0, sum_count = 0;
-    struct err err = {{0}};
-    int rc;
+    int rc = fleet_groups(r->store, r->time_ms, &sums, &sum_count, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = fleet_groups(r->store, r->time_ms, &sums, &sum_count, &err);
-    if (rc == 0) {
-        rc = meta_device_groups(r->store->meta, &list, &count, &err);
-    }
-    if (admin_device_ok(r, rc, &err)) {
-        reply_json(r);
-        buf_printf(b, "{\"now_ms\":%llu,\"groups\":[",
-                   (unsigned long long)r->time_ms);
-        for (size_t i = 0; i < count; i++) {
-            buf_str(b, i > 0 ? "," : "");
-            put_group(b, &list[i],
-                      fleet_group_find(sums, sum_count, list[i].name));
-            meta_device_group_free(&list[i]);
-        }
-        buf_str(b, "]}\n");
+    rc = rc == 0 ? meta_device_groups(r->store->meta, &list, &count, err) : rc;
+    json_write_u64(r->json, "now_ms", r->time_ms);
+    json_write_array(r->json, "groups");
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        put_group(r->json, &list[i],
+                  fleet_group_find(sums, sum_count, list[i].name));
+        meta_device_group_free(&list[i]);
     }
     free(list);
     fleet_groups_free(sums, sum_count);
+    return admin_device_error(r, rc, err);
 }
 
 static int check_empty(struct request *r, const char *name, struct err *err)
@@ -184,43 +170,39 @@ static int check_empty(struct request *r, const char *name, struct err *err)
     return rc;
 }
 
-void admin_device_group_remove(struct request *r)
+int admin_device_group_remove(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
-    struct err err = {{0}};
+    int rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
 
-    if (admin_is_ready(r) &&
-        admin_device_group_find(r, request_param(r, "name"), &group) &&
-        admin_device_ok(r, check_empty(r, group.name, &err), &err)) {
+    rc = rc == 0 ? check_empty(r, group.name, err) : rc;
+    if (rc == 0) {
         COMMAND(&r->command, DEVICE_GROUP_REMOVE, .name = bytes_of(group.name),
                 .time_ms = r->time_ms);
-        admin_device_propose(r, group.name);
+        rc = admin_propose(r, group.name);
     }
     meta_device_group_free(&group);
+    return admin_device_error(r, rc, err);
 }
 
 /* ---- membership ---- */
 
 /* Without ?group, or with an empty one, the device leaves its group. */
-void admin_device_move(struct request *r)
+int admin_device_move(struct request *r, struct err *err)
 {
-    const char *to = request_param(r, "group");
-    const struct device_change change = {.group = to != NULL ? to : ""};
+    const struct device_change change = {.group =
+                                             request_param_text(r, "group")};
     struct meta_device_group group = {.policy = NULL};
     struct meta_device d = {.policy = NULL};
-    struct err err = {{0}};
     uint64_t version;
+    int rc = admin_device_find(r, request_param(r, "name"), &d, err);
 
-    if (admin_is_ready(r) &&
-        admin_device_find(r, request_param(r, "name"), &d) &&
-        (*change.group == '\0' || admin_device_group_find(r, to, &group)) &&
-        admin_device_ok(
-            r, device_policy_change(r, d.name, &change, &version, &err),
-            &err) &&
-        admin_device_ok(r, device_policy_renew(r, d.name, &err), &err)) {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
+    if (rc == 0 && *change.group != '\0') {
+        rc = admin_device_group_find(r, change.group, &group, err);
     }
+    rc = rc == 0 ? device_policy_change(r, d.name, &change, &version, err) : rc;
+    rc = rc == 0 ? device_policy_renew(r, d.name, err) : rc;
     meta_device_group_free(&group);
     meta_device_free(&d);
+    return admin_device_error(r, rc, err);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "fleet/edge_policy.h"
 #include "gateway/admin/admin.h"
@@ -17,70 +17,58 @@
 #include "meta/command/command_device.h"
 #include "meta/read/meta_device.h"
 
-static void set_for_device(struct request *r, const char *name,
-                           const char *policy)
+static int set_for_device(struct request *r, const char *name,
+                          const char *policy, struct err *err)
 {
     const struct device_change change = {.own = policy};
     struct meta_device d = {.policy = NULL};
-    struct err err = {{0}};
-    uint64_t version;
+    uint64_t version = 0;
+    int rc = admin_device_find(r, name, &d, err);
 
-    if (admin_device_find(r, name, &d) &&
-        admin_device_ok(
-            r, device_policy_change(r, name, &change, &version, &err), &err)) {
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_json_u64(&r->reply_body, "version", version, true);
-        buf_str(&r->reply_body, "}\n");
-    }
+    rc = rc == 0 ? device_policy_change(r, name, &change, &version, err) : rc;
+    json_write_u64(r->json, "version", version);
     meta_device_free(&d);
+    return rc;
 }
 
-static void spread(struct request *r, const char *group, const char *own)
+static int spread(struct request *r, const char *group, const char *own,
+                  struct err *err)
 {
-    struct buf changed = {0};
-    struct err err = {{0}};
-    int rc = device_policy_spread(r, group, own, &changed, &err);
+    int rc;
 
-    if (rc != 0) {
-        err_wrap(&err, rc,
-                 "not all devices got the policy; repeat the command");
-    }
-    if (admin_device_ok(r, rc, &err)) {
-        reply_json(r);
-        buf_printf(&r->reply_body, "{\"devices\":[%s]}\n",
-                   changed.len > 0 ? (const char *)changed.data : "");
-    }
-    buf_free(&changed);
+    json_write_array(r->json, "devices");
+    rc = device_policy_spread(r, group, own, r->json, err);
+    return rc == 0
+               ? 0
+               : err_wrap(err, rc,
+                          "not all devices got the policy; repeat the command");
 }
 
-static void set_for_group(struct request *r, const char *name,
-                          const char *policy)
+static int set_for_group(struct request *r, const char *name,
+                         const char *policy, struct err *err)
 {
     const struct command_device_group g = {.name = bytes_of(name),
                                            .policy = bytes_of(policy)};
     struct meta_device_group group = {.policy = NULL};
+    int rc = admin_device_group_find(r, name, &group, err);
 
-    if (admin_device_group_find(r, name, &group)) {
+    if (rc == 0) {
         COMMAND(&r->command, DEVICE_GROUP_PUT, .group = g,
                 .time_ms = r->time_ms);
-        if (admin_propose(r, name)) {
-            spread(r, name, NULL);
-        }
+        rc = admin_propose(r, name);
     }
     meta_device_group_free(&group);
+    return rc == 0 ? spread(r, name, NULL, err) : rc;
 }
 
-/* Returns the policy without the blanks around it, or NULL if an error reply
- * was already sent. The caller frees it. */
-static char *read_policy(struct request *r)
+/* Returns the policy without the blanks around it, or NULL if it is invalid.
+ * The caller frees it. */
+static char *read_policy(struct request *r, struct err *err)
 {
     const char *body = (const char *)r->document.data, *first, *last;
     struct edge_policy policy;
-    struct err err = {{0}};
 
-    if (edge_policy_read(body, r->document.len, &policy, &err) != 0) {
-        reply_error(r, S3_InvalidArgument, "policy: %s", err.text);
+    if (edge_policy_read(body, r->document.len, &policy, err) != 0) {
         return NULL;
     }
     edge_policy_free(&policy);
@@ -89,30 +77,31 @@ static char *read_policy(struct request *r)
     return mem_strndup(first, (size_t)(last - first) + 1);
 }
 
-void admin_device_policy(struct request *r)
+int admin_device_policy(struct request *r, struct err *err)
 {
     const char *name = request_param(r, "name");
     const char *group = request_param(r, "group");
     const char *all = request_param(r, "all");
-    char *policy = admin_is_ready(r) ? read_policy(r) : NULL;
+    char *policy = read_policy(r, err);
+    int rc;
 
     if (policy == NULL) {
-        return;
-    }
-    if ((name != NULL) + (group != NULL) + (all != NULL) != 1 ||
-        (all != NULL && strcmp(all, "true") != 0)) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: give exactly one of name, group and all=true");
+        rc = err_wrap(err, ERR_BAD_INPUT, "policy");
+    } else if ((name != NULL) + (group != NULL) + (all != NULL) != 1 ||
+               (all != NULL && strcmp(all, "true") != 0)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "name: give exactly one of name, group and all=true");
     } else if (r->gateway->tls == NULL) {
-        reply_error(r, S3_PreconditionFailed,
-                    "policies are signed by the cluster's CA: start the "
-                    "server with --tls auto");
+        rc = err_set(err, ERR_PRECONDITION,
+                     "policies are signed by the cluster's CA: start the "
+                     "server with --tls auto");
     } else if (name != NULL) {
-        set_for_device(r, name, policy);
+        rc = set_for_device(r, name, policy, err);
     } else if (group != NULL) {
-        set_for_group(r, group, policy);
+        rc = set_for_group(r, group, policy, err);
     } else {
-        spread(r, NULL, policy);
+        rc = spread(r, NULL, policy, err);
     }
     free(policy);
+    return admin_device_error(r, rc, err);
 }

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/admin_devices.h"
@@ -32,53 +33,48 @@ struct rollout {
     struct progress offers[RELEASE_ARCHS];
     size_t offer_count;
     uint64_t unreached; /* devices that none of the offers can reach */
-    struct buf named;   /* the first of those, as JSON objects */
+    struct {
+        char name[META_DEVICE_MAX + 1];
+        const char *reason;
+    } named[NAMED_MAX]; /* the first of those */
 };
 
-static void count_progress(struct progress *p, const struct meta_device *d)
+static void count_progress(struct progress *p, const char *device,
+                           const struct json_node *report)
 {
-    const struct release *release = &p->offer.release;
-    char *version = json_text(d->report, "version");
+    const char *offered = p->offer.release.version;
 
     p->devices++;
-    p->selected += release_is_in_share(d->name, p->offer.share);
-    p->updated += !release_is_newer(release->version, version) &&
-                  !json_is(d->report, "update", "trial");
-    p->failed += json_is(d->report, "update", "failed") &&
-                 json_is(d->report, "update_version", release->version);
-    free(version);
+    p->selected += release_is_in_share(device, p->offer.share);
+    p->updated +=
+        !release_is_newer(offered, json_text_or(report, "version", "")) &&
+        !json_is_text(report, "update", "trial");
+    p->failed += json_is_text(report, "update", "failed") &&
+                 json_is_text(report, "update_version", offered);
 }
 
-static const char *why_unreached(const struct meta_device *d)
+static const char *why_unreached(const struct json_node *report)
 {
-    size_t len;
-
-    if (d->report == NULL || json_find(d->report, "version", &len) == NULL) {
-        return "it has not reported yet";
-    }
-    return json_find(d->report, "arch", &len) == NULL
+    return json_at(report, "version") == NULL ? "it has not reported yet"
+           : json_at(report, "arch") == NULL
                ? "it runs without --update-key"
                : "no release is offered for its processor";
 }
 
-static void count_device(struct rollout *all, const struct meta_device *d)
+static void count_device(struct rollout *all, const char *device,
+                         const struct json_node *report)
 {
-    if (d->state != META_DEVICE_ENROLLED ||
-        !json_is(d->settings, "group", all->group)) {
-        return;
-    }
     for (size_t i = 0; i < all->offer_count; i++) {
-        if (json_is(d->report, "arch", all->offers[i].offer.release.arch)) {
-            count_progress(&all->offers[i], d);
+        if (json_is_text(report, "arch", all->offers[i].offer.release.arch)) {
+            count_progress(&all->offers[i], device, report);
             return;
         }
     }
-    if (all->unreached++ < NAMED_MAX) {
-        buf_str(&all->named, all->named.len > 0 ? ",{" : "{");
-        put_json_member(&all->named, "name", d->name, false);
-        put_json_member(&all->named, "reason", why_unreached(d), true);
-        buf_char(&all->named, '}');
+    if (all->unreached < NAMED_MAX) {
+        strcpy(all->named[all->unreached].name, device);
+        all->named[all->unreached].reason = why_unreached(report);
     }
+    all->unreached++;
 }
 
 static int count_devices(struct meta *m, struct rollout *all, struct err *err)
@@ -92,7 +88,12 @@ static int count_devices(struct meta *m, struct rollout *all, struct err *err)
             return rc;
         }
         for (size_t i = 0; i < count; i++) {
-            count_device(all, &list[i]);
+            if (list[i].state == META_DEVICE_ENROLLED &&
+                device_setting_is(&list[i], "group", all->group)) {
+                struct json_tree *report = json_tree_of(list[i].report);
+                count_device(all, list[i].name, json_tree_root(report));
+                json_tree_free(report);
+            }
             memcpy(after, list[i].name, sizeof after);
             meta_device_free(&list[i]);
         }
@@ -101,61 +102,59 @@ static int count_devices(struct meta *m, struct rollout *all, struct err *err)
     return 0;
 }
 
-static void put_progress(const struct progress *p, struct buf *b)
+static void put_progress(const struct progress *p, struct json_writer *w)
 {
-    buf_char(b, '{');
-    put_json_member(b, "arch", p->offer.release.arch, false);
-    put_json_member(b, "version", p->offer.release.version, false);
-    put_json_member(b, "bucket", p->offer.bucket, false);
-    put_json_member(b, "key", p->offer.key, false);
-    put_json_u64(b, "share", p->offer.share, false);
-    put_json_u64(b, "devices", p->devices, false);
-    put_json_u64(b, "selected", p->selected, false);
-    put_json_u64(b, "updated", p->updated, false);
-    put_json_u64(b, "failed", p->failed, true);
-    buf_char(b, '}');
+    json_write_object(w, NULL);
+    json_write_text(w, "arch", p->offer.release.arch);
+    json_write_text(w, "version", p->offer.release.version);
+    json_write_text(w, "bucket", p->offer.bucket);
+    json_write_text(w, "key", p->offer.key);
+    json_write_u64(w, "share", p->offer.share);
+    json_write_u64(w, "devices", p->devices);
+    json_write_u64(w, "selected", p->selected);
+    json_write_u64(w, "updated", p->updated);
+    json_write_u64(w, "failed", p->failed);
+    json_write_end(w);
 }
 
-static void put_rollout(const struct rollout *all, struct buf *b)
+static void put_rollout(const struct rollout *all, struct json_writer *w)
 {
-    buf_str(b, "{\"updates\":[");
+    json_write_array(w, "updates");
     for (size_t i = 0; i < all->offer_count; i++) {
-        buf_str(b, i > 0 ? "," : "");
-        put_progress(&all->offers[i], b);
+        put_progress(&all->offers[i], w);
     }
-    buf_printf(b, "],\"unreached\":%llu,\"unreached_devices\":[%s]}\n",
-               (unsigned long long)all->unreached,
-               all->named.len > 0 ? (const char *)all->named.data : "");
+    json_write_end(w);
+    json_write_u64(w, "unreached", all->unreached);
+    json_write_array(w, "unreached_devices");
+    for (size_t i = 0; i < all->unreached && i < NAMED_MAX; i++) {
+        json_write_object(w, NULL);
+        json_write_text(w, "name", all->named[i].name);
+        json_write_text(w, "reason", all->named[i].reason);
+        json_write_end(w);
+    }
+    json_write_end(w);
 }
 
-void admin_device_updates(struct request *r)
+int admin_device_updates(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
     struct rollout all = {.group = group.name};
-    struct err err = {{0}};
-    int rc = 0;
+    int rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
 
-    if (!admin_is_ready(r) ||
-        !admin_device_group_find(r, request_param(r, "name"), &group)) {
-        return;
-    }
-    for (size_t i = 0; i < RELEASE_ARCHS; i++) {
+    for (size_t i = 0; i < RELEASE_ARCHS && rc == 0; i++) {
         all.offer_count +=
             device_offer_read(group.defaults, release_archs[i],
                               &all.offers[all.offer_count].offer);
     }
     if (all.offer_count > 0) {
-        rc = count_devices(r->store->meta, &all, &err);
+        rc = count_devices(r->store->meta, &all, err);
     }
-    if (admin_device_ok(r, rc, &err)) {
-        reply_json(r);
-        put_rollout(&all, &r->reply_body);
-    }
+    put_rollout(&all, r->json);
     for (size_t i = 0; i < all.offer_count; i++) {
         device_offer_free(&all.offers[i].offer);
     }
-    buf_free(&all.named);
     meta_device_group_free(&group);
+    return admin_device_error(r, rc, err);
 }
 
 /* ---- changing ---- */
@@ -255,24 +254,26 @@ static int offer(struct request *r, const struct meta_device_group *g,
     return rc;
 }
 
-void admin_device_update_put(struct request *r)
+int admin_device_update_put(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
-    struct err err = {{0}};
     uint64_t share;
+    int rc;
 
-    if (!admin_is_ready(r) ||
-        !request_param_u64(r, "share", 0, 0, 100, &share)) {
-        return;
+    if (!request_param_u64(r, "share", 0, 0, 100, &share)) {
+        return ADMIN_REPLIED;
     }
     if (request_param(r, "share") == NULL) {
-        reply_error(r, S3_InvalidArgument, "share: this parameter is required");
-    } else if (!meta_knows_updates(r->store->meta)) {
-        reply_error(r, S3_PreconditionFailed,
-                    "upgrade all servers before offering updates to devices");
-    } else if (admin_device_group_find(r, request_param(r, "name"), &group) &&
-               admin_device_ok(r, offer(r, &group, share, &err), &err)) {
-        admin_device_updates(r);
+        return err_set(err, ERR_BAD_INPUT, "share: this parameter is required");
     }
+    if (!meta_knows_updates(r->store->meta)) {
+        return admin_refuse(
+            r, S3_PreconditionFailed,
+            "upgrade all servers before offering updates to devices");
+    }
+    rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
+    rc = rc == 0 ? offer(r, &group, share, err) : rc;
     meta_device_group_free(&group);
+    return rc == 0 ? admin_device_updates(r, err)
+                   : admin_device_error(r, rc, err);
 }

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cluster/identity.h"
@@ -30,76 +30,40 @@
 
 /* ---- shared with the other operations on devices ---- */
 
-bool admin_device_ok(struct request *r, int rc, const struct err *err)
+int admin_device_error(struct request *r, int rc, const struct err *err)
 {
-    if (rc == ERR_BAD_INPUT || rc == ERR_LIMIT) {
-        reply_error(r, S3_InvalidArgument, "%s", err->text);
-    } else if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_PreconditionFailed, "%s", err->text);
-    } else if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", err->text);
-    } else if (rc != 0) {
-        reply_err(r, rc, err);
-    }
-    return rc == 0;
+    return admin_show_error(r, rc == ERR_LIMIT ? ERR_BAD_INPUT : rc, err);
 }
 
-bool admin_device_body(struct request *r, struct json_tree **out)
-{
-    struct err err = {{0}};
-    int rc = json_tree_read(r->document.data, r->document.len, out, &err);
-
-    if (rc == 0 && json_tree_root(*out)->kind != JSON_OBJECT) {
-        rc = err_set(&err, ERR_BAD_INPUT, "body: must be a JSON object");
-    }
-    return admin_device_ok(r, rc, &err);
-}
-
-/* Replies if the lookup of @name, which may be NULL, failed with @rc. */
-static bool is_found(struct request *r, const char *name, int rc,
-                     struct err *err)
+/* Words the result @rc of looking up @name, which may be NULL. */
+static int lookup_result(const char *name, int rc, struct err *err)
 {
     if (name == NULL) {
-        rc = err_set(err, ERR_BAD_INPUT, "name: this parameter is required");
-    } else if (rc == ERR_NOT_FOUND) {
-        err_wrap(err, rc, "%.64s", name);
+        return err_set(err, ERR_BAD_INPUT, "name: this parameter is required");
     }
-    return admin_device_ok(r, rc, err);
+    return rc == ERR_NOT_FOUND ? err_wrap(err, rc, "%.64s", name) : rc;
 }
 
-bool admin_device_find(struct request *r, const char *name,
-                       struct meta_device *out)
+int admin_device_find(struct request *r, const char *name,
+                      struct meta_device *out, struct err *err)
 {
-    struct err err = {{0}};
-    int rc =
-        name != NULL ? meta_device_get(r->store->meta, name, out, &err) : 0;
+    int rc = name != NULL ? meta_device_get(r->store->meta, name, out, err) : 0;
 
-    return is_found(r, name, rc, &err);
+    return lookup_result(name, rc, err);
 }
 
-bool admin_device_group_find(struct request *r, const char *name,
-                             struct meta_device_group *out)
+int admin_device_group_find(struct request *r, const char *name,
+                            struct meta_device_group *out, struct err *err)
 {
-    struct err err = {{0}};
     int rc = name != NULL
-                 ? meta_device_group_get(r->store->meta, name, out, &err)
+                 ? meta_device_group_get(r->store->meta, name, out, err)
                  : 0;
 
-    return is_found(r, name, rc, &err);
+    return lookup_result(name, rc, err);
 }
 
-void admin_device_propose(struct request *r, const char *what)
-{
-    if (admin_propose(r, what)) {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    }
-}
-
-/* A code names the CA that the device is to trust; ERR_PRECONDITION: this
- * server has none. */
-static int draw_code(struct store *store, struct pki_token *code,
-                     struct err *err)
+int admin_device_code(struct store *store, struct pki_token *code,
+                      uint8_t *hash, struct err *err)
 {
     struct identity id;
     struct pki_cert ca;
@@ -117,36 +81,23 @@ static int draw_code(struct store *store, struct pki_token *code,
     }
     if (rc == 0) {
         pki_token_new(ca.fingerprint, code);
+        digest_of(DIGEST_SHA256, code->secret, sizeof code->secret, hash);
     }
     identity_free(&id);
     return rc;
 }
 
-bool admin_device_code(struct request *r, struct pki_token *code, uint8_t *hash)
-{
-    struct err err = {{0}};
-
-    if (!admin_device_ok(r, draw_code(r->store, code, &err), &err)) {
-        return false;
-    }
-    digest_of(DIGEST_SHA256, code->secret, sizeof code->secret, hash);
-    return true;
-}
-
-void admin_device_reply_code(struct request *r, const char *name,
-                             const struct pki_token *code, uint64_t expires_ms,
-                             bool enrolled)
+void admin_device_code_json(struct json_writer *w, const char *name,
+                            const struct pki_token *code, uint64_t expires_ms,
+                            bool enrolled)
 {
     char text[PKI_TOKEN_TEXT];
 
     pki_code_format(code, text);
-    reply_json(r);
-    buf_char(&r->reply_body, '{');
-    put_json_member(&r->reply_body, "name", name, false);
-    put_json_member(&r->reply_body, "code", text, false);
-    put_json_bool(&r->reply_body, "enrolled", enrolled, false);
-    put_json_u64(&r->reply_body, "expires_ms", expires_ms, true);
-    buf_str(&r->reply_body, "}\n");
+    json_write_text(w, "name", name);
+    json_write_text(w, "code", text);
+    json_write_bool(w, "enrolled", enrolled);
+    json_write_u64(w, "expires_ms", expires_ms);
     mem_wipe(text, sizeof text);
 }
 
@@ -201,18 +152,18 @@ static int make_row(struct store *store, const struct asked *a,
                     const struct meta_device_group *group, const char *settings,
                     struct device_row *row, struct err *err)
 {
-    size_t len = 0;
-    const char *found = json_find(settings, "policy", &len);
-    char *policy = found != NULL ? mem_strndup(found, len) : NULL;
-    char *old_group = json_text(settings, "group");
-    int rc = a->has_terms
-                 ? device_row_make(store, &a->terms,
-                                   a->group != NULL ? a->group : old_group,
-                                   policy, row, err)
-                 : device_row_of_group(store, group, a->name, policy, row, err);
+    struct json_tree *tree = json_tree_of(settings);
+    const struct json_node *old = json_tree_root(tree);
+    const struct json_node *policy = json_at(old, "policy");
+    int rc =
+        a->has_terms
+            ? device_row_make(
+                  store, &a->terms,
+                  a->group != NULL ? a->group : json_text_or(old, "group", ""),
+                  policy, row, err)
+            : device_row_of_group(store, group, a->name, policy, row, err);
 
-    free(old_group);
-    free(policy);
+    json_tree_free(tree);
     return rc;
 }
 
@@ -248,45 +199,42 @@ static int store_device(struct request *r, const struct asked *a,
     return rc;
 }
 
-static void add_device(struct request *r, const struct asked *a,
-                       const struct meta_device_group *group)
+static int add_device(struct request *r, const struct asked *a,
+                      const struct meta_device_group *group, struct err *err)
 {
     uint8_t hash[DIGEST_MAX];
-    struct err err = {{0}};
     struct pki_token code;
     bool enrolled = false;
-    int rc = ERR_BUSY;
+    int rc = admin_device_code(r->store, &code, hash, err), tries = 0;
 
-    if (!admin_device_code(r, &code, hash)) {
-        return;
+    if (rc != 0) {
+        return rc;
     }
-    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_BUSY; i++) {
-        rc = store_device(r, a, group, hash, &enrolled, &err);
-    }
+    do {
+        rc = store_device(r, a, group, hash, &enrolled, err);
+    } while (rc == ERR_BUSY && ++tries < DEVICE_TRIES_MAX);
     /* The policy is in place before anybody has the code. */
-    if (admin_device_ok(r, rc, &err) &&
-        admin_device_ok(r, device_policy_renew(r, a->name, &err), &err)) {
-        admin_device_reply_code(r, a->name, &code, r->time_ms + a->expires_ms,
-                                enrolled);
+    rc = rc == 0 ? device_policy_renew(r, a->name, err) : rc;
+    if (rc == 0) {
+        admin_device_code_json(r->json, a->name, &code,
+                               r->time_ms + a->expires_ms, enrolled);
     }
     mem_wipe(&code, sizeof code);
+    return rc;
 }
 
-void admin_device_put(struct request *r)
+int admin_device_put(struct request *r, struct err *err)
 {
     struct meta_device_group group = {.policy = NULL};
-    struct json_tree *tree = NULL;
-    struct err err = {{0}};
     struct asked a;
+    int rc = read_asked(r->store, r->body, &a, err);
 
-    if (admin_is_ready(r) && admin_device_body(r, &tree) &&
-        admin_device_ok(r, read_asked(r->store, json_tree_root(tree), &a, &err),
-                        &err) &&
-        (a.group == NULL || admin_device_group_find(r, a.group, &group))) {
-        add_device(r, &a, &group);
+    if (rc == 0 && a.group != NULL) {
+        rc = admin_device_group_find(r, a.group, &group, err);
     }
+    rc = rc == 0 ? add_device(r, &a, &group, err) : rc;
     meta_device_group_free(&group);
-    json_tree_free(tree);
+    return admin_device_error(r, rc, err);
 }
 
 /* ---- showing ---- */
@@ -299,38 +247,30 @@ static const char *state_name(enum meta_device_state state)
 }
 
 static void device_json(struct request *r, const struct meta_device *d,
-                        struct buf *b)
+                        struct json_writer *w)
 {
-    buf_str(b, b->len > 0 ? ",{" : "{");
-    put_json_member(b, "name", d->name, false);
-    put_json_u64(b, "number", d->number, false);
-    put_json_member(b, "state", state_name(d->state), false);
-    put_json_u64(b, "created_ms", d->created_ms, false);
-    put_json_u64(b, "enrolled_ms", d->enrolled_ms, false);
-    put_json_u64(b, "code_expires_ms", d->code_expires_ms, false);
-    put_json_u64(b, "seen_ms", d->seen_ms, false);
-    put_json_u64(b, "overdue_after_ms", fleet_overdue_after_ms(d), false);
-    put_json_bool(b, "overdue", fleet_is_overdue(d, r->time_ms), false);
-    put_json_u64(b, "floor",
-                 meta_device_floor(r->store->meta, d->number, d->floor), false);
-    put_json_member(b, "policy", d->policy, false);
-    buf_printf(b, "\"settings\":%s,\"report\":", d->settings);
-    habit_strip(d->report != NULL ? d->report : "null", b);
-    buf_str(b, "}");
-}
-
-static bool is_in(const struct meta_device *d, const char *group)
-{
-    char *own = json_text(d->settings, "group");
-    bool same = strcmp(own, group) == 0;
-
-    free(own);
-    return same;
+    json_write_object(w, NULL);
+    json_write_text(w, "name", d->name);
+    json_write_u64(w, "number", d->number);
+    json_write_text(w, "state", state_name(d->state));
+    json_write_u64(w, "created_ms", d->created_ms);
+    json_write_u64(w, "enrolled_ms", d->enrolled_ms);
+    json_write_u64(w, "code_expires_ms", d->code_expires_ms);
+    json_write_u64(w, "seen_ms", d->seen_ms);
+    json_write_u64(w, "overdue_after_ms", fleet_overdue_after_ms(d));
+    json_write_bool(w, "overdue", fleet_is_overdue(d, r->time_ms));
+    json_write_u64(w, "floor",
+                   meta_device_floor(r->store->meta, d->number, d->floor));
+    json_write_text(w, "policy", d->policy);
+    json_write_raw(w, "settings", "%s", d->settings);
+    habit_strip(d->report != NULL ? d->report : "null",
+                json_write_value(w, "report"));
+    json_write_end(w);
 }
 
 /* Appends up to @max devices after @from; with a @group, only its members. */
 static int put_devices(struct request *r, const char *from, const char *group,
-                       size_t max, struct buf *b, struct err *err)
+                       size_t max, struct json_writer *w, struct err *err)
 {
     size_t page = group != NULL ? PAGE : max, count = page;
     char *after = mem_strdup(from);
@@ -344,8 +284,9 @@ static int put_devices(struct request *r, const char *from, const char *group,
             after = mem_strdup(list[count - 1].name);
         }
         for (size_t i = 0; rc == 0 && i < count; i++) {
-            if (max > 0 && (group == NULL || is_in(&list[i], group))) {
-                device_json(r, &list[i], b);
+            if (max > 0 && (group == NULL ||
+                            device_setting_is(&list[i], "group", group))) {
+                device_json(r, &list[i], w);
                 max--;
             }
             meta_device_free(&list[i]);
@@ -357,69 +298,55 @@ static int put_devices(struct request *r, const char *from, const char *group,
 }
 
 /* Lists up to ?max devices after ?after, of ?group if given; or only ?name. */
-void admin_devices(struct request *r)
+int admin_devices(struct request *r, struct err *err)
 {
-    const char *after = request_param(r, "after");
     const char *name = request_param(r, "name");
     const char *in = request_param(r, "group");
     struct meta_device_group group = {.policy = NULL};
     struct meta_device one = {.policy = NULL};
-    struct buf rows = {0};
-    struct err err = {{0}};
     uint64_t max;
-    int rc = 0;
+    int rc;
 
-    if (!admin_is_ready(r) ||
-        !request_param_u64(r, "max", PAGE, 1, PAGE, &max) ||
-        (name != NULL
-             ? !admin_device_find(r, name, &one)
-             : in != NULL && !admin_device_group_find(r, in, &group))) {
-        return;
+    if (!request_param_u64(r, "max", PAGE, 1, PAGE, &max)) {
+        return ADMIN_REPLIED;
     }
-    if (name != NULL) {
-        device_json(r, &one, &rows);
-    } else {
-        rc = put_devices(r, after != NULL ? after : "", in, max, &rows, &err);
+    rc = name != NULL ? admin_device_find(r, name, &one, err)
+         : in != NULL ? admin_device_group_find(r, in, &group, err)
+                      : 0;
+    json_write_u64(r->json, "now_ms", r->time_ms);
+    json_write_array(r->json, "devices");
+    if (rc == 0 && name != NULL) {
+        device_json(r, &one, r->json);
+    } else if (rc == 0) {
+        rc = put_devices(r, request_param_text(r, "after"), in, max, r->json,
+                         err);
     }
-    if (admin_device_ok(r, rc, &err)) {
-        reply_json(r);
-        buf_printf(&r->reply_body, "{\"now_ms\":%llu,\"devices\":[%s]}\n",
-                   (unsigned long long)r->time_ms,
-                   rows.len > 0 ? (const char *)rows.data : "");
-    }
-    buf_free(&rows);
     meta_device_free(&one);
     meta_device_group_free(&group);
+    return admin_device_error(r, rc, err);
 }
 
 /* ---- ending ---- */
 
-static void end(struct request *r, bool forget)
+int admin_device_revoke(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
-    struct err err = {{0}};
+    const char *name = request_param_text(r, "name");
 
-    if (!admin_is_ready(r) ||
-        !admin_device_ok(
-            r, device_name_check("name", name != NULL ? name : "", &err),
-            &err)) {
-        return;
+    if (device_name_check("name", name, err) != 0) {
+        return ERR_BAD_INPUT;
     }
-    if (forget) {
-        COMMAND(&r->command, DEVICE_REMOVE, .name = bytes_of(name));
-    } else {
-        COMMAND(&r->command, DEVICE_REVOKE, .name = bytes_of(name),
-                .time_ms = r->time_ms);
-    }
-    admin_device_propose(r, name);
+    COMMAND(&r->command, DEVICE_REVOKE, .name = bytes_of(name),
+            .time_ms = r->time_ms);
+    return admin_propose(r, name);
 }
 
-void admin_device_revoke(struct request *r)
+int admin_device_remove(struct request *r, struct err *err)
 {
-    end(r, false);
-}
+    const char *name = request_param_text(r, "name");
 
-void admin_device_remove(struct request *r)
-{
-    end(r, true);
+    if (device_name_check("name", name, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    COMMAND(&r->command, DEVICE_REMOVE, .name = bytes_of(name));
+    return admin_propose(r, name);
 }

@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/jws.h"
@@ -69,71 +69,66 @@ static enum cleanness_drives drives_of(const struct meta_erase *e,
                                               : CLEANNESS_PENDING;
 }
 
-/* What was asked, and what came of it: members, the last without a comma. */
-static void asked_json(struct buf *b, const struct meta_erase *e)
+/* Writes what was asked, and what came of it. */
+static void asked_json(struct json_writer *w, const struct meta_erase *e)
 {
     char version[VERSION_ID_TEXT], digest[2 * META_ERASE_DIGEST + 1];
 
-    put_json_u64(b, "id", e->id, false);
-    put_json_member(b, "bucket", e->bucket, false);
-    put_json_member(b, "selector", selectors[e->selector], false);
-    put_json_member(b, "key", e->key, false);
-    put_json_member(b, "version",
+    json_write_u64(w, "id", e->id);
+    json_write_text(w, "bucket", e->bucket);
+    json_write_text(w, "selector", selectors[e->selector]);
+    json_write_text(w, "key", e->key);
+    json_write_text(w, "version",
                     e->selector == META_ERASE_VERSION
                         ? version_id_text(e->version, version)
-                        : "",
-                    false);
-    put_json_member(b, "field", e->field, false);
-    put_json_member(b, "value", e->value, false);
-    put_json_member(b, "reason", e->reason, false);
-    put_json_member(b, "by", e->by, false);
-    put_json_u64(b, "created_ms", e->created_ms, false);
-    put_json_u64(b, "done_ms", e->done_ms, false);
-    put_json_u64(b, "versions", e->versions, false);
-    put_json_u64(b, "keys_destroyed", e->keys, false);
-    put_json_u64(b, "bytes", e->bytes, false);
-    put_json_member(b, "sha256", text_hex(e->digest, META_ERASE_DIGEST, digest),
-                    true);
+                        : "");
+    json_write_text(w, "field", e->field);
+    json_write_text(w, "value", e->value);
+    json_write_text(w, "reason", e->reason);
+    json_write_text(w, "by", e->by);
+    json_write_u64(w, "created_ms", e->created_ms);
+    json_write_u64(w, "done_ms", e->done_ms);
+    json_write_u64(w, "versions", e->versions);
+    json_write_u64(w, "keys_destroyed", e->keys);
+    json_write_u64(w, "bytes", e->bytes);
+    json_write_text(w, "sha256",
+                    text_hex(e->digest, META_ERASE_DIGEST, digest));
 }
 
 /* @shared: how many versions were shared with a copy; NULL: it is not told. */
-static void erase_json(struct buf *b, const struct meta_erase *e,
+static void erase_json(struct json_writer *w, const struct meta_erase *e,
                        const struct cleanness *c, const uint64_t *shared)
 {
     bool done = e->state == META_ERASE_DONE;
     struct buf waiting = {0};
     bool waits = done && cleanness_waits(c, e->entry, &waiting);
 
-    buf_char(b, '{');
-    asked_json(b, e);
-    buf_char(b, ',');
-    put_json_member(b, "state", states[e->state], false);
-    put_json_u64(b, "held", e->held, false);
-    put_json_u64(b, "retained", e->retained, false);
-    put_json_u64(b, "until_ms", e->until_ms, false);
+    json_write_object(w, NULL);
+    asked_json(w, e);
+    json_write_text(w, "state", states[e->state]);
+    json_write_u64(w, "held", e->held);
+    json_write_u64(w, "retained", e->retained);
+    json_write_u64(w, "until_ms", e->until_ms);
     if (shared != NULL) {
-        put_json_u64(b, "shared", *shared, false);
+        json_write_u64(w, "shared", *shared);
     }
-    put_json_bool(b, "in_backups", c->root_entry <= e->entry, false);
-    put_json_member(b, "drives", drives[drives_of(e, c)], false);
-    put_json_member(b, "waiting", waits ? (char *)waiting.data : "", false);
-    cleanness_json(b, c, e->entry, e->shares, done && !waits);
-    buf_char(b, '}');
+    json_write_bool(w, "in_backups", c->root_entry <= e->entry);
+    json_write_text(w, "drives", drives[drives_of(e, c)]);
+    json_write_text(w, "waiting", waits ? (char *)waiting.data : "");
+    cleanness_json(w, c, e->entry, e->shares, done && !waits);
+    json_write_end(w);
     buf_free(&waiting);
 }
 
 /* ---- GET ---- */
 
-static void reply_meta(struct request *r, int rc, const struct err *err)
+static int show_error(struct request *r, int rc, struct err *err)
 {
-    if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", err->text);
-    } else if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_PreconditionFailed,
-                    "id: the erasure has already finished or was cancelled");
-    } else {
-        reply_err(r, rc, err);
+    if (rc == ERR_PRECONDITION) {
+        err_set(err, rc,
+                "id: the erasure has already finished or was cancelled");
     }
+    return admin_show_error(r, rc, err);
 }
 
 /* Of those that are listed. */
@@ -152,64 +147,41 @@ static int count_shared(struct meta *m, uint64_t id, uint64_t *out,
 }
 
 /* ?id alone, or up to ?max after ?after. */
-void admin_erasures(struct request *r)
+int admin_erasures(struct request *r, struct err *err)
 {
     struct meta_erase *list = NULL;
     struct cleanness c = {.said = NULL};
-    struct err err = {{0}};
     uint64_t id, after, max, shared = 0;
     size_t count = 0;
     int rc;
 
-    if (!admin_is_ready(r) ||
-        !request_param_u64(r, "id", 0, 0, INT64_MAX, &id) ||
+    if (!request_param_u64(r, "id", 0, 0, INT64_MAX, &id) ||
         !request_param_u64(r, "after", 0, 0, INT64_MAX, &after) ||
         !request_param_u64(r, "max", PAGE, 1, PAGE, &max)) {
-        return;
+        return ADMIN_REPLIED;
     }
-    rc = cleanness_read(r->store, &c, &err);
+    rc = cleanness_read(r->store, &c, err);
     if (rc == 0 && id > 0) {
         list = mem_alloc(sizeof *list);
-        rc = count_shared(r->store->meta, id, &shared, &err);
+        rc = count_shared(r->store->meta, id, &shared, err);
         if (rc == 0) {
-            rc = meta_erase_get(r->store->meta, id, list, &err);
+            rc = meta_erase_get(r->store->meta, id, list, err);
         }
         count = rc == 0;
     } else if (rc == 0) {
-        rc = meta_erase_list(r->store->meta, after, max, &list, &count, &err);
+        rc = meta_erase_list(r->store->meta, after, max, &list, &count, err);
     }
-    if (rc != 0) {
-        reply_meta(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{\"erasures\":[");
-    }
+    json_write_array(r->json, "erasures");
     for (size_t i = 0; i < count; i++) {
-        buf_str(&r->reply_body, i > 0 ? "," : "");
-        erase_json(&r->reply_body, &list[i], &c, id > 0 ? &shared : NULL);
+        erase_json(r->json, &list[i], &c, id > 0 ? &shared : NULL);
         meta_erase_free(&list[i]);
-    }
-    if (rc == 0) {
-        buf_str(&r->reply_body, "]}\n");
     }
     free(list);
     cleanness_free(&c);
+    return show_error(r, rc, err);
 }
 
 /* ---- POST ---- */
-
-static const char *param(struct request *r, const char *name)
-{
-    const char *value = request_param(r, name);
-
-    return value != NULL ? value : "";
-}
-
-static bool refuse(struct request *r, const char *why)
-{
-    reply_error(r, S3_InvalidArgument, "%s", why);
-    return false;
-}
 
 /* The fields of struct command_erase, as C strings. */
 struct erase_query {
@@ -218,33 +190,34 @@ struct erase_query {
     uint64_t version;
 };
 
-/* Borrowed from @r. False: a reply was made. */
-static bool parse(struct request *r, struct erase_query *e)
+/* Borrowed from @r. */
+static int parse(struct request *r, struct erase_query *e, struct err *err)
 {
     const char *version = request_param(r, "version"), *why;
     unsigned ways = 0;
 
-    *e = (struct erase_query){.bucket = param(r, "bucket"),
-                              .key = param(r, "key"),
-                              .field = param(r, "field"),
-                              .value = param(r, "value"),
-                              .reason = param(r, "reason"),
+    *e = (struct erase_query){.bucket = request_param_text(r, "bucket"),
+                              .key = request_param_text(r, "key"),
+                              .field = request_param_text(r, "field"),
+                              .value = request_param_text(r, "value"),
+                              .reason = request_param_text(r, "reason"),
                               .by = r->user != NULL ? r->user->name : ""};
     if (e->bucket[0] == '\0' || strlen(e->bucket) > META_BUCKET_MAX) {
-        return refuse(r, "bucket: is missing");
+        return err_set(err, ERR_BAD_INPUT, "bucket: is missing");
     }
     if (strlen(e->key) > META_KEY_MAX ||
         strlen(e->field) > META_ERASE_FIELD_MAX ||
         strlen(e->value) > META_ERASE_VALUE_MAX ||
         strlen(e->reason) > META_ERASE_REASON_MAX) {
-        return refuse(r, "key, field, value or reason is too long");
+        return err_set(err, ERR_BAD_INPUT,
+                       "key, field, value or reason is too long");
     }
     if (e->key[0] != '\0') {
         e->selector = META_ERASE_KEY;
         ways++;
     }
     if (request_param(r, "prefix") != NULL) {
-        e->key = param(r, "prefix");
+        e->key = request_param_text(r, "prefix");
         e->selector = META_ERASE_PREFIX;
         ways++;
     }
@@ -252,66 +225,62 @@ static bool parse(struct request *r, struct erase_query *e)
         e->selector = META_ERASE_SUBJECT;
         ways++;
         if (!metadata_name_ok(e->field)) {
-            return refuse(r, "field: expected a metadata name in lower case");
+            return err_set(err, ERR_BAD_INPUT,
+                           "field: expected a metadata name in lower case");
         }
     }
     if (request_param(r, "subject") != NULL) {
-        e->value = param(r, "subject");
+        e->value = request_param_text(r, "subject");
         e->selector = META_ERASE_SUBJECT;
         ways++;
     }
     if (request_param(r, "device") != NULL) {
-        e->value = param(r, "device");
+        e->value = request_param_text(r, "device");
         e->selector = META_ERASE_DEVICE;
         ways++;
     }
     if (ways != 1) {
-        return refuse(r,
-                      "exactly one of key, prefix, field, subject and device "
-                      "is required");
+        return err_set(err, ERR_BAD_INPUT,
+                       "exactly one of key, prefix, field, subject and device "
+                       "is required");
     }
     if (version != NULL) {
         if (e->selector != META_ERASE_KEY) {
-            return refuse(r, "version: requires key");
+            return err_set(err, ERR_BAD_INPUT, "version: requires key");
         }
         e->selector = META_ERASE_VERSION;
         if (!version_id_parse(version, &e->version, &why)) {
-            return refuse(r, why);
+            return err_set(err, ERR_BAD_INPUT, "%s", why);
         }
     }
-    return true;
+    return 0;
 }
 
-/* ?subject: of whom, by the metadata that the bucket's policy names; it is
- * copied to @field. False: a reply was made. */
-static bool parse_subject(struct request *r, struct erase_query *e,
-                          char field[META_ERASE_FIELD_MAX + 1])
+/* For ?subject, copies the name of the metadata field that identifies the
+ * subject from the bucket's policy to @field. */
+static int parse_subject(struct request *r, struct erase_query *e,
+                         char field[META_ERASE_FIELD_MAX + 1], struct err *err)
 {
     struct meta_bucket bucket = {.owner = NULL};
     struct store_policy *policy;
-    struct err err = {{0}};
-    int rc;
+    int rc = meta_bucket_get(r->store->meta, e->bucket, &bucket, err);
 
-    if (request_param(r, "subject") == NULL) {
-        return true;
-    }
-    rc = meta_bucket_get(r->store->meta, e->bucket, &bucket, &err);
     if (rc != 0) {
-        reply_err(r, rc, &err);
-        return false;
+        return rc;
     }
     policy = policy_of_bucket(&bucket);
     meta_bucket_free(&bucket);
     if (policy != NULL && policy->subject != NULL) {
         snprintf(field, META_ERASE_FIELD_MAX + 1, "%s", policy->subject);
         e->field = field;
+    } else {
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "subject: the bucket's policy does not say which metadata field "
+            "identifies the data subject; give the subject as FIELD=VALUE");
     }
     store_policy_free(policy);
-    return e->field == field ||
-           refuse(
-               r,
-               "subject: the bucket's policy does not say which metadata field "
-               "identifies the data subject; give the subject as FIELD=VALUE");
+    return rc;
 }
 
 /* What a dry run finds. */
@@ -375,20 +344,19 @@ static struct meta_erase as_of_now(const struct erase_query *asked)
                                .created_ms = UINT64_MAX};
 }
 
-static void dry_run(struct request *r, const struct erase_query *asked)
+static int dry_run(struct request *r, const struct erase_query *asked,
+                   struct err *err)
 {
     struct meta_erase e = as_of_now(asked);
     struct tally t = {.store = r->store, .bucket = asked->bucket};
     struct meta_bucket bucket = {.owner = NULL};
+    struct json_writer *w = r->json;
     struct meta_stats stats;
     struct move_state move;
-    struct err err = {{0}};
-    struct buf *b = &r->reply_body;
-    int rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, &err);
+    int rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, err);
 
     if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+        return rc;
     }
     t.policy = policy_of_bucket(&bucket);
     meta_bucket_free(&bucket);
@@ -400,24 +368,18 @@ static void dry_run(struct request *r, const struct erase_query *asked)
                                          .version = count_version,
                                          .upload = count_upload,
                                          .arg = &t},
-                    &err);
+                    err);
     store_policy_free(t.policy);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+    json_write_u64(w, "versions", t.versions);
+    json_write_u64(w, "keys_destroyed", t.keys);
+    json_write_u64(w, "bytes", t.bytes);
+    json_write_u64(w, "held", t.held);
+    json_write_u64(w, "retained", t.retained);
+    if (rc == 0 && move_get(r->store, asked->bucket, &move, err) == 0) {
+        json_write_u64(w, "moves", 1);
     }
-    reply_json(r);
-    buf_char(b, '{');
-    put_json_u64(b, "versions", t.versions, false);
-    put_json_u64(b, "keys_destroyed", t.keys, false);
-    put_json_u64(b, "bytes", t.bytes, false);
-    put_json_u64(b, "held", t.held, false);
-    put_json_u64(b, "retained", t.retained, false);
-    if (move_get(r->store, asked->bucket, &move, &err) == 0) {
-        put_json_u64(b, "moves", 1, false);
-    }
-    put_json_u64(b, "uploads", t.uploads, true);
-    buf_str(b, "}\n");
+    json_write_u64(w, "uploads", t.uploads);
+    return rc;
 }
 
 /* End what is unfinished, then say what is there. */
@@ -439,146 +401,129 @@ static int take_place(struct request *r, struct erase_query *e, struct err *err)
 
 /* ?bucket and one of ?key (with ?version), ?prefix, ?field with ?value,
  * ?subject, and ?device; ?reason; ?dry-run only says what would be erased. */
-void admin_erase(struct request *r)
+int admin_erase(struct request *r, struct err *err)
 {
     char field[META_ERASE_FIELD_MAX + 1];
     struct erase_query e;
-    struct err err = {{0}};
-    int rc;
+    int rc = parse(r, &e, err);
 
-    if (!admin_is_ready(r) || !parse(r, &e) || !parse_subject(r, &e, field)) {
-        return;
+    if (rc == 0 && request_param(r, "subject") != NULL) {
+        rc = parse_subject(r, &e, field, err);
     }
-    if (request_param(r, "dry-run") != NULL) {
-        dry_run(r, &e);
-        return;
+    if (rc == 0 && request_param(r, "dry-run") != NULL) {
+        return dry_run(r, &e, err);
     }
-    rc = take_place(r, &e, &err);
+    rc = rc == 0 ? take_place(r, &e, err) : rc;
     if (rc == 0) {
         COMMAND(&r->command, ERASE_BEGIN,
                 .erase = {bytes_of(e.bucket), e.selector, bytes_of(e.key),
                           e.version, bytes_of(e.field), bytes_of(e.value),
                           bytes_of(e.reason), bytes_of(e.by)},
                 .time_ms = store_date_ms(r->store));
-        rc = request_propose_wait(r, &r->proposal, &err);
+        rc = request_propose_wait(r, &r->proposal, err);
     }
     if (rc == ERR_LIMIT) {
-        reply_error(r, S3_PreconditionFailed,
-                    "%d erasures are still unfinished; wait, or cancel some",
-                    META_ERASE_OPEN_MAX);
-        return;
+        return admin_refuse(
+            r, S3_PreconditionFailed,
+            "%d erasures are still unfinished; wait, or cancel some",
+            META_ERASE_OPEN_MAX);
     }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+    if (rc == 0) {
+        eraser_wake(r->store->eraser);
+        json_write_u64(r->json, "id", r->proposal.body);
     }
-    eraser_wake(r->store->eraser);
-    reply_json(r);
-    buf_char(&r->reply_body, '{');
-    put_json_u64(&r->reply_body, "id", r->proposal.body, true);
-    buf_str(&r->reply_body, "}\n");
+    return rc;
 }
 
 /* ---- DELETE ---- */
 
-void admin_erase_cancel(struct request *r)
+int admin_erase_cancel(struct request *r, struct err *err)
 {
-    struct err err = {{0}};
     uint64_t id;
     int rc;
 
-    if (!admin_is_ready(r) ||
-        !request_param_u64(r, "id", 0, 1, INT64_MAX, &id)) {
-        return;
+    if (!request_param_u64(r, "id", 0, 1, INT64_MAX, &id)) {
+        return ADMIN_REPLIED;
     }
     COMMAND(&r->command, ERASE_CANCEL, .request = id);
-    rc = request_propose_wait(r, NULL, &err);
+    rc = request_propose_wait(r, NULL, err);
     if (rc == ERR_NOT_FOUND) {
-        err_set(&err, rc, "there is no erasure %llu", (unsigned long long)id);
+        err_set(err, rc, "there is no erasure %llu", (unsigned long long)id);
     }
-    if (rc != 0) {
-        reply_meta(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_str(&r->reply_body, "{}\n");
+    return show_error(r, rc, err);
 }
 
 /* ---- the receipt ---- */
 
-static void put_time(struct buf *b, const char *name, uint64_t ms, bool last)
-{
-    char text[TEXT_TIME_MAX];
-
-    put_json_member(b, name, text_iso8601(ms, text), last);
-}
-
-static void receipt_json(struct buf *b, const struct meta_erase *e,
+static void receipt_json(struct json_writer *w, const struct meta_erase *e,
                          const struct cleanness *c,
                          const struct link_receipt *links,
                          const char *old_store, const struct meta_erased *list,
                          size_t count)
 {
-    buf_str(b, "{\"godwit\":\"erasure receipt\",\"format\":1,");
-    put_time(b, "issued", clock_real_ms(), false);
-    put_time(b, "requested", e->created_ms, false);
-    put_time(b, "done", e->done_ms, false);
-    asked_json(b, e);
-    buf_char(b, ',');
-    put_json_bool(b, "in_backups", c->root_entry <= e->entry, false);
-    put_json_member(b, "drives", drives[drives_of(e, c)], false);
-    put_json_member(b, "replicas", links->replicas, false);
-    buf_str(b, "\"replicas_may_remain\":[");
+    char time[TEXT_TIME_MAX];
+
+    json_write_object(w, NULL);
+    json_write_text(w, "godwit", "erasure receipt");
+    json_write_u64(w, "format", 1);
+    json_write_text(w, "issued", text_iso8601(clock_real_ms(), time));
+    json_write_text(w, "requested", text_iso8601(e->created_ms, time));
+    json_write_text(w, "done", text_iso8601(e->done_ms, time));
+    asked_json(w, e);
+    json_write_bool(w, "in_backups", c->root_entry <= e->entry);
+    json_write_text(w, "drives", drives[drives_of(e, c)]);
+    json_write_text(w, "replicas", links->replicas);
+    json_write_array(w, "replicas_may_remain");
     for (size_t i = 0; i < links->may_remain.count; i++) {
-        buf_str(b, i > 0 ? "," : "");
-        put_json_text(b, links->may_remain.items[i].name);
+        json_write_text(w, NULL, links->may_remain.items[i].name);
     }
-    buf_str(b, "],\"catalogue_copies_may_remain\":");
-    cleanness_put_copies(c, e->entry, b);
-    buf_char(b, ',');
-    put_json_member(b, "old_store", old_store, false);
-    buf_str(b, "\"servers\":[");
+    json_write_end(w);
+    json_write_array(w, "catalogue_copies_may_remain");
+    cleanness_put_copies(c, e->entry, w);
+    json_write_end(w);
+    json_write_text(w, "old_store", old_store);
+    json_write_array(w, "servers");
     for (size_t i = 0; i < c->server_count; i++) {
-        buf_printf(b, "%s%u", i > 0 ? "," : "", c->servers[i]);
+        json_write_u64(w, NULL, c->servers[i]);
     }
-    buf_str(b, "],\"erased\":[");
+    json_write_end(w);
+    json_write_array(w, "erased");
     for (size_t i = 0; i < count; i++) {
         char version[VERSION_ID_TEXT];
-        buf_str(b, i > 0 ? ",{" : "{");
-        put_json_member(b, "key", list[i].key, false);
-        put_json_member(b, "version", version_id_text(list[i].version, version),
-                        false);
-        put_json_u64(b, "size", list[i].size_bytes, false);
-        put_json_member(b, "etag", list[i].etag, false);
-        put_json_member(b, "how", hows[list[i].how], true);
-        buf_char(b, '}');
+        json_write_object(w, NULL);
+        json_write_text(w, "key", list[i].key);
+        json_write_text(w, "version",
+                        version_id_text(list[i].version, version));
+        json_write_u64(w, "size", list[i].size_bytes);
+        json_write_text(w, "etag", list[i].etag);
+        json_write_text(w, "how", hows[list[i].how]);
+        json_write_end(w);
     }
-    buf_str(b, "]}");
+    json_write_end(w);
+    json_write_end(w);
 }
 
-/* False: a reply was made. */
-static bool receipt_seed(struct request *r, uint8_t seed[JWS_KEY])
+static int receipt_seed(struct request *r, uint8_t seed[JWS_KEY])
 {
     uint8_t root[ROOT_KEY];
 
     if (!master_keys_root(r->store, root)) {
-        reply_error(r, S3_PreconditionFailed,
-                    "this server has no root key (see --master-key), so it "
-                    "cannot sign erasure receipts; ask another server");
-        return false;
+        return admin_refuse(
+            r, S3_PreconditionFailed,
+            "this server has no root key (see --master-key), so it "
+            "cannot sign erasure receipts; ask another server");
     }
     prim_hkdf_extract(NULL, 0, root, ROOT_KEY, seed);
     mem_wipe(root, sizeof root);
     prim_hkdf_expand(seed, RECEIPT_INFO, strlen(RECEIPT_INFO), seed, JWS_KEY);
-    return true;
+    return 0;
 }
 
-static void reply_receipt(struct request *r, const struct meta_erase *e,
-                          const struct cleanness *c)
+static int reply_receipt(struct request *r, const struct meta_erase *e,
+                         const struct cleanness *c, struct err *err)
 {
     struct meta_erased *list = NULL;
     struct buf payload = {0};
-    struct err err = {{0}};
     uint8_t seed[JWS_KEY];
     struct link_receipt links;
     const char *old_store;
@@ -587,68 +532,64 @@ static void reply_receipt(struct request *r, const struct meta_erase *e,
 
     if (e->state != META_ERASE_DONE || cleanness_waits(c, e->entry, NULL) ||
         !cleanness_all(c, e->entry, e->shares)) {
-        reply_error(r, S3_PreconditionFailed,
-                    "id: erasure %llu has not yet finished on all servers; "
-                    "`godwit erase show` says why",
-                    (unsigned long long)e->id);
-        return;
+        return admin_refuse(
+            r, S3_PreconditionFailed,
+            "id: erasure %llu has not yet finished on all servers; "
+            "`godwit erase show` says why",
+            (unsigned long long)e->id);
     }
-    rc = link_receipt_of(r->store, e, &links, &err);
+    rc = link_receipt_of(r->store, e, &links, err);
     if (rc == 0) {
-        rc = move_old_copies(r->store, e, &old_store, &err);
+        rc = move_old_copies(r->store, e, &old_store, err);
     }
     if (rc == 0) {
-        rc = meta_erased_list(r->store->meta, e->id, &list, &count, &err);
+        rc = meta_erased_list(r->store->meta, e->id, &list, &count, err);
     }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else if (receipt_seed(r, seed)) {
-        receipt_json(&payload, e, c, &links, old_store, list, count);
-        reply(r, 200);
-        reply_header(r, "Content-Type", "application/jose");
+    if (rc == 0 && (rc = receipt_seed(r, seed)) == 0) {
+        struct json_writer w = {.out = &payload};
+        receipt_json(&w, e, c, &links, old_store, list, count);
         jws_sign(seed, payload.data, payload.len, &r->reply_body);
         buf_char(&r->reply_body, '\n');
         mem_wipe(seed, sizeof seed);
+        rc = admin_reply_raw(r, "application/jose");
     }
     link_destinations_free(&links.may_remain);
     buf_free(&payload);
     meta_erased_free(list, count);
+    return rc;
 }
 
 /* ?id; without one the public key alone. */
-void admin_erase_receipt(struct request *r)
+int admin_erase_receipt(struct request *r, struct err *err)
 {
     struct cleanness c = {.said = NULL};
     struct meta_erase e = {.id = 0};
-    struct err err = {{0}};
     uint8_t seed[JWS_KEY], key[JWS_KEY];
     char text[JWS_KEY_TEXT];
     uint64_t id;
     int rc;
 
-    if (!admin_is_ready(r) ||
-        !request_param_u64(r, "id", 0, 0, INT64_MAX, &id)) {
-        return;
+    if (!request_param_u64(r, "id", 0, 0, INT64_MAX, &id)) {
+        return ADMIN_REPLIED;
     }
     if (id == 0) {
-        if (receipt_seed(r, seed)) {
+        rc = receipt_seed(r, seed);
+        if (rc == 0) {
             sign_public(seed, key);
             jws_key_text(key, text);
             mem_wipe(seed, sizeof seed);
-            reply_json(r);
-            buf_printf(&r->reply_body, "{\"key\":\"%s\"}\n", text);
+            json_write_text(r->json, "key", text);
         }
-        return;
+        return rc;
     }
-    rc = cleanness_read(r->store, &c, &err);
+    rc = cleanness_read(r->store, &c, err);
+    rc = rc == 0 ? meta_erase_get(r->store->meta, id, &e, err) : rc;
     if (rc == 0) {
-        rc = meta_erase_get(r->store->meta, id, &e, &err);
-    }
-    if (rc == 0) {
-        reply_receipt(r, &e, &c);
+        rc = reply_receipt(r, &e, &c, err);
         meta_erase_free(&e);
     } else {
-        reply_meta(r, rc, &err);
+        rc = show_error(r, rc, err);
     }
     cleanness_free(&c);
+    return rc;
 }

@@ -5,8 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
-#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
@@ -29,74 +28,60 @@
 #define LISTED_MAX 1000 /* refused events in one reply */
 #define SECRET_BYTES 24 /* of one that is drawn */
 
-static void show(struct buf *b, const struct meta_event_target *t)
+static void show(struct json_writer *w, const struct meta_event_target *t)
 {
-    buf_char(b, '{');
-    put_json_member(b, "name", t->name, false);
-    put_json_member(b, "url", t->url, false);
-    put_json_u64(b, "created_ms", t->created_ms, false);
-    put_json_u64(b, "room", t->room, false);
-    put_json_u64(b, "waiting", t->waiting + t->held + t->retrying, false);
-    put_json_u64(b, "refused", t->refused, false);
-    put_json_u64(b, "held", t->held, false);
+    json_write_object(w, NULL);
+    json_write_text(w, "name", t->name);
+    json_write_text(w, "url", t->url);
+    json_write_u64(w, "created_ms", t->created_ms);
+    json_write_u64(w, "room", t->room);
+    json_write_u64(w, "waiting", t->waiting + t->held + t->retrying);
+    json_write_u64(w, "refused", t->refused);
+    json_write_u64(w, "held", t->held);
     if (t->users != NULL) {
-        put_json_member(b, "users", t->users, false);
+        json_write_text(w, "users", t->users);
     }
-    put_json_u64(b, "sent", t->sent, false);
-    put_json_u64(b, "lost", t->lost, false);
-    put_json_u64(b, "sent_ms", t->sent_ms, false);
-    put_json_member(b, "trouble", t->trouble, false);
-    put_json_u64(b, "trouble_ms", t->trouble_ms, true);
-    buf_char(b, '}');
+    json_write_u64(w, "sent", t->sent);
+    json_write_u64(w, "lost", t->lost);
+    json_write_u64(w, "sent_ms", t->sent_ms);
+    json_write_text(w, "trouble", t->trouble);
+    json_write_u64(w, "trouble_ms", t->trouble_ms);
+    json_write_end(w);
 }
 
-void admin_events(struct request *r)
+int admin_events(struct request *r, struct err *err)
 {
     struct meta_event_target *list = NULL;
-    struct err err = {{0}};
     size_t count = 0;
-    int rc;
+    int rc = meta_event_targets(r->store->meta, &list, &count, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_event_targets(r->store->meta, &list, &count, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_str(&r->reply_body, "{\"targets\":[");
+    json_write_array(r->json, "targets");
     for (size_t i = 0; i < count; i++) {
-        buf_str(&r->reply_body, i > 0 ? "," : "");
-        show(&r->reply_body, &list[i]);
+        show(r->json, &list[i]);
     }
-    buf_str(&r->reply_body, "]}\n");
     meta_event_targets_free(list, count);
+    return rc;
 }
 
-/* As it stands at the end of an ARN. False: a reply was made. */
-static bool check_name(struct request *r, const char *name)
+/* A name stands at the end of an ARN. */
+static int check_name(const char *name, struct err *err)
 {
-    size_t len = name != NULL ? strlen(name) : 0;
+    size_t len = strlen(name);
     bool good = len > 0 && len <= META_EVENT_NAME_MAX;
 
     for (size_t i = 0; i < len; i++) {
         good = good && (isalnum((unsigned char)name[i]) || name[i] == '-' ||
                         name[i] == '_');
     }
-    if (!good) {
-        reply_error(
-            r, S3_InvalidArgument,
-            "name: must have 1 to %d letters, digits, hyphens or underscores",
-            META_EVENT_NAME_MAX);
-    }
-    return good;
+    return good ? 0
+                : err_set(err, ERR_BAD_INPUT,
+                          "name: must have 1 to %d letters, digits, hyphens or "
+                          "underscores",
+                          META_EVENT_NAME_MAX);
 }
 
-/* What is asked for; borrowed from @tree. */
+/* What is asked for; borrowed from the request's body. */
 struct asked {
-    struct json_tree *tree;
     const char *name, *url;
     const char *secret;   /* NULL: none is said */
     const char *password; /* NULL if none is given */
@@ -105,29 +90,6 @@ struct asked {
     bool is_broker;
     struct broker_url broker; /* the parsed URL of a broker; owned */
 };
-
-/* "": there is none. */
-static const char *text_of(const struct json_node *root, const char *name)
-{
-    const struct json_node *n = json_tree_member(root, name);
-
-    return n != NULL ? n->text : "";
-}
-
-/* Sets *@out to the string @name, or to NULL if there is no such member.
- * Returns false if an error reply was sent. */
-static bool read_optional(struct request *r, const struct json_node *root,
-                          const char *name, const char **out)
-{
-    const struct json_node *n = json_tree_member(root, name);
-
-    if (n != NULL && n->kind != JSON_STRING && n->kind != JSON_NUMBER) {
-        reply_error(r, S3_InvalidArgument, "%s: must be a string", name);
-        return false;
-    }
-    *out = n != NULL ? n->text : NULL;
-    return true;
-}
 
 static int check_broker(struct asked *a, struct err *err)
 {
@@ -150,90 +112,65 @@ static int check_endpoint(const struct asked *a, struct err *err)
                : event_url_check(a->url, err);
 }
 
-static bool check_url(struct request *r, struct asked *a)
+static int check_url(struct asked *a, struct err *err)
 {
-    struct err err = {{0}};
+    int rc;
 
     if (a->url[0] == '\0' || strlen(a->url) > META_EVENT_URL_MAX) {
-        reply_error(r, S3_InvalidArgument,
-                    "url: must be https://HOST/PATH or a broker's URL, of at "
-                    "most %d bytes",
-                    META_EVENT_URL_MAX);
-        return false;
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "url: must be https://HOST/PATH or a broker's URL, of at "
+            "most %d bytes",
+            META_EVENT_URL_MAX);
     }
     a->is_broker = broker_url_is_broker(a->url);
-    if ((a->is_broker ? check_broker(a, &err) : check_endpoint(a, &err)) != 0) {
-        reply_error(r, S3_InvalidArgument, "%s", err.text);
-        return false;
-    }
-    return true;
+    rc = a->is_broker ? check_broker(a, err) : check_endpoint(a, err);
+    return rc == 0 ? 0 : ERR_BAD_INPUT;
 }
 
-static bool check_secret(struct request *r, const char *secret)
-{
-    size_t len = strlen(secret);
-    bool good = len >= META_EVENT_SECRET_MIN && len <= META_EVENT_SECRET_MAX;
-
-    if (!good) {
-        reply_error(r, S3_InvalidArgument, "secret: must have %d to %d bytes",
-                    META_EVENT_SECRET_MIN, META_EVENT_SECRET_MAX);
-    }
-    return good;
-}
-
-static bool check_room(struct request *r, const char *text, uint64_t *out)
-{
-    *out = ROOM;
-    if (text[0] != '\0' &&
-        (!text_u64(text, out) || *out == 0 || *out > ROOM_MAX)) {
-        reply_error(r, S3_InvalidArgument,
-                    "room: the queue size must be 1 to %d events", ROOM_MAX);
-        return false;
-    }
-    return true;
-}
-
-static bool check_users(struct request *r, const char *users)
+static int check_users(struct request *r, const char *users, struct err *err)
 {
     if (strlen(users) > META_TARGET_USERS_MAX || strchr(users, ' ') != NULL) {
-        reply_error(
-            r, S3_InvalidArgument,
+        return err_set(
+            err, ERR_BAD_INPUT,
             "users: must be names that are separated by commas, without "
             "spaces, of at most %d bytes in all",
             META_TARGET_USERS_MAX);
-        return false;
     }
     if (meta_format(r->store->meta) < META_FORMAT_TASKS) {
-        reply_error(r, S3_PreconditionFailed,
-                    "users: upgrade all servers of the cluster first");
-        return false;
+        return admin_refuse(r, S3_PreconditionFailed,
+                            "users: upgrade all servers of the cluster first");
     }
-    return true;
+    return 0;
 }
 
-/* The body: {"name", "url", "secret", "password", "users", "room"}. Returns
- * false if an error reply was sent. */
-static bool read_asked(struct request *r, struct asked *a)
+static int read_asked(struct request *r, struct asked *a, struct err *err)
 {
-    const struct json_node *root;
-    struct err err = {{0}};
+    const char *room = "";
+    const struct admin_member members[] = {{"name", &a->name},
+                                           {"url", &a->url},
+                                           {"secret", &a->secret},
+                                           {"password", &a->password},
+                                           {"users", &a->users},
+                                           {"room", &room},
+                                           {0}};
+    int rc = admin_read_body(r, members, err);
 
-    *a = (struct asked){.tree = NULL};
-    if (json_tree_read(r->document.data, r->document.len, &a->tree, &err) !=
-        0) {
-        reply_error(r, S3_InvalidArgument, "%s", err.text);
-        return false;
+    rc = rc == 0 ? check_name(a->name, err) : rc;
+    rc = rc == 0 && a->users != NULL ? check_users(r, a->users, err) : rc;
+    rc = rc == 0 ? check_url(a, err) : rc;
+    if (rc == 0 && a->secret != NULL &&
+        (strlen(a->secret) < META_EVENT_SECRET_MIN ||
+         strlen(a->secret) > META_EVENT_SECRET_MAX)) {
+        rc = err_set(err, ERR_BAD_INPUT, "secret: must have %d to %d bytes",
+                     META_EVENT_SECRET_MIN, META_EVENT_SECRET_MAX);
     }
-    root = json_tree_root(a->tree);
-    a->name = text_of(root, "name");
-    a->url = text_of(root, "url");
-    return check_name(r, a->name) &&
-           read_optional(r, root, "secret", &a->secret) &&
-           read_optional(r, root, "password", &a->password) &&
-           read_optional(r, root, "users", &a->users) &&
-           (a->users == NULL || check_users(r, a->users)) && check_url(r, a) &&
-           (a->secret == NULL || check_secret(r, a->secret)) &&
-           check_room(r, text_of(root, "room"), &a->room);
+    if (rc == 0 && room[0] != '\0' &&
+        (!text_u64(room, &a->room) || a->room == 0 || a->room > ROOM_MAX)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "room: the queue size must be 1 to %d events", ROOM_MAX);
+    }
+    return rc;
 }
 
 static int propose(struct request *r, const struct asked *a, const char *secret,
@@ -337,96 +274,67 @@ static int store_target(struct request *r, const struct asked *a, char *drawn,
     return rc;
 }
 
-static void put_target(struct request *r, const struct asked *a)
+/* Without a secret a target that is there keeps its own, and a new one gets
+ * one, which is told once. */
+int admin_event_target(struct request *r, struct err *err)
 {
+    struct asked a = {.name = "", .url = "", .room = ROOM};
     char drawn[2 * SECRET_BYTES + 1] = "";
-    struct err err = {{0}};
-    int rc = store_target(r, a, drawn, &err);
+    int rc = read_asked(r, &a, err);
 
-    if (rc == ERR_LIMIT) {
-        reply_error(r, S3_PreconditionFailed,
-                    "the limit of %d targets is reached",
-                    META_EVENT_TARGETS_MAX);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_json_member(&r->reply_body, "name", a->name, false);
-        put_json_member(&r->reply_body, "secret", drawn, true);
-        buf_str(&r->reply_body, "}\n");
+    rc = rc == 0 ? store_target(r, &a, drawn, err) : rc;
+    if (rc == 0) {
+        json_write_text(r->json, "name", a.name);
+        json_write_text(r->json, "secret", drawn);
+    } else if (rc == ERR_LIMIT) {
+        rc = admin_refuse(r, S3_PreconditionFailed,
+                          "the limit of %d targets is reached",
+                          META_EVENT_TARGETS_MAX);
     }
     buf_wipe(&r->command);
     mem_wipe(drawn, sizeof drawn);
-}
-
-/* Without a secret a target that is there keeps its own, and a new one gets
- * one, which is told once. */
-void admin_event_target(struct request *r)
-{
-    struct asked a;
-
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    if (read_asked(r, &a)) {
-        put_target(r, &a);
-    }
     broker_url_free(&a.broker);
-    json_tree_free(a.tree);
+    return rc;
 }
 
-void admin_event_target_remove(struct request *r)
+int admin_event_target_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
-    struct err err = {{0}};
-    int rc;
+    const char *name = request_param_text(r, "name");
+    int rc = check_name(name, err);
 
-    if (!admin_is_ready(r) || !check_name(r, name)) {
-        return;
+    if (rc == 0) {
+        COMMAND(&r->command, EVENT_TARGET_REMOVE, .name = bytes_of(name));
+        rc = request_propose_wait(r, NULL, err);
     }
-    COMMAND(&r->command, EVENT_TARGET_REMOVE, .name = bytes_of(name));
-    rc = request_propose_wait(r, NULL, &err);
     if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_PreconditionFailed,
-                    "%s: a bucket still sends events to this target", name);
+        err_set(err, rc, "%s: a bucket still sends events to this target",
+                name);
     } else if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s: there is no such target", name);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
+        err_set(err, rc, "%s: there is no such target", name);
     }
+    return admin_show_error(r, rc, err);
 }
 
 /* ---- refused events ---- */
 
-/* Gets how many refused events the target @name has. Returns false if an error
- * reply was sent. */
-static bool count_refused(struct request *r, const char *name, uint64_t *out)
+/* Gets how many refused events the target @name has. */
+static int count_refused(struct request *r, const char *name, uint64_t *out,
+                         struct err *err)
 {
     struct meta_event_target *list = NULL;
-    struct err err = {{0}};
     size_t count = 0;
     bool found = false;
-    int rc;
+    int rc = check_name(name, err);
 
-    if (!admin_is_ready(r) || !check_name(r, name)) {
-        return false;
-    }
-    rc = meta_event_targets(r->store->meta, &list, &count, &err);
+    rc = rc == 0 ? meta_event_targets(r->store->meta, &list, &count, err) : rc;
     for (size_t i = 0; i < count && !found; i++) {
         found = strcmp(list[i].name, name) == 0;
         *out = list[i].refused;
     }
     meta_event_targets_free(list, count);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else if (!found) {
-        reply_error(r, S3_NotFound, "%s: there is no such target", name);
-    }
-    return found;
+    return rc != 0 || found ? rc
+                            : admin_refuse(r, S3_NotFound,
+                                           "%s: there is no such target", name);
 }
 
 struct listing {
@@ -461,27 +369,28 @@ static void add_refused(void *arg, const struct meta_refused_event *refused)
 }
 
 /* A broker's reason may quote the event, and so the name of an erased key. */
-static void show_refused(struct buf *b, const struct refusal *r,
+static void show_refused(struct json_writer *w, const struct refusal *r,
                          const struct event_object *o)
 {
-    buf_printf(b, "{\"id\":\"" META_REFUSED_ID "\",", r->partition,
-               (unsigned long long)r->number);
+    json_write_object(w, NULL);
+    json_write_textf(w, "id", META_REFUSED_ID, r->partition,
+                     (unsigned long long)r->number);
     if (o->key != NULL) {
-        put_json_member(b, "event", event_name(r->type), false);
-        put_json_u64(b, "time_ms", o->time_ms, false);
-        put_json_member(b, "bucket", o->bucket, false);
+        json_write_text(w, "event", event_name(r->type));
+        json_write_u64(w, "time_ms", o->time_ms);
+        json_write_text(w, "bucket", o->bucket);
     }
     if (o->key != NULL && !o->erased) {
-        put_json_member(b, "key", o->key, false);
+        json_write_text(w, "key", o->key);
     }
-    put_json_bool(b, "erased", o->erased, false);
-    put_json_u64(b, "refused_ms", r->time_ms, false);
-    put_json_member(b, "reason",
-                    o->erased ? "the target refused it" : r->reason, true);
-    buf_char(b, '}');
+    json_write_bool(w, "erased", o->erased);
+    json_write_u64(w, "refused_ms", r->time_ms);
+    json_write_text(w, "reason",
+                    o->erased ? "the target refused it" : r->reason);
+    json_write_end(w);
 }
 
-static int put_refused(struct meta *m, const char *name, struct buf *out,
+static int put_refused(struct meta *m, const char *name, struct json_writer *w,
                        struct err *err)
 {
     struct listing *l = mem_alloc(sizeof *l);
@@ -493,8 +402,7 @@ static int put_refused(struct meta *m, const char *name, struct buf *out,
     }
     rc = rc == 0 ? event_find_erased(m, l->objects, l->count, err) : rc;
     for (size_t i = 0; i < l->count; i++) {
-        buf_str(out, i > 0 ? "," : "");
-        show_refused(out, &l->refusals[i], &l->objects[i]);
+        show_refused(w, &l->refusals[i], &l->objects[i]);
         free(l->refusals[i].reason);
         free(l->objects[i].bucket);
         free(l->objects[i].key);
@@ -503,26 +411,18 @@ static int put_refused(struct meta *m, const char *name, struct buf *out,
     return rc;
 }
 
-void admin_events_refused(struct request *r)
+int admin_events_refused(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
-    struct buf *out = &r->reply_body;
-    struct err err = {{0}};
+    const char *name = request_param_text(r, "name");
     uint64_t total = 0;
-    int rc;
+    int rc = count_refused(r, name, &total, err);
 
-    if (!count_refused(r, name, &total)) {
-        return;
-    }
-    buf_printf(out, "{\"total\":%llu,\"refused\":[", (unsigned long long)total);
-    rc = put_refused(r->store->meta, name, out, &err);
-    buf_str(out, "]}\n");
     if (rc != 0) {
-        buf_clear(out);
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
+        return rc;
     }
+    json_write_u64(r->json, "total", total);
+    json_write_array(r->json, "refused");
+    return put_refused(r->store->meta, name, r->json, err);
 }
 
 static void note_number(void *number, const struct meta_refused_event *e)
@@ -530,72 +430,62 @@ static void note_number(void *number, const struct meta_refused_event *e)
     *(uint64_t *)number = e->event.number;
 }
 
-/* Parses @id, and checks that @name has such an event. Returns false if an
- * error reply was sent. */
-static bool find_refused(struct request *r, const char *name, const char *id,
-                         uint64_t *partition, uint64_t *number)
+/* Parses @id, and checks that @name has such an event. */
+static int find_refused(struct request *r, const char *name, const char *id,
+                        uint64_t *partition, uint64_t *number, struct err *err)
 {
     const char *dash = strchr(id, '-');
-    struct err err = {{0}};
     uint64_t found = 0;
     int rc = 0;
 
     if (dash == NULL || !text_u64_n(id, (size_t)(dash - id), partition) ||
         !text_u64(dash + 1, number) || *number == 0 || *number > INT64_MAX) {
-        reply_error(r, S3_InvalidArgument,
-                    "id: expected all, or an id from godwit event refused");
-        return false;
+        return err_set(err, ERR_BAD_INPUT,
+                       "id: expected all, or an id from godwit event refused");
     }
     if (*partition < meta_partitions(r->store->meta)) {
         rc = meta_refused_events(
             meta_partition(r->store->meta, (unsigned)*partition), name, *number,
-            1, note_number, &found, &err);
+            1, note_number, &found, err);
     }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else if (found != *number) {
-        reply_error(r, S3_NotFound, "id: %s has no refused event %s", name, id);
-    }
-    return rc == 0 && found == *number;
+    return rc != 0 || found == *number
+               ? rc
+               : admin_refuse(r, S3_NotFound, "id: %s has no refused event %s",
+                              name, id);
 }
 
-static void decide(struct request *r, enum command_type type)
+static int decide(struct request *r, enum command_type type, struct err *err)
 {
-    const char *name = request_param(r, "name"), *id = request_param(r, "id");
-    bool all = id != NULL && strcmp(id, "all") == 0;
+    const char *name = request_param_text(r, "name");
+    const char *id = request_param_text(r, "id");
+    bool all = strcmp(id, "all") == 0;
     uint64_t total = 0, partition = 0, number = 0;
-    struct err err = {{0}};
-    int rc = 0;
+    int rc = count_refused(r, name, &total, err);
 
-    if (!count_refused(r, name, &total) ||
-        (!all &&
-         !find_refused(r, name, id != NULL ? id : "", &partition, &number))) {
-        return;
+    if (rc == 0 && !all) {
+        rc = find_refused(r, name, id, &partition, &number, err);
     }
-    if (total > 0) {
+    if (rc == 0 && total > 0) {
         command_encode(
             &r->command, type,
             &(struct command_event_retry){.target = bytes_of(name),
                                           .partition = (uint32_t)partition,
                                           .number = number,
                                           .time_ms = r->time_ms});
-        rc = request_propose_wait(r, NULL, &err);
+        rc = request_propose_wait(r, NULL, err);
     }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_printf(&r->reply_body, "{\"events\":%llu}\n",
-                   (unsigned long long)(all ? total : 1));
+    if (rc == 0) {
+        json_write_u64(r->json, "events", all ? total : 1);
     }
+    return rc;
 }
 
-void admin_event_retry(struct request *r)
+int admin_event_retry(struct request *r, struct err *err)
 {
-    decide(r, COMMAND_EVENT_RETRY);
+    return decide(r, COMMAND_EVENT_RETRY, err);
 }
 
-void admin_event_drop(struct request *r)
+int admin_event_drop(struct request *r, struct err *err)
 {
-    decide(r, COMMAND_EVENT_DROP);
+    return decide(r, COMMAND_EVENT_DROP, err);
 }

@@ -1,7 +1,7 @@
 /* /-/explain?bucket=B&key=K: where every shard of an object lies. */
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
@@ -21,7 +21,8 @@ struct explain {
     bool in_chunk;   /* the chunk's array is open */
     uint32_t chunk;
     unsigned lost;
-    struct buf away; /* the items of the member "away" */
+    struct json_writer
+        away; /* of the member "away", which follows the chunks */
     uint32_t away_count;
 };
 
@@ -33,7 +34,8 @@ static const char *state_text(enum object_shard_state s)
 }
 
 /* The server and zone of a drive; alone there is neither. */
-static void place_json(const struct explain *x, struct buf *b, uint16_t drive)
+static void place_json(const struct explain *x, struct json_writer *w,
+                       uint16_t drive)
 {
     const struct meta_registry *r = &x->registry;
 
@@ -43,9 +45,9 @@ static void place_json(const struct explain *x, struct buf *b, uint16_t drive)
         }
         for (size_t n = 0; n < r->server_count; n++) {
             if (r->servers[n].id == r->drives[i].server) {
-                put_json_u64(b, "server", r->servers[n].id, false);
-                put_json_member(b, "name", r->servers[n].name, false);
-                put_json_member(b, "zone", r->servers[n].zone, false);
+                json_write_u64(w, "server", r->servers[n].id);
+                json_write_text(w, "name", r->servers[n].name);
+                json_write_text(w, "zone", r->servers[n].zone);
             }
         }
     }
@@ -54,34 +56,36 @@ static void place_json(const struct explain *x, struct buf *b, uint16_t drive)
 static void end_chunk(struct explain *x)
 {
     if (x->in_chunk) {
-        buf_str(&x->r->reply_body, "]}");
+        json_write_end(x->r->json);
+        json_write_end(x->r->json);
         x->in_chunk = false;
     }
 }
 
 static void begin_chunk(struct explain *x, const struct object_shard *s)
 {
-    struct buf *b = &x->r->reply_body;
+    struct json_writer *w = x->r->json;
     char policy[EC_POLICY_TEXT_MAX];
 
     end_chunk(x);
-    buf_str(b, x->chunks++ > 0 ? ",{" : "{");
+    x->chunks++;
+    json_write_object(w, NULL);
     if (x->part > 0) {
-        put_json_u64(b, "part", x->part, false);
+        json_write_u64(w, "part", x->part);
     }
-    put_json_u64(b, "chunk", s->chunk, false);
-    buf_printf(b, "\"id\":\"%016llx%016llx\",", (unsigned long long)s->id_hi,
-               (unsigned long long)s->id_lo);
-    put_json_u64(b, "bytes", s->chunk_bytes, false);
-    put_json_u64(b, "plain_bytes",
-                 s->plain_bytes > 0 ? s->plain_bytes : s->chunk_bytes, false);
+    json_write_u64(w, "chunk", s->chunk);
+    json_write_textf(w, "id", "%016llx%016llx", (unsigned long long)s->id_hi,
+                     (unsigned long long)s->id_lo);
+    json_write_u64(w, "bytes", s->chunk_bytes);
+    json_write_u64(w, "plain_bytes",
+                   s->plain_bytes > 0 ? s->plain_bytes : s->chunk_bytes);
     if (s->slice_bytes > 0) { /* others have the rest */
-        put_json_u64(b, "slice_at", s->slice_at, false);
-        put_json_u64(b, "slice_bytes", s->slice_bytes, false);
+        json_write_u64(w, "slice_at", s->slice_at);
+        json_write_u64(w, "slice_bytes", s->slice_bytes);
     }
-    put_json_u64(b, "group", s->group, false);
-    put_json_member(b, "ec", ec_policy_text(s->policy, policy), false);
-    buf_str(b, "\"shards\":[");
+    json_write_u64(w, "group", s->group);
+    json_write_text(w, "ec", ec_policy_text(s->policy, policy));
+    json_write_array(w, "shards");
     x->in_chunk = true;
     x->chunk = s->chunk;
 }
@@ -89,34 +93,34 @@ static void begin_chunk(struct explain *x, const struct object_shard *s)
 static void on_shard(void *arg, const struct object_shard *s)
 {
     struct explain *x = arg;
-    struct buf *b = &x->r->reply_body;
-    bool first = !x->in_chunk || x->chunk != s->chunk;
+    struct json_writer *w = x->r->json;
 
-    if (first) {
+    if (!x->in_chunk || x->chunk != s->chunk) {
         begin_chunk(x, s);
     }
-    buf_str(b, first ? "{" : ",{");
-    put_json_u64(b, "slot", s->slot, false);
-    put_json_member(b, "kind", s->parity ? "parity" : "data", false);
-    put_json_u64(b, "drive", s->drive, false);
-    place_json(x, b, s->drive);
-    put_json_u64(b, "bytes", s->bytes, false);
-    put_json_member(b, "state", state_text(s->state), true);
-    buf_char(b, '}');
+    json_write_object(w, NULL);
+    json_write_u64(w, "slot", s->slot);
+    json_write_text(w, "kind", s->parity ? "parity" : "data");
+    json_write_u64(w, "drive", s->drive);
+    place_json(x, w, s->drive);
+    json_write_u64(w, "bytes", s->bytes);
+    json_write_text(w, "state", state_text(s->state));
+    json_write_end(w);
     x->lost += s->state != OBJECT_SHARD_HERE;
 }
 
 static void note_away(struct explain *x, const struct meta_away *a)
 {
-    struct buf *b = &x->away;
+    struct json_writer *w = &x->away;
 
-    buf_str(b, x->away_count++ > 0 ? ",{" : "{");
-    put_json_u64(b, "part", x->part, false);
-    put_json_u64(b, "bytes", a->bytes, false);
-    put_json_member(b, "class", a->sealed ? a->place : "", false);
-    put_json_member(b, "remote", a->remote, false);
-    put_json_member(b, "bucket", a->bucket, true);
-    buf_char(b, '}');
+    x->away_count++;
+    json_write_object(w, NULL);
+    json_write_u64(w, "part", x->part);
+    json_write_u64(w, "bytes", a->bytes);
+    json_write_text(w, "class", a->sealed ? a->place : "");
+    json_write_text(w, "remote", a->remote);
+    json_write_text(w, "bucket", a->bucket);
+    json_write_end(w);
 }
 
 static bool is_full(const struct explain *x)
@@ -166,56 +170,45 @@ static const char *kept_where(const struct meta_object *o)
                                                            : "catalogue";
 }
 
-void admin_explain(struct request *r)
+int admin_explain(struct request *r, struct err *err)
 {
     struct store *store = r->store;
     const char *bucket = request_param(r, "bucket");
     const char *key = request_param(r, "key");
-    struct explain x = {.r = r};
+    struct buf away = {0};
+    struct explain x = {.r = r, .away.out = &away};
+    struct json_writer *w = r->json;
     struct meta_object o = {0};
-    struct err err = {{0}};
-    struct buf *b = &r->reply_body;
     int rc;
 
     if (bucket == NULL || key == NULL) {
-        reply_error(r, S3_InvalidArgument, "bucket and key are required");
-        return;
+        return err_set(err, ERR_BAD_INPUT, "bucket and key are required");
     }
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_object_get(store->meta, bucket, key, true, &o, &err);
+    rc = meta_object_get(store->meta, bucket, key, true, &o, err);
     if (rc == 0 && store->cluster != NULL) {
-        rc = cluster_follow_now(store->cluster, &err);
+        rc = cluster_follow_now(store->cluster, err);
     }
     if (rc != 0) {
         meta_object_free(&o);
-        reply_err(r, rc, &err);
-        return;
+        return rc;
     }
     meta_registry_local(store->meta, &x.registry, NULL);
-    buf_char(b, '{');
-    put_json_member(b, "bucket", bucket, false);
-    put_json_member(b, "key", key, false);
-    put_json_u64(b, "bytes", o.size_bytes, false);
-    put_json_member(b, "kept", kept_where(&o), false);
-    put_json_u64(b, "parts", o.parts, false);
-    buf_str(b, "\"chunks\":[");
-    rc = o.parts > 0 ? explain_parts(&x, &o, &err)
-                     : explain_run(&x, o.manifest, o.manifest_len, &err);
-    buf_str(b, "],\"away\":[");
-    buf_append(b, x.away.data, x.away.len);
-    buf_free(&x.away);
-    buf_str(b, "],");
-    put_json_u64(b, "shards_lost", x.lost, false);
-    put_json_bool(b, "truncated", is_full(&x), true);
-    buf_str(b, "}\n");
+    json_write_text(w, "bucket", bucket);
+    json_write_text(w, "key", key);
+    json_write_u64(w, "bytes", o.size_bytes);
+    json_write_text(w, "kept", kept_where(&o));
+    json_write_u64(w, "parts", o.parts);
+    json_write_array(w, "chunks");
+    json_write_array(&x.away, NULL);
+    rc = o.parts > 0 ? explain_parts(&x, &o, err)
+                     : explain_run(&x, o.manifest, o.manifest_len, err);
+    json_write_end(w);
+    json_write_end(&x.away);
+    json_write_raw(w, "away", "%s", (char *)away.data);
+    json_write_u64(w, "shards_lost", x.lost);
+    json_write_bool(w, "truncated", is_full(&x));
+    buf_free(&away);
     meta_registry_free(&x.registry);
     meta_object_free(&o);
-    if (rc != 0) {
-        buf_clear(b);
-        reply_err(r, rc, &err);
-        return;
-    }
-    reply_json(r);
+    return rc;
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "gateway/access/s3_task.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
@@ -14,75 +14,60 @@
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 
-static void put_follow(struct buf *b, struct store *store,
+static void put_follow(struct json_writer *w, struct store *store,
                        const struct meta_follow *at)
 {
     struct follower_state s;
 
-    buf_str(b, "\"follow\":");
     if (at == NULL) {
-        buf_str(b, "null");
+        json_write_raw(w, "follow", "null");
         return;
     }
     follower_look(&s);
     s.uploads = s.uploads && s.since_ms == at->since_ms;
-    buf_char(b, '{');
-    put_json_member(b, "remote", at->remote, false);
-    put_json_member(b, "url", at->url, false);
-    put_json_member(b, "path", at->path, false);
-    put_json_u64(b, "since_ms", at->since_ms, false);
+    json_write_object(w, "follow");
+    json_write_text(w, "remote", at->remote);
+    json_write_text(w, "url", at->url);
+    json_write_text(w, "path", at->path);
+    json_write_u64(w, "since_ms", at->since_ms);
     if (s.uploads) {
-        put_json_u64(b, "age_ms", s.age_ms, false);
+        json_write_u64(w, "age_ms", s.age_ms);
     }
-    put_json_member(b, "trouble", s.uploads ? s.trouble.text : "", false);
-    put_json_member(b, "state",
+    json_write_text(w, "trouble", s.uploads ? s.trouble.text : "");
+    json_write_text(w, "state",
                     s.uploads && s.is_whole ? "following"
                     : store_leads(store)    ? "starting"
-                                            : "elsewhere",
-                    true);
-    buf_char(b, '}');
+                                            : "elsewhere");
+    json_write_end(w);
 }
 
-void admin_follow_json(struct store *store, struct buf *b)
+void admin_follow_json(struct store *store, struct json_writer *w)
 {
     struct meta_follows all = {.count = 0};
 
     if (atomic_load(&store->ready)) {
         meta_follows_get(store->meta, &all, NULL);
     }
-    put_follow(b, store, all.active);
-    buf_char(b, ',');
+    put_follow(w, store, all.active);
     meta_follows_free(&all);
 }
 
-void admin_follow(struct request *r)
+int admin_follow(struct request *r, struct err *err)
 {
     struct meta_follows all = {.count = 0};
-    struct err err = {{0}};
-    int rc;
+    int rc = meta_barrier(r->store->meta, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_barrier(r->store->meta, &err);
-    rc = rc == 0 ? meta_follows_get(r->store->meta, &all, &err) : rc;
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_follow(&r->reply_body, r->store, all.active);
-        buf_str(&r->reply_body, "}\n");
+    rc = rc == 0 ? meta_follows_get(r->store->meta, &all, err) : rc;
+    if (rc == 0) {
+        put_follow(r->json, r->store, all.active);
     }
     meta_follows_free(&all);
+    return rc;
 }
 
 /* False: a reply was made. */
 static bool is_possible(struct request *r)
 {
-    if (!admin_is_ready(r)) {
-        return false;
-    }
     if (meta_format(r->store->meta) < format_of_command(COMMAND_FOLLOW_SET)) {
         reply_error(r, S3_PreconditionFailed,
                     "all servers of the cluster must be upgraded first");
@@ -91,66 +76,56 @@ static bool is_possible(struct request *r)
     return true;
 }
 
-static void propose(struct request *r, const char *not_found)
+static int propose(struct request *r, const char *not_found, struct err *err)
 {
-    struct err err = {{0}};
-    int rc = request_propose_wait(r, NULL, &err);
+    int rc = request_propose_wait(r, NULL, err);
 
-    if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", not_found);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
+    if (rc == 0) {
         job_wake(jobs_find(r->store->jobs, follow_job.name));
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
     }
+    return rc == ERR_NOT_FOUND ? admin_refuse(r, S3_NotFound, "%s", not_found)
+                               : rc;
 }
 
 /* ?remote and ?path. */
-void admin_follow_set(struct request *r)
+int admin_follow_set(struct request *r, struct err *err)
 {
     const char *remote = request_param(r, "remote");
     const char *path = request_param(r, "path");
     struct buf author = {0};
-    struct err err = {{0}};
     char *url = NULL;
     int rc;
 
     if (!is_possible(r)) {
-        return;
+        return ADMIN_REPLIED;
     }
     if (remote == NULL || path == NULL) {
-        reply_error(r, S3_InvalidArgument, "remote and path are required");
-        return;
+        return err_set(err, ERR_BAD_INPUT, "remote and path are required");
     }
     s3_task_put_caller(r, &author);
-    rc = follower_try(r->store, remote, path, &author, &url, &err);
+    rc = follower_try(r->store, remote, path, &author, &url, err);
     if (rc == 0) {
         COMMAND(&r->command, FOLLOW_SET, .remote = bytes_of(remote),
                 .url = bytes_of(url), .path = bytes_of(path),
                 .author = bytes_of_buf(&author), .time_ms = r->time_ms);
-        propose(r, "remote: there is no such remote");
+        rc = propose(r, "remote: there is no such remote", err);
     } else if (rc == ERR_BAD_INPUT) {
-        reply_error(r, S3_InvalidArgument, "path: %s", err.text);
-    } else if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", err.text);
+        err_wrap(err, rc, "path");
     } else if (rc == ERR_DENIED) {
-        reply_error(r, S3_AccessDenied, "%s", err.text);
+        rc = admin_refuse(r, S3_AccessDenied, "%s", err->text);
     } else if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_PreconditionFailed, "%s/%s: %s", remote, path,
-                    err.text);
-    } else {
-        reply_err(r, rc, &err);
+        err_wrap(err, rc, "%s/%s", remote, path);
     }
     free(url);
     buf_free(&author);
+    return admin_show_error(r, rc, err);
 }
 
-void admin_follow_stop(struct request *r)
+int admin_follow_stop(struct request *r, struct err *err)
 {
-    if (is_possible(r)) {
-        COMMAND(&r->command, FOLLOW_STOP, .time_ms = r->time_ms);
-        propose(r, "the catalogue is not being followed");
+    if (!is_possible(r)) {
+        return ADMIN_REPLIED;
     }
+    COMMAND(&r->command, FOLLOW_STOP, .time_ms = r->time_ms);
+    return propose(r, "the catalogue is not being followed", err);
 }

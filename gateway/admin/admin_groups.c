@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/command/command_user.h"
@@ -16,159 +16,124 @@
 static int group_json(struct request *r, const struct meta_user *group,
                       struct err *err)
 {
-    struct buf *b = &r->reply_body;
+    struct json_writer *w = r->json;
     struct meta_user *members = NULL;
     size_t count = 0;
     int rc =
         meta_group_members(r->store->meta, group->name, &members, &count, err);
 
-    buf_char(b, '{');
-    put_json_member(b, "name", group->name, false);
-    put_json_u64(b, "created_ms", group->created_ms, false);
-    put_json_member(b, "policy", group->policy != NULL ? group->policy : "",
-                    false);
-    buf_str(b, "\"members\":[");
+    json_write_object(w, NULL);
+    json_write_text(w, "name", group->name);
+    json_write_u64(w, "created_ms", group->created_ms);
+    json_write_text(w, "policy", group->policy != NULL ? group->policy : "");
+    json_write_array(w, "members");
     for (size_t i = 0; i < count; i++) {
-        buf_str(b, i > 0 ? "," : "");
-        put_json_text(b, members[i].name);
+        json_write_text(w, NULL, members[i].name);
         meta_user_free(&members[i]);
     }
-    buf_str(b, "]}");
+    json_write_end(w);
+    json_write_end(w);
     free(members);
     return rc;
 }
 
-void admin_groups(struct request *r)
+int admin_groups(struct request *r, struct err *err)
 {
     struct meta_user *groups = NULL;
-    struct err err = {{0}};
     size_t count = 0;
-    int rc;
+    int rc = meta_groups(r->store->meta, &groups, &count, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_groups(r->store->meta, &groups, &count, &err);
-    buf_str(&r->reply_body, "{\"groups\":[");
+    json_write_array(r->json, "groups");
     for (size_t i = 0; i < count; i++) {
-        if (rc == 0) {
-            buf_str(&r->reply_body, i > 0 ? "," : "");
-            rc = group_json(r, &groups[i], &err);
-        }
+        rc = rc == 0 ? group_json(r, &groups[i], err) : rc;
         meta_user_free(&groups[i]);
     }
     free(groups);
-    if (rc != 0) {
-        buf_clear(&r->reply_body);
-        reply_err(r, rc, &err);
-        return;
-    }
-    buf_str(&r->reply_body, "]}\n");
-    reply_json(r);
+    return rc;
 }
 
-/* Propose r->command, which is about @what. */
-static void change(struct request *r, const char *what)
+static int check_name(const char *name, struct err *err)
 {
-    if (admin_propose(r, what)) {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    }
-}
-
-/* ?name; false: a reply was made. */
-static bool named(struct request *r, const char **name)
-{
-    *name = request_param(r, "name");
-    if (!admin_is_ready(r)) {
-        return false;
-    }
-    if (*name == NULL || !admin_is_user_name(*name)) {
-        reply_error(
-            r, S3_InvalidArgument,
-            "name: a group's name must have 1 to 64 letters, digits and any of "
-            "+=,.@_-$");
-        return false;
-    }
-    return true;
+    return admin_is_user_name(name)
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "name: a group's name must have 1 to 64 letters, "
+                         "digits and any of "
+                         "+=,.@_-$");
 }
 
 /* A new group; or, with ?update, another policy. */
-void admin_group_put(struct request *r)
+int admin_group_put(struct request *r, struct err *err)
 {
+    const char *name = request_param_text(r, "name");
     const struct buf *policy = &r->document;
     bool create = request_param(r, "update") == NULL;
     struct iam_policy *read = NULL;
-    struct err err = {{0}};
-    const char *name;
 
-    if (!named(r, &name)) {
-        return;
+    if (check_name(name, err) != 0) {
+        return ERR_BAD_INPUT;
     }
     if (policy->len > META_USER_POLICY_MAX) {
-        reply_error(r, S3_MalformedPolicy, "policy: over %d bytes",
-                    META_USER_POLICY_MAX);
-        return;
+        return admin_refuse(r, S3_MalformedPolicy, "policy: over %d bytes",
+                            META_USER_POLICY_MAX);
     }
     if (policy->len > 0 && iam_read(IAM_IDENTITY, NULL, policy->data,
-                                    policy->len, &read, &err) != 0) {
-        reply_error(r, S3_MalformedPolicy, "policy: %s", err.text);
-        return;
+                                    policy->len, &read, err) != 0) {
+        return admin_refuse(r, S3_MalformedPolicy, "policy: %s", err->text);
     }
     iam_free(read);
     COMMAND(&r->command, GROUP_PUT, .name = bytes_of(name),
             .mode = command_put_mode(create), .policy = bytes_of_buf(policy),
             .time_ms = r->time_ms);
-    change(r, name);
+    return admin_propose(r, name);
 }
 
 /* Also of a group of an account (iam_record.h): ACCOUNT/NAME. */
-void admin_group_remove(struct request *r)
+int admin_group_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
+    const char *name = request_param_text(r, "name");
 
-    if (name == NULL || name[0] == '\0' || strlen(name) > META_USER_MAX) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: the group's name is missing or too long");
-        return;
+    if (name[0] == '\0' || strlen(name) > META_USER_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: the group's name is missing or too long");
     }
     COMMAND(&r->command, GROUP_REMOVE, .name = bytes_of(name));
-    change(r, name);
+    return admin_propose(r, name);
 }
 
 /* ?name and ?user. */
-static void set_member(struct request *r, bool in)
+static int set_member(struct request *r, bool in, struct err *err)
 {
-    const char *user = request_param(r, "user"), *name;
+    const char *name = request_param_text(r, "name");
+    const char *user = request_param_text(r, "user");
 
-    if (!named(r, &name)) {
-        return;
+    if (check_name(name, err) != 0) {
+        return ERR_BAD_INPUT;
     }
-    if (user != NULL && strchr(user, '/') != NULL) {
-        reply_error(r, S3_InvalidArgument,
-                    "user: these groups hold only accounts; add a user within "
-                    "an account to a group of the IAM API (AddUserToGroup), or "
-                    "run godwit user policy NAME --attach");
-        return;
+    if (strchr(user, '/') != NULL) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "user: these groups hold only accounts; add a user within "
+            "an account to a group of the IAM API (AddUserToGroup), or "
+            "run godwit user policy NAME --attach");
     }
-    if (user == NULL || !admin_is_user_name(user)) {
-        reply_error(
-            r, S3_InvalidArgument,
+    if (!admin_is_user_name(user)) {
+        return err_set(
+            err, ERR_BAD_INPUT,
             "user: a user's name must have 1 to 64 letters, digits and any of "
             "+=,.@_-$");
-        return;
     }
     COMMAND(&r->command, GROUP_MEMBER, .group = bytes_of(name),
             .user = bytes_of(user), .in = in);
-    change(r, in ? "the group or the user" : "the group member");
+    return admin_propose(r, in ? "the group or the user" : "the group member");
 }
 
-void admin_group_join(struct request *r)
+int admin_group_join(struct request *r, struct err *err)
 {
-    set_member(r, true);
+    return set_member(r, true, err);
 }
 
-void admin_group_leave(struct request *r)
+int admin_group_leave(struct request *r, struct err *err)
 {
-    set_member(r, false);
+    return set_member(r, false, err);
 }

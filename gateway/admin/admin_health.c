@@ -3,7 +3,7 @@
  * bucket, key or path, so it needs no signature.
  */
 
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/pool.h"
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
@@ -66,38 +66,34 @@ static void gather(struct store *store, struct meta_stats *meta,
     }
 }
 
-static void put_checks(struct buf *b, const struct health_check *checks)
+static void put_checks(struct json_writer *w, const struct health_check *checks)
 {
-    buf_str(b, "\"checks\":[");
+    json_write_array(w, "checks");
     for (size_t i = 0; i < HEALTH_CHECKS; i++) {
-        buf_str(b, i > 0 ? ",{" : "{");
-        put_json_member(b, "name", checks[i].name, false);
-        put_json_member(b, "state", health_state_name(checks[i].state), false);
-        put_json_member(b, "says", checks[i].says, false);
-        put_json_member(b, "todo", checks[i].todo, true);
-        buf_char(b, '}');
+        json_write_object(w, NULL);
+        json_write_text(w, "name", checks[i].name);
+        json_write_text(w, "state", health_state_name(checks[i].state));
+        json_write_text(w, "says", checks[i].says);
+        json_write_text(w, "todo", checks[i].todo);
+        json_write_end(w);
     }
-    buf_char(b, ']');
+    json_write_end(w);
 }
 
 void admin_health(struct request *r)
 {
+    struct json_writer w = json_write_start(&r->reply_body);
     struct health_check checks[HEALTH_CHECKS];
     struct health_facts facts;
     struct meta_stats meta;
     enum health_state worst;
-    struct buf *b = &r->reply_body;
 
     gather(r->store, &meta, &facts);
     worst = health_judge(&facts, checks);
     alarms_free(&facts.alarms);
-    reply(r, worst == HEALTH_FAILING ? 503 : 200);
-    reply_header(r, "Content-Type", "application/json");
-    buf_char(b, '{');
-    put_json_member(b, "state", health_state_name(worst),
-                    request_param(r, "detail") == NULL);
+    json_write_text(&w, "state", health_state_name(worst));
     if (request_param(r, "detail") != NULL) {
-        put_checks(b, checks);
+        put_checks(&w, checks);
     }
-    buf_str(b, "}\n");
+    reply_json_finish(r, worst == HEALTH_FAILING ? 503 : 200, &w);
 }

@@ -1,8 +1,8 @@
 /* Background jobs: what each does, and pausing one on this server. */
 #include <string.h>
 
-#include "base/buf.h"
-#include "base/json.h"
+#include "base/err.h"
+#include "base/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "store/jobs/jobs.h"
@@ -21,68 +21,58 @@ static const char *const states[] = {
     [JOB_ELSEWHERE] = "elsewhere",
 };
 
-static void job_json(struct buf *b, struct job *job)
+static void job_json(struct json_writer *w, struct job *job)
 {
     const struct job_kind *kind = job_kind(job);
     struct job_progress p;
 
     job_look(job, &p);
-    buf_char(b, '{');
-    put_json_member(b, "name", kind->name, false);
-    put_json_member(b, "purpose", kind->purpose, false);
-    put_json_member(b, "runs_on", places[kind->place], false);
-    put_json_member(b, "state", states[p.state], false);
-    put_json_member(b, "task", p.task, false);
-    put_json_u64(b, "done", p.done, false);
-    put_json_u64(b, "total", p.total, false);
+    json_write_object(w, NULL);
+    json_write_text(w, "name", kind->name);
+    json_write_text(w, "purpose", kind->purpose);
+    json_write_text(w, "runs_on", places[kind->place]);
+    json_write_text(w, "state", states[p.state]);
+    json_write_text(w, "task", p.task);
+    json_write_u64(w, "done", p.done);
+    json_write_u64(w, "total", p.total);
     if (p.left_ms != UINT64_MAX) {
-        put_json_u64(b, "eta_s", p.left_ms / 1000, false);
+        json_write_u64(w, "eta_s", p.left_ms / 1000);
     }
-    put_json_u64(b, "rounds", p.rounds, true);
-    buf_char(b, '}');
+    json_write_u64(w, "rounds", p.rounds);
+    json_write_end(w);
 }
 
-void admin_jobs_json(struct store *store, struct buf *b)
+void admin_jobs_json(struct store *store, struct json_writer *w)
 {
     struct job *job;
 
-    buf_str(b, "\"jobs\":[");
+    json_write_array(w, "jobs");
     for (size_t i = 0;
          atomic_load(&store->ready) && (job = jobs_at(store->jobs, i)) != NULL;
          i++) {
-        buf_str(b, i > 0 ? "," : "");
-        job_json(b, job);
+        job_json(w, job);
     }
-    buf_str(b, "],");
+    json_write_end(w);
 }
 
-void admin_job(struct request *r)
+int admin_job(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
-    const char *paused = request_param(r, "paused");
-    struct job *job;
+    const char *name = request_param_text(r, "name");
+    const char *paused = request_param_text(r, "paused");
+    struct job *job = jobs_find(r->store->jobs, name);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    job = name != NULL ? jobs_find(r->store->jobs, name) : NULL;
     if (job == NULL) {
-        reply_error(r, S3_InvalidArgument, "name: there is no job \"%.64s\"",
-                    name != NULL ? name : "");
-        return;
+        return err_set(err, ERR_BAD_INPUT, "name: there is no job \"%.64s\"",
+                       name);
     }
-    if (paused == NULL ||
-        (strcmp(paused, "true") != 0 && strcmp(paused, "false") != 0)) {
-        reply_error(r, S3_InvalidArgument, "paused: must be true or false");
-        return;
+    if (strcmp(paused, "true") != 0 && strcmp(paused, "false") != 0) {
+        return err_set(err, ERR_BAD_INPUT, "paused: must be true or false");
     }
     if (job_kind(job)->always) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: %s cannot be paused, because requests depend on it",
-                    name);
-        return;
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "name: %s cannot be paused, because requests depend on it", name);
     }
     job_pause(job, strcmp(paused, "true") == 0);
-    reply_json(r);
-    buf_str(&r->reply_body, "{}\n");
+    return 0;
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
@@ -20,12 +20,10 @@
 #include "store/store.h"
 
 /* Rows of one name stand together, the newest last. */
-static void show(struct store *store, struct buf *b,
+static void show(struct store *store, struct json_writer *w,
                  const struct meta_master_key *keys, size_t count)
 {
-    const char *comma = "";
-
-    buf_str(b, ",\"keys\":[");
+    json_write_array(w, "keys");
     for (size_t i = 0; i < count; i++) {
         size_t first = i;
         uint64_t unreadable = 0;
@@ -36,21 +34,20 @@ static void show(struct store *store, struct buf *b,
             unreadable +=
                 !master_keys_is_readable(store, keys[n].name, keys[n].number);
         }
-        buf_printf(b, "%s{", comma);
-        put_json_member(b, "name", keys[i].name, false);
-        put_json_u64(b, "number", keys[i].number, false);
-        put_json_u64(b, "created_ms", keys[first].created_ms, false);
-        put_json_u64(b, "rotated_ms", keys[i].created_ms, false);
-        put_json_u64(b, "unreadable_versions", unreadable, false);
-        put_json_bool(b, "disabled", keys[i].disabled, true);
-        buf_char(b, '}');
-        comma = ",";
+        json_write_object(w, NULL);
+        json_write_text(w, "name", keys[i].name);
+        json_write_u64(w, "number", keys[i].number);
+        json_write_u64(w, "created_ms", keys[first].created_ms);
+        json_write_u64(w, "rotated_ms", keys[i].created_ms);
+        json_write_u64(w, "unreadable_versions", unreadable);
+        json_write_bool(w, "disabled", keys[i].disabled);
+        json_write_end(w);
     }
-    buf_str(b, "]}\n");
+    json_write_end(w);
 }
 
 /* What wraps them: its mark, where this server has it from, and since when. */
-static int show_root(struct request *r, struct buf *b, struct err *err)
+static int show_root(struct request *r, struct json_writer *w, struct err *err)
 {
     struct store *store = r->store;
     struct cleanness c = {.said = NULL};
@@ -68,13 +65,13 @@ static int show_root(struct request *r, struct buf *b, struct err *err)
         mem_wipe(root, sizeof root);
     }
     if (rc == 0) {
-        buf_str(b, "\"root\":{");
-        put_json_member(b, "mark", hex, false);
-        put_json_member(b, "source", source, false);
-        put_json_u64(b, "changed_ms", changed.changed_ms, false);
-        cleanness_json(b, &c, changed.entry, NULL, true);
-        buf_str(b, "},");
-        rc = secrets_json(store, b, err);
+        json_write_object(w, "root");
+        json_write_text(w, "mark", hex);
+        json_write_text(w, "source", source);
+        json_write_u64(w, "changed_ms", changed.changed_ms);
+        cleanness_json(w, &c, changed.entry, NULL, true);
+        json_write_end(w);
+        rc = secrets_json(store, w, err);
     }
     cleanness_free(&c);
     free(source);
@@ -108,113 +105,70 @@ static int rotate_root(struct request *r, struct err *err)
     return has_root ? root_change(r->store, err) : replace_lost_root(r, err);
 }
 
-static void change_root(struct request *r)
-{
-    struct err err = {{0}};
-    int rc = request_param(r, "save-root") != NULL ? root_save(r->store, &err)
-                                                   : rotate_root(r, &err);
-
-    if (rc == ERR_PRECONDITION) {
-        reply_error(r, S3_PreconditionFailed, "%s", err.text);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    }
-}
-
-void admin_master_keys(struct request *r)
+int admin_master_keys(struct request *r, struct err *err)
 {
     struct meta_master_key *keys = NULL;
-    struct buf root = {0};
-    struct err err = {{0}};
     size_t count = 0;
-    int rc;
+    int rc = meta_master_keys(r->store->meta, false, &keys, &count, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_master_keys(r->store->meta, false, &keys, &count, &err);
+    rc = rc == 0 ? show_root(r, r->json, err) : rc;
     if (rc == 0) {
-        rc = show_root(r, &root, &err);
+        show(r->store, r->json, keys, count);
     }
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        buf_append(&r->reply_body, root.data, root.len);
-        show(r->store, &r->reply_body, keys, count);
-    }
-    buf_free(&root);
     free(keys);
+    return rc;
 }
 
-static void refuse(struct request *r, const char *name, int rc,
-                   const struct err *err)
+static int show_key_error(struct request *r, const char *name, int rc)
 {
     switch (rc) {
         case ERR_EXISTS:
-            reply_error(r, S3_PreconditionFailed, "%s: already exists", name);
-            break;
+            return admin_refuse(r, S3_PreconditionFailed, "%s: already exists",
+                                name);
         case ERR_NOT_FOUND:
-            reply_error(r, S3_NotFound, "%s: there is no such key", name);
-            break;
+            return admin_refuse(r, S3_NotFound, "%s: there is no such key",
+                                name);
         case ERR_DENIED:
-            reply_error(r, S3_PreconditionFailed, "%s: is disabled", name);
-            break;
+            return admin_refuse(r, S3_PreconditionFailed, "%s: is disabled",
+                                name);
         case ERR_LIMIT:
-            reply_error(r, S3_PreconditionFailed, "too many keys");
-            break;
+            return admin_refuse(r, S3_PreconditionFailed, "too many keys");
         default:
-            reply_err(r, rc, err);
+            return rc;
     }
 }
 
 /* ?name=NAME and what to do: create, rotate, disable or enable; or ?root, to
  * have another root key; or ?save-root, to write the root key's file again. */
-void admin_master_key_set(struct request *r)
+int admin_master_key_set(struct request *r, struct err *err)
 {
     const char *name = request_param(r, "name");
-    struct err err = {{0}};
+    bool saves = request_param(r, "save-root") != NULL;
     uint32_t number = 0;
     int rc;
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    if (request_param(r, "root") != NULL ||
-        request_param(r, "save-root") != NULL) {
-        change_root(r);
-        return;
+    if (saves || request_param(r, "root") != NULL) {
+        rc = saves ? root_save(r->store, err) : rotate_root(r, err);
+        return rc == ERR_PRECONDITION ? admin_show_error(r, rc, err) : rc;
     }
     if (name == NULL || !master_key_name_valid(name)) {
-        reply_error(r, S3_InvalidArgument,
-                    "name: must have 1 to %d letters, digits or any of -_./",
-                    META_MASTER_NAME_MAX);
-        return;
+        return err_set(err, ERR_BAD_INPUT,
+                       "name: must have 1 to %d letters, digits or any of -_./",
+                       META_MASTER_NAME_MAX);
     }
     if (request_param(r, "create") != NULL) {
-        rc = master_keys_add(r->store, name, false, &number, &err);
+        rc = master_keys_add(r->store, name, false, &number, err);
     } else if (request_param(r, "rotate") != NULL) {
-        rc = master_keys_add(r->store, name, true, &number, &err);
+        rc = master_keys_add(r->store, name, true, &number, err);
     } else if (request_param(r, "disable") != NULL ||
                request_param(r, "enable") != NULL) {
         rc = master_keys_disable(r->store, name,
-                                 request_param(r, "disable") != NULL, &err);
+                                 request_param(r, "disable") != NULL, err);
     } else {
-        reply_error(r, S3_InvalidArgument,
-                    "expected create, rotate, disable or enable");
-        return;
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected create, rotate, disable or enable");
     }
-    if (rc != 0) {
-        refuse(r, name, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_char(&r->reply_body, '{');
-    put_json_member(&r->reply_body, "name", name, false);
-    put_json_u64(&r->reply_body, "number", number, true);
-    buf_str(&r->reply_body, "}\n");
+    json_write_text(r->json, "name", name);
+    json_write_u64(r->json, "number", number);
+    return show_key_error(r, name, rc);
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
@@ -37,7 +37,7 @@ static int by_name(const void *a, const void *b)
 }
 
 static void put_labels(const struct map_list *maps,
-                       const struct meta_registry *r, struct buf *b)
+                       const struct meta_registry *r, struct json_writer *w)
 {
     struct map_label *all = mem_calloc(maps->label_count + 1, sizeof *all);
     size_t n = 0;
@@ -49,33 +49,32 @@ static void put_labels(const struct map_list *maps,
         }
     }
     qsort(all, n, sizeof *all, by_name);
-    buf_str(b, "\"labels\":[");
-    for (size_t i = 0; i < n; i++) {
+    json_write_array(w, "labels");
+    for (size_t i = 0; i < n;) {
         const char *name = all[i].name;
-        if (i == 0 || strcmp(name, all[i - 1].name) != 0) {
-            buf_str(b, i > 0 ? "]},{" : "{");
-            put_json_member(b, "name", name, false);
-            put_json_bool(b, "reserved", map_label_is_reserved(maps, name),
-                          false);
-            buf_str(b, "\"drives\":[");
-        } else {
-            buf_char(b, ',');
+        json_write_object(w, NULL);
+        json_write_text(w, "name", name);
+        json_write_bool(w, "reserved", map_label_is_reserved(maps, name));
+        json_write_array(w, "drives");
+        for (; i < n && strcmp(name, all[i].name) == 0; i++) {
+            json_write_u64(w, NULL, all[i].drive);
         }
-        buf_printf(b, "%u", (unsigned)all[i].drive);
+        json_write_end(w);
+        json_write_end(w);
     }
-    buf_str(b, n > 0 ? "]}]," : "],");
+    json_write_end(w);
     free(all);
 }
 
 void admin_labels_json(struct store *store, const struct meta_registry *r,
-                       struct buf *b)
+                       struct json_writer *w)
 {
     struct map_list maps = {0};
 
     layout_read_local(store, &maps);
-    put_labels(&maps, r, b);
+    put_labels(&maps, r, w);
     if (store->cluster == NULL) {
-        put_json_u64(b, "moves_left", layout_moves_left(store, &maps), false);
+        json_write_u64(w, "moves_left", layout_moves_left(store, &maps));
     }
     map_list_free(&maps);
 }
@@ -102,8 +101,9 @@ static int parse_ids(const char *text, uint16_t **out, size_t *count,
     return 0;
 }
 
-int admin_label_drives(struct request *r, char *warning, struct err *err)
+int admin_label_drives(struct request *r, struct err *err)
 {
+    char warning[LABELS_WARNING_MAX] = "";
     const char *drives = request_param(r, "drive");
     const char *label = request_param(r, "label");
     uint16_t *ids = NULL;
@@ -117,6 +117,7 @@ int admin_label_drives(struct request *r, char *warning, struct err *err)
     }
     rc = parse_ids(drives != NULL ? drives : "", &ids, &count, err);
     rc = rc == 0 ? labels_set(r->store, ids, count, label, warning, err) : rc;
+    admin_warn(r, warning);
     free(ids);
     return rc;
 }

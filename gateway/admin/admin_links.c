@@ -1,7 +1,7 @@
 /* Linked buckets below /-/: GET /-/links, and POST /-/links/check. */
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_replication.h"
@@ -11,7 +11,7 @@
 #include "store/store.h"
 #include "store/tasks/task.h"
 
-static void show_check(struct buf *b, const struct link_check *c)
+static void show_check(struct json_writer *w, const struct link_check *c)
 {
     static const char *const stages[LINK_STAGES] = {
         [LINK_IDLE] = "idle",
@@ -20,73 +20,59 @@ static void show_check(struct buf *b, const struct link_check *c)
         [LINK_WAITING] = "waiting",
         [LINK_CONFIRMING] = "confirming"};
 
-    buf_str(b, "\"check\":{");
-    put_json_u64(b, "number", c->number, false);
-    put_json_member(b, "state", stages[c->stage], false);
-    put_json_u64(b, "progress", c->counts[LINK_COMPARED], false);
-    put_json_member(b, "trouble", c->trouble, false);
-    put_json_member(
-        b, "store",
-        c->ended_ms != 0 ? remote_kind_name((enum remote_kind)c->kind) : "",
-        false);
+    json_write_object(w, "check");
+    json_write_u64(w, "number", c->number);
+    json_write_text(w, "state", stages[c->stage]);
+    json_write_u64(w, "progress", c->counts[LINK_COMPARED]);
+    json_write_text(w, "trouble", c->trouble);
+    json_write_text(
+        w, "store",
+        c->ended_ms != 0 ? remote_kind_name((enum remote_kind)c->kind) : "");
 #define X(constant, name, words) \
-    put_json_u64(b, name, c->found[LINK_##constant], false);
+    json_write_u64(w, name, c->found[LINK_##constant]);
     LINK_COUNTS(X)
 #undef X
-    put_json_u64(b, "ended_ms", c->ended_ms, true);
-    buf_str(b, "},");
+    json_write_u64(w, "ended_ms", c->ended_ms);
+    json_write_end(w);
 }
 
 static void show_link(void *request, const struct link_backlog *l)
 {
     const struct s3_replication *rules = l->rules;
     struct request *r = request;
-    struct buf *b = &r->reply_body;
+    struct json_writer *w = r->json;
     struct err forbidden = {{0}};
 
     if (task_check_link(r->store, l->bucket, &forbidden) != ERR_DENIED) {
         forbidden.text[0] = '\0';
     }
-    buf_str(b, b->data[b->len - 1] == '[' ? "{" : ",{");
-    put_json_member(b, "bucket", l->bucket, false);
-    put_json_member(b, "remote", rules->remote, false);
-    put_json_member(b, "target", rules->bucket, false);
-    put_json_u64(b, "owed", l->owed, false);
-    put_json_u64(b, "owed_bytes", l->bytes, false);
-    put_json_u64(b, "oldest_ms", l->oldest_ms, false);
-    put_json_u64(b, "failed", l->failed, false);
-    put_json_member(b, "trouble", l->trouble, false);
-    put_json_member(b, "forbidden", forbidden.text, false);
-    put_json_bool(b, "both", rules->options.both, false);
-    put_json_u64(b, "rate", rules->options.rate, false);
-    put_json_bool(b, "paused",
-                  !s3_link_is_open(&rules->options, clock_real_ms()), false);
-    put_json_bool(b, "disabled", rules->disabled, false);
-    show_check(b, l->check);
-    put_json_member(b, "existing",
+    json_write_object(w, NULL);
+    json_write_text(w, "bucket", l->bucket);
+    json_write_text(w, "remote", rules->remote);
+    json_write_text(w, "target", rules->bucket);
+    json_write_u64(w, "owed", l->owed);
+    json_write_u64(w, "owed_bytes", l->bytes);
+    json_write_u64(w, "oldest_ms", l->oldest_ms);
+    json_write_u64(w, "failed", l->failed);
+    json_write_text(w, "trouble", l->trouble);
+    json_write_text(w, "forbidden", forbidden.text);
+    json_write_bool(w, "both", rules->options.both);
+    json_write_u64(w, "rate", rules->options.rate);
+    json_write_bool(w, "paused",
+                    !s3_link_is_open(&rules->options, clock_real_ms()));
+    json_write_bool(w, "disabled", rules->disabled);
+    show_check(w, l->check);
+    json_write_text(w, "existing",
                     rules->walk == 0 ? ""
                     : l->walking     ? "walking"
-                                     : "done",
-                    true);
-    buf_char(b, '}');
+                                     : "done");
+    json_write_end(w);
 }
 
-void admin_links(struct request *r)
+int admin_links(struct request *r, struct err *err)
 {
-    struct err err = {{0}};
-    int rc;
-
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    reply_json(r);
-    buf_str(&r->reply_body, "{\"links\":[");
-    rc = link_backlog_each(r->store, NULL, show_link, r, &err);
-    buf_str(&r->reply_body, "]}\n");
-    if (rc != 0) {
-        buf_clear(&r->reply_body);
-        reply_err(r, rc, &err);
-    }
+    json_write_array(r->json, "links");
+    return link_backlog_each(r->store, NULL, show_link, r, err);
 }
 
 struct wanted {
@@ -103,38 +89,30 @@ static void note_link(void *wanted, const struct link_backlog *l)
     w->disabled = l->rules->disabled;
 }
 
-void admin_link_check(struct request *r)
+int admin_link_check(struct request *r, struct err *err)
 {
     struct wanted w = {.order = {.bucket = request_param(r, "bucket"),
                                  .force = admin_param_is_true(r, "force"),
                                  .and_back = true}};
     struct link_check check;
-    struct err err = {{0}};
     int rc;
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
     if (w.order.bucket == NULL) {
-        reply_error(r, S3_InvalidArgument, "bucket: is required");
-        return;
+        return err_set(err, ERR_BAD_INPUT, "bucket: is required");
     }
-    rc = link_backlog_each(r->store, w.order.bucket, note_link, &w, &err);
+    rc = link_backlog_each(r->store, w.order.bucket, note_link, &w, err);
     if (rc == 0 && !w.linked) {
-        reply_error(r, S3_NotFound, "bucket: there is no linked bucket %.64s",
-                    w.order.bucket);
-        return;
+        return admin_refuse(r, S3_NotFound,
+                            "bucket: there is no linked bucket %.64s",
+                            w.order.bucket);
     }
     if (rc == 0 && w.disabled) {
-        reply_error(r, S3_PreconditionFailed, "bucket: " LINK_CHECK_DISABLED);
-        return;
+        return admin_refuse(r, S3_PreconditionFailed,
+                            "bucket: " LINK_CHECK_DISABLED);
     }
-    rc = rc == 0 ? link_check_start(r->store, &w.order, &check, &err) : rc;
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+    rc = rc == 0 ? link_check_start(r->store, &w.order, &check, err) : rc;
+    if (rc == 0) {
+        json_write_u64(r->json, "number", check.number);
     }
-    reply_json(r);
-    buf_printf(&r->reply_body, "{\"number\":%llu}\n",
-               (unsigned long long)check.number);
+    return rc;
 }

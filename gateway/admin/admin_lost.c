@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/command/command_away.h"
@@ -27,7 +27,6 @@ struct lost {
     const char *bucket;
     uint64_t end_ms;
     uint64_t looked;
-    bool any;
 };
 
 /* ---- one version ---- */
@@ -72,19 +71,17 @@ static int check_parts(struct store *store, const struct meta_object *o,
 static void put_lost(struct lost *l, const struct meta_list_entry *e,
                      bool silent, const char *why)
 {
-    struct buf *b = &l->r->reply_body;
+    struct json_writer *w = l->r->json;
     char version[VERSION_ID_TEXT];
 
-    buf_str(b, l->any ? ",{" : "{");
-    l->any = true;
-    put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
-                    false);
-    put_json_u64(b, "bytes", e->size_bytes, false);
-    put_json_u64(b, "modified_ms", e->modified_ms, false);
-    put_json_bool(b, "silent", silent, false);
-    put_json_member(b, "why", why, true);
-    buf_char(b, '}');
+    json_write_object(w, NULL);
+    json_write_text(w, "key", e->name);
+    json_write_text(w, "version", version_id_shown(e->version, e->id, version));
+    json_write_u64(w, "bytes", e->size_bytes);
+    json_write_u64(w, "modified_ms", e->modified_ms);
+    json_write_bool(w, "silent", silent);
+    json_write_text(w, "why", why);
+    json_write_end(w);
 }
 
 static int look(struct lost *l, const struct meta_list_entry *e,
@@ -115,23 +112,14 @@ static int look(struct lost *l, const struct meta_list_entry *e,
 
 /* ---- a call ---- */
 
-static void put_next(struct lost *l, const struct meta_list_entry *e)
+static void put_next(struct json_writer *w, const struct meta_list_entry *e)
 {
-    struct buf *b = &l->r->reply_body;
     char version[VERSION_ID_TEXT];
 
-    buf_str(b, "],");
-    put_json_u64(b, "looked", l->looked, false);
-    buf_str(b, "\"next\":");
-    if (e == NULL) {
-        buf_str(b, "null}\n");
-        return;
-    }
-    buf_char(b, '{');
-    put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
-                    true);
-    buf_str(b, "}}\n");
+    json_write_object(w, "next");
+    json_write_text(w, "key", e->name);
+    json_write_text(w, "version", version_id_shown(e->version, e->id, version));
+    json_write_end(w);
 }
 
 /* The entries until time is up; gives how many. */
@@ -150,45 +138,38 @@ static size_t look_at_page(struct lost *l, const struct meta_list *page,
     return i;
 }
 
-void admin_lost(struct request *r)
+int admin_lost(struct request *r, struct err *err)
 {
-    const char *prefix = request_param(r, "prefix");
     const char *key = request_param(r, "key"), *why = NULL;
     struct lost l = {.r = r,
                      .bucket = request_param(r, "bucket"),
                      .end_ms = clock_mono_ms() + CALL_MS};
     struct meta_list_query q = {.bucket = l.bucket,
-                                .prefix = prefix != NULL ? prefix : "",
+                                .prefix = request_param_text(r, "prefix"),
                                 .delimiter = "",
                                 .after = key != NULL ? key : "",
                                 .max = PAGE};
     struct meta_list page = {0};
-    struct err err = {{0}};
     size_t looked;
     int rc;
 
     if (l.bucket == NULL) {
-        reply_error(r, S3_InvalidArgument, "bucket: is missing");
-        return;
+        return err_set(err, ERR_BAD_INPUT, "bucket: is missing");
     }
     if (key != NULL && !version_id_parse(request_param(r, "version"),
                                          &q.after_version, &why)) {
-        reply_error(r, S3_InvalidArgument, "version: %s", why);
-        return;
+        return err_set(err, ERR_BAD_INPUT, "version: %s", why);
     }
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_list_versions(r->store->meta, &q, &page, &err);
-    buf_str(&r->reply_body, "{\"lost\":[");
-    looked = look_at_page(&l, &page, &rc, &err);
-    if (rc == 0) {
-        bool more = looked < page.count || page.truncated;
-        put_next(&l, more ? &page.entries[looked - 1] : NULL);
-        reply_json(r);
+    rc = meta_list_versions(r->store->meta, &q, &page, err);
+    json_write_array(r->json, "lost");
+    looked = look_at_page(&l, &page, &rc, err);
+    json_write_end(r->json);
+    json_write_u64(r->json, "looked", l.looked);
+    if (rc == 0 && (looked < page.count || page.truncated)) {
+        put_next(r->json, &page.entries[looked - 1]);
     } else {
-        buf_clear(&r->reply_body);
-        reply_err(r, rc, &err);
+        json_write_raw(r->json, "next", "null");
     }
     meta_list_free(&page);
+    return rc;
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "client/credentials.h"
 #include "gateway/access/identities.h"
@@ -23,9 +23,9 @@
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
 static int put_move(struct request *r, const struct meta_record *record,
-                    bool *first, struct err *err)
+                    struct err *err)
 {
-    struct buf *b = &r->reply_body;
+    struct json_writer *w = r->json;
     struct meta_away_count away;
     struct move_state s;
     int rc = move_away(r->store, record->bucket, &away, err);
@@ -34,40 +34,28 @@ static int put_move(struct request *r, const struct meta_record *record,
         if (s.read_trouble[0] == '\0') {
             move_read_trouble(record->bucket, s.read_trouble);
         }
-        buf_str(b, *first ? "{" : ",{");
-        put_json_member(b, "bucket", record->bucket, false);
-        put_json_member(b, "state", move_state_name(&s), false);
-        put_json_u64(b, "away_bytes", away.bytes, false);
-        move_state_members(&s, b);
-        buf_char(b, '}');
-        *first = false;
+        json_write_object(w, NULL);
+        json_write_text(w, "bucket", record->bucket);
+        json_write_text(w, "state", move_state_name(&s));
+        json_write_u64(w, "away_bytes", away.bytes);
+        move_state_members(&s, w);
+        json_write_end(w);
     }
     return rc;
 }
 
-void admin_moves(struct request *r)
+int admin_moves(struct request *r, struct err *err)
 {
     struct meta_record *list = NULL;
-    struct err err = {{0}};
     size_t count = 0;
-    bool first = true;
-    int rc;
+    int rc = meta_records(r->store->meta, META_RECORD_MOVE, &list, &count, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = meta_records(r->store->meta, META_RECORD_MOVE, &list, &count, &err);
-    reply_json(r);
-    buf_str(&r->reply_body, "{\"moves\":[");
+    json_write_array(r->json, "moves");
     for (size_t i = 0; i < count && rc == 0; i++) {
-        rc = put_move(r, &list[i], &first, &err);
+        rc = put_move(r, &list[i], err);
     }
-    buf_str(&r->reply_body, "]}\n");
     meta_records_free(list, count);
-    if (rc != 0) {
-        reply_forget(r);
-        reply_err(r, rc, &err);
-    }
+    return rc;
 }
 
 /* ---- parameters: these functions return false or NULL after an error reply */
@@ -116,17 +104,6 @@ static const char *remote_of(struct request *r)
 }
 
 /* ---- requests ---- */
-
-static void refuse(struct request *r, int rc, const struct err *err)
-{
-    if (rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION) {
-        reply_error(r,
-                    rc == ERR_NOT_FOUND ? S3_NotFound : S3_PreconditionFailed,
-                    "%s", err->text);
-    } else {
-        reply_err(r, rc, err);
-    }
-}
 
 /* Returns true if clients can already sign with this pair. */
 static bool works_here(struct request *r, const char *access_key,
@@ -181,34 +158,27 @@ static int add_key_of(struct request *r, const struct meta_remote *remote,
     return rc;
 }
 
-static void keep_key(struct request *r)
+static int keep_key(struct request *r, struct err *err)
 {
     const char *name = remote_of(r);
     struct meta_remote remote = {0};
-    struct err err = {{0}};
     bool added = false;
     int rc;
 
     if (name == NULL) {
-        return;
+        return ADMIN_REPLIED;
     }
-    rc = move_get_remote(r->store, name, &remote, &err);
+    rc = move_get_remote(r->store, name, &remote, err);
+    rc = rc == 0 ? add_key_of(r, &remote, &added, err) : rc;
     if (rc == 0) {
-        rc = add_key_of(r, &remote, &added, &err);
-    }
-    if (rc != 0) {
-        identities_reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_json_member(&r->reply_body, "access_key", remote.access_key, false);
-        put_json_bool(&r->reply_body, "added", added, true);
-        buf_str(&r->reply_body, "}\n");
+        json_write_text(r->json, "access_key", remote.access_key);
+        json_write_bool(r->json, "added", added);
     }
     meta_remote_free(&remote);
+    return admin_identity_error(r, rc, err);
 }
 
-static void order_move(struct request *r)
+static int order_move(struct request *r, struct err *err)
 {
     struct command_actor actor;
     struct move_request m = {.force = admin_param_is_true(r, "force"),
@@ -216,66 +186,45 @@ static void order_move(struct request *r)
                              .sets_rate = request_param(r, "rate") != NULL,
                              .left_out = request_param(r, "left_out"),
                              .actor = &actor};
-    struct err err = {{0}};
     size_t verb;
-    int rc;
 
     if ((m.bucket = bucket_of(r)) == NULL ||
         (m.remote = remote_of(r)) == NULL ||
         !choose(r, "action", move_verbs, MOVE_VERBS, &verb) ||
         !request_param_u64(r, "rate", 0, 0, MOVE_RATE_MAX, &m.rate)) {
-        return;
+        return ADMIN_REPLIED;
     }
     m.verb = (enum move_verb)verb;
     if (m.sets_rate && m.verb != MOVE_DO_START) {
-        reply_error(r, S3_InvalidArgument,
-                    "rate: applies only to the action \"start\"");
-        return;
+        return err_set(err, ERR_BAD_INPUT,
+                       "rate: applies only to the action \"start\"");
     }
     request_who(r, &actor);
-    rc = move_request(r->store, &m, &err);
-    if (rc != 0) {
-        refuse(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_str(&r->reply_body, "{}\n");
+    return admin_show_error(r, move_request(r->store, &m, err), err);
 }
 
-void admin_move(struct request *r)
+int admin_move(struct request *r, struct err *err)
 {
-    const char *action = request_param(r, "action");
-
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    if (action != NULL && strcmp(action, "keep-key") == 0) {
-        keep_key(r);
-    } else {
-        order_move(r);
-    }
+    return strcmp(request_param_text(r, "action"), "keep-key") == 0
+               ? keep_key(r, err)
+               : order_move(r, err);
 }
 
-void admin_move_proof(struct request *r)
+int admin_move_proof(struct request *r, struct err *err)
 {
-    struct err err = {{0}};
-    const char *bucket;
+    const char *bucket = bucket_of(r);
     int rc;
 
-    if (!admin_is_ready(r) || (bucket = bucket_of(r)) == NULL) {
-        return;
+    if (bucket == NULL) {
+        return ADMIN_REPLIED;
     }
-    rc = move_signed_proof(r->store, bucket, &r->reply_body, &err);
-    if (rc != 0) {
-        refuse(r, rc, &err);
-        return;
-    }
-    reply(r, 200);
-    reply_header_text(r, "Content-Type", "application/jose");
+    rc = move_signed_proof(r->store, bucket, &r->reply_body, err);
     buf_char(&r->reply_body, '\n');
+    return rc == 0 ? admin_reply_raw(r, "application/jose")
+                   : admin_show_error(r, rc, err);
 }
 
-void admin_move_source(struct request *r)
+int admin_move_source(struct request *r, struct err *err)
 {
     static const char *const settings[] = {"versioning",
                                            "object-lock",
@@ -295,25 +244,17 @@ void admin_move_source(struct request *r)
                                            "inventory",
                                            "uploads"};
     const char *bucket = request_param(r, "bucket");
-    struct buf answer = {0};
-    struct err err = {{0}};
     const char *remote;
     size_t which = 0;
     int rc;
 
-    if (!admin_is_ready(r) || (remote = remote_of(r)) == NULL ||
+    if ((remote = remote_of(r)) == NULL ||
         (bucket != NULL &&
          (bucket_of(r) == NULL ||
           !choose(r, "setting", settings, COUNT(settings), &which)))) {
-        return;
+        return ADMIN_REPLIED;
     }
-    rc = move_ask_remote(r->store, remote, bucket, settings[which], &answer,
-                         &err);
-    if (rc != 0) {
-        refuse(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_append(&r->reply_body, answer.data, answer.len);
-    }
-    buf_free(&answer);
+    rc = move_ask_remote(r->store, remote, bucket, settings[which], r->json,
+                         err);
+    return admin_show_error(r, rc, err);
 }

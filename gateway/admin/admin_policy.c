@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "gateway/admin/admin.h"
 #include "gateway/edge/device_policy.h"
@@ -33,21 +33,11 @@
 /* Versions that an answer names, and the others of the last one's key. */
 #define LISTED_MAX 100
 
-static bool get_bucket(struct request *r, const char *name,
-                       struct meta_bucket *out)
+static int get_bucket(struct request *r, const char *name,
+                      struct meta_bucket *out, struct err *err)
 {
-    struct err err = {{0}};
-    int rc;
-
-    if (name == NULL) {
-        reply_error(r, S3_InvalidArgument, "bucket: which one?");
-        return false;
-    }
-    rc = meta_bucket_get(r->store->meta, name, out, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    }
-    return rc == 0;
+    return name != NULL ? meta_bucket_get(r->store->meta, name, out, err)
+                        : err_set(err, ERR_BAD_INPUT, "bucket: which one?");
 }
 
 static uint64_t cluster_ms(struct request *r)
@@ -76,7 +66,7 @@ struct report {
     bool full;  /* and more are to be */
 };
 
-static void version_json(struct buf *b, const struct policy_seen *seen,
+static void version_json(struct json_writer *w, const struct policy_seen *seen,
                          uint64_t now_ms)
 {
     static const char *const kept[] = {"", "hold", "retention"};
@@ -87,28 +77,27 @@ static void version_json(struct buf *b, const struct policy_seen *seen,
     if (v->recoded_by != NULL) {
         ec_policy_text(v->recoded_by->recode, code);
     }
-    buf_char(b, '{');
-    put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
-                    false);
-    put_json_bool(b, "latest", e->is_latest, false);
-    put_json_bool(b, "marker", e->is_marker, false);
-    put_json_u64(b, "modified_ms", e->modified_ms, false);
-    put_json_u64(b, "bytes", e->size_bytes, false);
-    put_json_member(b, "kept", kept[v->kept], false);
-    put_json_member(b, "mode", store_mode_text(v->mode), false);
-    put_json_u64(b, "until_ms", v->until_ms, false);
-    put_json_member(b, "kept_by", name_of(v->kept_by), false);
-    put_json_u64(b, "ends_ms", v->ends_ms, false);
-    put_json_member(b, "at_end", store_end_text(v->at_end), false);
-    put_json_member(b, "ended_by", name_of(v->ended_by), false);
-    put_json_bool(b, "due", policy_is_due(seen, now_ms), false);
-    put_json_bool(b, "elsewhere", seen->elsewhere, false);
-    put_json_member(b, "recode", code, false);
-    put_json_u64(b, "recode_ms", v->recode_ms, false);
-    put_json_member(b, "recoded_by", name_of(v->recoded_by), false);
-    put_json_member(b, "unsealed_by", name_of(seen->unsealed_by), true);
-    buf_char(b, '}');
+    json_write_object(w, NULL);
+    json_write_text(w, "key", e->name);
+    json_write_text(w, "version", version_id_shown(e->version, e->id, version));
+    json_write_bool(w, "latest", e->is_latest);
+    json_write_bool(w, "marker", e->is_marker);
+    json_write_u64(w, "modified_ms", e->modified_ms);
+    json_write_u64(w, "bytes", e->size_bytes);
+    json_write_text(w, "kept", kept[v->kept]);
+    json_write_text(w, "mode", store_mode_text(v->mode));
+    json_write_u64(w, "until_ms", v->until_ms);
+    json_write_text(w, "kept_by", name_of(v->kept_by));
+    json_write_u64(w, "ends_ms", v->ends_ms);
+    json_write_text(w, "at_end", store_end_text(v->at_end));
+    json_write_text(w, "ended_by", name_of(v->ended_by));
+    json_write_bool(w, "due", policy_is_due(seen, now_ms));
+    json_write_bool(w, "elsewhere", seen->elsewhere);
+    json_write_text(w, "recode", code);
+    json_write_u64(w, "recode_ms", v->recode_ms);
+    json_write_text(w, "recoded_by", name_of(v->recoded_by));
+    json_write_text(w, "unsealed_by", name_of(seen->unsealed_by));
+    json_write_end(w);
 }
 
 static int see(void *arg, const struct policy_seen *seen, struct err *err)
@@ -133,8 +122,8 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     p->recoded += seen->verdict.recoded_by != NULL &&
                   seen->verdict.recode_ms <= p->now_ms;
     if (told && !p->full) {
-        buf_str(&p->request->reply_body, p->listed++ > 0 ? "," : "");
-        version_json(&p->request->reply_body, seen, p->now_ms);
+        p->listed++;
+        version_json(p->request->json, seen, p->now_ms);
         free(p->last);
         p->last = mem_strdup(seen->entry->name);
     }
@@ -152,14 +141,14 @@ static bool has_enough(void *arg)
 static int report_json(struct report *p, const char *bucket,
                        const struct store_policy *policy, struct err *err)
 {
-    struct buf *b = &p->request->reply_body;
+    struct json_writer *w = p->request->json;
     struct policy_place place = {.key = NULL};
     int rc;
 
     if (p->after != NULL) {
         place.key = mem_strdup(p->after);
     }
-    buf_str(b, "\"listed\":[");
+    json_write_array(w, "listed");
     rc = policy_walk(
         &(struct policy_walk){.store = p->request->store,
                               .bucket = bucket,
@@ -172,151 +161,133 @@ static int report_json(struct report *p, const char *bucket,
                               .arg = p},
         err);
     rc = has_enough(p) ? 0 : rc;
-    buf_str(b, "],");
+    json_write_end(w);
     if (p->key == NULL) {
-        put_json_member(b, "next", p->full ? p->last : "", false);
+        json_write_text(w, "next", p->full ? p->last : "");
     }
-    put_json_u64(b, "now_ms", p->now_ms, p->key != NULL || p->after != NULL);
+    json_write_u64(w, "now_ms", p->now_ms);
     if (p->key == NULL && p->after == NULL) {
-        put_json_u64(b, "versions", p->versions, false);
-        put_json_u64(b, "held", p->held, false);
-        put_json_u64(b, "retained", p->retained, false);
-        put_json_u64(b, "due", p->due, false);
-        put_json_u64(b, "due_bytes", p->due_bytes, false);
-        put_json_u64(b, "elsewhere", p->elsewhere, false);
-        put_json_u64(b, "recoded", p->recoded, false);
-        put_json_u64(b, "unsealed", p->unsealed, true);
+        json_write_u64(w, "versions", p->versions);
+        json_write_u64(w, "held", p->held);
+        json_write_u64(w, "retained", p->retained);
+        json_write_u64(w, "due", p->due);
+        json_write_u64(w, "due_bytes", p->due_bytes);
+        json_write_u64(w, "elsewhere", p->elsewhere);
+        json_write_u64(w, "recoded", p->recoded);
+        json_write_u64(w, "unsealed", p->unsealed);
     }
     free(place.key);
     free(p->last);
     return rc;
 }
 
-/* A reply that was begun and cannot be ended. */
-static void reply_instead(struct request *r, int rc, const struct err *err)
-{
-    buf_clear(&r->reply_body);
-    reply_err(r, rc, err);
-}
-
 /* ---- GET ---- */
 
-static void put_needs(struct buf *b, const struct store_policy *policy,
+static void put_needs(struct json_writer *w, const struct store_policy *policy,
                       const char *key)
 {
-    const char *comma = "";
-
-    buf_str(b, "\"rules\":[");
+    json_write_array(w, "rules");
     for (size_t i = 0; policy != NULL && i < policy->count; i++) {
         const struct store_rule *rule = &policy->rules[i];
         if (strncmp(key, rule->prefix, strlen(rule->prefix)) == 0) {
-            buf_printf(b, "%s{", comma);
-            put_json_member(b, "name", rule->name, false);
-            put_json_member(b, "prefix", rule->prefix, false);
-            put_json_member(b, "sealing", store_sealing_text(rule->sealing),
-                            true);
-            buf_char(b, '}');
-            comma = ",";
+            json_write_object(w, NULL);
+            json_write_text(w, "name", rule->name);
+            json_write_text(w, "prefix", rule->prefix);
+            json_write_text(w, "sealing", store_sealing_text(rule->sealing));
+            json_write_end(w);
         }
     }
-    buf_str(b, "],");
+    json_write_end(w);
 }
 
-static void explain(struct request *r, const struct meta_bucket *bucket,
-                    const char *key)
+static int explain(struct request *r, const struct meta_bucket *bucket,
+                   const char *key, struct err *err)
 {
     struct store_policy *policy = policy_of_bucket(bucket);
     struct report p = {.request = r, .key = key, .now_ms = cluster_ms(r)};
-    struct buf *b = &r->reply_body;
-    struct err err = {{0}};
     int rc;
 
-    reply_json(r);
-    buf_char(b, '{');
-    put_json_member(b, "bucket", bucket->name, false);
-    put_json_member(b, "key", key, false);
-    put_needs(b, policy, key);
-    rc = report_json(&p, bucket->name, policy, &err);
-    buf_str(b, "}\n");
+    json_write_text(r->json, "key", key);
+    put_needs(r->json, policy, key);
+    rc = report_json(&p, bucket->name, policy, err);
     store_policy_free(policy);
-    if (rc != 0) {
-        reply_instead(r, rc, &err);
-    }
+    return rc;
 }
 
-void admin_policy(struct request *r)
+int admin_policy(struct request *r, struct err *err)
 {
     const char *key = request_param(r, "key");
     struct meta_bucket bucket = {.owner = NULL};
     const struct meta_config *c = &bucket.config[META_CONFIG_STORE_POLICY];
-    struct buf *b = &r->reply_body;
+    int rc = get_bucket(r, request_param(r, "bucket"), &bucket, err);
 
-    if (!admin_is_ready(r) ||
-        !get_bucket(r, request_param(r, "bucket"), &bucket)) {
-        return;
+    if (rc != 0) {
+        return rc;
     }
+    json_write_text(r->json, "bucket", bucket.name);
     if (key != NULL) {
-        explain(r, &bucket, key);
+        rc = explain(r, &bucket, key, err);
+    } else if (c->value != NULL) {
+        buf_append(json_write_value(r->json, "policy"), c->value, c->len);
     } else {
-        reply_json(r);
-        buf_char(b, '{');
-        put_json_member(b, "bucket", bucket.name, false);
-        buf_str(b, "\"policy\":");
-        buf_append(b, c->value != NULL ? (char *)c->value : "null",
-                   c->value != NULL ? c->len : 4);
-        buf_str(b, "}\n");
+        json_write_raw(r->json, "policy", "null");
     }
     meta_bucket_free(&bucket);
+    return rc;
 }
 
 /* ---- servers that stand where the policy wants none ---- */
 
-/* Call @put for each; gives how many. */
-static size_t each_outside(struct request *r, const struct store_policy *policy,
-                           void (*put)(struct buf *b,
-                                       const struct meta_server *s),
-                           struct buf *b)
+/* Lists them in *@out, which the caller frees, and returns how many. */
+static size_t find_outside(struct request *r, const struct store_policy *policy,
+                           struct meta_server **out)
 {
-    struct meta_server *servers = NULL;
     size_t count = 0, n = 0;
 
+    *out = NULL;
     if (policy->servers.count == 0 || r->store->cluster == NULL ||
-        meta_servers(r->store->meta, &servers, &count, NULL) != 0) {
+        meta_servers(r->store->meta, out, &count, NULL) != 0) {
         return 0; /* and the catalogue judges, too */
     }
     for (size_t i = 0; i < count; i++) {
-        const struct meta_server *s = &servers[i];
+        const struct meta_server *s = &(*out)[i];
         if (s->state != META_SERVER_REMOVED &&
             !store_policy_admits(policy, s->zone, strlen(s->zone))) {
-            buf_str(b, n++ > 0 ? "," : "");
-            put(b, s);
+            (*out)[n++] = *s;
         }
     }
-    free(servers);
     return n;
 }
 
-static void put_outside(struct buf *b, const struct meta_server *s)
+static void put_outside(struct request *r, const struct store_policy *policy)
 {
-    buf_char(b, '{');
-    put_json_u64(b, "server", s->id, false);
-    put_json_member(b, "name", s->name, false);
-    put_json_member(b, "zone", s->zone, true);
-    buf_char(b, '}');
-}
+    struct meta_server *s;
+    size_t n = find_outside(r, policy, &s);
 
-static void say_outside(struct buf *b, const struct meta_server *s)
-{
-    buf_printf(b, " %u (%s in %s)", s->id, s->name, s->zone);
+    json_write_array(r->json, "outside");
+    for (size_t i = 0; i < n; i++) {
+        json_write_object(r->json, NULL);
+        json_write_u64(r->json, "server", s[i].id);
+        json_write_text(r->json, "name", s[i].name);
+        json_write_text(r->json, "zone", s[i].zone);
+        json_write_end(r->json);
+    }
+    json_write_end(r->json);
+    free(s);
 }
 
 /* False: some do, and a reply was made. */
 static bool is_inside(struct request *r, const struct store_policy *policy)
 {
     struct buf names = {0};
-    size_t n = each_outside(r, policy, say_outside, &names);
+    struct meta_server *s;
+    size_t n = find_outside(r, policy, &s);
 
-    buf_char(&names, '\0');
+    for (size_t i = 0; i < n; i++) {
+        buf_printf(&names, "%s %u (%s in %s)", i > 0 ? "," : "", s[i].id,
+                   s[i].name, s[i].zone);
+    }
+    free(s);
     if (n > 0) {
         reply_error(r, S3_PreconditionFailed,
                     "residency: to restrict \"catalogue\", \"keys\" or "
@@ -392,143 +363,111 @@ static int meet_need(struct store *store, const struct meta_bucket *bucket,
     return 0;
 }
 
-/* False: the store cannot keep it, and a reply was made. */
-static bool meet_needs(struct request *r, const struct meta_bucket *bucket,
-                       const struct store_policy *policy)
+/* Refuses the request if the store cannot keep the policy. */
+static int meet_needs(struct request *r, const struct meta_bucket *bucket,
+                      const struct store_policy *policy, struct err *err)
 {
     size_t count = count_needs(policy);
-    struct err err = {{0}};
     int rc = 0;
 
     /* All are looked at before any is met: a refusal has changed nothing. */
     for (size_t n = 0; rc == 0 && n < 2 * count; n++) {
-        rc = meet_need(r->store, bucket, policy, n % count, n < count, &err);
+        rc = meet_need(r->store, bucket, policy, n % count, n < count, err);
     }
-    if (rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION || rc == ERR_BAD_INPUT) {
-        reply_error(r, S3_PreconditionFailed, "%s", err.text);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    }
-    return rc == 0;
+    return rc == ERR_NOT_FOUND || rc == ERR_PRECONDITION || rc == ERR_BAD_INPUT
+               ? admin_refuse(r, S3_PreconditionFailed, "%s", err->text)
+               : rc;
 }
 
 /* The member "refused": why it could not be kept as things are. */
 static void put_refused(struct request *r, const struct meta_bucket *bucket,
                         const struct store_policy *policy)
 {
-    struct buf *b = &r->reply_body;
-    const char *comma = "";
+    struct json_writer *w = r->json;
 
-    buf_str(b, "\"refused\":[");
+    json_write_array(w, "refused");
     for (size_t n = 0; n < count_needs(policy); n++) {
         struct err err = {{0}};
         if (meet_need(r->store, bucket, policy, n, true, &err) != 0) {
-            buf_str(b, comma);
-            put_json_text(b, err.text);
-            comma = ",";
+            json_write_text(w, NULL, err.text);
         }
     }
-    buf_str(b, "],");
+    json_write_end(w);
 }
 
 /* ---- POST ---- */
 
-static void dry_run(struct request *r, const struct meta_bucket *bucket,
-                    const struct store_policy *policy)
+static int dry_run(struct request *r, const struct meta_bucket *bucket,
+                   const struct store_policy *policy, struct err *err)
 {
     const struct meta_config *lock = &bucket->config[META_CONFIG_OBJECT_LOCK];
     struct store_policy *old = policy_of_bucket(bucket);
-    const struct store_rule *weakened = store_policy_weakens(old, policy);
     struct report p = {.request = r,
                        .after = request_param(r, "after"),
                        .now_ms = cluster_ms(r)};
-    struct buf *b = &r->reply_body;
-    struct err err = {{0}};
-    int rc;
 
-    reply_json(r);
-    buf_char(b, '{');
-    put_json_member(b, "bucket", bucket->name, false);
-    put_json_bool(b, "locks", lock->value == NULL && store_policy_locks(policy),
-                  false);
-    put_json_member(b, "weakens", name_of(weakened), false);
-    buf_str(b, "\"outside\":[");
-    each_outside(r, policy, put_outside, b);
-    buf_str(b, "],");
-    put_refused(r, bucket, policy);
-    rc = report_json(&p, bucket->name, policy, &err);
-    buf_str(b, "}\n");
+    json_write_text(r->json, "bucket", bucket->name);
+    json_write_bool(r->json, "locks",
+                    lock->value == NULL && store_policy_locks(policy));
+    json_write_text(r->json, "weakens",
+                    name_of(store_policy_weakens(old, policy)));
     store_policy_free(old);
-    if (rc != 0) {
-        reply_instead(r, rc, &err);
-    }
+    put_outside(r, policy);
+    put_refused(r, bucket, policy);
+    return report_json(&p, bucket->name, policy, err);
 }
 
-static void propose(struct request *r, const char *bucket, const void *value,
-                    size_t len)
+static int propose(struct request *r, const char *bucket, const void *value,
+                   size_t len, struct err *err)
 {
-    struct err err = {{0}};
     struct meta_proposal p = {.done = NULL};
     int rc;
 
     COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
             .kind = META_CONFIG_STORE_POLICY, .value = bytes_at(value, len));
-    rc = request_propose_wait(r, &p, &err);
+    rc = request_propose_wait(r, &p, err);
     bucket_rules_forget(r->store, bucket);
-    if (rc == 0) {
-        rc = device_policy_renew_all(r, bucket, &err);
-        if (rc != 0) {
-            err_wrap(&err, ERR_UNAVAILABLE,
-                     "the policy is in effect, but its redact settings were "
-                     "not updated for all devices: apply the policy again");
-            rc = ERR_UNAVAILABLE;
-        }
+    if (rc == 0 && device_policy_renew_all(r, bucket, err) != 0) {
+        return err_wrap(err, ERR_UNAVAILABLE,
+                        "the policy is in effect, but its redact settings were "
+                        "not updated for all devices: apply the policy again");
     }
-    if (rc == ERR_POLICY) {
-        reply_error(r, S3_PreconditionFailed, "%s",
-                    command_refusal_text(p.body));
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    }
+    return rc == ERR_POLICY ? admin_refuse(r, S3_PreconditionFailed, "%s",
+                                           command_refusal_text(p.body))
+                            : rc;
 }
 
-void admin_policy_put(struct request *r)
+int admin_policy_put(struct request *r, struct err *err)
 {
+    const struct buf *text = &r->document;
     struct meta_bucket bucket = {.owner = NULL};
     struct store_policy *policy = NULL;
-    struct err err = {{0}};
+    int rc;
 
-    if (!admin_is_ready(r)) {
-        return;
+    if (store_policy_read(text->data, text->len, &policy, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "policy");
     }
-    if (store_policy_read(r->document.data, r->document.len, &policy, &err) !=
-        0) {
-        reply_error(r, S3_InvalidArgument, "policy: %s", err.text);
-        return;
-    }
-    if (get_bucket(r, policy->bucket, &bucket)) {
-        if (request_param(r, "dry-run") != NULL) {
-            dry_run(r, &bucket, policy);
-        } else if (is_inside(r, policy) && meet_needs(r, &bucket, policy)) {
-            propose(r, bucket.name, r->document.data, r->document.len);
-        }
+    rc = get_bucket(r, policy->bucket, &bucket, err);
+    if (rc == 0 && request_param(r, "dry-run") != NULL) {
+        rc = dry_run(r, &bucket, policy, err);
+    } else if (rc == 0) {
+        rc = is_inside(r, policy) ? meet_needs(r, &bucket, policy, err)
+                                  : ADMIN_REPLIED;
+        rc = rc == 0 ? propose(r, bucket.name, text->data, text->len, err) : rc;
     }
     meta_bucket_free(&bucket);
     store_policy_free(policy);
+    return rc;
 }
 
 /* ---- DELETE ---- */
 
-void admin_policy_remove(struct request *r)
+int admin_policy_remove(struct request *r, struct err *err)
 {
     struct meta_bucket bucket = {.owner = NULL};
+    int rc = get_bucket(r, request_param(r, "bucket"), &bucket, err);
 
-    if (admin_is_ready(r) &&
-        get_bucket(r, request_param(r, "bucket"), &bucket)) {
-        propose(r, bucket.name, NULL, 0);
-    }
+    rc = rc == 0 ? propose(r, bucket.name, NULL, 0, err) : rc;
     meta_bucket_free(&bucket);
+    return rc;
 }

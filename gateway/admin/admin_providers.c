@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "gateway/access/sts_person.h"
 #include "gateway/access/sts_web.h"
 #include "gateway/admin/admin.h"
@@ -23,68 +23,28 @@
 
 #define TRIES 16 /* a script may set many rules of one provider at once */
 
-static const char *text_of(const struct json_node *body, const char *name)
+static int show_error(struct request *r, int rc, const struct err *err)
 {
-    const struct json_node *n = json_tree_member(body, name);
-
-    return n != NULL && n->kind == JSON_STRING ? n->text : "";
+    return admin_show_error(r, rc == ERR_EXISTS ? ERR_PRECONDITION : rc, err);
 }
 
-/* Returns NULL if an error reply was sent. */
-static struct json_tree *read_body(struct request *r)
-{
-    struct json_tree *tree = NULL;
-    struct err err = {{0}};
-
-    if (admin_is_ready(r) &&
-        json_tree_read(r->document.data, r->document.len, &tree, &err) != 0) {
-        reply_error(r, S3_InvalidArgument, "%s", err.text);
-    }
-    return tree;
-}
-
-static void answer(struct request *r, int rc, const struct err *err)
-{
-    if (rc == 0) {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    } else if (rc == ERR_BAD_INPUT) {
-        reply_error(r, S3_InvalidArgument, "%s", err->text);
-    } else if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_NotFound, "%s", err->text);
-    } else if (rc == ERR_EXISTS) {
-        reply_error(r, S3_PreconditionFailed, "%s", err->text);
-    } else {
-        reply_err(r, rc, err);
-    }
-}
-
-void admin_providers(struct request *r)
+int admin_providers(struct request *r, struct err *err)
 {
     struct record_row *rows = NULL;
-    struct buf *b = &r->reply_body;
     size_t count = 0;
-    struct err err = {{0}};
-    int rc;
+    int rc = record_rows_read(r->store, PROVIDER_ROWS, &rows, &count, err);
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = record_rows_read(r->store, PROVIDER_ROWS, &rows, &count, &err);
     if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
+        return rc;
     }
-    reply_json(r);
-    buf_str(b, "{\"providers\":[");
+    json_write_array(r->json, "providers");
     for (size_t i = 0; i < count; i++) {
         if (provider_url(&rows[i])[0] != '\0') {
-            buf_str(b, b->data[b->len - 1] == '[' ? "" : ",");
-            provider_settings_show(&rows[i], b);
+            provider_settings_show(&rows[i], r->json);
         }
     }
-    buf_str(b, "]}\n");
     record_rows_free(rows, count);
+    return 0;
 }
 
 /* ---- adding, changing and removing ---- */
@@ -136,7 +96,8 @@ static int apply_rule(struct request *r, const struct json_node *body,
         buf_printf(&list, "%s,", n->text);
     }
     rc = good
-             ? provider_settings_map(r->store, p, text_of(body, "match"),
+             ? provider_settings_map(r->store, p,
+                                     json_text_or(body, "match", ""),
                                      (const char *)list.data, err)
              : err_set(err, ERR_BAD_INPUT, "policies: must be a list of names");
     buf_free(&list);
@@ -188,76 +149,61 @@ static int change(struct request *r, const char *which,
 }
 
 /* Adds a provider; or, with ?provider=, changes its settings. */
-void admin_provider_put(struct request *r)
+int admin_provider_put(struct request *r, struct err *err)
 {
     const char *which = request_param(r, "provider");
-    struct json_tree *tree = read_body(r);
-    struct err err = {{0}};
+    int rc = provider_check_format(r->store, err);
 
-    if (tree != NULL) {
-        const struct json_node *body = json_tree_root(tree);
-        int rc = provider_check_format(r->store, &err);
-        if (rc == 0) {
-            rc = which != NULL ? change(r, which, body, apply_settings, &err)
-                               : add(r, body, &err);
-        }
-        answer(r, rc, &err);
+    if (rc == 0) {
+        rc = which != NULL ? change(r, which, r->body, apply_settings, err)
+                           : add(r, r->body, err);
     }
-    json_tree_free(tree);
+    return show_error(r, rc, err);
 }
 
-void admin_provider_map(struct request *r)
+int admin_provider_map(struct request *r, struct err *err)
 {
-    struct json_tree *tree = read_body(r);
-    struct err err = {{0}};
+    const char *which = "";
+    const struct admin_member members[] = {
+        {"provider", &which}, {"match", NULL}, {"policies", NULL}, {0}};
+    int rc = admin_read_body(r, members, err);
 
-    if (tree != NULL) {
-        const struct json_node *body = json_tree_root(tree);
-        int rc = provider_check_format(r->store, &err);
-        if (rc == 0) {
-            rc = change(r, text_of(body, "provider"), body, apply_rule, &err);
-        }
-        answer(r, rc, &err);
-    }
-    json_tree_free(tree);
+    rc = rc == 0 ? provider_check_format(r->store, err) : rc;
+    rc = rc == 0 ? change(r, which, r->body, apply_rule, err) : rc;
+    return show_error(r, rc, err);
 }
 
-void admin_provider_remove(struct request *r)
+int admin_provider_remove(struct request *r, struct err *err)
 {
-    const char *which = request_param(r, "provider");
+    const char *which = request_param_text(r, "provider");
     struct record_row p;
-    struct err err = {{0}};
     int rc;
 
-    if (which == NULL || which[0] == '\0') {
-        reply_error(r, S3_InvalidArgument, "provider: is missing");
-        return;
+    if (which[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "provider: is missing");
     }
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = provider_find(r->store, which, &p, &err);
+    rc = provider_find(r->store, which, &p, err);
     if (rc == 0) {
         COMMAND(&r->command, USER_REMOVE, .name = bytes_of(p.stored.name));
-        rc = request_propose_wait(r, NULL, &err);
+        rc = request_propose_wait(r, NULL, err);
     }
-    answer(r, rc, &err);
     record_row_free(&p);
+    return show_error(r, rc, err);
 }
 
 /* ---- testing ---- */
 
-static void put_claim(struct buf *b, const char *name,
+static void put_claim(struct json_writer *w, const char *name,
                       const char *const *values, size_t count)
 {
-    buf_str(b, b->data[b->len - 1] == '[' ? "{" : ",{");
-    put_json_member(b, "name", name, false);
-    buf_str(b, "\"values\":[");
+    json_write_object(w, NULL);
+    json_write_text(w, "name", name);
+    json_write_array(w, "values");
     for (size_t i = 0; i < count; i++) {
-        buf_str(b, i > 0 ? "," : "");
-        put_json_text(b, values[i]);
+        json_write_text(w, NULL, values[i]);
     }
-    buf_str(b, "]}");
+    json_write_end(w);
+    json_write_end(w);
 }
 
 /* Appends the rules that fit, their policies, and why they would not let the
@@ -267,141 +213,139 @@ static void put_verdict(struct request *r, const struct record_row *p,
                         struct err *err)
 {
     const char *items = rc == 0 ? (const char *)grant->data : NULL;
-    struct buf *b = &r->reply_body, policies = {0};
+    struct json_writer *w = r->json;
+    struct buf policies = {0};
     struct session_claims c = {0};
     struct access_user *u = NULL;
     struct provider_rule rule;
     size_t at = 0;
 
-    buf_str(b, "\"rules\":[");
+    json_write_array(w, "rules");
     while (provider_next_rule(p, &at, &rule)) {
         if (provider_list_has(items, rule.id)) {
-            buf_str(b, b->data[b->len - 1] == '[' ? "" : ",");
-            put_json_text(b, rule.match);
+            json_write_text(w, NULL, rule.match);
         }
     }
-    buf_str(b, "],\"policies\":");
+    json_write_end(w);
     provider_policies(p, items, &policies);
-    provider_settings_put_list(b, (const char *)policies.data);
+    provider_settings_put_list(w, "policies", (const char *)policies.data);
     if (rc == 0) {
         rc = person_claims(p, login, login, items, &c, err);
     }
     if (rc == 0) {
         rc = person_user(r->store, p, &c, &u, err);
     }
-    buf_char(b, ',');
-    put_json_member(b, "refusal", rc != 0 ? err->text : "", true);
+    json_write_text(w, "refusal", rc != 0 ? err->text : "");
     access_user_free(u);
     buf_free(&policies);
 }
 
-static void test_token(struct request *r, const char *text, const char *which)
+static int test_token(struct request *r, const char *text, const char *which,
+                      struct err *err)
 {
-    struct buf *b = &r->reply_body, grant = {0};
+    struct json_writer *w = r->json;
+    struct buf grant = {0};
     struct record_row p;
     struct web_token t;
-    struct err err = {{0}};
-    bool good = sts_web_take(r, text, &t, &p);
+    int rc = sts_web_take(r, text, &t, &p) ? 0 : ADMIN_REPLIED;
 
-    if (good && which[0] != '\0' && strcmp(which, provider_label(&p)) != 0 &&
+    if (rc == 0 && which[0] != '\0' && strcmp(which, provider_label(&p)) != 0 &&
         strcmp(which, provider_url(&p)) != 0) {
-        reply_error(r, S3_InvalidIdentityToken,
-                    "iss: the token is from a different provider, %.200s",
-                    provider_label(&p));
-    } else if (good) {
-        reply_json(r);
-        buf_char(b, '{');
-        put_json_member(b, "provider", t.provider, false);
-        put_json_member(b, "subject", t.subject, false);
-        put_json_member(b, "audience", t.audience, false);
-        buf_str(b,
-                "\"checks\":[\"signature\",\"issuer\",\"audience\","
-                "\"times\"],\"claims\":[");
+        rc = admin_refuse(r, S3_InvalidIdentityToken,
+                          "iss: the token is from a different provider, %.200s",
+                          provider_label(&p));
+    } else if (rc == 0) {
+        json_write_text(w, "provider", t.provider);
+        json_write_text(w, "subject", t.subject);
+        json_write_text(w, "audience", t.audience);
+        json_write_raw(w, "checks",
+                       "[\"signature\",\"issuer\",\"audience\",\"times\"]");
+        json_write_array(w, "claims");
         for (size_t i = 0; i < t.key_count; i++) {
-            put_claim(b, t.keys[i].name, t.keys[i].values, t.keys[i].count);
+            put_claim(w, t.keys[i].name, t.keys[i].values, t.keys[i].count);
         }
-        buf_char(b, ']');
+        json_write_end(w);
         if (provider_rule_count(&p) > 0 ||
             record_row_has(&p, PROVIDER_POLICY_CLAIM)) { /* not only roles */
-            int rc = sts_person_grant(r->store, &p, &t, &grant, &err);
-            buf_char(b, ',');
-            put_verdict(r, &p, t.subject, &grant, rc, &err);
+            int granted = sts_person_grant(r->store, &p, &t, &grant, err);
+            put_verdict(r, &p, t.subject, &grant, granted, err);
         }
-        buf_str(b, "}\n");
     }
     buf_free(&grant);
     web_token_free(&t);
     record_row_free(&p);
+    return rc;
 }
 
 static void show_person(struct request *r, const struct record_row *p,
                         const struct directory_person *who, bool with_password)
 {
-    struct buf *b = &r->reply_body, grant = {0};
+    struct json_writer *w = r->json;
+    struct buf grant = {0};
     struct err err = {{0}};
 
-    reply_json(r);
-    buf_char(b, '{');
-    put_json_member(b, "provider", provider_label(p), false);
-    buf_printf(b, "\"checks\":[\"connection\",\"reader\"%s%s],\"claims\":[",
-               who->dn != NULL ? ",\"user\"" : "",
-               with_password ? ",\"password\"" : "");
+    json_write_text(w, "provider", provider_label(p));
+    json_write_raw(w, "checks", "[\"connection\",\"reader\"%s%s]",
+                   who->dn != NULL ? ",\"user\"" : "",
+                   with_password ? ",\"password\"" : "");
+    json_write_array(w, "claims");
     if (who->dn != NULL) {
         int rc = directory_fit(p, who, &grant, &err);
-        put_claim(b, "ldap:user", (const char *const *)&who->dn, 1);
-        put_claim(b, "ldap:username", (const char *const *)&who->name, 1);
-        put_claim(b, "groups", (const char *const *)who->groups,
+        put_claim(w, "ldap:user", (const char *const *)&who->dn, 1);
+        put_claim(w, "ldap:username", (const char *const *)&who->name, 1);
+        put_claim(w, "groups", (const char *const *)who->groups,
                   who->group_count);
-        buf_str(b, "],");
-        put_json_member(b, "subject", who->dn, false);
+        json_write_end(w);
+        json_write_text(w, "subject", who->dn);
         put_verdict(r, p, who->name, &grant, rc, &err);
-    } else {
-        buf_char(b, ']');
     }
-    buf_str(b, "}\n");
     buf_free(&grant);
 }
 
-static void test_directory(struct request *r, const struct json_node *body)
+/* If @login is "", it tests only the connection. @password may be NULL. */
+static int test_directory(struct request *r, const char *which,
+                          const char *login, const char *password,
+                          struct err *err)
 {
-    const char *login = text_of(body, "user");
-    bool with_password =
-        login[0] != '\0' && json_tree_member(body, "password") != NULL;
     struct directory_person who = {.dn = NULL};
     struct record_row p;
-    struct err err = {{0}};
-    int rc = provider_find(r->store, text_of(body, "provider"), &p, &err);
+    int rc = provider_find(r->store, which, &p, err);
 
+    if (login[0] == '\0') {
+        login = password = NULL;
+    }
     if (rc == 0 && !provider_is_directory(&p)) {
-        rc = err_set(&err, ERR_BAD_INPUT, "token: is missing");
+        rc = err_set(err, ERR_BAD_INPUT, "token: is missing");
     }
     if (rc == 0) {
-        rc = signin_ask_directory(
-            r->gateway->signin, &p, login[0] != '\0' ? login : NULL,
-            with_password ? text_of(body, "password") : NULL, &who, &err);
+        rc = signin_ask_directory(r->gateway->signin, &p, login, password, &who,
+                                  err);
     }
     if (rc == 0) {
-        show_person(r, &p, &who, with_password);
+        show_person(r, &p, &who, password != NULL);
     } else if (rc == ERR_DENIED) {
-        reply_error(r, S3_InvalidArgument, "password: %s", err.text);
+        rc = err_wrap(err, ERR_BAD_INPUT, "password");
     } else if (rc == ERR_UNAVAILABLE) { /* as 503, clients would repeat it */
-        sts_web_refuse(r, rc, &err);
-    } else {
-        answer(r, rc, &err);
+        sts_web_refuse(r, rc, err);
+        rc = ADMIN_REPLIED;
     }
     directory_person_free(&who);
     record_row_free(&p);
+    return show_error(r, rc, err);
 }
 
-void admin_provider_test(struct request *r)
+int admin_provider_test(struct request *r, struct err *err)
 {
-    struct json_tree *tree = read_body(r);
-    const struct json_node *body = tree != NULL ? json_tree_root(tree) : NULL;
+    const char *which = "", *token = NULL, *user = "", *password = NULL;
+    const struct admin_member members[] = {{"provider", &which},
+                                           {"token", &token},
+                                           {"user", &user},
+                                           {"password", &password},
+                                           {0}};
 
-    if (body != NULL && json_tree_member(body, "token") != NULL) {
-        test_token(r, text_of(body, "token"), text_of(body, "provider"));
-    } else if (body != NULL) {
-        test_directory(r, body);
+    if (admin_read_body(r, members, err) != 0) {
+        return ERR_BAD_INPUT;
     }
-    json_tree_free(tree);
+    return token != NULL ? test_token(r, token, which, err)
+                         : test_directory(r, which, user, password, err);
 }

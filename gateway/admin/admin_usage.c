@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
+#include "base/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
@@ -25,67 +25,52 @@ static const char *const count_names[META_COUNTS] = {
 
 /* ---- JSON ---- */
 
-static void put_line(struct buf *b, const struct usage_line *line)
+static void put_line(struct json_writer *w, const struct usage_line *line)
 {
-    const char *comma = "";
-
-    buf_char(b, '{');
+    json_write_object(w, NULL);
     if (line->bucket[0] != '\0') {
-        put_json_member(b, "bucket", line->bucket, false);
+        json_write_text(w, "bucket", line->bucket);
     }
-    put_json_member(b, "account", line->account, false);
-    put_json_bool(b, "counted", line->counted, false);
+    json_write_text(w, "account", line->account);
+    json_write_bool(w, "counted", line->counted);
     for (int c = 0; c < META_COUNTS; c++) {
-        put_json_u64(b, count_names[c], line->count[c], false);
+        json_write_u64(w, count_names[c], line->count[c]);
     }
     if (usage_has_quota(line)) {
-        put_json_u64(b, "percent", usage_percent(line), false);
+        json_write_u64(w, "percent", usage_percent(line));
     }
-    put_json_bool(b, "warning", usage_warns(line), false);
-    buf_str(b, "\"limits\":{");
+    json_write_bool(w, "warning", usage_warns(line));
+    json_write_object(w, "limits");
     for (int k = 0; k < META_LIMIT_KINDS; k++) {
         if (line->limit[k] > 0) {
-            buf_str(b, comma);
-            put_json_u64(b, meta_limit_names[k], line->limit[k], true);
-            comma = ",";
+            json_write_u64(w, meta_limit_names[k], line->limit[k]);
         }
     }
-    buf_str(b, "}}");
+    json_write_end(w);
+    json_write_end(w);
 }
 
-static void put_lines(struct buf *b, const char *name,
+static void put_lines(struct json_writer *w, const char *name,
                       const struct usage_line *lines, size_t count)
 {
-    buf_printf(b, "\"%s\":[", name);
+    json_write_array(w, name);
     for (size_t i = 0; i < count; i++) {
-        buf_str(b, i > 0 ? "," : "");
-        put_line(b, &lines[i]);
+        put_line(w, &lines[i]);
     }
-    buf_char(b, ']');
+    json_write_end(w);
 }
 
-void admin_usage(struct request *r)
+int admin_usage(struct request *r, struct err *err)
 {
     struct usage_report report;
-    struct err err = {{0}};
-    int rc;
+    int rc = usage_report_read(r->store, false, &report, err);
 
-    if (!admin_is_ready(r)) {
-        return;
+    if (rc == 0) {
+        put_lines(r->json, "buckets", report.buckets, report.bucket_count);
+        put_lines(r->json, "accounts", report.accounts, report.account_count);
+        usage_report_free(&report);
     }
-    rc = usage_report_read(r->store, false, &report, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_char(&r->reply_body, '{');
-    put_lines(&r->reply_body, "buckets", report.buckets, report.bucket_count);
-    buf_char(&r->reply_body, ',');
-    put_lines(&r->reply_body, "accounts", report.accounts,
-              report.account_count);
-    buf_str(&r->reply_body, "}\n");
-    usage_report_free(&report);
+    return rc;
 }
 
 /* Copies up to @max lines that warn to @out; returns how many warn. */
@@ -106,7 +91,7 @@ static size_t find_warnings(const struct usage_report *report,
     return count;
 }
 
-void admin_limits_json(struct store *store, struct buf *b)
+void admin_limits_json(struct store *store, struct json_writer *w)
 {
     struct usage_line warnings[WARNINGS_MAX];
     struct usage_report report = {.buckets = NULL};
@@ -119,9 +104,8 @@ void admin_limits_json(struct store *store, struct buf *b)
         (void)usage_report_read(store, true, &report, NULL);
     }
     count = find_warnings(&report, warnings, WARNINGS_MAX);
-    put_lines(b, "limit_warnings", warnings,
+    put_lines(w, "limit_warnings", warnings,
               count < WARNINGS_MAX ? count : WARNINGS_MAX);
-    buf_char(b, ',');
     usage_report_free(&report);
     free(limits);
 }
@@ -293,27 +277,17 @@ int admin_set_limits(struct request *r, const char *subject,
                : rc;
 }
 
-void admin_limit_set(struct request *r)
+int admin_limit_set(struct request *r, struct err *err)
 {
     char subject[META_SUBJECT_MAX + 1];
     uint64_t value[META_LIMIT_KINDS];
-    struct err err = {{0}};
-    bool counted;
-    int rc;
+    bool counted = false;
+    int rc = read_subject(r, subject) && read_values(r, value)
+                 ? admin_set_limits(r, subject, value, &counted, err)
+                 : ADMIN_REPLIED;
 
-    if (!admin_is_ready(r) || !read_subject(r, subject) ||
-        !read_values(r, value)) {
-        return;
+    if (rc == 0) {
+        json_write_bool(r->json, "counted", counted);
     }
-    rc = admin_set_limits(r, subject, value, &counted, &err);
-    if (rc == ERR_BAD_INPUT) {
-        reply_error(r, S3_InvalidArgument, "%s", err.text);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_json_bool(&r->reply_body, "counted", counted, true);
-        buf_str(&r->reply_body, "}\n");
-    }
+    return rc;
 }

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/account_life.h"
@@ -29,20 +29,10 @@
 #define OLD_FOR "7d" /* how long a rotated key lasts by default */
 #define LIFETIME_MAX_MS ((uint64_t)36500 * 86400 * 1000) /* stays a date */
 
-static void reply_done(struct request *r, int rc, const struct err *err)
-{
-    if (rc != 0) {
-        identities_reply_err(r, rc, err);
-    } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{}\n");
-    }
-}
-
 /* ---- showing ---- */
 
-/* Appends the members "name", "account" and "canonical_id" of the user @row. */
-static void put_names(struct request *r, const char *row, struct buf *b)
+/* Writes the members "name", "account" and "canonical_id" of the user @row. */
+static void put_names(struct request *r, const char *row, struct json_writer *w)
 {
     char *account = mem_strndup(row, strcspn(row, "/"));
     char owner[OWNER_NAME_SIZE], id[65] = "";
@@ -50,19 +40,18 @@ static void put_names(struct request *r, const char *row, struct buf *b)
     if (accounts_owner(r->store, row, owner, NULL) == 0) {
         owner_id(owner, id);
     }
-    put_json_member(b, "name", row, false);
-    put_json_member(b, "account",
+    json_write_text(w, "name", row);
+    json_write_text(w, "account",
                     account[0] == '\0'                 ? USAGE_ROOT
                     : strcmp(account, USAGE_ROOT) == 0 ? USAGE_USER_ROOT
-                                                       : account,
-                    false);
-    put_json_member(b, "canonical_id", id, false);
+                                                       : account);
+    json_write_text(w, "canonical_id", id);
     free(account);
 }
 
-/* Appends the members "kind" and "state". */
+/* Writes the members "kind" and "state". */
 static void put_standing(struct request *r, const struct meta_user *u,
-                         struct buf *b)
+                         struct json_writer *w)
 {
     struct iam_record record = {.path = ""};
     const char *slash = strchr(u->name, '/');
@@ -73,82 +62,65 @@ static void put_standing(struct request *r, const struct meta_user *u,
     } else {
         iam_record_read(u->policy, u->policy_len, &record, NULL);
     }
-    put_json_member(b, "kind",
+    json_write_text(w, "kind",
                     slash == NULL ? accounts_kind_name(terms.kind)
                     : text_starts(slash + 1, IAM_ROLE)   ? "role"
                     : text_starts(slash + 1, IAM_POLICY) ? "policy"
-                                                         : "user",
-                    false);
-    put_json_member(b, "state",
-                    iam_record_is_disabled(&record) ? "disabled" : "active",
-                    false);
+                                                         : "user");
+    json_write_text(w, "state",
+                    iam_record_is_disabled(&record) ? "disabled" : "active");
     iam_record_free(&record);
 }
 
 /* All users, or with ?name the one that a person means by it. */
-void admin_users(struct request *r)
+int admin_users(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name"), *comma = "";
-    struct buf *b = &r->reply_body;
+    const char *name = request_param(r, "name");
+    struct json_writer *w = r->json;
     struct meta_user *users = NULL;
     char row[META_USER_MAX + 1];
     size_t count = 0;
-    struct err err = {{0}};
-    int rc;
+    int rc = name != NULL ? identities_find_user(r, name, row, err) : 0;
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
-    rc = name != NULL ? identities_find_user(r, name, row, &err) : 0;
-    if (rc == 0) {
-        rc = meta_users(r->store->meta, &users, &count, &err);
-    }
-    if (rc != 0) {
-        identities_reply_err(r, rc, &err);
-        return;
-    }
-    reply_json(r);
-    buf_str(b, "{\"users\":[");
-    for (const struct meta_user *u = users; count > 0 && u < users + count;
-         u++) {
+    rc = rc == 0 ? meta_users(r->store->meta, &users, &count, err) : rc;
+    json_write_array(w, "users");
+    for (size_t i = 0; i < count; i++) {
+        const struct meta_user *u = &users[i];
         if (name == NULL ? !provider_is_internal(u->name)
                          : strcmp(row, u->name) == 0) {
-            buf_printf(b, "%s{", comma);
-            put_names(r, u->name, b);
-            put_standing(r, u, b);
-            put_json_u64(b, "created_ms", u->created_ms, false);
-            put_json_member(b, "policy", u->policy != NULL ? u->policy : "",
-                            true);
-            buf_char(b, '}');
-            comma = ",";
+            json_write_object(w, NULL);
+            put_names(r, u->name, w);
+            put_standing(r, u, w);
+            json_write_u64(w, "created_ms", u->created_ms);
+            json_write_text(w, "policy", u->policy != NULL ? u->policy : "");
+            json_write_end(w);
         }
     }
-    buf_str(b, "]}\n");
     iam_call_free_rows(users, count);
+    return admin_identity_error(r, rc, err);
 }
 
 static void put_key(const struct request *r, const struct user_key *k,
-                    struct buf *b)
+                    struct json_writer *w)
 {
     const struct key_terms *t = &k->terms;
 
-    buf_str(b, b->len > 0 ? ",{" : "{");
-    put_json_member(b, "access_key", k->row.access_key, false);
-    put_json_member(b, "user", k->shown, false);
-    put_json_member(b, "state",
+    json_write_object(w, NULL);
+    json_write_text(w, "access_key", k->row.access_key);
+    json_write_text(w, "user", k->shown);
+    json_write_text(w, "state",
                     key_has_expired(t->expires_ms, r->time_ms) ? "expired"
                     : k->inactive || k->user_disabled          ? "disabled"
                     : k->unreadable                            ? "unreadable"
-                                                               : "active",
-                    false);
-    put_json_member(b, "key_policy", t->policy != NULL ? t->policy : "", false);
-    put_json_u64(b, "expires_ms", t->expires_ms, false);
-    put_json_u64(b, "used_ms", k->row.used_ms, false);
-    put_json_u64(b, "created_ms", k->row.created_ms, true);
-    buf_char(b, '}');
+                                                               : "active");
+    json_write_text(w, "key_policy", t->policy != NULL ? t->policy : "");
+    json_write_u64(w, "expires_ms", t->expires_ms);
+    json_write_u64(w, "used_ms", k->row.used_ms);
+    json_write_u64(w, "created_ms", k->row.created_ms);
+    json_write_end(w);
 }
 
-static int put_keys(struct request *r, const char *user, struct buf *b,
+static int put_keys(struct request *r, const char *user, struct json_writer *w,
                     struct err *err)
 {
     struct user_key *keys = NULL;
@@ -156,17 +128,18 @@ static int put_keys(struct request *r, const char *user, struct buf *b,
     int rc = user_keys_list(r, user, &keys, &count, err);
 
     for (size_t i = 0; i < count; i++) {
-        put_key(r, &keys[i], b);
+        put_key(r, &keys[i], w);
     }
     user_keys_free(keys, count);
     return rc;
 }
 
-static int put_all_keys(struct request *r, struct buf *b, struct err *err)
+static int put_all_keys(struct request *r, struct json_writer *w,
+                        struct err *err)
 {
     struct meta_user *users = NULL;
     size_t count = 0;
-    int rc = put_keys(r, META_ROOT_USER, b, err);
+    int rc = put_keys(r, META_ROOT_USER, w, err);
 
     if (rc == 0) {
         rc = meta_users(r->store->meta, &users, &count, err);
@@ -174,7 +147,7 @@ static int put_all_keys(struct request *r, struct buf *b, struct err *err)
     for (size_t i = 0; i < count && rc == 0; i++) {
         if (strchr(users[i].name, ':') == NULL || /* roles have no keys */
             person_keys_is_row(users[i].name)) {
-            rc = put_keys(r, users[i].name, b, err);
+            rc = put_keys(r, users[i].name, w, err);
             rc = rc == ERR_NOT_FOUND ? 0 : rc; /* it was removed meanwhile */
         }
     }
@@ -184,63 +157,47 @@ static int put_all_keys(struct request *r, struct buf *b, struct err *err)
 
 /* Lists the keys of ?user=NAME, of everybody with ?all, or of the caller with
  * ?own; never the secrets. */
-void admin_keys(struct request *r)
+int admin_keys(struct request *r, struct err *err)
 {
     const char *user = request_param(r, "user");
     char row[META_USER_MAX + 1];
-    struct buf keys = {0};
-    struct err err = {{0}};
     int rc;
 
-    if (!admin_is_ready(r)) {
-        return;
-    }
+    json_write_array(r->json, "keys");
     if (own_keys_are_asked(r)) {
-        rc = put_keys(r, user_keys_caller(r, row), &keys, &err);
+        rc = put_keys(r, user_keys_caller(r, row), r->json, err);
     } else if (user != NULL) {
-        rc = identities_find_user(r, user, row, &err);
-        rc = rc == 0 ? put_keys(r, row, &keys, &err) : rc;
+        rc = identities_find_user(r, user, row, err);
+        rc = rc == 0 ? put_keys(r, row, r->json, err) : rc;
     } else if (request_param(r, "all") != NULL) {
-        rc = put_all_keys(r, &keys, &err);
+        rc = put_all_keys(r, r->json, err);
     } else {
-        rc = err_set(&err, ERR_BAD_INPUT, "user: is missing");
+        rc = err_set(err, ERR_BAD_INPUT, "user: is missing");
     }
-    if (rc != 0) {
-        identities_reply_err(r, rc, &err);
-    } else {
-        reply_json(r);
-        buf_str(&r->reply_body, "{\"keys\":[");
-        buf_append(&r->reply_body, keys.data, keys.len);
-        buf_str(&r->reply_body, "]}\n");
-    }
-    buf_free(&keys);
+    return admin_identity_error(r, rc, err);
 }
 
 /* The secret is shown only this once. @old is the key that it replaces. */
-static void reply_new_key(struct request *r, const struct user_key *key,
-                          const struct user_key *old)
+static void put_new_key(struct request *r, const struct user_key *key,
+                        const struct user_key *old)
 {
-    struct buf *b = &r->reply_body;
+    struct json_writer *w = r->json;
 
-    reply_json(r);
-    buf_char(b, '{');
-    put_names(r, key->shown, b);
+    put_names(r, key->shown, w);
     if (key->terms.expires_ms != 0) {
-        put_json_u64(b, "expires_ms", key->terms.expires_ms, false);
+        json_write_u64(w, "expires_ms", key->terms.expires_ms);
     }
     if (old != NULL) {
-        put_json_u64(b, "old_expires_ms", old->terms.expires_ms, false);
+        json_write_u64(w, "old_expires_ms", old->terms.expires_ms);
     }
-    put_json_member(b, "access_key", key->row.access_key, false);
-    put_json_member(b, "secret_key", key->secret_key, true);
-    buf_str(b, "}\n");
+    json_write_text(w, "access_key", key->row.access_key);
+    json_write_text(w, "secret_key", key->secret_key);
 }
 
 /* ---- the body of a POST ---- */
 
 /* Texts of the body's members; "" for none. */
 struct asked {
-    struct json_tree *tree;
     const char *name, *access_key, *secret_key, *policy, *account, *attach;
     const char *key_policy, *expires, *rotate, *old_for, *kind, *detach;
 };
@@ -280,7 +237,7 @@ static const char **member_at(struct asked *a, size_t i)
 static int take_member(struct asked *a, const struct json_node *m,
                        enum form form, struct err *err)
 {
-    for (size_t i = 0; i < MEMBERS && m->name != NULL; i++) {
+    for (size_t i = 0; i < MEMBERS; i++) {
         if (strcmp(m->name, members[i].name) != 0 || m->kind != JSON_STRING) {
             continue;
         }
@@ -291,66 +248,47 @@ static int take_member(struct asked *a, const struct json_node *m,
                              "body: %s has no meaning in this request",
                              m->name);
     }
-    return err_set(err, ERR_BAD_INPUT, "body: %.64s is not known",
-                   m->name != NULL ? m->name : "an item");
+    return err_set(err, ERR_BAD_INPUT, "body: %.64s is not known", m->name);
 }
 
-/* Returns false if an error reply was sent. */
-static bool check_policy(struct request *r, const char *text)
+static int check_policy(struct request *r, const char *text, struct err *err)
 {
     struct iam_policy *policy = NULL;
-    struct err err = {{0}};
     int rc = 0;
 
     if (strlen(text) > META_USER_POLICY_MAX) {
-        rc = err_set(&err, ERR_LIMIT, "is longer than %d bytes",
+        rc = err_set(err, ERR_LIMIT, "is longer than %d bytes",
                      META_USER_POLICY_MAX);
     } else if (text[0] != '\0') {
-        rc = iam_read(IAM_IDENTITY, NULL, text, strlen(text), &policy, &err);
-    }
-    if (rc != 0) {
-        reply_error(r, S3_MalformedPolicy, "policy: %s", err.text);
+        rc = iam_read(IAM_IDENTITY, NULL, text, strlen(text), &policy, err);
     }
     iam_free(policy);
-    return rc == 0;
+    return rc == 0
+               ? 0
+               : admin_refuse(r, S3_MalformedPolicy, "policy: %s", err->text);
 }
 
-/* Returns false if an error reply was sent. Free a->tree in any case. */
-static bool read_asked(struct request *r, enum form form, struct asked *a)
+static int read_asked(struct request *r, enum form form, struct asked *a,
+                      struct err *err)
 {
-    struct err err = {{0}};
-    int rc;
+    int rc = 0;
 
-    a->tree = NULL;
     for (size_t i = 0; i < MEMBERS; i++) {
         *member_at(a, i) = "";
     }
-    if (!admin_is_ready(r)) {
-        return false;
-    }
-    rc = json_tree_read(r->document.data, r->document.len, &a->tree, &err);
-    if (rc == 0) {
-        const struct json_node *root = json_tree_root(a->tree);
-        if (form == NEW_KEY && json_tree_member(root, "rotate") != NULL) {
-            form = ROTATION;
-        }
-        for (const struct json_node *m = root->first; m != NULL && rc == 0;
-             m = m->next) {
-            rc = take_member(a, m, form, &err);
-        }
+    for (const struct json_node *m = r->body->first; m != NULL && rc == 0;
+         m = m->next) {
+        rc = take_member(a, m, form, err);
     }
     if (rc == 0 && a->kind[0] != '\0' &&
         (accounts_kind_of(a->kind) == META_ACCOUNT_UNKNOWN ||
          a->account[0] != '\0')) {
-        rc = err_set(&err, ERR_BAD_INPUT,
+        rc = err_set(err, ERR_BAD_INPUT,
                      "kind: must be tenant or colleague, and applies only to "
                      "an account");
     }
-    if (rc != 0) {
-        reply_error(r, S3_InvalidArgument, "%s", err.text);
-        return false;
-    }
-    return check_policy(r, a->policy) && check_policy(r, a->key_policy);
+    rc = rc == 0 ? check_policy(r, a->policy, err) : rc;
+    return rc == 0 ? check_policy(r, a->key_policy, err) : rc;
 }
 
 /* ---- users ---- */
@@ -469,9 +407,8 @@ static int change_policies(struct iam_record *record, void *change,
     if (rc == 0) {
         rc = user_policies_attach(c->request, account, a->attach, record, err);
     }
-    if (rc == 0 &&
-        (!changes_attached(a) ||
-         json_tree_member(json_tree_root(a->tree), "policy") != NULL)) {
+    if (rc == 0 && (!changes_attached(a) ||
+                    json_tree_member(c->request->body, "policy") != NULL)) {
         rc = set_inline(record, a, err);
     }
     free(account);
@@ -502,26 +439,24 @@ static int add_member(struct request *r, struct asked *a,
 }
 
 /* The key is checked first, so that a refusal leaves no user behind. */
-static void add_user(struct request *r, struct asked *a)
+static int add_user(struct request *r, struct asked *a, struct err *err)
 {
     struct user_key key = {.inactive = false};
     char row[META_USER_MAX + 1];
-    struct err err = {{0}};
-    int rc = user_keys_check(r, a->access_key, a->secret_key, &err);
+    int rc = user_keys_check(r, a->access_key, a->secret_key, err);
 
     if (rc == 0) {
-        rc = a->account[0] != '\0' ? add_member(r, a, row, &err)
-                                   : add_account(r, a, row, &err);
+        rc = a->account[0] != '\0' ? add_member(r, a, row, err)
+                                   : add_account(r, a, row, err);
     }
     if (rc == 0) {
-        rc = user_keys_add(r, row, a->access_key, a->secret_key, &key, &err);
+        rc = user_keys_add(r, row, a->access_key, a->secret_key, &key, err);
     }
     if (rc == 0) {
-        reply_new_key(r, &key, NULL);
-    } else {
-        identities_reply_err(r, rc, &err);
+        put_new_key(r, &key, NULL);
     }
     user_key_free(&key);
+    return rc;
 }
 
 static int set_policy(struct request *r, struct asked *a,
@@ -562,12 +497,11 @@ static int set_policy(struct request *r, struct asked *a,
     return identities_propose(r, err);
 }
 
-static void update_user(struct request *r, struct asked *a)
+static int update_user(struct request *r, struct asked *a, struct err *err)
 {
     char row[META_USER_MAX + 1];
     struct buf others = {0};
-    struct err err = {{0}};
-    int rc = set_policy(r, a, row, &err);
+    int rc = set_policy(r, a, row, err);
 
     if (rc == 0 && a->kind[0] == '\0' &&
         (a->attach[0] == '\0' || a->detach[0] != '\0' ||
@@ -575,58 +509,48 @@ static void update_user(struct request *r, struct asked *a)
         user_policies_put_others(r, row, &others);
     }
     if (others.len > 0) {
-        char *text = mem_printf("%s also has %.*s", row, (int)others.len,
-                                (char *)others.data);
-        reply_json(r);
-        buf_char(&r->reply_body, '{');
-        put_json_member(&r->reply_body, "warning", text, true);
-        buf_str(&r->reply_body, "}\n");
-        free(text);
-    } else {
-        reply_done(r, rc, &err);
+        json_write_textf(r->json, "warning", "%s also has %.*s", row,
+                         (int)others.len, (char *)others.data);
     }
     buf_free(&others);
+    return rc;
 }
 
 /* A new user with a key; or, with ?update, another policy or kind. */
-void admin_user_put(struct request *r)
+int admin_user_put(struct request *r, struct err *err)
 {
     bool update = request_param(r, "update") != NULL;
     struct asked a;
+    int rc = read_asked(r, update ? USER_POLICY : NEW_USER, &a, err);
 
-    if (read_asked(r, update ? USER_POLICY : NEW_USER, &a)) {
-        if (update) {
-            update_user(r, &a);
-        } else {
-            add_user(r, &a);
-        }
+    if (rc == 0) {
+        rc = update ? update_user(r, &a, err) : add_user(r, &a, err);
     }
-    json_tree_free(a.tree);
+    return admin_identity_error(r, rc, err);
 }
 
 /* Also of a user or role of an account (iam_record.h): ACCOUNT/NAME. */
-void admin_user_remove(struct request *r)
+int admin_user_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param(r, "name");
+    const char *name = request_param_text(r, "name");
     char row[META_USER_MAX + 1];
-    struct err err = {{0}};
     int rc;
 
-    if (name == NULL || name[0] == '\0' || strlen(name) > META_USER_MAX) {
-        reply_error(r, S3_InvalidArgument, "name: the user's name is missing");
-        return;
+    if (name[0] == '\0' || strlen(name) > META_USER_MAX) {
+        return err_set(err, ERR_BAD_INPUT, "name: the user's name is missing");
     }
-    rc = identities_find_user(r, name, row, &err);
+    rc = identities_find_user(r, name, row, err);
     /* Removing the account ann twice must not remove the user /ann. */
     if (rc == 0 && row[0] == '/' && strchr(name, '/') == NULL) {
-        rc = err_set(&err, ERR_NOT_FOUND,
+        rc = err_set(err, ERR_NOT_FOUND,
                      "%s: there is no such account; root's account has a user "
                      "with this name, which you can remove by specifying %s",
                      name, row);
     } else if (rc == 0 && provider_is_internal(row)) {
-        rc = err_set(&err, ERR_NOT_FOUND, "%s: there is no such user", name);
+        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such user", name);
     }
-    reply_done(r, rc == 0 ? account_life_remove(r, row, &err) : rc, &err);
+    rc = rc == 0 ? account_life_remove(r, row, err) : rc;
+    return admin_identity_error(r, rc, err);
 }
 
 /* ---- keys ---- */
@@ -758,52 +682,44 @@ static int find_key_user(struct request *r, const char *name,
     return rc == 0 ? identities_find_user(r, name, row, err) : rc;
 }
 
-void admin_key_put(struct request *r)
+int admin_key_put(struct request *r, struct err *err)
 {
     struct user_key key = {.inactive = false}, old = {.inactive = false};
+    bool rotates = json_tree_member(r->body, "rotate") != NULL;
     char row[META_USER_MAX + 1];
-    struct err err = {{0}};
     struct asked a;
-    int rc;
+    int rc = read_asked(r, rotates ? ROTATION : NEW_KEY, &a, err);
 
-    if (!read_asked(r, NEW_KEY, &a)) {
-        json_tree_free(a.tree);
-        return;
-    }
-    if (a.rotate[0] != '\0') {
-        rc = rotate_key(r, &a, &key, &old, &err);
-    } else {
+    if (rc == 0 && a.rotate[0] != '\0') {
+        rc = rotate_key(r, &a, &key, &old, err);
+    } else if (rc == 0) {
         key_terms_set(&key.terms.policy, a.key_policy);
-        rc = find_key_user(r, a.name, row, &err);
-        rc = rc == 0 ? add_key(r, &a, row, &key, &err) : rc;
+        rc = find_key_user(r, a.name, row, err);
+        rc = rc == 0 ? add_key(r, &a, row, &key, err) : rc;
     }
     if (rc == 0) {
-        reply_new_key(r, &key, a.rotate[0] != '\0' ? &old : NULL);
-    } else {
-        identities_reply_err(r, rc, &err);
+        put_new_key(r, &key, a.rotate[0] != '\0' ? &old : NULL);
     }
     user_key_free(&key);
     user_key_free(&old);
-    json_tree_free(a.tree);
+    return admin_identity_error(r, rc, err);
 }
 
-void admin_key_remove(struct request *r)
+int admin_key_remove(struct request *r, struct err *err)
 {
-    const char *access_key = request_param(r, "access_key");
+    const char *access_key = request_param_text(r, "access_key");
     struct user_key key;
-    struct err err = {{0}};
     int rc;
 
-    if (access_key == NULL || strlen(access_key) < META_ACCESS_KEY_MIN ||
+    if (strlen(access_key) < META_ACCESS_KEY_MIN ||
         strlen(access_key) > META_ACCESS_KEY_MAX) {
-        reply_error(r, S3_InvalidArgument, "access_key: is missing");
-        return;
+        return err_set(err, ERR_BAD_INPUT, "access_key: is missing");
     }
-    rc = user_keys_get(r, access_key, &key, &err);
-    rc = hide_others(r, access_key, &key, rc, &err);
+    rc = user_keys_get(r, access_key, &key, err);
+    rc = hide_others(r, access_key, &key, rc, err);
     if (rc == 0 || rc == ERR_CORRUPT) { /* unreadable terms do not keep it */
-        rc = user_keys_remove(r, &key, &err);
+        rc = user_keys_remove(r, &key, err);
     }
-    reply_done(r, rc, &err);
     user_key_free(&key);
+    return admin_identity_error(r, rc, err);
 }

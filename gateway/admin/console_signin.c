@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "gateway/access/sts_web.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
@@ -18,25 +18,23 @@
  * then offers only access keys. */
 static void show_offers(struct request *r)
 {
-    struct buf *b = &r->reply_body, directories = {0}, buttons = {0};
+    struct json_writer w = json_write_start(&r->reply_body);
+    struct buf directories = {0}, buttons = {0};
     struct err err = {{0}};
 
     if (atomic_load(&r->store->ready)) {
         signin_offers(r->gateway->signin, &directories, &buttons, &err);
     }
-    reply_json(r);
-    buf_str(b, "{\"directories\":");
-    provider_settings_put_list(b, (const char *)directories.data);
-    buf_str(b, ",\"providers\":");
-    provider_settings_put_list(b, (const char *)buttons.data);
-    buf_str(b, "}\n");
+    provider_settings_put_list(&w, "directories",
+                               (const char *)directories.data);
+    provider_settings_put_list(&w, "providers", (const char *)buttons.data);
+    reply_json_finish(r, 200, &w);
     buf_free(&directories);
     buf_free(&buttons);
 }
 
 static void show_provider(struct request *r, const char *name)
 {
-    struct buf *b = &r->reply_body;
     struct record_row p;
     struct err err = {{0}};
     char *page = NULL;
@@ -55,18 +53,15 @@ static void show_provider(struct request *r, const char *name)
     } else if (rc != 0) {
         sts_web_refuse(r, ERR_UNAVAILABLE, &err);
     } else {
-        reply_json(r);
-        buf_char(b, '{');
-        put_json_member(b, "page", page, false);
-        put_json_member(b, "issuer", provider_url(&p), false);
-        put_json_member(b, "client", record_row_text(&p, PROVIDER_CONSOLE),
-                        false);
-        put_json_member(b, "scopes",
+        struct json_writer w = json_write_start(&r->reply_body);
+        json_write_text(&w, "page", page);
+        json_write_text(&w, "issuer", provider_url(&p));
+        json_write_text(&w, "client", record_row_text(&p, PROVIDER_CONSOLE));
+        json_write_text(&w, "scopes",
                         record_row_has(&p, PROVIDER_SCOPES)
                             ? record_row_text(&p, PROVIDER_SCOPES)
-                            : SCOPES,
-                        true);
-        buf_str(b, "}\n");
+                            : SCOPES);
+        reply_json_finish(r, 200, &w);
     }
     free(page);
     record_row_free(&p);

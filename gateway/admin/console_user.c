@@ -5,8 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
-#include "base/text.h"
+#include "base/json_write.h"
 #include "gateway/access/own_keys.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
@@ -34,23 +33,19 @@ static bool may_administer(struct request *r, const char *operation)
 
 void console_show_permissions(struct request *r)
 {
-    struct buf *b = &r->reply_body;
-    const char *comma = "";
+    struct json_writer w = json_write_start(&r->reply_body);
 
-    reply_json(r);
-    buf_str(b, "{\"operations\":[");
+    json_write_array(&w, "operations");
     for (int op = S3_OP_NONE + 1; op < S3_OPS_COUNT; op++) {
-        const char *name = s3_operation((enum s3_op)op)->name;
-        if ((op == S3_OP_Status || text_starts(name, "Admin")) &&
-            may_administer(r, name)) {
-            buf_printf(b, "%s\"%s\"", comma, name);
-            comma = ",";
+        const struct s3_operation *o = s3_operation((enum s3_op)op);
+        if (o->admin != NULL && may_administer(r, o->name)) {
+            json_write_text(&w, NULL, o->name);
         }
     }
     if (own_keys_check(r, NULL) == 0) {
-        buf_printf(b, "%s\"OwnKeys\"", comma);
+        json_write_text(&w, NULL, "OwnKeys");
     }
-    buf_str(b, "]}\n");
+    reply_json_finish(r, 200, &w);
     request_done(r);
 }
 
@@ -88,7 +83,7 @@ static bool owns_visibly(struct request *r, const char *name,
 
 struct bucket_list {
     struct usage_report usage;
-    struct buf json;
+    struct json_writer json;
 };
 
 static int by_bucket(const void *name, const void *line)
@@ -104,17 +99,17 @@ static void put_usage(struct bucket_list *list, const char *name)
         u->bucket_count == 0 ? NULL
                              : bsearch(name, u->buckets, u->bucket_count,
                                        sizeof *u->buckets, by_bucket);
-    struct buf *b = &list->json;
+    struct json_writer *w = &list->json;
 
     if (line != NULL) {
-        buf_str(b, "\"usage\":{");
-        put_json_bool(b, "counted", line->counted, false);
-        put_json_u64(b, "bytes", line->count[META_COUNT_BYTES], false);
-        put_json_u64(b, "objects", line->count[META_COUNT_OBJECTS], false);
-        put_json_u64(b, "max_bytes", line->limit[META_LIMIT_BYTES], false);
-        put_json_u64(b, "max_objects", line->limit[META_LIMIT_OBJECTS], false);
-        put_json_bool(b, "warning", usage_warns(line), true);
-        buf_str(b, "},");
+        json_write_object(w, "usage");
+        json_write_bool(w, "counted", line->counted);
+        json_write_u64(w, "bytes", line->count[META_COUNT_BYTES]);
+        json_write_u64(w, "objects", line->count[META_COUNT_OBJECTS]);
+        json_write_u64(w, "max_bytes", line->limit[META_LIMIT_BYTES]);
+        json_write_u64(w, "max_objects", line->limit[META_LIMIT_OBJECTS]);
+        json_write_bool(w, "warning", usage_warns(line));
+        json_write_end(w);
     }
 }
 
@@ -123,7 +118,7 @@ static int put_bucket(struct request *r, const struct meta_bucket *bucket,
                       struct bucket_list *list, struct err *err)
 {
     struct access_bucket *b = NULL;
-    struct buf *out = &list->json;
+    struct json_writer *w = &list->json;
     bool lists;
     int rc = access_bucket(r->store, bucket->name, &b, err);
 
@@ -132,15 +127,15 @@ static int put_bucket(struct request *r, const struct meta_bucket *bucket,
     }
     lists = may_list(r, bucket->name, b);
     if (lists || owns_visibly(r, bucket->name, b)) {
-        buf_str(out, out->len > 0 ? ",{" : "{");
-        put_json_member(out, "name", bucket->name, false);
-        put_json_u64(out, "created_ms", bucket->created_ms, false);
+        json_write_object(w, NULL);
+        json_write_text(w, "name", bucket->name);
+        json_write_u64(w, "created_ms", bucket->created_ms);
         if (lists) { /* a listing would tell as much */
             put_usage(list, bucket->name);
         }
-        put_json_bool(out, "public_policy", is_public_by_policy(b), false);
-        put_json_bool(out, "public_acl", is_public_by_acl(b), true);
-        buf_char(out, '}');
+        json_write_bool(w, "public_policy", is_public_by_policy(b));
+        json_write_bool(w, "public_acl", is_public_by_acl(b));
+        json_write_end(w);
     }
     access_bucket_free(b);
     return 0;
@@ -186,11 +181,12 @@ static int put_one(struct request *r, const char *name, struct bucket_list *out,
 void console_show_buckets(struct request *r)
 {
     const char *name = request_param(r, "bucket");
-    struct bucket_list list = {0};
+    struct bucket_list list = {.json = json_write_start(&r->reply_body)};
     struct err err = {{0}};
 
     if (admin_is_ready(r)) {
         int rc = usage_report_read(r->store, false, &list.usage, &err);
+        json_write_array(&list.json, "buckets");
         if (rc == 0) {
             rc = name != NULL ? put_one(r, name, &list, &err)
                               : put_all(r, &list, &err);
@@ -198,13 +194,9 @@ void console_show_buckets(struct request *r)
         if (rc != 0) {
             reply_err(r, rc, &err);
         } else {
-            reply_json(r);
-            buf_str(&r->reply_body, "{\"buckets\":[");
-            buf_append(&r->reply_body, list.json.data, list.json.len);
-            buf_str(&r->reply_body, "]}\n");
+            reply_json_finish(r, 200, &list.json);
         }
     }
     usage_report_free(&list.usage);
-    buf_free(&list.json);
     request_done(r);
 }

@@ -5,8 +5,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -104,13 +104,12 @@ static int read_group(struct round *w, const char *name, struct err *err)
 }
 
 /* Returns a copy of the JSON value at @path, or of @otherwise. */
-static char *copy_value(const char *json, const char *path,
+static char *copy_value(const struct json_tree *json, const char *path,
                         const char *otherwise)
 {
-    size_t len = 0;
-    const char *value = json_find(json, path, &len);
+    const struct json_node *n = json_at(json_tree_root(json), path);
 
-    return value != NULL ? mem_strndup(value, len) : mem_strdup(otherwise);
+    return n != NULL ? mem_strndup(n->raw, n->raw_len) : mem_strdup(otherwise);
 }
 
 static bool is_empty(const char *object)
@@ -120,43 +119,24 @@ static bool is_empty(const char *object)
 
 /* ---- the new settings ---- */
 
-/* Appends the members of @settings but the policy, with @group as the group.
- * The closing brace is left out. */
-static int put_others(struct buf *b, const char *settings, const char *group,
-                      struct err *err)
+/* Writes the members of @settings but the policy, with @group as the group. */
+static void put_others(struct json_writer *out,
+                       const struct json_node *settings, const char *group)
 {
-    const struct json_node *n;
-    struct json_tree *tree;
-    char comma = '{';
-    int rc = json_tree_read(settings, strlen(settings), &tree, err);
-
-    if (rc != 0) {
-        return err_wrap(err, ERR_CORRUPT, "settings");
-    }
-    for (n = json_tree_root(tree)->first; n != NULL; n = n->next) {
-        size_t raw_len = 0;
-        const char *raw = json_find(settings, n->name, &raw_len);
-        if (strcmp(n->name, "policy") != 0 && strcmp(n->name, "group") != 0 &&
-            raw != NULL) {
-            buf_char(b, comma);
-            put_json_text(b, n->name);
-            buf_char(b, ':');
-            buf_append(b, raw, raw_len);
-            comma = ',';
+    for (const struct json_node *n = settings->first; n != NULL; n = n->next) {
+        if (strcmp(n->name, "policy") != 0 && strcmp(n->name, "group") != 0) {
+            device_copy_member(out, n);
         }
     }
     if (*group != '\0') {
-        buf_char(b, ',');
-        put_json_member(b, "group", group, true);
+        json_write_text(out, "group", group);
     }
-    json_tree_free(tree);
-    return 0;
 }
 
-/* Appends the member "policy", with a comma before it. */
+/* Writes the member "policy". */
 static int put_signed(struct round *w, const char *device, uint64_t version,
-                      const char *policy, bool inherited, struct buf *b,
-                      struct err *err)
+                      const char *policy, bool inherited,
+                      struct json_writer *out, struct err *err)
 {
     char text[TEXT_BASE64_MAX(PKI_SIGNATURE_MAX)];
     struct buf redact = {0}, document = {0}, signature = {0};
@@ -174,15 +154,15 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
     rc =
         tls_auto_sign_policy(tls, document.data, document.len, &signature, err);
     if (rc == 0) {
-        buf_str(b, ",\"policy\":{");
-        put_json_u64(b, "version", version, false);
+        json_write_object(out, "policy");
+        json_write_u64(out, "version", version);
         if (inherited) {
-            put_json_bool(b, "inherited", true, false);
+            json_write_bool(out, "inherited", true);
         }
-        put_json_member(b, "document", (const char *)document.data, false);
-        put_json_member(b, "signature",
-                        text_base64(signature.data, signature.len, text), true);
-        buf_char(b, '}');
+        json_write_text(out, "document", (const char *)document.data);
+        json_write_text(out, "signature",
+                        text_base64(signature.data, signature.len, text));
+        json_write_end(out);
     }
     buf_free(&redact);
     buf_free(&document);
@@ -190,19 +170,21 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
     return rc;
 }
 
-/* Appends the member "policy" of the device's new settings, if it has one.
+/* Writes the member "policy" of the device's new settings, if it has one.
  * *@version is 0 if that is the present one. */
-static int put_policy(struct round *w, const struct meta_device *d,
-                      const char *group, struct buf *b, uint64_t *version,
+static int put_policy(struct round *w, const char *device,
+                      const struct json_node *settings, const char *group,
+                      struct json_writer *out, uint64_t *version,
                       struct err *err)
 {
-    char *document = json_text(d->settings, "policy.document");
+    const struct json_node *present = json_at(settings, "policy");
+    const char *text = json_text_or(present, "document", "");
+    struct json_tree *document = json_tree_of(text);
     char *old = copy_value(document, "policy", "{}");
     char *old_redaction = copy_value(document, "redact", "");
-    bool was_inherited = json_true(d->settings, "policy.inherited");
-    const char *policy = w->change.own != NULL ? w->change.own
-                         : was_inherited       ? "{}"
-                                               : old;
+    const char *policy = w->change.own != NULL                ? w->change.own
+                         : json_is_true(present, "inherited") ? "{}"
+                                                              : old;
     bool inherited = false;
     int rc = is_empty(policy) ? read_group(w, group, err) : 0;
 
@@ -212,14 +194,12 @@ static int put_policy(struct round *w, const struct meta_device *d,
     }
     if (rc == 0 && (w->change.own != NULL || strcmp(policy, old) != 0 ||
                     strcmp(old_redaction, w->redaction.value) != 0)) {
-        *version = json_u64(d->settings, "policy.version") + 1;
-        rc = put_signed(w, d->name, *version, policy, inherited, b, err);
-    } else if (*document != '\0') {
-        char *present = copy_value(d->settings, "policy", "{}");
-        buf_printf(b, ",\"policy\":%s", present);
-        free(present);
+        *version = json_u64_or(present, "version", 0) + 1;
+        rc = put_signed(w, device, *version, policy, inherited, out, err);
+    } else if (*text != '\0') {
+        device_copy_member(out, present);
     }
-    free(document);
+    json_tree_free(document);
     free(old);
     free(old_redaction);
     return rc;
@@ -230,20 +210,26 @@ static int put_policy(struct round *w, const struct meta_device *d,
 static int make_command(struct round *w, const struct meta_device *d,
                         uint64_t *version, struct err *err)
 {
-    char *bucket = json_text(d->settings, "bucket");
-    char *present = json_text(d->settings, "group");
-    const char *group = w->change.group != NULL ? w->change.group : present;
+    const char *present, *group;
+    const struct json_node *old;
+    struct json_tree *tree;
     struct buf settings = {0};
-    int rc = read_redaction(w, bucket, err);
+    int rc;
 
     *version = 0;
     buf_clear(&w->r->command);
-    if (rc == 0) {
-        rc = put_others(&settings, d->settings, group, err);
+    if (json_tree_read(d->settings, strlen(d->settings), &tree, err) != 0) {
+        return err_wrap(err, ERR_CORRUPT, "settings");
     }
+    old = json_tree_root(tree);
+    present = json_text_or(old, "group", "");
+    group = w->change.group != NULL ? w->change.group : present;
+    rc = read_redaction(w, json_text_or(old, "bucket", ""), err);
     if (rc == 0) {
-        rc = put_policy(w, d, group, &settings, version, err);
-        buf_char(&settings, '}');
+        struct json_writer out = json_write_start(&settings);
+        put_others(&out, old, group);
+        rc = put_policy(w, d->name, old, group, &out, version, err);
+        json_write_finish(&out);
     }
     if (rc == 0 && settings.len > META_DEVICE_SETTINGS_MAX) {
         rc = err_set(err, ERR_LIMIT,
@@ -259,8 +245,7 @@ static int make_command(struct round *w, const struct meta_device *d,
                            &w->r->command);
     }
     buf_free(&settings);
-    free(present);
-    free(bucket);
+    json_tree_free(tree);
     return rc;
 }
 
@@ -364,19 +349,10 @@ struct filter {
     const char *field, *value; /* a NULL field selects all devices */
 };
 
-static bool is_selected(const struct filter *f, const struct meta_device *d)
-{
-    char *value = f->field != NULL ? json_text(d->settings, f->field) : NULL;
-    bool selected = value == NULL || strcmp(value, f->value) == 0;
-
-    free(value);
-    return selected;
-}
-
 /* Takes the catalogue's answer for @device. A device that was changed meanwhile
  * is tried again, and one that was removed is skipped. */
 static int settle(struct round *w, const char *device, struct item *item,
-                  struct buf *changed, struct err *err)
+                  struct json_writer *changed, struct err *err)
 {
     int rc = item->proposal.status;
 
@@ -389,22 +365,24 @@ static int settle(struct round *w, const char *device, struct item *item,
                        item->proposal.err.text);
     }
     if (rc == 0 && changed != NULL && item->version != 0) {
-        buf_printf(changed, "%s{\"name\":\"%s\",\"version\":%llu}",
-                   changed->len > 0 ? "," : "", device,
-                   (unsigned long long)item->version);
+        json_write_object(changed, NULL);
+        json_write_text(changed, "name", device);
+        json_write_u64(changed, "version", item->version);
+        json_write_end(changed);
     }
     return 0;
 }
 
 static int change_page(struct round *w, const struct filter *f,
                        const struct meta_device *list, size_t count,
-                       struct buf *changed, struct err *err)
+                       struct json_writer *changed, struct err *err)
 {
     struct item *items = mem_calloc(count + 1, sizeof *items);
     int rc = 0;
 
     for (size_t i = 0; i < count && rc == 0; i++) {
-        if (!is_selected(f, &list[i])) {
+        if (f->field != NULL &&
+            !device_setting_is(&list[i], f->field, f->value)) {
             continue;
         }
         rc = make_command(w, &list[i], &items[i].version, err);
@@ -430,7 +408,8 @@ static int change_page(struct round *w, const struct filter *f,
 }
 
 static int change_many(struct request *r, const struct filter *f,
-                       const char *own, struct buf *changed, struct err *err)
+                       const char *own, struct json_writer *changed,
+                       struct err *err)
 {
     char after[META_DEVICE_MAX + 1] = "";
     bool more = true;
@@ -474,7 +453,7 @@ int device_policy_renew_all(struct request *r, const char *bucket,
 }
 
 int device_policy_spread(struct request *r, const char *group, const char *own,
-                         struct buf *changed, struct err *err)
+                         struct json_writer *changed, struct err *err)
 {
     const struct filter f = {group != NULL ? "group" : NULL, group};
 

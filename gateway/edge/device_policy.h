@@ -19,8 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct buf;
 struct err;
+struct json_writer;
 struct request;
 
 /* A NULL field keeps the present value. */
@@ -43,9 +43,9 @@ int device_policy_renew(struct request *r, const char *device, struct err *err);
 int device_policy_renew_all(struct request *r, const char *bucket,
                             struct err *err);
 /* Brings the devices of @group up to date, or with a NULL @group gives all
- * devices the policy @own. Appends {"name":NAME,"version":N} to @changed for
- * each that got a new version, with commas between. */
+ * devices the policy @own. Writes {"name":NAME,"version":N} into the open array
+ * of @changed for each that got a new version. */
 int device_policy_spread(struct request *r, const char *group, const char *own,
-                         struct buf *changed, struct err *err);
+                         struct json_writer *changed, struct err *err);
 
 #endif

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "crypto/seal_key.h"
 #include "gateway/s3/edge_open.h"
@@ -134,44 +134,78 @@ int device_terms_check(struct store *store, const struct device_terms *t,
     return rc;
 }
 
+char *device_setting(const struct meta_device *d, const char *name)
+{
+    struct json_tree *settings = json_tree_of(d->settings);
+    char *text = mem_strdup(json_text_or(json_tree_root(settings), name, ""));
+
+    json_tree_free(settings);
+    return text;
+}
+
+bool device_setting_is(const struct meta_device *d, const char *name,
+                       const char *text)
+{
+    struct json_tree *settings = json_tree_of(d->settings);
+    bool same = json_is_text(json_tree_root(settings), name, text);
+
+    json_tree_free(settings);
+    return same;
+}
+
 /* ---- writing ---- */
 
-static void put_recipients(const struct device_terms *t, struct buf *b)
+void device_copy_member(struct json_writer *w, const struct json_node *member)
 {
-    const struct json_node *n =
-        t->recipients != NULL ? t->recipients->first : NULL;
+    buf_append(json_write_value(w, member->name), member->raw, member->raw_len);
+}
 
-    for (; n != NULL; n = n->next) {
-        put_json_text(b, n->text);
-        buf_str(b, n->next != NULL ? "," : "");
+/* @first, unless it is "", precedes the recipients of the terms. */
+static void put_recipients(const struct device_terms *t, const char *first,
+                           struct json_writer *w)
+{
+    json_write_array(w, "recipients");
+    if (first[0] != '\0') {
+        json_write_text(w, NULL, first);
     }
+    JSON_EACH (n, t->recipients, "") {
+        json_write_text(w, NULL, n->text);
+    }
+    json_write_end(w);
 }
 
 void device_terms_put(const struct device_terms *t, struct buf *out)
 {
-    buf_char(out, '{');
-    put_json_member(out, "bucket", t->bucket, false);
-    put_json_member(out, "prefix", t->prefix, false);
-    put_json_member(out, "seal", t->seal, false);
-    put_json_bool(out, "read", t->may_read, false);
-    buf_str(out, "\"recipients\":[");
-    put_recipients(t, out);
-    buf_str(out, "]}");
+    struct json_writer w = json_write_start(out);
+
+    json_write_text(&w, "bucket", t->bucket);
+    json_write_text(&w, "prefix", t->prefix);
+    json_write_text(&w, "seal", t->seal);
+    json_write_bool(&w, "read", t->may_read);
+    put_recipients(t, "", &w);
+    json_write_finish(&w);
 }
 
-static void put_iam(const struct device_terms *t, struct buf *b)
+static void put_iam(const struct device_terms *t, struct buf *out)
 {
-    char *resource = mem_printf("arn:aws:s3:::%s/%s*", t->bucket, t->prefix);
+    struct json_writer w = json_write_start(out);
 
-    buf_str(b,
-            "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Allow\","
-            "\"Action\":[\"s3:PutObject\",\"s3:DeleteObject\","
-            "\"s3:AbortMultipartUpload\",\"s3:ListMultipartUploadParts\"");
-    buf_str(b, t->may_read ? ",\"s3:GetObject\"" : "");
-    buf_str(b, "],\"Resource\":");
-    put_json_text(b, resource);
-    buf_str(b, "}]}");
-    free(resource);
+    json_write_text(&w, "Version", "2012-10-17");
+    json_write_array(&w, "Statement");
+    json_write_object(&w, NULL);
+    json_write_text(&w, "Effect", "Allow");
+    json_write_array(&w, "Action");
+    json_write_text(&w, NULL, "s3:PutObject");
+    json_write_text(&w, NULL, "s3:DeleteObject");
+    json_write_text(&w, NULL, "s3:AbortMultipartUpload");
+    json_write_text(&w, NULL, "s3:ListMultipartUploadParts");
+    if (t->may_read) {
+        json_write_text(&w, NULL, "s3:GetObject");
+    }
+    json_write_end(&w);
+    json_write_textf(&w, "Resource", "arn:aws:s3:::%s/%s*", t->bucket,
+                     t->prefix);
+    json_write_finish(&w);
 }
 
 void device_row_free(struct device_row *row)
@@ -181,40 +215,35 @@ void device_row_free(struct device_row *row)
 }
 
 int device_row_make(struct store *store, const struct device_terms *t,
-                    const char *group, const char *signed_policy,
+                    const char *group, const struct json_node *signed_policy,
                     struct device_row *out, struct err *err)
 {
     char cluster[SEAL_RECIPIENT_TEXT] = "";
-    struct buf *b = &out->settings;
+    struct json_writer w;
     int rc = is_for_cluster(t) ? edge_open_recipient(store, cluster, err) : 0;
 
     if (rc != 0) {
         return rc;
     }
     put_iam(t, &out->iam);
-    buf_char(b, '{');
-    put_json_member(b, "bucket", t->bucket, false);
-    put_json_member(b, "prefix", t->prefix, false);
+    w = json_write_start(&out->settings);
+    json_write_text(&w, "bucket", t->bucket);
+    json_write_text(&w, "prefix", t->prefix);
     if (strcmp(t->seal, "end-to-end") != 0) {
-        put_json_member(b, "format", t->seal, false);
+        json_write_text(&w, "format", t->seal);
     }
     if (t->names) {
-        put_json_bool(b, "names", true, false);
+        json_write_bool(&w, "names", true);
     }
     if (*group != '\0') {
-        put_json_member(b, "group", group, false);
+        json_write_text(&w, "group", group);
     }
-    buf_str(b, "\"recipients\":[");
-    if (is_for_cluster(t)) {
-        put_json_text(b, cluster);
-    }
-    put_recipients(t, b);
-    buf_char(b, ']');
+    put_recipients(t, cluster, &w);
     if (signed_policy != NULL) {
-        buf_printf(b, ",\"policy\":%s", signed_policy);
+        device_copy_member(&w, signed_policy);
     }
-    buf_str(b, "}");
-    if (b->len > META_DEVICE_SETTINGS_MAX) {
+    json_write_finish(&w);
+    if (out->settings.len > META_DEVICE_SETTINGS_MAX) {
         return err_set(err, ERR_BAD_INPUT,
                        "recipients: the recipients and the device's policy "
                        "together exceed the size limit; use fewer recipients");
@@ -223,7 +252,7 @@ int device_row_make(struct store *store, const struct device_terms *t,
 }
 
 int device_row_of_group(struct store *store, const struct meta_device_group *g,
-                        const char *name, const char *signed_policy,
+                        const char *name, const struct json_node *signed_policy,
                         struct device_row *out, struct err *err)
 {
     struct json_tree *tree = NULL;

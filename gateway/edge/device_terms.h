@@ -18,6 +18,7 @@
 struct command_device;
 struct err;
 struct json_node;
+struct json_writer;
 struct meta_device;
 struct meta_device_group;
 struct store;
@@ -44,6 +45,14 @@ int device_terms_check(struct store *store, const struct device_terms *t,
 /* Appends the terms as the JSON object that device_terms_take reads. */
 void device_terms_put(const struct device_terms *t, struct buf *out);
 
+/* Returns the string @name of the device's settings, or "" if there is none.
+ * The caller frees it. */
+char *device_setting(const struct meta_device *d, const char *name);
+bool device_setting_is(const struct meta_device *d, const char *name,
+                       const char *text);
+/* Writes a @member of a stored document with its bytes unchanged. */
+void device_copy_member(struct json_writer *w, const struct json_node *member);
+
 /* What the catalogue keeps of a device. Both texts end in a NUL. */
 struct device_row {
     struct buf iam, settings;
@@ -54,12 +63,12 @@ void device_row_free(struct device_row *row);
  * "policy" of the device's present settings, may be NULL. Returns ERR_BAD_INPUT
  * if the settings would be too long. */
 int device_row_make(struct store *store, const struct device_terms *t,
-                    const char *group, const char *signed_policy,
+                    const char *group, const struct json_node *signed_policy,
                     struct device_row *out, struct err *err);
 /* The same by the defaults of @g. The device's prefix is the group's, followed
  * by @name and '/'. */
 int device_row_of_group(struct store *store, const struct meta_device_group *g,
-                        const char *name, const char *signed_policy,
+                        const char *name, const struct json_node *signed_policy,
                         struct device_row *out, struct err *err);
 
 /* How often a change is tried again because another change came first. */

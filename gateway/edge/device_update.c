@@ -5,14 +5,14 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
+#include "gateway/edge/device_terms.h"
 #include "meta/read/meta_device.h"
 #include "store/objects/sse.h"
 #include "store/objects/store_get.h"
 #include "store/store.h"
-
-#define MEMBER ",\"updates\":"
 
 /* ---- offers in the defaults of a group ---- */
 
@@ -24,71 +24,79 @@ void device_offer_free(struct device_offer *o)
     *o = (struct device_offer){.bucket = NULL};
 }
 
-static const char *find_offer(const char *defaults, const char *arch,
-                              size_t *len)
+static const struct json_node *find_offer(const struct json_tree *defaults,
+                                          const char *arch)
 {
-    const char *all = json_find(defaults, "updates", len);
-
-    return all != NULL ? json_find(all, arch, len) : NULL;
+    return json_tree_member(json_at(json_tree_root(defaults), "updates"), arch);
 }
 
 bool device_offer_read(const char *defaults, const char *arch,
                        struct device_offer *out)
 {
-    size_t len;
-    const char *json = find_offer(defaults, arch, &len);
-    char *line = json_text(json != NULL ? json : "{}", "release");
-    bool found = release_parse(line, &out->release, NULL) == 0;
+    struct json_tree *tree = json_tree_of(defaults);
+    const struct json_node *offer = find_offer(tree, arch);
+    bool found = release_parse(json_text_or(offer, "release", ""),
+                               &out->release, NULL) == 0;
 
-    free(line);
     if (found) {
-        out->id = json_u64(json, "id");
-        out->share = json_u64(json, "share");
-        out->bucket = json_text(json, "bucket");
-        out->key = json_text(json, "key");
-        out->etag = json_text(json, "etag");
+        out->id = json_u64_or(offer, "id", 0);
+        out->share = json_u64_or(offer, "share", 0);
+        out->bucket = mem_strdup(json_text_or(offer, "bucket", ""));
+        out->key = mem_strdup(json_text_or(offer, "key", ""));
+        out->etag = mem_strdup(json_text_or(offer, "etag", ""));
     }
+    json_tree_free(tree);
     return found;
 }
 
-static void put_offer(const struct device_offer *o, struct buf *b)
+static void put_offer(const struct device_offer *o, struct json_writer *w)
 {
-    buf_char(b, '{');
-    put_json_u64(b, "id", o->id, false);
-    put_json_u64(b, "share", o->share, false);
-    put_json_member(b, "bucket", o->bucket, false);
-    put_json_member(b, "key", o->key, false);
-    put_json_member(b, "etag", o->etag, false);
-    buf_str(b, "\"release\":\"");
-    release_format(&o->release, b);
-    buf_str(b, "\"}");
+    struct buf line = {0};
+
+    release_format(&o->release, &line);
+    json_write_object(w, o->release.arch);
+    json_write_u64(w, "id", o->id);
+    json_write_u64(w, "share", o->share);
+    json_write_text(w, "bucket", o->bucket);
+    json_write_text(w, "key", o->key);
+    json_write_text(w, "etag", o->etag);
+    json_write_text(w, "release", (const char *)line.data);
+    json_write_end(w);
+    buf_free(&line);
 }
 
 void device_offers_put(const char *terms, const char *old,
                        const struct device_offer *change, struct buf *out)
 {
-    size_t len = 0;
-    const char *own = json_find(terms, "updates", &len);
+    struct json_tree *own = json_tree_of(terms), *offers = json_tree_of(old);
+    const struct json_node *m = own != NULL ? json_tree_root(own)->first : NULL;
+    struct json_writer w = json_write_start(out);
     bool any = false;
 
-    buf_append(out, terms,
-               own != NULL ? (size_t)(own - terms) - strlen(MEMBER)
-                           : strlen(terms) - strlen("}"));
+    for (; m != NULL; m = m->next) {
+        if (strcmp(m->name, "updates") != 0) {
+            device_copy_member(&w, m);
+        }
+    }
     for (const char *const *arch = release_archs; *arch != NULL; arch++) {
         bool changed = change != NULL && change->release.arch == *arch;
-        const char *kept = find_offer(old, *arch, &len);
+        const struct json_node *kept = find_offer(offers, *arch);
         if (changed ? change->share == 0 : kept == NULL) {
             continue;
         }
-        buf_printf(out, "%s\"%s\":", any ? "," : MEMBER "{", *arch);
-        if (changed) {
-            put_offer(change, out);
-        } else {
-            buf_append(out, kept, len);
+        if (!any) {
+            json_write_object(&w, "updates");
+            any = true;
         }
-        any = true;
+        if (changed) {
+            put_offer(change, &w);
+        } else {
+            device_copy_member(&w, kept);
+        }
     }
-    buf_str(out, any ? "}}" : "}");
+    json_write_finish(&w);
+    json_tree_free(own);
+    json_tree_free(offers);
 }
 
 int device_offer_find(struct store *store, const struct meta_device *d,
@@ -97,7 +105,7 @@ int device_offer_find(struct store *store, const struct meta_device *d,
 {
     struct meta_device_group g = {.policy = NULL};
     struct device_offer o = {.bucket = NULL};
-    char *group = json_text(d->settings, "group");
+    char *group = device_setting(d, "group");
     int rc = *group != '\0' && release_arch(arch) != NULL
                  ? meta_device_group_get(store->meta, group, &g, err)
                  : ERR_NOT_FOUND;

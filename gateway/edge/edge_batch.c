@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -19,6 +18,7 @@
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/edge/device_terms.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/edge_open.h"
 #include "gateway/s3/envelope.h"
@@ -358,7 +358,7 @@ static int find_device(struct batch *b, struct err *err)
     int rc = meta_device_local(b->r->store->meta, b->r->user->device, &d, err);
 
     if (rc == 0) {
-        b->bucket = json_text(d.settings, "bucket");
+        b->bucket = device_setting(&d, "bucket");
     }
     meta_device_free(&d);
     return rc;

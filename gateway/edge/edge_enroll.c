@@ -14,8 +14,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -48,13 +48,6 @@ static bool fail(struct request *r, int code, const struct err *err)
     return false;
 }
 
-static const char *text_member(const struct asked *a, const char *name)
-{
-    const struct json_node *n = json_tree_member(json_tree_root(a->tree), name);
-
-    return n != NULL && n->kind == JSON_STRING ? n->text : "";
-}
-
 static bool read_code(struct request *r, struct asked *a)
 {
     uint8_t secret[PKI_TOKEN_SECRET];
@@ -82,9 +75,9 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
         edge_error(r, 400, "%s", err.text);
         return false;
     }
-    a->code = text_member(a, "code");
-    a->request = text_member(a, "request");
-    a->name = text_member(a, "name");
+    a->code = json_text_or(json_tree_root(a->tree), "code", "");
+    a->request = json_text_or(json_tree_root(a->tree), "request", "");
+    a->name = json_text_or(json_tree_root(a->tree), "name", "");
     if (enrols && !read_code(r, a)) {
         return false;
     }
@@ -119,7 +112,8 @@ static int certify(struct request *r, const struct asked *a, uint64_t device,
 static void answer(struct request *r, const struct asked *a,
                    const struct meta_device *d)
 {
-    struct buf cert = {0}, *b = &r->reply_body;
+    struct json_writer w;
+    struct buf cert = {0};
     struct err err = {{0}};
     int rc = certify(r, a, d->number, &cert, &err);
 
@@ -127,15 +121,15 @@ static void answer(struct request *r, const struct asked *a,
         fail(r, rc, &err);
         return;
     }
-    reply_json(r);
-    buf_char(b, '{');
-    put_json_member(b, "device", d->name, false);
-    put_json_u64(b, "number", d->number, false);
-    put_json_member(b, "certificate", (const char *)cert.data, false);
-    put_json_member(
-        b, "ca", (const char *)tls_auto_ca(r->gateway->tls)->pem.data, false);
-    buf_printf(b, "\"settings\":%s}\n",
-               d->settings_len > 0 ? d->settings : "{}");
+    w = json_write_start(&r->reply_body);
+    json_write_text(&w, "device", d->name);
+    json_write_u64(&w, "number", d->number);
+    json_write_text(&w, "certificate", (const char *)cert.data);
+    json_write_text(&w, "ca",
+                    (const char *)tls_auto_ca(r->gateway->tls)->pem.data);
+    json_write_raw(&w, "settings", "%s",
+                   d->settings_len > 0 ? d->settings : "{}");
+    reply_json_finish(r, 200, &w);
     buf_free(&cert);
 }
 
@@ -375,11 +369,9 @@ void edge_renew(struct request *r)
     if (read_asked(r, false, &a) && take_key(r, &a)) {
         int rc = certify(r, &a, r->user->device, &cert, &err);
         if (rc == 0) {
-            reply_json(r);
-            buf_char(&r->reply_body, '{');
-            put_json_member(&r->reply_body, "certificate",
-                            (const char *)cert.data, true);
-            buf_str(&r->reply_body, "}\n");
+            struct json_writer w = json_write_start(&r->reply_body);
+            json_write_text(&w, "certificate", (const char *)cert.data);
+            reply_json_finish(r, 200, &w);
         } else {
             fail(r, rc, &err);
         }

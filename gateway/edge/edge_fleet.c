@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
 #include "base/text.h"
 #include "fleet/habit.h"
@@ -17,35 +16,35 @@
 #include "store/identity/access.h"
 #include "store/store.h"
 
-/* Returns false if an error reply was already sent. */
-static bool judge_report(struct request *r)
+/* Returns NULL if an error reply was sent. A newer agent may report members
+ * that are unknown here. */
+static struct json_tree *read_report(struct request *r)
 {
     struct json_tree *tree = NULL;
     struct err err = {{0}};
-    bool is_object = false;
 
     if (r->document.len > META_DEVICE_REPORT_MAX) {
         edge_error(r, 413, "a report may have at most %d bytes",
                    META_DEVICE_REPORT_MAX);
-        return false;
+    } else if (json_tree_read(r->document.data, r->document.len, &tree, &err) !=
+               0) {
+        edge_error(r, 400, "report: %s", err.text);
+    } else if (json_tree_root(tree)->kind != JSON_OBJECT) {
+        edge_error(r, 400, "report: not an object");
+    } else {
+        return tree;
     }
-    if (json_tree_read(r->document.data, r->document.len, &tree, &err) == 0) {
-        is_object = json_tree_root(tree)->kind == JSON_OBJECT;
-        json_tree_free(tree);
-    }
-    if (!is_object) {
-        edge_error(r, 400, "report: %s",
-                   err.text[0] != '\0' ? err.text : "not an object");
-    }
-    return is_object;
+    json_tree_free(tree);
+    return NULL;
 }
 
 /* Only a device that takes updates reports its processor. If the catalogue
  * cannot be read, the device is told nothing and goes on as before. */
-static void tell_offer(struct request *r, const struct meta_device *d)
+static void tell_offer(struct request *r, const struct meta_device *d,
+                       const struct json_node *report)
 {
-    char *arch = json_text((const char *)r->document.data, "arch");
-    char *version = json_text((const char *)r->document.data, "version");
+    const char *arch = json_text_or(report, "arch", "");
+    const char *version = json_text_or(report, "version", "");
     struct device_offer o = {.bucket = NULL};
     struct buf line = {0};
     int rc = *arch != '\0' ? device_offer_find(r->store, d, arch, &o, NULL)
@@ -60,24 +59,24 @@ static void tell_offer(struct request *r, const struct meta_device *d)
     }
     buf_free(&line);
     device_offer_free(&o);
-    free(version);
-    free(arch);
 }
 
 /* The version makes the device fetch a new policy. The floor shows it whether a
  * copy of it has delivered. */
-static void tell_state(struct request *r)
+static void tell_state(struct request *r, const struct json_node *report)
 {
     struct meta_device d = {.policy = NULL};
 
     if (meta_device_local(r->store->meta, r->user->device, &d, NULL) == 0) {
-        reply_header(
-            r, "x-godwit-policy", "%llu",
-            (unsigned long long)json_u64(d.settings, "policy.version"));
+        struct json_tree *settings = json_tree_of(d.settings);
+        reply_header(r, "x-godwit-policy", "%llu",
+                     (unsigned long long)json_u64_or(json_tree_root(settings),
+                                                     "policy.version", 0));
         reply_header(r, "x-godwit-floor", "%llu",
                      (unsigned long long)meta_device_floor(r->store->meta,
                                                            d.number, d.floor));
-        tell_offer(r, &d);
+        tell_offer(r, &d, report);
+        json_tree_free(settings);
         meta_device_free(&d);
     }
 }
@@ -105,10 +104,11 @@ static void make_command(struct request *r)
 
 void edge_report(struct request *r)
 {
+    struct json_tree *report = read_report(r);
     struct err err = {{0}};
     int rc;
 
-    if (!judge_report(r)) {
+    if (report == NULL) {
         return;
     }
     make_command(r);
@@ -116,12 +116,13 @@ void edge_report(struct request *r)
     buf_clear(&r->command);
     if (rc == 0) {
         reply(r, 204);
-        tell_state(r);
+        tell_state(r, json_tree_root(report));
     } else if (rc == ERR_DENIED) {
         edge_error(r, 403, "the device is not enrolled, or was revoked");
     } else {
         edge_error(r, 503, "%s", err.text);
     }
+    json_tree_free(report);
 }
 
 void edge_settings(struct request *r)
@@ -138,13 +139,6 @@ void edge_settings(struct request *r)
     meta_device_free(&d);
 }
 
-static const char *param_or_empty(const struct request *r, const char *name)
-{
-    const char *text = request_param(r, name);
-
-    return text != NULL ? text : "";
-}
-
 /* Appends the piece of the offered program that the request names. */
 static int read_piece(struct request *r, const struct device_offer *o,
                       struct buf *out, struct err *err)
@@ -152,13 +146,13 @@ static int read_piece(struct request *r, const struct device_offer *o,
     char hex[2 * PRIM_SHA256 + 1];
     uint64_t offset, bytes;
 
-    if (strcmp(param_or_empty(r, "sha256"),
+    if (strcmp(request_param_text(r, "sha256"),
                text_hex(o->release.sha256, PRIM_SHA256, hex)) != 0) {
         return err_set(err, ERR_NOT_FOUND,
                        "this release is not offered to the device");
     }
-    if (!text_u64(param_or_empty(r, "offset"), &offset) ||
-        !text_u64(param_or_empty(r, "bytes"), &bytes) || bytes == 0 ||
+    if (!text_u64(request_param_text(r, "offset"), &offset) ||
+        !text_u64(request_param_text(r, "bytes"), &bytes) || bytes == 0 ||
         bytes > RELEASE_PIECE_MAX || offset > o->release.size ||
         bytes > o->release.size - offset) {
         return err_set(err, ERR_RANGE,
@@ -178,7 +172,7 @@ void edge_update(struct request *r)
     int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
 
     if (rc == 0) {
-        rc = device_offer_find(r->store, &d, param_or_empty(r, "arch"), &o,
+        rc = device_offer_find(r->store, &d, request_param_text(r, "arch"), &o,
                                &err);
     }
     if (rc == 0) {

@@ -6,9 +6,10 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "fleet/habit.h"
+#include "gateway/edge/device_terms.h"
 #include "meta/read/meta_device.h"
 #include "store/options.h"
 #include "store/store.h"
@@ -62,27 +63,32 @@ bool fleet_is_overdue(const struct meta_device *d, uint64_t now_ms)
 }
 
 /* Reads the figures that are 0 or 1 for a device. */
-static void read_flags(const struct meta_device *d, uint64_t now_ms,
+static void read_flags(const struct meta_device *d,
+                       const struct json_node *report, uint64_t now_ms,
                        uint64_t out[FLEET_FIGURE_COUNT])
 {
-    bool reports = d->state == META_DEVICE_ENROLLED && d->report != NULL;
-    char *update = json_text(reports ? d->report : "{}", "update");
+    const struct json_node *current =
+        d->state == META_DEVICE_ENROLLED ? report : NULL;
+    const char *update = json_text_or(current, "update", "");
 
     out[FLEET_DEVICES] = 1;
     out[FLEET_OVERDUE] = fleet_is_overdue(d, now_ms);
-    out[FLEET_SOURCE_DOWN] = reports && json_u64(d->report, "sources_down") > 0;
+    out[FLEET_SOURCE_DOWN] = json_u64_or(current, "sources_down", 0) > 0;
     out[FLEET_UPDATING] =
         strcmp(update, "downloading") == 0 || strcmp(update, "trial") == 0;
     out[FLEET_UPDATE_FAILED] = strcmp(update, "failed") == 0;
-    free(update);
 }
 
-static void read_figures(const struct meta_device *d,
+static void read_figures(const struct meta_device *d, uint64_t now_ms,
                          uint64_t out[FLEET_FIGURE_COUNT])
 {
+    struct json_tree *report = json_tree_of(d->report);
+
+    read_flags(d, json_tree_root(report), now_ms, out);
     for (int f = LAST_FLAG + 1; f < FLEET_FIGURE_COUNT; f++) {
-        out[f] = d->report != NULL ? json_u64(d->report, figures[f].field) : 0;
+        out[f] = json_u64_or(json_tree_root(report), figures[f].field, 0);
     }
+    json_tree_free(report);
 }
 
 /* ---- all devices ---- */
@@ -139,15 +145,14 @@ static void count_device(struct census *c, const struct meta_device *d)
     uint64_t own[FLEET_FIGURE_COUNT];
     char *group;
 
-    read_flags(d, c->now_ms, own);
+    read_figures(d, c->now_ms, own);
     for (int f = 0; f <= LAST_FLAG; f++) {
         c->totals[f] += own[f];
     }
     if (!c->by_group) {
         return;
     }
-    read_figures(d, own);
-    group = json_text(d->settings, "group");
+    group = device_setting(d, "group");
     if (*group != '\0') {
         uint64_t *sums = group_of(c, group)->figures;
         for (int f = 0; f < FLEET_FIGURE_COUNT; f++) {

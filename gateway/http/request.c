@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/http/http_loop.h"
@@ -21,11 +22,21 @@
 
 #define HEADERS_USUAL 255 /* bytes of an answer's headers, made room for */
 
-static const struct s3_operation operations[] = {{"-", S3_BODY_NONE, NULL},
-#define X(op, body, handler) {#op, S3_BODY_##body, handler},
-                                                 S3_OPS_TABLE(X)
-#undef X
-};
+#define BODY_OF(flags)                                    \
+    ((flags)&ROUTE_FAST                    ? S3_BODY_FAST \
+     : (flags) & (ROUTE_BODY | ROUTE_JSON) ? S3_BODY_XML  \
+                                           : S3_BODY_NONE)
+#define S3_ROW(op, kind, fn) \
+    {.name = #op, .body = S3_BODY_##kind, .handler = fn},
+#define PLAIN_ROW(method, path, op, fn, flags) \
+    {#op, BODY_OF(flags), fn, #method, path, flags, NULL},
+#define ADMIN_ROW(method, path, op, fn, flags) \
+    [S3_OP_##                                  \
+        op] = {#op, BODY_OF(flags), admin_dispatch, #method, path, flags, fn},
+
+static const struct s3_operation operations[] = {
+    {.name = "-", .body = S3_BODY_NONE},
+    S3_OPS_TABLE(S3_ROW) PLAIN_ROUTES(PLAIN_ROW) ADMIN_ROUTES(ADMIN_ROW)};
 
 const struct s3_operation *s3_operation(enum s3_op op)
 {
@@ -103,6 +114,13 @@ const char *request_param(const struct request *r, const char *name)
         }
     }
     return NULL;
+}
+
+const char *request_param_text(const struct request *r, const char *name)
+{
+    const char *value = request_param(r, name);
+
+    return value != NULL ? value : "";
 }
 
 bool request_param_u64(struct request *r, const char *name, uint64_t deflt,
@@ -185,6 +203,14 @@ void reply_forget(struct request *r)
 void reply_json(struct request *r)
 {
     reply(r, 200);
+    reply_header(r, "Content-Type", "application/json");
+}
+
+void reply_json_finish(struct request *r, int status, struct json_writer *w)
+{
+    json_write_finish(w);
+    buf_char(&r->reply_body, '\n');
+    reply(r, status);
     reply_header(r, "Content-Type", "application/json");
 }
 

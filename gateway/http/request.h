@@ -74,6 +74,8 @@
 
 struct access_bucket;
 struct access_user;
+struct json_node;
+struct json_writer;
 struct MHD_Connection;
 struct MHD_Response;
 struct object_bytes;
@@ -173,6 +175,10 @@ struct request {
     uint64_t bytes_in, bytes_out;
 
     /* for handlers */
+    /* While the handler of an admin route runs: its body if the route has
+     * ROUTE_JSON, and its answer (gateway/admin/admin.h). */
+    const struct json_node *body;
+    struct json_writer *json;
     struct meta_proposal proposal;
     struct buf command;
     void *stream; /* of http_stream.c; freed with the request, before state */
@@ -244,6 +250,8 @@ bool request_is_admin(const struct request *r);
 const char *request_header_bad(const char *name, const char *value);
 /* The decoded value of a query parameter; NULL when missing. */
 const char *request_param(const struct request *r, const char *name);
+/* The same, but a missing parameter is "". */
+const char *request_param_text(const struct request *r, const char *name);
 /* A number parameter within bounds: missing gives @deflt; false (and a reply
  * of InvalidArgument was made) when it is malformed or out of bounds. */
 bool request_param_u64(struct request *r, const char *name, uint64_t deflt,
@@ -265,6 +273,9 @@ void reply_header_text(struct request *r, const char *name, const char *value);
 void reply_length(struct request *r, uint64_t bytes);
 /* 200, with JSON to come in r->reply_body. */
 void reply_json(struct request *r);
+/* Finishes the document that @w writes to r->reply_body, and replies with it.
+ */
+void reply_json_finish(struct request *r, int status, struct json_writer *w);
 /* Forget the reply that was made: another one comes. */
 void reply_forget(struct request *r);
 /* Begin an XML body in r->reply_body and return it: declaration and open root

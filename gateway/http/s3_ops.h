@@ -1,4 +1,5 @@
-/* s3_ops.h: every operation of the gateway, in one table.
+/* s3_ops.h: the operations of the gateway. Those below /-/ come from
+ * admin_routes.h, and all others from the table here.
  *
  * X(operation, body, handler): the handler answers the request; where it runs
  * and how it gets its body follows from the body kind:
@@ -19,109 +20,9 @@
 #ifndef GODWIT_GATEWAY_S3_OPS_H
 #define GODWIT_GATEWAY_S3_OPS_H
 
-/* Users: admin_users.c. */
-#define ADMIN_USER_OPS(X)                         \
-    X(AdminUsers, NONE, admin_users)              \
-    X(AdminUserPut, XML, admin_user_put)          \
-    X(AdminUserRemove, NONE, admin_user_remove)   \
-    X(AdminKeys, NONE, admin_keys)                \
-    X(AdminKeyPut, XML, admin_key_put)            \
-    X(AdminKeyRemove, NONE, admin_key_remove)     \
-    X(AdminGroups, NONE, admin_groups)            \
-    X(AdminGroupPut, XML, admin_group_put)        \
-    X(AdminGroupRemove, NONE, admin_group_remove) \
-    X(AdminGroupJoin, NONE, admin_group_join)     \
-    X(AdminGroupLeave, NONE, admin_group_leave)   \
-    X(AdminMasterKeys, NONE, admin_master_keys)   \
-    X(AdminMasterKeySet, NONE, admin_master_key_set)
+#include <stdbool.h>
 
-/* The audit log: admin_audit.c. */
-#define ADMIN_AUDIT_OPS(X)           \
-    X(AdminAudit, NONE, admin_audit) \
-    X(AdminAuditSet, NONE, admin_audit_set)
-
-/* Devices: admin_devices.c, and the admin_device_*.c beside it. */
-#define ADMIN_DEVICE_OPS(X)                                    \
-    X(AdminDevices, NONE, admin_devices)                       \
-    X(AdminDevicePut, XML, admin_device_put)                   \
-    X(AdminDeviceRevoke, NONE, admin_device_revoke)            \
-    X(AdminDeviceRemove, NONE, admin_device_remove)            \
-    X(AdminDevicePolicy, XML, admin_device_policy)             \
-    X(AdminDeviceMove, NONE, admin_device_move)                \
-    X(AdminDeviceGroups, NONE, admin_device_groups)            \
-    X(AdminDeviceGroupPut, XML, admin_device_group_put)        \
-    X(AdminDeviceGroupRemove, NONE, admin_device_group_remove) \
-    X(AdminDeviceUpdates, NONE, admin_device_updates)          \
-    X(AdminDeviceUpdatePut, NONE, admin_device_update_put)     \
-    X(AdminDeviceGroupCode, NONE, admin_device_group_code)
-
-/* Erasures: admin_erase.c. */
-#define ADMIN_ERASE_OPS(X)                        \
-    X(AdminErasures, NONE, admin_erasures)        \
-    X(AdminErase, NONE, admin_erase)              \
-    X(AdminEraseCancel, NONE, admin_erase_cancel) \
-    X(AdminEraseReceipt, NONE, admin_erase_receipt)
-
-/* Targets of events: admin_events.c. */
-#define ADMIN_EVENT_OPS(X)                            \
-    X(AdminEvents, NONE, admin_events)                \
-    X(AdminEventsRefused, NONE, admin_events_refused) \
-    X(AdminEventRetry, NONE, admin_event_retry)       \
-    X(AdminEventDrop, NONE, admin_event_drop)         \
-    X(AdminEventTarget, XML, admin_event_target)      \
-    X(AdminEventTargetRemove, NONE, admin_event_target_remove)
-
-/* Other stores, and buckets that are linked to them: admin_remotes.c. */
-#define ADMIN_LINK_OPS(X)                           \
-    X(AdminRemotes, NONE, admin_remotes)            \
-    X(AdminRemotePut, XML, admin_remote_put)        \
-    X(AdminRemoteTrust, XML, admin_remote_trust)    \
-    X(AdminRemoteRemove, NONE, admin_remote_remove) \
-    X(AdminLinkCheck, NONE, admin_link_check)       \
-    X(AdminLinks, NONE, admin_links)
-
-/* Buckets that are moved in: admin_moves.c. */
-#define ADMIN_MOVE_OPS(X)                     \
-    X(AdminMoves, NONE, admin_moves)          \
-    X(AdminMove, NONE, admin_move)            \
-    X(AdminMoveProof, NONE, admin_move_proof) \
-    X(AdminMoveSource, NONE, admin_move_source)
-
-/* Storage classes: admin_classes.c. */
-#define ADMIN_CLASS_OPS(X)                      \
-    X(AdminClasses, NONE, admin_classes)        \
-    X(AdminClassPut, NONE, admin_class_put)     \
-    X(AdminClassEmpty, NONE, admin_class_empty) \
-    X(AdminClassCheck, NONE, admin_class_check) \
-    X(AdminClassRemove, NONE, admin_class_remove)
-
-/* The site group: admin_sites.c. */
-#define ADMIN_SITE_OPS(X)                     \
-    X(AdminSite, NONE, admin_site)            \
-    X(AdminSiteJoin, XML, admin_site_join)    \
-    X(AdminSiteLeave, NONE, admin_site_leave) \
-    X(AdminSiteOffer, NONE, admin_site_offer) \
-    X(AdminSiteTake, XML, admin_site_take)    \
-    X(AdminSiteInvite, XML, admin_site_invite)
-
-/* Usage and limits: admin_usage.c. */
-#define ADMIN_USAGE_OPS(X)           \
-    X(AdminUsage, NONE, admin_usage) \
-    X(AdminLimitSet, NONE, admin_limit_set)
-
-/* Identity providers: admin_providers.c. */
-#define ADMIN_PROVIDER_OPS(X)                           \
-    X(AdminProviders, NONE, admin_providers)            \
-    X(AdminProviderPut, XML, admin_provider_put)        \
-    X(AdminProviderRemove, NONE, admin_provider_remove) \
-    X(AdminProviderMap, XML, admin_provider_map)        \
-    X(AdminProviderTest, XML, admin_provider_test)
-
-/* Policies of the store's own: admin_policy.c. */
-#define ADMIN_POLICY_OPS(X)                  \
-    X(AdminPolicy, NONE, admin_policy)       \
-    X(AdminPolicyPut, XML, admin_policy_put) \
-    X(AdminPolicyRemove, NONE, admin_policy_remove)
+#include "gateway/http/admin_routes.h"
 
 /* Temporary credentials: sts.h. Sts is one of the others, before it is known
  * which. */
@@ -137,15 +38,6 @@
 
 /* Users of accounts: iam_api.c. */
 #define IAM_OPS(X) X(Iam, XML, iam_post)
-
-/* Devices themselves: edge_enroll.c, edge_batch.c, edge_fleet.c. */
-#define EDGE_OPS(X)                  \
-    X(EdgeEnroll, XML, edge_enroll)  \
-    X(EdgeRenew, XML, edge_renew)    \
-    X(EdgeBatch, XML, edge_batch)    \
-    X(EdgeReport, XML, edge_report)  \
-    X(EdgeUpdate, NONE, edge_update) \
-    X(EdgeSettings, NONE, edge_settings)
 
 /* Of who may what with a bucket: s3_policy.c. */
 #define S3_POLICY_OPS(X)                                            \
@@ -255,75 +147,56 @@
     X(AbortMultipartUpload, NONE, s3_abort_upload)          \
     X(PostObject, OBJECT, s3_put_object)                    \
     X(Website, FAST, s3_website)                            \
-    X(Live, FAST, admin_live)                               \
     X(Preflight, FAST, s3_preflight)                        \
-    X(Ready, FAST, admin_ready)                             \
-    X(Metrics, NONE, admin_metrics)                         \
-    X(Health, NONE, admin_health)                           \
-    X(Console, FAST, admin_console)                         \
-    X(Status, NONE, admin_status)                           \
-    X(AdminExplain, NONE, admin_explain)                    \
-    X(AdminAccessWho, NONE, admin_access_who)               \
-    X(AdminAccessCan, NONE, admin_access_can)               \
-    X(AdminLost, NONE, admin_lost)                          \
-    X(AdminCatalogue, NONE, admin_catalogue)                \
-    X(AdminCatalogueShrink, NONE, admin_catalogue_shrink)   \
-    X(AdminFollow, NONE, admin_follow)                      \
-    X(AdminFollowSet, NONE, admin_follow_set)               \
-    X(AdminFollowStop, NONE, admin_follow_stop)             \
-    X(AdminCatalogueResume, NONE, admin_catalogue_resume)   \
-    X(AdminTokens, NONE, admin_tokens)                      \
-    X(AdminTokenCreate, NONE, admin_token_create)           \
-    X(AdminTokenRevoke, NONE, admin_token_revoke)           \
-    X(AdminServer, NONE, admin_server)                      \
-    X(AdminRebalance, NONE, admin_rebalance)                \
-    X(AdminJob, NONE, admin_job)                            \
-    X(AdminDrive, NONE, admin_drive)                        \
-    X(AdminClock, NONE, admin_clock)                        \
-    X(AdminClockSetBack, NONE, admin_clock_set_back)        \
-    X(AdminBucket, NONE, admin_bucket)                      \
-    X(AdminBucketSet, NONE, admin_bucket_set)               \
-    ADMIN_USER_OPS(X)                                       \
-    ADMIN_AUDIT_OPS(X)                                      \
-    ADMIN_DEVICE_OPS(X)                                     \
-    ADMIN_ERASE_OPS(X)                                      \
-    ADMIN_EVENT_OPS(X)                                      \
-    ADMIN_SITE_OPS(X)                                       \
-    ADMIN_LINK_OPS(X)                                       \
-    ADMIN_CLASS_OPS(X)                                      \
-    ADMIN_USAGE_OPS(X)                                      \
-    ADMIN_MOVE_OPS(X)                                       \
-    ADMIN_PROVIDER_OPS(X)                                   \
-    ADMIN_POLICY_OPS(X)                                     \
     S3_CONTROL_OPS(X)                                       \
     STS_OPS(X)                                              \
     IAM_OPS(X)                                              \
-    X(MinioAdmin, XML, minio_admin)                         \
-    EDGE_OPS(X)
+    X(MinioAdmin, XML, minio_admin)
 
+#define X(op, body, handler) S3_OP_##op,
+#define ROUTE(method, path, op, handler, flags) S3_OP_##op,
 enum s3_op {
     S3_OP_NONE,
-#define X(op, body, handler) S3_OP_##op,
-    S3_OPS_TABLE(X)
-#undef X
-        S3_OPS_COUNT
+    S3_OPS_TABLE(X) PLAIN_ROUTES(ROUTE) ADMIN_ROUTES(ROUTE) S3_OPS_COUNT
 };
+#undef X
+#undef ROUTE
 
 enum s3_body { S3_BODY_FAST, S3_BODY_NONE, S3_BODY_XML, S3_BODY_OBJECT };
 
+struct err;
 struct request;
 
 #define X(op, body, handler) void handler(struct request *r);
 S3_OPS_TABLE(X)
 #undef X
+#define X(method, path, op, handler, flags) void handler(struct request *r);
+PLAIN_ROUTES(X)
+#undef X
+#define X(method, path, op, handler, flags) \
+    int handler(struct request *r, struct err *err);
+ADMIN_ROUTES(X)
+#undef X
+
+/* Runs a route of ADMIN_ROUTES: checks what its flags require, calls its
+ * handler, and replies. */
+void admin_dispatch(struct request *r);
 
 struct s3_operation {
     const char *name;
     enum s3_body body;
     void (*handler)(struct request *r);
+    const char *method, *path; /* NULL unless it is a route below /-/ */
+    unsigned flags;            /* ROUTE_* */
+    int (*admin)(struct request *r, struct err *err); /* only of ADMIN_ROUTES */
 };
 
 /* Never NULL for a value of the table. */
 const struct s3_operation *s3_operation(enum s3_op op);
+
+static inline bool s3_op_has(enum s3_op op, unsigned flag)
+{
+    return (s3_operation(op)->flags & flag) != 0;
+}
 
 #endif

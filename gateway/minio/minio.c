@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/sealed_body.h"
@@ -133,7 +135,8 @@ static void reword_error(struct request *r, const char *code, int status)
 {
     const struct s3_node *message = NULL;
     struct s3_node *xml = NULL;
-    struct buf *b = &r->reply_body;
+    const struct buf *b = &r->reply_body;
+    struct json_writer w;
     enum s3_error e = r->error;
     struct err logged = r->err;
 
@@ -142,16 +145,14 @@ static void reword_error(struct request *r, const char *code, int status)
     }
     status = status != 0 ? status : r->status;
     reply_forget(r);
-    reply(r, status);
     r->error = e;
     r->err = logged;
-    reply_header(r, "Content-Type", "application/json");
-    buf_char(b, '{');
-    minio_put_text(b, "Code", code != NULL ? code : s3_error_code(e));
-    minio_put_text(b, "Message",
-                   message != NULL ? message->text : s3_error_message(e));
-    minio_put_text(b, "RequestId", r->id);
-    buf_str(b, "}\n");
+    w = json_write_start(&r->reply_body);
+    json_write_text(&w, "Code", code != NULL ? code : s3_error_code(e));
+    json_write_text(&w, "Message",
+                    message != NULL ? message->text : s3_error_message(e));
+    json_write_text(&w, "RequestId", r->id);
+    reply_json_finish(r, status, &w);
     s3_tree_free(xml);
 }
 
@@ -343,7 +344,8 @@ void minio_admin(struct request *r)
 {
     const struct route *route = find_route(r);
     bool sealed = (route->flags & SEALED_OUT) != 0;
-    struct minio_call c = {.r = r};
+    struct buf out = {0};
+    struct minio_call c = {.r = r, .json.out = &out};
     struct sealing sealing = {{0}, {0}};
     struct err err = {{0}};
     int rc;
@@ -353,11 +355,12 @@ void minio_admin(struct request *r)
         return;
     }
     rc = answer(&c, route, &sealing, &err);
+    json_write_finish(&c.json);
     if (rc == 0 && sealed) {
-        sealed_body_seal_by(sealing.key, sealing.head, c.out.data, c.out.len,
+        sealed_body_seal_by(sealing.key, sealing.head, out.data, out.len,
                             &r->reply_body);
     } else if (rc == 0) {
-        buf_append(&r->reply_body, c.out.data, c.out.len);
+        buf_append(&r->reply_body, out.data, out.len);
     }
     if (rc != 0) {
         identities_reply_err(r, rc, &err);
@@ -368,5 +371,5 @@ void minio_admin(struct request *r)
                      sealed ? "octet-stream" : "json");
     }
     mem_wipe(&sealing, sizeof sealing);
-    buf_wipe(&c.out);
+    buf_wipe(&out);
 }

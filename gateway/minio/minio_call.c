@@ -4,20 +4,14 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/store.h"
 
 /* ---- the request ---- */
-
-const char *minio_param(const struct minio_call *c, const char *name)
-{
-    const char *value = request_param(c->r, name);
-
-    return value != NULL ? value : "";
-}
 
 bool minio_param_has(const struct minio_call *c, const char *name,
                      const char *value)
@@ -58,42 +52,11 @@ int minio_found(struct minio_call *c, const struct iam_sort *kind, int rc)
 
 /* ---- the answer ---- */
 
-void minio_put_comma(struct buf *b)
-{
-    if (b->len > 0 && strchr("[{", b->data[b->len - 1]) == NULL) {
-        buf_char(b, ',');
-    }
-}
-
-void minio_put_item(struct buf *b, const char *text)
-{
-    minio_put_comma(b);
-    put_json_text(b, text);
-}
-
-void minio_put_name(struct buf *b, const char *name)
-{
-    minio_put_item(b, name);
-    buf_char(b, ':');
-}
-
-void minio_put_text(struct buf *b, const char *name, const char *text)
-{
-    minio_put_name(b, name);
-    put_json_text(b, text);
-}
-
-void minio_put_u64(struct buf *b, const char *name, uint64_t value)
-{
-    minio_put_comma(b);
-    put_json_u64(b, name, value, true);
-}
-
-void minio_put_time(struct buf *b, const char *name, uint64_t time_ms)
+void minio_put_time(struct json_writer *w, const char *name, uint64_t time_ms)
 {
     char text[TEXT_TIME_MAX];
 
-    minio_put_text(b, name, text_iso8601(time_ms, text));
+    json_write_text(w, name, text_iso8601(time_ms, text));
 }
 
 /* ---- root's account ---- */

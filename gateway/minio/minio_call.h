@@ -1,8 +1,8 @@
 /* minio_call.h: one call of MinIO's admin API, and the functions that answer
  * it.
  *
- * An answering function appends JSON to c->out and returns 0, or returns an
- * error of identities.h. minio.c has the table of calls and sends the reply.
+ * An answering function writes one value to c->json and returns 0, or returns
+ * an error of identities.h. minio.c has the table of calls and sends the reply.
  *
  * Threads: as request.h; on a worker.
  */
@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "gateway/access/identities.h"
 
 struct minio_call {
@@ -18,7 +19,7 @@ struct minio_call {
     const struct json_node *body; /* NULL if the call has none */
     const char *text;             /* the body as it was sent or decrypted */
     bool only_own;                /* the caller may manage only its own keys */
-    struct buf out;
+    struct json_writer json;
     const char *code; /* MinIO's name for the error; NULL: that of S3 */
 };
 
@@ -34,8 +35,6 @@ struct minio_entities {
 
 /* ---- minio_call.c ---- */
 
-/* Returns a parameter of the query, or "" if it is missing. */
-const char *minio_param(const struct minio_call *c, const char *name);
 /* Returns true if the repeatable parameter @name has the value @value. */
 bool minio_param_has(const struct minio_call *c, const char *name,
                      const char *value);
@@ -47,15 +46,7 @@ const char *minio_text(const struct minio_call *c, const char *name);
 /* Returns @rc. If that is ERR_NOT_FOUND, sets the error code for a @kind. */
 int minio_found(struct minio_call *c, const struct iam_sort *kind, int rc);
 
-/* Appends a comma unless @b is at the start of a list or an object. */
-void minio_put_comma(struct buf *b);
-/* Appends a comma if one is needed, then "@name": for a value to follow. */
-void minio_put_name(struct buf *b, const char *name);
-void minio_put_text(struct buf *b, const char *name, const char *text);
-void minio_put_u64(struct buf *b, const char *name, uint64_t value);
-void minio_put_time(struct buf *b, const char *name, uint64_t time_ms);
-/* Appends a comma if one is needed, then @text as an item of a list. */
-void minio_put_item(struct buf *b, const char *text);
+void minio_put_time(struct json_writer *w, const char *name, uint64_t time_ms);
 
 /* Reads all of a @kind. Call minio_entities_free even after a failure. */
 int minio_entities_read(struct minio_call *c, const struct iam_sort *kind,

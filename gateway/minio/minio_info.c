@@ -8,7 +8,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
@@ -24,97 +25,92 @@
 /* ---- /-/status ---- */
 
 struct status {
-    char *json;
-    bool in_cluster;
-    const char *first_drive; /* within @json */
+    struct json_tree *tree;
+    const struct json_node *root, *drives; /* within @tree */
     uint64_t online, offline;
 };
 
-static bool is_online(const char *drive)
+static bool is_online(const struct json_node *drive)
 {
-    return json_is(drive, "state", "up") || json_is(drive, "state", "full") ||
-           json_is(drive, "state", "draining");
+    return json_is_text(drive, "state", "up") ||
+           json_is_text(drive, "state", "full") ||
+           json_is_text(drive, "state", "draining");
 }
 
-/* The caller frees s->json. */
-static void read_status(struct request *r, struct status *s)
+/* The caller frees s->tree. */
+static void read_status(struct store *store, struct status *s)
 {
-    size_t len;
+    struct buf text = {0};
+    struct json_writer w = json_write_start(&text);
 
-    admin_status(r);
-    *s = (struct status){.json = (char *)buf_take(&r->reply_body, &len),
-                         .in_cluster = r->store->cluster != NULL};
-    reply_forget(r);
-    s->first_drive =
-        json_item(s->json, s->in_cluster ? "cluster.drives" : "drives", 0);
-    for (const char *d = s->first_drive; d != NULL; d = json_next(d)) {
+    admin_status_json(store, &w);
+    json_write_finish(&w);
+    *s = (struct status){.tree = json_tree_of((const char *)text.data)};
+    buf_free(&text);
+    s->root = json_tree_root(s->tree);
+    s->drives =
+        json_at(s->root, store->cluster != NULL ? "cluster.drives" : "drives");
+    JSON_EACH (d, s->drives, "") {
         *(is_online(d) ? &s->online : &s->offline) += 1;
     }
 }
 
-static void copy_text(struct buf *b, const char *name, const char *item,
-                      const char *path)
+/* Writes the member @name with the drives of @server. */
+static void put_drives(struct json_writer *w, const char *name,
+                       const struct status *s, uint64_t server)
 {
-    char *text = json_text(item, path);
+    const struct json_node *d = json_first(s->drives, "");
 
-    minio_put_text(b, name, text);
-    free(text);
-}
-
-/* Appends the member @name with the drives of @server. */
-static void put_drives(struct buf *b, const char *name, const struct status *s,
-                       uint64_t server)
-{
-    uint64_t index = 0;
-
-    minio_put_name(b, name);
-    buf_char(b, '[');
-    for (const char *d = s->first_drive; d != NULL; d = json_next(d), index++) {
-        uint64_t used = json_u64(d, "used_bytes");
-        uint64_t room = json_u64(d, "room_bytes");
-        if (server != ANY_SERVER && json_u64(d, "server") != server) {
+    json_write_array(w, name);
+    for (uint64_t index = 0; d != NULL; d = d->next, index++) {
+        uint64_t used = json_u64_or(d, "used_bytes", 0);
+        uint64_t room = json_u64_or(d, "room_bytes", 0);
+        if (server != ANY_SERVER && json_u64_or(d, "server", 0) != server) {
             continue;
         }
-        minio_put_comma(b);
-        buf_printf(b, "{\"endpoint\":\"drive %llu\"",
-                   (unsigned long long)json_u64(d, "id"));
-        copy_text(b, "path", d, "path");
-        minio_put_text(b, "state", is_online(d) ? "ok" : "offline");
-        minio_put_u64(b, "totalspace", used + room);
-        minio_put_u64(b, "usedspace", used);
-        minio_put_u64(b, "availspace", room);
-        minio_put_u64(b, "disk_index", index);
-        buf_str(b, ",\"pool_index\":0,\"set_index\":0}");
+        json_write_object(w, NULL);
+        json_write_textf(w, "endpoint", "drive %llu",
+                         (unsigned long long)json_u64_or(d, "id", 0));
+        json_write_text(w, "path", json_text_or(d, "path", ""));
+        json_write_text(w, "state", is_online(d) ? "ok" : "offline");
+        json_write_u64(w, "totalspace", used + room);
+        json_write_u64(w, "usedspace", used);
+        json_write_u64(w, "availspace", room);
+        json_write_u64(w, "disk_index", index);
+        json_write_u64(w, "pool_index", 0);
+        json_write_u64(w, "set_index", 0);
+        json_write_end(w);
     }
-    buf_char(b, ']');
+    json_write_end(w);
 }
 
 /* @server is an item of the cluster's servers, or NULL for a single server. A
  * server knows only its own uptime. */
 static void put_server(struct minio_call *c, const struct status *s,
-                       const char *server)
+                       const struct json_node *server)
 {
     const char *host = request_header(c->r, "host");
-    uint64_t id = server != NULL ? json_u64(server, "id") : ANY_SERVER;
-    bool is_this = server == NULL || id == json_u64(s->json, "cluster.server");
-    struct buf *b = &c->out;
+    uint64_t id = json_u64_or(server, "id", ANY_SERVER);
+    bool is_this =
+        server == NULL || id == json_u64_or(s->root, "cluster.server", 0);
+    struct json_writer *w = &c->json;
 
-    minio_put_comma(b);
-    buf_char(b, '{');
-    if (server != NULL) {
-        copy_text(b, "endpoint", server, "name");
-    } else {
-        minio_put_text(b, "endpoint", host != NULL ? host : "");
-    }
-    minio_put_text(
-        b, "state",
-        is_this || json_true(server, "heard") ? "online" : "offline");
-    copy_text(b, "version", server != NULL ? server : s->json, "version");
+    json_write_object(w, NULL);
+    json_write_text(w, "endpoint",
+                    json_text_or(server, "name", host != NULL ? host : ""));
+    json_write_text(
+        w, "state",
+        is_this || json_is_true(server, "heard") ? "online" : "offline");
+    json_write_text(
+        w, "version",
+        json_text_or(server != NULL ? server : s->root, "version", ""));
     if (is_this) {
-        minio_put_u64(b, "uptime", json_u64(s->json, "uptime_s"));
+        json_write_u64(w, "uptime", json_u64_or(s->root, "uptime_s", 0));
     }
-    put_drives(b, "drives", s, id);
-    buf_str(b, ",\"poolNumber\":1,\"poolNumbers\":[1]}");
+    put_drives(w, "drives", s, id);
+    json_write_u64(w, "poolNumber", 1);
+    json_write_raw(w, "poolNumbers", "[1]");
+    json_write_end(w);
 }
 
 /* ---- usage ---- */
@@ -129,38 +125,37 @@ static uint64_t total(const struct usage_report *u, enum meta_count which)
     return sum;
 }
 
-static void put_count(struct buf *b, const char *name, uint64_t count)
+static void put_count(struct json_writer *w, const char *name, uint64_t count)
 {
-    minio_put_name(b, name);
-    buf_printf(b, "{\"count\":%llu}", (unsigned long long)count);
+    json_write_object(w, name);
+    json_write_u64(w, "count", count);
+    json_write_end(w);
 }
 
 int minio_usage_info(struct minio_call *c, struct err *err)
 {
     struct usage_report u;
-    struct buf *b = &c->out;
+    struct json_writer *w = &c->json;
     int rc = usage_report_read(c->r->store, false, &u, err);
 
     if (rc != 0) {
         return rc;
     }
-    buf_char(b, '{');
-    minio_put_time(b, "lastUpdate", c->r->time_ms);
-    minio_put_u64(b, "bucketsCount", u.bucket_count);
-    minio_put_u64(b, "objectsCount", total(&u, META_COUNT_OBJECTS));
-    minio_put_u64(b, "objectsTotalSize", total(&u, META_COUNT_BYTES));
-    buf_str(b, ",\"bucketsUsageInfo\":{");
+    json_write_object(w, NULL);
+    minio_put_time(w, "lastUpdate", c->r->time_ms);
+    json_write_u64(w, "bucketsCount", u.bucket_count);
+    json_write_u64(w, "objectsCount", total(&u, META_COUNT_OBJECTS));
+    json_write_u64(w, "objectsTotalSize", total(&u, META_COUNT_BYTES));
+    json_write_object(w, "bucketsUsageInfo");
     for (size_t i = 0; i < u.bucket_count; i++) {
         const uint64_t *count = u.buckets[i].count;
-        minio_put_name(b, u.buckets[i].bucket);
-        buf_char(b, '{');
-        minio_put_u64(b, "size", count[META_COUNT_BYTES]);
-        minio_put_u64(b, "objectsCount", count[META_COUNT_OBJECTS]);
-        minio_put_u64(b, "versionsCount", count[META_COUNT_VERSIONS]);
-        minio_put_u64(b, "deleteMarkersCount", count[META_COUNT_MARKERS]);
-        buf_char(b, '}');
+        json_write_object(w, u.buckets[i].bucket);
+        json_write_u64(w, "size", count[META_COUNT_BYTES]);
+        json_write_u64(w, "objectsCount", count[META_COUNT_OBJECTS]);
+        json_write_u64(w, "versionsCount", count[META_COUNT_VERSIONS]);
+        json_write_u64(w, "deleteMarkersCount", count[META_COUNT_MARKERS]);
+        json_write_end(w);
     }
-    buf_str(b, "}}");
     usage_report_free(&u);
     return 0;
 }
@@ -171,41 +166,43 @@ int minio_usage_info(struct minio_call *c, struct err *err)
 int minio_info(struct minio_call *c, struct err *err)
 {
     struct usage_report u;
-    struct buf *b = &c->out;
+    struct json_writer *w = &c->json;
     struct status s;
     int rc = usage_report_read(c->r->store, true, &u, err);
 
     if (rc != 0) {
         return rc;
     }
-    read_status(c->r, &s);
-    buf_char(b, '{');
-    minio_put_text(b, "mode",
-                   json_true(s.json, "ready") ? "online" : "offline");
-    minio_put_text(b, "region", c->r->store->region);
-    put_count(b, "buckets", u.bucket_count);
-    put_count(b, "objects", total(&u, META_COUNT_OBJECTS));
-    put_count(b, "versions", total(&u, META_COUNT_VERSIONS));
-    put_count(b, "deletemarkers", total(&u, META_COUNT_MARKERS));
-    buf_str(b, ",\"usage\":{");
-    minio_put_u64(b, "size", total(&u, META_COUNT_BYTES));
-    buf_str(b, "},\"backend\":{\"backendType\":\"Erasure\"");
-    minio_put_u64(b, "onlineDisks", s.online);
-    minio_put_u64(b, "offlineDisks", s.offline);
-    minio_put_u64(b, "standardSCParity", c->r->store->policy.m);
-    buf_printf(b, ",\"totalSets\":[1],\"totalDrivesPerSet\":[%llu]}",
-               (unsigned long long)(s.online + s.offline));
-    buf_str(b, ",\"servers\":[");
-    if (!s.in_cluster) {
+    read_status(c->r->store, &s);
+    json_write_object(w, NULL);
+    json_write_text(w, "mode",
+                    json_is_true(s.root, "ready") ? "online" : "offline");
+    json_write_text(w, "region", c->r->store->region);
+    put_count(w, "buckets", u.bucket_count);
+    put_count(w, "objects", total(&u, META_COUNT_OBJECTS));
+    put_count(w, "versions", total(&u, META_COUNT_VERSIONS));
+    put_count(w, "deletemarkers", total(&u, META_COUNT_MARKERS));
+    json_write_object(w, "usage");
+    json_write_u64(w, "size", total(&u, META_COUNT_BYTES));
+    json_write_end(w);
+    json_write_object(w, "backend");
+    json_write_text(w, "backendType", "Erasure");
+    json_write_u64(w, "onlineDisks", s.online);
+    json_write_u64(w, "offlineDisks", s.offline);
+    json_write_u64(w, "standardSCParity", c->r->store->policy.m);
+    json_write_raw(w, "totalSets", "[1]");
+    json_write_raw(w, "totalDrivesPerSet", "[%llu]",
+                   (unsigned long long)(s.online + s.offline));
+    json_write_end(w);
+    json_write_array(w, "servers");
+    if (c->r->store->cluster == NULL) {
         put_server(c, &s, NULL);
     }
-    for (const char *server = json_item(s.json, "cluster.servers", 0);
-         server != NULL; server = json_next(server)) {
+    JSON_EACH (server, s.root, "cluster.servers") {
         put_server(c, &s, server);
     }
-    buf_str(b, "]}");
     usage_report_free(&u);
-    free(s.json);
+    json_tree_free(s.tree);
     return 0;
 }
 
@@ -214,14 +211,13 @@ int minio_storage_info(struct minio_call *c, struct err *err)
     struct status s;
 
     (void)err;
-    read_status(c->r, &s);
-    buf_char(&c->out, '{');
-    put_drives(&c->out, "Disks", &s, ANY_SERVER);
-    buf_str(&c->out, ",\"Backend\":{");
-    minio_put_u64(&c->out, "Type", ERASURE_BACKEND);
-    minio_put_u64(&c->out, "StandardSCParity", c->r->store->policy.m);
-    buf_str(&c->out, "}}");
-    free(s.json);
+    read_status(c->r->store, &s);
+    json_write_object(&c->json, NULL);
+    put_drives(&c->json, "Disks", &s, ANY_SERVER);
+    json_write_object(&c->json, "Backend");
+    json_write_u64(&c->json, "Type", ERASURE_BACKEND);
+    json_write_u64(&c->json, "StandardSCParity", c->r->store->policy.m);
+    json_tree_free(s.tree);
     return 0;
 }
 
@@ -232,13 +228,17 @@ int minio_heal_status(struct minio_call *c, struct err *err)
     struct status s;
 
     (void)err;
-    read_status(c->r, &s);
-    buf_str(&c->out, "{\"sets\":[{\"id\":\"0-0\"");
-    put_drives(&c->out, "disks", &s, ANY_SERVER);
-    buf_str(&c->out, "}],\"sc_parity\":{");
-    minio_put_u64(&c->out, "STANDARD", c->r->store->policy.m);
-    buf_str(&c->out, "}}");
-    free(s.json);
+    read_status(c->r->store, &s);
+    json_write_object(&c->json, NULL);
+    json_write_array(&c->json, "sets");
+    json_write_object(&c->json, NULL);
+    json_write_text(&c->json, "id", "0-0");
+    put_drives(&c->json, "disks", &s, ANY_SERVER);
+    json_write_end(&c->json);
+    json_write_end(&c->json);
+    json_write_object(&c->json, "sc_parity");
+    json_write_u64(&c->json, "STANDARD", c->r->store->policy.m);
+    json_tree_free(s.tree);
     return 0;
 }
 
@@ -246,7 +246,7 @@ int minio_heal_status(struct minio_call *c, struct err *err)
 
 int minio_get_quota(struct minio_call *c, struct err *err)
 {
-    const char *bucket = minio_param(c, "bucket");
+    const char *bucket = request_param_text(c->r, "bucket");
     struct usage_report u;
     int rc = usage_report_read(c->r->store, false, &u, err);
 
@@ -256,14 +256,17 @@ int minio_get_quota(struct minio_call *c, struct err *err)
     for (size_t i = 0; i < u.bucket_count; i++) {
         uint64_t bytes = u.buckets[i].limit[META_LIMIT_BYTES];
         if (strcmp(u.buckets[i].bucket, bucket) == 0) {
-            buf_char(&c->out, '{');
-            minio_put_u64(&c->out, "quota", bytes);
-            minio_put_u64(&c->out, "size", bytes);
-            buf_str(&c->out, bytes > 0 ? ",\"quotatype\":\"hard\"}" : "}");
+            json_write_object(&c->json, NULL);
+            json_write_u64(&c->json, "quota", bytes);
+            json_write_u64(&c->json, "size", bytes);
+            if (bytes > 0) {
+                json_write_text(&c->json, "quotatype", "hard");
+            }
         }
     }
     usage_report_free(&u);
-    return c->out.len > 0 ? 0 : err_set(err, ERR_NO_BUCKET, "no such bucket");
+    return c->json.out->len > 0 ? 0
+                                : err_set(err, ERR_NO_BUCKET, "no such bucket");
 }
 
 static int read_number(const struct minio_call *c, const char *field,
@@ -281,7 +284,7 @@ static int read_number(const struct minio_call *c, const char *field,
 /* Older clients call the size "quota". A size of 0 removes the limit. */
 int minio_set_quota(struct minio_call *c, struct err *err)
 {
-    const char *bucket = minio_param(c, "bucket"), *why = NULL;
+    const char *bucket = request_param_text(c->r, "bucket"), *why = NULL;
     const char *type = minio_text(c, "quotatype");
     uint64_t value[META_LIMIT_KINDS], size, quota, rate, requests;
     bool counted;

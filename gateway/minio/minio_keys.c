@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/user_keys.h"
@@ -72,7 +73,7 @@ static bool is_service_account(const struct user_key *key)
 /* Reads the key that the query names. Call user_key_free in any case. */
 static int find_key(struct minio_call *c, struct user_key *key, struct err *err)
 {
-    const char *access_key = minio_param(c, "accessKey");
+    const char *access_key = request_param_text(c->r, "accessKey");
     int rc = user_keys_get(c->r, access_key, key, err);
 
     if (rc == 0 &&
@@ -148,20 +149,18 @@ static int take_policy(const struct minio_call *c, const char *field,
 {
     const struct json_node *policy = minio_member(c, field);
     struct buf rewritten = {0};
-    size_t len = 0;
-    const char *raw = json_find(c->text, field, &len);
     int rc = 0;
 
     if (policy == NULL) {
         return 0;
     }
-    if (policy->kind != JSON_OBJECT || raw == NULL) {
+    if (policy->kind != JSON_OBJECT) {
         return err_set(err, ERR_BAD_INPUT, "%s: must be a JSON object", field);
     }
     key_terms_set(&t->original, NULL);
     if (!is_empty(policy)) {
         rc = minio_policy_rewrite(policy, &rewritten, err);
-        t->original = mem_strndup(raw, len);
+        t->original = mem_strndup(policy->raw, policy->raw_len);
     }
     key_terms_set(&t->policy, (char *)rewritten.data);
     buf_free(&rewritten);
@@ -234,11 +233,13 @@ int minio_add_key(struct minio_call *c, struct err *err)
                            minio_text(c, "secretKey"), &key, err);
     }
     if (rc == 0) {
-        buf_str(&c->out, "{\"credentials\":{");
-        minio_put_text(&c->out, "accessKey", key.row.access_key);
-        minio_put_text(&c->out, "secretKey", key.secret_key);
-        minio_put_time(&c->out, "expiration", key.terms.expires_ms);
-        buf_str(&c->out, "}}");
+        json_write_object(&c->json, NULL);
+        json_write_object(&c->json, "credentials");
+        json_write_text(&c->json, "accessKey", key.row.access_key);
+        json_write_text(&c->json, "secretKey", key.secret_key);
+        minio_put_time(&c->json, "expiration", key.terms.expires_ms);
+        json_write_end(&c->json);
+        json_write_end(&c->json);
     }
     user_key_free(&key);
     return rc;
@@ -275,23 +276,21 @@ int minio_delete_key(struct minio_call *c, struct err *err)
 
 /* ---- showing ---- */
 
-/* Appends the object for a key, but leaves it open. */
+/* Writes the object for a key, but leaves it open. */
 static void open_key(struct minio_call *c, const struct user_key *key)
 {
     const struct key_terms *t = &key->terms;
-    struct buf *b = &c->out;
+    struct json_writer *w = &c->json;
 
-    minio_put_comma(b);
-    buf_char(b, '{');
-    minio_put_text(b, "accessKey", key->row.access_key);
-    minio_put_text(b, "parentUser", name_of(c, key->shown));
-    minio_put_text(b, "accountStatus", key->inactive ? "off" : "on");
-    minio_put_text(b, "name", t->name != NULL ? t->name : "");
-    minio_put_text(b, "description",
-                   t->description != NULL ? t->description : "");
-    minio_put_time(b, "expiration", t->expires_ms);
-    minio_put_name(b, "impliedPolicy");
-    buf_str(b, t->policy == NULL ? "true" : "false");
+    json_write_object(w, NULL);
+    json_write_text(w, "accessKey", key->row.access_key);
+    json_write_text(w, "parentUser", name_of(c, key->shown));
+    json_write_text(w, "accountStatus", key->inactive ? "off" : "on");
+    json_write_text(w, "name", t->name != NULL ? t->name : "");
+    json_write_text(w, "description",
+                    t->description != NULL ? t->description : "");
+    minio_put_time(w, "expiration", t->expires_ms);
+    json_write_bool(w, "impliedPolicy", t->policy == NULL);
 }
 
 int minio_key_info(struct minio_call *c, struct err *err)
@@ -302,21 +301,22 @@ int minio_key_info(struct minio_call *c, struct err *err)
     if (rc == 0) {
         const struct key_terms *t = &key.terms;
         open_key(c, &key);
-        minio_put_text(&c->out, "policy",
-                       t->original != NULL ? t->original
-                       : t->policy != NULL ? t->policy
-                                           : "");
-        minio_put_text(&c->out, "userType", "Service Account");
-        minio_put_text(&c->out, "userProvider", "builtin");
-        buf_char(&c->out, '}');
+        json_write_text(&c->json, "policy",
+                        t->original != NULL ? t->original
+                        : t->policy != NULL ? t->policy
+                                            : "");
+        json_write_text(&c->json, "userType", "Service Account");
+        json_write_text(&c->json, "userProvider", "builtin");
+        json_write_end(&c->json);
     }
     user_key_free(&key);
     return rc;
 }
 
-/* Appends an object whose member @list has the service accounts of @user. */
-static int put_keys(struct minio_call *c, const char *list, const char *user,
-                    struct err *err)
+/* Writes the object @name, whose member @list has the service accounts of
+ * @user. */
+static int put_keys(struct minio_call *c, const char *name, const char *list,
+                    const char *user, struct err *err)
 {
     struct user_key *keys = NULL;
     size_t count = 0;
@@ -325,14 +325,16 @@ static int put_keys(struct minio_call *c, const char *list, const char *user,
                  ? 0
                  : user_keys_list(c->r, user, &keys, &count, err);
 
-    buf_printf(&c->out, "{\"%s\":[", list);
+    json_write_object(&c->json, name);
+    json_write_array(&c->json, list);
     for (size_t i = 0; i < count; i++) {
         if (is_service_account(&keys[i])) {
             open_key(c, &keys[i]);
-            buf_char(&c->out, '}');
+            json_write_end(&c->json);
         }
     }
-    buf_str(&c->out, "]}");
+    json_write_end(&c->json);
+    json_write_end(&c->json);
     user_keys_free(keys, count);
     return rc;
 }
@@ -340,17 +342,17 @@ static int put_keys(struct minio_call *c, const char *list, const char *user,
 int minio_list_keys(struct minio_call *c, struct err *err)
 {
     char row[META_USER_MAX + 1];
-    int rc = find_user(c, minio_param(c, "user"), row, err);
+    int rc = find_user(c, request_param_text(c->r, "user"), row, err);
 
-    return rc == 0 ? put_keys(c, "accounts", row, err) : rc;
+    return rc == 0 ? put_keys(c, NULL, "accounts", row, err) : rc;
 }
 
 static int put_user(struct minio_call *c, const char *user, struct err *err)
 {
     bool is_person = person_is(c->r->user) && user_keys_is_caller(c->r, user);
 
-    minio_put_name(&c->out, name_of(c, is_person ? c->r->user->name : user));
-    return put_keys(c, "serviceAccounts", user, err);
+    return put_keys(c, name_of(c, is_person ? c->r->user->name : user),
+                    "serviceAccounts", user, err);
 }
 
 static int put_all_users(struct minio_call *c, struct err *err)
@@ -372,7 +374,7 @@ int minio_list_keys_bulk(struct minio_call *c, struct err *err)
     char row[META_USER_MAX + 1];
     int rc = 0;
 
-    buf_char(&c->out, '{');
+    json_write_object(&c->json, NULL);
     if (minio_param_has(c, "all", "true")) {
         rc = c->only_own ? deny(err) : put_all_users(c, err);
     } else if (request_param(c->r, "users") == NULL) {
@@ -385,6 +387,6 @@ int minio_list_keys_bulk(struct minio_call *c, struct err *err)
             }
         }
     }
-    buf_char(&c->out, '}');
+    json_write_end(&c->json);
     return rc;
 }

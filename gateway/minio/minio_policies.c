@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
@@ -58,8 +60,8 @@ int minio_add_policy(struct minio_call *c, struct err *err)
     struct version v = {.call = c};
     struct iam_record record = {.path = ""};
     char row[META_USER_MAX + 1];
-    int rc =
-        identities_row(&iam_policies, "", minio_param(c, "name"), row, err);
+    int rc = identities_row(&iam_policies, "", request_param_text(c->r, "name"),
+                            row, err);
 
     if (rc == 0) {
         rc = minio_policy_rewrite(c->body, &v.rewritten, err);
@@ -116,7 +118,8 @@ static const char *built_in(const char *name)
 
 int minio_policy_info(struct minio_call *c, struct err *err)
 {
-    const char *name = minio_param(c, "name"), *document = built_in(name);
+    const char *name = request_param_text(c->r, "name"),
+               *document = built_in(name);
     char row[META_USER_MAX + 1];
     struct meta_user found;
     struct iam_record record;
@@ -132,16 +135,15 @@ int minio_policy_info(struct minio_call *c, struct err *err)
         rc = 0;
     }
     if (rc == 0 && minio_param_has(c, "v", "2")) {
-        buf_char(&c->out, '{');
-        minio_put_text(&c->out, "PolicyName", name);
+        json_write_object(&c->json, NULL);
+        json_write_text(&c->json, "PolicyName", name);
         if (found.created_ms != 0) {
-            minio_put_time(&c->out, "CreateDate", found.created_ms);
-            minio_put_time(&c->out, "UpdateDate", updated_ms(&record));
+            minio_put_time(&c->json, "CreateDate", found.created_ms);
+            minio_put_time(&c->json, "UpdateDate", updated_ms(&record));
         }
-        minio_put_name(&c->out, "Policy");
-        buf_printf(&c->out, "%s}", document);
+        json_write_raw(&c->json, "Policy", "%s", document);
     } else if (rc == 0) {
-        buf_str(&c->out, document);
+        json_write_raw(&c->json, NULL, "%s", document);
     }
     meta_user_free(&found);
     iam_record_free(&record);
@@ -165,18 +167,17 @@ int minio_list_policies(struct minio_call *c, struct err *err)
     const char *name;
     int rc = minio_entities_read(c, &iam_policies, &own, err);
 
-    buf_char(&c->out, '{');
+    json_write_object(&c->json, NULL);
     for (size_t i = 0; (name = ready_policies_name(i)) != NULL; i++) {
         if (find(&own, name) == NULL) {
-            minio_put_name(&c->out, name);
-            buf_str(&c->out, ready_policies_find(name));
+            json_write_raw(&c->json, name, "%s", ready_policies_find(name));
         }
     }
     for (size_t i = 0; i < own.count && rc == 0; i++) {
-        minio_put_name(&c->out, own.items[i].name);
-        buf_str(&c->out, document_of(&own.items[i].record));
+        json_write_raw(&c->json, own.items[i].name, "%s",
+                       document_of(&own.items[i].record));
     }
-    buf_char(&c->out, '}');
+    json_write_end(&c->json);
     minio_entities_free(&own);
     return rc;
 }
@@ -215,7 +216,7 @@ static int check_unused(struct minio_call *c, const struct iam_sort *kind,
 int minio_remove_policy(struct minio_call *c, struct err *err)
 {
     const struct iam_sort *kinds[] = {&iam_users, &iam_groups, &iam_roles};
-    const char *name = minio_param(c, "name");
+    const char *name = request_param_text(c->r, "name");
     char row[META_USER_MAX + 1];
     int rc = identities_row(&iam_policies, "", name, row, err);
 
@@ -239,8 +240,8 @@ int minio_remove_policy(struct minio_call *c, struct err *err)
 struct association {
     enum { ATTACH, DETACH, REPLACE } how;
     struct iam_list
-        policies;       /* by name, with the ARN unless they are detached */
-    struct buf changed; /* their names, as the items of a JSON list */
+        policies; /* by name, with the ARN unless they are detached */
+    struct iam_list changed; /* those that were attached or detached */
 };
 
 static int add_name(struct minio_call *c, struct association *a,
@@ -260,7 +261,7 @@ static int associate(struct iam_record *record, void *arg, struct err *err)
 {
     struct association *a = arg;
 
-    buf_clear(&a->changed);
+    iam_list_free(&a->changed);
     if (a->how == REPLACE) {
         iam_list_free(&record->attached);
     }
@@ -277,7 +278,7 @@ static int associate(struct iam_record *record, void *arg, struct err *err)
                            "policies: the user or group would have too many "
                            "policies attached");
         }
-        minio_put_item(&a->changed, p->name);
+        iam_list_put(&a->changed, p->name, "");
     }
     return 0;
 }
@@ -315,20 +316,25 @@ static int attach_or_detach(struct minio_call *c, bool attach, struct err *err)
         rc =
             change(c, user[0] == '\0', user[0] == '\0' ? group : user, &a, err);
     }
-    if (rc == 0 && a.changed.len == 0) {
+    if (rc == 0 && a.changed.count == 0) {
         c->code = "XMinioAdminPolicyChangeAlreadyApplied";
         rc = err_set(
             err, ERR_BAD_INPUT, "policies: %s",
             attach ? "all of them are already attached" : "none is attached");
     }
     if (rc == 0) {
-        buf_printf(&c->out, "{\"policies%s\":[%s]",
-                   attach ? "Attached" : "Detached", (char *)a.changed.data);
-        minio_put_time(&c->out, "updatedAt", c->r->time_ms);
-        buf_char(&c->out, '}');
+        json_write_object(&c->json, NULL);
+        json_write_array(&c->json,
+                         attach ? "policiesAttached" : "policiesDetached");
+        for (size_t i = 0; i < a.changed.count; i++) {
+            json_write_text(&c->json, NULL, a.changed.entries[i].name);
+        }
+        json_write_end(&c->json);
+        minio_put_time(&c->json, "updatedAt", c->r->time_ms);
+        json_write_end(&c->json);
     }
     iam_list_free(&a.policies);
-    buf_free(&a.changed);
+    iam_list_free(&a.changed);
     return rc;
 }
 
@@ -344,8 +350,8 @@ int minio_detach(struct minio_call *c, struct err *err)
 
 int minio_set_policies(struct minio_call *c, struct err *err)
 {
-    char *names = mem_strdup(minio_param(c, "policyName")), *rest = names,
-         *name;
+    char *names = mem_strdup(request_param_text(c->r, "policyName")),
+         *rest = names, *name;
     struct association a = {.how = REPLACE};
     int rc = 0;
 
@@ -354,34 +360,27 @@ int minio_set_policies(struct minio_call *c, struct err *err)
     }
     if (rc == 0) {
         rc = change(c, minio_param_has(c, "isGroup", "true"),
-                    minio_param(c, "userOrGroup"), &a, err);
+                    request_param_text(c->r, "userOrGroup"), &a, err);
     }
     iam_list_free(&a.policies);
-    buf_free(&a.changed);
+    iam_list_free(&a.changed);
     free(names);
     return rc;
 }
 
 /* ---- who has which ---- */
 
-static void open_list(struct buf *b, const char *name)
-{
-    minio_put_name(b, name);
-    buf_char(b, '[');
-}
-
-/* Appends the object for a user or group, but leaves it open. */
-static void open_mapping(struct buf *b, const char *kind,
+/* Writes the object for a user or group, but leaves it open. */
+static void open_mapping(struct json_writer *w, const char *kind,
                          const struct minio_entity *e)
 {
-    minio_put_comma(b);
-    buf_char(b, '{');
-    minio_put_text(b, kind, e->name);
-    open_list(b, "policies");
+    json_write_object(w, NULL);
+    json_write_text(w, kind, e->name);
+    json_write_array(w, "policies");
     for (size_t i = 0; i < e->record.attached.count; i++) {
-        minio_put_item(b, minio_attached(&e->record, i));
+        json_write_text(w, NULL, minio_attached(&e->record, i));
     }
-    buf_char(b, ']');
+    json_write_end(w);
 }
 
 static int put_user_mapping(struct minio_call *c,
@@ -394,87 +393,92 @@ static int put_user_mapping(struct minio_call *c,
     int rc = meta_groups_of(c->r->store->meta, user->row.name, true, &rows,
                             &count, err);
 
-    open_mapping(&c->out, "user", user);
-    open_list(&c->out, "memberOfMappings");
+    open_mapping(&c->json, "user", user);
+    json_write_array(&c->json, "memberOfMappings");
     for (size_t i = 0; i < count; i++) {
         const struct minio_entity *group = find(groups, rows[i].name + 1);
         if (group != NULL && group->record.attached.count > 0) {
-            open_mapping(&c->out, "group", group);
-            buf_char(&c->out, '}');
+            open_mapping(&c->json, "group", group);
+            json_write_end(&c->json);
         }
     }
-    buf_str(&c->out, "]}");
+    json_write_end(&c->json);
+    json_write_end(&c->json);
     iam_call_free_rows(rows, count);
     return rc;
 }
 
-/* Returns how many of @all have the policy. */
-static size_t put_holders(struct buf *b, const char *name,
-                          const struct minio_entities *all, const char *policy)
+static bool is_held(const struct minio_entities *all, const char *policy)
 {
-    size_t count = 0;
+    bool held = false;
 
-    open_list(b, name);
-    for (size_t i = 0; i < all->count; i++) {
-        if (attached_as(&all->items[i].record, policy) != NULL) {
-            minio_put_item(b, all->items[i].name);
-            count++;
-        }
+    for (size_t i = 0; i < all->count && !held; i++) {
+        held = attached_as(&all->items[i].record, policy) != NULL;
     }
-    buf_char(b, ']');
-    return count;
+    return held;
 }
 
-/* Appends nothing for a policy that nobody has. */
-static void put_policy_mapping(struct buf *b, const char *policy,
+static void put_holders(struct json_writer *w, const char *name,
+                        const struct minio_entities *all, const char *policy)
+{
+    json_write_array(w, name);
+    for (size_t i = 0; i < all->count; i++) {
+        if (attached_as(&all->items[i].record, policy) != NULL) {
+            json_write_text(w, NULL, all->items[i].name);
+        }
+    }
+    json_write_end(w);
+}
+
+/* Writes nothing for a policy that nobody has. */
+static void put_policy_mapping(struct json_writer *w, const char *policy,
                                const struct minio_entities *users,
                                const struct minio_entities *groups)
 {
-    size_t before = b->len, count;
-
-    minio_put_comma(b);
-    buf_char(b, '{');
-    minio_put_text(b, "policy", policy);
-    count = put_holders(b, "users", users, policy);
-    count += put_holders(b, "groups", groups, policy);
-    buf_char(b, '}');
-    b->len = count > 0 ? b->len : before;
+    if (is_held(users, policy) || is_held(groups, policy)) {
+        json_write_object(w, NULL);
+        json_write_text(w, "policy", policy);
+        put_holders(w, "users", users, policy);
+        put_holders(w, "groups", groups, policy);
+        json_write_end(w);
+    }
 }
 
 /* A query that names nothing asks for all policies. */
 int minio_policy_entities(struct minio_call *c, struct err *err)
 {
     struct minio_entities users, groups = {0}, policies = {0};
-    struct buf *b = &c->out;
+    struct json_writer *w = &c->json;
     int rc = minio_entities_read(c, &iam_users, &users, err);
 
     rc = rc == 0 ? minio_entities_read(c, &iam_groups, &groups, err) : rc;
     rc = rc == 0 ? minio_entities_read(c, &iam_policies, &policies, err) : rc;
-    buf_char(b, '{');
-    minio_put_time(b, "timestamp", c->r->time_ms);
-    open_list(b, "userMappings");
+    json_write_object(w, NULL);
+    minio_put_time(w, "timestamp", c->r->time_ms);
+    json_write_array(w, "userMappings");
     for (size_t i = 0; i < users.count && rc == 0; i++) {
         if (minio_param_has(c, "user", users.items[i].name)) {
             rc = put_user_mapping(c, &users.items[i], &groups, err);
         }
     }
-    buf_char(b, ']');
-    open_list(b, "groupMappings");
+    json_write_end(w);
+    json_write_array(w, "groupMappings");
     for (size_t i = 0; i < groups.count; i++) {
         if (minio_param_has(c, "group", groups.items[i].name)) {
-            open_mapping(b, "group", &groups.items[i]);
-            buf_char(b, '}');
+            open_mapping(w, "group", &groups.items[i]);
+            json_write_end(w);
         }
     }
-    buf_char(b, ']');
-    open_list(b, "policyMappings");
+    json_write_end(w);
+    json_write_array(w, "policyMappings");
     for (size_t i = 0; i < policies.count; i++) {
         const char *name = policies.items[i].name;
         if (c->r->param_count == 0 || minio_param_has(c, "policy", name)) {
-            put_policy_mapping(b, name, &users, &groups);
+            put_policy_mapping(w, name, &users, &groups);
         }
     }
-    buf_str(b, "]}");
+    json_write_end(w);
+    json_write_end(w);
     minio_entities_free(&users);
     minio_entities_free(&groups);
     minio_entities_free(&policies);

@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
 #include "gateway/access/account_life.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
@@ -45,7 +47,7 @@ static int set_status(struct minio_call *c, const struct iam_sort *kind,
 {
     char row[META_USER_MAX + 1];
     bool disabled;
-    int rc = read_status(c, minio_param(c, "status"), &disabled, err);
+    int rc = read_status(c, request_param_text(c->r, "status"), &disabled, err);
 
     if (rc == 0) {
         rc = identities_row(kind, "", name, row, err);
@@ -72,7 +74,7 @@ static int find(struct minio_call *c, const struct iam_sort *kind,
     return rc;
 }
 
-/* Appends the members that describe a user with its groups, or a group with its
+/* Writes the members that describe a user with its groups, or a group with its
  * users. The catalogue keeps no time of the last change. */
 static int describe(struct minio_call *c, const struct iam_sort *kind,
                     const struct meta_user *row,
@@ -90,17 +92,17 @@ static int describe(struct minio_call *c, const struct iam_sort *kind,
         buf_printf(&policies, "%s%s", i > 0 ? "," : "",
                    minio_attached(record, i));
     }
-    minio_put_text(&c->out, is_user ? "policyName" : "policy",
-                   policies.len > 0 ? (char *)policies.data : "");
-    minio_put_text(&c->out, "status",
-                   iam_record_is_disabled(record) ? "disabled" : "enabled");
-    minio_put_time(&c->out, "updatedAt", row->created_ms);
-    minio_put_name(&c->out, is_user ? "memberOf" : "members");
-    buf_char(&c->out, '[');
+    json_write_text(&c->json, is_user ? "policyName" : "policy",
+                    policies.len > 0 ? (char *)policies.data : "");
+    json_write_text(&c->json, "status",
+                    iam_record_is_disabled(record) ? "disabled" : "enabled");
+    minio_put_time(&c->json, "updatedAt", row->created_ms);
+    json_write_array(&c->json, is_user ? "memberOf" : "members");
     for (size_t i = 0; i < count; i++) {
-        minio_put_item(&c->out, related[i].name + (related[i].name[0] == '/'));
+        json_write_text(&c->json, NULL,
+                        related[i].name + (related[i].name[0] == '/'));
     }
-    buf_char(&c->out, ']');
+    json_write_end(&c->json);
     iam_call_free_rows(related, count);
     buf_free(&policies);
     return rc;
@@ -119,12 +121,12 @@ static int show_one(struct minio_call *c, const struct iam_sort *kind,
     }
     rc = identities_read(c->r, kind, row, &found, &record, err);
     if (rc == 0) {
-        buf_char(&c->out, '{');
+        json_write_object(&c->json, NULL);
         if (kind == &iam_groups) {
-            minio_put_text(&c->out, "name", name);
+            json_write_text(&c->json, "name", name);
         }
         rc = describe(c, kind, &found, &record, err);
-        buf_char(&c->out, '}');
+        json_write_end(&c->json);
     }
     meta_user_free(&found);
     iam_record_free(&record);
@@ -151,7 +153,7 @@ static int put_user(struct minio_call *c, const char *row, bool disabled,
 /* For a user that exists, this call sets the secret and the status. */
 int minio_add_user(struct minio_call *c, struct err *err)
 {
-    const char *name = minio_param(c, "accessKey");
+    const char *name = request_param_text(c->r, "accessKey");
     const char *secret = minio_text(c, "secretKey");
     const char *status = minio_text(c, "status");
     char row[META_USER_MAX + 1];
@@ -188,7 +190,8 @@ int minio_add_user(struct minio_call *c, struct err *err)
 int minio_remove_user(struct minio_call *c, struct err *err)
 {
     char row[META_USER_MAX + 1];
-    int rc = find(c, &iam_users, minio_param(c, "accessKey"), row, err);
+    int rc =
+        find(c, &iam_users, request_param_text(c->r, "accessKey"), row, err);
 
     if (rc == 0) {
         rc = account_life_remove(c->r, row, err);
@@ -201,27 +204,27 @@ int minio_list_users(struct minio_call *c, struct err *err)
     struct minio_entities users;
     int rc = minio_entities_read(c, &iam_users, &users, err);
 
-    buf_char(&c->out, '{');
+    json_write_object(&c->json, NULL);
     for (size_t i = 0; i < users.count && rc == 0; i++) {
         const struct minio_entity *u = &users.items[i];
-        minio_put_name(&c->out, u->name);
-        buf_char(&c->out, '{');
+        json_write_object(&c->json, u->name);
         rc = describe(c, &iam_users, &u->row, &u->record, err);
-        buf_char(&c->out, '}');
+        json_write_end(&c->json);
     }
-    buf_char(&c->out, '}');
+    json_write_end(&c->json);
     minio_entities_free(&users);
     return rc;
 }
 
 int minio_user_info(struct minio_call *c, struct err *err)
 {
-    return show_one(c, &iam_users, minio_param(c, "accessKey"), err);
+    return show_one(c, &iam_users, request_param_text(c->r, "accessKey"), err);
 }
 
 int minio_set_user_status(struct minio_call *c, struct err *err)
 {
-    return set_status(c, &iam_users, minio_param(c, "accessKey"), err);
+    return set_status(c, &iam_users, request_param_text(c->r, "accessKey"),
+                      err);
 }
 
 /* ---- groups ---- */
@@ -304,21 +307,21 @@ int minio_list_groups(struct minio_call *c, struct err *err)
     struct minio_entities groups;
     int rc = minio_entities_read(c, &iam_groups, &groups, err);
 
-    buf_char(&c->out, '[');
+    json_write_array(&c->json, NULL);
     for (size_t i = 0; i < groups.count; i++) {
-        minio_put_item(&c->out, groups.items[i].name);
+        json_write_text(&c->json, NULL, groups.items[i].name);
     }
-    buf_char(&c->out, ']');
+    json_write_end(&c->json);
     minio_entities_free(&groups);
     return rc;
 }
 
 int minio_group_info(struct minio_call *c, struct err *err)
 {
-    return show_one(c, &iam_groups, minio_param(c, "group"), err);
+    return show_one(c, &iam_groups, request_param_text(c->r, "group"), err);
 }
 
 int minio_set_group_status(struct minio_call *c, struct err *err)
 {
-    return set_status(c, &iam_groups, minio_param(c, "group"), err);
+    return set_status(c, &iam_groups, request_param_text(c->r, "group"), err);
 }

@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "crypto/seal.h"
 #include "gateway/http/request.h"
@@ -90,16 +90,16 @@ int edge_open_identity(struct store *store, const void *header, size_t len,
 bool edge_open_asked(struct request *r)
 {
     struct meta_device d = {.policy = NULL};
-    char *format;
+    struct json_tree *settings;
     bool yes;
 
     if (r->user == NULL || r->user->device == 0 ||
         meta_device_local(r->store->meta, r->user->device, &d, NULL) != 0) {
         return false;
     }
-    format = json_text(d.settings, "format");
-    yes = strcmp(format, EDGE_FORMAT_CLUSTER) == 0;
-    free(format);
+    settings = json_tree_of(d.settings);
+    yes = json_is_text(json_tree_root(settings), "format", EDGE_FORMAT_CLUSTER);
+    json_tree_free(settings);
     meta_device_free(&d);
     return yes;
 }

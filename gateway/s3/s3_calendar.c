@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
@@ -31,7 +31,8 @@ struct calendar {
     struct request *request;
     struct s3_lifecycle rules;
     bool keeps; /* versions: its lifecycle hides the newest */
-    uint64_t looked, shown;
+    uint64_t looked;
+    struct json_writer json;
     struct policy_place place;
 };
 
@@ -68,7 +69,7 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     const struct meta_list_entry *e = seen->entry;
     const struct store_verdict *v = &seen->verdict;
     struct meta_object o = {.attrs = e->attrs, .attrs_len = e->attrs_len};
-    struct buf *b = &c->request->reply_body;
+    struct json_writer line;
     char version[VERSION_ID_TEXT];
     struct version_end by;
     struct end end;
@@ -85,21 +86,21 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
         return rc;
     }
     end = end_of(c, seen, &by);
-    buf_str(b, c->shown++ > 0 ? ",\n{" : "\n{");
-    put_json_member(b, "key", e->name, false);
-    put_json_member(b, "version", version_id_shown(e->version, e->id, version),
-                    false);
-    put_json_bool(b, "latest", e->is_latest, false);
-    put_json_u64(b, "modified_ms", e->modified_ms, false);
-    put_json_u64(b, "bytes", e->size_bytes, false);
-    put_json_member(b, "kept", kept[v->kept], false);
-    put_json_u64(b, "until_ms", v->until_ms, false);
-    put_json_member(b, "kept_by", v->kept_by != NULL ? v->kept_by->name : "",
-                    false);
-    put_json_u64(b, "ends_ms", end.ms, false);
-    put_json_member(b, "at_end", end.how, false);
-    put_json_member(b, "ended_by", end.by, true);
-    buf_char(b, '}');
+    line = json_write_line(&c->json);
+    json_write_text(&line, "key", e->name);
+    json_write_text(&line, "version",
+                    version_id_shown(e->version, e->id, version));
+    json_write_bool(&line, "latest", e->is_latest);
+    json_write_u64(&line, "modified_ms", e->modified_ms);
+    json_write_u64(&line, "bytes", e->size_bytes);
+    json_write_text(&line, "kept", kept[v->kept]);
+    json_write_u64(&line, "until_ms", v->until_ms);
+    json_write_text(&line, "kept_by",
+                    v->kept_by != NULL ? v->kept_by->name : "");
+    json_write_u64(&line, "ends_ms", end.ms);
+    json_write_text(&line, "at_end", end.how);
+    json_write_text(&line, "ended_by", end.by);
+    json_write_finish(&line);
     return 0;
 }
 
@@ -110,13 +111,13 @@ static bool is_page(void *arg)
 
 /* ---- where it goes on ---- */
 
-static void put_next(struct buf *b, const struct policy_place *p)
+static void put_next(struct json_writer *w, const struct policy_place *p)
 {
     char *text = mem_printf("%" PRIu64 " %zu %" PRIu64 " %s", p->version,
                             p->newer, p->since_ms, p->key);
     char *token = s3_token(text);
 
-    put_json_member(b, "next", token, false);
+    json_write_text(w, "next", token);
     free(token);
     free(text);
 }
@@ -174,7 +175,6 @@ static int walk(struct calendar *c, const struct meta_bucket *bucket,
 void s3_calendar(struct request *r)
 {
     struct calendar c = {.request = r};
-    struct buf *b = &r->reply_body;
     struct meta_bucket bucket = {0};
     struct meta_stats stats;
     struct err err = {{0}};
@@ -184,23 +184,22 @@ void s3_calendar(struct request *r)
         return;
     }
     meta_stats(r->store->meta, &stats);
-    buf_str(b, "{\"versions\":[");
+    c.json = json_write_start(&r->reply_body);
+    json_write_array(&c.json, "versions");
     rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, &err);
     if (rc == 0) {
         rc = walk(&c, &bucket, stats.clock_ms, &err);
     }
     if (rc != 0 && (rc != ERR_BUSY || c.looked == 0)) {
-        buf_clear(b);
         reply_err(r, rc, &err);
     } else {
-        reply_json(r);
-        buf_str(b, "],\n");
+        json_write_end(&c.json);
         if (rc == ERR_BUSY) {
-            put_next(b, &c.place);
+            put_next(&c.json, &c.place);
         }
-        put_json_u64(b, "looked", c.looked, false);
-        put_json_u64(b, "now_ms", stats.clock_ms, true);
-        buf_str(b, "}\n");
+        json_write_u64(&c.json, "looked", c.looked);
+        json_write_u64(&c.json, "now_ms", stats.clock_ms);
+        reply_json_finish(r, 200, &c.json);
     }
     free(c.place.key);
     meta_bucket_free(&bucket);

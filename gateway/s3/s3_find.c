@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
@@ -101,54 +101,41 @@ static const char *text_of(void *arg, enum find_field field, const char *name)
 
 /* ---- what is shown ---- */
 
-struct members {
-    struct buf *out;
-    bool any;
-};
-
-static void put_member(struct members *m, const char *name, const char *value)
-{
-    buf_str(m->out, m->any ? "," : "");
-    put_json_member(m->out, name, value, true);
-    m->any = true;
-}
-
 static bool put_meta(void *arg, const char *name, const char *value)
 {
     if (text_starts(name, METADATA_HEADER)) {
-        put_member(arg, name + strlen(METADATA_HEADER), value);
+        json_write_text(arg, name + strlen(METADATA_HEADER), value);
     }
     return true;
 }
 
-static void show(struct row *row, struct buf *b)
+static void show(struct row *row, struct json_writer *w)
 {
     const struct meta_list_entry *e = row->entry;
     const struct s3_tags *tags = tags_of(row);
     char when[TEXT_TIME_MAX];
-    struct members meta = {.out = b};
     char *type;
 
-    buf_char(b, '{');
-    put_json_member(b, "key", e->name, false);
-    put_json_u64(b, "size", e->size_bytes, false);
-    put_json_member(b, "modified", text_iso8601(e->modified_ms, when), false);
-    put_json_member(b, "etag", e->etag, false);
+    json_write_text(w, "key", e->name);
+    json_write_u64(w, "size", e->size_bytes);
+    json_write_text(w, "modified", text_iso8601(e->modified_ms, when));
+    json_write_text(w, "etag", e->etag);
     if (is_readable(row)) {
         type = type_of(row);
-        put_json_member(b, "type", type, false);
+        json_write_text(w, "type", type);
         free(type);
     }
-    buf_str(b, "\"meta\":{");
+    json_write_object(w, "meta");
     if (row->readable) {
-        s3_attrs_each(e->attrs, e->attrs_len, put_meta, &meta);
+        s3_attrs_each(e->attrs, e->attrs_len, put_meta, w);
     }
-    buf_str(b, "},\"tags\":{");
+    json_write_end(w);
+    json_write_object(w, "tags");
     for (size_t i = 0; i < tags->count; i++) {
-        put_json_member(b, tags->list[i].key, tags->list[i].value,
-                        i + 1 == tags->count);
+        json_write_text(w, tags->list[i].key, tags->list[i].value);
     }
-    buf_str(b, "}}");
+    json_write_end(w);
+    json_write_end(w);
 }
 
 /* ---- the walk ---- */
@@ -161,6 +148,7 @@ struct search {
     uint64_t max;    /* objects of this page */
     uint64_t looked; /* rows */
     uint64_t found;
+    struct json_writer json;
     bool done; /* the bucket has no more */
 };
 
@@ -177,8 +165,9 @@ static void judge(struct search *s, const struct meta_list_entry *e)
 
     s->looked++;
     if (find_expr_holds(s->expr, &o)) {
-        buf_str(&s->request->reply_body, s->found++ > 0 ? ",\n" : "\n");
-        show(&row, &s->request->reply_body);
+        struct json_writer line = json_write_line(&s->json);
+        show(&row, &line);
+        s->found++;
     }
     s3_tags_free(&row.tags);
     free(row.value);
@@ -258,22 +247,21 @@ void s3_find_objects(struct request *r)
     if (!read_params(&s)) {
         goto out;
     }
-    buf_str(&r->reply_body, "{\"objects\":[");
+    s.json = json_write_start(&r->reply_body);
+    json_write_array(&s.json, "objects");
     rc = search(&s, &err);
     if (rc != 0) {
-        buf_clear(&r->reply_body);
         reply_err(r, rc, &err);
         goto out;
     }
-    reply_json(r);
-    buf_str(&r->reply_body, "],\n");
+    json_write_end(&s.json);
     if (!s.done) {
         token = s3_token(s.after);
-        put_json_member(&r->reply_body, "next", token, false);
+        json_write_text(&s.json, "next", token);
         free(token);
     }
-    put_json_u64(&r->reply_body, "looked", s.looked, true);
-    buf_str(&r->reply_body, "}\n");
+    json_write_u64(&s.json, "looked", s.looked);
+    reply_json_finish(r, 200, &s.json);
 
 out:
     find_expr_free(s.expr);

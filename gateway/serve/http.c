@@ -75,7 +75,7 @@ void http_register_metrics(void)
 
 static bool is_of_s3(int op)
 {
-    return op < S3_OP_Live;
+    return op <= S3_OP_Website;
 }
 
 void http_traffic(struct http_traffic *out)
@@ -542,8 +542,7 @@ static bool runs_after_barrier(const struct request *r)
 
 static void start_fast(struct request *r)
 {
-    if (r->store->cluster == NULL || r->op == S3_OP_Live ||
-        r->op == S3_OP_Ready || r->op == S3_OP_Console) {
+    if (r->store->cluster == NULL || s3_op_has(r->op, ROUTE_FAST)) {
         s3_operation(r->op)->handler(r);
     } else if (runs_after_barrier(r)) {
         meta_barrier_then(r->store->meta, on_barrier, r);

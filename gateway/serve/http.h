@@ -44,8 +44,8 @@ const char *http_address(const struct http *h, bool admin);
 /* Did @r come to where what is below /-/ is served? */
 bool http_serves_admin(const struct request *r);
 
-/* What S3 was asked for here since the start: all operations that stand before
- * Live in S3_OPS_TABLE. */
+/* What S3 was asked for here since the start: all operations up to Website
+ * in S3_OPS_TABLE. */
 struct http_traffic {
     uint64_t received_bytes, sent_bytes; /* of bodies */
     uint64_t ok, client_errors, server_errors;

@@ -241,156 +241,40 @@ static bool parse_target(struct request *r)
     return set_key(r, p);
 }
 
-/* /-/console, and the files below it. */
-static bool is_console(const char *path)
+static bool is_path_of(const struct s3_operation *o, const char *path)
 {
-    size_t len = strlen(CONSOLE_PATH);
+    size_t len = strlen(o->path);
 
-    return text_starts(path, CONSOLE_PATH) &&
-           (path[len] == '\0' || path[len] == '/');
+    return text_starts(path, o->path) &&
+           (path[len] == '\0' ||
+            (path[len] == '/' && (o->flags & ROUTE_SUBTREE) != 0));
 }
-
-static const struct {
-    const char *method; /* HEAD goes with GET */
-    const char *path;
-    enum s3_op op;
-} admin_routes[] = {
-    {"GET", "/-/live", S3_OP_Live},
-    {"GET", "/-/ready", S3_OP_Ready},
-    {"GET", "/-/metrics", S3_OP_Metrics},
-    {"GET", "/-/health", S3_OP_Health},
-    {"GET", "/-/status", S3_OP_Status},
-    {"GET", "/-/explain", S3_OP_AdminExplain},
-    {"GET", "/-/access/who", S3_OP_AdminAccessWho},
-    {"GET", "/-/access/can", S3_OP_AdminAccessCan},
-    {"GET", "/-/lost", S3_OP_AdminLost},
-    {"GET", "/-/catalogue", S3_OP_AdminCatalogue},
-    {"POST", "/-/catalogue", S3_OP_AdminCatalogueShrink},
-    {"GET", "/-/catalogue/follow", S3_OP_AdminFollow},
-    {"POST", "/-/catalogue/follow", S3_OP_AdminFollowSet},
-    {"DELETE", "/-/catalogue/follow", S3_OP_AdminFollowStop},
-    {"POST", "/-/catalogue/resume", S3_OP_AdminCatalogueResume},
-    {"GET", "/-/tokens", S3_OP_AdminTokens},
-    {"POST", "/-/tokens", S3_OP_AdminTokenCreate},
-    {"DELETE", "/-/tokens", S3_OP_AdminTokenRevoke},
-    {"POST", "/-/servers", S3_OP_AdminServer},
-    {"POST", "/-/drives", S3_OP_AdminDrive},
-    {"GET", "/-/clock", S3_OP_AdminClock},
-    {"POST", "/-/clock", S3_OP_AdminClockSetBack},
-    {"GET", "/-/buckets", S3_OP_AdminBucket},
-    {"POST", "/-/buckets", S3_OP_AdminBucketSet},
-    {"POST", "/-/rebalance", S3_OP_AdminRebalance},
-    {"POST", "/-/jobs", S3_OP_AdminJob},
-    {"GET", "/-/users", S3_OP_AdminUsers},
-    {"POST", "/-/users", S3_OP_AdminUserPut},
-    {"DELETE", "/-/users", S3_OP_AdminUserRemove},
-    {"GET", "/-/groups", S3_OP_AdminGroups},
-    {"POST", "/-/groups", S3_OP_AdminGroupPut},
-    {"DELETE", "/-/groups", S3_OP_AdminGroupRemove},
-    {"POST", "/-/groups/members", S3_OP_AdminGroupJoin},
-    {"DELETE", "/-/groups/members", S3_OP_AdminGroupLeave},
-    {"GET", "/-/keys", S3_OP_AdminKeys},
-    {"POST", "/-/keys", S3_OP_AdminKeyPut},
-    {"DELETE", "/-/keys", S3_OP_AdminKeyRemove},
-    {"GET", "/-/master-keys", S3_OP_AdminMasterKeys},
-    {"POST", "/-/master-keys", S3_OP_AdminMasterKeySet},
-    {"GET", "/-/audit", S3_OP_AdminAudit},
-    {"POST", "/-/audit", S3_OP_AdminAuditSet},
-    {"GET", "/-/devices", S3_OP_AdminDevices},
-    {"POST", "/-/devices", S3_OP_AdminDevicePut},
-    {"DELETE", "/-/devices", S3_OP_AdminDeviceRemove},
-    {"POST", "/-/devices/revoke", S3_OP_AdminDeviceRevoke},
-    {"GET", "/-/erasures", S3_OP_AdminErasures},
-    {"POST", "/-/erasures", S3_OP_AdminErase},
-    {"DELETE", "/-/erasures", S3_OP_AdminEraseCancel},
-    {"GET", "/-/erasures/receipt", S3_OP_AdminEraseReceipt},
-    {"GET", "/-/policy", S3_OP_AdminPolicy},
-    {"POST", "/-/policy", S3_OP_AdminPolicyPut},
-    {"DELETE", "/-/policy", S3_OP_AdminPolicyRemove},
-    {"POST", "/-/devices/policy", S3_OP_AdminDevicePolicy},
-    {"POST", "/-/devices/move", S3_OP_AdminDeviceMove},
-    {"GET", "/-/devices/groups", S3_OP_AdminDeviceGroups},
-    {"POST", "/-/devices/groups", S3_OP_AdminDeviceGroupPut},
-    {"DELETE", "/-/devices/groups", S3_OP_AdminDeviceGroupRemove},
-    {"POST", "/-/devices/groups/code", S3_OP_AdminDeviceGroupCode},
-    {"GET", "/-/devices/groups/updates", S3_OP_AdminDeviceUpdates},
-    {"POST", "/-/devices/groups/updates", S3_OP_AdminDeviceUpdatePut},
-    {"GET", "/-/events", S3_OP_AdminEvents},
-    {"POST", "/-/events", S3_OP_AdminEventTarget},
-    {"DELETE", "/-/events", S3_OP_AdminEventTargetRemove},
-    {"GET", "/-/events/refused", S3_OP_AdminEventsRefused},
-    {"POST", "/-/events/refused", S3_OP_AdminEventRetry},
-    {"DELETE", "/-/events/refused", S3_OP_AdminEventDrop},
-    {"GET", "/-/providers", S3_OP_AdminProviders},
-    {"POST", "/-/providers", S3_OP_AdminProviderPut},
-    {"DELETE", "/-/providers", S3_OP_AdminProviderRemove},
-    {"POST", "/-/providers/rules", S3_OP_AdminProviderMap},
-    {"POST", "/-/providers/test", S3_OP_AdminProviderTest},
-    {"GET", "/-/remotes", S3_OP_AdminRemotes},
-    {"POST", "/-/remotes", S3_OP_AdminRemotePut},
-    {"POST", "/-/remotes/ca", S3_OP_AdminRemoteTrust},
-    {"DELETE", "/-/remotes", S3_OP_AdminRemoteRemove},
-    {"GET", "/-/links", S3_OP_AdminLinks},
-    {"POST", "/-/links/check", S3_OP_AdminLinkCheck},
-    {"GET", "/-/classes", S3_OP_AdminClasses},
-    {"POST", "/-/classes", S3_OP_AdminClassPut},
-    {"DELETE", "/-/classes", S3_OP_AdminClassRemove},
-    {"POST", "/-/classes/empty", S3_OP_AdminClassEmpty},
-    {"POST", "/-/classes/check", S3_OP_AdminClassCheck},
-    {"GET", "/-/site", S3_OP_AdminSite},
-    {"POST", "/-/site", S3_OP_AdminSiteJoin},
-    {"DELETE", "/-/site", S3_OP_AdminSiteLeave},
-    {"GET", "/-/site/items", S3_OP_AdminSiteOffer},
-    {"POST", "/-/site/items", S3_OP_AdminSiteTake},
-    {"POST", "/-/site/invite", S3_OP_AdminSiteInvite},
-    {"GET", "/-/usage", S3_OP_AdminUsage},
-    {"POST", "/-/limits", S3_OP_AdminLimitSet},
-    {"GET", "/-/moves", S3_OP_AdminMoves},
-    {"POST", "/-/moves", S3_OP_AdminMove},
-    {"GET", "/-/moves/proof", S3_OP_AdminMoveProof},
-    {"GET", "/-/moves/source", S3_OP_AdminMoveSource},
-    {"POST", EDGE_PATH "v1/enroll", S3_OP_EdgeEnroll},
-    {"POST", EDGE_PATH "v1/renew", S3_OP_EdgeRenew},
-    {"POST", EDGE_PATH "v1/batch", S3_OP_EdgeBatch},
-    {"POST", EDGE_PATH "v1/report", S3_OP_EdgeReport},
-    {"GET", EDGE_PATH "v1/settings", S3_OP_EdgeSettings},
-    {"GET", EDGE_PATH "v1/update", S3_OP_EdgeUpdate},
-};
 
 /* The gateway's own paths live beside buckets under a name that no bucket can
  * have. */
 static bool parse_admin(struct request *r)
 {
     const char *method = strcmp(r->method, "HEAD") == 0 ? "GET" : r->method;
-    bool known = false;
+    bool serves_admin = http_serves_admin(r), known = false;
 
-    if (!http_serves_admin(r) && !text_starts(r->path, EDGE_PATH) &&
-        strcmp(r->path, "/-/live") != 0 && strcmp(r->path, "/-/ready") != 0) {
-        reply_error(r, S3_NotFound, NULL);
-        return false;
-    }
-    if (is_console(r->path)) {
-        known = true;
-        r->op = strcmp(method, "GET") == 0 ? S3_OP_Console : S3_OP_NONE;
-    }
-    for (size_t i = 0; i < sizeof admin_routes / sizeof admin_routes[0]; i++) {
-        if (strcmp(r->path, admin_routes[i].path) == 0) {
+    for (enum s3_op op = S3_OP_NONE; op < S3_OPS_COUNT; op++) {
+        const struct s3_operation *o = s3_operation(op);
+        if (o->path != NULL && is_path_of(o, r->path) &&
+            (serves_admin ||
+             (o->flags & (ROUTE_ANY_ADDRESS | ROUTE_DEVICE)) != 0)) {
             known = true;
-            if (strcmp(method, admin_routes[i].method) == 0) {
-                r->op = admin_routes[i].op;
-            }
+            r->op = strcmp(method, o->method) == 0 ? op : r->op;
         }
     }
     if (r->op == S3_OP_NONE) {
         reply_error(r, known ? S3_MethodNotAllowed : S3_NotFound, NULL);
         return false;
     }
-    if (text_starts(r->path, EDGE_PATH)) {
+    if (s3_op_has(r->op, ROUTE_DEVICE)) {
         return edge_judge(r);
     }
-    return r->op == S3_OP_Live || r->op == S3_OP_Ready ||
-           r->op == S3_OP_Metrics || r->op == S3_OP_Health ||
-           r->op == S3_OP_Console || (s3_authenticate(r) && s3_authorize(r));
+    return s3_op_has(r->op, ROUTE_PUBLIC) ||
+           (s3_authenticate(r) && s3_authorize(r));
 }
 
 /* MinIO replicates only to a store that answers this unsigned request. */
@@ -442,8 +326,7 @@ static bool check_bodyless(struct request *r)
         return true; /* drained; S3 ignores it too */
     }
     if (r->auth.payload == SIGV4_PAYLOAD_SHA256 &&
-        strcmp(r->auth.payload_text, empty_sha256) != 0 &&
-        r->op != S3_OP_Live && r->op != S3_OP_Ready && r->op != S3_OP_Metrics) {
+        strcmp(r->auth.payload_text, empty_sha256) != 0) {
         reply_error(r, S3_XAmzContentSHA256Mismatch, NULL);
         return false;
     }

@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
@@ -52,13 +52,6 @@ static unsigned kind_of(const struct record_row *p)
     return provider_is_directory(p) ? DIRECTORY : OIDC;
 }
 
-static const char *text_of(const struct json_node *body, const char *name)
-{
-    const struct json_node *n = json_tree_member(body, name);
-
-    return n != NULL && n->kind == JSON_STRING ? n->text : "";
-}
-
 static int put(struct record_row *p, const char *key, const char *text,
                struct err *err)
 {
@@ -84,7 +77,8 @@ static void give_id(struct record_row *p)
 int provider_settings_begin(const struct json_node *body,
                             struct record_row *out, struct err *err)
 {
-    const char *url = text_of(body, "url"), *name = text_of(body, "name");
+    const char *url = json_text_or(body, "url", ""),
+               *name = json_text_or(body, "name", "");
     char row[META_USER_MAX + 1];
     bool is_directory = text_starts(url, "ldap");
 
@@ -481,69 +475,62 @@ int provider_settings_map(const struct store *store, struct record_row *p,
 
 /* ---- showing ---- */
 
-static void put_comma(struct buf *b)
-{
-    buf_str(b, b->data[b->len - 1] == '[' ? "" : ",");
-}
-
-void provider_settings_put_list(struct buf *b, const char *list)
+void provider_settings_put_list(struct json_writer *w, const char *name,
+                                const char *list)
 {
     char *item;
 
-    buf_char(b, '[');
+    json_write_array(w, name);
     while ((item = provider_list_next(&list)) != NULL) {
-        put_comma(b);
-        put_json_text(b, item);
+        json_write_text(w, NULL, item);
         free(item);
     }
-    buf_char(b, ']');
+    json_write_end(w);
 }
 
-static void show_lists(const struct record_row *p, struct buf *b)
+static void show_lists(const struct record_row *p, struct json_writer *w)
 {
     const struct iam_list *l = &p->record.about;
     struct provider_rule rule;
     size_t at = 0;
 
-    buf_str(b, "\"clients\":[");
+    json_write_array(w, "clients");
     for (size_t i = 0; i < l->count; i++) {
         if (text_starts(l->entries[i].name, WEB_CLIENT)) {
-            put_comma(b);
-            put_json_text(b, l->entries[i].name + strlen(WEB_CLIENT));
+            json_write_text(w, NULL, l->entries[i].name + strlen(WEB_CLIENT));
         }
     }
-    buf_str(b, "],\"rules\":[");
+    json_write_end(w);
+    json_write_array(w, "rules");
     while (provider_next_rule(p, &at, &rule)) {
-        put_comma(b);
-        buf_char(b, '{');
-        put_json_member(b, "match", rule.match, false);
-        buf_str(b, "\"policies\":");
-        provider_settings_put_list(b, rule.policies);
-        buf_char(b, '}');
+        json_write_object(w, NULL);
+        json_write_text(w, "match", rule.match);
+        provider_settings_put_list(w, "policies", rule.policies);
+        json_write_end(w);
     }
-    buf_char(b, ']');
+    json_write_end(w);
 }
 
-void provider_settings_show(const struct record_row *p, struct buf *b)
+void provider_settings_show(const struct record_row *p, struct json_writer *w)
 {
-    buf_char(b, '{');
-    put_json_member(b, "name", record_row_text(p, PROVIDER_NAME), false);
-    put_json_member(b, "url", provider_url(p), false);
-    put_json_u64(b, "created_ms", p->stored.created_ms, false);
-    put_json_bool(b, "has_secret", record_row_has(p, PROVIDER_SECRET), false);
+    json_write_object(w, NULL);
+    json_write_text(w, "name", record_row_text(p, PROVIDER_NAME));
+    json_write_text(w, "url", provider_url(p));
+    json_write_u64(w, "created_ms", p->stored.created_ms);
+    json_write_bool(w, "has_secret", record_row_has(p, PROVIDER_SECRET));
     if (kind_of(p) == OIDC) {
-        put_json_bool(b, PROVIDER_CONSOLE, record_row_has(p, PROVIDER_CONSOLE),
-                      false);
+        json_write_bool(w, PROVIDER_CONSOLE,
+                        record_row_has(p, PROVIDER_CONSOLE));
     }
     for (size_t i = 0; i < SETTINGS; i++) {
         const struct setting *s = &settings[i];
         const char *text = record_row_text(p, s->name);
         if (text[0] != '\0' && (s->type == FLAG || s->type == TIME)) {
-            buf_printf(b, "\"%s\":%s,", s->name, text);
+            json_write_raw(w, s->name, "%s", text);
         } else if (text[0] != '\0') {
-            put_json_member(b, s->name, text, false);
+            json_write_text(w, s->name, text);
         }
     }
-    show_lists(p, b);
-    buf_char(b, '}');
+    show_lists(p, w);
+    json_write_end(w);
 }

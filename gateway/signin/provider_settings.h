@@ -10,9 +10,9 @@
 #ifndef GODWIT_GATEWAY_PROVIDER_SETTINGS_H
 #define GODWIT_GATEWAY_PROVIDER_SETTINGS_H
 
-struct buf;
 struct err;
 struct json_node;
+struct json_writer;
 struct record_row;
 struct store;
 
@@ -29,9 +29,10 @@ int provider_settings_apply(struct store *store, const struct json_node *body,
 int provider_settings_map(const struct store *store, struct record_row *p,
                           const char *match, const char *policies,
                           struct err *err);
-/* Appends the provider as a JSON object, without its secret. */
-void provider_settings_show(const struct record_row *p, struct buf *b);
-/* Appends a list with commas as a JSON array of strings. */
-void provider_settings_put_list(struct buf *b, const char *list);
+/* Writes the provider as a JSON object, without its secret. */
+void provider_settings_show(const struct record_row *p, struct json_writer *w);
+/* Writes a list with commas as a JSON array of strings. */
+void provider_settings_put_list(struct json_writer *w, const char *name,
+                                const char *list);
 
 #endif

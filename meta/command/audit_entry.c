@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
@@ -228,13 +229,13 @@ void audit_hash_key(const char *bucket, size_t bucket_len, const char *key,
 
 /* ---- writing lines ---- */
 
-static void put_hex(struct buf *out, const char *name, const void *p,
-                    size_t len, bool last)
+static void put_hex(struct json_writer *w, const char *name, const void *p,
+                    size_t len)
 {
     char hex[2 * AUDIT_SIGNATURE + 1];
 
     CHECK(len <= AUDIT_SIGNATURE);
-    put_json_member(out, name, text_hex(p, len, hex), last);
+    json_write_text(w, name, text_hex(p, len, hex));
 }
 
 void audit_checkpoint_text(const struct audit_checkpoint *c,
@@ -254,28 +255,31 @@ void audit_checkpoint_text(const struct audit_checkpoint *c,
 
 void audit_line_head(struct buf *out, const uint8_t cluster[16])
 {
-    buf_char(out, '{');
-    put_json_member(out, "type", HEAD_TYPE, false);
-    put_hex(out, "cluster", cluster, 16, true);
-    buf_str(out, "}\n");
+    struct json_writer w = json_write_start(out);
+
+    json_write_text(&w, "type", HEAD_TYPE);
+    put_hex(&w, "cluster", cluster, 16);
+    json_write_finish(&w);
+    buf_char(out, '\n');
 }
 
 void audit_line_entry(struct buf *out, const struct audit_entry *e,
                       const uint8_t hash[AUDIT_HASH])
 {
-    buf_char(out, '{');
-    put_json_member(out, "type", "entry", false);
-    put_json_u64(out, "number", e->number, false);
-    put_json_u64(out, "clock_ms", e->clock_ms, false);
-    put_json_member(out, "kind", kind_name(e->kind), false);
-    put_json_bool(out, "denied", e->denied, false);
-    put_json_member(out, "rule", rule_name(e->rule), false);
-    put_json_u64(out, "status", e->status, false);
-    put_json_u64(out, "server", e->server, false);
-    put_json_u64(out, "time_ms", e->time_ms, false);
-    put_json_u64(out, "version", e->version, false);
-    put_json_u64(out, "device", e->device, false);
-    put_json_u64(out, "count", e->count, false);
+    struct json_writer w = json_write_start(out);
+
+    json_write_text(&w, "type", "entry");
+    json_write_u64(&w, "number", e->number);
+    json_write_u64(&w, "clock_ms", e->clock_ms);
+    json_write_text(&w, "kind", kind_name(e->kind));
+    json_write_bool(&w, "denied", e->denied);
+    json_write_text(&w, "rule", rule_name(e->rule));
+    json_write_u64(&w, "status", e->status);
+    json_write_u64(&w, "server", e->server);
+    json_write_u64(&w, "time_ms", e->time_ms);
+    json_write_u64(&w, "version", e->version);
+    json_write_u64(&w, "device", e->device);
+    json_write_u64(&w, "count", e->count);
     for (int i = 0; i < AUDIT_TEXT_COUNT; i++) {
         char text[1025]; /* of the longest, and its end */
         CHECK(e->text[i].len < sizeof text);
@@ -283,23 +287,26 @@ void audit_line_entry(struct buf *out, const struct audit_entry *e,
             memcpy(text, e->text[i].p, e->text[i].len);
         }
         text[e->text[i].len] = '\0';
-        put_json_member(out, texts[i].json, text, false);
+        json_write_text(&w, texts[i].json, text);
     }
-    put_hex(out, "hash", hash, AUDIT_HASH, true);
-    buf_str(out, "}\n");
+    put_hex(&w, "hash", hash, AUDIT_HASH);
+    json_write_finish(&w);
+    buf_char(out, '\n');
 }
 
 void audit_line_checkpoint(struct buf *out, const struct audit_checkpoint *c)
 {
-    buf_char(out, '{');
-    put_json_member(out, "type", "checkpoint", false);
-    put_json_u64(out, "number", c->number, false);
-    put_json_u64(out, "clock_ms", c->clock_ms, false);
-    put_json_u64(out, "server", c->server, false);
-    put_hex(out, "hash", c->hash, AUDIT_HASH, false);
-    put_hex(out, "key", c->key, AUDIT_KEY, false);
-    put_hex(out, "signature", c->signature, AUDIT_SIGNATURE, true);
-    buf_str(out, "}\n");
+    struct json_writer w = json_write_start(out);
+
+    json_write_text(&w, "type", "checkpoint");
+    json_write_u64(&w, "number", c->number);
+    json_write_u64(&w, "clock_ms", c->clock_ms);
+    json_write_u64(&w, "server", c->server);
+    put_hex(&w, "hash", c->hash, AUDIT_HASH);
+    put_hex(&w, "key", c->key, AUDIT_KEY);
+    put_hex(&w, "signature", c->signature, AUDIT_SIGNATURE);
+    json_write_finish(&w);
+    buf_char(out, '\n');
 }
 
 /* ---- reading lines ---- */

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "meta/command/command_link.h"
@@ -93,64 +94,66 @@ void move_tally_add(struct move_tally *sum, const struct move_tally *t)
 
 /* ---- JSON ---- */
 
-void move_tally_members(const struct move_tally *t, struct buf *out)
+void move_tally_members(const struct move_tally *t, struct json_writer *w)
 {
     for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
-        put_json_u64(out, count_names[i], t->count[i], false);
+        json_write_u64(w, count_names[i], t->count[i]);
     }
-    put_json_u64(out, "newest_ms", t->newest_ms, false);
-    put_json_member(out, "notes", t->notes, false);
-    put_json_member(out, "problems", t->problems, true);
+    json_write_u64(w, "newest_ms", t->newest_ms);
+    json_write_text(w, "notes", t->notes);
+    json_write_text(w, "problems", t->problems);
 }
 
-static void put_walk(const char *name, const struct move_walk *w,
-                     struct buf *out)
+static void put_walk(const char *name, const struct move_walk *walk,
+                     struct json_writer *w)
 {
-    char trouble[sizeof w->trouble];
+    char trouble[sizeof walk->trouble];
 
-    strcpy(trouble, w->trouble);
+    strcpy(trouble, walk->trouble);
     clean(trouble);
-    buf_printf(out, "\"%s\":{", name);
-    put_json_u64(out, "number", w->number, false);
-    put_json_u64(out, "began_ms", w->began_ms, false);
-    put_json_u64(out, "done_ms", w->done_ms, false);
-    put_json_u64(out, "due_ms", w->due_ms, false);
-    put_json_member(out, "reached", w->reached, false);
-    put_json_member(out, "trouble", trouble, false);
-    move_tally_members(&w->tally, out);
-    buf_str(out, "},");
+    json_write_object(w, name);
+    json_write_u64(w, "number", walk->number);
+    json_write_u64(w, "began_ms", walk->began_ms);
+    json_write_u64(w, "done_ms", walk->done_ms);
+    json_write_u64(w, "due_ms", walk->due_ms);
+    json_write_text(w, "reached", walk->reached);
+    json_write_text(w, "trouble", trouble);
+    move_tally_members(&walk->tally, w);
+    json_write_end(w);
 }
 
-void move_state_members(const struct move_state *s, struct buf *out)
+void move_state_members(const struct move_state *s, struct json_writer *w)
 {
-    put_json_member(out, "remote", s->remote, false);
-    put_json_u64(out, "started_ms", s->started_ms, false);
-    put_json_u64(out, "switched_ms", s->switched_ms, false);
-    put_json_bool(out, "mirrors", s->mirrors, false);
-    put_json_u64(out, "first_erasure", s->first_erasure, false);
-    put_json_u64(out, "rate", s->rate, false);
-    put_json_member(out, "order", order_names[s->order], false);
-    put_json_bool(out, "force", s->force, false);
-    put_walk("pass", &s->pass, out);
-    put_walk("last", &s->last, out);
-    put_walk("proof", &s->proof, out);
-    put_json_bool(out, "proof_bytes", s->proof_bytes, false);
-    put_json_member(out, "start_url", s->start_url, false);
-    put_json_member(out, "proof_url", s->proof_url, false);
-    put_json_member(out, "left_out", s->left_out, false);
-    put_json_member(out, "read_trouble", s->read_trouble, false);
-    buf_str(out, "\"fetched\":{");
-    move_tally_members(&s->fetched, out);
-    buf_char(out, '}');
+    json_write_text(w, "remote", s->remote);
+    json_write_u64(w, "started_ms", s->started_ms);
+    json_write_u64(w, "switched_ms", s->switched_ms);
+    json_write_bool(w, "mirrors", s->mirrors);
+    json_write_u64(w, "first_erasure", s->first_erasure);
+    json_write_u64(w, "rate", s->rate);
+    json_write_text(w, "order", order_names[s->order]);
+    json_write_bool(w, "force", s->force);
+    put_walk("pass", &s->pass, w);
+    put_walk("last", &s->last, w);
+    put_walk("proof", &s->proof, w);
+    json_write_bool(w, "proof_bytes", s->proof_bytes);
+    json_write_text(w, "start_url", s->start_url);
+    json_write_text(w, "proof_url", s->proof_url);
+    json_write_text(w, "left_out", s->left_out);
+    json_write_text(w, "read_trouble", s->read_trouble);
+    json_write_object(w, "fetched");
+    move_tally_members(&s->fetched, w);
+    json_write_end(w);
 }
 
 /* The record begins like a link's, so that apply finds the remote in it. */
 void move_state_write(const struct move_state *s, struct buf *out)
 {
+    struct json_writer w;
+
     command_link_begin(out, s->remote);
-    buf_char(out, '{');
-    move_state_members(s, out);
-    buf_char(out, '}');
+    w = json_write_start(out);
+    move_state_members(s, &w);
+    json_write_finish(&w);
 }
 
 static const char *member(const char *json, const char *name)

@@ -29,6 +29,8 @@
 #include "base/err.h"
 #include "meta/command/command_link.h"
 
+struct json_writer;
+
 /* The counters of a move, which migrates a bucket from another S3 store. They
  * are updated while the bucket is compared with that store. docs/openapi.yaml
  * explains each counter. */
@@ -150,10 +152,9 @@ struct move_state {
  * empty or damaged. */
 bool move_state_read(const void *record, size_t len, struct move_state *out);
 void move_state_write(const struct move_state *s, struct buf *out);
-/* These two functions append a struct's fields to @out as members of a JSON
- * object, without the enclosing braces. */
-void move_state_members(const struct move_state *s, struct buf *out);
-void move_tally_members(const struct move_tally *t, struct buf *out);
+/* These two functions write a struct's fields as members of the open object. */
+void move_state_members(const struct move_state *s, struct json_writer *w);
+void move_tally_members(const struct move_tally *t, struct json_writer *w);
 /* Returns the name of the move's state: "listing", "incomplete", "ready",
  * "switching", "switched" or "ending". */
 const char *move_state_name(const struct move_state *s);

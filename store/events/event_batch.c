@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "events/protocol.h"
@@ -27,40 +28,40 @@ static char *owner_of(struct store *store, const struct event *e)
     return owner;
 }
 
-static void put_record(struct store *store, struct buf *body,
+static void put_record(struct store *store, struct json_writer *w,
                        const struct event *e, uint64_t number)
 {
     char *owner = owner_of(store, e);
 
-    event_record(body, e, number, store->region, owner);
+    event_record(w, e, number, store->region, owner);
     free(owner);
 }
 
 size_t event_batch_for_http(struct store *store, const struct meta_event *list,
                             size_t count, struct buf *body)
 {
-    size_t taken = 0;
+    struct json_writer w = json_write_start(body);
+    size_t taken = 0, i;
 
-    buf_str(body, "{\"Records\":[");
-    for (size_t i = 0; i < count; i++) {
+    json_write_array(&w, "Records");
+    for (i = 0; i < count; i++) {
         struct event e;
         if (!event_read(list[i].content, list[i].len, &e)) {
             continue; /* of a later program: it is not ours to send */
         }
         if (e.type == EVENT_TEST && taken > 0) {
-            buf_str(body, "]}");
-            return i;
+            break;
         }
         if (e.type == EVENT_TEST) {
             buf_clear(body);
             event_test_message(body, &e);
             return i + 1;
         }
-        buf_str(body, taken++ > 0 ? "," : "");
-        put_record(store, body, &e, list[i].number);
+        put_record(store, &w, &e, list[i].number);
+        taken++;
     }
-    buf_str(body, "]}");
-    return count;
+    json_write_finish(&w);
+    return i;
 }
 
 void event_batch_for_broker(struct store *store, const struct meta_event *list,

@@ -5,24 +5,24 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "events/protocol.h"
 #include "meta/command/event.h"
 #include "store/documents/version_id.h"
 
-static void put_run(struct buf *out, const char *name,
-                    const struct command_bytes *value, bool last)
+static void put_run(struct json_writer *w, const char *name,
+                    const struct command_bytes *value)
 {
     char *text = mem_strndup((const char *)value->p, value->len);
 
-    put_json_member(out, name, text, last);
+    json_write_text(w, name, text);
     free(text);
 }
 
 /* As a form has it: a blank is a plus. */
-static void put_key(struct buf *out, const struct command_bytes *key)
+static void put_key(struct json_writer *w, const struct command_bytes *key)
 {
     const char *p = (const char *)key->p, *end = p + key->len;
     struct buf escaped = {0};
@@ -36,15 +36,15 @@ static void put_key(struct buf *out, const struct command_bytes *key)
         }
         p += len + (blank != NULL);
     }
-    put_json_member(out, "key", (const char *)escaped.data, false);
+    json_write_text(w, "key", (const char *)escaped.data);
     buf_free(&escaped);
 }
 
-static void put_time(struct buf *out, const char *name, uint64_t time_ms)
+static void put_time(struct json_writer *w, const char *name, uint64_t time_ms)
 {
     char text[TEXT_TIME_MAX];
 
-    put_json_member(out, name, text_iso8601(time_ms, text), false);
+    json_write_text(w, name, text_iso8601(time_ms, text));
 }
 
 /* Removed objects have neither. */
@@ -53,41 +53,42 @@ static bool has_bytes(enum event_type type)
     return type <= EVENT_UPLOAD || type >= EVENT_TAGGED;
 }
 
-static void put_object(struct buf *out, const struct event *e, uint64_t number)
+static void put_object(struct json_writer *w, const struct event *e,
+                       uint64_t number)
 {
-    char sequencer[17];
     char version[VERSION_ID_TEXT];
 
-    buf_str(out, "\"object\":{");
-    put_key(out, &e->key);
+    json_write_object(w, "object");
+    put_key(w, &e->key);
     if (has_bytes(e->type)) {
-        put_json_u64(out, "size", e->size_bytes, false);
-        put_run(out, "eTag", &e->etag, false);
+        json_write_u64(w, "size", e->size_bytes);
+        put_run(w, "eTag", &e->etag);
     }
     if (e->id.len > 0) {
-        put_run(out, "versionId", &e->id, false);
+        put_run(w, "versionId", &e->id);
     } else if (e->version != 0) {
-        put_json_member(out, "versionId", version_id_text(e->version, version),
-                        false);
+        json_write_text(w, "versionId", version_id_text(e->version, version));
     }
-    snprintf(sequencer, sizeof sequencer, "%016llX",
-             (unsigned long long)number);
-    put_json_member(out, "sequencer", sequencer, true);
-    buf_char(out, '}');
+    json_write_textf(w, "sequencer", "%016llX", (unsigned long long)number);
+    json_write_end(w);
 }
 
-/* Appends the member, after a comma, that AWS adds to these two events. */
-static void put_class_data(struct buf *out, const struct event *e)
+/* Writes the member that AWS adds to these two events. */
+static void put_class_data(struct json_writer *w, const struct event *e)
 {
     if (e->type == EVENT_RESTORED) {
-        buf_str(out, ",\"glacierEventData\":{\"restoreEventData\":{");
-        put_time(out, "lifecycleRestorationExpiryTime", e->expires_ms);
-        put_run(out, "lifecycleRestoreStorageClass", &e->class, true);
-        buf_str(out, "}}");
+        json_write_object(w, "glacierEventData");
+        json_write_object(w, "restoreEventData");
+        put_time(w, "lifecycleRestorationExpiryTime", e->expires_ms);
+        put_run(w, "lifecycleRestoreStorageClass", &e->class);
+        json_write_end(w);
+        json_write_end(w);
     } else if (e->type == EVENT_TRANSITION) {
-        buf_str(out, ",\"lifecycleEventData\":{\"transitionEventData\":{");
-        put_run(out, "destinationStorageClass", &e->class, true);
-        buf_str(out, "}}");
+        json_write_object(w, "lifecycleEventData");
+        json_write_object(w, "transitionEventData");
+        put_run(w, "destinationStorageClass", &e->class);
+        json_write_end(w);
+        json_write_end(w);
     }
 }
 
@@ -101,46 +102,47 @@ static const char *version_of(enum event_type type)
 }
 
 /* @prefix goes before the name of the event. */
-static void put_record(struct buf *out, const struct event *e, uint64_t number,
-                       const char *region, const char *owner,
+static void put_record(struct json_writer *w, const struct event *e,
+                       uint64_t number, const char *region, const char *owner,
                        const char *prefix)
 {
-    char *arn =
-        mem_printf("arn:aws:s3:::%.*s", (int)e->bucket.len, e->bucket.p);
-
-    buf_char(out, '{');
-    put_json_member(out, "eventVersion", version_of(e->type), false);
-    put_json_member(out, "eventSource", "aws:s3", false);
-    put_json_member(out, "awsRegion", region, false);
-    put_time(out, "eventTime", e->time_ms);
-    buf_printf(out, "\"eventName\":\"%s%s\",", prefix, event_name(e->type));
-    buf_str(out, "\"userIdentity\":{");
-    put_run(out, "principalId", &e->user, true);
-    buf_str(out, "},\"requestParameters\":{");
-    put_run(out, "sourceIPAddress", &e->address, true);
-    buf_str(out, "},\"responseElements\":{");
-    put_run(out, "x-amz-request-id", &e->request, false);
-    put_run(out, "x-amz-id-2", &e->request, true);
-    buf_str(out, "},\"s3\":{\"s3SchemaVersion\":\"1.0\",");
-    put_run(out, "configurationId", &e->rule, false);
-    buf_str(out, "\"bucket\":{");
-    put_run(out, "name", &e->bucket, false);
-    buf_str(out, "\"ownerIdentity\":{");
-    put_json_member(out, "principalId", owner, true);
-    buf_str(out, "},");
-    put_json_member(out, "arn", arn, true);
-    buf_str(out, "},");
-    put_object(out, e, number);
-    buf_char(out, '}');
-    put_class_data(out, e);
-    buf_char(out, '}');
-    free(arn);
+    json_write_object(w, NULL);
+    json_write_text(w, "eventVersion", version_of(e->type));
+    json_write_text(w, "eventSource", "aws:s3");
+    json_write_text(w, "awsRegion", region);
+    put_time(w, "eventTime", e->time_ms);
+    json_write_textf(w, "eventName", "%s%s", prefix, event_name(e->type));
+    json_write_object(w, "userIdentity");
+    put_run(w, "principalId", &e->user);
+    json_write_end(w);
+    json_write_object(w, "requestParameters");
+    put_run(w, "sourceIPAddress", &e->address);
+    json_write_end(w);
+    json_write_object(w, "responseElements");
+    put_run(w, "x-amz-request-id", &e->request);
+    put_run(w, "x-amz-id-2", &e->request);
+    json_write_end(w);
+    json_write_object(w, "s3");
+    json_write_text(w, "s3SchemaVersion", "1.0");
+    put_run(w, "configurationId", &e->rule);
+    json_write_object(w, "bucket");
+    put_run(w, "name", &e->bucket);
+    json_write_object(w, "ownerIdentity");
+    json_write_text(w, "principalId", owner);
+    json_write_end(w);
+    json_write_textf(w, "arn", "arn:aws:s3:::%.*s", (int)e->bucket.len,
+                     e->bucket.p);
+    json_write_end(w);
+    put_object(w, e, number);
+    json_write_end(w);
+    put_class_data(w, e);
+    json_write_end(w);
 }
 
-void event_record(struct buf *out, const struct event *e, uint64_t number,
+void event_record(struct json_writer *w, const struct event *e, uint64_t number,
                   const char *region, const char *owner)
 {
-    put_record(out, e, number, region, owner, "");
+    put_record(w, e, number, region, owner, "");
 }
 
 void event_broker_message(struct protocol_message *out, const struct event *e,
@@ -148,24 +150,28 @@ void event_broker_message(struct protocol_message *out, const struct event *e,
                           const char *owner)
 {
     struct buf body = {0};
+    struct json_writer w = json_write_start(&body);
     size_t len;
 
     out->key = mem_printf("%.*s/%.*s", (int)e->bucket.len, e->bucket.p,
                           (int)e->key.len, e->key.p);
-    buf_printf(&body, "{\"EventName\":\"s3:%s\",", event_name(e->type));
-    put_json_member(&body, "Key", out->key, false);
-    buf_str(&body, "\"Records\":[");
-    put_record(&body, e, number, region, owner, "s3:");
-    buf_str(&body, "]}");
+    json_write_textf(&w, "EventName", "s3:%s", event_name(e->type));
+    json_write_text(&w, "Key", out->key);
+    json_write_array(&w, "Records");
+    put_record(&w, e, number, region, owner, "s3:");
+    json_write_finish(&w);
     out->body = (char *)buf_take(&body, &len);
 }
 
 void event_test_message(struct buf *out, const struct event *e)
 {
-    buf_str(out, "{\"Service\":\"Amazon S3\",\"Event\":\"s3:TestEvent\",");
-    put_time(out, "Time", e->time_ms);
-    put_run(out, "Bucket", &e->bucket, false);
-    put_run(out, "RequestId", &e->request, false);
-    put_run(out, "HostId", &e->request, true);
-    buf_char(out, '}');
+    struct json_writer w = json_write_start(out);
+
+    json_write_text(&w, "Service", "Amazon S3");
+    json_write_text(&w, "Event", "s3:TestEvent");
+    put_time(&w, "Time", e->time_ms);
+    put_run(&w, "Bucket", &e->bucket);
+    put_run(&w, "RequestId", &e->request);
+    put_run(&w, "HostId", &e->request);
+    json_write_finish(&w);
 }

@@ -9,12 +9,13 @@
 #include <stdint.h>
 
 struct buf;
+struct json_writer;
 struct event;
 struct protocol_message;
 
 /* One member of "Records". @owner: of the bucket. The sequencer is @number in
  * 16 hex digits: of two events of a key the later one has the greater. */
-void event_record(struct buf *out, const struct event *e, uint64_t number,
+void event_record(struct json_writer *w, const struct event *e, uint64_t number,
                   const char *region, const char *owner);
 /* Builds the message for a broker, in MinIO's form: EventName, Key and one
  * record, whose eventName begins with "s3:". The caller frees both texts. */

@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "policy/iam.h"
@@ -151,30 +151,26 @@ int iam_record_read(const void *p, size_t len, struct iam_record *out,
 }
 
 static void write_list(const char *name, const struct iam_list *l,
-                       struct buf *out)
+                       struct json_writer *w)
 {
-    buf_printf(out, ",\"%s\":{", name);
+    json_write_object(w, name);
     for (size_t i = 0; i < l->count; i++) {
-        put_json_text(out, l->entries[i].name);
-        buf_char(out, ':');
-        put_json_text(out, l->entries[i].text);
-        if (i + 1 < l->count) {
-            buf_char(out, ',');
-        }
+        json_write_text(w, l->entries[i].name, l->entries[i].text);
     }
-    buf_char(out, '}');
+    json_write_end(w);
 }
 
 void iam_record_write(const struct iam_record *u, struct buf *out)
 {
-    buf_char(out, '{');
-    put_json_member(out, "path", u->path, false);
-    put_json_member(out, "id", u->id, true);
-    write_list("policies", &u->policies, out);
-    write_list("attached", &u->attached, out);
-    write_list("inactive", &u->inactive, out);
-    write_list("about", &u->about, out);
-    buf_char(out, '}');
+    struct json_writer w = json_write_start(out);
+
+    json_write_text(&w, "path", u->path);
+    json_write_text(&w, "id", u->id);
+    write_list("policies", &u->policies, &w);
+    write_list("attached", &u->attached, &w);
+    write_list("inactive", &u->inactive, &w);
+    write_list("about", &u->about, &w);
+    json_write_finish(&w);
 }
 
 void iam_record_free(struct iam_record *u)

@@ -5,8 +5,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -71,37 +71,40 @@ int key_terms_read(const char *text, struct key_terms *out, struct err *err)
     return rc;
 }
 
-static void write_text(struct buf *out, const char *name, const char *text)
+static void write_text(struct json_writer *w, const char *name,
+                       const char *text)
 {
     if (text != NULL) {
-        put_json_member(out, name, text, false);
+        json_write_text(w, name, text);
     }
 }
 
 void key_terms_write(const struct key_terms *t, struct buf *out)
 {
-    struct buf members = {0};
+    struct buf text = {0};
+    struct json_writer w = json_write_start(&text);
 
-    write_text(&members, "policy", t->policy);
-    write_text(&members, "name", t->name);
-    write_text(&members, "description", t->description);
-    write_text(&members, "original", t->original);
+    write_text(&w, "policy", t->policy);
+    write_text(&w, "name", t->name);
+    write_text(&w, "description", t->description);
+    write_text(&w, "original", t->original);
     if (t->expires_ms != 0) {
-        put_json_u64(&members, "expires_ms", t->expires_ms, false);
+        json_write_u64(&w, "expires_ms", t->expires_ms);
     }
     if (t->lifetime_ms != 0) {
-        put_json_u64(&members, "lifetime_ms", t->lifetime_ms, false);
+        json_write_u64(&w, "lifetime_ms", t->lifetime_ms);
     }
     if (t->disabled) {
-        put_json_bool(&members, "disabled", true, false);
+        json_write_bool(&w, "disabled", true);
     }
     if (t->configured) {
-        put_json_bool(&members, "configured", true, false);
+        json_write_bool(&w, "configured", true);
     }
-    if (members.len > 0) { /* the last comma is left out */
-        buf_printf(out, "{%.*s}", (int)members.len - 1, (char *)members.data);
+    json_write_finish(&w);
+    if (text.len > strlen("{}")) { /* a key without terms stores nothing */
+        buf_append(out, text.data, text.len);
     }
-    buf_free(&members);
+    buf_free(&text);
 }
 
 void key_terms_free(struct key_terms *t)

@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "policy/iam.h"
@@ -98,16 +98,20 @@ static bool set_equals(struct set *a, struct set *b)
     return i == a->count && i == b->count;
 }
 
+/* Statements are sorted and merged by their unfinished text, so they are put
+ * together from pieces and not by one writer. */
 static void put_list(struct buf *out, const char *name, struct set *s)
 {
+    struct json_writer w = {.out = out};
+
     set_sort(s);
-    put_json_text(out, name);
-    buf_str(out, ":[");
+    json_write_quoted(out, name);
+    buf_char(out, ':');
+    json_write_array(&w, NULL);
     for (size_t i = 0; i < s->count; i++) {
-        buf_str(out, i > 0 ? "," : "");
-        put_json_text(out, s->items[i]);
+        json_write_text(&w, NULL, s->items[i]);
     }
-    buf_char(out, ']');
+    json_write_finish(&w);
 }
 
 /* ---- one statement of MinIO ---- */
@@ -174,7 +178,7 @@ static int read_condition(struct statement *s, const char *op,
         rc = refuse(err, "Condition: \"%.80s\" is not an operator", op);
     }
     if (rc == 0) {
-        put_json_text(&text, ours);
+        json_write_quoted(&text, ours);
         buf_str(&text, ":{");
         put_list(&text, key->name, &values);
         set_add(&s->conditions, (char *)text.data);

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "meta/meta_rebuild.h"
@@ -103,24 +103,23 @@ bool cleanness_all(const struct cleanness *c, uint64_t entry,
     return true;
 }
 
-void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
-                    const uint64_t *shares, bool done)
+void cleanness_json(struct json_writer *w, const struct cleanness *c,
+                    uint64_t entry, const uint64_t *shares, bool done)
 {
-    const char *comma = "", *aside = "";
+    const char *aside = "";
 
-    put_json_bool(b, "clean", done && cleanness_all(c, entry, shares), false);
-    buf_str(b, "\"unclean\":[");
+    json_write_bool(w, "clean", done && cleanness_all(c, entry, shares));
+    json_write_array(w, "unclean");
     for (size_t i = 0; i < c->server_count; i++) {
         if (!is_clean(c, c->servers[i], entry, shares)) {
-            buf_printf(b, "%s%u", comma, c->servers[i]);
-            comma = ",";
+            json_write_u64(w, NULL, c->servers[i]);
             if (c->servers[i] == c->own && c->aside != NULL) {
                 aside = c->aside;
             }
         }
     }
-    buf_str(b, "],");
-    put_json_member(b, "aside", aside, true);
+    json_write_end(w);
+    json_write_text(w, "aside", aside);
 }
 
 enum cleanness_drives cleanness_drives(const struct cleanness *c,
@@ -178,20 +177,12 @@ bool cleanness_waits(const struct cleanness *c, uint64_t entry, struct buf *why)
 }
 
 void cleanness_put_copies(const struct cleanness *c, uint64_t entry,
-                          struct buf *out)
+                          struct json_writer *w)
 {
-    const char *comma = "";
-
-    buf_char(out, '[');
     for (size_t i = 0; i < c->follows.count; i++) {
         const struct meta_follow *at = &c->follows.items[i];
         if (at->whole < entry) {
-            char *name = mem_printf("%s/%s", at->url, at->path);
-            buf_str(out, comma);
-            put_json_text(out, name);
-            comma = ",";
-            free(name);
+            json_write_textf(w, NULL, "%s/%s", at->url, at->path);
         }
     }
-    buf_char(out, ']');
 }

@@ -20,6 +20,7 @@
 
 struct buf;
 struct err;
+struct json_writer;
 struct store;
 struct meta_erase_clean;
 
@@ -59,8 +60,8 @@ bool cleanness_all(const struct cleanness *c, uint64_t entry,
  * - "unclean" lists the servers that still have traces of the keys.
  * - "aside" is the path of an old catalogue folder that must be removed before
  *   this server counts as clean. It is "" if there is no such folder. */
-void cleanness_json(struct buf *b, const struct cleanness *c, uint64_t entry,
-                    const uint64_t *shares, bool done);
+void cleanness_json(struct json_writer *w, const struct cleanness *c,
+                    uint64_t entry, const uint64_t *shares, bool done);
 
 enum cleanness_drives {
     /* The erasure finished before all servers could purge, and no purge has run
@@ -78,9 +79,9 @@ enum cleanness_drives cleanness_drives(const struct cleanness *c,
  * NULL. */
 bool cleanness_waits(const struct cleanness *c, uint64_t entry,
                      struct buf *why);
-/* Appends a JSON array of the places whose copy of the catalogue may still have
- * what that erasure has erased. */
+/* Writes into the open array the places whose copy of the catalogue may still
+ * have what that erasure has erased. */
 void cleanness_put_copies(const struct cleanness *c, uint64_t entry,
-                          struct buf *out);
+                          struct json_writer *w);
 
 #endif

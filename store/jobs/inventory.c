@@ -18,7 +18,7 @@
 #include <time.h>
 
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -61,9 +61,9 @@ struct report {
     const struct s3_inventory *config;
     struct access_bucket *source;
     uint64_t began_ms;
-    struct buf csv;   /* lines that are not yet in a file */
-    struct buf files; /* for the manifest, as JSON */
-    struct buf links; /* for symlink.txt */
+    struct buf csv;              /* lines that are not yet in a file */
+    struct json_writer manifest; /* its list of files is open */
+    struct buf links;            /* for symlink.txt */
 };
 
 /* ---- the destination ---- */
@@ -111,11 +111,11 @@ static int write_file(struct report *r, struct err *err)
     buf_clear(&r->csv);
     rc = write_object(r, name, "application/gzip", &packed, err);
     key = s3_inventory_key(r->bucket, r->config, name);
-    buf_str(&r->files, r->files.len > 0 ? ",{" : "{");
-    put_json_member(&r->files, "key", key, false);
-    put_json_u64(&r->files, "size", packed.len, false);
-    put_json_member(&r->files, "MD5checksum", md5_of(&packed, md5), true);
-    buf_char(&r->files, '}');
+    json_write_object(&r->manifest, NULL);
+    json_write_text(&r->manifest, "key", key);
+    json_write_u64(&r->manifest, "size", packed.len);
+    json_write_text(&r->manifest, "MD5checksum", md5_of(&packed, md5));
+    json_write_end(&r->manifest);
     buf_printf(&r->links, "s3://%s/%s\n", r->config->bucket, key);
     buf_free(&packed);
     free(key);
@@ -181,44 +181,49 @@ static int write_files(struct report *r, struct job *job, struct err *err)
     return rc == 0 && r->csv.len > 0 ? write_file(r, err) : rc;
 }
 
-static void put_manifest(const struct report *r, struct buf *out)
+static void begin_manifest(struct report *r, struct buf *out)
 {
-    buf_printf(out,
-               "{\"sourceBucket\":\"%s\","
-               "\"destinationBucket\":\"arn:aws:s3:::%s\","
-               "\"version\":\"2016-11-30\",\"creationTimestamp\":\"%llu\","
-               "\"fileFormat\":\"CSV\",\"fileSchema\":\"",
-               r->bucket, r->config->bucket, (unsigned long long)r->began_ms);
-    inventory_csv_schema(r->config, out);
-    buf_str(out, "\",\"files\":[");
-    buf_append(out, r->files.data, r->files.len);
-    buf_str(out, "]}\n");
+    struct json_writer *w = &r->manifest;
+    struct buf schema = {0};
+
+    inventory_csv_schema(r->config, &schema);
+    *w = json_write_start(out);
+    json_write_text(w, "sourceBucket", r->bucket);
+    json_write_textf(w, "destinationBucket", "arn:aws:s3:::%s",
+                     r->config->bucket);
+    json_write_text(w, "version", "2016-11-30");
+    json_write_textf(w, "creationTimestamp", "%llu",
+                     (unsigned long long)r->began_ms);
+    json_write_text(w, "fileFormat", "CSV");
+    json_write_text(w, "fileSchema", (const char *)schema.data);
+    json_write_array(w, "files");
+    buf_free(&schema);
 }
 
 static int write_manifest(struct report *r, struct err *err)
 {
     time_t seconds = (time_t)(r->began_ms / 1000);
     char name[64], md5[2 * DIGEST_MAX + 1];
-    struct buf manifest = {0}, checksum = {0};
+    struct buf *manifest = r->manifest.out, checksum = {0};
     struct tm tm;
     int rc = 0;
 
     gmtime_r(&seconds, &tm);
-    put_manifest(r, &manifest);
-    buf_printf(&checksum, "%s\n", md5_of(&manifest, md5));
+    json_write_finish(&r->manifest);
+    buf_char(manifest, '\n');
+    buf_printf(&checksum, "%s\n", md5_of(manifest, md5));
     if (r->links.len > 0) {
         strftime(name, sizeof name, "hive/dt=%Y-%m-%d-%H-%M/symlink.txt", &tm);
         rc = write_object(r, name, "text/plain", &r->links, err);
     }
     if (rc == 0) {
         strftime(name, sizeof name, "%Y-%m-%dT%H-%MZ/manifest.json", &tm);
-        rc = write_object(r, name, "application/json", &manifest, err);
+        rc = write_object(r, name, "application/json", manifest, err);
     }
     if (rc == 0) {
         strftime(name, sizeof name, "%Y-%m-%dT%H-%MZ/manifest.checksum", &tm);
         rc = write_object(r, name, "text/plain", &checksum, err);
     }
-    buf_free(&manifest);
     buf_free(&checksum);
     return rc;
 }
@@ -232,6 +237,7 @@ static int write_report(struct inventory *v, const struct task *t,
                        .task = t,
                        .config = c,
                        .began_ms = store_date_ms(v->store)};
+    struct buf manifest = {0};
     char task[JOB_TASK_MAX];
     int rc = task_check(v->store, t, err);
 
@@ -241,6 +247,7 @@ static int write_report(struct inventory *v, const struct task *t,
         rc = access_bucket(v->store, bucket, &r.source, err);
     }
     if (rc == 0) {
+        begin_manifest(&r, &manifest);
         rc = write_files(&r, v->job, err);
     }
     if (rc == 0) {
@@ -248,7 +255,7 @@ static int write_report(struct inventory *v, const struct task *t,
     }
     access_bucket_free(r.source);
     buf_free(&r.csv);
-    buf_free(&r.files);
+    buf_free(&manifest);
     buf_free(&r.links);
     return rc;
 }

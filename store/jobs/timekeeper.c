@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -90,7 +90,7 @@ void timekeeper_facts(struct store *store, struct time_facts *out)
     }
 }
 
-void timekeeper_json(struct store *store, struct buf *out)
+void timekeeper_json(struct store *store, struct json_writer *w)
 {
     char says[TIME_SAYS_MAX];
     struct time_facts f;
@@ -98,13 +98,11 @@ void timekeeper_json(struct store *store, struct buf *out)
 
     timekeeper_facts(store, &f);
     todo = time_advice(&f, says);
-    buf_char(out, '{');
-    put_json_u64(out, "own_ms", f.own_ms, false);
-    put_json_u64(out, "agreed_ms", f.agreed_ms, false);
-    put_json_u64(out, "latest_ms", f.latest_ms, false);
-    put_json_member(out, "says", says, false);
-    put_json_member(out, "todo", todo, true);
-    buf_char(out, '}');
+    json_write_u64(w, "own_ms", f.own_ms);
+    json_write_u64(w, "agreed_ms", f.agreed_ms);
+    json_write_u64(w, "latest_ms", f.latest_ms);
+    json_write_text(w, "says", says);
+    json_write_text(w, "todo", todo);
 }
 
 /* ---- what is told ---- */

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct buf;
+struct json_writer;
 struct store;
 
 /* Clocks may differ by this much without a warning. S3 allows the same clock
@@ -45,9 +45,9 @@ enum time_trouble time_judge(const struct time_facts *f);
 const char *time_advice(const struct time_facts *f, char says[TIME_SAYS_MAX]);
 
 void timekeeper_facts(struct store *store, struct time_facts *out);
-/* Appends a JSON object that reports on the clocks. It holds the times from
+/* Writes a report on the clocks into the open object: the times from
  * timekeeper_facts, and the description and the advice from time_advice. */
-void timekeeper_json(struct store *store, struct buf *out);
+void timekeeper_json(struct store *store, struct json_writer *w);
 
 /* Corrects the cluster's time at startup, in case the system clocks were set
  * back while the server was down. Otherwise the time stored in the catalogue

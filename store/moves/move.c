@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
 #include "meta/meta_record.h"
@@ -75,7 +76,7 @@ int move_old_copies(struct store *store, const struct meta_erase *e,
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
-static int put_buckets(struct s3_client *client, struct buf *out,
+static int put_buckets(struct s3_client *client, struct json_writer *w,
                        struct err *err)
 {
     struct s3_buckets buckets;
@@ -84,13 +85,13 @@ static int put_buckets(struct s3_client *client, struct buf *out,
     if (rc != 0) {
         return rc;
     }
-    buf_str(out, "{\"buckets\":[");
+    json_write_array(w, "buckets");
     for (size_t i = 0; i < buckets.count; i++) {
-        buf_str(out, i > 0 ? ",{" : "{");
-        put_json_member(out, "name", buckets.items[i].name, true);
-        buf_char(out, '}');
+        json_write_object(w, NULL);
+        json_write_text(w, "name", buckets.items[i].name);
+        json_write_end(w);
     }
-    buf_str(out, "]}\n");
+    json_write_end(w);
     s3_buckets_free(&buckets);
     return 0;
 }
@@ -150,7 +151,8 @@ static int get_document(struct s3_client *client, const char *bucket,
 /* The document is "" if the bucket has none, or its store has no such setting.
  */
 static int put_setting(struct s3_client *client, const char *bucket,
-                       const char *setting, struct buf *out, struct err *err)
+                       const char *setting, struct json_writer *w,
+                       struct err *err)
 {
     struct remote_bucket there = {.kind = REMOTE_PLAIN};
     char *document = NULL;
@@ -168,9 +170,10 @@ static int put_setting(struct s3_client *client, const char *bucket,
         free(document);
         return rc;
     }
-    buf_str(out, there.kind == REMOTE_MINIO ? "{\"minio\":true," : "{");
-    put_json_member(out, "document", document != NULL ? document : "", true);
-    buf_str(out, "}\n");
+    if (there.kind == REMOTE_MINIO) {
+        json_write_bool(w, "minio", true);
+    }
+    json_write_text(w, "document", document != NULL ? document : "");
     free(document);
     return 0;
 }
@@ -190,20 +193,20 @@ int move_get_remote(struct store *store, const char *name,
 /* The move's own transfers may be what keeps the old store busy, so this asks
  * for as long as it would wait for an answer. The client pauses in between. */
 static int ask(struct s3_client *client, const char *bucket,
-               const char *setting, struct buf *json, struct err *err)
+               const char *setting, struct json_writer *w, struct err *err)
 {
     uint64_t end_ms = clock_mono_ms() + ANSWER_MS;
     int rc;
 
     do {
-        rc = bucket != NULL ? put_setting(client, bucket, setting, json, err)
-                            : put_buckets(client, json, err);
+        rc = bucket != NULL ? put_setting(client, bucket, setting, w, err)
+                            : put_buckets(client, w, err);
     } while (rc == ERR_BUSY && clock_mono_ms() < end_ms);
     return rc;
 }
 
 int move_ask_remote(struct store *store, const char *remote, const char *bucket,
-                    const char *setting, struct buf *json, struct err *err)
+                    const char *setting, struct json_writer *w, struct err *err)
 {
     struct meta_remote r = {0};
     struct s3_client *client = NULL;
@@ -212,7 +215,7 @@ int move_ask_remote(struct store *store, const char *remote, const char *bucket,
     if (rc == 0) {
         rc = remote_client(store, &r, ANSWER_MS, &client, err);
     }
-    if (rc == 0 && ask(client, bucket, setting, json, err) != 0) {
+    if (rc == 0 && ask(client, bucket, setting, w, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "%s", remote);
     }
     s3_client_free(client);
@@ -326,9 +329,10 @@ static int prepare_start(struct store *store, struct asked *a, struct err *err)
         .bucket = r->bucket, .kind = META_RECORD_MOVED, .change = set_moved};
     struct meta_remote remote = {0};
     struct buf unused = {0};
+    struct json_writer w = json_write_start(&unused);
     /* The bucket must be in the old store too. */
-    int rc = move_ask_remote(store, r->remote, r->bucket, "versioning", &unused,
-                             err);
+    int rc =
+        move_ask_remote(store, r->remote, r->bucket, "versioning", &w, err);
 
     buf_free(&unused);
     if (rc == 0) {

@@ -24,6 +24,7 @@
 #include "meta/read/meta_away.h"
 #include "store/documents/move_state.h"
 
+struct json_writer;
 struct meta_erase;
 struct meta_remote;
 struct store;
@@ -53,11 +54,12 @@ int move_get_remote(struct store *store, const char *name,
                     struct meta_remote *out, struct err *err);
 /* Fetches the configuration document @setting of @bucket from a remote store.
  * If @bucket is NULL, it fetches the remote's list of buckets instead. It
- * appends the result to @json, in the form that /-/moves/source returns.
+ * writes the members of the answer to /-/moves/source into the open object.
  * Returns ERR_NOT_FOUND if there is no such remote, and ERR_PRECONDITION if the
  * remote refuses or does not answer. */
 int move_ask_remote(struct store *store, const char *remote, const char *bucket,
-                    const char *setting, struct buf *json, struct err *err);
+                    const char *setting, struct json_writer *w,
+                    struct err *err);
 
 enum move_verb {
     MOVE_DO_START,

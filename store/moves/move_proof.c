@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "meta/read/meta_link.h"
@@ -331,27 +331,27 @@ const struct job_kind move_proof_job = {
 /* ---- the document ---- */
 
 static void put_proof(const struct store *store, const char *bucket,
-                      const struct move_state *s, struct buf *out)
+                      const struct move_state *s, struct json_writer *w)
 {
     const uint64_t *count = s->proof.tally.count;
     char text[2 * sizeof store->cluster_id + TEXT_TIME_MAX];
 
-    buf_str(out, "{\"godwit\":\"move proof\",");
-    put_json_member(out, "cluster",
-                    text_hex(store->cluster_id, sizeof store->cluster_id, text),
-                    false);
-    put_json_member(out, "bucket", bucket, false);
-    put_json_member(out, "old_store", s->proof_url, false);
-    put_json_member(out, "began", text_iso8601(s->proof.began_ms, text), false);
-    put_json_member(out, "done", text_iso8601(s->proof.done_ms, text), false);
-    put_json_bool(out, "bytes_compared",
-                  s->proof_bytes && count[MOVE_AWAY] == 0, false);
-    put_json_bool(
-        out, "complete",
-        count[MOVE_MISSING] + count[MOVE_DIFFERENT] + count[MOVE_FAILED] == 0,
-        false);
-    move_tally_members(&s->proof.tally, out);
-    buf_char(out, '}');
+    json_write_object(w, NULL);
+    json_write_text(w, "godwit", "move proof");
+    json_write_text(
+        w, "cluster",
+        text_hex(store->cluster_id, sizeof store->cluster_id, text));
+    json_write_text(w, "bucket", bucket);
+    json_write_text(w, "old_store", s->proof_url);
+    json_write_text(w, "began", text_iso8601(s->proof.began_ms, text));
+    json_write_text(w, "done", text_iso8601(s->proof.done_ms, text));
+    json_write_bool(w, "bytes_compared",
+                    s->proof_bytes && count[MOVE_AWAY] == 0);
+    json_write_bool(
+        w, "complete",
+        count[MOVE_MISSING] + count[MOVE_DIFFERENT] + count[MOVE_FAILED] == 0);
+    move_tally_members(&s->proof.tally, w);
+    json_write_end(w);
 }
 
 int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
@@ -367,7 +367,7 @@ int move_signed_proof(struct store *store, const char *bucket, struct buf *out,
                      "store yet; run godwit move prove");
     }
     if (rc == 0) {
-        put_proof(store, bucket, &s, &payload);
+        put_proof(store, bucket, &s, &(struct json_writer){.out = &payload});
         rc = audit_sign_document(store, payload.data, payload.len, out, err);
     }
     buf_free(&payload);

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "crypto/digest.h"
 #include "meta/command/command_away.h"
@@ -44,27 +45,27 @@ static void parse(const char *json, struct storage_class *c)
     c->checked_ms = json_u64(json, "checked_ms");
 }
 
-void class_put_members(const struct storage_class *c, struct buf *out)
+void class_put_members(const struct storage_class *c, struct json_writer *w)
 {
     char ec[EC_POLICY_TEXT_MAX];
 
-    put_json_member(out, "state", states[c->state], false);
-    put_json_member(out, "trouble", c->trouble, false);
+    json_write_text(w, "state", states[c->state]);
+    json_write_text(w, "trouble", c->trouble);
     if (!class_is_remote(c)) {
-        put_json_member(out, "ec", ec_policy_text(c->policy, ec), false);
-        put_json_member(out, "drives", c->zones, false);
-        put_json_member(out, "label", c->label, false);
-        put_json_u64(out, "realm", c->realm, false);
+        json_write_text(w, "ec", ec_policy_text(c->policy, ec));
+        json_write_text(w, "drives", c->zones);
+        json_write_text(w, "label", c->label);
+        json_write_u64(w, "realm", c->realm);
         return;
     }
-    put_json_member(out, "remote", c->remote, false);
-    put_json_member(out, "bucket", c->bucket, false);
-    put_json_member(out, "prefix", c->prefix, false);
-    put_json_u64(out, "piece_bytes", c->piece_bytes, false);
-    put_json_u64(out, "keep_ms", c->keep_ms, false);
-    put_json_u64(out, "read_max", c->read_max, false);
-    put_json_u64(out, "check_ms", c->check_ms, false);
-    put_json_u64(out, "checked_ms", c->checked_ms, false);
+    json_write_text(w, "remote", c->remote);
+    json_write_text(w, "bucket", c->bucket);
+    json_write_text(w, "prefix", c->prefix);
+    json_write_u64(w, "piece_bytes", c->piece_bytes);
+    json_write_u64(w, "keep_ms", c->keep_ms);
+    json_write_u64(w, "read_max", c->read_max);
+    json_write_u64(w, "check_ms", c->check_ms);
+    json_write_u64(w, "checked_ms", c->checked_ms);
 }
 
 /* ---- reading ---- */
@@ -148,11 +149,11 @@ bool class_is_open(struct store *store, const char *name, bool local)
 void class_command(const struct storage_class *c, bool remove, struct buf *out)
 {
     struct buf document = {0};
+    struct json_writer w = json_write_start(&document);
 
-    buf_char(&document, '{');
-    class_put_members(c, &document);
-    put_json_u64(&document, "version", 1, true);
-    buf_char(&document, '}');
+    class_put_members(c, &w);
+    json_write_u64(&w, "version", 1);
+    json_write_finish(&w);
     COMMAND(out, CLASS_PUT, .name = bytes_of(c->name),
             .remote = bytes_of(c->remote),
             .read = bytes_of(c->document != NULL ? c->document : ""),

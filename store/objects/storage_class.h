@@ -20,6 +20,7 @@
 #include "meta/command/command_away.h"
 
 struct buf;
+struct json_writer;
 struct store;
 
 /* The longest list of zones, in bytes: 16 names of 63 bytes, with commas. */
@@ -101,9 +102,8 @@ uint64_t classes_digest(const struct classes *all);
  * classes_read. */
 bool class_is_open(struct store *store, const char *name, bool local);
 
-/* Appends the JSON members of the class's document, each followed by a
- * comma. */
-void class_put_members(const struct storage_class *c, struct buf *out);
+/* Writes the members of the class's document into the open object. */
+void class_put_members(const struct storage_class *c, struct json_writer *w);
 /* Appends the catalogue command that stores the class @c, or that removes it if
  * @remove is true. The command fails with ERR_PRECONDITION if the class has
  * changed since it was read. */

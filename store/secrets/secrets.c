@@ -7,7 +7,7 @@
 #include "base/alarm.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
@@ -200,7 +200,7 @@ int secrets_count(struct store *store, struct secrets_census *out,
     return rc;
 }
 
-int secrets_json(struct store *store, struct buf *out, struct err *err)
+int secrets_json(struct store *store, struct json_writer *w, struct err *err)
 {
     struct meta_secrets state[META_PARTITIONS_MAX] = {{.begun = false}};
     uint64_t entries[META_PARTITIONS_MAX] = {0};
@@ -216,13 +216,13 @@ int secrets_json(struct store *store, struct buf *out, struct err *err)
         entries[i] = state[i].entry;
     }
     if (rc == 0) {
-        buf_str(out, "\"secrets\":{");
-        put_json_bool(out, "encrypting", state[0].begun, false);
-        put_json_u64(out, "plaintext", census.plaintext, false);
-        put_json_u64(out, "unreadable", census.unreadable, false);
-        cleanness_json(out, &c, entries[0], entries + 1,
+        json_write_object(w, "secrets");
+        json_write_bool(w, "encrypting", state[0].begun);
+        json_write_u64(w, "plaintext", census.plaintext);
+        json_write_u64(w, "unreadable", census.unreadable);
+        cleanness_json(w, &c, entries[0], entries + 1,
                        state[0].begun && census.plaintext == 0);
-        buf_char(out, '}');
+        json_write_end(w);
     }
     cleanness_free(&c);
     return rc;

@@ -15,6 +15,7 @@
 #include "meta/command/command_secret.h"
 
 struct err;
+struct json_writer;
 struct store;
 
 struct secrets_census {
@@ -28,7 +29,7 @@ struct secrets_census {
 int secrets_count(struct store *store, struct secrets_census *out,
                   struct err *err);
 
-/* Appends the JSON member "secrets" of GET /-/master-keys. */
-int secrets_json(struct store *store, struct buf *out, struct err *err);
+/* Writes the member "secrets" of GET /-/master-keys. */
+int secrets_json(struct store *store, struct json_writer *w, struct err *err);
 
 #endif

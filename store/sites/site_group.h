@@ -26,6 +26,7 @@
 
 struct buf;
 struct err;
+struct json_writer;
 struct s3_client;
 struct site;
 struct store;
@@ -78,9 +79,9 @@ int site_trust(struct store *store, const char *id, const char *ca,
 int site_leave(struct store *store, const char *id, bool force,
                struct err *err);
 
-/* Appends the JSON response to GET /-/site. If @alone is set, it does not
- * contact the other sites. */
-int site_status(struct store *store, bool alone, struct buf *out,
+/* Writes the members of the answer to GET /-/site. If @alone is set, it does
+ * not contact the other sites. */
+int site_status(struct store *store, bool alone, struct json_writer *w,
                 struct err *err);
 
 /* Clears the alarm "site-behind". The job "sites" cannot do that on a server

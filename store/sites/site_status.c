@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/json.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
@@ -133,17 +134,17 @@ static const char *state_of(const struct report *r, const struct report *own)
                                                              : "synced";
 }
 
-static void put_backlog(struct buf *out, const struct report *r, bool last)
+static void put_backlog(struct json_writer *w, const struct report *r)
 {
-    put_json_u64(out, "owed", r->backlog.owed, false);
-    put_json_member(out, "trouble", r->backlog.trouble, last);
+    json_write_u64(w, "owed", r->backlog.owed);
+    json_write_text(w, "trouble", r->backlog.trouble);
 }
 
-/* Appends the members to @out. Returns true if all are synced. */
+/* Writes the sites into the open array. Returns true if all are synced. */
 static bool put_sites(struct store *store, const struct site_state *s,
-                      const struct report *own, struct buf *out)
+                      const struct report *own, struct json_writer *w)
 {
-    bool synced = true, first = true;
+    bool synced = true;
 
     for (size_t i = 0; i < s->site_count; i++) {
         const struct site *site = &s->sites[i];
@@ -155,19 +156,18 @@ static bool put_sites(struct store *store, const struct site_state *s,
             report_other(store, site, &r);
         }
         synced = synced && strcmp(state_of(&r, own), "synced") == 0;
-        buf_str(out, first ? "{" : ",{");
-        put_json_member(out, "id", site->id, false);
-        put_json_member(out, "url", site->url, false);
-        put_json_bool(out, "own", site == s->own, false);
-        put_json_member(out, "state", state_of(&r, own), false);
-        put_backlog(out, &r, true);
-        buf_char(out, '}');
-        first = false;
+        json_write_object(w, NULL);
+        json_write_text(w, "id", site->id);
+        json_write_text(w, "url", site->url);
+        json_write_bool(w, "own", site == s->own);
+        json_write_text(w, "state", state_of(&r, own));
+        put_backlog(w, &r);
+        json_write_end(w);
     }
     return synced;
 }
 
-int site_status(struct store *store, bool alone, struct buf *out,
+int site_status(struct store *store, bool alone, struct json_writer *w,
                 struct err *err)
 {
     struct site_state s = {.own = NULL};
@@ -179,15 +179,14 @@ int site_status(struct store *store, bool alone, struct buf *out,
         rc = report_own(store, &s, &own, err);
     }
     site_own_cluster(store, cluster);
-    buf_char(out, '{');
-    put_json_member(out, "cluster", cluster, false);
-    put_json_u64(out, "digest", own.digest, false);
-    put_backlog(out, &own, false);
-    buf_str(out, "\"sites\":[");
+    json_write_text(w, "cluster", cluster);
+    json_write_u64(w, "digest", own.digest);
+    put_backlog(w, &own);
+    json_write_array(w, "sites");
     if (rc == 0 && !alone && s.own != NULL) {
-        put_sites(store, &s, &own, out);
+        put_sites(store, &s, &own, w);
     }
-    buf_str(out, "]}\n");
+    json_write_end(w);
     site_state_free(&s);
     return rc;
 }
@@ -274,9 +273,11 @@ static int judge_synced(struct store *store, const struct site_state *s,
 {
     struct report own = {.reached = true};
     struct buf unused = {0};
+    struct json_writer w = {.out = &unused};
     int rc = report_own(store, s, &own, err);
 
-    if (rc == 0 && !put_sites(store, s, &own, &unused)) {
+    json_write_array(&w, NULL);
+    if (rc == 0 && !put_sites(store, s, &own, &w)) {
         rc = err_set(
             err, ERR_PRECONDITION,
             "not all sites are synced (see godwit site ls); you can use "

@@ -194,6 +194,8 @@ def test_without_a_majority_no_load_balancer_sends_anybody_here(healthy):
     with pytest.raises(urllib.error.HTTPError) as failing:
         urllib.request.urlopen(f"{left.endpoint}/-/health?detail")
     assert b"no leader confirmed by a majority of the voters" in failing.value.read()
+    # This answer is begun before the catalogue is read.
+    assert left.raw().request("GET", path="/-/links").status == 503
     assert left.health("live") == 200
     healthy.members[1].start()
     left.wait_ready()

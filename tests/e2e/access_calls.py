@@ -737,6 +737,7 @@ def served():
             return file.read()
 
     found = set(re.findall(r"\bX\((\w+),\s+[A-Z]+,", source("http/s3_ops.h")))
+    found |= set(re.findall(r'"/-/[^"]+",[\s\\]+(\w+),', source("http/admin_routes.h")))
     found -= {"Iam", "MinioAdmin"}
     found |= {"iam:" + action for action in
               re.findall(r'\{"(\w+)",\s+[A-Z_]+,', source("access/iam_api.c"))}

@@ -1,7 +1,7 @@
 """Goal: docs/openapi.yaml has every path of the server below /-/, and no other, and
 what the server answers is what it says.
 
-Method: the paths are read from gateway/serve/http_judge.c; a store with a little of
+Method: the paths are read from gateway/http/admin_routes.h; a store with a little of
 everything is asked, and each answer is held against its schema.
 """
 import json
@@ -16,7 +16,6 @@ import yaml
 from server import Server, free_port
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
-EDGE = "/-/edge/"
 
 
 class Strict(yaml.SafeLoader):
@@ -47,12 +46,9 @@ def store():
 
 
 def test_every_path_is_told(document):
-    with open(os.path.join(ROOT, "gateway/serve/http_judge.c")) as file:
+    with open(os.path.join(ROOT, "gateway/http/admin_routes.h")) as file:
         source = file.read()
-    served = {("GET", "/-/console")}
-    for method, edge, path in re.findall(
-            r'\{"([A-Z]+)",\s*(EDGE_PATH\s+)?"([^"]+)",\s*S3_OP_', source):
-        served.add((method, EDGE + path if edge else path))
+    served = set(re.findall(r'X\(([A-Z]+), "([^"]+)"', source))
     told = {(method.upper(), path) for path, item in document["paths"].items()
             for method in item}
     assert told == served

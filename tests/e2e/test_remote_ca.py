@@ -150,17 +150,19 @@ def test_the_api_stores_no_private_key(pair):
     here.run(*there.as_remote("api"), "--remote-ca", there.tls_ca)
     with open(there.tls_ca) as file:
         both = file.read() + ROOT.key_bytes().decode()
-    body = {"name": "api", "url": there.endpoint, "own_url": here.endpoint, "region": "us-east-1",
-            "access_key": there.credentials[0], "secret": there.credentials[1]}
+    access = {"url": there.endpoint, "region": "us-east-1",
+              "access_key": there.credentials[0], "secret": there.credentials[1]}
+    bodies = {"remotes": {"name": "api", **access}, "remotes/ca": {"name": "api"},
+              "site": {"own_url": here.endpoint, **access}}
     for path, member, value, why in [
             ("remotes", "ca", both, "ca: contains a private key"),
             ("remotes", "ca", None, "ca: must be a string"),
             ("remotes/ca", "ca", both, "ca: contains a private key"),
-            ("remotes/ca", "other", "", "ca: is missing"),
+            ("remotes/ca", "name", "api", "ca: is missing"),
             ("site", "ca", both, "ca: contains a private key"),
             ("site", "own_ca", both, "own_ca: contains a private key")]:
         reply = here.raw().request("POST", path=f"/-/{path}",
-                                   body=json.dumps({**body, member: value}).encode())
+                                   body=json.dumps({**bodies[path], member: value}).encode())
         assert reply.status == 400 and why in reply.body.decode(), reply
     assert not files_holding(here.data, [ROOT.key_bytes().splitlines()[2]])
 

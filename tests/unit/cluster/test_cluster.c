@@ -304,14 +304,14 @@ static void a_bad_token_lets_nobody_in_and_says_why(void **state)
     free(t);
 }
 
-static void a_token_is_made_within_limits_and_as_json(void **state)
+static void a_token_is_made_within_limits(void **state)
 {
     struct world *w = *state;
     struct site *s = &w->sites[1];
-    struct buf json = {0};
+    uint64_t end_ms = clock_real_ms() + 60000;
     struct meta_token *tokens = NULL;
     struct err err = {{0}};
-    char *at, *text = NULL;
+    char *text = NULL;
     size_t count = 0;
 
     found(w);
@@ -319,27 +319,21 @@ static void a_token_is_made_within_limits_and_as_json(void **state)
         cluster_token_create(s->cluster, 1000, 1, "past", NULL, &text, &err),
         ERR_BAD_INPUT);
     assert_int_equal(
-        cluster_token_json(s->cluster, 60000, 0, "", NULL, &json, &err),
+        cluster_token_create(s->cluster, end_ms, 0, "", NULL, &text, &err),
         ERR_BAD_INPUT);
     assert_null(text);
-    assert_int_equal(json.len, 0);
     assert_int_equal(
-        cluster_token_json(s->cluster, 60000, 2, "two", NULL, &json, &err), 0);
-    buf_char(&json, '\0');
-    assert_int_equal(memcmp(json.data, "{\"token\":\"gwj1.", 15), 0);
-    assert_non_null(strstr((char *)json.data, "\"uses\":2}"));
+        cluster_token_create(s->cluster, end_ms, 2, "two", NULL, &text, &err),
+        0);
+    assert_int_equal(memcmp(text, "gwj1.", 5), 0);
     assert_int_equal(meta_token_list(s->meta, &tokens, &count, NULL), 0);
     assert_int_equal(count, 1);
     assert_int_equal(tokens[0].uses, 2);
     assert_string_equal(tokens[0].note, "two");
     free(tokens);
     /* It opens the door. */
-    text = (char *)json.data + 10;
-    at = strchr(text, '"');
-    assert_non_null(at);
-    *at = '\0';
     must_start(&w->sites[2], s->listen, text);
-    buf_wipe(&json);
+    free(text);
 }
 
 static void a_server_that_cannot_join_or_listen_says_why(void **state)
@@ -760,7 +754,7 @@ int main(void)
         TEST(who_starts_does_not_judge_others),
         TEST(who_has_just_joined_is_awaited),
         TEST(a_bad_token_lets_nobody_in_and_says_why),
-        TEST(a_token_is_made_within_limits_and_as_json),
+        TEST(a_token_is_made_within_limits),
         TEST(a_server_that_cannot_join_or_listen_says_why),
         TEST(who_has_no_vote_lets_nobody_in),
         TEST(a_join_whose_answer_was_lost_gives_the_same_server),

@@ -1,0 +1,192 @@
+/* Runs the routes of the admin API, and has what their handlers share. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
+#include "gateway/access/identities.h"
+#include "gateway/admin/admin.h"
+#include "gateway/http/request.h"
+#include "store/identity/access.h"
+#include "store/store.h"
+
+/* ---- what a route requires ---- */
+
+bool admin_is_ready(struct request *r)
+{
+    bool ready = atomic_load(&r->store->ready);
+
+    if (!ready) {
+        reply_error(r, S3_ServiceUnavailable, "the server is starting");
+    }
+    return ready;
+}
+
+bool admin_is_in_cluster(struct request *r)
+{
+    if (r->store->cluster == NULL) {
+        reply_error(r, S3_InvalidRequest,
+                    "this server is not in a cluster: start it with --cluster "
+                    "ADDR:PORT to create one");
+    }
+    return r->store->cluster != NULL;
+}
+
+/* A site of a site group learns every secret key. */
+bool admin_may_manage_sites(struct request *r)
+{
+    if (!r->user->root || r->session != NULL || r->user->key_expires_ms != 0) {
+        reply_error(r, S3_AccessDenied,
+                    "managing a site group requires one of root's permanent "
+                    "access keys");
+        return false;
+    }
+    return true;
+}
+
+static bool may_run(struct request *r)
+{
+    return (!s3_op_has(r->op, ROUTE_ROOT_KEY) || admin_may_manage_sites(r)) &&
+           (s3_op_has(r->op, ROUTE_EARLY) || admin_is_ready(r)) &&
+           (!s3_op_has(r->op, ROUTE_CLUSTER) || admin_is_in_cluster(r));
+}
+
+/* The caller frees *@tree in any case. */
+static int parse_body(struct request *r, struct json_tree **tree,
+                      struct err *err)
+{
+    if (json_tree_read(r->document.data, r->document.len, tree, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    r->body = json_tree_root(*tree);
+    return r->body->kind == JSON_OBJECT
+               ? 0
+               : err_set(err, ERR_BAD_INPUT, "body: must be a JSON object");
+}
+
+void admin_dispatch(struct request *r)
+{
+    struct buf answer = {0};
+    struct json_writer w = json_write_start(&answer);
+    struct json_tree *tree = NULL;
+    struct err err = {{0}};
+    int rc = may_run(r) ? 0 : ADMIN_REPLIED;
+
+    r->json = &w;
+    if (rc == 0 && s3_op_has(r->op, ROUTE_JSON)) {
+        rc = parse_body(r, &tree, &err);
+    }
+    rc = rc == 0 ? s3_operation(r->op)->admin(r, &err) : rc;
+    if (r->status == 0 && rc == 0) {
+        json_write_finish(&w);
+        reply_json(r);
+        buf_append(&r->reply_body, answer.data, answer.len);
+        buf_char(&r->reply_body, '\n');
+    } else if (r->status == 0) {
+        reply_err(r, rc, &err);
+    }
+    r->json = NULL;
+    r->body = NULL;
+    json_tree_free(tree);
+    buf_wipe(&answer); /* it may hold a secret that was not sent */
+}
+
+/* ---- the request ---- */
+
+bool admin_param_is_true(const struct request *r, const char *name)
+{
+    return strcmp(request_param_text(r, name), "true") == 0;
+}
+
+int admin_read_body(const struct request *r, const struct admin_member *members,
+                    struct err *err)
+{
+    for (const struct json_node *n = r->body->first; n != NULL; n = n->next) {
+        const struct admin_member *m = members;
+        while (m->name != NULL && strcmp(m->name, n->name) != 0) {
+            m++;
+        }
+        if (m->name == NULL) {
+            return err_set(err, ERR_BAD_INPUT, "body: %.64s is not known",
+                           n->name);
+        }
+        if (m->text == NULL || (n->kind == JSON_NULL && *m->text != NULL)) {
+            continue;
+        }
+        if (n->kind != JSON_STRING && n->kind != JSON_NUMBER) {
+            return err_set(err, ERR_BAD_INPUT, "%s: must be a string", m->name);
+        }
+        *m->text = n->text;
+    }
+    return 0;
+}
+
+/* ---- the reply ---- */
+
+int admin_refuse(struct request *r, enum s3_error e, const char *fmt, ...)
+{
+    char message[ERR_TEXT_SIZE];
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(message, sizeof message, fmt, ap);
+    va_end(ap);
+    reply_error(r, e, "%s", message);
+    return ADMIN_REPLIED;
+}
+
+int admin_show_error(struct request *r, int rc, const struct err *err)
+{
+    return rc == ERR_NOT_FOUND ? admin_refuse(r, S3_NotFound, "%s", err->text)
+           : rc == ERR_PRECONDITION
+               ? admin_refuse(r, S3_PreconditionFailed, "%s", err->text)
+               : rc;
+}
+
+int admin_identity_error(struct request *r, int rc, const struct err *err)
+{
+    if (rc == 0 || rc == ADMIN_REPLIED) {
+        return rc;
+    }
+    identities_reply_err(r, rc, err);
+    return ADMIN_REPLIED;
+}
+
+int admin_propose(struct request *r, const char *what)
+{
+    struct err err = {{0}};
+    int rc = request_propose_wait(r, NULL, &err);
+
+    buf_clear(&r->command);
+    switch (rc) {
+        case 0:
+            return 0;
+        case ERR_EXISTS:
+            return admin_refuse(r, S3_PreconditionFailed, "%s: already exists",
+                                what);
+        case ERR_NOT_FOUND:
+            return admin_refuse(r, S3_NotFound, "%s: does not exist", what);
+        case ERR_PRECONDITION:
+            return admin_refuse(r, S3_PreconditionFailed,
+                                "%s: still owns buckets", what);
+        default:
+            reply_err(r, rc, &err);
+            return ADMIN_REPLIED;
+    }
+}
+
+void admin_warn(struct request *r, const char *text)
+{
+    if (text[0] != '\0') {
+        json_write_text(r->json, "warning", text);
+    }
+}
+
+int admin_reply_raw(struct request *r, const char *content_type)
+{
+    reply(r, 200);
+    reply_header_text(r, "Content-Type", content_type);
+    return 0;
+}
