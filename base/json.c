@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -282,28 +281,4 @@ const char *json_next(const char *item)
 
     p = p != NULL ? skip_blanks(p) : NULL;
     return p != NULL && *p == ',' ? skip_blanks(p + 1) : NULL;
-}
-
-void put_json_text(struct buf *out, const char *s)
-{
-    json_write_quoted(out, s);
-}
-
-void put_json_member(struct buf *b, const char *name, const char *text,
-                     bool last)
-{
-    buf_printf(b, "\"%s\":", name);
-    put_json_text(b, text);
-    buf_str(b, last ? "" : ",");
-}
-
-void put_json_u64(struct buf *b, const char *name, uint64_t v, bool last)
-{
-    buf_printf(b, "\"%s\":%llu%s", name, (unsigned long long)v,
-               last ? "" : ",");
-}
-
-void put_json_bool(struct buf *b, const char *name, bool v, bool last)
-{
-    buf_printf(b, "\"%s\":%s%s", name, v ? "true" : "false", last ? "" : ",");
 }

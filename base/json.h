@@ -1,4 +1,4 @@
-/* json.h: looks up JSON values by their path, and helps to write JSON.
+/* json.h: looks up JSON values by their path.
  *
  * It is meant for small documents, such as those of the admin API. A path is a
  * list of names and indexes separated by dots: "drives.0.path". No tree is
@@ -13,8 +13,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-struct buf;
 
 #define JSON_DEPTH_MAX 32
 
@@ -43,16 +41,5 @@ const char *json_item(const char *json, const char *path, size_t i);
 /* Returns the element after @item, or NULL after the last. Use it to walk a
  * long array in one pass. */
 const char *json_next(const char *item);
-
-/* ---- writing: appended to a buf ---- */
-
-/* Appends @s as a quoted and escaped JSON string. */
-void put_json_text(struct buf *out, const char *s);
-/* Each of these functions appends one member of a JSON object, such as
- * "name":"text". A comma follows the member unless @last is true. */
-void put_json_member(struct buf *b, const char *name, const char *text,
-                     bool last);
-void put_json_u64(struct buf *b, const char *name, uint64_t v, bool last);
-void put_json_bool(struct buf *b, const char *name, bool v, bool last);
 
 #endif
