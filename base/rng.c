@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 
 static void system_bytes(void *data, void *out, size_t len)
@@ -44,11 +45,7 @@ uint64_t rng_u64(void)
 
 uint64_t rng_pause_ms(unsigned fails, uint64_t first_ms, uint64_t most_ms)
 {
-    uint64_t ms = first_ms;
+    uint64_t ms = backoff_ms(fails, first_ms, most_ms);
 
-    while (fails-- > 0 && ms < most_ms) {
-        ms *= 2;
-    }
-    ms = ms < most_ms ? ms : most_ms;
     return ms / 2 + rng_u64() % (ms / 2 + 1);
 }

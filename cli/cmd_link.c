@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -190,7 +191,7 @@ static int await_check(struct s3_client *client, const char *bucket,
             break;
         }
         clock_sleep_ms(pause_ms);
-        pause_ms = 2 * pause_ms < LOOK_MAX_MS ? 2 * pause_ms : LOOK_MAX_MS;
+        pause_ms = backoff_next_ms(pause_ms, LOOK_MIN_MS, LOOK_MAX_MS);
     }
     return rc;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -366,7 +367,7 @@ int gather(const struct gather_options *o, struct err *err)
             say_ms = clock_mono_ms() + SAY_AGAIN_MS;
         }
         clock_sleep_ms(pause_ms);
-        pause_ms = pause_ms * 2 < PAUSE_MAX_MS ? pause_ms * 2 : PAUSE_MAX_MS;
+        pause_ms = backoff_next_ms(pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
     }
     return rc;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -286,9 +287,8 @@ void peer_failed(const struct link *l, const struct err *why)
 
     pthread_mutex_lock(&l->net->mutex);
     if (l->dial.generation == p->generation) {
-        uint64_t next = p->backoff_ms * 2;
-        next = next < BACKOFF_MIN_MS ? BACKOFF_MIN_MS : next;
-        next = next > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : next;
+        uint64_t next =
+            backoff_next_ms(p->backoff_ms, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
         p->why = *why;
         p->failed_ms = l->used ? 0 : clock_mono_ms();
         p->backoff_ms = l->used ? 0 : next;

@@ -115,7 +115,8 @@ static void disconnect(struct mqtt *m)
 /* The broker sends again what was not acknowledged. */
 static void fail(struct mqtt *m, const char *why)
 {
-    uint64_t ms = sync_backoff_ms(++m->failures, rng_u64());
+    uint64_t ms =
+        rng_pause_ms(m->failures++, SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS);
     char pause[24];
 
     m->address += m->phase != UP ? 1 : 0;

@@ -1,6 +1,7 @@
 #include "edge-agent/sync/report_plan.h"
 
-#define DOUBLINGS_MAX 24
+#include "base/backoff.h"
+
 #define MINUTE_MS 60000
 
 void report_plan_news(struct report_plan *p, uint64_t now_ms)
@@ -36,14 +37,15 @@ void report_plan_sent(struct report_plan *p, uint64_t now_ms)
 
 void report_plan_failed(struct report_plan *p)
 {
-    p->failures += p->failures < DOUBLINGS_MAX;
+    p->failures++;
     report_plan_news(p, p->sent_ms);
 }
 
 uint64_t report_plan_due(const struct report_plan *p, bool busy)
 {
     uint64_t idle = p->idle_ms > p->every_ms ? p->idle_ms : p->every_ms;
-    uint64_t wait = p->every_ms << (p->failures > 0 ? p->failures - 1 : 0);
+    uint64_t wait =
+        backoff_ms(p->failures > 0 ? p->failures - 1 : 0, p->every_ms, idle);
     uint64_t due = (busy && p->news ? p->news_ms : p->sent_ms) + wait;
 
     if (!p->sent) {

@@ -234,7 +234,7 @@ static void note_failure(struct sync *s, const char *text)
                  s->error, "times", times, NULL);
         return;
     }
-    ms = sync_backoff_ms(++s->failures, rng_u64());
+    ms = rng_pause_ms(s->failures++, SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS);
     if (settle_all(s, ERR_UNAVAILABLE, s->error)) {
         ms = 0;
     }

@@ -228,17 +228,6 @@ const struct index_entry *sync_plan_next(struct sync_plan *p,
 
 /* ---- when ---- */
 
-uint64_t sync_backoff_ms(unsigned failures, uint64_t random)
-{
-    uint64_t ms = SYNC_BACKOFF_MIN_MS;
-
-    for (unsigned i = 1; i < failures && ms < SYNC_BACKOFF_MAX_MS; i++) {
-        ms *= 2;
-    }
-    ms = ms < SYNC_BACKOFF_MAX_MS ? ms : SYNC_BACKOFF_MAX_MS;
-    return ms / 2 + random % (ms / 2 + 1);
-}
-
 size_t sync_request_size(size_t now, size_t max, size_t sent, uint64_t ms,
                          bool answered)
 {

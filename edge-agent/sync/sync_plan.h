@@ -80,11 +80,6 @@ void sync_plan_put_back(struct sync_plan *p, uint64_t id);
  * it was under way. */
 bool sync_plan_end(struct sync_plan *p, uint64_t id, bool again);
 
-/* How long to wait after @failures (1, 2, ...) one after the other; @random is
- * any number: half of the time is by chance, so that devices that lost the
- * cluster together do not come back together. */
-uint64_t sync_backoff_ms(unsigned failures, uint64_t random);
-
 /* How many bytes a request may have, so that over this link it takes about
  * SYNC_REQUEST_MS: a cut then costs little, and no server finds it too slow.
  * @now is what held so far, at most @max; the last one had @sent bytes and took

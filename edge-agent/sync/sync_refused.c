@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json_write.h"
@@ -19,8 +20,7 @@
 
 static void plan_probe(struct sync_aside *a)
 {
-    a->pause_ms = a->pause_ms == 0 ? PROBE_FIRST_MS : 2 * a->pause_ms;
-    a->pause_ms = a->pause_ms < PROBE_MAX_MS ? a->pause_ms : PROBE_MAX_MS;
+    a->pause_ms = backoff_next_ms(a->pause_ms, PROBE_FIRST_MS, PROBE_MAX_MS);
     a->due_ms = clock_mono_ms() + a->pause_ms;
 }
 

@@ -246,7 +246,9 @@ static void on_piece(void *arg, int code, const struct uplink_answer *a,
         if (answered) {
             sync_failed_answer(s, a);
         }
-        u->due_ms = clock_mono_ms() + sync_backoff_ms(++u->failures, rng_u64());
+        u->due_ms =
+            clock_mono_ms() + rng_pause_ms(u->failures++, SYNC_BACKOFF_MIN_MS,
+                                           SYNC_BACKOFF_MAX_MS);
         u->offered = u->failures < FAILURES_MAX;
     }
     buf_free(&text);

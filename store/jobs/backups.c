@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/alarm.h"
+#include "base/backoff.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
@@ -155,8 +156,7 @@ static void search(struct backups *b, uint64_t until_ms)
         alarm_clear(&rescue_unfinished, 0);
     }
     b->search_at_ms = clock_mono_ms() + b->again_ms;
-    b->again_ms = b->again_ms < AGAIN_MAX_MS / 2 ? 2 * b->again_ms + ROUND_MS
-                                                 : AGAIN_MAX_MS;
+    b->again_ms = backoff_next_ms(b->again_ms, ROUND_MS, AGAIN_MAX_MS);
 }
 
 bool backups_are_searching(struct store *store)

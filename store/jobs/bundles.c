@@ -11,6 +11,7 @@
  */
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -32,7 +33,7 @@
 #define SWEEP_PAGE 16 /* chunks in each round, which paces the sweep */
 /* Before what failed is tried again; each time twice as long. */
 #define FAILED_WAIT_MS ((uint64_t)10000)
-#define FAILED_DOUBLINGS 6
+#define FAILED_WAIT_MAX_MS (64 * FAILED_WAIT_MS)
 
 /* Where the sweep goes on. It passes over chunks that cannot be read. */
 struct sweep {
@@ -140,8 +141,8 @@ static uint64_t bundles_round(void *state)
     } else if (rc != 0 && !b->work.advanced) {
         /* One chunk that cannot be read must not slow down all the others. */
         b->work.rest_until_ms =
-            clock_mono_ms() + (FAILED_WAIT_MS << b->failures);
-        b->failures += b->failures < FAILED_DOUBLINGS;
+            clock_mono_ms() +
+            backoff_ms(b->failures++, FAILED_WAIT_MS, FAILED_WAIT_MAX_MS);
     } else {
         b->failures = 0;
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -38,7 +39,7 @@
 #define BUFFER_WAIT_MS 30000
 /* Before what failed is tried again; each time twice as long. */
 #define FAILED_WAIT_MS ((uint64_t)10000)
-#define FAILED_DOUBLINGS 6
+#define FAILED_WAIT_MAX_MS (64 * FAILED_WAIT_MS)
 #define NOTE_MAX 48
 #define DAY_MS ((uint64_t)86400000)
 
@@ -585,8 +586,9 @@ static bool knows_codes(const struct recode *r, const struct pass *p)
  * anew every ten seconds. */
 static void rest_after_failure(struct recode *r)
 {
-    r->rest_until_ms = clock_mono_ms() + (FAILED_WAIT_MS << r->failures);
-    r->failures += r->failures < FAILED_DOUBLINGS;
+    r->rest_until_ms =
+        clock_mono_ms() +
+        backoff_ms(r->failures++, FAILED_WAIT_MS, FAILED_WAIT_MAX_MS);
 }
 
 static int recode_bucket(struct recode *r, const struct meta_bucket *b,

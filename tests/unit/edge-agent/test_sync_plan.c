@@ -274,21 +274,6 @@ static void in_every_run_order_is_kept_and_all_is_delivered(void **state)
 
 /* ---- when ---- */
 
-static void pauses_double_to_a_bound_with_chance_in_them(void **state)
-{
-    (void)state;
-    assert_int_equal(sync_backoff_ms(1, 0), 1000);
-    assert_int_equal(sync_backoff_ms(1, 1000), 2000);
-    assert_int_equal(sync_backoff_ms(2, 0), 2000);
-    assert_int_equal(sync_backoff_ms(5, 0), 16000);
-    for (uint64_t i = 0; i < 1000; i++) {
-        uint64_t ms = sync_backoff_ms(1 + (unsigned)i, i * 0x9e3779b97f4a7c15);
-        assert_in_range(ms, 1000, SYNC_BACKOFF_MAX_MS);
-    }
-    assert_in_range(sync_backoff_ms(UINT32_MAX, 0), SYNC_BACKOFF_MAX_MS / 2,
-                    SYNC_BACKOFF_MAX_MS);
-}
-
 /* Any link that carries 100 bytes a second gets on, though the server cuts what
  * takes over 30 s, and a fast one has the largest requests. */
 static void requests_follow_the_link(void **state)
@@ -349,7 +334,6 @@ int main(void)
         cmocka_unit_test(what_was_put_back_comes_again),
         cmocka_unit_test(the_oldest_goes_before_it_is_too_far_behind),
         cmocka_unit_test(in_every_run_order_is_kept_and_all_is_delivered),
-        cmocka_unit_test(pauses_double_to_a_bound_with_chance_in_them),
         cmocka_unit_test(requests_follow_the_link),
         cmocka_unit_test(hours_pass_midnight),
     };
