@@ -36,8 +36,7 @@ LIBS_erasure := -lisal
 LIBS_object := -lzstd
 LIBS_meta := -lsqlite3
 LIBS_client := -lcurl -lssl -lcrypto -lexpat
-LIBS_store := -lexpat
-LIBS_gateway := -lmicrohttpd -lgnutls -lexpat -lldap -llber
+LIBS_gateway := -lmicrohttpd -lgnutls -lldap -llber
 LIBS_edge-agent := -lzstd
 LIBS_crypto_mbed := -lmbedtls -lmbedx509 -lmbedcrypto
 

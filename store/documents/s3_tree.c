@@ -3,47 +3,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <expat.h>
-
 #include "base/buf.h"
-#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "client/xml_line.h"
+#include "client/xml_walk.h"
 #include "store/documents/s3_xml.h"
 
-#define NAME_MAX_BYTES 128
+#define TOO_LARGE \
+    "the document has too many elements, or they are nested too deeply"
 
 /* ---- reading ---- */
 
 struct reader {
-    XML_Parser parser;
-    struct err *err;
-    int rc;
     const char *root;
-    struct s3_node *tree;
-    struct s3_node *open[S3_XML_DEPTH_MAX];
-    unsigned depth;
+    struct s3_node *open[XML_WALK_DEPTH_MAX]; /* the first is the tree */
     size_t nodes;
-    struct buf text; /* since the last tag */
 };
 
-static void bad(struct reader *r, const char *what)
+static bool is_blank(const char *text)
 {
-    r->rc = err_set(r->err, ERR_BAD_INPUT, "line %lu: %s", xml_line(r->parser),
-                    what);
-    XML_StopParser(r->parser, XML_FALSE);
-}
-
-static bool blank(const struct buf *b)
-{
-    for (size_t i = 0; i < b->len; i++) {
-        if (strchr(" \t\r\n", b->data[i]) == NULL) {
-            return false;
-        }
-    }
-    return true;
+    return text[strspn(text, " \t\r\n")] == '\0';
 }
 
 static void add_child(struct s3_node *parent, struct s3_node *n)
@@ -57,116 +37,52 @@ static void add_child(struct s3_node *parent, struct s3_node *n)
     parent->children++;
 }
 
-static void on_start(void *arg, const XML_Char *name, const XML_Char **attrs)
-{
-    struct reader *r = arg;
-    const char *colon = strrchr(name, ':');
-    struct s3_node *n;
-
-    (void)attrs;
-    if (r->rc != 0) {
-        return;
-    }
-    name = colon != NULL ? colon + 1 : name;
-    if (r->depth == S3_XML_DEPTH_MAX || r->nodes == S3_TREE_NODES_MAX) {
-        bad(r,
-            "the document has too many elements, or they are nested too "
-            "deeply");
-    } else if (strlen(name) > NAME_MAX_BYTES) {
-        bad(r, "the name of an element is too long");
-    } else if (!blank(&r->text)) {
-        bad(r, "text is mixed with elements");
-    } else if (r->depth == 0 && strcmp(name, r->root) != 0) {
-        bad(r, "the document has the wrong root element");
-    } else {
-        n = mem_alloc(sizeof *n);
-        n->name = mem_strdup(name);
-        if (r->depth == 0) {
-            r->tree = n;
-        } else {
-            add_child(r->open[r->depth - 1], n);
-        }
-        r->open[r->depth++] = n;
-        r->nodes++;
-        buf_clear(&r->text);
-    }
-}
-
-static void on_end(void *arg, const XML_Char *name)
+static int take_tag(void *arg, const struct xml_tag *tag, struct err *err)
 {
     struct reader *r = arg;
     struct s3_node *n;
 
-    (void)name;
-    if (r->rc != 0) {
-        return;
+    if (!tag->is_end && r->nodes == S3_TREE_NODES_MAX) {
+        return err_set(err, ERR_BAD_INPUT, TOO_LARGE);
     }
-    CHECK(r->depth > 0);
-    n = r->open[--r->depth];
-    if (n->first == NULL) {
-        n->text =
-            mem_strndup(r->text.data != NULL ? (const char *)r->text.data : "",
-                        r->text.len);
-    } else if (!blank(&r->text)) {
-        bad(r, "text is mixed with elements");
-    } else {
-        n->text = mem_strdup("");
+    if (!tag->is_leaf && !is_blank(tag->text)) {
+        return err_set(err, ERR_BAD_INPUT, "text is mixed with elements");
     }
-    buf_clear(&r->text);
-}
-
-static void on_text(void *arg, const XML_Char *text, int len)
-{
-    struct reader *r = arg;
-
-    if (r->rc != 0) {
-        return;
+    if (tag->is_end) {
+        r->open[tag->depth]->text = mem_strdup(tag->is_leaf ? tag->text : "");
+        return 0;
     }
-    if (r->text.len + (size_t)len > S3_XML_TEXT_MAX) {
-        bad(r, "the text of an element is too long");
-        return;
+    if (tag->depth == 0 && strcmp(tag->name, r->root) != 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "the document has the wrong root element");
     }
-    buf_append(&r->text, text, (size_t)len);
-}
-
-static void on_doctype(void *arg, const XML_Char *name, const XML_Char *sysid,
-                       const XML_Char *pubid, int has_internal)
-{
-    (void)name;
-    (void)sysid;
-    (void)pubid;
-    (void)has_internal;
-    bad(arg, "a DOCTYPE declaration is not allowed");
+    n = mem_alloc(sizeof *n);
+    n->name = mem_strdup(tag->name);
+    if (tag->depth > 0) {
+        add_child(r->open[tag->depth - 1], n);
+    }
+    r->open[tag->depth] = n;
+    r->nodes++;
+    return 0;
 }
 
 int s3_tree_read(const void *p, size_t len, const char *root,
                  struct s3_node **out, struct err *err)
 {
-    struct reader r = {.err = err, .root = root};
-    enum XML_Status status;
+    struct reader r = {.root = root};
+    const struct xml_walker walker = {
+        .tag = take_tag, .arg = &r, .too_deep = TOO_LARGE};
+    int rc = xml_walk_tags(p, len, &walker, err);
 
-    CHECK(len < INT32_MAX);
-    r.parser = XML_ParserCreate(NULL);
-    CHECK(r.parser != NULL);
-    XML_SetUserData(r.parser, &r);
-    XML_SetElementHandler(r.parser, on_start, on_end);
-    XML_SetCharacterDataHandler(r.parser, on_text);
-    XML_SetStartDoctypeDeclHandler(r.parser, on_doctype);
-    status = XML_Parse(r.parser, p != NULL ? p : "", (int)len, XML_TRUE);
-    if (status != XML_STATUS_OK && r.rc == 0) {
-        bad(&r, XML_ErrorString(XML_GetErrorCode(r.parser)));
+    if (rc != 0) {
+        s3_tree_free(r.open[0]);
+        return rc;
     }
-    XML_ParserFree(r.parser);
-    buf_free(&r.text);
-    if (r.rc != 0) {
-        s3_tree_free(r.tree);
-        return r.rc;
-    }
-    *out = r.tree;
+    *out = r.open[0];
     return 0;
 }
 
-/* At most S3_XML_DEPTH_MAX deep. */
+/* At most XML_WALK_DEPTH_MAX deep. */
 void s3_tree_free(struct s3_node *n)
 {
     while (n != NULL) {
@@ -231,7 +147,7 @@ static const char *entry_of(const char *const *names, const char *name)
 int s3_node_check(const struct s3_node *n, const char *const *names,
                   struct err *err)
 {
-    if (n->text[strspn(n->text, " \t\r\n")] != '\0') {
+    if (!is_blank(n->text)) {
         return err_set(err, ERR_BAD_INPUT, "%s may contain only elements",
                        n->name);
     }

@@ -2,9 +2,8 @@
  *
  * The parser is used for configuration documents, which AWS checks against a
  * schema. An unknown element is an error, because skipping it would ignore what
- * the sender asked for. A tree has at most S3_XML_DEPTH_MAX levels,
- * S3_TREE_NODES_MAX elements, and S3_XML_TEXT_MAX bytes of text per element.
- * Namespaces are ignored, and a DOCTYPE is refused.
+ * the sender asked for. A tree has at most S3_TREE_NODES_MAX elements, and
+ * the limits of client/xml_walk.h apply.
  *
  * For invalid input, the functions below return ERR_BAD_INPUT and a message.
  * The client then gets the S3 error MalformedXML.

@@ -4,18 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <expat.h>
-
 #include "base/buf.h"
-#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "client/xml_line.h"
+#include "client/xml_walk.h"
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_attrs.h"
-
-#define NAME_MAX_BYTES 128
 
 /* ---- written ---- */
 
@@ -188,139 +183,43 @@ void xml_checksum(struct buf *b, enum digest_kind kind, const char *value)
  * They return 0 or fail. */
 
 struct reader {
-    XML_Parser parser;
-    struct err *err;
-    int rc;
     const char *root;
-    unsigned depth;
-    struct buf path;
-    size_t name_at[S3_XML_DEPTH_MAX]; /* where each level's name begins */
-    bool has_child[S3_XML_DEPTH_MAX];
-    struct buf text; /* since the last tag */
     int (*open)(struct reader *r, const char *path);
     int (*close)(struct reader *r, const char *path, const char *text);
     void *out;
+    struct err *err;
+    bool is_leaf; /* the element that ends */
 };
-
-static int fail(struct reader *r, int code, const char *what, const char *name)
-{
-    r->rc = err_set(r->err, code, "line %lu: %s%s%s", xml_line(r->parser), what,
-                    name[0] != '\0' ? ": " : "", name);
-    XML_StopParser(r->parser, XML_FALSE);
-    return r->rc;
-}
 
 static int bad(struct reader *r, const char *what)
 {
-    return fail(r, ERR_BAD_INPUT, what, "");
+    return err_set(r->err, ERR_BAD_INPUT, "%s", what);
 }
 
-static void on_start(void *arg, const XML_Char *name, const XML_Char **attrs)
-{
-    struct reader *r = arg;
-    const char *colon = strrchr(name, ':');
-
-    (void)attrs;
-    if (r->rc != 0) {
-        return;
-    }
-    if (colon != NULL) {
-        name = colon + 1;
-    }
-    if (r->depth == S3_XML_DEPTH_MAX) {
-        bad(r, "elements are nested too deep");
-        return;
-    }
-    if (strlen(name) > NAME_MAX_BYTES) {
-        bad(r, "the name of an element is too long");
-        return;
-    }
-    if (r->depth == 0 && strcmp(name, r->root) != 0) {
-        fail(r, ERR_BAD_INPUT, "the root element must be", r->root);
-        return;
-    }
-    if (r->depth > 0) {
-        r->has_child[r->depth - 1] = true;
-        buf_char(&r->path, '/');
-    }
-    r->name_at[r->depth] = r->path.len;
-    r->has_child[r->depth] = false;
-    r->depth++;
-    buf_str(&r->path, name);
-    buf_clear(&r->text);
-    r->open(r, (const char *)r->path.data);
-}
-
-static void on_end(void *arg, const XML_Char *name)
-{
-    struct reader *r = arg;
-    const char *path = (const char *)r->path.data;
-
-    (void)name;
-    if (r->rc != 0) {
-        return;
-    }
-    CHECK(r->depth > 0);
-    r->close(r, path, r->text.data != NULL ? (const char *)r->text.data : "");
-    r->depth--;
-    r->path.len = r->name_at[r->depth];
-    if (r->depth > 0) {
-        r->path.len--; /* the slash */
-    }
-    r->path.data[r->path.len] = '\0';
-    buf_clear(&r->text);
-}
-
-static void on_text(void *arg, const XML_Char *text, int len)
+static int take_tag(void *arg, const struct xml_tag *tag, struct err *err)
 {
     struct reader *r = arg;
 
-    if (r->rc != 0) {
-        return;
+    if (tag->depth == 0 && strcmp(tag->name, r->root) != 0) {
+        return err_set(err, ERR_BAD_INPUT, "the root element must be: %s",
+                       r->root);
     }
-    if (r->text.len + (size_t)len > S3_XML_TEXT_MAX) {
-        bad(r, "the text of an element is too long");
-        return;
-    }
-    buf_append(&r->text, text, (size_t)len);
-}
-
-static void on_doctype(void *arg, const XML_Char *name, const XML_Char *sysid,
-                       const XML_Char *pubid, int has_internal)
-{
-    (void)name;
-    (void)sysid;
-    (void)pubid;
-    (void)has_internal;
-    bad(arg, "a DOCTYPE declaration is not allowed");
+    r->is_leaf = tag->is_leaf;
+    return tag->is_end ? r->close(r, tag->path, tag->text)
+                       : r->open(r, tag->path);
 }
 
 static int parse(struct reader *r, const void *p, size_t len)
 {
-    enum XML_Status status;
+    const struct xml_walker walker = {.tag = take_tag, .arg = r};
 
-    CHECK(len < INT32_MAX);
-    r->parser = XML_ParserCreate(NULL);
-    CHECK(r->parser != NULL);
-    XML_SetUserData(r->parser, r);
-    XML_SetElementHandler(r->parser, on_start, on_end);
-    XML_SetCharacterDataHandler(r->parser, on_text);
-    XML_SetStartDoctypeDeclHandler(r->parser, on_doctype);
-    status = XML_Parse(r->parser, p, (int)len, XML_TRUE);
-    if (status != XML_STATUS_OK && r->rc == 0) {
-        fail(r, ERR_BAD_INPUT, XML_ErrorString(XML_GetErrorCode(r->parser)),
-             "");
-    }
-    XML_ParserFree(r->parser);
-    buf_free(&r->path);
-    buf_free(&r->text);
-    return r->rc;
+    return xml_walk_tags(p, len, &walker, r->err);
 }
 
 /* An element that must hold just text, and once. Takes it to *@out. */
 static int take_text(struct reader *r, const char *text, char **out)
 {
-    if (r->has_child[r->depth - 1]) {
+    if (!r->is_leaf) {
         return bad(r, "an element appears where text was expected");
     }
     if (*out != NULL) {
@@ -434,7 +333,7 @@ static int delete_close(struct reader *r, const char *path, const char *text)
     if (strcmp(path, "Delete/Object/Size") == 0 ||
         strcmp(path, "Delete/Object/LastModifiedTime") == 0) {
         /* Conditions: to skip them would delete what must stay. */
-        return fail(r, ERR_UNSUPPORTED, "is not supported", path);
+        return err_set(r->err, ERR_UNSUPPORTED, "is not supported: %s", path);
     }
     if (strcmp(path, "Delete/Object") == 0 &&
         (d->keys[i] == NULL || d->keys[i][0] == '\0')) {

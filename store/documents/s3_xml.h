@@ -1,11 +1,9 @@
 /* s3_xml.h: reads and writes S3's XML documents.
  *
- * Parsing uses expat. It refuses external entities and DOCTYPEs, allows
- * S3_XML_DEPTH_MAX levels and S3_XML_TEXT_MAX bytes of text per element, and
- * ignores namespaces and unknown elements. For a bad document, the functions
- * that parse return ERR_BAD_INPUT, with the line and the reason. If an element
- * asks for an unsupported feature, they return ERR_UNSUPPORTED, with the
- * element's name.
+ * Parsing has the limits of client/xml_walk.h, and ignores unknown elements.
+ * For a bad document, the functions that parse return ERR_BAD_INPUT, with the
+ * line and the reason. If an element asks for an unsupported feature, they
+ * return ERR_UNSUPPORTED, with the element's name.
  *
  * Threads: any.
  */
@@ -21,9 +19,6 @@
 
 struct buf;
 struct err;
-
-#define S3_XML_DEPTH_MAX 8
-#define S3_XML_TEXT_MAX 8192
 
 /* ---- writing ---- */
 

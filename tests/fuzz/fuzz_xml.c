@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "client/xml_walk.h"
 #include "store/documents/s3_xml.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -28,7 +29,7 @@ static void try_delete(const void *p, size_t len)
     CHECK(d.count >= 1 && d.count <= META_DELETE_MAX);
     xml_open(&b, "Delete");
     for (size_t i = 0; i < d.count; i++) {
-        CHECK(strlen(d.keys[i]) <= S3_XML_TEXT_MAX);
+        CHECK(strlen(d.keys[i]) <= XML_WALK_TEXT_MAX);
         xml_open(&b, "Object");
         xml_text(&b, "Key", d.keys[i]);
         xml_close(&b, "Object");

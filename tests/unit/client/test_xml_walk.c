@@ -43,6 +43,7 @@ static void elements_are_told_in_order(void **state)
 {
     (void)state;
     expect_walk("<a/>", "a {\na=\n");
+    expect_walk("<s:a><s:b/><c/></s:a>", "a {\na/b {\na/b=\na/c {\na/c=\na=\n");
     expect_walk(
         "<?xml version='1.0' encoding='UTF-8'?>\n"
         "<L xmlns=\"http://x/\"><K>one</K><K>t&amp;&#x77;o</K>"
@@ -51,10 +52,10 @@ static void elements_are_told_in_order(void **state)
         "L/D/K=\nL/D=\nL=\n");
 }
 
-static void text_is_an_elements_own(void **state)
+static void text_is_what_precedes_the_end_tag(void **state)
 {
     (void)state;
-    expect_walk("<a>1<b>2</b>3</a>", "a {\na/b {\na/b=2\na=13\n");
+    expect_walk("<a>1<b>2</b>3</a>", "a {\na/b {\na/b=2\na=3\n");
     expect_walk("<a><b>x</b><b></b></a>",
                 "a {\na/b {\na/b=x\na/b {\na/b=\na=\n");
     expect_walk("<a><![CDATA[<x>]]></a>", "a {\na=<x>\n");
@@ -144,7 +145,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(elements_are_told_in_order),
-        cmocka_unit_test(text_is_an_elements_own),
+        cmocka_unit_test(text_is_what_precedes_the_end_tag),
         cmocka_unit_test(broken_documents_are_refused),
         cmocka_unit_test(document_types_are_refused),
         cmocka_unit_test(bounds_hold),

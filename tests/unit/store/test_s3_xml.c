@@ -20,6 +20,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "client/xml_walk.h"
 #include "store/documents/s3_xml.h"
 
 #define NS "xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
@@ -248,10 +249,10 @@ static void bounds_hold_to_the_last(void **state)
     xml_delete_free(&d);
     assert_int_equal(read_many(META_DELETE_MAX + 1, 3, &d, NULL),
                      ERR_BAD_INPUT);
-    assert_int_equal(read_many(1, S3_XML_TEXT_MAX, &d, NULL), 0);
-    assert_int_equal(strlen(d.keys[0]), S3_XML_TEXT_MAX);
+    assert_int_equal(read_many(1, XML_WALK_TEXT_MAX, &d, NULL), 0);
+    assert_int_equal(strlen(d.keys[0]), XML_WALK_TEXT_MAX);
     xml_delete_free(&d);
-    assert_int_equal(read_many(1, S3_XML_TEXT_MAX + 1, &d, NULL),
+    assert_int_equal(read_many(1, XML_WALK_TEXT_MAX + 1, &d, NULL),
                      ERR_BAD_INPUT);
 }
 
@@ -261,7 +262,8 @@ static void nesting_is_bounded_and_unknown_elements_are_skipped(void **state)
     struct buf b = {0};
 
     (void)state;
-    for (int depth = S3_XML_DEPTH_MAX - 1; depth <= S3_XML_DEPTH_MAX; depth++) {
+    for (int depth = XML_WALK_DEPTH_MAX - 1; depth <= XML_WALK_DEPTH_MAX;
+         depth++) {
         xml_open(&b, "Delete");
         for (int i = 0; i < depth; i++) {
             xml_open(&b, "Key");
@@ -270,7 +272,7 @@ static void nesting_is_bounded_and_unknown_elements_are_skipped(void **state)
             xml_close(&b, "Key");
         }
         buf_str(&b, "<Object><New>x</New><Key>k</Key></Object></Delete>");
-        if (depth < S3_XML_DEPTH_MAX) {
+        if (depth < XML_WALK_DEPTH_MAX) {
             assert_int_equal(read_delete((char *)b.data, &d, NULL), 0);
             assert_int_equal(d.count, 1);
             xml_delete_free(&d);
