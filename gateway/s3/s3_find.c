@@ -18,6 +18,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/find_expr.h"
 #include "gateway/s3/s3_token.h"
+#include "meta/read/meta_cursor.h"
 #include "policy/acl.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
@@ -143,7 +144,7 @@ static void show(struct row *row, struct json_writer *w)
 struct search {
     struct request *request;
     struct find_expr *expr;
-    struct meta_list_query query;
+    const char *prefix;
     char *after;     /* the last key looked at */
     uint64_t max;    /* objects of this page */
     uint64_t looked; /* rows */
@@ -181,26 +182,22 @@ static bool is_full(const struct search *s)
 
 static int search(struct search *s, struct err *err)
 {
-    while (!s->done && !is_full(s)) {
-        struct meta_list list = {0};
-        size_t i;
-        int rc;
-        s->query.after = s->after;
-        rc = meta_list_objects(s->request->store->meta, &s->query, &list, err);
-        if (rc != 0) {
-            return rc;
-        }
-        for (i = 0; i < list.count && !is_full(s); i++) {
-            judge(s, &list.entries[i]);
-        }
-        s->done = i == list.count && !list.truncated;
-        if (i > 0) {
-            free(s->after);
-            s->after = mem_strdup(list.entries[i - 1].name);
-        }
-        meta_list_free(&list);
+    struct meta_cursor c = meta_cursor_objects(s->request->store->meta,
+                                               s->request->bucket, s->prefix);
+    const struct meta_list_entry *e = NULL;
+
+    c.query.after = s->after;
+    c.query.with_tags = true;
+    while (!is_full(s) && (e = meta_cursor_next(&c)) != NULL) {
+        judge(s, e);
     }
-    return 0;
+    s->done = meta_cursor_at_end(&c);
+    if (e != NULL) { /* the next request goes on after it */
+        free(s->after);
+        s->after = mem_strdup(e->name);
+        meta_cursor_skip_rest(&c);
+    }
+    return meta_cursor_close(&c, 0, err);
 }
 
 /* False: a reply was made. */
@@ -228,12 +225,7 @@ static bool read_params(struct search *s)
     }
     prefix = prefix != NULL ? prefix : "";
     own = find_expr_prefix(s->expr);
-    s->query = (struct meta_list_query){
-        .bucket = r->bucket,
-        .prefix = text_starts(own, prefix) ? own : prefix,
-        .delimiter = "",
-        .max = PAGE_MAX,
-        .with_tags = true};
+    s->prefix = text_starts(own, prefix) ? own : prefix;
     return true;
 }
 

@@ -13,6 +13,7 @@
 #include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
 #include "meta/command/command_link.h"
+#include "meta/read/meta_cursor.h"
 #include "meta/read/meta_link.h"
 #include "policy/store_policy.h"
 #include "store/documents/replica_name.h"
@@ -497,17 +498,10 @@ bool s3_link_may_end(struct request *r)
 
 static bool is_empty(struct request *r)
 {
-    const struct meta_list_query q = {.bucket = r->bucket,
-                                      .prefix = "",
-                                      .delimiter = "",
-                                      .after = "",
-                                      .max = 1};
-    struct meta_list page = {0};
-    bool empty = meta_list_versions(r->store->meta, &q, &page, NULL) == 0 &&
-                 page.count == 0;
+    bool empty;
 
-    meta_list_free(&page);
-    return empty;
+    return meta_bucket_is_empty(r->store->meta, r->bucket, &empty, NULL) == 0 &&
+           empty;
 }
 
 bool s3_link_may_delete(struct request *r)

@@ -9,6 +9,7 @@
 #include "meta/command/command_erase.h"
 #include "meta/command/version_order.h"
 #include "meta/meta.h"
+#include "meta/read/meta_cursor.h"
 #include "meta/read/meta_erase.h"
 #include "policy/metadata.h"
 #include "store/documents/bucket_policy.h"
@@ -17,8 +18,6 @@
 #include "store/objects/bucket_rules.h"
 #include "store/objects/upload_abort.h"
 #include "store/store.h"
-
-#define PAGE 1000
 
 /* Does the metadata field have the value? */
 static bool has(const struct meta_list_entry *e, const char *field,
@@ -108,104 +107,65 @@ static enum meta_erased_how how_of(const struct meta_list_entry *e)
     return META_ERASED_BYTES;
 }
 
-/* Is @name behind all that could match? */
-static bool is_past(const struct meta_erase *e, const char *name)
+static const char *prefix_of(const struct meta_erase *e)
 {
-    return (e->selector == META_ERASE_VERSION ||
-            e->selector == META_ERASE_KEY) &&
-           strcmp(name, e->key) != 0;
+    return e->selector == META_ERASE_SUBJECT || e->selector == META_ERASE_DEVICE
+               ? ""
+               : e->key;
 }
 
-static int see(const struct erase_walk *w, const struct meta_list *list,
-               bool *past, struct err *err)
+static int check_stop(void *arg, struct err *err)
 {
-    int rc = 0;
+    const struct erase_walk *w = arg;
 
-    for (size_t i = 0; i < list->count && rc == 0 && !*past; i++) {
-        const struct meta_list_entry *e = &list->entries[i];
-        bool covered = false;
-        *past = is_past(w->erase, e->name);
-        if (!*past && erase_selects(w->erase, e)) {
-            covered = was_there(w, e);
-            rc = covered ? 0 : was_brought(w, e, &covered, err);
-        }
-        if (covered) {
-            rc = w->version(w->arg, e, how_of(e), err);
-        }
-    }
-    return rc;
+    return w->stopping(w->arg) ? err_set(err, ERR_BUSY, "the walk was stopped")
+                               : 0;
 }
 
-static struct meta_list_query query_of(const struct meta_erase *e)
+static int see(const struct erase_walk *w, const struct meta_list_entry *e,
+               struct err *err)
 {
-    bool all =
-        e->selector == META_ERASE_SUBJECT || e->selector == META_ERASE_DEVICE;
+    bool covered = was_there(w, e);
+    int rc = covered ? 0 : was_brought(w, e, &covered, err);
 
-    return (struct meta_list_query){.bucket = e->bucket,
-                                    .prefix = all ? "" : e->key,
-                                    .delimiter = "",
-                                    .max = PAGE};
+    return covered ? w->version(w->arg, e, how_of(e), err) : rc;
 }
 
 static int walk_versions(const struct erase_walk *w, struct err *err)
 {
-    struct meta_list_query q = query_of(w->erase);
-    bool more = true, past = false;
-    char *after = NULL;
+    struct meta_cursor c = meta_cursor_versions(
+        w->store->meta, w->erase->bucket, prefix_of(w->erase));
+    const struct meta_list_entry *e;
     int rc = 0;
 
-    while (rc == 0 && more && !past) {
-        struct meta_list list = {0};
-        q.after = after != NULL ? after : "";
-        rc = w->stopping(w->arg)
-                 ? ERR_BUSY
-                 : meta_list_versions(w->store->meta, &q, &list, err);
-        if (rc == 0) {
-            rc = see(w, &list, &past, err);
-        }
-        more = list.truncated && list.count > 0;
-        if (more) {
-            free(after);
-            after = mem_strdup(list.entries[list.count - 1].name);
-            q.after_version = list.entries[list.count - 1].version;
-        }
-        meta_list_free(&list);
+    c.query.exact = w->erase->selector == META_ERASE_VERSION ||
+                    w->erase->selector == META_ERASE_KEY;
+    c.before_page = check_stop;
+    c.arg = (void *)w;
+    while (rc == 0 && (e = meta_cursor_next(&c)) != NULL) {
+        rc = erase_selects(w->erase, e) ? see(w, e, err) : 0;
     }
-    free(after);
-    return rc;
+    return meta_cursor_close(&c, rc, err);
 }
 
 static int walk_uploads(const struct erase_walk *w, struct err *err)
 {
-    struct meta_list_query q = query_of(w->erase);
-    uint8_t id[META_UPLOAD_ID];
-    bool more = w->upload != NULL && w->erase->version == 0;
-    char *after = NULL;
+    struct meta_cursor c = meta_cursor_uploads(w->store->meta, w->erase->bucket,
+                                               prefix_of(w->erase));
+    const struct meta_list_entry *e;
     int rc = 0;
 
-    while (rc == 0 && more) {
-        struct meta_list list = {0};
-        q.after = after != NULL ? after : "";
-        rc = w->stopping(w->arg)
-                 ? ERR_BUSY
-                 : meta_list_uploads(w->store->meta, &q, &list, err);
-        for (size_t i = 0; i < list.count && rc == 0; i++) {
-            if (erase_selects(w->erase, &list.entries[i]) &&
-                was_there(w, &list.entries[i])) {
-                rc = w->upload(w, &list.entries[i], err);
-            }
-        }
-        more = list.truncated && list.count > 0;
-        if (more) {
-            free(after);
-            after = mem_strdup(list.entries[list.count - 1].name);
-            memcpy(id, list.entries[list.count - 1].upload, sizeof id);
-            q.after_upload = id;
-        }
-        meta_list_free(&list);
+    if (w->upload == NULL || w->erase->version != 0) {
+        return 0;
     }
-    free(after);
-    return rc;
+    c.before_page = check_stop;
+    c.arg = (void *)w;
+    while (rc == 0 && (e = meta_cursor_next(&c)) != NULL) {
+        if (erase_selects(w->erase, e) && was_there(w, e)) {
+            rc = w->upload(w, e, err);
+        }
+    }
+    return meta_cursor_close(&c, rc, err);
 }
 
 /* ---- what a policy has ended ---- */

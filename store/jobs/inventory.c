@@ -27,6 +27,7 @@
 #include "crypto/gzip.h"
 #include "meta/meta.h"
 #include "meta/meta_record.h"
+#include "meta/read/meta_cursor.h"
 #include "meta/read/meta_user.h"
 #include "store/documents/inventory_csv.h"
 #include "store/documents/s3_inventory.h"
@@ -44,7 +45,6 @@
 #define READ_MS 60000 /* between two reads of records that did not change */
 #define RETRY_MS 3600000
 #define WEEK_MS ((uint64_t)7 * 86400000)
-#define PAGE 1000
 #define FILE_BYTES ((size_t)16 << 20) /* of CSV, which is held in memory */
 
 struct inventory {
@@ -152,32 +152,20 @@ static int add_line(struct report *r, const struct meta_list_entry *e,
 
 static int write_files(struct report *r, struct job *job, struct err *err)
 {
-    char after[META_KEY_MAX + 1] = "";
-    struct meta_list_query q = {.bucket = r->bucket,
-                                .prefix = r->config->filter,
-                                .delimiter = "",
-                                .after = after,
-                                .max = PAGE};
-    bool more = true;
+    struct meta *m = r->store->meta;
+    struct meta_cursor c =
+        r->config->all_versions
+            ? meta_cursor_versions(m, r->bucket, r->config->filter)
+            : meta_cursor_objects(m, r->bucket, r->config->filter);
+    const struct meta_list_entry *e;
     int rc = 0;
 
-    while (rc == 0 && more) {
-        struct meta_list page = {0};
-        rc = !job_goes_on(job) ? err_set(err, ERR_CLOSED, "the server stops")
-             : r->config->all_versions
-                 ? meta_list_versions(r->store->meta, &q, &page, err)
-                 : meta_list_objects(r->store->meta, &q, &page, err);
-        for (size_t i = 0; rc == 0 && i < page.count; i++) {
-            rc = add_line(r, &page.entries[i], err);
-        }
-        more = page.truncated;
-        if (page.count > 0) {
-            strcpy(after, page.entries[page.count - 1].name);
-            q.after_version = page.entries[page.count - 1].version;
-        }
-        job_did(job, page.count);
-        meta_list_free(&page);
+    while (rc == 0 && (e = meta_cursor_next(&c)) != NULL) {
+        rc = job_goes_on(job) ? add_line(r, e, err)
+                              : err_set(err, ERR_CLOSED, "the server stops");
+        job_did(job, 1);
     }
+    rc = meta_cursor_close(&c, rc, err);
     return rc == 0 && r->csv.len > 0 ? write_file(r, err) : rc;
 }
 

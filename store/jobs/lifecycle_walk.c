@@ -12,6 +12,7 @@
 #include "crypto/digest.h"
 #include "meta/command/command_expiry.h"
 #include "meta/command/command_object.h"
+#include "meta/read/meta_cursor.h"
 #include "meta/read/meta_due.h"
 #include "store/jobs/policy_walk.h"
 #include "store/jobs/version_end.h"
@@ -498,37 +499,21 @@ static int see_upload(struct lifecycle_walk *w, const struct meta_list_entry *e,
 
 static int walk_uploads(struct lifecycle_walk *w, struct err *err)
 {
-    struct meta_list_query q = {
-        .bucket = w->bucket->name, .prefix = "", .delimiter = "", .max = PAGE};
-    bool more = aborts(w->rules);
-    uint8_t id[META_UPLOAD_ID];
-    char *after = NULL;
+    struct meta_cursor c =
+        meta_cursor_uploads(w->store->meta, w->bucket->name, "");
+    const struct meta_list_entry *e;
     int rc = 0;
 
-    while (rc == 0 && more && !w->stopping(w->arg)) {
-        struct meta_list list = {0};
-        q.after = after != NULL ? after : "";
-        rc = meta_list_uploads(w->store->meta, &q, &list, err);
-        for (size_t i = 0; i < list.count && rc == 0 && !w->stopping(w->arg);
-             i++) {
-            rc = see_upload(w, &list.entries[i], err);
-        }
-        more = list.truncated && list.count > 0;
-        if (more) {
-            free(after);
-            after = mem_strdup(list.entries[list.count - 1].name);
-            memcpy(id, list.entries[list.count - 1].upload, sizeof id);
-            q.after_upload = id;
-        }
-        meta_list_free(&list);
+    while (rc == 0 && !w->stopping(w->arg) &&
+           (e = meta_cursor_next(&c)) != NULL) {
+        rc = see_upload(w, e, err);
     }
-    free(after);
-    return rc;
+    return meta_cursor_close(&c, rc, err);
 }
 
 int lifecycle_walk(struct lifecycle_walk *w, struct err *err)
 {
     int rc = walk_versions(w, err);
 
-    return rc == 0 ? walk_uploads(w, err) : rc;
+    return rc == 0 && aborts(w->rules) ? walk_uploads(w, err) : rc;
 }

@@ -19,6 +19,7 @@
 #include "meta/command/command_bucket.h"
 #include "meta/command/command_object.h"
 #include "meta/meta.h"
+#include "meta/read/meta_cursor.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
 #include "object/object_get.h"
@@ -417,53 +418,18 @@ static int recode_version(struct recode *r, const char *bucket,
 
 /* ---- one bucket ---- */
 
-/* Walk the versions of a bucket; @fn gives whether to go on. */
-static int walk(struct recode *r, const char *bucket,
-                bool (*fn)(struct recode *r, const struct meta_list_entry *e,
-                           void *arg),
-                void *arg, struct err *err)
+static int count_all(struct recode *r, const char *bucket, struct err *err)
 {
-    char *after = mem_strdup("");
-    uint64_t after_version = 0;
-    bool more = true;
-    int rc = 0;
+    struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, "");
+    const struct meta_list_entry *e;
 
-    while (rc == 0 && more && job_goes_on(r->job)) {
-        struct meta_list_query q = {.bucket = bucket,
-                                    .prefix = "",
-                                    .delimiter = "",
-                                    .after = after,
-                                    .after_version = after_version,
-                                    .max = PAGE};
-        struct meta_list l = {0};
-        rc = meta_list_versions(r->store->meta, &q, &l, err);
-        more = rc == 0 && l.truncated && l.count > 0;
-        for (size_t i = 0; rc == 0 && i < l.count; i++) {
-            if (!job_goes_on(r->job) || !fn(r, &l.entries[i], arg)) {
-                more = false;
-                break;
-            }
-        }
-        if (more) {
-            free(after);
-            after = mem_strdup(l.entries[l.count - 1].name);
-            after_version = l.entries[l.count - 1].version;
-        }
-        meta_list_free(&l);
+    while (job_goes_on(r->job) && (e = meta_cursor_next(&c)) != NULL) {
+        pthread_mutex_lock(&r->mutex);
+        r->progress.objects++;
+        r->progress.bytes += e->size_bytes;
+        pthread_mutex_unlock(&r->mutex);
     }
-    free(after);
-    return rc;
-}
-
-static bool count_one(struct recode *r, const struct meta_list_entry *e,
-                      void *arg)
-{
-    (void)arg;
-    pthread_mutex_lock(&r->mutex);
-    r->progress.objects++;
-    r->progress.bytes += e->size_bytes;
-    pthread_mutex_unlock(&r->mutex);
-    return true;
+    return meta_cursor_close(&c, 0, err);
 }
 
 struct pass {
@@ -493,10 +459,10 @@ static bool rule_of(const struct recode *r, const struct pass *p,
            (!p->ages || (aged && e->modified_ms + by->recode_ms > r->aged_ms));
 }
 
-static bool recode_one(struct recode *r, const struct meta_list_entry *e,
-                       void *arg)
+/* Returns false if the pass must be given up. */
+static bool recode_one(struct recode *r, struct pass *p,
+                       const struct meta_list_entry *e)
 {
-    struct pass *p = arg;
     struct bucket_rule now, rule;
     struct err err = {{0}};
     int rc = 0;
@@ -526,7 +492,20 @@ static bool recode_one(struct recode *r, const struct meta_list_entry *e,
         p->whole = false;
         return false;
     }
-    return job_goes_on(r->job);
+    return true;
+}
+
+static int recode_all(struct recode *r, struct pass *p, struct err *err)
+{
+    struct meta_cursor c = meta_cursor_versions(r->store->meta, p->bucket, "");
+    const struct meta_list_entry *e;
+
+    while (job_goes_on(r->job) && (e = meta_cursor_next(&c)) != NULL) {
+        if (!recode_one(r, p, e)) {
+            meta_cursor_skip_rest(&c); /* p->whole is false */
+        }
+    }
+    return meta_cursor_close(&c, 0, err);
 }
 
 static void begin(struct recode *r, const char *bucket)
@@ -605,12 +584,12 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     if (!p->ages) {
         job_rest(r->job, SETTLE_MS);
     }
-    rc = walk(r, b->name, count_one, NULL, err);
+    rc = count_all(r, b->name, err);
     if (rc == 0) {
         char task[JOB_TASK_MAX];
         snprintf(task, sizeof task, "rewriting %s", b->name);
         job_begin(r->job, task, r->progress.bytes);
-        rc = walk(r, b->name, recode_one, p, err);
+        rc = recode_all(r, p, err);
     }
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);
     if (p->whole && !p->ages) {

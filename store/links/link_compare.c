@@ -3,15 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "meta/read/meta_cursor.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define PAUSE_MS 5    /* between pages: clients go first */
 #define STEP_MS 10000 /* then other links get their turn */
 
@@ -19,17 +20,16 @@
 struct listings {
     struct link_comparison *comparison;
     const char *prefix;
-    struct meta_list here;
-    size_t here_at;
-    char *here_key; /* where the next page begins */
-    uint64_t here_version;
+    struct meta_cursor here;
     struct s3_versions there;
     size_t there_at;
     bool there_ends;
 };
 
-static int go_on(const struct listings *l, struct err *err)
+static int go_on(void *listings, struct err *err)
 {
+    const struct listings *l = listings;
+
     return job_rest(l->comparison->job, PAUSE_MS) &&
                    job_goes_on(l->comparison->job)
                ? 0
@@ -39,29 +39,10 @@ static int go_on(const struct listings *l, struct err *err)
 /* Sets *@key to the key of the next entry, or to NULL at the end. */
 static int peek_here(struct listings *l, const char **key, struct err *err)
 {
-    const struct link_transfer *t = &l->comparison->transfer;
-    int rc = 0;
+    const struct meta_list_entry *e = meta_cursor_peek(&l->here);
 
-    while (rc == 0 && l->here_at == l->here.count && l->here.truncated) {
-        const struct meta_list_query q = {.bucket = t->bucket,
-                                          .prefix = l->prefix,
-                                          .delimiter = "",
-                                          .after = l->here_key,
-                                          .after_version = l->here_version,
-                                          .max = PAGE};
-        meta_list_free(&l->here);
-        l->here_at = 0;
-        rc = go_on(l, err);
-        rc = rc == 0 ? meta_list_versions(t->store->meta, &q, &l->here, err)
-                     : rc;
-        if (rc == 0 && l->here.count > 0) {
-            free(l->here_key);
-            l->here_key = mem_strdup(l->here.entries[l->here.count - 1].name);
-            l->here_version = l->here.entries[l->here.count - 1].version;
-        }
-    }
-    *key = l->here_at < l->here.count ? l->here.entries[l->here_at].name : NULL;
-    return rc;
+    *key = e != NULL ? e->name : NULL;
+    return meta_cursor_error(&l->here, err);
 }
 
 static int peek_there(struct listings *l, const char **key, struct err *err)
@@ -89,14 +70,6 @@ static int peek_there(struct listings *l, const char **key, struct err *err)
     return rc;
 }
 
-/* Returns @array with room for one more than its @count items. */
-static void *grow(void *array, size_t count, size_t size)
-{
-    return (count & (count - 1)) == 0
-               ? mem_realloc(array, (count > 0 ? 2 * count : 1) * size)
-               : array;
-}
-
 /* These two move the versions of @key into @p, and count those that do not fit
  * in *@more. */
 static int take_here(struct listings *l, const char *key, struct link_pairs *p,
@@ -107,14 +80,12 @@ static int take_here(struct listings *l, const char *key, struct link_pairs *p,
 
     while ((rc = peek_here(l, &next, err)) == 0 && next != NULL &&
            strcmp(next, key) == 0) {
-        struct meta_list_entry *e = &l->here.entries[l->here_at++];
-        if (p->here.count == LINK_PAIRS_MAX) {
+        if (p->here.count < LINK_PAIRS_MAX) {
+            meta_cursor_move_to(&l->here, &p->here);
+        } else {
+            meta_cursor_next(&l->here);
             (*more)++;
-            continue;
         }
-        p->here.entries = grow(p->here.entries, p->here.count, sizeof *e);
-        p->here.entries[p->here.count++] = *e;
-        *e = (struct meta_list_entry){.name = NULL};
     }
     return rc;
 }
@@ -132,7 +103,7 @@ static int take_there(struct listings *l, const char *key, struct link_pairs *p,
             (*more)++;
             continue;
         }
-        p->there.items = grow(p->there.items, p->there.count, sizeof *v);
+        p->there.items = array_grow(p->there.items, p->there.count, sizeof *v);
         p->there.items[p->there.count++] = *v;
         *v = (struct s3_version){.key = NULL};
     }
@@ -183,16 +154,21 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
 {
     const struct s3_replication *rules = c->transfer.rules;
     uint64_t until_ms = clock_mono_ms() + STEP_MS;
+    const char *prefix = rules->count == 1 ? rules->rules[0].prefix : "";
     struct listings l = {
         .comparison = c,
-        .prefix = rules->count == 1 ? rules->rules[0].prefix : "",
-        .here.truncated = true,
-        .here_key = mem_strdup(*after != NULL ? *after : ""),
+        .prefix = prefix,
+        .here = meta_cursor_versions(c->transfer.store->meta,
+                                     c->transfer.bucket, prefix),
         .there.next_key = *after != NULL ? mem_strdup(*after) : NULL};
     bool moved = false;
     char *key;
     int rc;
 
+    /* The first page is read before *@after is replaced. */
+    l.here.query.after = *after != NULL ? *after : "";
+    l.here.before_page = go_on;
+    l.here.arg = &l;
     while ((rc = next_key(&l, &key, err)) == 0 && key != NULL) {
         /* A store that lists out of order must not turn the check back. */
         bool ahead = *after == NULL || strcmp(key, *after) > 0;
@@ -205,10 +181,12 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
         *after = ahead ? key : *after;
         moved = moved || ahead;
     }
+    if (key != NULL) {
+        meta_cursor_skip_rest(&l.here); /* it is for the next step */
+    }
+    rc = meta_cursor_close(&l.here, rc, err);
     *end = rc == 0 && key == NULL;
     free(key);
-    free(l.here_key);
-    meta_list_free(&l.here);
     s3_versions_free(&l.there);
     return rc;
 }

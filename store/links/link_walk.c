@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "meta/command/command_link.h"
 #include "meta/meta.h"
+#include "meta/read/meta_cursor.h"
 
 #define WALK_PAGE 1000
 
@@ -14,7 +15,7 @@
 static int owe_page(const struct link_walk *w, const struct meta_list *page,
                     const char *reached, bool end, struct err *err)
 {
-    struct command_walked *items = mem_calloc(WALK_PAGE, sizeof *items);
+    struct command_walked *items = mem_calloc(page->count + 1, sizeof *items);
     uint64_t id = w->id | (w->second ? META_OWED_SECOND : 0);
     struct buf command = {0};
     size_t n = 0;
@@ -47,27 +48,17 @@ static int walk_key(const struct link_walk *w,
                     const struct meta_list_entry *last, const char *reached,
                     struct err *err)
 {
-    struct meta_list_query q = {.bucket = w->bucket,
-                                .prefix = last->name,
-                                .exact = true,
-                                .delimiter = "",
-                                .after = last->name,
-                                .after_version = last->version,
-                                .max = WALK_PAGE};
-    bool more = true;
+    struct meta_cursor c = meta_cursor_versions(w->part, w->bucket, last->name);
+    struct meta_list page;
     int rc = 0;
 
-    while (rc == 0 && more) {
-        struct meta_list page = {0};
-        rc = meta_list_versions(w->part, &q, &page, err);
-        if (rc == 0 && page.count > 0) {
-            q.after_version = page.entries[page.count - 1].version;
-            rc = owe_page(w, &page, reached, false, err);
-        }
-        more = page.truncated;
-        meta_list_free(&page);
+    c.query.exact = true;
+    c.query.after = last->name;
+    c.query.after_version = last->version;
+    while (rc == 0 && meta_cursor_next_page(&c, &page)) {
+        rc = owe_page(w, &page, reached, false, err);
     }
-    return rc;
+    return meta_cursor_close(&c, rc, err);
 }
 
 /* A walk goes on at a key, so a page that ends within one is extended. */

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "client/s3_client.h"
 #include "meta/meta_record.h"
+#include "meta/read/meta_cursor.h"
 #include "meta/read/meta_link.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
@@ -299,19 +300,6 @@ static int change(void *arg, const struct buf *old, struct buf *out,
     return rc;
 }
 
-static int is_empty(struct store *store, const char *bucket, bool *empty,
-                    struct err *err)
-{
-    const struct meta_list_query q = {
-        .bucket = bucket, .prefix = "", .delimiter = "", .after = "", .max = 1};
-    struct meta_list list = {0};
-    int rc = meta_list_versions(store->meta, &q, &list, err);
-
-    *empty = list.count == 0;
-    meta_list_free(&list);
-    return rc;
-}
-
 static int set_moved(void *arg, const struct buf *old, struct buf *out,
                      struct err *err)
 {
@@ -359,7 +347,7 @@ int move_request(struct store *store, const struct move_request *r,
                                          .arg = &a,
                                          .note = note,
                                          .actor = r->actor};
-    int rc = is_empty(store, r->bucket, &a.empty, err);
+    int rc = meta_bucket_is_empty(store->meta, r->bucket, &a.empty, err);
 
     snprintf(note, sizeof note, "move/%.64s/%s%s", r->remote,
              move_verbs[r->verb], r->force ? "/force" : "");

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "meta/read/meta_cursor.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
@@ -13,7 +14,6 @@
 #include "store/moves/move_count.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define PAGES_A_TURN 16 /* then the next bucket has its turn */
 /* A page that erasures interrupt more often than this is left with failures. */
 #define VISITS_MAX 8
@@ -200,27 +200,20 @@ static int visit_unlisted(const struct batch *listed, const struct meta_list *l,
 /* Visits the keys in the range of the page that only this store has. */
 static int visit_others(const struct batch *listed, struct result *r)
 {
-    char after[META_KEY_MAX + 1], last[META_KEY_MAX + 1] = "";
-    struct meta_list_query q = {.bucket = listed->page->bucket,
-                                .prefix = "",
-                                .delimiter = "",
-                                .after = strcpy(after, r->from),
-                                .max = PAGE};
-    bool more = true;
+    struct meta_cursor c = meta_cursor_versions(listed->page->store->meta,
+                                                listed->page->bucket, "");
+    char last[META_KEY_MAX + 1] = "";
+    struct meta_list l;
     int rc = 0;
 
-    while (rc == 0 && more) {
-        struct meta_list l = {0};
-        rc = meta_list_versions(listed->page->store->meta, &q, &l, &r->err);
-        if (rc == 0 && l.count > 0) {
-            strcpy(after, l.entries[l.count - 1].name);
-            q.after_version = l.entries[l.count - 1].version;
-            rc = visit_unlisted(listed, &l, last, r);
+    c.query.after = r->from;
+    while (rc == 0 && meta_cursor_next_page(&c, &l)) {
+        rc = visit_unlisted(listed, &l, last, r);
+        if (r->more && strcmp(l.entries[l.count - 1].name, r->reached) > 0) {
+            meta_cursor_skip_rest(&c);
         }
-        more = l.truncated && (!r->more || strcmp(after, r->reached) <= 0);
-        meta_list_free(&l);
     }
-    return rc;
+    return meta_cursor_close(&c, rc, &r->err);
 }
 
 /* ---- the second listing ---- */

@@ -7,12 +7,12 @@
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "meta/meta_move.h"
+#include "meta/read/meta_cursor.h"
 #include "meta/read/meta_link.h"
 #include "store/moves/move_page.h"
 #include "store/store.h"
 
 #define PAGE_FIRST 16 /* entries; most keys have fewer versions */
-#define PAGE 1000
 #define OWN_ID_LEN 16 /* of a version that a Godwit has made */
 /* A pass stamps with the bare time, and a client with that time shifted. */
 #define CLIENT_STAMP_MIN ((uint64_t)REPLICA_TIME_MAX)
@@ -20,31 +20,14 @@
 static int read_here(const struct move_page *p, const char *name,
                      struct meta_list *all, struct err *err)
 {
-    struct meta_list_query q = {.bucket = p->bucket,
-                                .prefix = name,
-                                .exact = true,
-                                .delimiter = "",
-                                .after = "",
-                                .max = PAGE_FIRST};
+    struct meta_cursor c =
+        meta_cursor_versions(p->store->meta, p->bucket, name);
 
-    do {
-        struct meta_list page = {0};
-        int rc = meta_list_versions(p->store->meta, &q, &page, err);
-        if (rc != 0) {
-            return rc;
-        }
-        all->entries = mem_realloc(
-            all->entries, (all->count + page.count + 1) * sizeof *all->entries);
-        for (size_t i = 0; i < page.count; i++) {
-            all->entries[all->count++] = page.entries[i];
-            q.after_version = page.entries[i].version;
-        }
-        all->truncated = page.truncated;
-        free(page.entries);
-        q.after = name;
-        q.max = PAGE;
-    } while (all->truncated);
-    return 0;
+    c.query.exact = true;
+    c.query.max = PAGE_FIRST;
+    while (meta_cursor_move_to(&c, all)) {
+    }
+    return meta_cursor_close(&c, 0, err);
 }
 
 /* An id that this store cannot show is replaced by its hash. */

@@ -10,6 +10,7 @@
 #include "meta/command/command_move.h"
 #include "meta/command/command_object.h"
 #include "meta/meta_limit.h"
+#include "meta/read/meta_cursor.h"
 #include "store/documents/replica_name.h"
 #include "store/keys/master_keys.h"
 #include "store/moves/move_page.h"
@@ -21,7 +22,6 @@
 /* The id of an upload that a move has begun has these bytes after the first. */
 #define UPLOAD_MARK "\0moving"
 #define UPLOAD_MARK_LEN (sizeof UPLOAD_MARK - 1)
-#define PAGE 1000
 
 /* One version on its way into the catalogue. */
 struct taking {
@@ -355,30 +355,14 @@ int move_remove(const struct move_key *k, const struct meta_list_entry *e,
 
 int move_abort_uploads(struct store *store, const char *bucket, struct err *err)
 {
-    char after[META_KEY_MAX + 1] = "";
-    uint8_t last[META_UPLOAD_ID];
-    struct meta_list_query q = {.bucket = bucket,
-                                .prefix = "",
-                                .delimiter = "",
-                                .after = after,
-                                .max = PAGE};
-    bool more = true;
+    struct meta_cursor c = meta_cursor_uploads(store->meta, bucket, "");
+    const struct meta_list_entry *e;
     int rc = 0;
 
-    while (rc == 0 && more) {
-        struct meta_list l = {0};
-        rc = meta_list_uploads(store->meta, &q, &l, err);
-        for (size_t i = 0; rc == 0 && i < l.count; i++) {
-            const struct meta_list_entry *e = &l.entries[i];
-            if (memcmp(e->upload + 1, UPLOAD_MARK, UPLOAD_MARK_LEN) == 0) {
-                rc = upload_abort(store, bucket, e->name, e->upload, err);
-            } else {
-                strcpy(after, e->name);
-                q.after_upload = memcpy(last, e->upload, sizeof last);
-            }
+    while (rc == 0 && (e = meta_cursor_next(&c)) != NULL) {
+        if (memcmp(e->upload + 1, UPLOAD_MARK, UPLOAD_MARK_LEN) == 0) {
+            rc = upload_abort(store, bucket, e->name, e->upload, err);
         }
-        more = l.truncated;
-        meta_list_free(&l);
     }
-    return rc;
+    return meta_cursor_close(&c, rc, err);
 }

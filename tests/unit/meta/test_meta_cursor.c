@@ -1,0 +1,128 @@
+/* test_meta_cursor.c: walks of a bucket.
+ *
+ * Goal: a walk shows each entry once across pages, and only a complete walk
+ * ends with 0. Method: a real catalogue, and a first page of each size.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "meta/read/meta_cursor.h"
+#include "tests/lib/partitions.h"
+
+#define KEYS "aabbbc" /* a version for each letter */
+
+static struct store store;
+
+static int set_up(void **state)
+{
+    (void)state;
+    store = store_new(2);
+    assert_int_equal(bucket_create(store.m, "b"), 0);
+    assert_int_equal(bucket_create(store.m, "empty"), 0);
+    assert_int_equal(keep_versions(store.m), 0);
+    for (const char *k = KEYS; *k != '\0'; k++) {
+        assert_int_equal(put(store.m, (char[]){*k, '\0'}, "text"), 0);
+    }
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    store_free(&store);
+    return 0;
+}
+
+static struct meta_cursor versions(size_t first_page)
+{
+    struct meta_cursor c = meta_cursor_versions(store.m, "b", "");
+
+    c.query.max = first_page;
+    return c;
+}
+
+static void a_walk_goes_on_where_a_page_ends(void **state)
+{
+    (void)state;
+    for (size_t size = 1; size <= strlen(KEYS) + 1; size++) {
+        struct meta_cursor c = versions(size);
+        struct meta_list all = {0};
+        while (meta_cursor_move_to(&c, &all)) {
+        }
+        assert_int_equal(meta_cursor_close(&c, 0, NULL), 0);
+        assert_int_equal(all.count, strlen(KEYS));
+        for (size_t i = 0; i < all.count; i++) {
+            assert_int_equal(all.entries[i].name[0], KEYS[i]);
+        }
+        meta_list_free(&all);
+    }
+}
+
+static void a_stopped_walk_is_not_complete(void **state)
+{
+    (void)state;
+    for (size_t taken = 0; taken <= strlen(KEYS); taken++) {
+        struct meta_cursor c = versions(2);
+        for (size_t i = 0; i < taken; i++) {
+            assert_non_null(meta_cursor_next(&c));
+        }
+        assert_int_equal(meta_cursor_close(&c, 0, NULL),
+                         taken < strlen(KEYS) ? ERR_BUSY : 0);
+    }
+}
+
+static int refuse(void *arg, struct err *err)
+{
+    (void)arg;
+    return err_set(err, ERR_CLOSED, "enough");
+}
+
+static void a_failure_is_not_the_end(void **state)
+{
+    struct meta_cursor c = versions(2);
+    struct meta_list page;
+    struct err err = {{0}};
+
+    (void)state;
+    assert_true(meta_cursor_next_page(&c, &page));
+    assert_int_equal(page.count, 2);
+    c.before_page = refuse;
+    assert_null(meta_cursor_next(&c));
+    c.before_page = NULL;
+    assert_null(meta_cursor_next(&c));
+    meta_cursor_skip_rest(&c);
+    assert_false(meta_cursor_at_end(&c));
+    assert_int_equal(meta_cursor_close(&c, 0, &err), ERR_CLOSED);
+    assert_string_equal(err.text, "enough");
+}
+
+static void only_a_bucket_that_was_read_is_empty(void **state)
+{
+    bool empty;
+
+    (void)state;
+    assert_int_equal(meta_bucket_is_empty(store.m, "empty", &empty, NULL), 0);
+    assert_true(empty);
+    assert_int_equal(meta_bucket_is_empty(store.m, "b", &empty, NULL), 0);
+    assert_false(empty);
+    assert_int_equal(meta_bucket_is_empty(store.m, "none", &empty, NULL),
+                     ERR_NO_BUCKET);
+    assert_false(empty);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_walk_goes_on_where_a_page_ends),
+        cmocka_unit_test(a_stopped_walk_is_not_complete),
+        cmocka_unit_test(a_failure_is_not_the_end),
+        cmocka_unit_test(only_a_bucket_that_was_read_is_empty),
+    };
+
+    return cmocka_run_group_tests_name("meta_cursor", tests, set_up, tear_down);
+}
