@@ -11,7 +11,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
-#include "base/rng.h"
 #include "base/text.h"
 #include "base/workers.h"
 #include "client/http_client.h"
@@ -29,6 +28,7 @@
 #include "store/events/event_process.h"
 #include "store/events/event_record.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/sender.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
@@ -40,10 +40,8 @@
  * first WINDOW_MAX, which are read for each attempt. */
 #define SUSPECT_FAILS 4
 #define WINDOW_MAX 1000
-#define LOOK_MS 1000    /* who leads may have changed */
-#define CONNECT_MS 5000 /* ... and the next are the target's */
+#define CONNECT_MS 5000 /* this and the next are the target's */
 #define ANSWER_MS 10000
-#define CLOSE_POLL_MS 5
 #define SETTLE_TRIES 3
 #define AGAIN_MIN_MS 250
 #define AGAIN_MAX_MS 60000
@@ -53,23 +51,20 @@
 
 _Static_assert(BATCH_MAX <= PROTOCOL_BATCH_MAX, "a sender takes every batch");
 
-/* What is sent to one target. A sender's while it is busy, else the looker's.
- */
+/* What one partition sends to one target. It belongs to its worker while that
+ * runs, and otherwise to the job's thread. */
 struct lane {
+    struct sender_lane base;
     struct work work;
     struct event_sender *sender;
-    struct meta *part;                  /* of the catalogue */
-    char name[META_EVENT_NAME_MAX + 1]; /* "": free */
-    char *url, *secret;
-    char *trouble; /* as the catalogue has it */
+    char name[META_EVENT_NAME_MAX + 1];
+    char *url, *secret; /* NULL until the lane first has work */
+    char *trouble;      /* as the catalogue has it */
     struct http_client *client;
     struct event_process *process; /* for a broker; NULL if none runs */
     struct workers *workers; /* shared by the target's lanes; NULL if idle */
     uint64_t used_ms;        /* when the lane last had work */
-    bool listed;      /* the looker's: the last round saw the target, and led */
-    bool busy;        /* under the mutex */
-    unsigned fails;   /* in a row */
-    uint64_t next_ms; /* not before */
+    bool removed; /* the job thread's: the last poll did not find the target */
     /* The most events of the next message. It starts again at 1 when the target
      * refuses a message, until the event that may be the cause goes alone. */
     size_t batch_max;
@@ -79,26 +74,11 @@ struct lane {
 };
 
 struct event_sender {
-    struct store *store;
-    struct job *job;
-    pthread_mutex_t mutex; /* guards stopping, busy and clients */
-    bool stopping;
-    struct lane *lanes; /* META_EVENT_TARGETS_MAX of each partition */
-    size_t lane_count;
-    struct metric *sent, *failed;            /* events; messages */
+    struct sender base;           /* its mutex also guards the lanes' clients */
+    struct metric *sent, *failed; /* events; messages */
     struct metric *waiting, *lost, *failing; /* events; events; targets */
     struct metric *refused;
 };
-
-static bool asked_to_stop(struct event_sender *s)
-{
-    bool stop;
-
-    pthread_mutex_lock(&s->mutex);
-    stop = s->stopping;
-    pthread_mutex_unlock(&s->mutex);
-    return stop;
-}
 
 /* ---- a message ---- */
 
@@ -143,12 +123,12 @@ static int open_client(struct lane *l, const char *endpoint, struct err *err)
     int rc = l->client == NULL ? http_client_new(&options, &c, err) : 0;
 
     if (rc == 0 && l->client == NULL) {
-        pthread_mutex_lock(&l->sender->mutex);
+        pthread_mutex_lock(&l->sender->base.mutex);
         l->client = c;
-        if (l->sender->stopping) {
+        if (l->sender->base.stopping) {
             http_client_break(c);
         }
-        pthread_mutex_unlock(&l->sender->mutex);
+        pthread_mutex_unlock(&l->sender->base.mutex);
     }
     return rc;
 }
@@ -167,7 +147,7 @@ static int post(struct lane *l, const struct buf *body, int *status,
     const char *path;
     char *endpoint, *target;
     struct secret secret;
-    int rc = secret_read(l->sender->store, META_SECRET_OF_TARGET, l->name,
+    int rc = secret_read(l->sender->base.store, META_SECRET_OF_TARGET, l->name,
                          l->secret, &secret, err);
 
     if (rc != 0) {
@@ -232,7 +212,7 @@ static int send_by_http(struct lane *l, const struct meta_event *list,
 {
     struct buf body = {0};
     size_t composed =
-        event_batch_for_http(l->sender->store, list, count, &body);
+        event_batch_for_http(l->sender->base.store, list, count, &body);
     int status = 0;
     int rc = post(l, &body, &status, err);
     bool works = status == 400 && count == 1 && takes_test(l, list);
@@ -263,7 +243,7 @@ static int try_later_event(struct lane *l, const struct meta_event *list,
     struct delivery d;
 
     if (later == NULL ||
-        meta_format(l->sender->store->meta) < META_FORMAT_REFUSED ||
+        meta_format(l->sender->base.store->meta) < META_FORMAT_REFUSED ||
         send_by_http(l, later, 1, &d, &(struct err){{0}}) != 0) {
         return rc;
     }
@@ -273,11 +253,6 @@ static int try_later_event(struct lane *l, const struct meta_event *list,
 }
 
 /* ---- a batch for a broker ---- */
-
-static bool sender_stops(void *sender)
-{
-    return asked_to_stop(sender);
-}
 
 static void end_process(struct lane *l)
 {
@@ -295,11 +270,11 @@ static int send_to_broker(struct lane *l, const struct meta_event *list,
     int rc = 0;
 
     if (l->process == NULL) {
-        rc = event_process_start(s->store, l->url, l->secret, sender_stops, s,
-                                 &l->process, err);
+        rc = event_process_start(s->base.store, l->url, l->secret,
+                                 sender_is_stopping, s, &l->process, err);
     }
     if (rc == 0) {
-        event_batch_for_broker(s->store, list, count, &batch, places);
+        event_batch_for_broker(s->base.store, list, count, &batch, places);
         rc = event_process_send(l->process, &batch, &confirmed, err);
         out->invalid = rc == ERR_BAD_INPUT;
     }
@@ -324,7 +299,7 @@ static int tell(struct lane *l, uint64_t upto, const char *trouble,
 
     COMMAND(&command, EVENT_SENT, .target = bytes_of(l->name), .upto = upto,
             .trouble = bytes_of(trouble), .time_ms = clock_real_ms());
-    rc = meta_propose_wait(l->part, &command, NULL, err);
+    rc = meta_propose_wait(l->base.part, &command, NULL, err);
     buf_free(&command);
     if (rc == 0 && strcmp(l->trouble, trouble) != 0) {
         free(l->trouble);
@@ -339,7 +314,7 @@ static void note_trouble(struct lane *l, const struct err *err)
 
     metric_add(l->sender->failed, 1);
     snprintf(text, sizeof text, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
-    if (strcmp(l->trouble, text) != 0 && !asked_to_stop(l->sender)) {
+    if (strcmp(l->trouble, text) != 0 && !sender_is_stopping(l->sender)) {
         log_errf(LOG_WARN, "could not deliver events to a target", "%s: %s",
                  l->name, text);
         tell(l, 0, text, NULL);
@@ -354,14 +329,14 @@ static int set_aside(struct lane *l, uint64_t number, struct err *err)
     struct buf command = {0};
     int rc;
 
-    if (meta_format(l->sender->store->meta) < META_FORMAT_REFUSED) {
+    if (meta_format(l->sender->base.store->meta) < META_FORMAT_REFUSED) {
         return ERR_UNAVAILABLE;
     }
     snprintf(reason, sizeof reason, "%.*s", META_EVENT_TROUBLE_MAX, err->text);
     COMMAND(&command, EVENT_SET_ASIDE, .target = bytes_of(l->name),
             .number = number, .reason = bytes_of(reason),
             .time_ms = clock_real_ms());
-    rc = meta_propose_wait(l->part, &command, NULL, NULL);
+    rc = meta_propose_wait(l->base.part, &command, NULL, NULL);
     buf_free(&command);
     if (rc == 0) {
         metric_add(l->sender->failed, 1);
@@ -380,15 +355,15 @@ static int requeue(struct lane *l, struct err *err)
     int rc;
 
     COMMAND(&command, EVENT_REQUEUE, .target = bytes_of(l->name));
-    rc = meta_propose_wait(l->part, &command, NULL, err);
+    rc = meta_propose_wait(l->base.part, &command, NULL, err);
     buf_free(&command);
     return rc;
 }
 
 static bool serves(const struct lane *l, const struct meta_event_target *t)
 {
-    return strcmp(l->name, t->name) == 0 && strcmp(l->url, t->url) == 0 &&
-           strcmp(l->secret, t->secret) == 0;
+    return l->url != NULL && strcmp(l->name, t->name) == 0 &&
+           strcmp(l->url, t->url) == 0 && strcmp(l->secret, t->secret) == 0;
 }
 
 /* Sets *@same to false if the lane's target was changed or removed. */
@@ -396,7 +371,7 @@ static int check_target(struct lane *l, bool *same, struct err *err)
 {
     struct meta_event_target *list = NULL;
     size_t count = 0;
-    int rc = meta_event_targets(l->part, &list, &count, err);
+    int rc = meta_event_targets(l->base.part, &list, &count, err);
 
     *same = false;
     for (size_t i = 0; i < count; i++) {
@@ -409,38 +384,27 @@ static int check_target(struct lane *l, bool *same, struct err *err)
     return rc;
 }
 
-static bool leads(const struct event_sender *s, struct meta *part)
-{
-    struct meta_stats stats;
-
-    if (s->store->cluster == NULL) {
-        return true;
-    }
-    meta_stats(part, &stats);
-    return stats.leader;
-}
-
 static bool is_settled(const struct lane *l)
 {
-    return l->settled == meta_access_revision(l->sender->store->meta) &&
+    return l->settled == meta_access_revision(l->sender->base.store->meta) &&
            clock_mono_ms() < l->settled_until_ms;
 }
 
 static int settle(struct lane *l, struct err *err)
 {
-    struct store *store = l->sender->store;
+    struct store *store = l->sender->base.store;
     uint64_t until_ms = clock_mono_ms() + TASK_CHECK_MS;
     int rc;
 
     l->settled = meta_access_revision(store->meta);
-    rc = event_holds_settle(store, l->part, l->name, &until_ms, err);
+    rc = event_holds_settle(store, l->base.part, l->name, &until_ms, err);
     l->settled_until_ms = rc == 0 ? until_ms : 0;
     return rc;
 }
 
 static bool suspects_first(const struct lane *l)
 {
-    return l->batch_max == 1 && l->fails >= SUSPECT_FAILS;
+    return l->batch_max == 1 && l->base.fails >= SUSPECT_FAILS;
 }
 
 /* Reads the first events that may be sent. If the rights keep changing, it
@@ -453,10 +417,10 @@ static int read_events(struct lane *l, struct meta_event **list, size_t *count,
     for (int tries = 1;; tries++) {
         int rc = is_settled(l) ? 0 : settle(l, err);
         if (rc == 0) {
-            rc = meta_events(l->part, l->name, max, list, count, err);
+            rc = meta_events(l->base.part, l->name, max, list, count, err);
         }
         if (rc != 0 || tries == SETTLE_TRIES ||
-            l->settled == meta_access_revision(l->sender->store->meta)) {
+            l->settled == meta_access_revision(l->sender->base.store->meta)) {
             return rc;
         }
         meta_events_free(*list, *count);
@@ -480,7 +444,7 @@ static int deliver(struct lane *l, const struct meta_event *list, size_t read)
         rc = try_later_event(l, list, read, rc, &d, &err);
     }
     /* A new leader may have released events with lower numbers. */
-    if (d.taken > 0 && leads(l->sender, l->part)) {
+    if (d.taken > 0 && sender_leads(&l->sender->base, l->base.part, NULL)) {
         told = tell(l, list[d.taken - 1].number, "", NULL);
         metric_add(l->sender->sent, told == 0 ? d.taken : 0);
     }
@@ -531,22 +495,23 @@ static void send_next(struct work *w)
     bool more = false;
     int rc = 0;
 
-    if (job_goes_on(s->job) && leads(s, l->part)) {
+    if (job_goes_on(s->base.job) &&
+        sender_leads(&s->base, l->base.part, NULL)) {
         rc = send_some(l, &more);
     }
     l->used_ms = clock_mono_ms();
-    l->next_ms = rc != 0
-                     ? clock_mono_ms() +
-                           rng_pause_ms(l->fails, AGAIN_MIN_MS, AGAIN_MAX_MS)
-                     : 0;
-    l->fails = rc != 0 ? l->fails + 1 : 0;
+    if (rc != 0) {
+        sender_lane_back_off(&l->base, AGAIN_MIN_MS, AGAIN_MAX_MS);
+    } else {
+        sender_lane_recover(&l->base);
+    }
     if (rc == 0 && more && workers_run(l->workers, w)) {
         return;
     }
-    pthread_mutex_lock(&s->mutex);
-    l->busy = false;
-    pthread_mutex_unlock(&s->mutex);
-    job_wake(s->job); /* something may have come since it looked */
+    pthread_mutex_lock(&s->base.mutex);
+    l->base.running = 0;
+    pthread_mutex_unlock(&s->base.mutex);
+    job_wake(s->base.job); /* something may have come since it looked */
 }
 
 /* ---- looking ---- */
@@ -554,10 +519,9 @@ static void send_next(struct work *w)
 /* Returns the threads that another lane of the same target has, or NULL. */
 static struct workers *shared_workers(const struct lane *l)
 {
-    const struct event_sender *s = l->sender;
-
-    for (size_t i = 0; i < s->lane_count; i++) {
-        const struct lane *other = &s->lanes[i];
+    for (const struct sender_lane *b = l->sender->base.lanes; b != NULL;
+         b = b->next) {
+        const struct lane *other = (const struct lane *)b;
         if (other != l && other->workers != NULL &&
             strcmp(other->name, l->name) == 0) {
             return other->workers;
@@ -569,7 +533,7 @@ static struct workers *shared_workers(const struct lane *l)
 /* Each target has its own threads, so one that hangs delays no other. */
 static void take_workers(struct lane *l)
 {
-    unsigned parts = meta_partitions(l->sender->store->meta);
+    unsigned parts = meta_partitions(l->sender->base.store->meta);
 
     if (l->workers == NULL) {
         l->workers = shared_workers(l);
@@ -594,9 +558,9 @@ static void clear_lane(struct lane *l)
 {
     struct http_client *c = l->client;
 
-    pthread_mutex_lock(&l->sender->mutex);
+    pthread_mutex_lock(&l->sender->base.mutex);
     l->client = NULL;
-    pthread_mutex_unlock(&l->sender->mutex);
+    pthread_mutex_unlock(&l->sender->base.mutex);
     http_client_free(c);
     rest_lane(l);
     if (l->secret != NULL) {
@@ -606,43 +570,28 @@ static void clear_lane(struct lane *l)
     free(l->url);
     free(l->trouble);
     l->secret = l->url = l->trouble = NULL;
-    l->name[0] = '\0';
-    l->fails = 0;
-    l->next_ms = l->settled_until_ms = 0;
+    sender_lane_recover(&l->base);
+    l->settled_until_ms = 0;
 }
 
-static bool is_busy(struct event_sender *s, const struct lane *l)
-{
-    bool busy;
-
-    pthread_mutex_lock(&s->mutex);
-    busy = l->busy;
-    pthread_mutex_unlock(&s->mutex);
-    return busy;
-}
-
-/* Of @lanes, a partition's: its lane, that of a target which is gone, or a free
- * one; NULL: all are busy. */
-static struct lane *lane_of(struct event_sender *s, struct lane *lanes,
-                            const struct meta_event_target *list, size_t count,
+/* Returns the lane of the target @name in @part, which may be a new one. */
+static struct lane *lane_of(struct event_sender *s, struct meta *part,
                             const char *name)
 {
-    struct lane *free_one = NULL;
+    struct lane *l = (struct lane *)s->base.lanes;
 
-    for (size_t i = 0; i < META_EVENT_TARGETS_MAX; i++) {
-        struct lane *l = &lanes[i];
-        bool there = false;
-        if (strcmp(l->name, name) == 0) {
-            return l;
-        }
-        for (size_t j = 0; j < count && l->name[0] != '\0'; j++) {
-            there = there || strcmp(list[j].name, l->name) == 0;
-        }
-        if (!there && !is_busy(s, l)) {
-            free_one = l;
-        }
+    while (l != NULL && (l->base.part != part || strcmp(l->name, name) != 0)) {
+        l = (struct lane *)l->base.next;
     }
-    return free_one;
+    if (l == NULL) {
+        l = mem_alloc(sizeof *l);
+        *l = (struct lane){.work.fn = send_next, .sender = s};
+        snprintf(l->name, sizeof l->name, "%s", name);
+        sender_add_lane(&s->base, &l->base, part);
+    }
+    l->base.seen = true;
+    l->removed = false;
+    return l;
 }
 
 /* Send what waits for the target, unless it is too early: gives by how much. */
@@ -652,8 +601,7 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
     uint64_t now = clock_mono_ms();
 
     if (!serves(l, t)) {
-        clear_lane(l); /* it is another one, or was told other things */
-        snprintf(l->name, sizeof l->name, "%s", t->name);
+        clear_lane(l); /* the target is new, or was changed */
         l->url = mem_strdup(t->url);
         l->secret = mem_strdup(t->secret);
         l->batch_max = BATCH_MAX;
@@ -661,16 +609,15 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
     l->requeue = t->retrying > 0;
     free(l->trouble); /* the target may have been removed and added again */
     l->trouble = mem_strdup(t->trouble);
-    l->listed = true;
-    if (now < l->next_ms) {
-        return l->next_ms - now;
+    if (now < l->base.next_ms) {
+        return l->base.next_ms - now;
     }
     take_workers(l);
-    pthread_mutex_lock(&s->mutex);
-    l->busy = true;
-    pthread_mutex_unlock(&s->mutex);
+    pthread_mutex_lock(&s->base.mutex);
+    l->base.running = 1;
+    pthread_mutex_unlock(&s->base.mutex);
     CHECK(workers_run(l->workers, &l->work)); /* a place for each lane */
-    return LOOK_MS;
+    return SENDER_POLL_MS;
 }
 
 static bool has_work(const struct lane *l, const struct meta_event_target *t)
@@ -688,31 +635,31 @@ struct seen {
 };
 
 /* Start what waits in a partition. */
-static void look_at(struct event_sender *s, struct lane *lanes,
-                    struct seen *seen)
+static void poll_targets(struct sender *base, struct meta *part, uint64_t term,
+                         void *arg)
 {
+    struct event_sender *s = (struct event_sender *)base;
+    struct seen *seen = arg;
     struct meta_event_target *list = NULL;
     uint64_t failing = 0;
     size_t count = 0;
 
-    if (!leads(s, lanes->part)) {
-        return;
-    }
-    if (meta_event_targets(lanes->part, &list, &count, NULL) != 0) {
+    (void)term;
+    if (meta_event_targets(part, &list, &count, NULL) != 0) {
         seen->unread = true;
         return;
     }
+    for (struct sender_lane *b = base->lanes; b != NULL; b = b->next) {
+        ((struct lane *)b)->removed |= b->part == part;
+    }
     for (size_t i = 0; i < count; i++) {
-        struct lane *l = lane_of(s, lanes, list, count, list[i].name);
+        struct lane *l = lane_of(s, part, list[i].name);
         seen->waiting += list[i].waiting + list[i].held + list[i].retrying;
         seen->refused += list[i].refused;
         event_alarms_add(&seen->alarms, &list[i]);
         seen->lost += list[i].lost;
         failing += list[i].trouble[0] != '\0';
-        if (l != NULL && strcmp(l->name, list[i].name) == 0) {
-            l->listed = true;
-        }
-        if (l != NULL && !is_busy(s, l) && has_work(l, &list[i])) {
+        if (!sender_lane_is_running(&l->base) && has_work(l, &list[i])) {
             uint64_t wait = start_lane(s, l, &list[i]);
             seen->again_ms = wait < seen->again_ms ? wait : seen->again_ms;
         }
@@ -721,29 +668,44 @@ static void look_at(struct event_sender *s, struct lane *lanes,
     meta_event_targets_free(list, count);
 }
 
-/* Ends the threads and sender programs of lanes that are idle, or whose target
- * was removed or is now served by another leader. */
-static void end_unneeded(struct event_sender *s)
+/* Ends the threads and the sender program of a lane that is idle, or whose
+ * target was removed or is now served by another leader. Only the removal ends
+ * the lane's backoff. */
+static bool keep_lane(struct sender_lane *base)
 {
-    for (size_t i = 0; i < s->lane_count; i++) {
-        struct lane *l = &s->lanes[i];
-        if (l->workers != NULL && !is_busy(s, l) &&
-            (!l->listed || clock_mono_ms() - l->used_ms > IDLE_MS)) {
-            rest_lane(l);
-        }
-        l->listed = false;
+    struct lane *l = (struct lane *)base;
+
+    if (l->workers != NULL && !sender_lane_is_running(base) &&
+        (!base->seen || clock_mono_ms() - l->used_ms > IDLE_MS)) {
+        rest_lane(l);
+    }
+    return !l->removed;
+}
+
+static void interrupt_lane(struct sender_lane *base)
+{
+    struct http_client *c = ((struct lane *)base)->client;
+
+    if (c != NULL) {
+        http_client_break(c);
     }
 }
 
-static uint64_t sender_round(void *state)
+static void free_lane(struct sender_lane *base)
+{
+    clear_lane((struct lane *)base);
+    free(base);
+}
+
+static const struct sender_kind events_kind = {poll_targets, keep_lane,
+                                               interrupt_lane, free_lane};
+
+static uint64_t events_round(void *state)
 {
     struct event_sender *s = state;
-    struct seen seen = {.again_ms = LOOK_MS};
+    struct seen seen = {.again_ms = SENDER_POLL_MS};
 
-    for (size_t i = 0; i < s->lane_count; i += META_EVENT_TARGETS_MAX) {
-        look_at(s, &s->lanes[i], &seen);
-    }
-    end_unneeded(s);
+    sender_poll(&s->base, &seen);
     metric_set(s->waiting, (int64_t)seen.waiting);
     metric_set(s->lost, (int64_t)seen.lost);
     metric_set(s->failing, (int64_t)seen.failing);
@@ -762,13 +724,12 @@ static void wake(void *job)
     job_wake(job);
 }
 
-static void *sender_open(void *arg, struct job *job)
+static void *events_open(void *arg, struct job *job)
 {
     struct event_sender *s = mem_alloc(sizeof *s);
     struct store *store = arg;
 
-    s->store = store;
-    s->job = job;
+    sender_init(&s->base, &events_kind, store, job);
     s->sent = metric_counter("godwit_events_sent_total", NULL,
                              "Events delivered to their targets.");
     s->failed = metric_counter("godwit_event_messages_failed_total", NULL,
@@ -785,52 +746,18 @@ static void *sender_open(void *arg, struct job *job)
     s->refused = metric_gauge("godwit_events_refused", NULL,
                               "Events that were set aside because their target "
                               "refused them; reported by the leader.");
-    s->lane_count =
-        (size_t)meta_partitions(store->meta) * META_EVENT_TARGETS_MAX;
-    s->lanes = mem_calloc(s->lane_count, sizeof *s->lanes);
-    for (size_t i = 0; i < s->lane_count; i++) {
-        s->lanes[i].sender = s;
-        s->lanes[i].part =
-            meta_partition(store->meta, (unsigned)(i / META_EVENT_TARGETS_MAX));
-        s->lanes[i].work.fn = send_next;
-    }
-    CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     meta_on_events(store->meta, wake, job);
     store->events = s;
     return s;
 }
 
-/* Nobody waits for a target that hangs. */
-static void sender_leave(void *state)
+static void events_close(void *state)
 {
     struct event_sender *s = state;
 
-    pthread_mutex_lock(&s->mutex);
-    s->stopping = true;
-    for (size_t i = 0; i < s->lane_count; i++) {
-        if (s->lanes[i].client != NULL) {
-            http_client_break(s->lanes[i].client);
-        }
-    }
-    pthread_mutex_unlock(&s->mutex);
-}
-
-static void sender_close(void *state)
-{
-    struct event_sender *s = state;
-
-    meta_on_events(s->store->meta, NULL, NULL);
-    s->store->events = NULL;
-    for (size_t i = 0; i < s->lane_count; i++) {
-        while (is_busy(s, &s->lanes[i])) { /* sender_leave has interrupted it */
-            clock_sleep_ms(CLOSE_POLL_MS);
-        }
-    }
-    for (size_t i = 0; i < s->lane_count; i++) {
-        clear_lane(&s->lanes[i]);
-    }
-    free(s->lanes);
-    pthread_mutex_destroy(&s->mutex);
+    meta_on_events(s->base.store->meta, NULL, NULL);
+    s->base.store->events = NULL;
+    sender_close(&s->base);
     free(s);
 }
 
@@ -838,10 +765,10 @@ const struct job_kind events_job = {
     JOB_NAME("events"),
     .purpose = "sends events of buckets to their targets",
     .place = JOB_EACH_PARTITION,
-    .open = sender_open,
-    .round = sender_round,
+    .open = events_open,
+    .round = events_round,
     .leave = sender_leave,
-    .close = sender_close,
+    .close = events_close,
 };
 
 void event_sender_look(struct event_sender *s, uint64_t *failing,

@@ -13,7 +13,7 @@
  *
  * What was there before the link is found by a walk (link_walk.h).
  *
- * Threads: one looks, workers send.
+ * Threads: one looks, workers send (store/jobs/sender.h).
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -29,7 +29,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
-#include "base/rng.h"
 #include "base/workers.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
@@ -40,6 +39,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/sender.h"
 #include "store/keys/remote.h"
 #include "store/links/link_destinations.h"
 #include "store/links/link_result.h"
@@ -54,7 +54,6 @@
 #define SENDERS 64
 #define TRANSFERS 16       /* of one bucket, over all partitions */
 #define ROWS_MAX 256       /* read at a time */
-#define LOOK_MS 1000       /* who leads may have changed */
 #define GATHER_MS 25       /* between rounds while changes keep coming */
 #define GATHER_LONG_MS 250 /* the same while no transfer can start */
 #define STALL_MS 60000     /* that nothing may move */
@@ -65,13 +64,11 @@
 
 /* What one partition owes in one queue of a bucket. */
 struct lane {
-    struct lane *next;
+    struct sender_lane base;
     struct link_sender *sender;
-    struct meta *part;
     uint64_t id; /* of the queue there: META_QUEUE_ID */
     enum meta_queue_kind queue;
     char bucket[META_BUCKET_MAX + 1];
-    bool seen; /* by the round at hand */
 
     /* The looker's while nobody runs, else read by all. */
     struct s3_client *client;    /* NULL: what is owed is let go of */
@@ -90,24 +87,17 @@ struct lane {
     /* Under the mutex. */
     struct meta_owed *rows;
     size_t count, taken;
-    bool more; /* more rows were ready than were read */
-    unsigned running;
+    bool more;                  /* more rows were ready than were read */
     uint64_t flying[TRANSFERS]; /* flight_of their rows; 0: none */
-    unsigned fails;             /* of the store, in a row */
-    uint64_t next_ms;           /* not before */
 };
 
 struct link_sender {
-    struct store *store;
-    struct job *job;
-    pthread_mutex_t mutex;
-    bool stopping;
+    struct sender base;
     atomic_bool news;                     /* since the last round began */
     atomic_bool asleep;                   /* the next round is not due soon */
     struct workers *workers[META_QUEUES]; /* NULL: nothing was ever sent */
     struct link_claims claims;
-    bool started; /* the round at hand has started a worker */
-    struct lane *lanes;
+    bool started;   /* the round at hand has started a worker */
     unsigned width; /* transfers of a lane */
     struct metric *sent;
     struct metric *owed, *bytes, *oldest, *failed;
@@ -118,16 +108,6 @@ struct lane_work {
     struct lane *lane;
 };
 
-static bool is_stopping(struct link_sender *s)
-{
-    bool is;
-
-    pthread_mutex_lock(&s->mutex);
-    is = s->stopping;
-    pthread_mutex_unlock(&s->mutex);
-    return is;
-}
-
 /* Asks for a round. The first change after a pause gets one at once; those that
  * follow share one, because a round costs as much as several changes. */
 static void note_news(void *sender)
@@ -136,7 +116,7 @@ static void note_news(void *sender)
 
     atomic_store(&s->news, true);
     if (atomic_exchange(&s->asleep, false)) {
-        job_wake(s->job);
+        job_wake(s->base.job);
     }
 }
 
@@ -147,20 +127,21 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
                  const struct err *err)
 {
     struct link_sender *s = l->sender;
-    const struct link_result result = {.bucket = l->bucket,
-                                       .row = row,
-                                       .second = l->queue == META_QUEUE_SECOND,
-                                       .parked = META_OWED_PARKED_BY(l->digest),
-                                       .format = meta_format(s->store->meta),
-                                       .rc = rc,
-                                       .err = err};
+    const struct link_result result = {
+        .bucket = l->bucket,
+        .row = row,
+        .second = l->queue == META_QUEUE_SECOND,
+        .parked = META_OWED_PARKED_BY(l->digest),
+        .format = meta_format(s->base.store->meta),
+        .rc = rc,
+        .err = err};
     struct buf command = {0};
 
     link_result_command(&result, &command);
-    if (meta_propose_wait(l->part, &command, NULL, NULL) != 0) {
-        pthread_mutex_lock(&s->mutex);
+    if (meta_propose_wait(l->base.part, &command, NULL, NULL) != 0) {
+        pthread_mutex_lock(&s->base.mutex);
         l->begun = UINT64_MAX;
-        pthread_mutex_unlock(&s->mutex);
+        pthread_mutex_unlock(&s->base.mutex);
     }
     buf_free(&command);
 }
@@ -168,7 +149,7 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
 static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
                     struct err *err)
 {
-    struct link_transfer t = {.store = l->sender->store,
+    struct link_transfer t = {.store = l->sender->base.store,
                               .client = l->client,
                               .rules = &l->rules,
                               .bucket = l->bucket,
@@ -205,9 +186,9 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
     struct link_sender *s = l->sender;
     bool any;
 
-    pthread_mutex_lock(&s->mutex);
-    any = go && !s->stopping && l->taken < l->count &&
-          clock_mono_ms() >= l->next_ms && is_open(l);
+    pthread_mutex_lock(&s->base.mutex);
+    any = go && !s->base.stopping && l->taken < l->count &&
+          clock_mono_ms() >= l->base.next_ms && is_open(l);
     if (any) {
         *row = l->rows[l->taken];
         l->rows[l->taken++].key = NULL;
@@ -215,12 +196,12 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
         for (*slot = 0; l->flying[*slot] != 0; (*slot)++) {
         }
         l->flying[*slot] = flight_of(row);
-    } else if (--l->running == 0 || l->more) {
-        job_wake(s->job);
+    } else if (--l->base.running == 0 || l->more) {
+        job_wake(s->base.job);
     } else {
         note_news(s);
     }
-    pthread_mutex_unlock(&s->mutex);
+    pthread_mutex_unlock(&s->base.mutex);
     return any;
 }
 
@@ -228,20 +209,18 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
  * together count as one failure, or a short outage would cause a long pause. */
 static void note_result(struct lane *l, unsigned slot, int rc)
 {
-    pthread_mutex_lock(&l->sender->mutex);
+    pthread_mutex_lock(&l->sender->base.mutex);
     l->flying[slot] = 0;
-    if (link_result_is_outage(rc) && clock_mono_ms() >= l->next_ms) {
-        l->next_ms =
-            clock_mono_ms() + rng_pause_ms(l->fails++, LINK_AGAIN_MIN_MS,
-                                           LINK_OUTAGE_AGAIN_MAX_MS);
+    if (link_result_is_outage(rc) && clock_mono_ms() >= l->base.next_ms) {
+        sender_lane_back_off(&l->base, LINK_AGAIN_MIN_MS,
+                             LINK_OUTAGE_AGAIN_MAX_MS);
     } else if (rc == LINK_LATER && l->queue == META_QUEUE_SECOND) {
         /* The next site has probably not passed on the later rows either. */
-        l->next_ms = clock_mono_ms() + LINK_LATER_MIN_MS;
+        l->base.next_ms = clock_mono_ms() + LINK_LATER_MIN_MS;
     } else if (rc == 0) {
-        l->fails = 0;
-        l->next_ms = 0;
+        sender_lane_recover(&l->base);
     }
-    pthread_mutex_unlock(&l->sender->mutex);
+    pthread_mutex_unlock(&l->sender->base.mutex);
 }
 
 /* Linux keeps a priority for each thread. A failure does no harm. */
@@ -266,13 +245,13 @@ static void run_lane(struct work *w)
 
     free(work);
     yield_to_clients();
-    while (take_row(l, job_goes_on(s->job), &slot, &row, &tried)) {
+    while (take_row(l, job_goes_on(s->base.job), &slot, &row, &tried)) {
         struct err err = {{0}};
         int rc = send_one(l, &row, tried, &err);
         if (rc == ERR_CLOSED && !tried) { /* often just a kept connection */
             rc = send_one(l, &row, true, &err);
         }
-        if (rc <= 0 || !is_stopping(s)) {
+        if (rc <= 0 || !sender_is_stopping(s)) {
             tell(l, &row, rc, &err);
         }
         if (rc > 0) {
@@ -283,16 +262,6 @@ static void run_lane(struct work *w)
         note_result(l, slot, rc);
         free(row.key);
     }
-}
-
-static bool is_running(struct lane *l)
-{
-    bool is;
-
-    pthread_mutex_lock(&l->sender->mutex);
-    is = l->running > 0;
-    pthread_mutex_unlock(&l->sender->mutex);
-    return is;
 }
 
 static void drop_rows(struct lane *l)
@@ -310,13 +279,12 @@ static void close_target(struct lane *l)
 {
     struct s3_client *client, *next_site;
 
-    pthread_mutex_lock(&l->sender->mutex);
+    pthread_mutex_lock(&l->sender->base.mutex);
     client = l->client;
     next_site = l->next_site;
     l->client = l->next_site = NULL;
-    l->fails = 0;
-    l->next_ms = 0;
-    pthread_mutex_unlock(&l->sender->mutex);
+    sender_lane_recover(&l->base);
+    pthread_mutex_unlock(&l->sender->base.mutex);
     s3_client_free(client);
     s3_client_free(next_site);
     link_shared_reset(&l->shared);
@@ -324,8 +292,11 @@ static void close_target(struct lane *l)
 }
 
 /* Ends the lane's requests. The caller holds the mutex. */
-static void break_target(struct lane *l)
+static void interrupt_lane(struct sender_lane *base)
 {
+    struct lane *l = (struct lane *)base;
+
+    atomic_store(&l->shared.ended, true);
     if (l->client != NULL) {
         s3_client_break(l->client);
     }
@@ -334,8 +305,10 @@ static void break_target(struct lane *l)
     }
 }
 
-static void lane_free(struct lane *l)
+static void free_lane(struct sender_lane *base)
 {
+    struct lane *l = (struct lane *)base;
+
     close_target(l);
     drop_rows(l);
     link_shared_close(&l->shared);
@@ -374,7 +347,7 @@ static uint64_t add_remote(uint64_t digest, const struct meta_remote *r)
  * site that remains. */
 static int read_target(const struct lane *l, struct target *t, struct err *err)
 {
-    struct store *store = l->sender->store;
+    struct store *store = l->sender->base.store;
     struct meta_bucket bucket = {0};
     const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
     int rc = meta_bucket_get(store->meta, l->bucket, &bucket, err);
@@ -412,10 +385,10 @@ static int open_target(struct lane *l, struct target *t, struct err *err)
 {
     struct link_sender *s = l->sender;
     struct s3_client *client = NULL, *next_site = NULL;
-    int rc = remote_client(s->store, &t->remote, STALL_MS, &client, err);
+    int rc = remote_client(s->base.store, &t->remote, STALL_MS, &client, err);
 
     if (rc == 0 && t->next_site.name != NULL) {
-        rc = remote_client(s->store, &t->next_site, LINK_RING_ANSWER_MS,
+        rc = remote_client(s->base.store, &t->next_site, LINK_RING_ANSWER_MS,
                            &next_site, err);
     }
     close_target(l);
@@ -428,16 +401,17 @@ static int open_target(struct lane *l, struct target *t, struct err *err)
     l->shared.own_site = t->own_site;
     memcpy(l->shared.header, t->header, sizeof t->header);
     /* Other servers may lead the other partitions, so each has its share. */
-    l->shared.rate = l->rules.options.rate / meta_partitions(s->store->meta);
+    l->shared.rate =
+        l->rules.options.rate / meta_partitions(s->base.store->meta);
     l->shared.pace = (struct pace){.rate = l->shared.rate};
     l->digest = t->digest;
-    pthread_mutex_lock(&s->mutex);
+    pthread_mutex_lock(&s->base.mutex);
     l->client = client;
     l->next_site = next_site;
-    if (s->stopping) {
-        break_target(l);
+    if (s->base.stopping) {
+        interrupt_lane(&l->base);
     }
-    pthread_mutex_unlock(&s->mutex);
+    pthread_mutex_unlock(&s->base.mutex);
     return 0;
 }
 
@@ -446,8 +420,8 @@ static int open_target(struct lane *l, struct target *t, struct err *err)
 static int follow_target(struct lane *l, bool linked, bool running,
                          struct err *err)
 {
-    uint64_t revision = meta_access_revision(l->sender->store->meta);
-    uint32_t format = meta_format(l->sender->store->meta);
+    uint64_t revision = meta_access_revision(l->sender->base.store->meta);
+    uint32_t format = meta_format(l->sender->base.store->meta);
     struct target t;
     int rc;
 
@@ -462,7 +436,7 @@ static int follow_target(struct lane *l, bool linked, bool running,
     }
     rc = read_target(l, &t, err);
     if (rc == 0) {
-        rc = link_destinations_note(l->sender->store, l->bucket, &t.rules,
+        rc = link_destinations_note(l->sender->base.store, l->bucket, &t.rules,
                                     t.remote.url, err);
     }
     if (rc == 0 && (l->client == NULL || t.digest != l->digest)) {
@@ -489,12 +463,12 @@ static int walk(const struct lane *l, const struct meta_queue *q,
                 struct err *err)
 {
     const struct link_walk w = {
-        .part = l->part,
+        .part = l->base.part,
         .bucket = l->bucket,
         .id = s3_replication_walk(&l->rules, l->queue),
         .second = l->queue == META_QUEUE_SECOND,
         .unsent = l->rules.changed && !l->rules.existing,
-        .history = meta_format(l->sender->store->meta) >= META_FORMAT_IDS};
+        .history = meta_format(l->sender->base.store->meta) >= META_FORMAT_IDS};
 
     if (w.second && w.id == 0 && q->walk != 0) {
         return link_walk_close(&w, err);
@@ -508,37 +482,24 @@ static int walk(const struct lane *l, const struct meta_queue *q,
 
 /* ---- looking ---- */
 
-static bool leads(const struct link_sender *s, struct meta *part,
-                  uint64_t *term)
-{
-    struct meta_stats stats;
-
-    meta_stats(part, &stats);
-    *term = stats.term;
-    return s->store->cluster == NULL || stats.leader;
-}
-
 static struct lane *lane_of(struct link_sender *s, struct meta *part,
                             const struct meta_link *link,
                             enum meta_queue_kind queue)
 {
     uint64_t id = META_QUEUE_ID(link->id, queue);
-    struct lane *l = s->lanes;
+    struct lane *l = (struct lane *)s->base.lanes;
 
-    while (l != NULL && (l->part != part || l->id != id)) {
-        l = l->next;
+    while (l != NULL && (l->base.part != part || l->id != id)) {
+        l = (struct lane *)l->base.next;
     }
     if (l == NULL) {
         l = mem_alloc(sizeof *l);
-        *l = (struct lane){.sender = s, .part = part, .id = id, .queue = queue};
+        *l = (struct lane){.sender = s, .id = id, .queue = queue};
         link_shared_init(&l->shared);
         memcpy(l->bucket, link->bucket, sizeof l->bucket);
-        pthread_mutex_lock(&s->mutex);
-        l->next = s->lanes;
-        s->lanes = l;
-        pthread_mutex_unlock(&s->mutex);
+        sender_add_lane(&s->base, &l->base, part);
     }
-    l->seen = true;
+    l->base.seen = true;
     return l;
 }
 
@@ -555,7 +516,7 @@ static bool is_among(const uint64_t numbers[TRANSFERS], uint64_t number)
 /* A link whose author lacks a right sends nothing, and keeps what it owes. */
 static bool is_allowed(struct lane *l)
 {
-    struct store *store = l->sender->store;
+    struct store *store = l->sender->base.store;
     uint64_t revision = meta_access_revision(store->meta);
     struct err err = {{0}};
 
@@ -578,7 +539,7 @@ static bool is_followed(const struct lane *l)
     int rc;
 
     if (l->client != NULL &&
-        l->revision == meta_access_revision(l->sender->store->meta)) {
+        l->revision == meta_access_revision(l->sender->base.store->meta)) {
         return true;
     }
     rc = read_target(l, &t, NULL);
@@ -591,9 +552,9 @@ static bool is_followed(const struct lane *l)
 static int list_rows(const struct lane *l, struct meta_owed **list,
                      size_t *count)
 {
-    uint64_t now_ms = clock_real_ms(), cluster_ms = meta_clock_ms(l->part);
+    uint64_t now_ms = clock_real_ms(), cluster_ms = meta_clock_ms(l->base.part);
     int rc = meta_owed_parked(
-        l->part, l->id,
+        l->base.part, l->id,
         l->client != NULL ? META_OWED_PARKED_BY(l->digest) : META_OWED_PARKED,
         ROWS_MAX, list, count, NULL);
 
@@ -604,8 +565,9 @@ static int list_rows(const struct lane *l, struct meta_owed **list,
     if (l->client == NULL) { /* what is discarded need not wait for its retry */
         now_ms = META_OWED_PARKED - 1;
     }
-    return meta_owed(l->part, l->id, now_ms > cluster_ms ? now_ms : cluster_ms,
-                     ROWS_MAX, list, count, NULL);
+    return meta_owed(l->base.part, l->id,
+                     now_ms > cluster_ms ? now_ms : cluster_ms, ROWS_MAX, list,
+                     count, NULL);
 }
 
 /* All rows that were read are taken: read others. Those that are with workers
@@ -618,15 +580,15 @@ static void read_rows(struct lane *l)
     size_t count = 0, kept = 0;
     bool allowed;
 
-    pthread_mutex_lock(&s->mutex);
+    pthread_mutex_lock(&s->base.mutex);
     memcpy(flying, l->flying, sizeof flying);
-    pthread_mutex_unlock(&s->mutex);
+    pthread_mutex_unlock(&s->base.mutex);
     if (list_rows(l, &list, &count) != 0) {
         return;
     }
     /* Both hold as of the rows, or later. */
     allowed = count == 0 || (is_allowed(l) && is_followed(l));
-    pthread_mutex_lock(&s->mutex);
+    pthread_mutex_lock(&s->base.mutex);
     drop_rows(l);
     for (size_t i = 0; i < count; i++) {
         if (!allowed || is_among(flying, flight_of(&list[i]))) {
@@ -638,7 +600,7 @@ static void read_rows(struct lane *l)
     l->rows = list;
     l->count = kept;
     l->more = count == ROWS_MAX;
-    pthread_mutex_unlock(&s->mutex);
+    pthread_mutex_unlock(&s->base.mutex);
 }
 
 /* Counts the rows that are being sent or wait for a worker. */
@@ -657,7 +619,7 @@ static unsigned width_of(const struct lane *l)
 {
     uint64_t by_rate = 1 + l->shared.rate / RATE_A_TRANSFER;
 
-    if (l->fails > 0) {
+    if (l->base.fails > 0) {
         return 1;
     }
     return l->shared.rate != 0 && by_rate < l->sender->width ? (unsigned)by_rate
@@ -672,16 +634,17 @@ static void start_workers(struct lane *l)
     if (s->workers[l->queue] == NULL) {
         s->workers[l->queue] = workers_new("links", SENDERS, SIZE_MAX / 2);
     }
-    pthread_mutex_lock(&s->mutex);
-    while (l->running < width_of(l) && is_open(l) &&
-           l->running < rows_open(l) && clock_mono_ms() >= l->next_ms) {
+    pthread_mutex_lock(&s->base.mutex);
+    while (l->base.running < width_of(l) && is_open(l) &&
+           l->base.running < rows_open(l) &&
+           clock_mono_ms() >= l->base.next_ms) {
         struct lane_work *w = mem_alloc(sizeof *w);
         *w = (struct lane_work){.work.fn = run_lane, .lane = l};
-        l->running++;
+        l->base.running++;
         s->started = true;
         CHECK(workers_run(s->workers[l->queue], &w->work));
     }
-    pthread_mutex_unlock(&s->mutex);
+    pthread_mutex_unlock(&s->base.mutex);
 }
 
 /* Is there something to be read? */
@@ -689,9 +652,9 @@ static bool is_empty(struct lane *l)
 {
     bool is;
 
-    pthread_mutex_lock(&l->sender->mutex);
+    pthread_mutex_lock(&l->sender->base.mutex);
     is = l->taken == l->count;
-    pthread_mutex_unlock(&l->sender->mutex);
+    pthread_mutex_unlock(&l->sender->base.mutex);
     return is;
 }
 
@@ -699,21 +662,21 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
                          uint64_t term)
 {
     struct err err = {{0}};
-    bool running = is_running(l);
+    bool running = sender_lane_is_running(&l->base);
     int rc;
 
     if (!running && l->term != term) {
         l->term = term;
         l->begun = UINT64_MAX;
-        meta_position(l->part, &l->begun, NULL);
+        meta_position(l->base.part, &l->begun, NULL);
     }
     rc = follow_target(l, link->linked, running, &err);
-    pthread_mutex_lock(&l->sender->mutex);
-    atomic_store(&l->shared.ended, rc == ERR_BUSY || l->sender->stopping);
+    pthread_mutex_lock(&l->sender->base.mutex);
+    atomic_store(&l->shared.ended, rc == ERR_BUSY || l->sender->base.stopping);
     if (rc != 0) {
         drop_rows(l);
     }
-    pthread_mutex_unlock(&l->sender->mutex);
+    pthread_mutex_unlock(&l->sender->base.mutex);
     if (rc != 0) {
         if (rc != ERR_BUSY) {
             log_errf(LOG_WARN, "cannot replicate a bucket", "%s: %s", l->bucket,
@@ -750,16 +713,17 @@ static void add_seen(struct seen *seen, const struct lane *l,
     }
 }
 
-static void look_at(struct link_sender *s, struct meta *part, struct seen *seen)
+static void poll_links(struct sender *base, struct meta *part, uint64_t term,
+                       void *seen)
 {
+    struct link_sender *s = (struct link_sender *)base;
     struct meta_link *list = NULL;
     size_t count = 0;
-    uint64_t term;
 
-    if (!leads(s, part, &term) || meta_links(part, &list, &count, NULL) != 0) {
+    if (meta_links(part, &list, &count, NULL) != 0) {
         return;
     }
-    for (size_t i = 0; i < count && job_goes_on(s->job); i++) {
+    for (size_t i = 0; i < count && job_goes_on(s->base.job); i++) {
         const struct meta_link *link = &list[i];
         bool wanted = link->linked;
         for (unsigned n = 0; n < META_QUEUES; n++) {
@@ -776,29 +740,19 @@ static void look_at(struct link_sender *s, struct meta *part, struct seen *seen)
     meta_links_free(list, count);
 }
 
-/* Lanes of buckets that are gone, and of partitions led elsewhere. */
-static void free_unseen(struct link_sender *s)
+/* The lane of a bucket that is gone, or of a partition led elsewhere, ends. */
+static bool keep_lane(struct sender_lane *base)
 {
-    struct lane **at = &s->lanes;
-
-    while (*at != NULL) {
-        struct lane *l = *at;
-        if (!l->seen) {
-            atomic_store(&l->shared.ended, true);
-        }
-        if (l->seen || is_running(l)) {
-            l->seen = false;
-            at = &l->next;
-            continue;
-        }
-        pthread_mutex_lock(&s->mutex);
-        *at = l->next;
-        pthread_mutex_unlock(&s->mutex);
-        lane_free(l);
+    if (!base->seen) {
+        atomic_store(&((struct lane *)base)->shared.ended, true);
     }
+    return base->seen;
 }
 
-static uint64_t sender_round(void *state)
+static const struct sender_kind links_kind = {poll_links, keep_lane,
+                                              interrupt_lane, free_lane};
+
+static uint64_t links_round(void *state)
 {
     struct link_sender *s = state;
     struct seen seen = {.owed = 0};
@@ -806,10 +760,7 @@ static uint64_t sender_round(void *state)
     bool news = atomic_exchange(&s->news, false);
 
     s->started = false;
-    for (unsigned i = 0; i < meta_partitions(s->store->meta); i++) {
-        look_at(s, meta_partition(s->store->meta, i), &seen);
-    }
-    free_unseen(s);
+    sender_poll(&s->base, &seen);
     metric_set(s->owed, (int64_t)seen.owed);
     metric_set(s->bytes, (int64_t)seen.bytes);
     metric_set(s->failed, (int64_t)seen.failed);
@@ -820,17 +771,17 @@ static uint64_t sender_round(void *state)
     if (news && !s->started) {
         return GATHER_LONG_MS;
     }
-    return news || atomic_load(&s->news) ? GATHER_MS : LOOK_MS;
+    return news || atomic_load(&s->news) ? GATHER_MS : SENDER_POLL_MS;
 }
 
 /* ---- life ---- */
 
-static void *sender_open(void *arg, struct job *job)
+static void *links_open(void *arg, struct job *job)
 {
     struct link_sender *s = mem_alloc(sizeof *s);
     struct store *store = arg;
 
-    *s = (struct link_sender){.store = store, .job = job};
+    sender_init(&s->base, &links_kind, store, job);
     s->width = TRANSFERS / meta_partitions(store->meta);
     s->width = s->width > 0 ? s->width : 1;
     s->sent = metric_counter("godwit_link_sent_total", NULL,
@@ -849,43 +800,23 @@ static void *sender_open(void *arg, struct job *job)
     s->failed = metric_gauge("godwit_link_failed", NULL,
                              "Waiting changes whose replication has failed; "
                              "reported by the leader.");
-    CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&s->claims.mutex, NULL) == 0);
     meta_on_owed(store->meta, note_news, s);
     return s;
 }
 
-/* Nobody waits for a store that hangs. */
-static void sender_leave(void *state)
+static void links_close(void *state)
 {
     struct link_sender *s = state;
 
-    pthread_mutex_lock(&s->mutex);
-    s->stopping = true;
-    for (struct lane *l = s->lanes; l != NULL; l = l->next) {
-        atomic_store(&l->shared.ended, true);
-        break_target(l);
-    }
-    pthread_mutex_unlock(&s->mutex);
-}
-
-static void sender_close(void *state)
-{
-    struct link_sender *s = state;
-
-    meta_on_owed(s->store->meta, NULL, NULL);
+    meta_on_owed(s->base.store->meta, NULL, NULL);
     for (unsigned i = 0; i < META_QUEUES; i++) {
         if (s->workers[i] != NULL) {
             workers_free(s->workers[i]);
         }
     }
-    while (s->lanes != NULL) {
-        struct lane *l = s->lanes;
-        s->lanes = l->next;
-        lane_free(l);
-    }
+    sender_close(&s->base);
     pthread_mutex_destroy(&s->claims.mutex);
-    pthread_mutex_destroy(&s->mutex);
     free(s);
 }
 
@@ -893,8 +824,8 @@ const struct job_kind links_job = {
     JOB_NAME("links"),
     .purpose = "sends changes of linked buckets to other stores",
     .place = JOB_EACH_PARTITION,
-    .open = sender_open,
-    .round = sender_round,
+    .open = links_open,
+    .round = links_round,
     .leave = sender_leave,
-    .close = sender_close,
+    .close = links_close,
 };
