@@ -14,7 +14,6 @@
 #define KEY_MAX 40     /* longer ones get no suggestion */
 #define HELP_COLUMN 28 /* where help's sentences start */
 #define HELP_WIDTH 79  /* and where they end */
-#define BOUND_MAX 32   /* a number and its unit */
 
 static void *field_of(const struct config_row *row, void *config)
 {

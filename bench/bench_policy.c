@@ -82,7 +82,7 @@ static double measure(const struct shape *s, unsigned count)
         double ns;
         clock_gettime(CLOCK_MONOTONIC, &t0);
         for (int i = 0; i < BATCH; i++) {
-            CHECK(iam_judge(p, &q) == IAM_ALLOW);
+            CHECK(iam_explain(p, &q).effect == IAM_ALLOW);
         }
         clock_gettime(CLOCK_MONOTONIC, &t1);
         ns = (double)(t1.tv_sec - t0.tv_sec) * 1e9 +

@@ -37,8 +37,6 @@ struct s3_client;
 #define S3_CLIENT_KEY_MAX 1024
 #define S3_CLIENT_DELETE_MAX 1000 /* keys of one DeleteObjects */
 #define S3_CLIENT_PARTS_MAX 10000
-/* The minimum size of each part of a multipart upload, except the last part. */
-#define S3_CLIENT_PART_MIN ((uint64_t)5 << 20)
 #define S3_CLIENT_PART_MAX ((uint64_t)5 << 30)
 
 struct s3_client_options {

@@ -30,11 +30,6 @@ bool age_is_file(const void *p, size_t len)
     return len >= n && memcmp(p, any_version, n) == 0;
 }
 
-uint64_t age_file_size(size_t recipients, uint64_t size)
-{
-    return AGE_OPENING(recipients) + chunks_sealed_size(size);
-}
-
 /* ---- keys ---- */
 
 /* The key that wraps the file key for one recipient. */

@@ -37,9 +37,6 @@ struct err;
 /* Returns true if the bytes begin like an age file. The check needs the first
  * 21 bytes. */
 bool age_is_file(const void *p, size_t len);
-/* Returns the file size for @size bytes of plaintext and this many recipients.
- */
-uint64_t age_file_size(size_t recipients, uint64_t size);
 
 struct age_writer;
 /* Creates a writer that encrypts a file for @count recipients. Returns

@@ -15,7 +15,6 @@
 #include <stdint.h>
 
 #define BECH32_BYTES_MAX 64
-#define BECH32_PREFIX_MAX 32
 #define BECH32_TEXT(prefix_len, len) \
     ((prefix_len) + 1 + ((len)*8 + 4) / 5 + 6 + 1)
 

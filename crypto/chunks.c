@@ -204,11 +204,6 @@ void chunk_writer_final(struct chunk_writer *w, uint8_t *out, size_t *out_len)
 struct chunk_reader {
     struct chunks chunks;
     bool failed;
-    bool ranged;
-    uint32_t total; /* chunks of the body; ranged only */
-    uint32_t end;   /* first chunk that is not asked for; ranged only */
-    size_t skip;    /* of the next chunk's text */
-    uint64_t take;  /* bytes still to give */
     size_t held_len;
     uint8_t held[CHUNK_SEALED]; /* may be the last chunk */
 };
@@ -232,39 +227,7 @@ void chunk_reader_init(struct chunk_reader *r, const struct chunk_key *key)
 {
     chunks_init(&r->chunks, key);
     r->failed = false;
-    r->ranged = false;
-    r->skip = 0;
-    r->take = UINT64_MAX;
     r->held_len = 0;
-}
-
-int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
-                       uint64_t offset, uint64_t len, uint64_t *from,
-                       uint64_t *to, struct err *err)
-{
-    uint64_t size, end;
-    int rc = chunks_text_size(sealed_size, &size, err);
-
-    CHECK(r->chunks.keyed && r->chunks.next == 0 && r->held_len == 0);
-    CHECK(len > 0);
-    if (rc != 0) {
-        return rc;
-    }
-    if (offset >= size || len > size - offset) {
-        return err_set(err, ERR_RANGE,
-                       "the range is outside the %llu bytes of the sealed data",
-                       (unsigned long long)size);
-    }
-    r->ranged = true;
-    r->total = (uint32_t)chunks_count(size);
-    r->chunks.next = (uint32_t)(offset / CHUNK);
-    r->end = (uint32_t)((offset + len - 1) / CHUNK + 1);
-    r->skip = offset % CHUNK;
-    r->take = len;
-    *from = r->chunks.next * (uint64_t)CHUNK_SEALED;
-    end = r->end * (uint64_t)CHUNK_SEALED;
-    *to = end < sealed_size ? end : sealed_size;
-    return 0;
 }
 
 static int fail(struct chunk_reader *r, struct err *err, const char *why)
@@ -273,15 +236,14 @@ static int fail(struct chunk_reader *r, struct err *err, const char *why)
     return err_set(err, ERR_MISMATCH, "sealed data: %s", why);
 }
 
-/* Open one chunk to *@to and move it on by what is wanted of the text. */
-static int reader_chunk(struct chunk_reader *r, bool final, const uint8_t *in,
+/* Open one chunk to *@to and move it past the text. */
+static int reader_chunk(struct chunk_reader *r, bool last, const uint8_t *in,
                         size_t len, uint8_t **to, struct err *err)
 {
-    bool last = r->ranged ? r->chunks.next == r->total - 1 : final;
     size_t text = len - PRIM_TAG;
     int rc;
 
-    if (r->chunks.next >= (r->ranged ? r->end : CHUNKS_MAX - 1)) {
+    if (r->chunks.next >= CHUNKS_MAX - 1) {
         return fail(r, err, "extra bytes follow the last chunk");
     }
     if (len < PRIM_TAG) {
@@ -295,14 +257,6 @@ static int reader_chunk(struct chunk_reader *r, bool final, const uint8_t *in,
         r->failed = true;
         return err_wrap(err, rc, "sealed data");
     }
-    if (r->skip > 0) {
-        size_t skip = r->skip < text ? r->skip : text;
-        memmove(*to, *to + skip, text - skip);
-        text -= skip;
-        r->skip = 0;
-    }
-    text = text < r->take ? text : (size_t)r->take;
-    r->take -= text;
     *to += text;
     return 0;
 }
@@ -355,10 +309,6 @@ int chunk_reader_final(struct chunk_reader *r, uint8_t *out, size_t *out_len,
     chunks_forget(&r->chunks);
     if (rc != 0) {
         return rc;
-    }
-    if (r->ranged && (r->take > 0 || r->chunks.next != r->end)) {
-        mem_wipe(out, (size_t)(to - out));
-        return fail(r, err, "cut short");
     }
     *out_len = (size_t)(to - out);
     return 0;

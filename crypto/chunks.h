@@ -64,14 +64,6 @@ struct chunk_reader;
 struct chunk_reader *chunk_reader_new(void);
 void chunk_reader_free(struct chunk_reader *r); /* wipes; accepts NULL */
 void chunk_reader_init(struct chunk_reader *r, const struct chunk_key *key);
-/* Prepares the reader to decrypt only the @len bytes of plaintext at @offset;
- * @len must not be 0. Call it right after chunk_reader_init, then feed the
- * reader the encrypted bytes [*@from, *@to). Returns ERR_RANGE if the range is
- * outside the plaintext, and ERR_CORRUPT if no plaintext encrypts to
- * @sealed_size bytes. */
-int chunk_reader_range(struct chunk_reader *r, uint64_t sealed_size,
-                       uint64_t offset, uint64_t len, uint64_t *from,
-                       uint64_t *to, struct err *err);
 #define CHUNK_OPEN_UPDATE_MAX(len) (((len) / CHUNK_SEALED + 1) * CHUNK)
 /* Decrypts the next bytes of the stream. Returns ERR_MISMATCH if the stream was
  * changed or extended, or if its chunks were reordered. All later calls then

@@ -15,7 +15,6 @@
 #include "crypto/prim.h"
 
 #define HPKE_ENC PRIM_X25519 /* encapsulated key: goes with the message */
-#define HPKE_OVERHEAD (HPKE_ENC + PRIM_TAG)
 #define HPKE_INFO_MAX 64
 
 /* What both ends derive; the caller wipes it. */

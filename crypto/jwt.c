@@ -165,11 +165,6 @@ void jwt_key_free(struct jwt_key *k)
     }
 }
 
-enum jwt_algorithm jwt_key_algorithm(const struct jwt_key *k)
-{
-    return k->algorithm;
-}
-
 /* ---- signatures ---- */
 
 /* Two numbers of 32 bytes, as libcrypto wants them; 0: they are none. */

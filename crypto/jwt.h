@@ -38,7 +38,6 @@ int jwt_key_rsa(const char *n, const char *e, struct jwt_key **out,
 int jwt_key_p256(const char *x, const char *y, struct jwt_key **out,
                  struct err *err);
 void jwt_key_free(struct jwt_key *k); /* accepts NULL */
-enum jwt_algorithm jwt_key_algorithm(const struct jwt_key *k);
 /* Returns true if @k signed the token. */
 bool jwt_is_by(const struct jwt *t, const struct jwt_key *k);
 

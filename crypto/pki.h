@@ -179,14 +179,11 @@ void pki_token_format(const struct pki_token *t, char out[PKI_TOKEN_TEXT]);
  * message gives the reason, but never quotes the token. */
 int pki_token_parse(const char *text, struct pki_token *out, struct err *err);
 
-/* These format and parse a device's enrolment code, which is like a join token
- * but has a different prefix. */
+/* Formats a device's enrolment code, which is like a join token but has a
+ * different prefix. */
 void pki_code_format(const struct pki_token *t, char out[PKI_TOKEN_TEXT]);
-int pki_code_parse(const char *text, struct pki_token *out, struct err *err);
-/* These functions format and parse only the secret part of an enrolment code. A
- * device sends that part to the server. */
-void pki_secret_format(const uint8_t secret[PKI_TOKEN_SECRET],
-                       char out[PKI_SECRET_TEXT]);
+/* Parses the secret part of an enrolment code, which a device sends to the
+ * server. */
 bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET]);
 /* A device encrypts object names with a key (crypto/seal_name.h), and
  * pki_names_format formats that key as text. The text is appended to the

@@ -117,17 +117,6 @@ void pki_code_format(const struct pki_token *t, char out[PKI_TOKEN_TEXT])
     format(CODE_PREFIX, t, out);
 }
 
-int pki_code_parse(const char *text, struct pki_token *out, struct err *err)
-{
-    return parse(CODE_PREFIX, "an enrolment code", text, out, err);
-}
-
-void pki_secret_format(const uint8_t secret[PKI_TOKEN_SECRET],
-                       char out[PKI_SECRET_TEXT])
-{
-    *put_url(out, secret, PKI_TOKEN_SECRET) = '\0';
-}
-
 bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET])
 {
     return strlen(text) == SECRET_TEXT &&

@@ -222,25 +222,6 @@ void seal_reader_init(struct seal_reader *r, struct seal_key *key,
     mem_wipe(&chunks, sizeof chunks);
 }
 
-int seal_reader_range(struct seal_reader *r, uint64_t body_size,
-                      uint64_t offset, uint64_t len, uint64_t *from,
-                      uint64_t *to, struct err *err)
-{
-    int rc;
-
-    if (body_size < SEAL_SALT) {
-        return err_set(err, ERR_CORRUPT,
-                       "sealed data: too short to contain its salt");
-    }
-    rc = chunk_reader_range(r->chunks, body_size - SEAL_SALT, offset, len, from,
-                            to, err);
-    if (rc == 0) {
-        *from += SEAL_SALT;
-        *to += SEAL_SALT;
-    }
-    return rc;
-}
-
 int seal_reader_update(struct seal_reader *r, const void *in, size_t len,
                        uint8_t *out, size_t *out_len, struct err *err)
 {

@@ -58,7 +58,6 @@ struct err;
 #define SEAL_SALT 16
 #define SEAL_HEAD 12
 #define SEAL_OPENING_MAX (SEAL_HEAD + SEAL_HEADER_MAX + SEAL_SALT)
-#define SEAL_CHUNKS_MAX CHUNKS_MAX
 
 #define SEAL_FLAG_ZSTD 1u /* the plaintext is a zstd frame */
 #define SEAL_FLAGS_KNOWN SEAL_FLAG_ZSTD
@@ -97,7 +96,7 @@ void seal_writer_init(struct seal_writer *w, struct seal_key *key,
 #define SEAL_UPDATE_MAX(len) (SEAL_SALT + CHUNK_UPDATE_MAX(len))
 #define SEAL_FINAL_MAX (SEAL_SALT + SEAL_CHUNK_SEALED)
 /* Encrypts more bytes into @out, which must not overlap @in, and sets
- * *@out_len. Returns ERR_LIMIT if the body would exceed SEAL_CHUNKS_MAX chunks
+ * *@out_len. Returns ERR_LIMIT if the body would exceed CHUNKS_MAX chunks
  * (256 TiB). */
 int seal_writer_update(struct seal_writer *w, const void *in, size_t len,
                        uint8_t *out, size_t *out_len, struct err *err);
@@ -123,7 +122,7 @@ bool seal_is_envelope(const void *p, size_t len);
 int seal_head_parse(const void *p, size_t len, struct seal_head *out,
                     struct err *err);
 
-/* A reader decrypts an envelope's body, or a range of it, as a stream. */
+/* A reader decrypts an envelope's body as a stream. */
 struct seal_reader;
 struct seal_reader *seal_reader_new(void);
 void seal_reader_free(struct seal_reader *r); /* wipes; accepts NULL */
@@ -131,13 +130,6 @@ void seal_reader_free(struct seal_reader *r); /* wipes; accepts NULL */
  * bytes of the body as @salt. */
 void seal_reader_init(struct seal_reader *r, struct seal_key *key,
                       uint8_t flags, const uint8_t salt[SEAL_SALT]);
-/* Prepares the reader to decrypt only the @len bytes of plaintext at @offset;
- * @len must not be 0. Call it right after seal_reader_init, then feed the
- * reader the bytes [*@from, *@to) of the body. Returns ERR_RANGE if the range
- * is outside the plaintext. */
-int seal_reader_range(struct seal_reader *r, uint64_t body_size,
-                      uint64_t offset, uint64_t len, uint64_t *from,
-                      uint64_t *to, struct err *err);
 #define SEAL_OPEN_UPDATE_MAX(len) CHUNK_OPEN_UPDATE_MAX(len)
 /* Decrypts the next bytes of the body from @in into @out; the two must not
  * overlap. The input starts after the body's salt. All output has been

@@ -324,12 +324,6 @@ void tls_stream_free(struct tls_stream *s)
     free(s);
 }
 
-void tls_feed(struct tls_stream *s, const void *p, size_t len)
-{
-    CHECK_OBJ(s, STREAM_MAGIC);
-    tls_queue_add(&s->wire.in, p, len);
-}
-
 void *tls_room(struct tls_stream *s, size_t len)
 {
     CHECK_OBJ(s, STREAM_MAGIC);

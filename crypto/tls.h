@@ -5,7 +5,7 @@
  * owner passes the encrypted bytes in and out, and so decides when to read and
  * write.
  *
- *     wire -> tls_feed -> tls_read -> plaintext
+ *     wire -> tls_received -> tls_read -> plaintext
  *     plaintext -> tls_write -> tls_pending, tls_sent -> wire
  *
  * Both ends must present a certificate that the context's CA issued for the
@@ -64,16 +64,14 @@ struct tls_stream *tls_stream_new(struct tls_context *c, bool server);
  * NULL. */
 void tls_stream_free(struct tls_stream *s);
 
-/* Passes received bytes to the stream, which always accepts all of them. */
-void tls_feed(struct tls_stream *s, const void *p, size_t len);
-/* Use tls_room and tls_received instead of tls_feed to avoid a copy. tls_room
- * returns a buffer for @len bytes. The caller receives data into that buffer,
- * then calls tls_received with the number of bytes that it stored. */
+/* These pass received bytes to the stream. tls_room returns a buffer for @len
+ * bytes. The caller receives data into that buffer, then calls tls_received
+ * with the number of bytes that it stored. */
 void *tls_room(struct tls_stream *s, size_t len);
 void tls_received(struct tls_stream *s, size_t len);
 /* Reads up to @max bytes of plaintext and sets *@got to their number, which is
  * 0 if more input is needed. This function also drives the handshake, so call
- * it after every tls_feed. A client must also call it once before it has
+ * it after every tls_received. A client must also call it once before it has
  * received anything. After each call, send the bytes that tls_pending returns.
  *
  * Returns ERR_CLOSED if the peer closed the TLS session; ERR_DENIED, with the

@@ -477,28 +477,3 @@ char *map_survives_text(const struct map_survival *s, char *out)
     }
     return out;
 }
-
-double map_balance(const struct placement_map *map,
-                   const struct map_drive *drives, size_t count)
-{
-    uint32_t *load = mem_calloc(IDS, sizeof load[0]);
-    unsigned n = map_slots(map);
-    double weights = 0, slots = 0, fullest = 0;
-
-    for (uint32_t i = 0; i < map->count; i++) {
-        for (unsigned s = 0; s < n; s++) {
-            load[map->groups[i].slots[s]]++;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        const struct map_drive *d = &drives[i];
-        if (d->state == MAP_DRIVE_UP && d->weight > 0) {
-            double fill = (double)load[d->id] / d->weight;
-            fullest = fill > fullest ? fill : fullest;
-            weights += d->weight;
-            slots += load[d->id];
-        }
-    }
-    free(load);
-    return slots > 0 ? fullest / (slots / weights) : 0;
-}

@@ -186,11 +186,4 @@ struct map_survival map_survives(const struct placement_map *map,
  * bytes. */
 char *map_survives_text(const struct map_survival *s, char *out);
 
-/* Measures how evenly @map spreads its slots. A drive's load is its number of
- * slots divided by its weight. The result is the highest load divided by the
- * mean load, so 1.0 is perfect. Only drives that are up and have a nonzero
- * weight are considered; if there are none, the result is 0. */
-double map_balance(const struct placement_map *map,
-                   const struct map_drive *drives, size_t count);
-
 #endif

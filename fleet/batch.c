@@ -40,11 +40,6 @@ void batch_writer_free(struct batch_writer *w)
     }
 }
 
-bool batch_writer_empty(const struct batch_writer *w)
-{
-    return w->count == 0;
-}
-
 static size_t text_size(const char *s)
 {
     return 2 + (s != NULL ? strlen(s) + 1 : 0);

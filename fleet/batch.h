@@ -79,7 +79,6 @@ struct err;
 #define BATCH_OBJECT_MAX (256U * 1024)
 #define BATCH_OBJECT_HEAD_MAX (16U * 1024)
 #define BATCH_META_MAX 64
-#define BATCH_ANSWER_MAX (12 + 9 * BATCH_OBJECTS_MAX)
 
 enum batch_flag {
     BATCH_DELETE = 1, /* deletes the key; the object has no bytes */
@@ -120,8 +119,6 @@ struct batch_writer;
 
 struct batch_writer *batch_writer_new(void);
 void batch_writer_free(struct batch_writer *w); /* accepts NULL */
-/* Returns true if no object has been added. */
-bool batch_writer_empty(const struct batch_writer *w);
 /* Adds an object to the batch. Returns ERR_FULL if it does not fit; the caller
  * must then send this batch and add the object to the next. Returns ERR_LIMIT
  * if the object is too large for any batch, and ERR_BAD_INPUT if it has the

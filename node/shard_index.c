@@ -232,18 +232,3 @@ void shard_index_walk(struct shard_index *x, const struct shard_key *after,
         }
     }
 }
-
-static bool take_first(void *arg, struct index_entry *e)
-{
-    *(struct index_entry **)arg = e;
-    return false;
-}
-
-struct index_entry *shard_index_after(struct shard_index *x,
-                                      const struct shard_key *after)
-{
-    struct index_entry *first = NULL;
-
-    shard_index_walk(x, after, take_first, &first);
-    return first;
-}

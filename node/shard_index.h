@@ -56,9 +56,6 @@ struct index_entry *shard_index_insert(struct shard_index *x,
 /* Nothing when there is none. */
 void shard_index_remove(struct shard_index *x, const struct shard_key *key);
 
-/* The first entry after @after (NULL: the first of all); NULL past the end. */
-struct index_entry *shard_index_after(struct shard_index *x,
-                                      const struct shard_key *after);
 /* Calls @fn for each entry in key order until it gives false, beginning after
  * @after (NULL: at the first). @fn must not insert or remove. */
 void shard_index_walk(struct shard_index *x, const struct shard_key *after,

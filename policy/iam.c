@@ -295,12 +295,6 @@ struct iam_verdict iam_explain(const struct iam_policy *p,
     return (struct iam_verdict){IAM_NOTHING, NULL};
 }
 
-enum iam_effect iam_judge(const struct iam_policy *p,
-                          const struct iam_request *q)
-{
-    return iam_explain(p, q).effect;
-}
-
 bool iam_is_public(const struct iam_policy *p)
 {
     for (size_t i = p->denials; i < p->count; i++) {

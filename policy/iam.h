@@ -125,9 +125,6 @@ int iam_read_new(const char *bucket, struct iam_text there,
                  struct err *err);
 void iam_free(struct iam_policy *p);
 
-enum iam_effect iam_judge(const struct iam_policy *p,
-                          const struct iam_request *q);
-
 struct iam_verdict {
     enum iam_effect effect;
     /* Names the statement that decided, such as "readonly, statement 2". It

@@ -196,9 +196,6 @@ uint64_t spool_floor_max(const struct spool *s);
  * not held any more. ERR_CORRUPT. */
 int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
               struct buf *text, struct err *err);
-/* Append the whole payload, checked; ERR_LIMIT over @max. */
-int spool_payload(struct spool *s, uint64_t id, size_t max, struct buf *out,
-                  struct err *err);
 /* Payloads of any size, one part after the other. */
 struct spool_stream;
 int spool_stream_open(struct spool *s, uint64_t id, struct spool_stream **out,

@@ -545,31 +545,6 @@ void spool_stream_close(struct spool_stream *r)
     }
 }
 
-int spool_payload(struct spool *s, uint64_t id, size_t max, struct buf *out,
-                  struct err *err)
-{
-    struct spool_stream *r;
-    size_t start = out->len;
-    bool more = true;
-    int code = spool_stream_open(s, id, &r, err);
-
-    if (code != 0) {
-        return code;
-    }
-    while (code == 0 && more) {
-        code = spool_stream_next(r, out, &more, err);
-        if (code == 0 && out->len - start > max) {
-            code = err_set(err, ERR_LIMIT, "the object has more than %zu bytes",
-                           max);
-        }
-    }
-    if (code != 0) {
-        out->len = start;
-    }
-    spool_stream_close(r);
-    return code;
-}
-
 static void log_damage(uint64_t id, const struct err *why)
 {
     char number[24];

@@ -24,7 +24,6 @@ struct err;
 struct record_row;
 struct store;
 
-#define DIRECTORY_LOGIN_MAX 256   /* bytes; a long userPrincipalName */
 #define DIRECTORY_GROUPS_MAX 2000 /* twice what Windows allows a user */
 #define DIRECTORY_LEVELS_MAX 10   /* of nested groups */
 #define DIRECTORY_TIMEOUT_MS 10000

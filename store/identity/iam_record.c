@@ -251,14 +251,3 @@ int iam_record_texts(const struct iam_record *u, struct iam_text *out,
     }
     return 0;
 }
-
-int iam_record_policy(const struct iam_record *u, struct iam_policy **out,
-                      struct err *err)
-{
-    struct iam_text texts[IAM_TEXTS_MAX];
-    size_t count = 0;
-    int rc = iam_record_texts(u, texts, &count, err);
-
-    return rc == 0 ? iam_read_all(IAM_IDENTITY, NULL, texts, count, out, err)
-                   : rc;
-}

@@ -96,11 +96,6 @@ void iam_record_free(struct iam_record *u);
  * is unknown to Godwit. */
 int iam_record_texts(const struct iam_record *u, struct iam_text *out,
                      size_t *count, struct err *err);
-/* Compiles the policy documents of the record @u (see iam_record_texts) into a
- * single policy. Free the result with iam_free. Returns ERR_BAD_INPUT if a
- * policy is invalid or unknown. */
-int iam_record_policy(const struct iam_record *u, struct iam_policy **out,
-                      struct err *err);
 
 bool iam_record_is_disabled(const struct iam_record *u);
 

@@ -19,20 +19,15 @@ static void try_texts(const uint8_t *data, size_t size)
 {
     char *text = mem_strndup((const char *)data, size);
     char again[PKI_TOKEN_TEXT];
-    uint8_t secret[PKI_TOKEN_SECRET];
-    struct pki_token t;
+    struct pki_token t = {0};
 
-    if (pki_code_parse(text, &t, NULL) == 0) {
-        pki_code_format(&t, again);
-        CHECK(strcmp(again, text) == 0);
-    }
     if (pki_token_parse(text, &t, NULL) == 0) {
         pki_token_format(&t, again);
         CHECK(strcmp(again, text) == 0);
     }
-    if (pki_secret_parse(text, secret)) {
-        pki_secret_format(secret, again);
-        CHECK(strcmp(again, text) == 0);
+    if (pki_secret_parse(text, t.secret)) {
+        pki_code_format(&t, again);
+        CHECK(strcmp(strrchr(again, '.') + 1, text) == 0);
     }
     pki_name_ok(text);
     free(text);

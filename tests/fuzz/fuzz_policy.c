@@ -75,13 +75,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(err.text[0] != '\0');
         return 0;
     }
-    CHECK(iam_judge(p, &q) <= IAM_DENY);
+    CHECK(iam_explain(p, &q).effect <= IAM_DENY);
     if (kind == IAM_RESOURCE) { /* the same, or refused */
         struct iam_policy *new = NULL;
         rc = iam_read_new("b", (struct iam_text){NULL, 0, NULL},
                           (struct iam_text){data + 1, size - 1, NULL}, &new,
                           &err);
-        CHECK(rc != 0 || iam_judge(new, &q) == iam_judge(p, &q));
+        CHECK(rc != 0 ||
+              iam_explain(new, &q).effect == iam_explain(p, &q).effect);
         iam_free(new);
     }
     (void)iam_is_public(p);

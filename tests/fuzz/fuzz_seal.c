@@ -34,36 +34,6 @@ static int open_all(const struct seal_identity *own, const uint8_t *data,
     return rc;
 }
 
-static void range(const struct seal_identity *own, const uint8_t *data,
-                  size_t size, uint8_t *out)
-{
-    struct seal_reader *r;
-    struct seal_head head;
-    struct seal_root root;
-    struct seal_key key;
-    uint64_t from, to;
-    size_t made;
-
-    if (seal_head_parse(data, size, &head, NULL) != 0 ||
-        size - head.size < SEAL_SALT + 4 ||
-        seal_open_root(own, head.header, head.header_len, &root, NULL) != 0 ||
-        seal_root_key(&root, head.link, &key, NULL) != 0) {
-        return;
-    }
-    r = seal_reader_new();
-    seal_reader_init(r, &key, head.flags, data + head.size);
-    if (seal_reader_range(r, size - head.size, data[size - 1],
-                          1 + (size_t)data[size - 2] * 999, &from, &to,
-                          NULL) == 0) {
-        CHECK(from <= to && to <= size - head.size);
-        if (seal_reader_update(r, data + head.size + from, (size_t)(to - from),
-                               out, &made, NULL) == 0) {
-            (void)seal_reader_final(r, out + made, &made, NULL);
-        }
-    }
-    seal_reader_free(r);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char identity[] =
@@ -84,7 +54,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else {
         CHECK(open_all(&own, data, size, size / 3, again, &m) != 0);
     }
-    range(&own, data, size, out);
     free(out);
     free(again);
     return 0;

@@ -80,6 +80,8 @@ static void claims(const uint8_t *data, size_t size)
 static void record(const uint8_t *data, size_t size)
 {
     struct iam_record u, v;
+    struct iam_text texts[IAM_TEXTS_MAX];
+    size_t count = 0;
     struct iam_policy *policy = NULL;
     struct buf once = {0}, twice = {0};
 
@@ -89,7 +91,10 @@ static void record(const uint8_t *data, size_t size)
         iam_record_write(&v, &twice);
         CHECK(once.len == twice.len &&
               memcmp(once.data, twice.data, once.len) == 0);
-        CHECK((iam_record_policy(&u, &policy, NULL) == 0) == (policy != NULL));
+        if (iam_record_texts(&u, texts, &count, NULL) == 0) {
+            CHECK((iam_read_all(IAM_IDENTITY, NULL, texts, count, &policy,
+                                NULL) == 0) == (policy != NULL));
+        }
         iam_free(policy);
         iam_record_free(&v);
     }

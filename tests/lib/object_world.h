@@ -31,6 +31,7 @@
 #include "object/object_put.h"
 #include "object/object_store.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/place_group.h"
 #include "tests/lib/shard_wait.h"
 
 #ifndef WORLD_DRIVES
@@ -181,17 +182,10 @@ static inline void world_open_drive(struct world *w, unsigned i)
 /* Open all but the drives in @without (a bit mask). */
 static inline void world_open(struct world *w, uint32_t without)
 {
-    struct placement_drive drives[WORLD_DRIVES] = {{0}};
-    unsigned distinct;
-
-    for (unsigned i = 0; i < WORLD_DRIVES; i++) {
-        drives[i] = (struct placement_drive){.drive = (uint16_t)i, .weight = 1};
-    }
     for (uint32_t i = 0; i < WORLD_GROUPS; i++) {
         w->groups[i].id = i;
         w->groups[i].policy = w->options.policy;
-        CHECK(placement_choose(drives, WORLD_DRIVES, &w->groups[i], &distinct,
-                               NULL) == 0);
+        place_group(&w->groups[i], WORLD_DRIVES);
     }
     w->pool = pool_new(WORLD_POOL);
     w->peers = peers_new();

@@ -422,6 +422,24 @@ static inline int put(struct world *w, uint32_t number, struct err *err)
     return code;
 }
 
+/* Appends the whole payload of @id. */
+static inline int spool_payload(struct spool *s, uint64_t id, struct buf *out,
+                                struct err *err)
+{
+    struct spool_stream *r;
+    bool more = true;
+    int code = spool_stream_open(s, id, &r, err);
+
+    if (code != 0) {
+        return code;
+    }
+    while (code == 0 && more) {
+        code = spool_stream_next(r, out, &more, err);
+    }
+    spool_stream_close(r);
+    return code;
+}
+
 static inline void check_object(struct world *w, uint64_t id, uint32_t *number)
 {
     struct spool_object o;
@@ -431,7 +449,7 @@ static inline void check_object(struct world *w, uint64_t id, uint32_t *number)
     char want[32];
 
     if (spool_get(w->spool, id, &o, &text, &err) != 0 ||
-        spool_payload(w->spool, id, 1 << 20, &payload, &err) != 0 ||
+        spool_payload(w->spool, id, &payload, &err) != 0 ||
         spool_segment_of(w->spool, id, &sequence, &header, &err) != 0) {
         fail_msg("%s", err.text);
     }

@@ -176,7 +176,8 @@ static uint64_t shown_until(const struct site *s, const struct site *who)
         if (!tls_ready(t)) {
             ssize_t n = recv(fd, wire, sizeof wire, 0);
             assert_true(n > 0);
-            tls_feed(t, wire, (size_t)n);
+            memcpy(tls_room(t, (size_t)n), wire, (size_t)n);
+            tls_received(t, (size_t)n);
         }
     }
     until = tls_peer_until(t);

@@ -21,6 +21,7 @@
 #include "base/fs.h"
 #include "base/mem.h"
 #include "crypto/age.h"
+#include "crypto/chunks.h"
 #include "tests/lib/temp_dir.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
@@ -64,7 +65,8 @@ static void write_file(size_t recipients, size_t len, struct buf *out)
     age_writer_final(w, out->data + out->len, &made);
     out->len += made;
     age_writer_free(w);
-    assert_int_equal(out->len, age_file_size(recipients, len));
+    assert_int_equal(out->len,
+                     AGE_OPENING(recipients) + chunks_sealed_size(len));
 }
 
 static int read_file(const struct seal_identity *identity, const uint8_t *p,

@@ -47,7 +47,6 @@ static struct jwt_key *key_of(enum jwt_algorithm algorithm)
                          ? jwt_key_rsa(rsa_n, "AQAB", &k, NULL)
                          : jwt_key_p256(p256_x, p256_y, &k, NULL),
                      0);
-    assert_int_equal(jwt_key_algorithm(k), algorithm);
     return k;
 }
 

@@ -363,20 +363,15 @@ static void an_enrolment_code_is_no_token(void **state)
 {
     uint8_t ca[PKI_FINGERPRINT] = {3}, secret[PKI_TOKEN_SECRET];
     struct pki_token t, got;
-    char text[PKI_TOKEN_TEXT], alone[PKI_SECRET_TEXT];
+    char text[PKI_TOKEN_TEXT], *alone;
     struct err err;
 
     (void)state;
     pki_token_new(ca, &t);
     pki_code_format(&t, text);
-    assert_int_equal(pki_code_parse(text, &got, NULL), 0);
-    assert_memory_equal(&got, &t, sizeof t);
+    assert_memory_equal(text, "gwe1.", 5);
     assert_int_equal(pki_token_parse(text, &got, &err), ERR_BAD_INPUT);
-    pki_token_format(&t, text);
-    assert_int_equal(pki_code_parse(text, &got, &err), ERR_BAD_INPUT);
-    assert_non_null(strstr(err.text, "gwe1."));
-    pki_secret_format(t.secret, alone);
-    assert_string_equal(alone, text + strlen(text) - 22);
+    alone = strrchr(text, '.') + 1;
     assert_true(pki_secret_parse(alone, secret));
     assert_memory_equal(secret, t.secret, sizeof secret);
     alone[21] = '\0';

@@ -1,7 +1,7 @@
 /* test_seal.c: sealed bodies and envelopes.
  *
- * Goal: a recipient gets the text back, whole or in ranges, in any split of the
- * input; nothing that was cut, changed, moved or sealed for another opens, and
+ * Goal: a recipient gets the text back, in any split of the input;
+ * nothing that was cut, changed, moved or sealed for another opens, and
  * no byte of such is given out.
  * Method: sizes around the chunk's; a small envelope cut at each length and
  * with each bit flipped; chunks swapped, dropped and taken from elsewhere; a
@@ -517,156 +517,6 @@ static void the_flags_are_sealed_with_the_text(void **state)
     seal_segment_free(s);
 }
 
-/* ---- ranges ---- */
-
-static int range_of(struct seal_root *root, const struct buf *b,
-                    uint64_t offset, uint64_t len, uint64_t cut,
-                    struct buf *out, struct err *err)
-{
-    struct seal_reader *r = seal_reader_new();
-    uint64_t from, end, body_len;
-    struct seal_head head;
-    struct seal_key key;
-    const uint8_t *body;
-    size_t made;
-    int rc;
-
-    assert_int_equal(seal_head_parse(b->data, b->len, &head, NULL), 0);
-    body = b->data + head.size;
-    body_len = b->len - head.size;
-    assert_int_equal(seal_root_key(root, head.link, &key, NULL), 0);
-    seal_reader_init(r, &key, head.flags, body);
-    rc = seal_reader_range(r, body_len, offset, len, &from, &end, err);
-    if (rc == 0) {
-        assert_true(end <= body_len);
-        assert_true(end - from <= len + 3 * SEAL_CHUNK_SEALED);
-        end -= cut;
-    }
-    for (; rc == 0 && from < end; from += 3000) {
-        size_t n = end - from < 3000 ? (size_t)(end - from) : 3000;
-        buf_reserve(out, SEAL_OPEN_UPDATE_MAX(n));
-        rc = seal_reader_update(r, body + from, n, out->data + out->len, &made,
-                                err);
-        out->len += rc == 0 ? made : 0;
-    }
-    if (rc == 0) {
-        buf_reserve(out, SEAL_CHUNK);
-        rc = seal_reader_final(r, out->data + out->len, &made, err);
-        out->len += rc == 0 ? made : 0;
-    }
-    seal_reader_free(r);
-    return rc;
-}
-
-static void ranges_open_by_themselves(void **state)
-{
-    static const size_t edges[] = {0,         1,
-                                   77,        KIB64 - 1,
-                                   KIB64,     KIB64 + 1,
-                                   2 * KIB64, 3 * KIB64 - 1,
-                                   3 * KIB64, 3 * KIB64 + 16};
-    size_t len = 3 * KIB64 + 17;
-    uint8_t *text = a_text(len);
-    struct seal_segment *s = segment_for(1, AES);
-    struct seal_root root;
-    struct buf b = {0};
-    const uint8_t *header;
-    struct err err;
-    size_t n;
-
-    (void)state;
-    header = seal_segment_header(s, &n);
-    assert_int_equal(seal_open_root(&own, header, n, &root, NULL), 0);
-    seal_whole(s, text, len, &b);
-    for (size_t i = 0; i < COUNT(edges); i++) {
-        for (size_t j = i; j < COUNT(edges); j++) {
-            size_t want = edges[j] - edges[i] + 1;
-            struct buf out = {0};
-            assert_int_equal(range_of(&root, &b, edges[i], want, 0, &out, &err),
-                             0);
-            assert_int_equal(out.len, want);
-            assert_memory_equal(out.data, text + edges[i], want);
-            buf_clear(&out);
-            assert_int_equal(range_of(&root, &b, edges[i], want, 1, &out, &err),
-                             ERR_MISMATCH);
-            buf_free(&out);
-        }
-    }
-    assert_int_equal(range_of(&root, &b, len, 1, 0, NULL, &err), ERR_RANGE);
-    assert_string_equal(
-        err.text, "the range is outside the 196625 bytes of the sealed data");
-    assert_int_equal(range_of(&root, &b, 0, len + 1, 0, NULL, NULL), ERR_RANGE);
-    assert_int_equal(range_of(&root, &b, 5, UINT64_MAX, 0, NULL, NULL),
-                     ERR_RANGE);
-    buf_free(&b);
-    free(text);
-    seal_segment_free(s);
-}
-
-/* Who stores the body may lie about its length: the last chunk does not open as
- * one in the middle, nor the reverse. */
-static void a_range_of_a_body_cut_at_a_chunk_is_refused(void **state)
-{
-    uint8_t *text = a_text(3 * KIB64);
-    struct seal_segment *s = segment_for(1, AES);
-    struct buf b = {0}, out = {0};
-    struct seal_root root;
-    const uint8_t *header;
-    size_t n;
-
-    (void)state;
-    header = seal_segment_header(s, &n);
-    assert_int_equal(seal_open_root(&own, header, n, &root, NULL), 0);
-    seal_whole(s, text, 3 * KIB64, &b);
-    b.len -= SEAL_CHUNK_SEALED;
-    assert_int_equal(range_of(&root, &b, KIB64 + 5, 10, 0, &out, NULL),
-                     ERR_MISMATCH);
-    assert_int_equal(range_of(&root, &b, 5, 10, 0, &out, NULL), 0);
-    buf_free(&out);
-    buf_free(&b);
-    free(text);
-    seal_segment_free(s);
-}
-
-static void a_range_fed_too_much_is_refused(void **state)
-{
-    struct seal_segment *s = segment_for(1, AES);
-    uint8_t *text = a_text(2 * KIB64), out[2 * SEAL_CHUNK];
-    struct seal_reader *r = seal_reader_new();
-    struct seal_root root;
-    struct seal_head head;
-    struct seal_key key;
-    struct buf b = {0};
-    uint64_t from, end;
-    struct err err;
-    size_t made;
-
-    (void)state;
-    seal_whole(s, text, 2 * KIB64, &b);
-    assert_int_equal(seal_head_parse(b.data, b.len, &head, NULL), 0);
-    assert_int_equal(
-        seal_open_root(&own, head.header, head.header_len, &root, NULL), 0);
-    assert_int_equal(seal_root_key(&root, 0, &key, NULL), 0);
-    seal_reader_init(r, &key, 0, b.data + head.size);
-    assert_int_equal(
-        seal_reader_range(r, b.len - head.size, 0, 9, &from, &end, NULL), 0);
-    assert_int_equal(
-        seal_reader_update(r, b.data + head.size + from, 2 * SEAL_CHUNK_SEALED,
-                           out, &made, NULL),
-        0);
-    assert_int_equal(seal_reader_final(r, out, &made, &err), ERR_MISMATCH);
-    assert_string_equal(err.text,
-                        "sealed data: extra bytes follow the last chunk");
-    assert_int_equal(seal_reader_update(r, "x", 1, out, &made, NULL),
-                     ERR_MISMATCH);
-    assert_int_equal(seal_reader_final(r, out, &made, NULL), ERR_MISMATCH);
-    seal_reader_free(r);
-    seal_reader_free(NULL);
-    buf_free(&b);
-    free(text);
-    seal_segment_free(s);
-}
-
 /* ---- the golden file ---- */
 
 static void counting(void *data, void *out, size_t len)
@@ -760,9 +610,6 @@ int main(void)
         cmocka_unit_test(a_key_used_twice_gives_two_streams),
         cmocka_unit_test(heads_that_cannot_be_are_named),
         cmocka_unit_test(the_flags_are_sealed_with_the_text),
-        cmocka_unit_test(ranges_open_by_themselves),
-        cmocka_unit_test(a_range_of_a_body_cut_at_a_chunk_is_refused),
-        cmocka_unit_test(a_range_fed_too_much_is_refused),
         cmocka_unit_test(the_golden_file_is_written_the_same),
     };
 

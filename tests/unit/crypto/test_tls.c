@@ -81,7 +81,8 @@ static void move(struct tls_stream *from, struct tls_stream *to, size_t most)
 
     while ((p = tls_pending(from, &len)) != NULL) {
         len = len < most ? len : most;
-        tls_feed(to, p, len);
+        memcpy(tls_room(to, len), p, len);
+        tls_received(to, len);
         tls_sent(from, len);
     }
 }
@@ -285,7 +286,8 @@ static void what_is_no_tls_is_refused(void **state)
         if (seed == 0) {
             memcpy(junk, "GET / HTTP/1.1\r\n\r\n", 18);
         }
-        tls_feed(s, junk, sizeof junk);
+        memcpy(tls_room(s, sizeof junk), junk, sizeof junk);
+        tls_received(s, sizeof junk);
         rc = tls_read(s, out, sizeof out, &got, &err);
         assert_true(rc != 0 || !tls_ready(s));
         tls_stream_free(s);
@@ -293,7 +295,8 @@ static void what_is_no_tls_is_refused(void **state)
     {
         struct tls_stream *s = tls_stream_new(one, true);
         struct err err;
-        tls_feed(s, old, sizeof old);
+        memcpy(tls_room(s, sizeof old), old, sizeof old);
+        tls_received(s, sizeof old);
         assert_int_equal(tls_read(s, out, sizeof out, &got, &err), ERR_CORRUPT);
         tls_stream_free(s);
     }

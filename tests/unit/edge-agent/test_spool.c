@@ -205,9 +205,8 @@ static void the_newest_of_a_key_is_found(void **state)
     assert_int_equal(spool_commit(w->spool, NULL), 0);
     assert_int_equal(spool_find(w->spool, "k", 1, &id, NULL), 0);
     assert_int_equal(id, second);
-    assert_int_equal(spool_payload(w->spool, id, 10, &payload, NULL), 0);
+    assert_int_equal(spool_payload(w->spool, id, &payload, NULL), 0);
     assert_string_equal((char *)payload.data, "b");
-    assert_int_equal(spool_payload(w->spool, id, 0, &payload, NULL), ERR_LIMIT);
     spool_drop(w->spool, second, SPOOL_DELIVERED);
     assert_int_equal(spool_find(w->spool, "k", 1, &id, NULL), 0);
     assert_int_equal(id, first);
@@ -306,9 +305,8 @@ static void a_flipped_bit_is_found_and_costs_one_object(void **state)
     w->sim->files[0].now[2 * SPOOL_BLOCK + SPOOL_RECORD + 30] ^= 1;
     assert_int_equal(spool_verify(w->spool, &objects, &damaged, NULL), 0);
     assert_int_equal(damaged, 1);
-    assert_int_equal(
-        spool_payload(w->spool, w->ids[2], 1 << 20, &payload, NULL),
-        ERR_CORRUPT);
+    assert_int_equal(spool_payload(w->spool, w->ids[2], &payload, NULL),
+                     ERR_CORRUPT);
     spool_close(w->spool);
     memcpy(w->sim->files[0].safe, w->sim->files[0].now, FILE_SIZE);
     world_open(w);

@@ -442,25 +442,6 @@ static void the_operator_is_told_in_a_sentence(void **state)
     }
 }
 
-static void balance_is_the_fullest_over_the_mean(void **state)
-{
-    struct placement_map m = small_map(6);
-    struct map_drive fleet[6] = {{0}};
-
-    (void)state;
-    for (uint16_t i = 0; i < 6; i++) {
-        fleet[i] = (struct map_drive){.id = i, .node = i, .weight = 4};
-    }
-    assert_true(map_balance(&m, fleet, 6) == 1.0);
-    fleet[3].weight = 2; /* holds twice its part: 1.5 over 18 / 22 */
-    assert_true(map_balance(&m, fleet, 6) > 1.83);
-    assert_true(map_balance(&m, fleet, 6) < 1.84);
-    fleet[3].state = MAP_DRIVE_GONE; /* not counted */
-    assert_true(map_balance(&m, fleet, 6) == 1.0);
-    assert_true(map_balance(&m, fleet, 0) == 0);
-    map_free(&m);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -477,7 +458,6 @@ int main(void)
             local_groups_are_kept_and_counted_with_what_they_survive),
         cmocka_unit_test(an_unknown_drive_counts_as_lost),
         cmocka_unit_test(the_operator_is_told_in_a_sentence),
-        cmocka_unit_test(balance_is_the_fullest_over_the_mean),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

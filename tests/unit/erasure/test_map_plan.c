@@ -17,6 +17,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "erasure/map_plan.h"
 #include "erasure/map_shares.h"
 
@@ -520,6 +521,32 @@ static void the_groups_of_a_drive_spread_over_all_others(void **state)
         assert_in_range(data[i], 45, 88); /* 67 is the mean */
     }
     map_free(&map);
+}
+
+/* The highest load of a drive, by its weight, over the mean load. */
+static double map_balance(const struct placement_map *map,
+                          const struct map_drive *drives, size_t count)
+{
+    uint32_t *load = mem_calloc(UINT16_MAX + 1, sizeof load[0]);
+    unsigned n = map_slots(map);
+    double weights = 0, slots = 0, fullest = 0;
+
+    for (uint32_t i = 0; i < map->count; i++) {
+        for (unsigned s = 0; s < n; s++) {
+            load[map->groups[i].slots[s]]++;
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct map_drive *d = &drives[i];
+        if (d->state == MAP_DRIVE_UP && d->weight > 0) {
+            double fill = (double)load[d->id] / d->weight;
+            fullest = fill > fullest ? fill : fullest;
+            weights += d->weight;
+            slots += load[d->id];
+        }
+    }
+    free(load);
+    return slots > 0 ? fullest / (slots / weights) : 0;
 }
 
 static void balance_at_a_hundred_groups_a_drive_is_near_perfect(void **state)

@@ -86,7 +86,6 @@ static void sample(struct buf *out)
     add(w, &o);
     buf_clear(out);
     batch_finish(w, 4, 2000, out);
-    assert_true(batch_writer_empty(w));
     batch_writer_free(w);
     buf_free(&e);
 }

@@ -13,6 +13,21 @@
 #include "base/mem.h"
 #include "node/shard_index.h"
 
+static bool take_first(void *arg, struct index_entry *e)
+{
+    *(struct index_entry **)arg = e;
+    return false;
+}
+
+static struct index_entry *first_after(struct shard_index *x,
+                                       const struct shard_key *after)
+{
+    struct index_entry *first = NULL;
+
+    shard_index_walk(x, after, take_first, &first);
+    return first;
+}
+
 #define COUNT 5000
 
 static uint64_t state_of_random = 12345;
@@ -81,7 +96,7 @@ static void random_inserts_and_removes_keep_the_order(void **state)
         }
         compare_all(x, keys, left);
     }
-    assert_null(shard_index_after(x, NULL));
+    assert_null(first_after(x, NULL));
     free(keys);
     shard_index_free(x);
 }
@@ -119,11 +134,11 @@ static void after_gives_the_next_key_be_it_there_or_not(void **state)
     }
     for (uint64_t i = 0; i < 1997; i++) {
         key.lo = i;
-        assert_int_equal(shard_index_after(x, &key)->lo, i / 2 * 2 + 2);
+        assert_int_equal(first_after(x, &key)->lo, i / 2 * 2 + 2);
     }
     key.lo = 1998;
-    assert_null(shard_index_after(x, &key));
-    assert_int_equal(shard_index_after(x, NULL)->lo, 0);
+    assert_null(first_after(x, &key));
+    assert_int_equal(first_after(x, NULL)->lo, 0);
     shard_index_free(x);
     shard_index_free(NULL);
 }

@@ -17,6 +17,7 @@
 #include "object/drive_pulse.h"
 #include "object/object_move.h"
 #include "tests/lib/object_world.h"
+#include "tests/lib/place_group.h"
 
 static int setup(void **state)
 {
@@ -551,19 +552,11 @@ static void groups_with_all_drives_up_are_preferred(void **state)
 static uint32_t more_groups(struct world *w, const struct ec_policy *others,
                             unsigned count, struct placement_group *out)
 {
-    struct placement_drive drives[WORLD_DRIVES] = {{0}};
-    unsigned distinct;
-
-    for (unsigned i = 0; i < WORLD_DRIVES; i++) {
-        drives[i] = (struct placement_drive){.drive = (uint16_t)i, .weight = 1};
-    }
     memcpy(out, w->groups, sizeof w->groups);
     for (uint32_t i = WORLD_GROUPS; i < (count + 1) * WORLD_GROUPS; i++) {
         out[i] = (struct placement_group){
             .id = i, .epoch = 1, .policy = others[i / WORLD_GROUPS - 1]};
-        assert_int_equal(
-            placement_choose(drives, WORLD_DRIVES, &out[i], &distinct, NULL),
-            0);
+        place_group(&out[i], WORLD_DRIVES);
     }
     return (count + 1) * WORLD_GROUPS;
 }

@@ -29,6 +29,7 @@
 #include "object/object_internal.h"
 #include "object/object_put.h"
 #include "object/object_store.h"
+#include "tests/lib/place_group.h"
 #include "tests/lib/temp_dir.h"
 
 #define DRIVES 6
@@ -58,7 +59,6 @@ static void open_drive(struct world *w, unsigned i)
 /* Open all but the drives in @without (a bit mask). */
 static void world_open(struct world *w, uint32_t without)
 {
-    struct placement_drive drives[DRIVES] = {{0}};
     struct placement_group groups[GROUPS] = {{0}};
     struct object_store_options o = {.policy = {.k = 4, .m = 2},
                                      .groups = groups,
@@ -67,16 +67,11 @@ static void world_open(struct world *w, uint32_t without)
                                      .get_timeout_ms = 20000,
                                      .hedge_ms = 200,
                                      .orphan_age_ms = w->orphan_age_ms};
-    unsigned distinct;
 
-    for (unsigned i = 0; i < DRIVES; i++) {
-        drives[i] = (struct placement_drive){.drive = (uint16_t)i, .weight = 1};
-    }
     for (uint32_t i = 0; i < GROUPS; i++) {
         groups[i].id = i;
         groups[i].policy = o.policy;
-        placement_choose(drives, DRIVES, &groups[i], &distinct, NULL);
-        assert_int_equal(distinct, DRIVES);
+        place_group(&groups[i], DRIVES);
     }
     w->pool = pool_new(256 * MIB);
     w->peers = peers_new();
@@ -311,19 +306,14 @@ static void count_defect(void *arg, enum object_defect defect,
 /* The drive that holds @slot of a run, by the placement of world_open. */
 static unsigned drive_of(const struct buf *manifest, unsigned slot)
 {
-    struct placement_drive drives[DRIVES] = {{0}};
     struct placement_group g = {.policy = {.k = 4, .m = 2}};
     struct manifest m;
-    unsigned distinct;
 
-    for (unsigned i = 0; i < DRIVES; i++) {
-        drives[i] = (struct placement_drive){.drive = (uint16_t)i, .weight = 1};
-    }
     assert_int_equal(manifest_decode(manifest->data, manifest->len, &m, NULL),
                      0);
     g.id = m.group;
     manifest_free(&m);
-    assert_int_equal(placement_choose(drives, DRIVES, &g, &distinct, NULL), 0);
+    place_group(&g, DRIVES);
     return g.slots[slot];
 }
 

@@ -62,7 +62,7 @@ static enum iam_effect judge(enum iam_kind kind, const char *text,
                  &p, &err) != 0) {
         fail_msg("%s: %s", text, err.text);
     }
-    e = iam_judge(p, q);
+    e = iam_explain(p, q).effect;
     iam_free(p);
     return e;
 }
@@ -790,7 +790,7 @@ static enum iam_effect judge_all(const char *const *documents, size_t count)
     }
     assert_int_equal(iam_read_all(IAM_IDENTITY, NULL, texts, count, &p, NULL),
                      0);
-    e = iam_judge(p, &ann_gets);
+    e = iam_explain(p, &ann_gets).effect;
     iam_free(p);
     return e;
 }

@@ -64,7 +64,7 @@ static bool allows(const struct iam_policy *p, const char *resource, bool all,
                                   .all_keys = all,
                                   .any_key = any};
 
-    return iam_judge(p, &q) == IAM_ALLOW;
+    return iam_explain(p, &q).effect == IAM_ALLOW;
 }
 
 /* Counts the refused keys in seen[0], and the allowed ones in seen[1]. */

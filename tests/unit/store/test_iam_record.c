@@ -82,14 +82,24 @@ static void lists_are_bounded_and_entries_go(void **state)
     iam_record_free(&u);
 }
 
+static int compile(const struct iam_record *u, struct iam_policy **out)
+{
+    struct iam_text texts[IAM_TEXTS_MAX];
+    size_t count = 0;
+    int rc = iam_record_texts(u, texts, &count, NULL);
+
+    return rc == 0 ? iam_read_all(IAM_IDENTITY, NULL, texts, count, out, NULL)
+                   : rc;
+}
+
 static enum iam_effect judge(const struct iam_record *u, const char *action)
 {
     struct iam_request q = {.action = action, .resource = "arn:aws:s3:::b/k"};
     struct iam_policy *p = NULL;
     enum iam_effect e;
 
-    assert_int_equal(iam_record_policy(u, &p, NULL), 0);
-    e = iam_judge(p, &q);
+    assert_int_equal(compile(u, &p), 0);
+    e = iam_explain(p, &q).effect;
     iam_free(p);
     return e;
 }
@@ -105,7 +115,7 @@ static void all_its_policies_are_judged(void **state)
     assert_int_equal(judge(&u, "s3:listbucket"), IAM_ALLOW);
     assert_int_equal(judge(&u, "s3:putobject"), IAM_NOTHING);
     iam_list_put(&u.attached, "arn:aws:iam::aws:policy/Gone", "");
-    assert_int_equal(iam_record_policy(&u, &p, NULL), ERR_BAD_INPUT);
+    assert_int_equal(compile(&u, &p), ERR_BAD_INPUT);
     iam_record_free(&u);
     u = (struct iam_record){.path = "/"};
     assert_int_equal(judge(&u, "s3:getobject"), IAM_NOTHING);
