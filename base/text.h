@@ -30,6 +30,9 @@ bool text_duration_ms(const char *s, uint64_t *out);
 char *text_size_human(uint64_t bytes, char *out);
 
 bool text_starts(const char *s, const char *prefix);
+bool text_ends(const char *s, const char *suffix);
+/* Compares two elements of an array of strings, for qsort and bsearch. */
+int text_order(const void *a, const void *b);
 bool text_ieq_all(const char *a, const char *b);
 /* Compares ASCII strings, ignoring case. The first letter is checked inline,
  * because most strings differ there. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -13,21 +14,10 @@
 /* Room for one more zeroed item in an array that doubles. */
 static void *grow(void *items, size_t *count, size_t size)
 {
-    if ((*count & (*count - 1)) == 0) { /* 0 or a power of two: full */
-        size_t cap = *count == 0 ? 1 : *count * 2;
-        items = mem_realloc(items, cap * size);
-    }
+    items = array_grow(items, *count, size);
     memset((char *)items + *count * size, 0, size);
     (*count)++;
     return items;
-}
-
-static bool ends_with(const char *s, const char *end)
-{
-    size_t len = strlen(s);
-    size_t n = strlen(end);
-
-    return len >= n && strcmp(s + len - n, end) == 0;
 }
 
 static void replace(char **field, char *value)
@@ -209,7 +199,7 @@ static int take_page(void *arg, const char *path, const char *text,
         return take_contents(&p->objects[p->object_count - 1],
                              path + strlen(contents), text, err);
     }
-    if (text_starts(path, prefixes) && ends_with(path, "/Prefix")) {
+    if (text_starts(path, prefixes) && text_ends(path, "/Prefix")) {
         replace(&p->prefixes[p->prefix_count - 1], mem_strdup(text));
     } else if (strcmp(path, "ListBucketResult/NextContinuationToken") == 0) {
         replace(&p->next, mem_strdup(text));

@@ -8,11 +8,7 @@
 #include "base/err.h"
 #include "base/json_tree.h"
 #include "base/mem.h"
-
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
+#include "base/text.h"
 
 /* @statements: an array of objects, or one object. */
 static int check_sids(const struct json_node *statements, struct err *err)
@@ -28,7 +24,7 @@ static int check_sids(const struct json_node *statements, struct err *err)
             sids[count++] = sid->text;
         }
     }
-    qsort(sids, count, sizeof *sids, compare);
+    qsort(sids, count, sizeof *sids, text_order);
     for (size_t i = 1; i < count && rc == 0; i++) {
         if (strcmp(sids[i - 1], sids[i]) == 0) {
             rc = err_set(err, ERR_BAD_INPUT,
@@ -39,14 +35,6 @@ static int check_sids(const struct json_node *statements, struct err *err)
     }
     free(sids);
     return rc;
-}
-
-/* Is it the ARN of the provider at @issuer, or just that? */
-static bool is_of(const char *arn, const char *issuer)
-{
-    size_t len = strlen(arn), end = strlen(issuer);
-
-    return len >= end && strcmp(arn + len - end, issuer) == 0;
 }
 
 /* Does the statement allow who has a token of @issuer? */
@@ -60,11 +48,12 @@ static bool lets_in(const struct json_node *s, const char *issuer)
     if (who == NULL || effect == NULL || strcmp(effect->text, "Allow") != 0) {
         return false;
     }
+    /* A provider is named by its ARN, which ends with @issuer, or just that. */
     if (who->kind != JSON_ARRAY) {
-        return is_of(who->text, issuer);
+        return text_ends(who->text, issuer);
     }
     for (who = who->first; who != NULL && !found; who = who->next) {
-        found = is_of(who->text, issuer);
+        found = text_ends(who->text, issuer);
     }
     return found;
 }

@@ -563,11 +563,6 @@ static uint32_t recodes_of(const struct store_policy *p)
 
 /* ---- residency ---- */
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* Of the names, each with the NUL behind it. */
 static uint32_t realm_of(const struct store_zones *z)
 {
@@ -604,7 +599,7 @@ static int take_zones(const struct json_node *n, const struct json_place *at,
                             err);
         out->count += rc == 0;
     }
-    qsort(out->names, out->count, sizeof out->names[0], by_name);
+    qsort(out->names, out->count, sizeof out->names[0], text_order);
     for (size_t i = 1; i < out->count && rc == 0; i++) {
         if (strcmp(out->names[i - 1], out->names[i]) == 0) {
             rc = json_refuse(err, at, "%s is named twice", out->names[i]);
@@ -630,7 +625,7 @@ static void keep_common(struct store_zones *z, const struct store_zones *other)
 
     for (size_t i = 0; i < z->count; i++) {
         if (bsearch(&z->names[i], other->names, other->count,
-                    sizeof other->names[0], by_name) != NULL) {
+                    sizeof other->names[0], text_order) != NULL) {
             z->names[n++] = z->names[i];
         } else {
             free(z->names[i]);

@@ -102,11 +102,6 @@ static char *canonical_field(const char *line, size_t len)
     return (char *)buf_take(&b, &out_len);
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* ':' sorts behind '-', so names are compared, not lines. */
 static int by_name(const void *a, const void *b)
 {
@@ -149,7 +144,7 @@ static void put_query(const char *query, struct buf *out)
         query += len;
         query += *query == '&' ? 1 : 0;
     }
-    qsort(parts, n, sizeof parts[0], by_text);
+    qsort(parts, n, sizeof parts[0], text_order);
     for (size_t i = 0; i < n; i++) {
         buf_printf(out, "%s%s", i > 0 ? "&" : "", parts[i]);
         free(parts[i]);

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_name.h"
@@ -67,13 +68,6 @@ struct watch {
 static void soon(struct watch *w)
 {
     loop_timer_set(w->loop, &w->tick, 0);
-}
-
-static bool ends_in(const char *s, const char *end)
-{
-    size_t n = strlen(s), m = strlen(end);
-
-    return n >= m && strcmp(s + n - m, end) == 0;
 }
 
 static const char *last_of(const char *name)
@@ -168,8 +162,9 @@ static bool wanted(const char *name, const struct stat *st, bool *delivered)
 {
     const char *last = last_of(name);
 
-    return last[0] == '.' ? watch_file_was(last, st, delivered) != NULL
-                          : !ends_in(last, ".tmp") && !ends_in(last, ".part");
+    return last[0] == '.'
+               ? watch_file_was(last, st, delivered) != NULL
+               : !text_ends(last, ".tmp") && !text_ends(last, ".part");
 }
 
 /* watch_tree_found */

@@ -17,16 +17,10 @@
 #define XSI "http://www.w3.org/2001/XMLSchema-instance"
 #define NS "http://s3.amazonaws.com/doc/2006-03-01/"
 
-static enum s3_error refuse(struct err *err, enum s3_error e, const char *what)
-{
-    err_set(err, ERR_BAD_INPUT, "%s", what);
-    return e;
-}
-
 static enum s3_error malformed(struct err *err)
 {
-    return refuse(err, S3_MalformedACLError,
-                  s3_error_message(S3_MalformedACLError));
+    return s3_refuse(err, S3_MalformedACLError,
+                     s3_error_message(S3_MalformedACLError));
 }
 
 /* ---- grants ---- */
@@ -37,8 +31,8 @@ static enum s3_error add(struct acl *a, unsigned permission,
 {
     return acl_add(a, permission, grantee, name, NULL) == 0
                ? S3_OK
-               : refuse(err, S3_MalformedACLError,
-                        "An access control list has at most 100 grants");
+               : s3_refuse(err, S3_MalformedACLError,
+                           "An access control list has at most 100 grants");
 }
 
 static enum s3_error user_of(const char *id, const struct s3_acl_names *names,
@@ -51,7 +45,7 @@ static enum s3_error user_of(const char *id, const struct s3_acl_names *names,
         rc = names->find(names->arg, id, name, err);
     }
     if (rc == ERR_NOT_FOUND) {
-        return refuse(err, S3_InvalidArgument, "Invalid id");
+        return s3_refuse(err, S3_InvalidArgument, "Invalid id");
     }
     return rc == 0 ? S3_OK : s3_error_of(rc);
 }
@@ -73,7 +67,7 @@ static enum s3_error grant_uri(struct acl *a, unsigned permission,
 
     return group != ACL_USER
                ? add(a, permission, group, NULL, err)
-               : refuse(err, S3_InvalidArgument, "Invalid group uri");
+               : s3_refuse(err, S3_InvalidArgument, "Invalid group uri");
 }
 
 /* An address is known when it is the name of a user. */
@@ -90,8 +84,9 @@ static enum s3_error grant_email(struct acl *a, unsigned permission,
     return rc == 0 ? add(a, permission, ACL_USER, name, err)
            : rc != ERR_NOT_FOUND
                ? s3_error_of(rc)
-               : refuse(err, S3_UnresolvableGrantByEmailAddress,
-                        s3_error_message(S3_UnresolvableGrantByEmailAddress));
+               : s3_refuse(
+                     err, S3_UnresolvableGrantByEmailAddress,
+                     s3_error_message(S3_UnresolvableGrantByEmailAddress));
 }
 
 /* ---- documents ---- */
@@ -307,8 +302,8 @@ enum s3_error s3_acl_grant(struct acl *a, unsigned permission,
         char *type = NULL, *who = NULL;
         p = take_grantee(p, &type, &who);
         if (p == NULL) {
-            return refuse(err, S3_InvalidArgument,
-                          "Argument format not recognized");
+            return s3_refuse(err, S3_InvalidArgument,
+                             "Argument format not recognized");
         }
         if (text_ieq(type, "id")) {
             e = grant_id(a, permission, who, names, err);
@@ -317,8 +312,8 @@ enum s3_error s3_acl_grant(struct acl *a, unsigned permission,
         } else if (text_ieq(type, "emailAddress")) {
             e = grant_email(a, permission, who, names, err);
         } else {
-            e = refuse(err, S3_InvalidArgument,
-                       "Argument format not recognized");
+            e = s3_refuse(err, S3_InvalidArgument,
+                          "Argument format not recognized");
         }
         free(type);
         free(who);

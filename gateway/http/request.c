@@ -141,6 +141,19 @@ bool request_param_u64(struct request *r, const char *name, uint64_t deflt,
     return true;
 }
 
+bool request_url_encoding(struct request *r, bool *encode)
+{
+    const char *text = request_param(r, "encoding-type");
+
+    *encode = text != NULL && strcmp(text, "url") == 0;
+    if (text != NULL && text[0] != '\0' && !*encode) {
+        reply_error(r, S3_InvalidArgument,
+                    "Invalid Encoding Method specified in Request");
+        return false;
+    }
+    return true;
+}
+
 bool request_upload_id(struct request *r, uint8_t out[META_UPLOAD_ID])
 {
     const char *text = request_param(r, "uploadId");

@@ -256,6 +256,9 @@ const char *request_param_text(const struct request *r, const char *name);
  * of InvalidArgument was made) when it is malformed or out of bounds. */
 bool request_param_u64(struct request *r, const char *name, uint64_t deflt,
                        uint64_t min, uint64_t max, uint64_t *out);
+/* Sets *@encode if ?encoding-type=url asks for percent-encoded keys. For any
+ * other encoding, it replies InvalidArgument and returns false. */
+bool request_url_encoding(struct request *r, bool *encode);
 /* The upload id of ?uploadId=; false (NoSuchUpload was replied) when it is
  * not one. */
 bool request_upload_id(struct request *r, uint8_t out[META_UPLOAD_ID]);

@@ -69,19 +69,6 @@ static bool max_param(struct request *r, const char *name, uint64_t cap,
     return true;
 }
 
-static bool encoding_param(struct request *r, bool *encode)
-{
-    const char *text = request_param(r, "encoding-type");
-
-    *encode = text != NULL && strcmp(text, "url") == 0;
-    if (text != NULL && text[0] != '\0' && !*encode) {
-        reply_error(r, S3_InvalidArgument,
-                    "Invalid Encoding Method specified in Request");
-        return false;
-    }
-    return true;
-}
-
 /* What v1, v2 and uploads have in common. */
 static bool common_params(struct listing *l, const char *max_name)
 {
@@ -90,7 +77,7 @@ static bool common_params(struct listing *l, const char *max_name)
     l->query.bucket = r->bucket;
     if (!key_param(r, "prefix", &l->query.prefix) ||
         !key_param(r, "delimiter", &l->query.delimiter) ||
-        !encoding_param(r, &l->encode) ||
+        !request_url_encoding(r, &l->encode) ||
         !max_param(r, max_name, PAGE_MAX, &l->max)) {
         return false;
     }

@@ -190,20 +190,6 @@ static void show_part(struct buf *b, const struct meta_part *p)
     xml_close(b, "Part");
 }
 
-/* encoding-type=url: the key is percent-encoded. False: a reply was made. */
-static bool encoding_param(struct request *r, bool *encode)
-{
-    const char *text = request_param(r, "encoding-type");
-
-    *encode = text != NULL && strcmp(text, "url") == 0;
-    if (text != NULL && text[0] != '\0' && !*encode) {
-        reply_error(r, S3_InvalidArgument,
-                    "Invalid Encoding Method specified in Request");
-        return false;
-    }
-    return true;
-}
-
 static void show_key(struct request *r, struct buf *b, bool encode)
 {
     struct buf encoded = {0};
@@ -266,7 +252,7 @@ void s3_list_parts(struct request *r)
     bool encode;
     int rc;
 
-    if (!request_upload_id(r, id) || !encoding_param(r, &encode) ||
+    if (!request_upload_id(r, id) || !request_url_encoding(r, &encode) ||
         !request_param_u64(r, "max-parts", PAGE_MAX, 0, INT32_MAX, &max) ||
         !request_param_u64(r, "part-number-marker", 0, 0, INT32_MAX, &after)) {
         return;

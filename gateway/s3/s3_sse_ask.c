@@ -18,12 +18,6 @@
 #define BUCKET_KEY SSE "-bucket-key-enabled"
 #define SOURCE "x-amz-copy-source-server-side-encryption-customer-"
 
-static enum s3_error refuse(struct err *err, enum s3_error e, const char *what)
-{
-    err_set(err, ERR_BAD_INPUT, "%s", what);
-    return e;
-}
-
 enum s3_error s3_sse_judge(const struct s3_sse_headers *h,
                            uint8_t key[AEAD_KEY], struct err *err)
 {
@@ -32,40 +26,43 @@ enum s3_error s3_sse_judge(const struct s3_sse_headers *h,
     enum s3_error e = S3_OK;
 
     if (h->algorithm == NULL) {
-        return refuse(err, S3_InvalidArgument,
-                      "Requests specifying Server Side Encryption with "
-                      "Customer provided keys must provide a valid encryption "
-                      "algorithm.");
+        return s3_refuse(
+            err, S3_InvalidArgument,
+            "Requests specifying Server Side Encryption with "
+            "Customer provided keys must provide a valid encryption "
+            "algorithm.");
     }
     if (strcmp(h->algorithm, "AES256") != 0) {
-        return refuse(err, S3_InvalidEncryptionAlgorithmError,
-                      "The Encryption request you specified is not valid. "
-                      "Supported value: AES256.");
+        return s3_refuse(err, S3_InvalidEncryptionAlgorithmError,
+                         "The Encryption request you specified is not valid. "
+                         "Supported value: AES256.");
     }
     if (h->key == NULL) {
-        return refuse(err, S3_InvalidArgument,
-                      "Requests specifying Server Side Encryption with "
-                      "Customer provided keys must provide an appropriate "
-                      "secret key.");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "Requests specifying Server Side Encryption with "
+                         "Customer provided keys must provide an appropriate "
+                         "secret key.");
     }
     if (h->md5 == NULL) {
-        return refuse(err, S3_InvalidArgument,
-                      "Requests specifying Server Side Encryption with "
-                      "Customer provided keys must provide the client "
-                      "calculated MD5 of the secret key.");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "Requests specifying Server Side Encryption with "
+                         "Customer provided keys must provide the client "
+                         "calculated MD5 of the secret key.");
     }
     if (strlen(h->key) > TEXT_BASE64_MAX(AEAD_KEY) - 1 ||
         !text_unbase64(h->key, strlen(h->key), raw, &len) || len != AEAD_KEY) {
-        e = refuse(err, S3_InvalidArgument,
-                   "The secret key was invalid for the specified algorithm.");
+        e = s3_refuse(
+            err, S3_InvalidArgument,
+            "The secret key was invalid for the specified algorithm.");
     } else {
         digest_of(DIGEST_MD5, raw, AEAD_KEY, sum);
         if (strlen(h->md5) != SSE_MD5_TEXT - 1 ||
             !text_unbase64(h->md5, strlen(h->md5), given, &given_len) ||
             given_len != 16 || mem_diff(given, sum, 16) != 0) {
-            e = refuse(err, S3_InvalidArgument,
-                       "The calculated MD5 hash of the key did not match the "
-                       "hash that was provided.");
+            e = s3_refuse(
+                err, S3_InvalidArgument,
+                "The calculated MD5 hash of the key did not match the "
+                "hash that was provided.");
         } else {
             memcpy(key, raw, AEAD_KEY);
         }

@@ -140,11 +140,6 @@ static char *pair_of(const LDAPAVA *ava)
     return (char *)buf_take(&b, &len);
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static bool put_rdn(struct buf *b, LDAPAVA *const *rdn)
 {
     size_t count = 0;
@@ -160,7 +155,7 @@ static bool put_rdn(struct buf *b, LDAPAVA *const *rdn)
         good = pairs[i] != NULL;
     }
     if (good) {
-        qsort(pairs, count, sizeof *pairs, by_text);
+        qsort(pairs, count, sizeof *pairs, text_order);
     }
     for (size_t i = 0; i < count; i++) {
         if (good) {

@@ -106,3 +106,9 @@ enum s3_error s3_error_of(int err_code)
             return S3_InternalError;
     }
 }
+
+enum s3_error s3_refuse(struct err *err, enum s3_error e, const char *why)
+{
+    err_set(err, ERR_BAD_INPUT, "%s", why);
+    return e;
+}

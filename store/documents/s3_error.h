@@ -199,6 +199,8 @@
       "The provided 'x-amz-content-sha256' header does not match what was "    \
       "computed.")
 
+struct err;
+
 enum s3_error {
     S3_OK,
 #define X(code, status, message) S3_##code,
@@ -212,5 +214,7 @@ const char *s3_error_message(enum s3_error e); /* the table's sentence */
 
 /* Maps an ERR_* code to the S3 error that the client gets. */
 enum s3_error s3_error_of(int err_code);
+/* Sets the message @why, and returns @e. */
+enum s3_error s3_refuse(struct err *err, enum s3_error e, const char *why);
 
 #endif

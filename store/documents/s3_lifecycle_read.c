@@ -13,12 +13,6 @@
 #define NEWER_NONCURRENT_MAX 100 /* AWS */
 #define DAYS_MAX INT32_MAX
 
-static enum s3_error refuse(struct err *err, enum s3_error e, const char *what)
-{
-    err_set(err, ERR_BAD_INPUT, "%s", what);
-    return e;
-}
-
 /* ---- numbers and dates ---- */
 
 /* Days of an action; a number that is not positive has words of its own. */
@@ -72,8 +66,8 @@ static enum s3_error take_date(const struct s3_node *n, uint64_t *out,
         return s3_config_malformed(err);
     }
     return *out % DAY_MS == 0 ? S3_OK
-                              : refuse(err, S3_InvalidArgument,
-                                       "'Date' must be at midnight GMT");
+                              : s3_refuse(err, S3_InvalidArgument,
+                                          "'Date' must be at midnight GMT");
 }
 
 static enum s3_error take_size(const struct s3_node *parent, const char *name,
@@ -98,8 +92,8 @@ static enum s3_error take_prefix(const struct s3_node *n,
         return s3_config_malformed(err);
     }
     if (strlen(text) > META_KEY_MAX) {
-        return refuse(err, S3_InvalidRequest,
-                      "The maximum size of a prefix is 1024.");
+        return s3_refuse(err, S3_InvalidRequest,
+                         "The maximum size of a prefix is 1024.");
     }
     r->prefix = mem_strdup(text);
     return S3_OK;
@@ -119,8 +113,8 @@ static enum s3_error take_tags(const struct s3_node *parent,
         if (s3_tags_value(&r->tags, tag.key) != NULL) {
             free(tag.key);
             free(tag.value);
-            return refuse(err, S3_InvalidRequest,
-                          "Duplicate Tag Keys are not allowed.");
+            return s3_refuse(err, S3_InvalidRequest,
+                             "Duplicate Tag Keys are not allowed.");
         }
         r->tags.list = mem_realloc(
             r->tags.list, (r->tags.count + 1) * sizeof r->tags.list[0]);
@@ -150,9 +144,9 @@ static enum s3_error take_predicates(const struct s3_node *n,
     }
     if (e == S3_OK && r->has_greater && r->has_less &&
         r->less_than <= r->greater_than) {
-        return refuse(err, S3_InvalidRequest,
-                      "'ObjectSizeLessThan' has to be a value greater than "
-                      "'ObjectSizeGreaterThan'.");
+        return s3_refuse(err, S3_InvalidRequest,
+                         "'ObjectSizeLessThan' has to be a value greater than "
+                         "'ObjectSizeGreaterThan'.");
     }
     return e;
 }
@@ -207,8 +201,9 @@ static enum s3_error take_expiration(const struct s3_node *n,
         }
     }
     if (e == S3_OK && marker != NULL && r->tags.count > 0) {
-        e = refuse(err, S3_InvalidRequest,
-                   "ExpiredObjectDeleteMarker cannot be specified with Tags.");
+        e = s3_refuse(
+            err, S3_InvalidRequest,
+            "ExpiredObjectDeleteMarker cannot be specified with Tags.");
     }
     return e;
 }
@@ -231,8 +226,8 @@ static enum s3_error take_noncurrent(const struct s3_node *n,
                       "NoncurrentVersionExpiration", &r->newer_noncurrent, err);
     }
     if (e == S3_OK && r->newer_noncurrent > NEWER_NONCURRENT_MAX) {
-        e = refuse(err, S3_InvalidArgument,
-                   "'NewerNoncurrentVersions' must be at most 100");
+        e = s3_refuse(err, S3_InvalidArgument,
+                      "'NewerNoncurrentVersions' must be at most 100");
     }
     return e;
 }
@@ -246,14 +241,14 @@ static enum s3_error take_abort(const struct s3_node *n,
         return s3_config_malformed(err);
     }
     if (r->tags.count > 0) {
-        return refuse(err, S3_InvalidRequest,
-                      "AbortIncompleteMultipartUpload cannot be specified "
-                      "with Tags.");
+        return s3_refuse(err, S3_InvalidRequest,
+                         "AbortIncompleteMultipartUpload cannot be specified "
+                         "with Tags.");
     }
     if (r->has_greater || r->has_less) {
-        return refuse(err, S3_InvalidRequest,
-                      "AbortIncompleteMultipartUpload cannot be specified "
-                      "with Object Size.");
+        return s3_refuse(err, S3_InvalidRequest,
+                         "AbortIncompleteMultipartUpload cannot be specified "
+                         "with Object Size.");
     }
     return take_days(n, "DaysAfterInitiation", "AbortIncompleteMultipartUpload",
                      &r->abort_days, err);
@@ -298,8 +293,8 @@ static enum s3_error take_transition(const struct s3_node *n,
         return take_date(date, &t->date_ms, err);
     }
     if (s3_node_u64(days, &v, NULL) != 0 || v > DAYS_MAX) {
-        return refuse(err, S3_InvalidArgument,
-                      "'Days' in Transition action must be nonnegative");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "'Days' in Transition action must be nonnegative");
     }
     t->days = (uint32_t)v;
     if (t->noncurrent) {
@@ -369,9 +364,9 @@ static enum s3_error take_actions(const struct s3_node *n,
     }
     return actions + r->transition_count > 0
                ? S3_OK
-               : refuse(err, S3_InvalidRequest,
-                        "At least one action needs to be specified in "
-                        "a rule.");
+               : s3_refuse(err, S3_InvalidRequest,
+                           "At least one action needs to be specified in "
+                           "a rule.");
 }
 
 /* ---- rules ---- */
@@ -405,8 +400,8 @@ static enum s3_error take_head(const struct s3_node *n,
         return s3_config_malformed(err);
     }
     if (strlen(text) > S3_LIFECYCLE_ID_MAX) {
-        return refuse(err, S3_InvalidArgument,
-                      "ID length should not exceed allowed limit of 255");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "ID length should not exceed allowed limit of 255");
     }
     r->id = text[0] != '\0' ? mem_strdup(text) : NULL;
     return S3_OK;
@@ -442,9 +437,9 @@ static enum s3_error take_rules(const struct s3_node *root,
         return s3_config_malformed(err);
     }
     if (root->children > S3_LIFECYCLE_RULES_MAX) {
-        return refuse(err, S3_InvalidRequest,
-                      "The number of lifecycle rules must not exceed the "
-                      "allowed limit of 1000 rules");
+        return s3_refuse(err, S3_InvalidRequest,
+                         "The number of lifecycle rules must not exceed the "
+                         "allowed limit of 1000 rules");
     }
     out->rules = mem_calloc(root->children, sizeof out->rules[0]);
     for (; n != NULL && e == S3_OK; n = s3_node_again(n)) {

@@ -12,14 +12,6 @@ static bool alphanumeric(char c)
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
 }
 
-static bool ends_with(const char *s, const char *tail)
-{
-    size_t len = strlen(s);
-    size_t tail_len = strlen(tail);
-
-    return len >= tail_len && strcmp(s + len - tail_len, tail) == 0;
-}
-
 /* Four runs of digits with dots between. */
 static bool looks_like_ipv4(const char *s)
 {
@@ -48,7 +40,7 @@ static const char *reserved(const char *name)
         }
     }
     for (size_t i = 0; i < NAMES(tails); i++) {
-        if (ends_with(name, tails[i])) {
+        if (text_ends(name, tails[i])) {
             return "the bucket name ends with a reserved suffix";
         }
     }

@@ -19,12 +19,6 @@
 #define HOUR_MS 3600000
 #define KMS_KEY_MAX 2048 /* as in AWS */
 
-static enum s3_error refuse(struct err *err, enum s3_error e, const char *what)
-{
-    err_set(err, ERR_BAD_INPUT, "%s", what);
-    return e;
-}
-
 static enum s3_error not_there(struct err *err, const char *what)
 {
     err_set(err, ERR_UNSUPPORTED, "%s is not implemented", what);
@@ -70,8 +64,8 @@ static enum s3_error take_prefix(const struct s3_node *n,
         return s3_config_malformed(err);
     }
     if (strlen(text) > META_KEY_MAX) {
-        return refuse(err, S3_InvalidRequest,
-                      "The maximum size of a prefix is 1024.");
+        return s3_refuse(err, S3_InvalidRequest,
+                         "The maximum size of a prefix is 1024.");
     }
     free(r->prefix);
     r->prefix = mem_strdup(text);
@@ -169,9 +163,9 @@ static enum s3_error take_kms_key(const struct s3_node *n,
     }
     len = strlen(r->kms_key);
     return len == 0 || len > KMS_KEY_MAX || text_has_control(r->kms_key, len)
-               ? refuse(err, S3_InvalidArgument,
-                        "ReplicaKmsKeyID: must have 1 to 2048 printable "
-                        "characters")
+               ? s3_refuse(err, S3_InvalidArgument,
+                           "ReplicaKmsKeyID: must have 1 to 2048 printable "
+                           "characters")
                : S3_OK;
 }
 
@@ -256,19 +250,21 @@ static enum s3_error take_options(const struct s3_node *n,
     }
     if (previous != NULL &&
         (!o->group || strlen(remote) >= sizeof o->previous)) {
-        return refuse(err, S3_InvalidArgument,
-                      "Previous: must be the name of a remote, and is allowed "
-                      "only in links that a site group manages");
+        return s3_refuse(
+            err, S3_InvalidArgument,
+            "Previous: must be the name of a remote, and is allowed "
+            "only in links that a site group manages");
     }
     snprintf(o->previous, sizeof o->previous, "%s", remote);
     if (rate != NULL && o->rate < S3_REPLICATION_RATE_MIN) {
-        return refuse(err, S3_InvalidArgument,
-                      "Rate: must be at least 1024 bytes a second");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "Rate: must be at least 1024 bytes a second");
     }
     if (text != NULL && !s3_link_hours_parse(text, o)) {
-        return refuse(err, S3_InvalidArgument,
-                      "Hours: must be a start hour and a different end hour, "
-                      "such as 22-6");
+        return s3_refuse(
+            err, S3_InvalidArgument,
+            "Hours: must be a start hour and a different end hour, "
+            "such as 22-6");
     }
     return S3_OK;
 }
@@ -325,9 +321,9 @@ static enum s3_error take_rule(const struct s3_node *n,
                         &r->markers, err);
     }
     if (e == S3_OK && r->markers && r->tags.count > 0) {
-        e = refuse(err, S3_InvalidRequest,
-                   "Delete marker replication is not supported if any Tag "
-                   "filter is specified.");
+        e = s3_refuse(err, S3_InvalidRequest,
+                      "Delete marker replication is not supported if any Tag "
+                      "filter is specified.");
     }
     if (e == S3_OK) {
         e = take_status(n, "ExistingObjectReplication", false, &r->existing,
@@ -357,7 +353,7 @@ static enum s3_error take_rules(const struct s3_node *root,
         return s3_config_malformed(err);
     }
     if (root->children > S3_REPLICATION_RULES_MAX + 1u + (options != NULL)) {
-        return refuse(err, S3_InvalidRequest, "at most 1,000 rules");
+        return s3_refuse(err, S3_InvalidRequest, "at most 1,000 rules");
     }
     out->has_options = options != NULL;
     if (options != NULL) {

@@ -11,16 +11,10 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 
-static enum s3_error refuse(struct err *err, enum s3_error e, const char *what)
-{
-    err_set(err, ERR_BAD_INPUT, "%s", what);
-    return e;
-}
-
 /* MalformedXML has but one message. */
 static enum s3_error malformed(struct err *err)
 {
-    return refuse(err, S3_MalformedXML, s3_error_message(S3_MalformedXML));
+    return s3_refuse(err, S3_MalformedXML, s3_error_message(S3_MalformedXML));
 }
 
 /* ---- the rules of one tag ---- */
@@ -45,16 +39,16 @@ static bool text_valid(const char *s, size_t max)
 enum s3_error s3_tag_judge(const struct s3_tag *t, struct err *err)
 {
     if (t->key[0] == '\0' || !text_valid(t->key, S3_TAG_KEY_MAX)) {
-        return refuse(err, S3_InvalidTag,
-                      "The TagKey you have provided is invalid");
+        return s3_refuse(err, S3_InvalidTag,
+                         "The TagKey you have provided is invalid");
     }
     if (!text_valid(t->value, S3_TAG_VALUE_MAX)) {
-        return refuse(err, S3_InvalidTag,
-                      "The TagValue you have provided is invalid");
+        return s3_refuse(err, S3_InvalidTag,
+                         "The TagValue you have provided is invalid");
     }
     if (strncasecmp(t->key, "aws:", 4) == 0) {
-        return refuse(err, S3_InvalidTag,
-                      "System tags cannot be added/updated by requester");
+        return s3_refuse(err, S3_InvalidTag,
+                         "System tags cannot be added/updated by requester");
     }
     return S3_OK;
 }
@@ -68,14 +62,14 @@ static enum s3_error add(struct s3_tags *set, struct s3_tag t, size_t max,
     enum s3_error e = s3_tag_judge(&t, err);
 
     if (e == S3_OK && s3_tags_value(set, t.key) != NULL) {
-        e = refuse(err, S3_InvalidTag,
-                   "Cannot provide multiple Tags with the same key");
+        e = s3_refuse(err, S3_InvalidTag,
+                      "Cannot provide multiple Tags with the same key");
     }
     if (e == S3_OK && set->count == max) {
-        e = refuse(err, S3_BadRequest,
-                   max == S3_TAGS_OBJECT_MAX
-                       ? "Object tags cannot be greater than 10"
-                       : "Bucket tag count cannot be greater than 50");
+        e = s3_refuse(err, S3_BadRequest,
+                      max == S3_TAGS_OBJECT_MAX
+                          ? "Object tags cannot be greater than 10"
+                          : "Bucket tag count cannot be greater than 50");
     }
     if (e != S3_OK) {
         free(t.key);
@@ -261,10 +255,11 @@ enum s3_error s3_tags_query(const char *query, size_t max, struct s3_tags *out,
         if (t.key == NULL || t.value == NULL || len == 0) {
             free(t.key);
             free(t.value);
-            e = refuse(err, S3_InvalidArgument,
-                       "The header 'x-amz-tagging' shall be encoded as UTF-8 "
-                       "then URLEncoded URL query parameters without tag name "
-                       "duplicates.");
+            e = s3_refuse(
+                err, S3_InvalidArgument,
+                "The header 'x-amz-tagging' shall be encoded as UTF-8 "
+                "then URLEncoded URL query parameters without tag name "
+                "duplicates.");
         } else {
             e = add(&set, t, max, err);
         }

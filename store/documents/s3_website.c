@@ -14,12 +14,6 @@
 
 /* ---- reading ---- */
 
-static enum s3_error refuse(struct err *err, enum s3_error e, const char *why)
-{
-    err_set(err, ERR_BAD_INPUT, "%s", why);
-    return e;
-}
-
 /* The text of a child (free()); NULL when there is none. */
 static int take_text(const struct s3_node *n, const char *name, char **out,
                      struct err *err)
@@ -61,10 +55,11 @@ static enum s3_error check_protocol(const char *protocol, struct err *err)
     return protocol == NULL || strcmp(protocol, "http") == 0 ||
                    strcmp(protocol, "https") == 0
                ? S3_OK
-               : refuse(err, S3_InvalidRequest,
-                        "Invalid protocol, protocol can be http or https. If "
-                        "not defined the protocol will be selected "
-                        "automatically.");
+               : s3_refuse(
+                     err, S3_InvalidRequest,
+                     "Invalid protocol, protocol can be http or https. If "
+                     "not defined the protocol will be selected "
+                     "automatically.");
 }
 
 static enum s3_error read_condition(const struct s3_node *n,
@@ -82,15 +77,17 @@ static enum s3_error read_condition(const struct s3_node *n,
         return s3_config_malformed(err);
     }
     if (n->children == 0) {
-        return refuse(err, S3_InvalidRequest,
-                      "Condition cannot be empty. To redirect all requests "
-                      "without a condition, the condition element shouldn't be "
-                      "present.");
+        return s3_refuse(
+            err, S3_InvalidRequest,
+            "Condition cannot be empty. To redirect all requests "
+            "without a condition, the condition element shouldn't be "
+            "present.");
     }
     if (given && (out->error < 400 || out->error > 599)) {
-        return refuse(err, S3_InvalidRequest,
-                      "The provided HTTP error code is not valid. Valid codes "
-                      "are 4XX or 5XX.");
+        return s3_refuse(
+            err, S3_InvalidRequest,
+            "The provided HTTP error code is not valid. Valid codes "
+            "are 4XX or 5XX.");
     }
     return S3_OK;
 }
@@ -112,9 +109,10 @@ static enum s3_error read_redirect(const struct s3_node *n,
 
     out->whole = s3_node_child(n, "ReplaceKeyWith") != NULL;
     if (out->whole && s3_node_child(n, with) != NULL) {
-        return refuse(err, S3_InvalidRequest,
-                      "You can only define ReplaceKeyPrefix or ReplaceKey but "
-                      "not both.");
+        return s3_refuse(
+            err, S3_InvalidRequest,
+            "You can only define ReplaceKeyPrefix or ReplaceKey but "
+            "not both.");
     }
     if (s3_node_check(n, names, err) != 0 || n->children == 0 ||
         take_text(n, out->whole ? "ReplaceKeyWith" : with, &out->with, err) !=
@@ -125,9 +123,9 @@ static enum s3_error read_redirect(const struct s3_node *n,
         return s3_config_malformed(err);
     }
     if (given && !is_redirect(out->status)) {
-        return refuse(err, S3_InvalidRequest,
-                      "The provided HTTP redirect code is not valid. Valid "
-                      "codes are 3XX except 300.");
+        return s3_refuse(err, S3_InvalidRequest,
+                         "The provided HTTP redirect code is not valid. Valid "
+                         "codes are 3XX except 300.");
     }
     out->status = given ? out->status : 301;
     return check_protocol(out->protocol, err);
@@ -218,17 +216,17 @@ static enum s3_error read_pages(const struct s3_node *root,
         return s3_config_malformed(err);
     }
     if (out->index == NULL) {
-        return refuse(err, S3_InvalidArgument,
-                      "A value for IndexDocument Suffix must be provided if "
-                      "RedirectAllRequestsTo is empty");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "A value for IndexDocument Suffix must be provided if "
+                         "RedirectAllRequestsTo is empty");
     }
     if (out->index[0] == '\0' || strchr(out->index, '/') != NULL) {
-        return refuse(err, S3_InvalidArgument,
-                      "The IndexDocument Suffix is not well formed");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "The IndexDocument Suffix is not well formed");
     }
     if (out->error != NULL && out->error[0] == '\0') {
-        return refuse(err, S3_InvalidArgument,
-                      "The ErrorDocument Key is not well formed");
+        return s3_refuse(err, S3_InvalidArgument,
+                         "The ErrorDocument Key is not well formed");
     }
     return rules != NULL ? read_rules(rules, out, err) : S3_OK;
 }
@@ -248,9 +246,10 @@ static enum s3_error read_root(const struct s3_node *root,
         return read_pages(root, out, err);
     }
     if (root->children > 1) {
-        return refuse(err, S3_InvalidRequest,
-                      "RedirectAllRequestsTo cannot be provided in conjunction "
-                      "with other Routing Rules.");
+        return s3_refuse(
+            err, S3_InvalidRequest,
+            "RedirectAllRequestsTo cannot be provided in conjunction "
+            "with other Routing Rules.");
     }
     return read_all_to(all, out, err);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -267,15 +268,6 @@ static int take_etag(struct reader *r, const char *text, char **out)
     return 0;
 }
 
-/* Room for one more in an array that doubles at powers of two. */
-static void *grow(void *array, size_t count, size_t size)
-{
-    if (count == 0 || (count & (count - 1)) == 0) {
-        array = mem_realloc(array, (count == 0 ? 1 : count * 2) * size);
-    }
-    return array;
-}
-
 /* ---- <Delete> ---- */
 
 static int delete_open(struct reader *r, const char *path)
@@ -288,9 +280,9 @@ static int delete_open(struct reader *r, const char *path)
     if (d->count == META_DELETE_MAX) {
         return bad(r, "more than 1000 objects");
     }
-    d->keys = grow(d->keys, d->count, sizeof d->keys[0]);
-    d->etags = grow(d->etags, d->count, sizeof d->etags[0]);
-    d->versions = grow(d->versions, d->count, sizeof d->versions[0]);
+    d->keys = array_grow(d->keys, d->count, sizeof d->keys[0]);
+    d->etags = array_grow(d->etags, d->count, sizeof d->etags[0]);
+    d->versions = array_grow(d->versions, d->count, sizeof d->versions[0]);
     d->keys[d->count] = NULL;
     d->etags[d->count] = NULL;
     d->versions[d->count] = NULL;
@@ -389,8 +381,8 @@ static int complete_open(struct reader *r, const char *path)
     if (c->count == META_PARTS_MAX) {
         return bad(r, "more than 10000 parts");
     }
-    c->parts = grow(c->parts, c->count, sizeof c->parts[0]);
-    c->checks = grow(c->checks, c->count, sizeof c->checks[0]);
+    c->parts = array_grow(c->parts, c->count, sizeof c->parts[0]);
+    c->checks = array_grow(c->checks, c->count, sizeof c->checks[0]);
     c->parts[c->count] = (struct s3_wanted_part){0, NULL};
     c->checks[c->count] = NULL;
     c->count++;

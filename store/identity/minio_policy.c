@@ -62,18 +62,13 @@ static void set_free(struct set *s)
     *s = (struct set){0};
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* Sorts the texts, and removes repetitions. */
 static void set_sort(struct set *s)
 {
     size_t kept = 0;
 
     if (s->count > 1) {
-        qsort(s->items, s->count, sizeof *s->items, by_text);
+        qsort(s->items, s->count, sizeof *s->items, text_order);
     }
     for (size_t i = 0; i < s->count; i++) {
         if (kept > 0 && strcmp(s->items[kept - 1], s->items[i]) == 0) {
