@@ -7,9 +7,8 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
@@ -311,13 +310,12 @@ void audit_line_checkpoint(struct buf *out, const struct audit_checkpoint *c)
 
 /* ---- reading lines ---- */
 
-static bool take_hex(const char *json, const char *name, void *out, size_t len)
+static bool take_hex(const struct json_node *json, const char *name, void *out,
+                     size_t len)
 {
-    char *text = json_text(json, name);
-    bool good = text_unhex(text, strlen(text), out, len);
+    const char *text = json_text_or(json, name, "");
 
-    free(text);
-    return good;
+    return text_unhex(text, strlen(text), out, len);
 }
 
 /* The value whose name is @text; 0xff for none. */
@@ -331,39 +329,29 @@ static unsigned value_of(const char *(*name)(unsigned), const char *text)
     return 0xff;
 }
 
-static unsigned take_name(const char *json, const char *member,
-                          const char *(*name)(unsigned))
-{
-    char *text = json_text(json, member);
-    unsigned value = value_of(name, text);
-
-    free(text);
-    return value;
-}
-
-static int take_entry(const char *json, struct audit_line *out, struct err *err)
+static int take_entry(const struct json_node *json, struct audit_line *out,
+                      struct err *err)
 {
     struct buf *b = out->bytes;
 
     buf_clear(b);
-    put_u64(b, json_u64(json, "number"));
-    put_u64(b, json_u64(json, "clock_ms"));
+    put_u64(b, json_u64_or(json, "number", 0));
+    put_u64(b, json_u64_or(json, "clock_ms", 0));
     put_u8(b, FORMAT);
-    put_u8(b, (uint8_t)take_name(json, "kind", kind_name));
-    put_u8(b, json_true(json, "denied"));
-    put_u8(b, (uint8_t)take_name(json, "rule", rule_name));
-    put_u16(b, (uint16_t)json_u64(json, "status"));
-    put_u32(b, (uint32_t)json_u64(json, "server"));
-    put_u64(b, json_u64(json, "time_ms"));
-    put_u64(b, json_u64(json, "version"));
-    put_u64(b, json_u64(json, "device"));
-    put_u64(b, json_u64(json, "count"));
+    put_u8(b, (uint8_t)value_of(kind_name, json_text_or(json, "kind", "")));
+    put_u8(b, json_is_true(json, "denied"));
+    put_u8(b, (uint8_t)value_of(rule_name, json_text_or(json, "rule", "")));
+    put_u16(b, (uint16_t)json_u64_or(json, "status", 0));
+    put_u32(b, (uint32_t)json_u64_or(json, "server", 0));
+    put_u64(b, json_u64_or(json, "time_ms", 0));
+    put_u64(b, json_u64_or(json, "version", 0));
+    put_u64(b, json_u64_or(json, "device", 0));
+    put_u64(b, json_u64_or(json, "count", 0));
     for (int i = 0; i < AUDIT_TEXT_COUNT; i++) {
-        char *text = json_text(json, texts[i].json);
+        const char *text = json_text_or(json, texts[i].json, "");
         size_t len = strlen(text);
         put_u16(b, (uint16_t)(len < 0xffff ? len : 0xffff));
         put_bytes(b, text, len);
-        free(text);
     }
     if (!take_hex(json, "hash", out->hash, AUDIT_HASH)) {
         return err_set(err, ERR_CORRUPT, "hash: is missing or invalid");
@@ -371,15 +359,15 @@ static int take_entry(const char *json, struct audit_line *out, struct err *err)
     return audit_entry_read(b->data, b->len, &out->entry, err);
 }
 
-static int take_checkpoint(const char *json, struct audit_line *out,
+static int take_checkpoint(const struct json_node *json, struct audit_line *out,
                            struct err *err)
 {
     struct audit_checkpoint *c = &out->checkpoint;
 
     *c = (struct audit_checkpoint){
-        .number = json_u64(json, "number"),
-        .clock_ms = json_u64(json, "clock_ms"),
-        .server = (uint32_t)json_u64(json, "server"),
+        .number = json_u64_or(json, "number", 0),
+        .clock_ms = json_u64_or(json, "clock_ms", 0),
+        .server = (uint32_t)json_u64_or(json, "server", 0),
     };
     if (!take_hex(json, "hash", c->hash, AUDIT_HASH) ||
         !take_hex(json, "key", c->key, AUDIT_KEY) ||
@@ -391,9 +379,10 @@ static int take_checkpoint(const char *json, struct audit_line *out,
     return 0;
 }
 
-static int take_line(const char *json, struct audit_line *out, struct err *err)
+static int take_line(const struct json_node *json, struct audit_line *out,
+                     struct err *err)
 {
-    char *type = json_text(json, "type");
+    const char *type = json_text_or(json, "type", "");
     int rc = 0;
 
     if (strcmp(type, "entry") == 0) {
@@ -409,7 +398,6 @@ static int take_line(const char *json, struct audit_line *out, struct err *err)
         rc = err_set(err, ERR_CORRUPT,
                      "type: not a known type of audit log line");
     }
-    free(type);
     return rc;
 }
 
@@ -417,12 +405,12 @@ int audit_line_read(const char *line, size_t len, struct audit_line *out,
                     struct err *err)
 {
     struct buf again = {0};
-    char *json = mem_alloc(len + 1);
+    struct json_tree *tree = NULL;
     int rc;
 
-    memcpy(json, line, len);
-    json[len] = '\0';
-    rc = take_line(json, out, err);
+    /* A missing member reads as 0 here, and then fails the comparison below. */
+    json_tree_read_lax(line, len, JSON_TREE_NODES_MAX, &tree, NULL);
+    rc = take_line(json_tree_root(tree), out, err);
     if (rc == 0) {
         switch (out->kind) {
             case AUDIT_LINE_HEAD:
@@ -441,6 +429,6 @@ int audit_line_read(const char *line, size_t len, struct audit_line *out,
         }
     }
     buf_free(&again);
-    free(json);
+    json_tree_free(tree);
     return rc;
 }

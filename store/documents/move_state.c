@@ -6,9 +6,8 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "meta/command/command_link.h"
 
@@ -156,32 +155,24 @@ void move_state_write(const struct move_state *s, struct buf *out)
     json_write_finish(&w);
 }
 
-static const char *member(const char *json, const char *name)
-{
-    size_t len;
-    const char *found = json_find(json, name, &len);
-
-    return found != NULL ? found : "{}";
-}
-
-static void take_tally(const char *json, struct move_tally *out)
+static void take_tally(const struct json_node *json, struct move_tally *out)
 {
     for (unsigned i = 0; i < MOVE_COUNT_KINDS; i++) {
-        out->count[i] = json_u64(json, count_names[i]);
+        out->count[i] = json_u64_or(json, count_names[i], 0);
     }
-    out->newest_ms = json_u64(json, "newest_ms");
-    json_copy(json, "notes", out->notes, sizeof out->notes);
-    json_copy(json, "problems", out->problems, sizeof out->problems);
+    out->newest_ms = json_u64_or(json, "newest_ms", 0);
+    json_copy_text(json, "notes", out->notes, sizeof out->notes);
+    json_copy_text(json, "problems", out->problems, sizeof out->problems);
 }
 
-static void take_walk(const char *json, struct move_walk *out)
+static void take_walk(const struct json_node *json, struct move_walk *out)
 {
-    out->number = json_u64(json, "number");
-    out->began_ms = json_u64(json, "began_ms");
-    out->done_ms = json_u64(json, "done_ms");
-    out->due_ms = json_u64(json, "due_ms");
-    json_copy(json, "reached", out->reached, sizeof out->reached);
-    json_copy(json, "trouble", out->trouble, sizeof out->trouble);
+    out->number = json_u64_or(json, "number", 0);
+    out->began_ms = json_u64_or(json, "began_ms", 0);
+    out->done_ms = json_u64_or(json, "done_ms", 0);
+    out->due_ms = json_u64_or(json, "due_ms", 0);
+    json_copy_text(json, "reached", out->reached, sizeof out->reached);
+    json_copy_text(json, "trouble", out->trouble, sizeof out->trouble);
     take_tally(json, &out->tally);
 }
 
@@ -189,37 +180,39 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
 {
     struct command_bytes remote;
     size_t at = command_link_remote(record, len, &remote);
-    char order[16], *json;
+    struct json_tree *tree = NULL;
+    const struct json_node *json;
 
     memset(out, 0, sizeof *out);
     if (at == 0) {
         return false;
     }
-    json = mem_strndup((const char *)record + at, len - at);
+    json_tree_read_lax((const char *)record + at, len - at, JSON_TREE_NODES_MAX,
+                       &tree, NULL);
+    json = json_tree_root(tree);
     memcpy(out->remote, remote.p, remote.len);
-    out->started_ms = json_u64(json, "started_ms");
-    out->switched_ms = json_u64(json, "switched_ms");
-    out->mirrors = json_true(json, "mirrors");
-    out->first_erasure = json_u64(json, "first_erasure");
-    out->rate = json_u64(json, "rate");
-    json_copy(json, "order", order, sizeof order);
+    out->started_ms = json_u64_or(json, "started_ms", 0);
+    out->switched_ms = json_u64_or(json, "switched_ms", 0);
+    out->mirrors = json_is_true(json, "mirrors");
+    out->first_erasure = json_u64_or(json, "first_erasure", 0);
+    out->rate = json_u64_or(json, "rate", 0);
     for (unsigned i = MOVE_SWITCH; i <= MOVE_ENDING; i++) {
-        if (strcmp(order, order_names[i]) == 0) {
+        if (json_is_text(json, "order", order_names[i])) {
             out->order = (enum move_order)i;
         }
     }
-    out->force = json_true(json, "force");
-    take_walk(member(json, "pass"), &out->pass);
-    take_walk(member(json, "last"), &out->last);
-    take_walk(member(json, "proof"), &out->proof);
-    out->proof_bytes = json_true(json, "proof_bytes");
-    json_copy(json, "start_url", out->start_url, sizeof out->start_url);
-    json_copy(json, "proof_url", out->proof_url, sizeof out->proof_url);
-    json_copy(json, "left_out", out->left_out, sizeof out->left_out);
-    json_copy(json, "read_trouble", out->read_trouble,
-              sizeof out->read_trouble);
-    take_tally(member(json, "fetched"), &out->fetched);
-    free(json);
+    out->force = json_is_true(json, "force");
+    take_walk(json_at(json, "pass"), &out->pass);
+    take_walk(json_at(json, "last"), &out->last);
+    take_walk(json_at(json, "proof"), &out->proof);
+    out->proof_bytes = json_is_true(json, "proof_bytes");
+    json_copy_text(json, "start_url", out->start_url, sizeof out->start_url);
+    json_copy_text(json, "proof_url", out->proof_url, sizeof out->proof_url);
+    json_copy_text(json, "left_out", out->left_out, sizeof out->left_out);
+    json_copy_text(json, "read_trouble", out->read_trouble,
+                   sizeof out->read_trouble);
+    take_tally(json_at(json, "fetched"), &out->fetched);
+    json_tree_free(tree);
     return out->started_ms != 0;
 }
 

@@ -70,28 +70,25 @@ static void key_set_free(struct key_set *s)
     }
 }
 
-static const char *member(const struct json_node *n, const char *name)
-{
-    const struct json_node *m = json_tree_member(n, name);
-
-    return m != NULL && m->kind == JSON_STRING ? m->text : "";
-}
-
 /* Those of other kinds, or for other uses, are left out. */
 static void add_key(struct key_set *s, const struct json_node *n)
 {
-    const char *kind = member(n, "kty");
+    const char *kind = json_text_or(n, "kty", "");
     struct jwt_key *key = NULL;
 
-    if (s->count == KEYS_MAX || strcmp(member(n, "use"), "enc") == 0) {
+    if (s->count == KEYS_MAX ||
+        strcmp(json_text_or(n, "use", ""), "enc") == 0) {
         return;
     }
     if ((strcmp(kind, "RSA") == 0 &&
-         jwt_key_rsa(member(n, "n"), member(n, "e"), &key, NULL) == 0) ||
-        (strcmp(kind, "EC") == 0 && strcmp(member(n, "crv"), "P-256") == 0 &&
-         jwt_key_p256(member(n, "x"), member(n, "y"), &key, NULL) == 0)) {
+         jwt_key_rsa(json_text_or(n, "n", ""), json_text_or(n, "e", ""), &key,
+                     NULL) == 0) ||
+        (strcmp(kind, "EC") == 0 &&
+         strcmp(json_text_or(n, "crv", ""), "P-256") == 0 &&
+         jwt_key_p256(json_text_or(n, "x", ""), json_text_or(n, "y", ""), &key,
+                      NULL) == 0)) {
         s->keys[s->count++] =
-            (struct named_key){mem_strdup(member(n, "kid")), key};
+            (struct named_key){mem_strdup(json_text_or(n, "kid", "")), key};
     }
 }
 
@@ -248,8 +245,9 @@ static const char *path_at(const char *issuer, const char *url)
 static void take_endpoints(const char *issuer, const struct json_node *root,
                            struct key_set *set)
 {
-    const char *page = member(root, "authorization_endpoint");
-    const char *token = path_at(issuer, member(root, "token_endpoint"));
+    const char *page = json_text_or(root, "authorization_endpoint", "");
+    const char *token =
+        path_at(issuer, json_text_or(root, "token_endpoint", ""));
     char *bare = mem_strndup(page, strcspn(page, "?"));
 
     if (token != NULL && issuer_check_url(bare, NULL) == 0) {
@@ -285,17 +283,17 @@ static int discover(struct http_client *c, const char *url, const char *path,
     free(target);
     if (rc == 0) {
         const struct json_node *root = json_tree_root(tree);
-        const char *keys = path_at(url, member(root, "jwks_uri"));
-        if (strcmp(member(root, "issuer"), url) != 0) {
+        const char *keys = path_at(url, json_text_or(root, "jwks_uri", ""));
+        if (strcmp(json_text_or(root, "issuer", ""), url) != 0) {
             rc = err_set(
                 err, ERR_UNAVAILABLE,
                 "its discovery document names a different issuer, \"%.200s\"",
-                member(root, "issuer"));
+                json_text_or(root, "issuer", ""));
         } else if (keys == NULL) {
             rc = err_set(err, ERR_UNAVAILABLE,
                          "its signing keys are on a different host, "
                          "\"%.200s\"; to trust them, pass that URL with --jwks",
-                         member(root, "jwks_uri"));
+                         json_text_or(root, "jwks_uri", ""));
         } else if ((rc = get_set(c, keys, out, err)) == 0) {
             take_endpoints(url, root, *out);
         }
@@ -583,11 +581,12 @@ static int take_token(const struct http_response *r, const struct buf *body,
     if (r->status != 200) {
         rc = err_set(err, ERR_MISMATCH,
                      "the provider refused the authorization code: %s %s",
-                     member(root, "error"), member(root, "error_description"));
-    } else if (member(root, "id_token")[0] == '\0') {
+                     json_text_or(root, "error", ""),
+                     json_text_or(root, "error_description", ""));
+    } else if (json_text_or(root, "id_token", "")[0] == '\0') {
         rc = err_set(err, ERR_MISMATCH, "the provider sent no id_token");
     } else {
-        buf_str(out, member(root, "id_token"));
+        buf_str(out, json_text_or(root, "id_token", ""));
     }
     json_tree_free(tree);
     return rc;

@@ -38,13 +38,6 @@ void web_provider_row(const char *url, char out[META_USER_MAX + 1])
 
 /* ---- reading ---- */
 
-static const char *text_of(const struct json_tree *tree, const char *name)
-{
-    const struct json_node *n = json_tree_member(json_tree_root(tree), name);
-
-    return n != NULL && n->kind == JSON_STRING ? n->text : "";
-}
-
 static int read_header(struct web_token *t, struct err *err)
 {
     const char *algorithm;
@@ -54,8 +47,8 @@ static int read_header(struct web_token *t, struct err *err)
     if (rc != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "header");
     }
-    algorithm = text_of(t->header, "alg");
-    t->key_id = text_of(t->header, "kid");
+    algorithm = json_text_or(json_tree_root(t->header), "alg", "");
+    t->key_id = json_text_or(json_tree_root(t->header), "kid", "");
     if (json_tree_member(json_tree_root(t->header), "crit") != NULL) {
         return err_set(err, ERR_BAD_INPUT, "crit: is not supported");
     }
@@ -170,8 +163,8 @@ static int read_claims(struct web_token *t, struct err *err)
         return err_wrap(err, ERR_BAD_INPUT, "claims");
     }
     root = json_tree_root(t->claims);
-    t->issuer = text_of(t->claims, "iss");
-    t->subject = text_of(t->claims, "sub");
+    t->issuer = json_text_or(json_tree_root(t->claims), "iss", "");
+    t->subject = json_text_or(json_tree_root(t->claims), "sub", "");
     if (t->issuer[0] == '\0' || t->subject[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "%s: is missing",
                        t->issuer[0] == '\0' ? "iss" : "sub");
@@ -298,7 +291,7 @@ int web_token_judge(struct web_token *t, const struct iam_record *provider,
 
 const char *web_token_text(const struct web_token *t, const char *claim)
 {
-    return text_of(t->claims, claim);
+    return json_text_or(json_tree_root(t->claims), claim, "");
 }
 
 bool web_token_vouches(const struct web_token *t, const char *claim)
@@ -318,7 +311,8 @@ void web_token_person_context(const struct web_token *t, struct buf *out)
                                        "email", "upn", "oid"};
 
     for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
-        const char *value = text_of(t->claims, kept[i]);
+        const char *value =
+            json_text_or(json_tree_root(t->claims), kept[i], "");
         char name[32];
         if (value[0] != '\0' && web_token_vouches(t, kept[i])) {
             snprintf(name, sizeof name, "jwt:%s", kept[i]);

@@ -4,7 +4,7 @@
 
 #include "base/alarm.h"
 #include "base/buf.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "meta/read/meta_device.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
@@ -47,21 +47,19 @@ struct affected {
     struct buf text;
 };
 
-static void note_device(const struct trouble *t, const struct meta_device *d,
-                        struct affected *a)
+static void note_device(const struct trouble *t, const char *name,
+                        const struct json_node *report, struct affected *a)
 {
     char reason[REASON_MAX + 1];
 
-    if (d->state != META_DEVICE_ENROLLED || d->report == NULL ||
-        json_u64(d->report, t->count) == 0 || ++a->count > DEVICES_NAMED) {
+    if (json_u64_or(report, t->count, 0) == 0 || ++a->count > DEVICES_NAMED) {
         return;
     }
-    json_copy(d->report, t->reason, reason, sizeof reason);
+    json_copy_text(report, t->reason, reason, sizeof reason);
     for (char *p = reason; *p != '\0'; p++) { /* a device may send any bytes */
         *p = *p >= ' ' && *p <= '~' ? *p : '?';
     }
-    buf_printf(&a->text, "%s%s (%s)", a->count > 1 ? ", " : "", d->name,
-               reason);
+    buf_printf(&a->text, "%s%s (%s)", a->count > 1 ? ", " : "", name, reason);
 }
 
 /* Adds the number of devices to *@total. */
@@ -78,9 +76,13 @@ static int read_reports(struct store *store, struct affected *affected,
             return rc;
         }
         for (size_t i = 0; i < count; i++) {
+            struct json_tree *report = json_tree_of(
+                list[i].state == META_DEVICE_ENROLLED ? list[i].report : NULL);
             for (size_t t = 0; t < TROUBLES; t++) {
-                note_device(&troubles[t], &list[i], &affected[t]);
+                note_device(&troubles[t], list[i].name, json_tree_root(report),
+                            &affected[t]);
             }
+            json_tree_free(report);
             memcpy(after, list[i].name, sizeof after);
             meta_device_free(&list[i]);
         }

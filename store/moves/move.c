@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
@@ -101,14 +101,17 @@ static int put_buckets(struct s3_client *client, struct json_writer *w,
  */
 static char *copy_limits(const char *usage, const char *bucket)
 {
-    const char *item = json_item(usage, "buckets", 0);
-    size_t len = 0;
+    struct json_tree *tree = json_tree_of(usage);
+    const struct json_node *item = json_first(json_tree_root(tree), "buckets");
+    char *limits;
 
-    while (item != NULL && !json_is(item, "bucket", bucket)) {
-        item = json_next(item);
+    while (item != NULL && !json_is_text(item, "bucket", bucket)) {
+        item = item->next;
     }
-    item = item != NULL ? json_find(item, "limits", &len) : NULL;
-    return item != NULL ? mem_strndup(item, len) : NULL;
+    item = json_at(item, "limits");
+    limits = item != NULL ? mem_strndup(item->raw, item->raw_len) : NULL;
+    json_tree_free(tree);
+    return limits;
 }
 
 /* S3 has no quotas, so only the admin APIs of MinIO and Godwit tell them. */

@@ -3,8 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/mem.h"
+#include "base/json_tree.h"
 #include "base/text.h"
 #include "store/moves/move_source.h"
 
@@ -35,43 +34,20 @@ static uint64_t parse_time(char *text)
                 : time_ms + (hours * 60 + minutes) * 60000;
 }
 
-/* Returns the JSON object about @bucket, or NULL. A name with a dot cannot be
- * part of a path of json.h. */
-static const char *find_bucket(const char *json, const char *bucket)
+static int parse_count(const struct json_node *json, const char *bucket,
+                       struct count *out, struct err *err)
 {
-    size_t len = 0;
-    const char *all = json_find(json, "bucketsUsageInfo", &len), *at = all;
-    char *name;
-
-    if (all == NULL) {
-        return NULL;
-    }
-    name = mem_printf("\"%s\":", bucket);
-    /* What a bucket has under the same name, such as "size", is no object. */
-    while ((at = strstr(at, name)) != NULL) {
-        at += strlen(name);
-        at += strspn(at, " ");
-        if (*at == '{') {
-            break;
-        }
-    }
-    free(name);
-    return at != NULL && at < all + len ? at : NULL;
-}
-
-static int parse_count(const char *json, const char *bucket, struct count *out,
-                       struct err *err)
-{
-    const char *usage = find_bucket(json, bucket);
+    const struct json_node *usage =
+        json_tree_member(json_at(json, "bucketsUsageInfo"), bucket);
     char time[64];
 
-    json_copy(json, "lastUpdate", time, sizeof time);
+    json_copy_text(json, "lastUpdate", time, sizeof time);
     if (time[0] == '\0') {
         return err_set(err, ERR_UNSUPPORTED,
                        "the answer is no report of usage");
     }
     if (usage != NULL) {
-        out->keys = json_u64(usage, "objectsCount");
+        out->keys = json_u64_or(usage, "objectsCount", 0);
         out->time_ms = parse_time(time);
     }
     return 0;
@@ -85,8 +61,9 @@ static int ask_count(const struct move_source *s, struct count *out,
                            NULL, &json, err);
 
     if (rc == 0) {
-        rc = parse_count(json.len > 0 ? (char *)json.data : "{}", s->bucket,
-                         out, err);
+        struct json_tree *tree = json_tree_of((char *)json.data);
+        rc = parse_count(json_tree_root(tree), s->bucket, out, err);
+        json_tree_free(tree);
     }
     buf_free(&json);
     return rc;

@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "crypto/digest.h"
@@ -21,28 +21,29 @@ static const char *const states[] = {[CLASS_OPEN] = "open",
 
 /* ---- the document ---- */
 
-static void parse(const char *json, struct storage_class *c)
+static void parse(const char *document, struct storage_class *c)
 {
-    char state[16], ec[EC_POLICY_TEXT_MAX];
+    struct json_tree *tree = json_tree_of(document);
+    const struct json_node *json = json_tree_root(tree);
+    const char *state = json_text_or(json, "state", "");
 
-    json_copy(json, "state", state, sizeof state);
     c->state = strcmp(state, states[CLASS_OPEN]) == 0    ? CLASS_OPEN
                : strcmp(state, states[CLASS_EMPTY]) == 0 ? CLASS_EMPTY
                                                          : CLASS_EMPTYING;
-    json_copy(json, "trouble", c->trouble, sizeof c->trouble);
-    json_copy(json, "ec", ec, sizeof ec);
-    ec_policy_parse(ec, &c->policy, NULL);
-    json_copy(json, "drives", c->zones, sizeof c->zones);
-    json_copy(json, "label", c->label, sizeof c->label);
-    c->realm = (uint32_t)json_u64(json, "realm");
-    json_copy(json, "remote", c->remote, sizeof c->remote);
-    json_copy(json, "bucket", c->bucket, sizeof c->bucket);
-    json_copy(json, "prefix", c->prefix, sizeof c->prefix);
-    c->piece_bytes = json_u64(json, "piece_bytes");
-    c->keep_ms = json_u64(json, "keep_ms");
-    c->read_max = json_u64(json, "read_max");
-    c->check_ms = json_u64(json, "check_ms");
-    c->checked_ms = json_u64(json, "checked_ms");
+    json_copy_text(json, "trouble", c->trouble, sizeof c->trouble);
+    ec_policy_parse(json_text_or(json, "ec", ""), &c->policy, NULL);
+    json_copy_text(json, "drives", c->zones, sizeof c->zones);
+    json_copy_text(json, "label", c->label, sizeof c->label);
+    c->realm = (uint32_t)json_u64_or(json, "realm", 0);
+    json_copy_text(json, "remote", c->remote, sizeof c->remote);
+    json_copy_text(json, "bucket", c->bucket, sizeof c->bucket);
+    json_copy_text(json, "prefix", c->prefix, sizeof c->prefix);
+    c->piece_bytes = json_u64_or(json, "piece_bytes", 0);
+    c->keep_ms = json_u64_or(json, "keep_ms", 0);
+    c->read_max = json_u64_or(json, "read_max", 0);
+    c->check_ms = json_u64_or(json, "check_ms", 0);
+    c->checked_ms = json_u64_or(json, "checked_ms", 0);
+    json_tree_free(tree);
 }
 
 void class_put_members(const struct storage_class *c, struct json_writer *w)

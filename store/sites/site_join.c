@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/http_client.h"
@@ -52,9 +52,10 @@ static int ask_cluster(struct s3_client *client, char **cluster,
     const char *const pairs[] = {"alone", "true", NULL};
     struct buf json = {0};
     int rc = s3_client_ask(client, "GET", SITE_PATH, pairs, &json, err);
+    struct json_tree *tree = json_tree_of((const char *)json.data);
 
-    buf_char(&json, '\0');
-    *cluster = json_text((const char *)json.data, "cluster");
+    *cluster = mem_strdup(json_text_or(json_tree_root(tree), "cluster", ""));
+    json_tree_free(tree);
     if (rc == 0 && (strlen(*cluster) != SITE_CLUSTER_TEXT - 1 ||
                     strchr(*cluster, '\n') != NULL)) {
         rc = err_set(err, ERR_BAD_INPUT,

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/json.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/wire.h"
@@ -93,12 +93,17 @@ static int report_own(struct store *store, const struct site_state *s,
     return rc;
 }
 
-static int ask_status(struct s3_client *client, struct buf *json,
+/* The caller frees *@out. */
+static int ask_status(struct s3_client *client, struct json_tree **out,
                       struct err *err)
 {
     const char *const pairs[] = {"alone", "true", NULL};
+    struct buf json = {0};
+    int rc = s3_client_ask(client, "GET", SITE_PATH, pairs, &json, err);
 
-    return s3_client_ask(client, "GET", SITE_PATH, pairs, json, err);
+    *out = json_tree_of((const char *)json.data);
+    buf_free(&json);
+    return rc;
 }
 
 static void report_other(struct store *store, const struct site *site,
@@ -106,23 +111,20 @@ static void report_other(struct store *store, const struct site *site,
 {
     struct s3_client *client = NULL;
     struct err err = {{0}};
-    struct buf json = {0};
-    char *trouble;
+    struct json_tree *status = NULL;
     int rc = site_client(store, site, &client, &err);
 
     if (rc == 0) {
-        rc = ask_status(client, &json, &err);
+        rc = ask_status(client, &status, &err);
     }
-    buf_char(&json, '\0');
-    trouble = json_text((const char *)json.data, "trouble");
     *out = (struct report){
         .reached = rc == 0,
-        .digest = json_u64((const char *)json.data, "digest"),
-        .backlog.owed = json_u64((const char *)json.data, "owed")};
+        .digest = json_u64_or(json_tree_root(status), "digest", 0),
+        .backlog.owed = json_u64_or(json_tree_root(status), "owed", 0)};
     snprintf(out->backlog.trouble, sizeof out->backlog.trouble, "%.300s",
-             rc == 0 ? trouble : err.text);
-    free(trouble);
-    buf_free(&json);
+             rc == 0 ? json_text_or(json_tree_root(status), "trouble", "")
+                     : err.text);
+    json_tree_free(status);
     s3_client_free(client);
 }
 
@@ -254,13 +256,11 @@ static int fetch_items(struct store *store, struct s3_client *client,
 int site_catch_up(struct store *store, const struct site_state *s,
                   struct s3_client *client, struct err *err)
 {
-    struct buf json = {0};
-    int rc = ask_status(client, &json, err);
-    uint64_t digest;
+    struct json_tree *status;
+    int rc = ask_status(client, &status, err);
+    uint64_t digest = json_u64_or(json_tree_root(status), "digest", 0);
 
-    buf_char(&json, '\0');
-    digest = json_u64((const char *)json.data, "digest");
-    buf_free(&json);
+    json_tree_free(status);
     return rc != 0 || digest == digest_of_items(&s->stored)
                ? rc
                : fetch_items(store, client, digest, err);
