@@ -140,7 +140,7 @@ struct field {
     {is, #m, offsetof(self, m), sizeof(((self *)0)->m), __VA_ARGS__}
 /* Does not compile unless the member @m has @type. */
 #define FIELD_AS(is, type, m, ...) \
-    FIELD_OF(_Generic(((self *)0)->m, type: is), m, __VA_ARGS__)
+    FIELD_OF(_Generic(&((self *)0)->m, type *: is), m, __VA_ARGS__)
 
 #define FIELD_ANY 0, UINT64_MAX
 #define FIELD_SIGNED 0, INT64_MAX /* fits a column of the database */
@@ -168,7 +168,7 @@ struct field {
 #define FIELD_DIGEST(m, ...) \
     FIELD_AS(FIELD_IS_DIGEST, const uint8_t *, m, .max = __VA_ARGS__)
 /* An array of bytes in the struct itself. The log has it like an id. */
-#define FIELD_ARRAY(m) FIELD_AS(FIELD_IS_ARRAY, uint8_t *, m, .min = 0)
+#define FIELD_ARRAY(m) FIELD_OF(FIELD_IS_ARRAY, m, .min = 0)
 
 /* The fields of a struct command_OF. */
 #define FIELD_STRUCT(m, of) \
@@ -176,7 +176,7 @@ struct field {
              .fields = command_##of##_fields)
 /* A count, and that many of struct command_OF. */
 #define FIELD_ITEMS(m, of, ...) \
-    {_Generic(((self *)0)->m, struct command_list: FIELD_IS_ITEMS), #m, \
+    {_Generic(&((self *)0)->m, struct command_list *: FIELD_IS_ITEMS), #m, \
      offsetof(self, m), sizeof(struct command_##of), .role = AS_ITEMS, \
      .fields = command_##of##_fields, .min = __VA_ARGS__}
 
