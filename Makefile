@@ -207,8 +207,9 @@ $(filter $(B)/tests/unit/$(1)/%,$(UNIT_BIN)): %: %.o $(TESTLIB_OBJ) $(call link_
 	$$(Q)$$(CC) $$(LDFLAGS) -o $$@ $$(WHOLE) $$^ $(call link_libs,$(1)) -lcmocka -lcrypto
 endef
 $(foreach f,$(FOLDERS),$(eval $(call unit_rules,$(f))))
-# It checks every SQL statement, so it needs the files that it does not call too.
-$(B)/tests/unit/meta/test_meta_sql: private WHOLE = $(call objs,meta)
+# These look for SQL statements, also in files that they do not call.
+$(patsubst %,$(B)/tests/unit/meta/test_%,meta_sql apply_device apply_link apply_replica): \
+    private WHOLE = $(call objs,meta)
 
 MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key seal_name seal age)
 UNIT_BIN += $(MBED_UNIT)

@@ -9,7 +9,6 @@
 #include "meta/db/meta_vfs.h"
 #include "meta/db/page_file.h"
 #include "meta/db/page_sum.h"
-#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
@@ -60,7 +59,8 @@ static uint32_t scrub_partition(struct meta *one, uint32_t done)
         return 0;
     }
     if (meta_vfs_has_sums(db->sqlite) &&
-        query_number(db, "PRAGMA page_count", &pages, NULL) == 0) {
+        query_number(sql_open_once(db, NULL, "PRAGMA page_count"), &pages) ==
+            0) {
         count = scrub_step(db->sqlite, done, pages, report_nothing, NULL);
     }
     meta_readers_give(one->readers, db);

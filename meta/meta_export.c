@@ -8,7 +8,6 @@
 #include "meta/command/command_decode.h"
 #include "meta/command/command_timeline.h"
 #include "meta/db/db_files.h"
-#include "meta/db/query.h"
 #include "meta/meta_backup.h"
 #include "meta/meta_core.h"
 #include "meta/meta_damage.h"
@@ -62,12 +61,9 @@ uint64_t meta_export_era(const struct meta *partition)
 int meta_export_recovered(struct meta *partition, uint64_t *era,
                           struct err *err)
 {
-    struct meta_db *db = NULL;
-    int rc = meta_readers_take(partition->readers, &db, err);
-
-    rc = rc == 0 ? query_number(db, "SELECT era FROM recovered", era, err) : rc;
-    meta_read_end(partition, db);
-    return rc;
+    return query_number(meta_query_as(partition, READ_LOCAL, err,
+                                      SQL("SELECT era FROM recovered")),
+                        era);
 }
 
 void meta_export_clean(struct meta *partition, uint64_t index)

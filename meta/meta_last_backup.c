@@ -2,7 +2,6 @@
 
 #include "base/buf.h"
 #include "meta/command/command_backup.h"
-#include "meta/db/query.h"
 #include "meta/read/meta_internal.h"
 
 /* The first partition comes last, so its row shows that all have one. */
@@ -28,10 +27,10 @@ int meta_last_backup_begin(struct meta *m, uint64_t assumed_ms, struct err *err)
     int rc = meta_read_begin(m, &db, err);
 
     if (rc == 0) {
-        rc = query_number(db, "SELECT one FROM backup", &begun, err);
+        rc = sql_number(db, err, &begun, SQL("SELECT one FROM backup"));
     }
     if (rc == 0) {
-        rc = query_number(db, "SELECT buckets FROM state", &buckets, err);
+        rc = sql_number(db, err, &buckets, SQL("SELECT buckets FROM state"));
     }
     meta_read_end(m, db);
     if (rc != 0 || begun != 0) {
@@ -48,18 +47,12 @@ int meta_last_backup_spoiled(struct meta *m, unsigned *causes, struct err *err)
     int rc = 0;
 
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        struct meta *one = meta_partition(m, i);
-        struct meta_db *db = NULL;
-        uint64_t own = 0;
-        rc = meta_read_begin(one, &db, err);
-        if (rc == 0) {
-            rc = query_number(db,
-                              "SELECT sum(1 << cause) FROM spoiled, backup"
-                              " WHERE made > 0"
-                              " AND spoiled.entry > backup.entry",
-                              &own, err);
-        }
-        meta_read_end(one, db);
+        uint64_t own;
+        rc = query_number(
+            meta_query(meta_partition(m, i), err,
+                       SQL("SELECT sum(1 << cause) FROM spoiled, backup"
+                           " WHERE made > 0 AND spoiled.entry > backup.entry")),
+            &own);
         all |= (unsigned)own;
     }
     *causes = rc == 0 ? all : *causes;
@@ -69,10 +62,8 @@ int meta_last_backup_spoiled(struct meta *m, unsigned *causes, struct err *err)
 int meta_last_backup_restored(struct meta_db *db, uint64_t made_ms,
                               struct err *err)
 {
-    struct query q = query_open(
+    return sql_run(
         db, err,
-        "UPDATE backup SET made = ?1, entry = (SELECT applied FROM state)");
-
-    bind_u64(q.row, 1, made_ms);
-    return query_run(&q);
+        SQL("UPDATE backup SET made = ?1, entry = (SELECT applied FROM state)",
+            U64(made_ms)));
 }

@@ -23,22 +23,16 @@ int meta_move_watch(struct meta *m, const char *bucket, bool on,
 }
 
 /* Returns true if the table replica says that a client removed the version. */
-static bool was_removed(struct meta_db *db, uint64_t bucket, uint64_t key,
-                        uint64_t which, uint64_t modified_ms, int *rc,
-                        struct err *err)
+static int was_removed(struct meta_db *db, uint64_t bucket, uint64_t key,
+                       uint64_t which, uint64_t modified_ms, bool *removed,
+                       struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_REPLICA_GET);
-    bool removed;
+    struct query q = lookup_replica(db, err, bucket, key, modified_ms,
+                                    REPLICA_SITE_FOREIGN, which);
 
-    bind_u64(s, 1, bucket);
-    bind_u64(s, 2, key);
-    bind_u64(s, 3, modified_ms);
-    bind_u64(s, 4, REPLICA_SITE_FOREIGN);
-    bind_u64(s, 5, which);
-    removed = meta_read_step(db, s, rc, err) == 1 && column_u64(s, 5) != 0 &&
-              column_u64(s, 3) != META_MOVE_WITHDRAWN;
-    meta_db_done(db, STMT_REPLICA_GET);
-    return removed;
+    *removed = query_next(&q) && column_u64(q.row, 5) != 0 &&
+               column_u64(q.row, 3) != META_MOVE_WITHDRAWN;
+    return query_close(&q);
 }
 
 int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
@@ -56,16 +50,10 @@ int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
     }
     rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
-        sqlite3_stmt *s = meta_db_stmt(db, STMT_GONE_GET);
-        bind_u64(s, 1, id);
-        bind_u64(s, 2, hash);
-        bind_u64(s, 3, which);
-        bind_u64(s, 4, modified_ms);
-        *gone = meta_read_step(db, s, &rc, err) == 1;
-        meta_db_done(db, STMT_GONE_GET);
+        rc = lookup_is_gone(db, err, id, hash, which, modified_ms, gone);
     }
     if (rc == 0 && !*gone) {
-        *gone = was_removed(db, id, hash, which, modified_ms, &rc, err);
+        rc = was_removed(db, id, hash, which, modified_ms, gone, err);
     }
     meta_read_end(m, db);
     return rc;

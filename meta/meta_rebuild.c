@@ -22,11 +22,11 @@
 #include "meta/command/partition.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_db.h"
-#include "meta/db/query.h"
 #include "meta/meta_groups.h"
 #include "meta/meta_last_backup.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
+#include "meta/read/meta_internal.h"
 #include "meta/read/meta_timeline.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/replay.h"
@@ -84,66 +84,54 @@ static int replay(const char *path, struct sequel sequel, unsigned partition,
 
 /* ---- the new folder ---- */
 
-static bool has_registry(struct meta_db *db)
+static int check_no_registry(struct meta_db *db, struct err *err)
 {
-    bool has = sqlite3_step(meta_db_stmt(db, STMT_CLUSTER_GET)) == SQLITE_ROW;
+    bool has;
+    int rc = sql_has(db, err, &has, SQL("SELECT 1 FROM cluster"));
 
-    meta_db_done(db, STMT_CLUSTER_GET);
-    return has;
+    return has ? err_set(err, ERR_PRECONDITION,
+                         "this catalogue belongs to a cluster: restore it in "
+                         "the data folder of one of that cluster's servers")
+               : rc;
 }
 
 /* The first partition may be of before what a shadow was told last: let the
  * next revision count, whichever it is (apply_partition.c). */
 static int forget_revision(struct meta_db *db, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_CONFIG_REMOVE);
-    int rc;
-
-    bind_u64(s, 1, 0);
-    bind_u64(s, 2, 0);
-    rc =
-        sqlite3_step(s) == SQLITE_DONE ? 0 : meta_db_error(db, "revision", err);
-    meta_db_done(db, STMT_CONFIG_REMOVE);
-    return rc;
+    return sql_run(
+        db, err,
+        SQL("DELETE FROM bucket_config WHERE bucket = 0 AND kind = 0"));
 }
 
 /* Checks that the first partition is this server's, and gets its address. */
 static int check_owner(const struct meta_rebuild *r, struct meta_db *db,
                        char **address, struct err *err)
 {
-    sqlite3_stmt *s;
-    int rc = 0;
+    struct query q;
 
     if (!r->member) {
         *address = mem_strdup("self");
-        return has_registry(db)
-                   ? err_set(
-                         err, ERR_PRECONDITION,
-                         "this catalogue belongs to a cluster: restore it in "
-                         "the data folder of one of that cluster's servers")
-                   : 0;
+        return check_no_registry(db, err);
     }
-    s = meta_db_stmt(db, STMT_SERVER_GET);
-    bind_u64(s, 1, r->server);
-    if (sqlite3_step(s) == SQLITE_ROW &&
-        column_u64(s, 7) != META_SERVER_REMOVED) {
-        *address = mem_strdup((const char *)sqlite3_column_text(s, 2));
-    } else {
-        rc = err_set(err, ERR_PRECONDITION,
+    q = sql_open(db, err,
+                 SQL("SELECT address FROM server WHERE id = ?1 AND state <> ?2",
+                     U64(r->server), U64(META_SERVER_REMOVED)));
+    if (query_expect(&q, ERR_PRECONDITION,
                      "server %u is not a cluster member according to this "
                      "catalogue: run the command on a member",
-                     r->server);
+                     r->server)) {
+        *address = meta_column_text(q.row, 0);
     }
-    meta_db_done(db, STMT_SERVER_GET);
-    return rc;
+    return query_close(&q);
 }
 
 static int list_servers(struct meta_db *db, struct buf *out, struct err *err)
 {
-    struct query q =
-        query_open(db, err, "SELECT id FROM server WHERE state <> ?1");
+    struct query q = sql_open(db, err,
+                              SQL("SELECT id FROM server WHERE state <> ?1",
+                                  U64(META_SERVER_REMOVED)));
 
-    bind_u64(q.row, 1, META_SERVER_REMOVED);
     while (query_next(&q)) {
         put_u32(out, (uint32_t)column_u64(q.row, 0));
     }
@@ -156,23 +144,21 @@ static int compare_drives(struct meta_rebuild *r, struct meta_db *db,
                           unsigned partition, struct era_used *used,
                           struct err *err)
 {
-    struct query q = query_open(db, err, META_SQL_PASSED);
+    int rc = 0;
 
-    for (size_t i = 0; i < r->seen_count && q.status == 0; i++) {
+    for (size_t i = 0; i < r->seen_count && rc == 0; i++) {
         const struct meta_point *p = &r->seen[i];
-        uint64_t *value = used->value;
+        uint64_t *value = used->value, passed;
         if (p->partition != partition) {
             continue;
         }
         value[ERA_INDEX] =
             p->index > value[ERA_INDEX] ? p->index : value[ERA_INDEX];
         value[ERA_ERA] = p->era > value[ERA_ERA] ? p->era : value[ERA_ERA];
-        sqlite3_reset(q.row);
-        bind_u64(q.row, 1, p->timeline);
-        bind_u64(q.row, 2, p->index);
-        r->behind = !query_next(&q) || r->behind;
+        rc = lookup_passed(db, err, p->timeline, p->index, &passed);
+        r->behind = passed == 0 || r->behind;
     }
-    return query_close(&q);
+    return rc;
 }
 
 static bool is_backup(const struct meta_rebuild *r)

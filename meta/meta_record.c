@@ -25,14 +25,7 @@ int meta_record_get(struct meta *m, const char *bucket,
     }
     rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
-        sqlite3_stmt *s = meta_db_stmt(db, STMT_CONFIG_GET);
-        bind_u64(s, 1, id);
-        bind_u64(s, 2, kind);
-        if (meta_read_step(db, s, &rc, err) == 1) {
-            buf_append(out, sqlite3_column_blob(s, 0),
-                       (size_t)sqlite3_column_bytes(s, 0));
-        }
-        meta_db_done(db, STMT_CONFIG_GET);
+        rc = meta_config_append(db, id, kind, out, err);
     }
     meta_read_end(m, db);
     return rc;
@@ -57,21 +50,14 @@ static void record_drop(void *row)
 int meta_records(struct meta *m, enum meta_record_kind kind,
                  struct meta_record **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    void *rows = NULL;
-    int rc;
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT name, value FROM bucket"
+            " JOIN bucket_config ON bucket_config.bucket = id AND kind = ?1"
+            " ORDER BY name",
+            U64(kind)));
 
-    m = meta_first(m);
-    rc = meta_read_begin(m, &db, err);
-    if (rc == 0) {
-        sqlite3_stmt *s = meta_db_stmt(db, STMT_RECORD_LIST);
-        bind_u64(s, 1, kind);
-        rc = meta_read_rows(db, STMT_RECORD_LIST, s, sizeof **out, record_row,
-                            record_drop, &rows, count, err);
-        meta_read_end(m, db);
-    }
-    *out = rows;
-    return rc;
+    return QUERY_ROWS(q, record_row, record_drop, out, count);
 }
 
 void meta_records_free(struct meta_record *list, size_t count)

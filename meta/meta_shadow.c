@@ -59,28 +59,11 @@ static void row_free(struct row *r)
     buf_free(&r->policy);
 }
 
-/* Append the value, if there is one. */
-static int read_config(struct meta_db *db, uint64_t bucket, unsigned kind,
-                       struct buf *out, struct err *err)
-{
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_CONFIG_GET);
-    int rc = 0;
-
-    bind_u64(s, 1, bucket);
-    bind_u64(s, 2, kind);
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        buf_append(out, sqlite3_column_blob(s, 0),
-                   (size_t)sqlite3_column_bytes(s, 0));
-    }
-    meta_db_done(db, STMT_CONFIG_GET);
-    return rc;
-}
-
 int meta_config_on(struct meta_db *db, uint64_t bucket, unsigned kind,
                    uint8_t *out, size_t max, size_t *len, struct err *err)
 {
     struct buf value = {0};
-    int rc = read_config(db, bucket, kind, &value, err);
+    int rc = meta_config_append(db, bucket, kind, &value, err);
 
     *len = value.len <= max ? value.len : 0;
     if (*len > 0) {
@@ -93,37 +76,33 @@ int meta_config_on(struct meta_db *db, uint64_t bucket, unsigned kind,
 static int read_owner(struct meta_db *db, const char *bucket, struct row *out,
                       struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_BUCKET_GET);
-    int rc = 0;
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT owner FROM bucket WHERE name = ?1", STRING(bucket)));
 
-    bind_text(s, 1, bucket, strlen(bucket));
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        snprintf(out->owner, sizeof out->owner, "%s",
-                 (const char *)sqlite3_column_text(s, 1));
+    if (query_next(&q)) {
+        column_text(q.row, 0, out->owner, sizeof out->owner - 1);
     }
-    meta_db_done(db, STMT_BUCKET_GET);
-    return rc;
+    return query_close(&q);
 }
 
 /* Gives a row for row_free, also when it fails. */
 static int row_on(struct meta_db *db, const char *bucket, struct row *out,
                   struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_BUCKET_ID);
+    struct query q = lookup_bucket(db, err, bucket, strlen(bucket));
     struct meta_state state;
     uint8_t ticket[sizeof out->ticket];
     uint64_t id = 0;
     size_t len = 0;
-    int rc = 0;
+    int rc;
 
-    *out = (struct row){.there = false};
-    bind_text(s, 1, bucket, strlen(bucket));
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        out->there = true;
-        id = column_u64(s, 0);
-        out->flags = column_u64(s, 1);
+    *out = (struct row){.there = query_next(&q)};
+    if (out->there) {
+        id = column_u64(q.row, 0);
+        out->flags = column_u64(q.row, 1);
     }
-    meta_db_done(db, STMT_BUCKET_ID);
+    rc = query_close(&q);
     if (rc == 0 && out->there) {
         rc = meta_config_on(db, id, 0, ticket, sizeof ticket, &len, err);
         out->ticket = len == sizeof ticket ? load_u64(ticket) : 0;
@@ -133,12 +112,14 @@ static int row_on(struct meta_db *db, const char *bucket, struct row *out,
                             sizeof out->lock, &out->lock_len, err);
     }
     if (rc == 0 && out->there && (out->flags & BUCKET_TELLS) != 0) {
-        rc = read_config(db, id, META_CONFIG_NOTIFICATION, &out->rules, err);
+        rc = meta_config_append(db, id, META_CONFIG_NOTIFICATION, &out->rules,
+                                err);
         /* Before the document, which only the first has. */
         out->rules.len = event_rules_end(out->rules.data, out->rules.len);
     }
     if (rc == 0 && out->there && (out->flags & BUCKET_RULED) != 0) {
-        rc = read_config(db, id, META_CONFIG_STORE_POLICY, &out->policy, err);
+        rc = meta_config_append(db, id, META_CONFIG_STORE_POLICY, &out->policy,
+                                err);
     }
     if (rc == 0 && out->there) {
         rc = read_owner(db, bucket, out, err);

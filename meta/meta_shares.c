@@ -4,7 +4,6 @@
 #include "meta/command/command_cluster.h"
 #include "meta/command/command_shares.h"
 #include "meta/db/meta_era.h"
-#include "meta/db/query.h"
 #include "meta/read/meta_internal.h"
 
 #define ERA_SHIFT 20 /* a million rounds for each millisecond between eras */
@@ -18,10 +17,10 @@ int meta_shares_round(struct meta *m, uint64_t *out, struct err *err)
     rc = rc == 0 ? meta_era_get(db->sqlite, &era, err) : rc;
     if (rc == 0) {
         struct query q =
-            query_open(db, err,
-                       "SELECT ifnull((SELECT renewals FROM key_shares), 0)"
-                       " + (SELECT count(*) FROM drive WHERE state = ?1)");
-        bind_u64(q.row, 1, META_DRIVE_REMOVED);
+            sql_open(db, err,
+                     SQL("SELECT ifnull((SELECT renewals FROM key_shares), 0)"
+                         " + (SELECT count(*) FROM drive WHERE state = ?1)",
+                         U64(META_DRIVE_REMOVED)));
         if (query_next(&q)) {
             *out = (era << ERA_SHIFT) + column_u64(q.row, 0);
         }

@@ -17,7 +17,6 @@
 #include "meta/db/db_files.h"
 #include "meta/db/meta_vfs.h"
 #include "meta/db/page_file.h"
-#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/meta_damage.h"
 #include "meta/meta_repair.h"
@@ -410,13 +409,16 @@ struct extent {
 static int measure(struct meta_shrink *s, struct extent *out, struct err *err)
 {
     struct meta_db *db = &s->m->checkpoint_db;
-    int rc = query_number(db, "PRAGMA page_count", &out->pages, err);
+    int rc =
+        query_number(sql_open_once(db, err, "PRAGMA page_count"), &out->pages);
 
     if (rc == 0) {
-        rc = query_number(db, "PRAGMA freelist_count", &out->free_pages, err);
+        rc = query_number(sql_open_once(db, err, "PRAGMA freelist_count"),
+                          &out->free_pages);
     }
     if (rc == 0) {
-        rc = query_number(db, "PRAGMA page_size", &out->page_bytes, err);
+        rc = query_number(sql_open_once(db, err, "PRAGMA page_size"),
+                          &out->page_bytes);
     }
     if (rc == 0) {
         pthread_mutex_lock(&s->m->apply_mutex);

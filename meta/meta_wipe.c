@@ -28,19 +28,18 @@
 
 int meta_erase_open(struct meta *m, struct err *err)
 {
-    sqlite3_stmt *q = meta_db_stmt(&m->db, STMT_ERASURE_LAST);
-    uint64_t erased = 0, clean = 0;
-    int rc = 0;
+    uint64_t erased, clean = 0;
+    int rc = sql_number(
+        &m->db, err, &erased,
+        SQL("SELECT ifnull(max(entry), 0) FROM (SELECT entry FROM erasure"
+            " UNION ALL SELECT entry FROM root_key UNION ALL SELECT entry"
+            " FROM secrets)"));
 
-    if (meta_read_step(&m->db, q, &rc, err) == 1) {
-        erased = column_u64(q, 0);
+    if (rc == 0) {
+        rc = sql_number(&m->db, err, &clean,
+                        SQL("SELECT upto FROM erase_clean WHERE server = ?1",
+                            U64(m->server)));
     }
-    meta_db_done(&m->db, STMT_ERASURE_LAST);
-    q = meta_db_stmt(&m->db, STMT_ERASE_CLEAN_LIST);
-    while (rc == 0 && meta_read_step(&m->db, q, &rc, err) == 1) {
-        clean = column_u64(q, 0) == m->server ? column_u64(q, 1) : clean;
-    }
-    meta_db_done(&m->db, STMT_ERASE_CLEAN_LIST);
     m->erased = m->apply.erased = erased;
     m->clean = m->told_clean = clean;
     m->wal_clean = 0;

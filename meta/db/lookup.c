@@ -33,6 +33,13 @@ int lookup_lowest_format(struct meta_db *db, struct err *err, uint64_t *format)
                       SQL("SELECT min(format) FROM server WHERE state <> 2"));
 }
 
+int lookup_passed(struct meta_db *db, struct err *err, uint64_t timeline,
+                  uint64_t index, uint64_t *out)
+{
+    return sql_number(db, err, out,
+                      SQL(META_SQL_PASSED, U64(timeline), U64(index)));
+}
+
 #define VERSION_IN(table)                                                 \
     "SELECT size, etag, modified, body, attrs, seq, flags, lock, retain," \
     " tags, name, id FROM " table " WHERE bucket = ?1 AND key = ?2"

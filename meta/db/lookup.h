@@ -1,4 +1,4 @@
-/* lookup.h: the rows that both apply and the readers look up.
+/* lookup.h: the rows that several files look up.
  *
  * Most functions return an open query (query.h), and name its columns.
  *
@@ -20,6 +20,10 @@ struct query lookup_layout(struct meta_db *db, struct err *err);
 
 /* Reads the lowest format among the living servers; 0 without a cluster. */
 int lookup_lowest_format(struct meta_db *db, struct err *err, uint64_t *format);
+
+/* Sets *@out to the first timeline that META_SQL_PASSED returns, or to 0. */
+int lookup_passed(struct meta_db *db, struct err *err, uint64_t timeline,
+                  uint64_t index, uint64_t *out);
 
 /* Which row of a key lookup_version returns. */
 enum version_lookup {

@@ -100,32 +100,20 @@ int meta_db_exec(struct meta_db *db, const char *text, struct err *err)
 static int pragma_number(struct meta_db *db, const char *text, int64_t *out,
                          struct err *err)
 {
-    sqlite3_stmt *s;
-    int rc = 0;
+    struct query q = sql_open_once(db, err, text);
 
-    if (sqlite3_prepare_v2(db->sqlite, text, -1, &s, NULL) != SQLITE_OK) {
-        return meta_db_error(db, text, err);
+    if (query_expect(&q, ERR_IO, "%s: there is no answer", text)) {
+        *out = sqlite3_column_int64(q.row, 0);
     }
-    if (sqlite3_step(s) == SQLITE_ROW) {
-        *out = sqlite3_column_int64(s, 0);
-    } else {
-        rc = meta_db_error(db, text, err);
-    }
-    sqlite3_finalize(s);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_db_rollback(struct meta_db *db, struct err *err)
 {
-    for (int i = 0; i < STMT_COUNT; i++) {
-        meta_db_done(db, i);
-    }
     sql_end_all(db);
-    if (sqlite3_get_autocommit(db->sqlite) == 0 &&
-        sqlite3_step(meta_db_stmt(db, STMT_ROLLBACK)) != SQLITE_DONE) {
-        return meta_db_error(db, "transaction", err);
-    }
-    return 0;
+    return sqlite3_get_autocommit(db->sqlite) == 0
+               ? sql_run(db, err, SQL("ROLLBACK"))
+               : 0;
 }
 
 /* From format @from (0: an empty file) to ours, in the transaction under way.
@@ -201,10 +189,6 @@ int meta_db_require_format(struct meta_db *db, int format, struct err *err)
 
 void meta_db_close(struct meta_db *db)
 {
-    for (int i = 0; i < STMT_COUNT; i++) {
-        sqlite3_finalize(db->statements[i]);
-        db->statements[i] = NULL;
-    }
     sql_free_all(db);
     if (db->sqlite != NULL) {
         CHECK(sqlite3_close(db->sqlite) == SQLITE_OK);
@@ -226,18 +210,6 @@ int meta_db_finish(struct meta_db *db, struct err *err)
     }
     meta_db_close(db);
     return rc;
-}
-
-static int prepare_all(struct meta_db *db, const char *path, struct err *err)
-{
-    for (int i = 0; i < STMT_COUNT; i++) {
-        if (sqlite3_prepare_v3(db->sqlite, meta_sql[i], -1,
-                               SQLITE_PREPARE_PERSISTENT, &db->statements[i],
-                               NULL) != SQLITE_OK) {
-            return meta_db_error(db, path, err);
-        }
-    }
-    return 0;
 }
 
 void meta_db_reserve_sums(sqlite3 *db)
@@ -318,9 +290,6 @@ int meta_db_open(struct meta_db *db, const char *path, enum meta_db_role role,
     } else {
         rc = meta_db_exec(db, "PRAGMA query_only = ON", err);
     }
-    if (rc == 0) {
-        rc = prepare_all(db, path, err);
-    }
     if (rc == 0 && role != META_DB_BESIDE) {
         rc = sql_prepare_all(db, path, err);
     }
@@ -338,74 +307,27 @@ err_after_open:
     return rc;
 }
 
-sqlite3_stmt *meta_db_stmt(struct meta_db *db, enum meta_statement s)
-{
-    db->used[s / 64] |= (uint64_t)1 << s % 64;
-    sqlite3_reset(db->statements[s]);
-    sqlite3_clear_bindings(db->statements[s]);
-    return db->statements[s];
-}
-
-void meta_db_done(struct meta_db *db, enum meta_statement s)
-{
-    sqlite3_reset(db->statements[s]);
-}
-
-void bind_u64(sqlite3_stmt *s, int at, uint64_t v)
-{
-    CHECK(sqlite3_bind_int64(s, at, (sqlite3_int64)v) == SQLITE_OK);
-}
-
-void bind_bytes(sqlite3_stmt *s, int at, const void *p, size_t len)
-{
-    /* A NULL pointer would be SQL's NULL, not an empty run of bytes. */
-    CHECK(sqlite3_bind_blob64(s, at, p != NULL ? p : "", len, SQLITE_STATIC) ==
-          SQLITE_OK);
-}
-
-void bind_text(sqlite3_stmt *s, int at, const void *p, size_t len)
-{
-    CHECK(sqlite3_bind_text64(s, at, p != NULL ? p : "", len, SQLITE_STATIC,
-                              SQLITE_UTF8) == SQLITE_OK);
-}
-
-/* A table of one column and one row at most; 0: no row. */
-static int get_time(struct meta_db *db, enum meta_statement name, uint64_t *ms,
-                    struct err *err)
-{
-    sqlite3_stmt *s = meta_db_stmt(db, name);
-    int step = sqlite3_step(s);
-
-    if (step != SQLITE_ROW && step != SQLITE_DONE) {
-        return meta_db_error(db, "clock", err);
-    }
-    *ms = step == SQLITE_ROW ? column_u64(s, 0) : 0;
-    meta_db_done(db, name);
-    return 0;
-}
-
 int meta_state_get(struct meta_db *db, struct meta_state *out, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_STATE_GET);
-    int rc;
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT applied, buckets, objects, uploads, garbage, timeline,"
+            " changed, (SELECT ms FROM clock), (SELECT ms FROM clock_latest)"
+            " FROM state"));
 
-    if (sqlite3_step(s) != SQLITE_ROW) {
-        return meta_db_error(db, "state", err);
+    if (query_expect(&q, ERR_IO, "state: its row is missing")) {
+        *out = (struct meta_state){.applied = column_u64(q.row, 0),
+                                   .buckets = column_u64(q.row, 1),
+                                   .objects = column_u64(q.row, 2),
+                                   .uploads = column_u64(q.row, 3),
+                                   .garbage = column_u64(q.row, 4),
+                                   .timeline = column_u64(q.row, 5),
+                                   .changed = column_u64(q.row, 6),
+                                   .clock_ms = column_u64(q.row, 7),
+                                   .latest_ms = column_u64(q.row, 8)};
+        if (out->latest_ms < out->clock_ms) {
+            out->latest_ms = out->clock_ms;
+        }
     }
-    out->applied = column_u64(s, 0);
-    out->buckets = column_u64(s, 1);
-    out->objects = column_u64(s, 2);
-    out->uploads = column_u64(s, 3);
-    out->garbage = column_u64(s, 4);
-    out->timeline = column_u64(s, 5);
-    out->changed = column_u64(s, 6);
-    meta_db_done(db, STMT_STATE_GET);
-    rc = get_time(db, STMT_CLOCK_GET, &out->clock_ms, err);
-    if (rc == 0) {
-        rc = get_time(db, STMT_CLOCK_LATEST_GET, &out->latest_ms, err);
-    }
-    if (rc == 0 && out->latest_ms < out->clock_ms) {
-        out->latest_ms = out->clock_ms;
-    }
-    return rc;
+    return query_close(&q);
 }

@@ -1,10 +1,8 @@
-/* meta_db.h: one SQLite connection with its prepared statements.
+/* meta_db.h: one SQLite connection. query.h runs statements on it.
  *
- * One table in meta_db.c lists every statement of the catalogue, and each is
- * prepared when a connection opens. One process has one writer, on the apply
- * thread, and a few readers. They use WAL mode with synchronous=NORMAL: a power
- * cut may lose the last commits, which are then replayed from the Raft log.
- * docs/DISK.md gives the schema.
+ * One process has one writer, on the apply thread, and a few readers. They use
+ * WAL mode with synchronous=NORMAL: a power cut may lose the last commits,
+ * which are then replayed from the Raft log. docs/DISK.md gives the schema.
  *
  * Threads: a connection belongs to one thread at a time.
  */
@@ -47,133 +45,6 @@ struct err;
 #define META_FORMAT_TIMELINES 13
 /* The first format whose programs keep the checksums of pages (page_sum.h). */
 #define META_FORMAT_SUMS 13
-
-/* Names of the statements in meta_db.c. */
-#define META_STATEMENTS(X)  \
-    X(COMMIT)               \
-    X(ROLLBACK)             \
-    X(READ)                 \
-    X(STATE_GET)            \
-    X(BUCKET_ID)            \
-    X(CHANGED_FROM)         \
-    X(CHANGED_NEXT)         \
-    X(DUE_FROM)             \
-    X(BUCKET_GET)           \
-    X(BUCKET_LIST)          \
-    X(CONFIG_LIST)          \
-    X(CONFIG_REMOVE)        \
-    X(RECORD_LIST)          \
-    X(GONE_GET)             \
-    X(CONFIG_GET)           \
-    X(HISTORY_GET)          \
-    X(HISTORY_GET_NULL)     \
-    X(HISTORY_NEWEST)       \
-    X(HISTORY_NAMES)        \
-    X(HISTORY_FROM)         \
-    X(HISTORY_OF)           \
-    X(VERSION_GET)          \
-    X(VERSION_PUT)          \
-    X(VERSION_FROM)         \
-    X(VERSION_NAMES)        \
-    X(BODY_GET)             \
-    X(BODY_HEAD)            \
-    X(PART_HEAD)            \
-    X(PART_GET)             \
-    X(PART_RUNS)            \
-    X(BUCKETS_TOLD)         \
-    X(PART_LIST)            \
-    X(PART_LIST_HEADS)      \
-    X(UPLOAD_HEAD)          \
-    X(UPLOAD_GET)           \
-    X(UPLOAD_INSERT)        \
-    X(UPLOAD_FROM)          \
-    X(UPLOAD_AFTER)         \
-    X(UPLOAD_OLDER)         \
-    X(UPLOAD_BODIES)        \
-    X(RUN_GET)              \
-    X(BUNDLED_LIST)         \
-    X(HOLLOW_LIST)          \
-    X(HOLLOW_BETWEEN)       \
-    X(KEPT_LIST)            \
-    X(AWAY_FROM)            \
-    X(AWAY_UNUSED)          \
-    X(AWAY_COUNT_GET)       \
-    X(BODY_AWAY)            \
-    X(CLASS_LIST)           \
-    X(GARBAGE_LIST)         \
-    X(LAYOUT_GET)           \
-    X(CLUSTER_GET)          \
-    X(SERVER_GET)           \
-    X(SERVER_LIST)          \
-    X(USER_GET)             \
-    X(USER_LIST)            \
-    X(GROUP_GET)            \
-    X(GROUP_LIST)           \
-    X(GROUP_MEMBERS)        \
-    X(GROUPS_OF)            \
-    X(KEY_GET)              \
-    X(KEY_LIST)             \
-    X(ACCOUNT_GET)          \
-    X(MASTER_KEY_LIST)      \
-    X(ROOT_KEY_GET)         \
-    X(ERASURE_GET)          \
-    X(ERASURE_LIST)         \
-    X(ERASURE_PENDING)      \
-    X(ERASURE_LAST)         \
-    X(ERASED_LIST)          \
-    X(ERASE_CLEAN_LIST)     \
-    X(DEVICE_GET)           \
-    X(DEVICE_BY_NUMBER)     \
-    X(DEVICE_LIST)          \
-    X(DEVICE_BY_CODE)       \
-    X(DEVICE_BY_KEY)        \
-    X(MARK_GET)             \
-    X(DEVICE_GROUP_GET)     \
-    X(DEVICE_GROUP_LIST)    \
-    X(DEVICE_GROUP_BY_CODE) \
-    X(FLOOR_GET)            \
-    X(DELIVERED_GET)        \
-    X(CLOCK_GET)            \
-    X(CLOCK_LATEST_GET)     \
-    X(GARBAGE_SET_BACK)     \
-    X(DRIVE_LIST)           \
-    X(TOKEN_LIST)           \
-    X(AUDIT_STATE_GET)      \
-    X(AUDIT_LIST)           \
-    X(AUDIT_POINT_LIST)     \
-    X(AUDIT_POINT_LAST)     \
-    X(AUDIT_SINCE)          \
-    X(FLEET)                \
-    X(EVENT_TARGET_LIST)    \
-    X(EVENT_LIST)           \
-    X(REMOTE_LIST)          \
-    X(OWED_GET)             \
-    X(OWED_NEXT)            \
-    X(OWED_OLDEST)          \
-    X(OWED_FAILED)          \
-    X(OWED_ERASED)          \
-    X(REPLICA_GET)          \
-    X(REPLICA_OF)           \
-    X(REPLICA_NAMED)        \
-    X(HISTORY_NAMED)        \
-    X(SITE_LIST)            \
-    X(SITE_PRESENT)         \
-    X(LINK_LIST)            \
-    X(LINK_WALKED)          \
-    X(USAGE_OF)             \
-    X(USAGE_LIST)           \
-    X(USAGE_REACHED_GET)    \
-    X(LIMIT_GET)            \
-    X(LIMIT_LIST)           \
-    X(ALLOWANCE_GET)        \
-    X(ALLOWANCE_ANY)
-
-enum meta_statement {
-#define X(name) STMT_##name,
-    META_STATEMENTS(X)
-#undef X
-        STMT_COUNT
-};
 
 /* Bits of the column flags in the tables version and history. */
 enum {
@@ -238,8 +109,6 @@ struct meta_db_bucket {
 
 struct meta_db {
     sqlite3 *sqlite;
-    sqlite3_stmt *statements[STMT_COUNT];
-    uint64_t used[STMT_COUNT / 64 + 1]; /* a bit for each used statement */
     struct prepared *prepared, *in_use; /* query.c */
     const char *doing; /* begins the message of a failure; NULL: "read" */
     struct meta_db_bucket bucket;
@@ -278,11 +147,6 @@ int meta_db_finish(struct meta_db *db, struct err *err);
  * know @format will open it. */
 int meta_db_require_format(struct meta_db *db, int format, struct err *err);
 
-/* Returns the statement, reset and with all parameters NULL, ready to bind. */
-sqlite3_stmt *meta_db_stmt(struct meta_db *db, enum meta_statement s);
-/* Releases the resources that a SELECT holds. */
-void meta_db_done(struct meta_db *db, enum meta_statement s);
-
 /* Sets @err to "<what>: <SQLite's message>" and returns ERR_CORRUPT, ERR_FULL,
  * ERR_NOMEM or ERR_IO. A damaged page gives ERR_IO, because callers take
  * ERR_CORRUPT for a judgement of the row that they asked for. */
@@ -301,11 +165,6 @@ int meta_db_rollback(struct meta_db *db, struct err *err);
 /* Runs @sql, which may hold any number of statements. */
 int meta_db_exec(struct meta_db *db, const char *sql, struct err *err);
 
-/* These bind parameters and read columns by position. */
-void bind_u64(sqlite3_stmt *s, int at, uint64_t v);
-void bind_bytes(sqlite3_stmt *s, int at, const void *p, size_t len);
-void bind_text(sqlite3_stmt *s, int at, const void *p, size_t len);
-
 /* Returns the name of a version from its columns flags, seq and name. */
 static inline uint64_t version_name_in_row(uint64_t flags, uint64_t seq,
                                            uint64_t name)
@@ -314,14 +173,6 @@ static inline uint64_t version_name_in_row(uint64_t flags, uint64_t seq,
            : name != 0                    ? name
                                           : seq;
 }
-
-/* Returns a row if the database has passed through the point with the timeline
- * ?1 and the index ?2 (meta/command/command_timeline.h). With ?1 = 0 it returns
- * the timelines that have reached that index, the oldest first. */
-#define META_SQL_PASSED                                                 \
-    "SELECT t.id FROM timeline t, state s WHERE ?1 IN (0, t.id)"        \
-    " AND ?2 <= iif(t.id = s.timeline, s.changed, t.changed) ORDER BY " \
-    "t.number"
 
 /* The single rows of tables state, clock and clock_latest. */
 struct meta_state {

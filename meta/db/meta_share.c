@@ -12,31 +12,36 @@ int meta_share_on(struct meta_db *db, const struct command_bytes *subject,
                   struct meta_share *out, struct err *err)
 {
     struct meta_share share = {.allowed = {META_UNLIMITED, META_UNLIMITED}};
-    sqlite3_stmt *q = meta_db_stmt(db, STMT_USAGE_OF);
-    int step;
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT bytes, objects FROM bucket b"
+                     " JOIN usage ON bucket = b.id WHERE name = ?1 UNION ALL"
+                     " SELECT bytes, objects FROM bucket b"
+                     " JOIN usage ON bucket = b.id WHERE owner = substr(?1, 9)"
+                     " AND substr(?1, 1, 8) = 'account/'",
+                     TEXT(*subject)));
 
-    bind_text(q, 1, subject->p, subject->len);
-    while ((step = sqlite3_step(q)) == SQLITE_ROW) {
+    while (query_next(&q)) {
         for (int i = 0; i < META_QUOTAS; i++) {
-            share.used[i] = meta_amount_add(share.used[i], column_u64(q, i));
+            share.used[i] =
+                meta_amount_add(share.used[i], column_u64(q.row, i));
         }
     }
-    if (step != SQLITE_DONE) {
-        return meta_db_error(db, "usage", err);
+    if (query_close(&q) != 0) {
+        return q.status;
     }
-    meta_db_done(db, STMT_USAGE_OF);
-    q = meta_db_stmt(db, STMT_ALLOWANCE_GET);
-    bind_text(q, 1, subject->p, subject->len);
-    step = sqlite3_step(q);
-    if (step == SQLITE_ROW) {
+    q = sql_open(
+        db, err,
+        SQL("SELECT bytes, objects, turn FROM allowance WHERE subject = ?1",
+            TEXT(*subject)));
+    if (query_next(&q)) {
         for (int i = 0; i < META_QUOTAS; i++) {
-            share.allowed[i] = column_u64(q, i);
+            share.allowed[i] = column_u64(q.row, i);
         }
-        share.turn = column_u64(q, META_QUOTAS);
-    } else if (step != SQLITE_DONE) {
-        return meta_db_error(db, "allowance", err);
+        share.turn = column_u64(q.row, META_QUOTAS);
     }
-    meta_db_done(db, STMT_ALLOWANCE_GET);
-    *out = share;
-    return 0;
+    if (query_close(&q) == 0) {
+        *out = share;
+    }
+    return q.status;
 }

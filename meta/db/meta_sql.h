@@ -1,4 +1,4 @@
-/* meta_sql.h: all SQL of the catalogue: its tables, and what is asked of them.
+/* meta_sql.h: the schema, and pieces of SQL that several subjects share.
  *
  * Threads: any.
  */
@@ -6,8 +6,6 @@
 #define GODWIT_META_META_SQL_H
 
 #include "meta/db/meta_db.h"
-
-extern const char *const meta_sql[STMT_COUNT];
 
 /* The @n-th text that leads from @format to the next; NULL: there are no more.
  */
@@ -21,5 +19,13 @@ const char *meta_sql_step(int format, int n);
  * (apply_bundle.c), so that ordinary garbage is listed without reading it. */
 #define META_GARBAGE_KEPT ((uint64_t)1 << 62)
 #define META_SQL_KEPT "(1 << 62)"
+
+/* Returns a row if the database has passed through the point with the timeline
+ * ?1 and the index ?2 (meta/command/command_timeline.h). With ?1 = 0 it returns
+ * the timelines that have reached that index, the oldest first. */
+#define META_SQL_PASSED                                          \
+    "SELECT t.id FROM timeline t, state s WHERE ?1 IN (0, t.id)" \
+    " AND ?2 <= iif(t.id = s.timeline, s.changed, t.changed)"    \
+    " ORDER BY t.number"
 
 #endif

@@ -1,7 +1,10 @@
 #include "meta/db/query.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -123,11 +126,12 @@ struct query sql_open(struct meta_db *db, struct err *err, struct sql sql)
     return (struct query){.db = db, .row = p->stmt, .err = err};
 }
 
-struct query query_open(struct meta_db *db, struct err *err, const char *sql)
+struct query sql_open_once(struct meta_db *db, struct err *err,
+                           const char *text)
 {
     struct query q = {.db = db, .err = err, .once = true};
 
-    if (sqlite3_prepare_v2(db->sqlite, sql, -1, &q.row, NULL) != SQLITE_OK) {
+    if (sqlite3_prepare_v2(db->sqlite, text, -1, &q.row, NULL) != SQLITE_OK) {
         q.status = failure(db, err);
     }
     return q;
@@ -143,6 +147,21 @@ bool query_next(struct query *q)
     return step == SQLITE_ROW;
 }
 
+bool query_expect(struct query *q, int code, const char *fmt, ...)
+{
+    char text[ERR_TEXT_SIZE];
+    va_list ap;
+
+    if (query_next(q) || q->status != 0) {
+        return q->status == 0;
+    }
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof text, fmt, ap);
+    va_end(ap);
+    q->status = err_set(q->err, code, "%s", text);
+    return false;
+}
+
 int query_close(struct query *q)
 {
     if (q->once) {
@@ -150,48 +169,71 @@ int query_close(struct query *q)
     } else {
         sqlite3_reset(q->row);
     }
-    q->row = NULL;
+    if (q->give_back != NULL) {
+        q->give_back(q->owner, q->db);
+    }
+    *q = (struct query){.status = q->status};
     return q->status;
 }
 
-int query_run(struct query *q)
+int query_has(struct query q, bool *found)
 {
-    while (query_next(q)) {
+    *found = query_next(&q);
+    return query_close(&q);
+}
+
+int query_number(struct query q, uint64_t *out)
+{
+    *out = query_next(&q) ? column_u64(q.row, 0) : 0;
+    return query_close(&q);
+}
+
+int query_rows(struct query q, size_t size,
+               void (*read)(sqlite3_stmt *row, void *item),
+               void (*drop)(void *item), void *out, size_t *count)
+{
+    uint8_t *items = NULL;
+    size_t n = 0, room = 0;
+
+    while (query_next(&q)) {
+        if (n == room) {
+            room = room * 2 + 16;
+            items = mem_realloc(items, room * size);
+        }
+        memset(items + n * size, 0, size);
+        read(q.row, items + n++ * size);
     }
-    return query_close(q);
+    if (query_close(&q) != 0) {
+        for (size_t i = 0; i < n && drop != NULL; i++) {
+            drop(items + i * size);
+        }
+        free(items);
+        items = NULL;
+        n = 0;
+    }
+    memcpy(out, &items, sizeof items);
+    *count = n;
+    return q.status;
 }
 
 int sql_run(struct meta_db *db, struct err *err, struct sql sql)
 {
     struct query q = sql_open(db, err, sql);
 
-    return query_run(&q);
+    while (query_next(&q)) {
+    }
+    return query_close(&q);
 }
 
 int sql_has(struct meta_db *db, struct err *err, bool *found, struct sql sql)
 {
-    struct query q = sql_open(db, err, sql);
-
-    *found = query_next(&q);
-    return query_close(&q);
+    return query_has(sql_open(db, err, sql), found);
 }
 
 int sql_number(struct meta_db *db, struct err *err, uint64_t *out,
                struct sql sql)
 {
-    struct query q = sql_open(db, err, sql);
-
-    *out = query_next(&q) ? column_u64(q.row, 0) : 0;
-    return query_close(&q);
-}
-
-int query_number(struct meta_db *db, const char *sql, uint64_t *out,
-                 struct err *err)
-{
-    struct query q = query_open(db, err, sql);
-
-    *out = query_next(&q) ? column_u64(q.row, 0) : 0;
-    return query_close(&q);
+    return query_number(sql_open(db, err, sql), out);
 }
 
 struct command_bytes column_bytes(sqlite3_stmt *row, int at)
@@ -199,6 +241,33 @@ struct command_bytes column_bytes(sqlite3_stmt *row, int at)
     const uint8_t *p = sqlite3_column_blob(row, at);
 
     return (struct command_bytes){p, (size_t)sqlite3_column_bytes(row, at)};
+}
+
+void column_text(sqlite3_stmt *row, int at, char *out, size_t max)
+{
+    struct command_bytes text = column_bytes(row, at);
+    size_t len = text.len < max ? text.len : max;
+
+    if (len > 0) {
+        memcpy(out, text.p, len);
+    }
+    out[len] = '\0';
+}
+
+void column_fixed(sqlite3_stmt *row, int at, void *out, size_t len)
+{
+    struct command_bytes bytes = column_bytes(row, at);
+
+    if (bytes.len == len) {
+        memcpy(out, bytes.p, len);
+    }
+}
+
+void column_append(sqlite3_stmt *row, int at, struct buf *out)
+{
+    struct command_bytes bytes = column_bytes(row, at);
+
+    buf_append(out, bytes.p, bytes.len);
 }
 
 bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes)

@@ -56,8 +56,8 @@ struct sql {
  * and so on. It is valid until the end of the enclosing block.
  *
  * The linker gathers the statements of a program into one array. A statement's
- * place there is its place among a connection's prepared statements, and the
- * writer checks them all against the schema and their arguments as it opens. */
+ * place there is its place among a connection's prepared statements, and
+ * meta_db_open checks them all against the schema and their arguments. */
 #define SQL(...) SQL_WITH(__VA_ARGS__, SQL_NULL)
 #define SQL_WITH(text, ...)                                                    \
     ((struct sql){__extension__({                                              \
@@ -87,25 +87,46 @@ struct query {
     struct err *err;
     int status;
     bool once; /* the connection does not keep the statement */
+    /* If not NULL, query_close gives the connection back through this. */
+    void (*give_back)(void *owner, struct meta_db *db);
+    void *owner;
 };
 
 struct query sql_open(struct meta_db *db, struct err *err, struct sql sql);
-struct query query_open(struct meta_db *db, struct err *err, const char *sql);
+/* For a text without arguments that SQL() cannot take: a PRAGMA, an entry of a
+ * table, or a question to a database whose schema is in doubt. */
+struct query sql_open_once(struct meta_db *db, struct err *err,
+                           const char *text);
+
 /* Returns false after the last row, and after an error. */
 bool query_next(struct query *q);
+/* Like query_next, but a missing row is the error @code with this message. */
+bool query_expect(struct query *q, int code, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Returns q->status. A caller that sets it ends the query with that error. */
 int query_close(struct query *q);
-/* Executes the statement to its end, and closes it. */
-int query_run(struct query *q);
+
+/* ---- whole queries: each of these closes its query ---- */
+
+/* Sets *@found to whether there is a row. */
+int query_has(struct query q, bool *found);
+/* Sets *@out to the first column of the first row, or to 0 without a row. */
+int query_number(struct query q, uint64_t *out);
+/* Sets *@out to an array of all rows, each of which @read fills from zeros.
+ * After a failure the array is NULL and empty, and the rows that were read have
+ * gone to @drop, which may be NULL. */
+#define QUERY_ROWS(q, read, drop, out, count) \
+    query_rows(q, sizeof **(out), read, drop, out, count)
+int query_rows(struct query q, size_t size,
+               void (*read)(sqlite3_stmt *row, void *item),
+               void (*drop)(void *item), void *out, size_t *count);
 
 /* Executes the statement to its end. */
 int sql_run(struct meta_db *db, struct err *err, struct sql sql);
-/* Sets *@found to whether the statement returns a row. */
+/* Short for query_has and query_number of sql_open. */
 int sql_has(struct meta_db *db, struct err *err, bool *found, struct sql sql);
-/* Sets *@out to the first column of the first row, or to 0 without a row. */
 int sql_number(struct meta_db *db, struct err *err, uint64_t *out,
                struct sql sql);
-int query_number(struct meta_db *db, const char *sql, uint64_t *out,
-                 struct err *err);
 
 /* ---- columns of the current row ---- */
 
@@ -116,6 +137,11 @@ static inline uint64_t column_u64(sqlite3_stmt *row, int at)
 
 /* The bytes stay valid until the next row. */
 struct command_bytes column_bytes(sqlite3_stmt *row, int at);
+/* Copies up to @max bytes of a text, and a NUL. */
+void column_text(sqlite3_stmt *row, int at, char *out, size_t max);
+/* Copies the column if it has exactly @len bytes. */
+void column_fixed(sqlite3_stmt *row, int at, void *out, size_t len);
+void column_append(sqlite3_stmt *row, int at, struct buf *out);
 /* Returns true if the column holds exactly @bytes. */
 bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes);
 

@@ -5,35 +5,22 @@
 
 #include "meta/read/meta_internal.h"
 
-static int begin(struct meta *m, bool local, struct meta_db **db,
-                 struct err *err)
-{
-    return local ? meta_readers_take(meta_readers_of(m), db, err)
-                 : meta_read_begin(m, db, err);
-}
-
 static int add_partition(struct meta *one, const char *place, bool local,
                          struct meta_away_count *sum, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = begin(one, local, &db, err);
+    struct query q =
+        meta_query_as(one, local, err,
+                      SQL("SELECT runs, bytes, unused, missing FROM away_count"
+                          " WHERE ?1 IS NULL OR place = ?1",
+                          NULL_UNLESS(place != NULL, STRING(place))));
 
-    if (rc != 0) {
-        return rc;
+    while (query_next(&q)) {
+        sum->runs += column_u64(q.row, 0);
+        sum->bytes += column_u64(q.row, 1);
+        sum->unused += column_u64(q.row, 2);
+        sum->missing += column_u64(q.row, 3);
     }
-    s = meta_db_stmt(db, STMT_AWAY_COUNT_GET);
-    if (place != NULL) {
-        bind_text(s, 1, place, strlen(place));
-    }
-    while (meta_read_step(db, s, &rc, err) == 1) {
-        sum->runs += column_u64(s, 0);
-        sum->bytes += column_u64(s, 1);
-        sum->unused += column_u64(s, 2);
-        sum->missing += column_u64(s, 3);
-    }
-    meta_read_end(one, db);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_away_count(struct meta *m, const char *place, bool local,
@@ -56,16 +43,12 @@ int meta_body_is_away(struct meta *m, uint64_t body, bool *away,
 {
     struct meta *one = meta_at_id(m, body);
     struct meta_db *db;
-    sqlite3_stmt *s;
     int rc = meta_read_begin(one, &db, err);
 
-    if (rc != 0) {
-        return rc;
+    if (rc == 0) {
+        rc = lookup_is_away(db, err, body, away);
+        meta_read_end(one, db);
     }
-    s = meta_db_stmt(db, STMT_BODY_AWAY);
-    bind_u64(s, 1, body);
-    *away = meta_read_step(db, s, &rc, err) == 1;
-    meta_read_end(one, db);
     return rc;
 }
 
@@ -94,43 +77,29 @@ int meta_away_rows(struct meta *one, const char *place,
                    const uint8_t from[META_AWAY_ID], size_t max,
                    struct meta_away_row **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT id, state, missing, manifest FROM away WHERE place = ?1"
+            " AND id >= ?2 ORDER BY id LIMIT ?3",
+            STRING(place), BLOB_OF(from, META_AWAY_ID), U64(max)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_AWAY_FROM);
-    bind_text(s, 1, place, strlen(place));
-    bind_bytes(s, 2, from, META_AWAY_ID);
-    bind_u64(s, 3, max);
-    rc = meta_read_rows(db, STMT_AWAY_FROM, s, sizeof **out, away_row,
-                        away_drop, (void **)out, count, err);
-    meta_read_end(one, db);
-    return rc;
+    return QUERY_ROWS(q, away_row, away_drop, out, count);
 }
 
 int meta_away_unused(struct meta *one, const char *place,
                      enum meta_away_state state, uint64_t before_ms, size_t max,
                      struct meta_away_row **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT id, state, missing, manifest"
+            " FROM away INDEXED BY away_unused WHERE place = ?1"
+            " AND refs = 0 AND state = ?2 AND since < ?3 ORDER BY since"
+            " LIMIT ?4",
+            STRING(place), U64(state),
+            U64(before_ms < INT64_MAX ? before_ms : INT64_MAX), U64(max)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_AWAY_UNUSED);
-    bind_text(s, 1, place, strlen(place));
-    bind_u64(s, 2, state);
-    bind_u64(s, 3, before_ms < INT64_MAX ? before_ms : INT64_MAX);
-    bind_u64(s, 4, max);
-    rc = meta_read_rows(db, STMT_AWAY_UNUSED, s, sizeof **out, away_row,
-                        away_drop, (void **)out, count, err);
-    meta_read_end(one, db);
-    return rc;
+    return QUERY_ROWS(q, away_row, away_drop, out, count);
 }
 
 void meta_away_rows_free(struct meta_away_row *rows, size_t count)
@@ -162,17 +131,10 @@ static void class_drop(void *row)
 int meta_classes(struct meta *m, bool local, struct meta_class **out,
                  size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    int rc = begin(m, local, &db, err);
+    struct query q = meta_query_as(
+        m, local, err, SQL("SELECT name, document FROM class ORDER BY name"));
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_rows(db, STMT_CLASS_LIST, meta_db_stmt(db, STMT_CLASS_LIST),
-                        sizeof **out, class_row, class_drop, (void **)out,
-                        count, err);
-    meta_read_end(m, db);
-    return rc;
+    return QUERY_ROWS(q, class_row, class_drop, out, count);
 }
 
 void meta_classes_free(struct meta_class *list, size_t count)

@@ -18,41 +18,27 @@ static void hollow_row(sqlite3_stmt *s, void *row)
 int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
                      struct meta_hollow **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q =
+        meta_query(one, err,
+                   SQL("SELECT hi, lo, share FROM hollow WHERE share >= ?1"
+                       " ORDER BY share DESC LIMIT ?2",
+                       U64(share), U64(max)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_HOLLOW_LIST);
-    bind_u64(s, 1, share);
-    bind_u64(s, 2, max);
-    rc = meta_read_rows(db, STMT_HOLLOW_LIST, s, sizeof **out, hollow_row, NULL,
-                        (void **)out, count, err);
-    meta_read_end(one, db);
-    return rc;
+    return QUERY_ROWS(q, hollow_row, NULL, out, count);
 }
 
 int meta_hollow_older(struct meta *one, uint64_t after_hi, uint64_t before_ms,
                       size_t max, struct meta_hollow **out, size_t *count,
                       struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(one, &db, err);
+    /* A run's id begins with its time. */
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT hi, lo, share FROM hollow WHERE hi > ?1 AND hi < ?2"
+            " ORDER BY hi LIMIT ?3",
+            U64(after_hi), U64(before_ms << 16), U64(max)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_HOLLOW_BETWEEN);
-    bind_u64(s, 1, after_hi);
-    bind_u64(s, 2, before_ms << 16); /* a run's id begins with its time */
-    bind_u64(s, 3, max);
-    rc = meta_read_rows(db, STMT_HOLLOW_BETWEEN, s, sizeof **out, hollow_row,
-                        NULL, (void **)out, count, err);
-    meta_read_end(one, db);
-    return rc;
+    return QUERY_ROWS(q, hollow_row, NULL, out, count);
 }
 
 static void bundled_row(sqlite3_stmt *s, void *row)
@@ -73,20 +59,13 @@ static void bundled_drop(void *row)
 int meta_bundled_list(struct meta *one, uint64_t hi, uint64_t lo,
                       struct meta_bundled **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT b.id, b.content FROM bundled JOIN body b ON b.id = body"
+            " WHERE hi = ?1 AND lo = ?2",
+            U64(hi), U64(lo)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_BUNDLED_LIST);
-    bind_u64(s, 1, hi);
-    bind_u64(s, 2, lo);
-    rc = meta_read_rows(db, STMT_BUNDLED_LIST, s, sizeof **out, bundled_row,
-                        bundled_drop, (void **)out, count, err);
-    meta_read_end(one, db);
-    return rc;
+    return QUERY_ROWS(q, bundled_row, bundled_drop, out, count);
 }
 
 int meta_bundled_find(struct meta *m, struct meta_bundled *list, size_t count,
@@ -97,16 +76,15 @@ int meta_bundled_find(struct meta *m, struct meta_bundled *list, size_t count,
     int rc = meta_read_begin(one, &db, err);
 
     for (size_t i = 0; i < count && rc == 0; i++) {
-        sqlite3_stmt *s = meta_db_stmt(db, STMT_BODY_GET);
-        bind_u64(s, 1, list[i].body);
-        if (meta_read_step(db, s, &rc, err) == 1 &&
-            column_u64(s, 0) == COMMAND_MANIFEST) {
-            const struct command_bytes manifest = column_bytes(s, 2);
+        struct query q = lookup_body(db, err, list[i].body);
+        if (query_next(&q) && column_u64(q.row, 0) == COMMAND_MANIFEST) {
+            const struct command_bytes manifest = column_bytes(q.row, 2);
             if (command_is_slice(&manifest)) {
                 list[i].manifest =
-                    meta_column_bytes(s, 2, &list[i].manifest_len);
+                    meta_column_bytes(q.row, 2, &list[i].manifest_len);
             }
         }
+        rc = query_close(&q);
     }
     meta_read_end(one, db);
     return rc;

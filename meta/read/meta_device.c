@@ -15,11 +15,16 @@ static char *text_of(sqlite3_stmt *s, int at, size_t *len)
     return meta_column_text(s, at);
 }
 
+#define DEVICES                                                          \
+    "SELECT d.name, d.number, d.state, d.created, d.enrolled, d.policy," \
+    " d.settings, d.expires, d.fingerprint, f.floor, r.seen, r.report"   \
+    " FROM device d LEFT JOIN device_floor f USING (number)"             \
+    " LEFT JOIN device_report r USING (number)"
+
 /* Columns as DEVICE_SELECT has them. */
 static void device_row(sqlite3_stmt *s, void *row)
 {
     struct meta_device *d = row;
-    size_t name_len = (size_t)sqlite3_column_bytes(s, 0);
 
     *d = (struct meta_device){
         .number = column_u64(s, 1),
@@ -30,13 +35,10 @@ static void device_row(sqlite3_stmt *s, void *row)
         .floor = column_u64(s, 9),
         .seen_ms = column_u64(s, 10),
     };
-    name_len = name_len < META_DEVICE_MAX ? name_len : META_DEVICE_MAX;
-    memcpy(d->name, sqlite3_column_text(s, 0), name_len);
+    column_text(s, 0, d->name, META_DEVICE_MAX);
     d->policy = text_of(s, 5, &d->policy_len);
     d->settings = text_of(s, 6, &d->settings_len);
-    if (sqlite3_column_bytes(s, 8) == META_FINGERPRINT) {
-        memcpy(d->fingerprint, sqlite3_column_blob(s, 8), META_FINGERPRINT);
-    }
+    column_fixed(s, 8, d->fingerprint, META_FINGERPRINT);
     if (sqlite3_column_type(s, 11) != SQLITE_NULL) {
         d->report = text_of(s, 11, &d->report_len);
     }
@@ -51,99 +53,56 @@ void meta_device_free(struct meta_device *d)
 }
 
 /* The one row of a bound statement. */
-static int only_row(struct meta_db *db, enum meta_statement name,
-                    sqlite3_stmt *s, struct meta_device *out, struct err *err)
+static int read_device(struct query q, struct meta_device *out)
 {
-    int rc = 0;
-    int step = meta_read_step(db, s, &rc, err);
-
-    if (step == 1) {
-        device_row(s, out);
-    } else if (step == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no such device");
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no such device")) {
+        device_row(q.row, out);
     }
-    meta_db_done(db, name);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_device_get(struct meta *m, const char *name, struct meta_device *out,
                     struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc == 0) {
-        s = meta_db_stmt(db, STMT_DEVICE_GET);
-        bind_text(s, 1, name, strlen(name));
-        rc = only_row(db, STMT_DEVICE_GET, s, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return read_device(
+        meta_query(m, err, SQL(DEVICES " WHERE d.name = ?1", STRING(name))),
+        out);
 }
 
 int meta_device_local(struct meta *m, uint64_t number, struct meta_device *out,
                       struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err);
+    struct query q = meta_query_as(
+        m, READ_LOCAL, err,
+        SQL(DEVICES " WHERE d.number = ?1 AND d.number <> 0", U64(number)));
 
-    if (rc == 0) {
-        s = meta_db_stmt(db, STMT_DEVICE_BY_NUMBER);
-        bind_u64(s, 1, number);
-        rc = only_row(db, STMT_DEVICE_BY_NUMBER, s, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return read_device(q, out);
 }
 
 int meta_device_by_key(struct meta *m,
                        const uint8_t fingerprint[META_FINGERPRINT],
                        struct meta_device *out, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s, *row;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q = meta_query(
+        m, err,
+        SQL(DEVICES " WHERE fingerprint = ?1 AND fingerprint IS NOT NULL",
+            BLOB_OF(fingerprint, META_FINGERPRINT)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_DEVICE_BY_KEY);
-    bind_bytes(s, 1, fingerprint, META_FINGERPRINT);
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        row = meta_db_stmt(db, STMT_DEVICE_GET);
-        bind_text(row, 1, sqlite3_column_text(s, 0),
-                  (size_t)sqlite3_column_bytes(s, 0));
-        rc = only_row(db, STMT_DEVICE_GET, row, out, err);
-    } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no such device");
-    }
-    meta_db_done(db, STMT_DEVICE_BY_KEY);
-    meta_read_end(m, db);
-    return rc;
+    return read_device(q, out);
 }
 
 int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
                      uint64_t *expires_ms, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT expires FROM device WHERE code = ?1 AND code IS NOT NULL",
+            BLOB_OF(code_hash, META_CODE_HASH)));
 
-    if (rc != 0) {
-        return rc;
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no such enrolment code")) {
+        *expires_ms = column_u64(q.row, 0);
     }
-    s = meta_db_stmt(db, STMT_DEVICE_BY_CODE);
-    bind_bytes(s, 1, code_hash, META_CODE_HASH);
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        *expires_ms = column_u64(s, 2);
-    } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no such enrolment code");
-    }
-    meta_db_done(db, STMT_DEVICE_BY_CODE);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
 }
 
 static void device_drop(void *row)
@@ -151,68 +110,60 @@ static void device_drop(void *row)
     meta_device_free(row);
 }
 
+#define SAID(field) \
+    "iif(json_valid(said), json_extract(said, '$." field "'), 0)"
+#define SUM_SAID(field) "ifnull(sum(CAST(" SAID(field) " AS INTEGER)), 0)"
+/* clang-format off */
+#define FLEET                                                                 \
+    "WITH enrolled AS (SELECT seen, CAST(report AS TEXT) AS said"             \
+    " FROM device LEFT JOIN device_report USING (number) WHERE state = 1)"    \
+    " SELECT count(*), ifnull(sum(ifnull(seen, 0) < ?1), 0), "                \
+    SUM_SAID("backlog_objects") ", " SUM_SAID("backlog_bytes") ","            \
+    " total(" SAID("shed") "), total(" SAID("rejected") "),"                  \
+    " total(" SAID("damaged") ") FROM enrolled"
+/* clang-format on */
+
 int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
                      struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err);
+    struct query q =
+        meta_query_as(m, READ_LOCAL, err, SQL(FLEET, U64(since_ms)));
 
-    if (rc != 0) {
-        return rc;
+    if (query_next(&q)) {
+        *out = (struct meta_fleet){.devices = column_u64(q.row, 0),
+                                   .silent = column_u64(q.row, 1),
+                                   .backlog_objects = column_u64(q.row, 2),
+                                   .backlog_bytes = column_u64(q.row, 3),
+                                   .shed_objects = column_u64(q.row, 4),
+                                   .rejected_objects = column_u64(q.row, 5),
+                                   .damaged_objects = column_u64(q.row, 6)};
     }
-    s = meta_db_stmt(db, STMT_FLEET);
-    bind_u64(s, 1, since_ms);
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        *out = (struct meta_fleet){.devices = column_u64(s, 0),
-                                   .silent = column_u64(s, 1),
-                                   .backlog_objects = column_u64(s, 2),
-                                   .backlog_bytes = column_u64(s, 3),
-                                   .shed_objects = column_u64(s, 4),
-                                   .rejected_objects = column_u64(s, 5),
-                                   .damaged_objects = column_u64(s, 6)};
-    }
-    meta_db_done(db, STMT_FLEET);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
 }
 
 /* Releases @db. */
-static int list_devices(struct meta *m, struct meta_db *db, const char *after,
+static int list_devices(struct meta *m, bool local, const char *after,
                         size_t max, struct meta_device **out, size_t *count,
                         struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_DEVICE_LIST);
-    void *rows;
-    int rc;
+    struct query q =
+        meta_query_as(m, local, err,
+                      SQL(DEVICES " WHERE d.name > ?1 ORDER BY d.name LIMIT ?2",
+                          STRING(after), U64(max)));
 
-    bind_text(s, 1, after, strlen(after));
-    bind_u64(s, 2, max);
-    rc = meta_read_rows(db, STMT_DEVICE_LIST, s, sizeof **out, device_row,
-                        device_drop, &rows, count, err);
-    meta_read_end(m, db);
-    if (rc == 0) {
-        *out = rows;
-    }
-    return rc;
+    return QUERY_ROWS(q, device_row, device_drop, out, count);
 }
 
 int meta_devices(struct meta *m, const char *after, size_t max,
                  struct meta_device **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_read_begin(m, &db, err);
-
-    return rc == 0 ? list_devices(m, db, after, max, out, count, err) : rc;
+    return list_devices(m, false, after, max, out, count, err);
 }
 
 int meta_devices_local(struct meta *m, const char *after, size_t max,
                        struct meta_device **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err);
-
-    return rc == 0 ? list_devices(m, db, after, max, out, count, err) : rc;
+    return list_devices(m, READ_LOCAL, after, max, out, count, err);
 }
 
 /* ---- groups ---- */
@@ -227,17 +178,17 @@ bool meta_knows_updates(const struct meta *m)
     return meta_format(m) >= format_of_command(COMMAND_DEVICE_GROUP_IF);
 }
 
+#define GROUPS "SELECT name, defaults, policy, expires, uses FROM device_group"
+
 static void group_row(sqlite3_stmt *s, void *row)
 {
     struct meta_device_group *g = row;
-    size_t name_len = (size_t)sqlite3_column_bytes(s, 0);
 
     *g = (struct meta_device_group){.defaults = meta_column_text(s, 1),
                                     .policy = meta_column_text(s, 2),
                                     .code_expires_ms = column_u64(s, 3),
                                     .code_uses = column_u64(s, 4)};
-    memcpy(g->name, sqlite3_column_text(s, 0),
-           name_len < META_DEVICE_MAX ? name_len : META_DEVICE_MAX);
+    column_text(s, 0, g->name, META_DEVICE_MAX);
 }
 
 void meta_device_group_free(struct meta_device_group *g)
@@ -252,67 +203,38 @@ static void group_drop(void *row)
     meta_device_group_free(row);
 }
 
-/* Finds a group by @name, or by @code_hash if @name is NULL. */
-static int find_group(struct meta *m, const char *name,
-                      const uint8_t *code_hash, struct meta_device_group *out,
-                      struct err *err)
+static int read_group(struct query q, struct meta_device_group *out)
 {
-    enum meta_statement which =
-        name != NULL ? STMT_DEVICE_GROUP_GET : STMT_DEVICE_GROUP_BY_CODE;
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc != 0) {
-        return rc;
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no such group")) {
+        group_row(q.row, out);
     }
-    s = meta_db_stmt(db, which);
-    if (name != NULL) {
-        bind_text(s, 1, name, strlen(name));
-    } else {
-        bind_bytes(s, 1, code_hash, META_CODE_HASH);
-    }
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        group_row(s, out);
-    } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no such group");
-    }
-    meta_db_done(db, which);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_device_group_get(struct meta *m, const char *name,
                           struct meta_device_group *out, struct err *err)
 {
-    return find_group(m, name, NULL, out, err);
+    return read_group(
+        meta_query(m, err, SQL(GROUPS " WHERE name = ?1", STRING(name))), out);
 }
 
 int meta_device_group_by_code(struct meta *m,
                               const uint8_t code_hash[META_CODE_HASH],
                               struct meta_device_group *out, struct err *err)
 {
-    return find_group(m, NULL, code_hash, out, err);
+    struct query q = meta_query(
+        m, err,
+        SQL(GROUPS " WHERE code = ?1", BLOB_OF(code_hash, META_CODE_HASH)));
+
+    return read_group(q, out);
 }
 
 int meta_device_groups(struct meta *m, struct meta_device_group **out,
                        size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    void *rows;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q = meta_query(m, err, SQL(GROUPS " ORDER BY name"));
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_rows(db, STMT_DEVICE_GROUP_LIST,
-                        meta_db_stmt(db, STMT_DEVICE_GROUP_LIST), sizeof **out,
-                        group_row, group_drop, &rows, count, err);
-    meta_read_end(m, db);
-    if (rc == 0) {
-        *out = rows;
-    }
-    return rc;
+    return QUERY_ROWS(q, group_row, group_drop, out, count);
 }
 
 /* ---- deliveries ---- */
@@ -321,14 +243,11 @@ int meta_device_groups(struct meta *m, struct meta_device_group **out,
 static uint64_t floor_on(struct meta_db *db, uint64_t number, int *rc,
                          struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_FLOOR_GET);
-    uint64_t floor = 0;
+    uint64_t floor;
 
-    bind_u64(s, 1, number);
-    if (meta_read_step(db, s, rc, err) == 1) {
-        floor = column_u64(s, 0);
-    }
-    meta_db_done(db, STMT_FLOOR_GET);
+    *rc = sql_number(
+        db, err, &floor,
+        SQL("SELECT floor FROM device_floor WHERE number = ?1", U64(number)));
     return floor == META_FLOOR_ENDED ? 0 : floor;
 }
 
@@ -352,19 +271,19 @@ uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told)
 static int check_mark(struct meta_db *db, const struct command_more *delivery,
                       struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_MARK_GET);
-    int rc = 0;
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT mark FROM delivered_mark WHERE device = ?1"
+                     " AND sequence = ?2",
+                     U64(delivery->device), U64(delivery->sequence)));
 
-    bind_u64(s, 1, delivery->device);
-    bind_u64(s, 2, delivery->sequence);
-    if (meta_read_step(db, s, &rc, err) == 1 &&
-        column_u64(s, 0) != delivery->mark) {
-        rc = err_set(err, ERR_MISMATCH,
-                     "the device has already delivered a different object with "
-                     "this sequence number");
+    if (query_next(&q) && column_u64(q.row, 0) != delivery->mark) {
+        q.status =
+            err_set(err, ERR_MISMATCH,
+                    "the device has already delivered a different object with "
+                    "this sequence number");
     }
-    meta_db_done(db, STMT_MARK_GET);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
@@ -373,7 +292,6 @@ int meta_delivered(struct meta *m, const char *bucket, const char *key,
 {
     struct meta *one = meta_at_key(m, bucket, key);
     struct meta_db *db;
-    sqlite3_stmt *s;
     uint64_t floor;
     int rc = meta_read_begin(one, &db, err);
 
@@ -383,11 +301,10 @@ int meta_delivered(struct meta *m, const char *bucket, const char *key,
     floor = floor_on(db, delivery->device, &rc, err);
     *yes = delivery->sequence < floor || delivery->sequence < delivery->floor;
     if (rc == 0 && !*yes) {
-        s = meta_db_stmt(db, STMT_DELIVERED_GET);
-        bind_u64(s, 1, delivery->device);
-        bind_u64(s, 2, delivery->sequence);
-        *yes = meta_read_step(db, s, &rc, err) == 1;
-        meta_db_done(db, STMT_DELIVERED_GET);
+        rc = sql_has(
+            db, err, yes,
+            SQL("SELECT 1 FROM delivered WHERE device = ?1 AND sequence = ?2",
+                U64(delivery->device), U64(delivery->sequence)));
     }
     if (rc == 0 && *yes && delivery->mark != 0) {
         rc = check_mark(db, delivery, err);

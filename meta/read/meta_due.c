@@ -14,7 +14,6 @@ int meta_due_changes(struct meta *one, const char *bucket, size_t count,
                      uint64_t *number, struct err *err)
 {
     struct meta_db *db;
-    sqlite3_stmt *s;
     uint64_t id;
     int rc = meta_read_begin(one, &db, err);
 
@@ -23,13 +22,11 @@ int meta_due_changes(struct meta *one, const char *bucket, size_t count,
     }
     rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
-        s = meta_db_stmt(db, STMT_CHANGED_NEXT);
-        bind_u64(s, 1, id);
-        bind_u64(s, 2, count);
-        if (meta_read_step(db, s, &rc, err) == 1) {
-            *number = column_u64(s, 0);
-        }
-        meta_db_done(db, STMT_CHANGED_NEXT);
+        rc = sql_number(
+            db, err, number,
+            SQL("SELECT ifnull(max(number), 0) FROM (SELECT number FROM changed"
+                " WHERE bucket = ?1 ORDER BY number LIMIT ?2)",
+                U64(id), U64(count)));
     }
     meta_read_end(one, db);
     return rc;
@@ -90,11 +87,9 @@ static int add_key(struct reader *r, struct err *err)
 
 static int read_keys(struct reader *r, uint64_t until, struct err *err)
 {
-    enum meta_statement name =
-        r->by == META_DUE_BY_TIME ? STMT_DUE_FROM : STMT_CHANGED_FROM;
     struct meta_due_place *place = r->place;
     uint64_t id;
-    sqlite3_stmt *s;
+    struct query q;
     int rc = meta_read_bucket(r->db, r->bucket, &id, err);
 
     if (rc == 0 && place->version != 0) {
@@ -103,23 +98,23 @@ static int read_keys(struct reader *r, uint64_t until, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    s = meta_db_stmt(r->db, name);
-    bind_u64(s, 1, id);
-    bind_u64(s, 2, until);
-    bind_u64(s, 3, place->at);
-    if (r->by == META_DUE_BY_TIME) { /* else the number is the key's alone */
-        bind_bytes(s, 4, place->key, strlen(place->key));
+    /* A change's number is that of one key alone. */
+    q = sql_open(
+        r->db, err,
+        r->by == META_DUE_BY_TIME
+            ? SQL("SELECT at, key FROM due WHERE bucket = ?1 AND at <= ?2"
+                  " AND (at, key) > (?3, ?4) ORDER BY at, key",
+                  U64(id), U64(until), U64(place->at), STRING_BLOB(place->key))
+            : SQL("SELECT max(number), key FROM changed WHERE bucket = ?1"
+                  " AND number <= ?2 GROUP BY key HAVING max(number) > ?3"
+                  " ORDER BY 1",
+                  U64(id), U64(until), U64(place->at)));
+    while (r->out->count < r->max && query_next(&q)) {
+        place->at = column_u64(q.row, 0);
+        column_text(q.row, 1, place->key, sizeof place->key - 1);
+        q.status = add_key(r, err);
     }
-    while (rc == 0 && r->out->count < r->max &&
-           meta_read_step(r->db, s, &rc, err) == 1) {
-        size_t len = (size_t)sqlite3_column_bytes(s, 1);
-        place->at = column_u64(s, 0);
-        memcpy(place->key, sqlite3_column_blob(s, 1), len);
-        place->key[len] = '\0';
-        rc = add_key(r, err);
-    }
-    meta_db_done(r->db, name);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_due_list(struct meta *one, const char *bucket, enum meta_due_by by,

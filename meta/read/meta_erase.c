@@ -29,6 +29,11 @@ static void *append_rows(void *list, size_t *count, void *more,
 
 /* ---- requests ---- */
 
+#define ERASURES                                                       \
+    "SELECT id, bucket, selector, key, version, field, value, reason," \
+    " who, created, state, versions, keys, bytes, held, retained,"     \
+    " until, digest, done, entry FROM erasure"
+
 /* Columns as ERASURE_SELECT has them. */
 static void erase_row(sqlite3_stmt *s, void *row)
 {
@@ -55,9 +60,7 @@ static void erase_row(sqlite3_stmt *s, void *row)
         .done_ms = column_u64(s, 18),
         .entry = column_u64(s, 19),
     };
-    if (sqlite3_column_bytes(s, 17) == META_ERASE_DIGEST) {
-        memcpy(e->digest, sqlite3_column_blob(s, 17), META_ERASE_DIGEST);
-    }
+    column_fixed(s, 17, e->digest, META_ERASE_DIGEST);
 }
 
 void meta_erase_free(struct meta_erase *e)
@@ -111,19 +114,6 @@ int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
     return rc;
 }
 
-/* Read the rows of a bound statement, and give the connection back. */
-static int rows_of(struct meta *m, struct meta_db *db, enum meta_statement name,
-                   sqlite3_stmt *s, size_t size,
-                   void (*read)(sqlite3_stmt *s, void *row),
-                   void (*drop)(void *row), void **out, size_t *count,
-                   struct err *err)
-{
-    int rc = meta_read_rows(db, name, s, size, read, drop, out, count, err);
-
-    meta_read_end(m, db);
-    return rc;
-}
-
 /* ---- shares of other partitions ---- */
 
 static void add_share(struct meta_erase *e, const struct meta_erase *share,
@@ -160,13 +150,13 @@ static int add_shares_of(struct meta *m, unsigned partition,
         return rc;
     }
     for (size_t i = 0; i < count && rc == 0; i++) {
-        sqlite3_stmt *s = meta_db_stmt(db, STMT_ERASURE_GET);
+        struct query q =
+            sql_open(db, err, SQL(ERASURES " WHERE id = ?1", U64(list[i].id)));
         struct meta_erase share = {.id = 0};
-        bind_u64(s, 1, list[i].id);
-        if (meta_read_step(db, s, &rc, err) == 1) {
-            erase_row(s, &share);
+        if (query_next(&q)) {
+            erase_row(q.row, &share);
         }
-        meta_db_done(db, STMT_ERASURE_GET);
+        rc = query_close(&q);
         add_share(&list[i], &share, partition);
         meta_erase_free(&share);
     }
@@ -220,31 +210,22 @@ static int add_shares(struct meta *m, bool digests, struct meta_erase *list,
     return rc;
 }
 
-static int list_of(struct meta *m, enum meta_statement name, uint64_t after,
-                   size_t max, struct meta_erase **out, size_t *count,
-                   struct err *err)
+static int list_of(struct meta *m, bool all, uint64_t after, size_t max,
+                   struct meta_erase **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    void *rows = NULL;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q =
+        meta_query(m, err,
+                   all ? SQL(ERASURES " WHERE id > ?1 ORDER BY id LIMIT ?2",
+                             U64(after), U64(max))
+                       : SQL(ERASURES " WHERE state IN (1, 2) AND id > ?1"
+                                      " ORDER BY id LIMIT ?2",
+                             U64(after), U64(max)));
+    int rc = QUERY_ROWS(q, erase_row, drop_erase, out, count);
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, name);
-    bind_u64(s, 1, after);
-    bind_u64(s, 2, max);
-    rc = rows_of(m, db, name, s, sizeof **out, erase_row, drop_erase, &rows,
-                 count, err);
-    if (rc == 0) {
-        rc = add_shares(m, name == STMT_ERASURE_LIST, rows, *count, err);
-        if (rc != 0) {
-            free(rows);
-            *count = 0;
-            return rc;
-        }
-        *out = rows;
+    if (rc == 0 && (rc = add_shares(m, all, *out, *count, err)) != 0) {
+        free(*out);
+        *out = NULL;
+        *count = 0;
     }
     return rc;
 }
@@ -252,13 +233,13 @@ static int list_of(struct meta *m, enum meta_statement name, uint64_t after,
 int meta_erase_list(struct meta *m, uint64_t after, size_t max,
                     struct meta_erase **out, size_t *count, struct err *err)
 {
-    return list_of(m, STMT_ERASURE_LIST, after, max, out, count, err);
+    return list_of(m, true, after, max, out, count, err);
 }
 
 int meta_erase_pending(struct meta *m, uint64_t after, size_t max,
                        struct meta_erase **out, size_t *count, struct err *err)
 {
-    return list_of(m, STMT_ERASURE_PENDING, after, max, out, count, err);
+    return list_of(m, false, after, max, out, count, err);
 }
 
 /* ---- what was erased ---- */
@@ -303,19 +284,15 @@ static int append_erased(struct meta *one, uint64_t id,
                          struct meta_erased **list, size_t *count,
                          struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    void *rows = NULL;
-    size_t more = 0;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q =
+        meta_query(one, err,
+                   SQL("SELECT key, version, size, etag, how FROM erased"
+                       " WHERE request = ?1 ORDER BY n",
+                       U64(id)));
+    struct meta_erased *rows;
+    size_t more;
+    int rc = QUERY_ROWS(q, erased_row, drop_erased, &rows, &more);
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_ERASED_LIST);
-    bind_u64(s, 1, id);
-    rc = rows_of(one, db, STMT_ERASED_LIST, s, sizeof **list, erased_row,
-                 drop_erased, &rows, &more, err);
     *list = append_rows(*list, count, rows, more, sizeof **list);
     return rc;
 }
@@ -362,16 +339,12 @@ int meta_erase_cleaned(struct meta *m, struct meta_erase_clean **out,
     int rc = 0;
 
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        struct meta *one = meta_partition(m, i);
-        struct meta_db *db;
-        size_t more = 0, from = n;
-        void *rows = NULL;
-        rc = meta_read_begin(one, &db, err);
-        if (rc == 0) {
-            rc = rows_of(one, db, STMT_ERASE_CLEAN_LIST,
-                         meta_db_stmt(db, STMT_ERASE_CLEAN_LIST), sizeof *list,
-                         clean_row, NULL, &rows, &more, err);
-        }
+        struct query q =
+            meta_query(meta_partition(m, i), err,
+                       SQL("SELECT server, upto FROM erase_clean"));
+        struct meta_erase_clean *rows;
+        size_t more, from = n;
+        rc = QUERY_ROWS(q, clean_row, NULL, &rows, &more);
         list = append_rows(list, &n, rows, more, sizeof *list);
         for (; from < n; from++) {
             list[from].partition = i;

@@ -6,7 +6,6 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -80,19 +79,19 @@ void meta_events_free(struct meta_event *list, size_t count)
 static int targets_of(struct meta *one, struct meta_event_target **out,
                       size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    void *rows = NULL;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT name, url, secret, created, room, waiting, sent, lost,"
+            " sent_at, trouble, trouble_since,"
+            " (SELECT users FROM event_users WHERE target = name),"
+            " (SELECT sum(waiting) FROM event_hold WHERE target = name),"
+            " (SELECT count(*) FROM event_refused"
+            " WHERE target = name AND retry = 0),"
+            " (SELECT count(*) FROM event_refused"
+            " WHERE target = name AND retry = 1)"
+            " FROM event_target ORDER BY name"));
 
-    if (rc == 0) {
-        rc = meta_read_rows(db, STMT_EVENT_TARGET_LIST,
-                            meta_db_stmt(db, STMT_EVENT_TARGET_LIST),
-                            sizeof **out, target_row, target_drop, &rows, count,
-                            err);
-        meta_read_end(one, db);
-    }
-    *out = rows;
-    return rc;
+    return QUERY_ROWS(q, target_row, target_drop, out, count);
 }
 
 /* What another partition has of the target. */
@@ -143,21 +142,13 @@ int meta_event_targets(struct meta *m, struct meta_event_target **out,
 int meta_events(struct meta *m, const char *target, size_t max,
                 struct meta_event **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    void *rows = NULL;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q =
+        meta_query(m, err,
+                   SQL("SELECT number, content FROM event WHERE target = ?1"
+                       " ORDER BY number LIMIT ?2",
+                       STRING(target), U64(max)));
 
-    if (rc == 0) {
-        s = meta_db_stmt(db, STMT_EVENT_LIST);
-        bind_text(s, 1, target, strlen(target));
-        bind_u64(s, 2, max);
-        rc = meta_read_rows(db, STMT_EVENT_LIST, s, sizeof **out, event_row,
-                            event_drop, &rows, count, err);
-        meta_read_end(m, db);
-    }
-    *out = rows;
-    return rc;
+    return QUERY_ROWS(q, event_row, event_drop, out, count);
 }
 
 int meta_refused_events(struct meta *m, const char *target, uint64_t from,
@@ -166,20 +157,13 @@ int meta_refused_events(struct meta *m, const char *target, uint64_t from,
                                    const struct meta_refused_event *e),
                         void *arg, struct err *err)
 {
-    struct meta_db *db;
-    struct query q;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q =
+        meta_query(m, err,
+                   SQL("SELECT number, content, time, reason FROM event_refused"
+                       " WHERE target = ?1 AND retry = 0 AND number >= ?2"
+                       " ORDER BY number LIMIT ?3",
+                       STRING(target), U64(from), U64(max)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    q = query_open(db, err,
-                   "SELECT number, content, time, reason FROM event_refused"
-                   " WHERE target = ?1 AND retry = 0 AND number >= ?2"
-                   " ORDER BY number LIMIT ?3");
-    bind_text(q.row, 1, target, strlen(target));
-    bind_u64(q.row, 2, from);
-    bind_u64(q.row, 3, max);
     while (query_next(&q)) {
         struct meta_refused_event e = {
             .time_ms = column_u64(q.row, 2),
@@ -188,42 +172,28 @@ int meta_refused_events(struct meta *m, const char *target, uint64_t from,
         fn(arg, &e);
         event_drop(&e.event);
     }
-    rc = query_close(&q);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
+}
+
+static void hold_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_event_hold *h = row;
+
+    column_text(s, 0, h->bucket, sizeof h->bucket - 1);
+    h->releasing = column_u64(s, 1) != 0;
 }
 
 int meta_event_holds(struct meta *m, const char *target,
                      struct meta_event_hold **out, size_t *count,
                      struct err *err)
 {
-    struct buf rows = {0};
-    struct meta_db *db;
-    struct query q;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT bucket, releasing FROM event_hold WHERE target = ?1"
+            " ORDER BY bucket",
+            STRING(target)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    q = query_open(db, err,
-                   "SELECT bucket, releasing FROM event_hold WHERE target = ?1"
-                   " ORDER BY bucket");
-    bind_text(q.row, 1, target, strlen(target));
-    while (query_next(&q)) {
-        struct meta_event_hold h = {.releasing = column_u64(q.row, 1) != 0};
-        snprintf(h.bucket, sizeof h.bucket, "%s",
-                 (const char *)sqlite3_column_text(q.row, 0));
-        buf_append(&rows, &h, sizeof h);
-    }
-    rc = query_close(&q);
-    meta_read_end(m, db);
-    if (rc != 0) {
-        buf_free(&rows);
-        return rc;
-    }
-    *out = (void *)rows.data;
-    *count = rows.len / sizeof **out;
-    return 0;
+    return QUERY_ROWS(q, hold_row, NULL, out, count);
 }
 
 void meta_on_events(struct meta *m, void (*fn)(void *arg), void *arg)

@@ -3,15 +3,14 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "meta/db/query.h"
 #include "meta/read/meta_erase.h"
 #include "meta/read/meta_internal.h"
 
 static int read_rows(struct meta_db *db, struct meta_follows *out,
                      struct err *err)
 {
-    struct query q = query_open(
-        db, err, "SELECT * FROM follow ORDER BY remote = '', url, path");
+    struct query q = sql_open(
+        db, err, SQL("SELECT * FROM follow ORDER BY remote = '', url, path"));
 
     while (query_next(&q)) {
         struct meta_follow *f;
@@ -24,8 +23,7 @@ static int read_rows(struct meta_db *db, struct meta_follows *out,
                                   .copied_ms = column_u64(q.row, 5),
                                   .wiped = column_u64(q.row, 6),
                                   .whole = column_u64(q.row, 7)};
-        buf_append(&f->author, sqlite3_column_blob(q.row, 3),
-                   (size_t)sqlite3_column_bytes(q.row, 3));
+        column_append(q.row, 3, &f->author);
     }
     if (out->count > 0 && out->items[0].remote[0] != '\0') {
         out->active = &out->items[0];
@@ -60,13 +58,9 @@ _Static_assert(META_ERASE_DONE == 3, "it is in the query below");
 
 int meta_follow_erased(struct meta *m, uint64_t *out, struct err *err)
 {
-    struct meta_db *db = NULL;
-    int rc = meta_readers_take(meta_readers_of(meta_first(m)), &db, err);
+    struct query q =
+        meta_query_as(meta_first(m), READ_LOCAL, err,
+                      SQL("SELECT max(entry) FROM erasure WHERE state = 3"));
 
-    if (rc == 0) {
-        rc = query_number(db, "SELECT max(entry) FROM erasure WHERE state = 3",
-                          out, err);
-    }
-    meta_read_end(meta_first(m), db);
-    return rc;
+    return query_number(q, out);
 }

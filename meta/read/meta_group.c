@@ -12,66 +12,52 @@ static void drop(void *row)
     meta_user_free(row);
 }
 
-/* @name NULL: the statement takes none. */
-static int read_list(struct meta *m, bool local, enum meta_statement which,
-                     const char *name, struct meta_user **out, size_t *count,
-                     struct err *err)
-{
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    void *rows;
-    int rc = local ? meta_readers_take(meta_readers_of(m), &db, err)
-                   : meta_read_begin(m, &db, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, which);
-    if (name != NULL) {
-        bind_text(s, 1, name, strlen(name));
-    }
-    rc = meta_read_rows(db, which, s, sizeof **out, meta_user_row, drop, &rows,
-                        count, err);
-    meta_read_end(m, db);
-    if (rc == 0) {
-        *out = rows;
-    }
-    return rc;
-}
-
 int meta_groups(struct meta *m, struct meta_user **out, size_t *count,
                 struct err *err)
 {
-    return read_list(m, false, STMT_GROUP_LIST, NULL, out, count, err);
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT name, created, policy FROM user_group ORDER BY name"));
+
+    return QUERY_ROWS(q, meta_user_row, drop, out, count);
 }
 
 int meta_group_get(struct meta *m, const char *name, struct meta_user *out,
                    struct err *err)
 {
-    struct meta_user *rows;
-    size_t count;
-    int rc = read_list(m, false, STMT_GROUP_GET, name, &rows, &count, err);
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT name, created, policy FROM user_group WHERE name = ?1",
+            STRING(name)));
 
-    if (rc != 0) {
-        return rc;
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no group %s", name)) {
+        meta_user_row(q.row, out);
     }
-    if (count == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no group %s", name);
-    } else {
-        *out = rows[0];
-    }
-    free(rows);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_group_members(struct meta *m, const char *group,
                        struct meta_user **out, size_t *count, struct err *err)
 {
-    return read_list(m, false, STMT_GROUP_MEMBERS, group, out, count, err);
+    struct query q =
+        meta_query(m, err,
+                   SQL("SELECT u.name, u.created, u.policy FROM group_member m"
+                       " JOIN user u ON u.name = m.user WHERE m.user_group = ?1"
+                       " ORDER BY u.name",
+                       STRING(group)));
+
+    return QUERY_ROWS(q, meta_user_row, drop, out, count);
 }
 
 int meta_groups_of(struct meta *m, const char *user, bool local,
                    struct meta_user **out, size_t *count, struct err *err)
 {
-    return read_list(m, local, STMT_GROUPS_OF, user, out, count, err);
+    struct query q = meta_query_as(
+        m, local, err,
+        SQL("SELECT g.name, g.created, g.policy FROM group_member m"
+            " JOIN user_group g ON g.name = m.user_group WHERE m.user = ?1"
+            " ORDER BY g.name",
+            STRING(user)));
+
+    return QUERY_ROWS(q, meta_user_row, drop, out, count);
 }

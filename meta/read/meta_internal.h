@@ -33,6 +33,18 @@ struct meta_readers *meta_readers_of(struct meta *m);
 int meta_read_begin(struct meta *m, struct meta_db **out, struct err *err);
 void meta_read_end(struct meta *m, struct meta_db *db);
 
+/* With @local, it reads what this server has applied, without asking whether
+ * that is all that was acknowledged. */
+#define READ_LOCAL true
+int meta_read_begin_as(struct meta *m, bool local, struct meta_db **out,
+                       struct err *err);
+
+/* A read of one query. query_close gives the connection back, and also reports
+ * a failure to get one. */
+struct query meta_query(struct meta *m, struct err *err, struct sql sql);
+struct query meta_query_as(struct meta *m, bool local, struct err *err,
+                           struct sql sql);
+
 /* From now on a connection that is given back keeps its snapshot, and the next
  * read uses it again, unless meta_readers_changed was called since it began:
  * beginning and ending a read costs four system calls and two locks. */
@@ -61,19 +73,6 @@ int meta_readers_take(struct meta_readers *r, struct meta_db **out,
                       struct err *err);
 void meta_readers_give(struct meta_readers *r, struct meta_db *db);
 
-/* Step a SELECT: 1 a row, 0 none, or -1 with *@rc and @err set. */
-int meta_read_step(struct meta_db *db, sqlite3_stmt *s, int *rc,
-                   struct err *err);
-
-/* All rows of the bound @s, statement @name, as an array of @size bytes each
- * that @read fills from zeros. On failure those read go to @drop (NULL: there
- * is nothing to free). */
-int meta_read_rows(struct meta_db *db, enum meta_statement name,
-                   sqlite3_stmt *s, size_t size,
-                   void (*read)(sqlite3_stmt *s, void *row),
-                   void (*drop)(void *row), void **out, size_t *count,
-                   struct err *err);
-
 /* Copies of a column; free(). */
 char *meta_column_text(sqlite3_stmt *s, int at);
 /* Name, created and policy: a struct meta_user. */
@@ -81,12 +80,25 @@ void meta_user_row(sqlite3_stmt *s, void *row);
 /* Fills a struct meta_master_key from a row of its table. */
 void meta_master_key_row(sqlite3_stmt *s, void *row);
 uint8_t *meta_column_bytes(sqlite3_stmt *s, int at, size_t *len);
+/* Adds the rows of @q, id and manifest, of the partition @one to the array.
+ * After a failure the array is NULL and empty. */
+int meta_garbage_append(struct query q, const struct meta *one,
+                        struct meta_garbage **list, size_t *count);
 /* An etag into its array. */
 void meta_column_etag(sqlite3_stmt *s, int at, char out[META_ETAG_MAX + 1]);
 
 /* ERR_NO_BUCKET. */
 int meta_read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
                      struct err *err);
+
+/* Appends a setting or a record of the bucket, if it has one. */
+int meta_config_append(struct meta_db *db, uint64_t bucket, unsigned kind,
+                       struct buf *out, struct err *err);
+
+/* The current versions from the bytes @from on: key, size, modified, etag,
+ * attrs, seq, flags, tags, name, id. */
+struct query meta_versions_from(struct meta_db *db, struct err *err,
+                                uint64_t bucket, const void *from, size_t len);
 
 /* The lists of meta_list.c on one connection. */
 int meta_list_objects_on(struct meta_db *db, const struct meta_list_query *q,

@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
@@ -44,23 +43,14 @@ static int read_remotes(struct meta *m, const char *name,
                         struct meta_remote **out, size_t *count,
                         struct err *err)
 {
-    struct meta_db *db;
-    void *rows = NULL;
-    int rc;
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT name, url, region, access_key, secret, users, created,"
+            " ca FROM remote LEFT JOIN remote_ca ON remote = name"
+            " WHERE ?1 IS NULL OR name = ?1 ORDER BY name",
+            NULL_UNLESS(name != NULL, STRING(name))));
 
-    m = meta_first(m);
-    rc = meta_read_begin(m, &db, err);
-    if (rc == 0) {
-        sqlite3_stmt *s = meta_db_stmt(db, STMT_REMOTE_LIST);
-        if (name != NULL) {
-            bind_text(s, 1, name, strlen(name));
-        }
-        rc = meta_read_rows(db, STMT_REMOTE_LIST, s, sizeof **out, remote_row,
-                            remote_drop, &rows, count, err);
-        meta_read_end(m, db);
-    }
-    *out = rows;
-    return rc;
+    return QUERY_ROWS(q, remote_row, remote_drop, out, count);
 }
 
 int meta_remotes(struct meta *m, struct meta_remote **out, size_t *count,
@@ -137,51 +127,57 @@ void meta_links_free(struct meta_link *list, size_t count)
 static int read_ages(struct meta_db *db, uint64_t id, struct meta_queue *l,
                      struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_OWED_OLDEST);
-    int rc = 0;
+    struct query q;
+    int rc = sql_number(
+        db, err, &l->oldest_ms,
+        SQL("SELECT since FROM owed WHERE bucket = ?1 ORDER BY next, number"
+            " LIMIT 1",
+            U64(id)));
 
-    bind_u64(s, 1, id);
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        l->oldest_ms = column_u64(s, 0);
+    if (rc != 0) {
+        return rc;
     }
-    meta_db_done(db, STMT_OWED_OLDEST);
-    s = meta_db_stmt(db, STMT_OWED_FAILED);
-    bind_u64(s, 1, id);
-    if (rc == 0 && meta_read_step(db, s, &rc, err) == 1) {
-        uint64_t since = column_u64(s, 1);
-        l->failed = column_u64(s, 0);
-        l->trouble = meta_column_text(s, 2);
+    q = sql_open(
+        db, err,
+        SQL("SELECT count(*), min(since), max(trouble) FROM owed"
+            " INDEXED BY owed_failed WHERE bucket = ?1 AND trouble <> ''",
+            U64(id)));
+    if (query_next(&q)) {
+        uint64_t since = column_u64(q.row, 1);
+        l->failed = column_u64(q.row, 0);
+        l->trouble = meta_column_text(q.row, 2);
         if (l->failed > 0 && since < l->oldest_ms) {
             l->oldest_ms = since;
         }
     }
-    meta_db_done(db, STMT_OWED_FAILED);
-    return rc;
+    return query_close(&q);
 }
 
-static int read_queue(struct meta_db *db, uint64_t id, struct meta_queue *q,
+static int read_queue(struct meta_db *db, uint64_t id, struct meta_queue *l,
                       struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_LINK_WALKED);
-    int rc = 0;
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT walk, walked, owed, bytes, reached FROM link"
+                     " WHERE bucket = ?1",
+                     U64(id)));
 
-    bind_u64(s, 1, id);
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        q->walk = column_u64(s, 0);
-        q->walked = column_u64(s, 1) != 0;
-        q->owed = column_u64(s, 2);
-        q->bytes = column_u64(s, 3);
-        q->reached = meta_column_text(s, 4);
+    if (query_next(&q)) {
+        l->walk = column_u64(q.row, 0);
+        l->walked = column_u64(q.row, 1) != 0;
+        l->owed = column_u64(q.row, 2);
+        l->bytes = column_u64(q.row, 3);
+        l->reached = meta_column_text(q.row, 4);
     }
-    meta_db_done(db, STMT_LINK_WALKED);
-    return rc == 0 && q->owed > 0 ? read_ages(db, id, q, err) : rc;
+    return query_close(&q) == 0 && l->owed > 0 ? read_ages(db, id, l, err)
+                                               : q.status;
 }
 
 int meta_links(struct meta *one, struct meta_link **out, size_t *count,
                struct err *err)
 {
     struct meta_db *db;
-    void *rows = NULL;
+    struct query q;
     int rc = meta_read_begin(one, &db, err);
 
     *out = NULL;
@@ -189,9 +185,11 @@ int meta_links(struct meta *one, struct meta_link **out, size_t *count,
     if (rc != 0) {
         return rc;
     }
-    rc = meta_read_rows(db, STMT_LINK_LIST, meta_db_stmt(db, STMT_LINK_LIST),
-                        sizeof **out, link_row, link_drop, &rows, count, err);
-    *out = rows;
+    q = sql_open(
+        db, err,
+        SQL("SELECT l.bucket, b.name, b.flags & 64 <> 0 FROM link l"
+            " CROSS JOIN bucket b ON b.id = l.bucket ORDER BY b.name"));
+    rc = QUERY_ROWS(q, link_row, link_drop, out, count);
     for (size_t i = 0; rc == 0 && i < *count; i++) {
         struct meta_link *l = &(*out)[i];
         for (unsigned n = 0; rc == 0 && n < META_QUEUES; n++) {
@@ -231,88 +229,57 @@ static void owed_drop(void *row)
 int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
               struct meta_owed **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    void *rows = NULL;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT key, version, number, what, size, since, fails, next"
+            " FROM owed WHERE bucket = ?1 AND next <= ?2"
+            " ORDER BY next, number LIMIT ?3",
+            U64(id), U64(now_ms), U64(max)));
 
-    if (rc == 0) {
-        s = meta_db_stmt(db, STMT_OWED_NEXT);
-        bind_u64(s, 1, id);
-        bind_u64(s, 2, now_ms);
-        bind_u64(s, 3, max);
-        rc = meta_read_rows(db, STMT_OWED_NEXT, s, sizeof **out, owed_row,
-                            owed_drop, &rows, count, err);
-        meta_read_end(one, db);
-    }
-    *out = rows;
-    return rc;
+    return QUERY_ROWS(q, owed_row, owed_drop, out, count);
 }
 
 int meta_owed_parked(struct meta *one, uint64_t id, uint64_t parked, size_t max,
                      struct meta_owed **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    struct query q;
-    int rc = meta_read_begin(one, &db, err);
-
-    if (rc != 0) {
-        return rc;
-    }
     /* Two ranges, so that the rows between them are not read. */
-    q = query_open(
-        db, err,
-        "SELECT key, version, number, what, size, since, fails FROM owed"
-        " INDEXED BY owed_by_next"
-        " WHERE bucket = ?1 AND next >= 1 << 62 AND next < ?2 UNION ALL"
-        " SELECT key, version, number, what, size, since, fails FROM owed"
-        " INDEXED BY owed_by_next"
-        " WHERE bucket = ?1 AND next > ?2 AND next < 9223372036854775807");
-    bind_u64(q.row, 1, id);
-    bind_u64(q.row, 2, parked);
-    *out = mem_calloc(max, sizeof **out);
-    for (*count = 0; *count < max && query_next(&q); (*count)++) {
-        owed_row(q.row, &(*out)[*count]);
-    }
-    rc = query_close(&q);
-    meta_read_end(one, db);
-    if (rc != 0) {
-        while (*count > 0) {
-            owed_drop(&(*out)[--*count]);
-        }
-        free(*out);
-        *out = NULL;
-    }
-    return rc;
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT key, version, number, what, size, since, fails FROM owed"
+            " INDEXED BY owed_by_next"
+            " WHERE bucket = ?1 AND next >= 1 << 62 AND next < ?2 UNION ALL"
+            " SELECT key, version, number, what, size, since, fails FROM owed"
+            " INDEXED BY owed_by_next WHERE bucket = ?1 AND next > ?2"
+            " AND next < 9223372036854775807 LIMIT ?3",
+            U64(id), U64(parked), U64(max)));
+
+    return QUERY_ROWS(q, owed_row, owed_drop, out, count);
+}
+
+static void failed_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_failed *f = row;
+
+    owed_row(s, &f->row);
+    column_text(s, 7, f->trouble, sizeof f->trouble - 1);
+}
+
+static void failed_drop(void *row)
+{
+    owed_drop(&((struct meta_failed *)row)->row);
 }
 
 int meta_owed_failed(struct meta *one, uint64_t id, size_t max,
                      struct meta_failed **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    struct query q;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT key, version, number, what, size, since, fails,"
+            " trouble FROM owed INDEXED BY owed_failed"
+            " WHERE bucket = ?1 AND trouble <> '' AND next < 1 << 62 LIMIT ?2",
+            U64(id), U64(max)));
 
-    *out = NULL;
-    *count = 0;
-    if (rc != 0) {
-        return rc;
-    }
-    q = query_open(db, err,
-                   "SELECT key, version, number, what, size, since, fails,"
-                   " trouble FROM owed INDEXED BY owed_failed"
-                   " WHERE bucket = ?1 AND trouble <> '' AND next < 1 << 62");
-    bind_u64(q.row, 1, id);
-    *out = mem_calloc(max, sizeof **out);
-    for (; *count < max && query_next(&q); (*count)++) {
-        struct meta_failed *f = &(*out)[*count];
-        owed_row(q.row, &f->row);
-        snprintf(f->trouble, sizeof f->trouble, "%s",
-                 (const char *)sqlite3_column_text(q.row, 7));
-    }
-    rc = query_close(&q);
-    meta_read_end(one, db);
-    return rc;
+    return QUERY_ROWS(q, failed_row, failed_drop, out, count);
 }
 
 static enum meta_owed_state state_on(struct meta_db *db, const char *bucket,
@@ -320,30 +287,30 @@ static enum meta_owed_state state_on(struct meta_db *db, const char *bucket,
                                      uint64_t *walked)
 {
     enum meta_owed_state state = META_OWED_NOTHING;
-    sqlite3_stmt *s;
     uint64_t id;
     int rc = meta_read_bucket(db, bucket, &id, NULL);
 
     if (rc != 0) {
         return rc == ERR_NO_BUCKET ? state : META_OWED_PENDING;
     }
-    for (unsigned i = 0; i < META_QUEUES && state != META_OWED_FAILED; i++) {
-        s = meta_db_stmt(db, STMT_OWED_GET);
-        bind_u64(s, 1, META_QUEUE_ID(id, i));
-        bind_bytes(s, 2, key, strlen(key));
-        bind_u64(s, 3, version);
-        if (meta_read_step(db, s, &rc, NULL) == 1) {
-            state = sqlite3_column_bytes(s, 4) > 0 ? META_OWED_FAILED
-                                                   : META_OWED_PENDING;
+    for (unsigned i = 0;
+         i < META_QUEUES && rc == 0 && state != META_OWED_FAILED; i++) {
+        struct query q = sql_open(
+            db, NULL,
+            SQL("SELECT trouble FROM owed"
+                " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
+                U64(META_QUEUE_ID(id, i)), STRING_BLOB(key), U64(version)));
+        if (query_next(&q)) {
+            state = sqlite3_column_bytes(q.row, 0) > 0 ? META_OWED_FAILED
+                                                       : META_OWED_PENDING;
         }
-        meta_db_done(db, STMT_OWED_GET);
+        rc = query_close(&q);
     }
-    s = meta_db_stmt(db, STMT_LINK_WALKED);
-    bind_u64(s, 1, id);
-    if (meta_read_step(db, s, &rc, NULL) == 1 && column_u64(s, 1) != 0) {
-        *walked = column_u64(s, 0);
+    if (rc == 0) {
+        rc = sql_number(
+            db, NULL, walked,
+            SQL("SELECT walk FROM link WHERE bucket = ?1 AND walked", U64(id)));
     }
-    meta_db_done(db, STMT_LINK_WALKED);
     return rc == 0 ? state : META_OWED_PENDING;
 }
 
@@ -375,10 +342,10 @@ static int partition_owes_erasure(struct meta *one, const char *bucket,
     }
     rc = meta_read_bucket(db, bucket, &id, err);
     for (unsigned i = 0; i < META_QUEUES && rc == 0 && !*owes; i++) {
-        sqlite3_stmt *s = meta_db_stmt(db, STMT_OWED_ERASED);
-        bind_u64(s, 1, META_QUEUE_ID(id, i));
-        *owes = meta_read_step(db, s, &rc, err) == 1;
-        meta_db_done(db, STMT_OWED_ERASED);
+        rc = sql_has(
+            db, err, owes,
+            SQL("SELECT 1 FROM owed WHERE bucket = ?1 AND what & 16 LIMIT 1",
+                U64(META_QUEUE_ID(id, i))));
     }
     meta_read_end(one, db);
     return rc == ERR_NO_BUCKET ? 0 : rc;
@@ -410,18 +377,14 @@ static int partition_owes_versions(struct meta *one, const char *bucket,
     rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         /* 1 and 8 are META_OWED_NEW and META_OWED_WALK. */
-        struct query q = query_open(
-            db, err,
-            "SELECT 1 FROM link WHERE bucket IN (?1, ?1 + (1 << 62))"
-            " AND ?3 <> 0 AND (bucket = ?1 OR walk <> 0)"
-            " AND (walk <> ?3 OR NOT walked) UNION ALL"
-            " SELECT 1 FROM owed WHERE bucket IN (?1, ?1 + (1 << 62))"
-            " AND what & 1 AND (since <= ?2 OR what & 8)");
-        bind_u64(q.row, 1, id);
-        bind_u64(q.row, 2, time_ms);
-        bind_u64(q.row, 3, walk);
-        *owes = query_next(&q);
-        rc = query_close(&q);
+        rc = sql_has(
+            db, err, owes,
+            SQL("SELECT 1 FROM link WHERE bucket IN (?1, ?1 + (1 << 62))"
+                " AND ?3 <> 0 AND (bucket = ?1 OR walk <> 0)"
+                " AND (walk <> ?3 OR NOT walked) UNION ALL"
+                " SELECT 1 FROM owed WHERE bucket IN (?1, ?1 + (1 << 62))"
+                " AND what & 1 AND (since <= ?2 OR what & 8)",
+                U64(id), U64(time_ms), U64(walk)));
     }
     meta_read_end(one, db);
     return rc;
@@ -445,32 +408,22 @@ int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
                         uint64_t time_ms, uint64_t **out, size_t *count,
                         struct err *err)
 {
-    struct meta_db *db;
-    struct query q;
-    int rc;
+    struct query q =
+        meta_query(meta_first(m), err,
+                   SQL("SELECT id, created, bucket = ?1 AND (length(key) = 0"
+                       " OR key = substr(?2, 1, length(key)))"
+                       " FROM erasure ORDER BY id DESC",
+                       STRING(bucket), STRING_BLOB(key)));
 
     *out = NULL;
     *count = 0;
-    m = meta_first(m);
-    rc = meta_read_begin(m, &db, err);
-    if (rc != 0) {
-        return rc;
-    }
-    q = query_open(db, err,
-                   "SELECT id, created, bucket = ?1 AND (length(key) = 0"
-                   " OR key = substr(?2, 1, length(key)))"
-                   " FROM erasure ORDER BY id DESC");
-    bind_text(q.row, 1, bucket, strlen(bucket));
-    bind_bytes(q.row, 2, key, strlen(key));
     while (query_next(&q) && column_u64(q.row, 1) >= time_ms) {
         if (column_u64(q.row, 2) != 0) {
             *out = mem_realloc(*out, (*count + 1) * sizeof **out);
             (*out)[(*count)++] = column_u64(q.row, 0);
         }
     }
-    rc = query_close(&q);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
 }
 
 /* ---- replicas ---- */
@@ -490,12 +443,11 @@ int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
     rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         struct query q =
-            query_open(db, err,
-                       "SELECT weakened FROM retention_stamp"
-                       " WHERE bucket = ?1 AND key = ?2 AND version = ?3");
-        bind_u64(q.row, 1, id);
-        bind_u64(q.row, 2, command_replica_key(key, strlen(key)));
-        bind_u64(q.row, 3, version);
+            sql_open(db, err,
+                     SQL("SELECT weakened FROM retention_stamp"
+                         " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
+                         U64(id), U64(command_replica_key(key, strlen(key))),
+                         U64(version)));
         *out = query_next(&q) ? column_u64(q.row, 0) : REPLICA_NEVER_WEAKENED;
         rc = query_close(&q);
     }
@@ -503,10 +455,12 @@ int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
     return rc;
 }
 
-/* Runs REPLICA_GET or REPLICA_OF; @by has the parameters from the third on. */
+/* Reads the row of the replica @r or, if @version is not NULL, that of the
+ * version with this number and the time of @r. */
 static int read_replica(struct meta *m, const char *bucket, const char *key,
-                        enum meta_statement name, const uint64_t *by, int count,
-                        struct meta_replica *out, struct err *err)
+                        const struct command_replica *r,
+                        const uint64_t *version, struct meta_replica *out,
+                        struct err *err)
 {
     struct meta_db *db;
     uint64_t id;
@@ -519,18 +473,19 @@ static int read_replica(struct meta *m, const char *bucket, const char *key,
     }
     rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
-        sqlite3_stmt *s = meta_db_stmt(db, name);
-        bind_u64(s, 1, id);
-        bind_u64(s, 2, command_replica_key(key, strlen(key)));
-        for (int i = 0; i < count; i++) {
-            bind_u64(s, 3 + i, by[i]);
+        uint64_t hash = command_replica_key(key, strlen(key));
+        struct query q =
+            version != NULL
+                ? lookup_replica_of(db, err, id, hash, r->modified_ms, *version)
+                : lookup_replica(db, err, id, hash, r->modified_ms, r->site,
+                                 r->origin);
+        if (query_next(&q)) {
+            *out = (struct meta_replica){
+                column_u64(q.row, 0), column_u64(q.row, 1),
+                column_u64(q.row, 3), column_u64(q.row, 4),
+                column_u64(q.row, 2) == 0};
         }
-        if (meta_read_step(db, s, &rc, err) == 1) {
-            *out = (struct meta_replica){column_u64(s, 0), column_u64(s, 1),
-                                         column_u64(s, 3), column_u64(s, 4),
-                                         column_u64(s, 2) == 0};
-        }
-        meta_db_done(db, name);
+        rc = query_close(&q);
     }
     meta_read_end(m, db);
     return rc;
@@ -540,19 +495,18 @@ int meta_replica_of(struct meta *m, const char *bucket, const char *key,
                     uint64_t version, uint64_t modified_ms,
                     struct meta_replica *out, struct err *err)
 {
-    const uint64_t by[] = {modified_ms, version};
+    const struct command_replica r = {.modified_ms = modified_ms};
 
     *out = (struct meta_replica){.origin = version};
-    return read_replica(m, bucket, key, STMT_REPLICA_OF, by, 2, out, err);
+    return read_replica(m, bucket, key, &r, &version, out, err);
 }
 
 int meta_replica_known(struct meta *m, const char *bucket, const char *key,
                        const struct command_replica *r, bool *known,
                        struct err *err)
 {
-    const uint64_t by[] = {r->modified_ms, r->site, r->origin};
     struct meta_replica row = {.site = 0};
-    int rc = read_replica(m, bucket, key, STMT_REPLICA_GET, by, 3, &row, err);
+    int rc = read_replica(m, bucket, key, r, NULL, &row, err);
 
     *known = !row.expected && (row.site != 0 || r->site == r->here);
     return rc;

@@ -15,13 +15,17 @@
 /* Room for any key, and for the byte that makes "the next key". */
 #define POSITION_MAX (META_KEY_MAX + 1)
 
+/* Opens the rows of a bucket from the bytes @from on. */
+typedef struct query seek_fn(struct meta_db *db, struct err *err,
+                             uint64_t bucket, const void *from, size_t len);
+
 struct walk {
     struct meta_db *db;
     const struct meta_list_query *q;
     uint64_t bucket;
     size_t prefix_len;
-    enum meta_statement from;
-    sqlite3_stmt *s; /* NULL: seek to position first */
+    seek_fn *seek;
+    struct query rows; /* if it is closed: seek to position first */
     uint8_t position[POSITION_MAX];
     size_t position_len;
     bool end; /* nothing can come */
@@ -49,7 +53,7 @@ static void set_position(struct walk *w, const void *p, size_t len)
     }
     memcpy(w->position, p, len);
     w->position_len = len;
-    w->s = NULL;
+    query_close(&w->rows);
 }
 
 /* Go on behind all keys that begin with the first @len bytes at @p. */
@@ -106,13 +110,13 @@ static void set_start(struct walk *w)
 }
 
 static int walk_open(struct walk *w, struct meta_db *db,
-                     const struct meta_list_query *q, enum meta_statement from,
+                     const struct meta_list_query *q, seek_fn *seek,
                      struct err *err)
 {
     memset(w, 0, sizeof *w);
     w->db = db;
     w->q = q;
-    w->from = from;
+    w->seek = seek;
     w->prefix_len = strlen(q->prefix);
     if (w->prefix_len > META_KEY_MAX) {
         w->end = true;
@@ -123,24 +127,19 @@ static int walk_open(struct walk *w, struct meta_db *db,
 }
 
 /* Go to the next row: 1, 0 when there is none with the prefix, or -1. */
-static int walk_next(struct walk *w, int *rc, struct err *err)
+static bool walk_next(struct walk *w, struct err *err)
 {
-    int step;
-
     if (w->end) {
-        return 0;
+        return false;
     }
-    if (w->s == NULL) {
-        w->s = meta_db_stmt(w->db, w->from);
-        bind_u64(w->s, 1, w->bucket);
-        bind_bytes(w->s, 2, w->position, w->position_len);
+    if (w->rows.row == NULL) {
+        w->rows = w->seek(w->db, err, w->bucket, w->position, w->position_len);
     }
-    step = meta_read_step(w->db, w->s, rc, err);
-    if (step != 1) {
-        return step;
+    if (!query_next(&w->rows)) {
+        return false;
     }
-    w->key = sqlite3_column_blob(w->s, 0);
-    w->key_len = (size_t)sqlite3_column_bytes(w->s, 0);
+    w->key = sqlite3_column_blob(w->rows.row, 0);
+    w->key_len = (size_t)sqlite3_column_bytes(w->rows.row, 0);
     return w->key_len >= w->prefix_len &&
            memcmp(w->key, w->q->prefix, w->prefix_len) == 0;
 }
@@ -174,11 +173,10 @@ static int collect(struct walk *w,
                    struct meta_list *out, struct err *err)
 {
     struct meta_list list = {0};
-    int rc = 0;
 
     CHECK(w->q->max > 0);
     list.entries = mem_calloc(w->q->max, sizeof *list.entries);
-    while (walk_next(w, &rc, err) == 1) {
+    while (walk_next(w, err)) {
         struct meta_list_entry *e;
         size_t common = meta_common_prefix(w->q, w->key, w->key_len);
         if (list.count == w->q->max) {
@@ -192,27 +190,47 @@ static int collect(struct walk *w,
             skip_all_with(w, w->key, common);
         } else {
             e->name = mem_strndup((const char *)w->key, w->key_len);
-            fill(w->s, e);
+            fill(w->rows.row, e);
         }
     }
-    meta_db_done(w->db, w->from);
-    if (rc != 0) {
+    if (query_close(&w->rows) != 0) {
         meta_list_free(&list);
-        return rc;
+        return w->rows.status;
     }
     *out = list;
     return 0;
+}
+
+struct query meta_versions_from(struct meta_db *db, struct err *err,
+                                uint64_t bucket, const void *from, size_t len)
+{
+    return sql_open(
+        db, err,
+        SQL("SELECT key, size, modified, etag, attrs, seq, flags, tags,"
+            " name, id FROM version WHERE bucket = ?1 AND key >= ?2"
+            " ORDER BY key, version",
+            U64(bucket), BLOB_OF(from, len)));
 }
 
 int meta_list_objects_on(struct meta_db *db, const struct meta_list_query *q,
                          struct meta_list *out, struct err *err)
 {
     struct walk w;
-    int rc = walk_open(&w, db, q, STMT_VERSION_FROM, err);
+    int rc = walk_open(&w, db, q, meta_versions_from, err);
 
     return rc == 0 ? collect(&w, q->with_tags ? tagged_entry : object_entry,
                              out, err)
                    : rc;
+}
+
+static struct query uploads_from(struct meta_db *db, struct err *err,
+                                 uint64_t bucket, const void *from, size_t len)
+{
+    return sql_open(
+        db, err,
+        SQL("SELECT key, created, id, attrs FROM upload WHERE bucket = ?1"
+            " AND key >= ?2 ORDER BY key, created, id",
+            U64(bucket), BLOB_OF(from, len)));
 }
 
 /* When the page before ended within the uploads of key @after, go on behind
@@ -220,53 +238,51 @@ int meta_list_objects_on(struct meta_db *db, const struct meta_list_query *q,
  * something may be shown twice, nothing is left out. */
 static int start_behind_upload(struct walk *w, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(w->db, STMT_UPLOAD_HEAD);
+    const struct sql_value id = BLOB_OF(w->q->after_upload, META_UPLOAD_ID);
     const char *after = w->q->after;
     size_t len = strlen(after);
-    uint64_t created = 0;
-    bool there = false;
-    int rc = 0;
+    uint64_t created;
+    struct query q;
+    bool there;
 
     if (len == 0 || len > META_KEY_MAX || strcmp(after, w->q->prefix) < 0 ||
         meta_common_prefix(w->q, (const uint8_t *)after, len) > 0) {
         return 0; /* as set_start has it */
     }
-    bind_bytes(s, 1, w->q->after_upload, META_UPLOAD_ID);
-    if (meta_read_step(w->db, s, &rc, err) == 1) {
-        there = column_u64(s, 0) == w->bucket &&
-                (size_t)sqlite3_column_bytes(s, 1) == len &&
-                memcmp(sqlite3_column_blob(s, 1), after, len) == 0;
-        created = column_u64(s, 3);
-    }
-    meta_db_done(w->db, STMT_UPLOAD_HEAD);
-    if (rc != 0) {
-        return rc;
+    q = sql_open(w->db, err,
+                 SQL("SELECT created FROM upload"
+                     " WHERE id = ?1 AND bucket = ?2 AND key = ?3",
+                     id, U64(w->bucket), BLOB_OF(after, len)));
+    there = query_next(&q);
+    created = there ? column_u64(q.row, 0) : 0;
+    if (query_close(&q) != 0) {
+        return q.status;
     }
     if (!there) {
         set_position(w, after, len);
         return 0;
     }
     /* The rest of the walk seeks by key alone. */
-    w->s = meta_db_stmt(w->db, STMT_UPLOAD_AFTER);
-    bind_u64(w->s, 1, w->bucket);
-    bind_bytes(w->s, 2, after, len);
-    bind_u64(w->s, 3, created);
-    bind_bytes(w->s, 4, w->q->after_upload, META_UPLOAD_ID);
-    return 0;
+    w->rows = sql_open(
+        w->db, err,
+        SQL("SELECT key, created, id, attrs FROM upload WHERE bucket = ?1"
+            " AND (key, created, id) > (?2, ?3, ?4)"
+            " ORDER BY key, created, id",
+            U64(w->bucket), BLOB_OF(after, len), U64(created), id));
+    return w->rows.status;
 }
 
 int meta_list_uploads_on(struct meta_db *db, const struct meta_list_query *q,
                          struct meta_list *out, struct err *err)
 {
     struct walk w;
-    int rc = walk_open(&w, db, q, STMT_UPLOAD_FROM, err);
+    int rc = walk_open(&w, db, q, uploads_from, err);
 
     if (rc == 0 && q->after_upload != NULL && !w.end) {
         rc = start_behind_upload(&w, err);
     }
     if (rc == 0) {
         rc = collect(&w, upload_entry, out, err);
-        meta_db_done(db, STMT_UPLOAD_AFTER);
     }
     return rc;
 }

@@ -16,11 +16,10 @@
 
 /* One table under way. */
 struct rows {
-    enum meta_statement from;
-    sqlite3_stmt *s; /* NULL: seek first */
-    bool rest;       /* s gives but the rest of one key, @from what follows */
-    bool end;        /* nothing more comes */
-    bool have;       /* a row is at hand: */
+    struct query q; /* if it is closed: seek first */
+    bool rest;      /* q gives but the rest of one key; then seek */
+    bool end;       /* nothing more comes */
+    bool have;      /* a row is at hand: */
     const uint8_t *key;
     size_t key_len;
     uint64_t seq;
@@ -48,8 +47,9 @@ static void set_position(struct walk *w, const void *p, size_t len)
     }
     memcpy(w->position, p, len);
     w->position_len = len;
-    w->current = (struct rows){.from = w->current.from};
-    w->history = (struct rows){.from = w->history.from};
+    query_close(&w->current.q);
+    query_close(&w->history.q);
+    w->current = w->history = (struct rows){.have = false};
 }
 
 static void skip_all_with(struct walk *w, const void *p, size_t len)
@@ -73,26 +73,26 @@ static void step_behind(struct walk *w)
 static int key_numbers(struct walk *w, const char *key, uint64_t *newest,
                        bool *has_null, uint64_t *null, struct err *err)
 {
-    static const enum meta_statement all[] = {
-        STMT_VERSION_GET, STMT_HISTORY_NEWEST, STMT_HISTORY_GET_NULL};
+    static const enum version_lookup all[] = {LOOKUP_CURRENT, LOOKUP_NEWEST,
+                                              LOOKUP_NULL};
     int rc = 0;
 
     *newest = 0;
     *null = 0;
     *has_null = false;
     for (size_t i = 0; i < sizeof all / sizeof all[0] && rc == 0; i++) {
-        sqlite3_stmt *s = meta_db_stmt(w->db, all[i]);
-        bind_u64(s, 1, w->bucket);
-        bind_bytes(s, 2, key, strlen(key));
-        if (meta_read_step(w->db, s, &rc, err) == 1) {
-            uint64_t seq = column_u64(s, VERSION_COLUMN_SEQ);
+        struct query q =
+            lookup_version(w->db, err, all[i], w->bucket, key, strlen(key), 0);
+        if (query_next(&q)) {
+            uint64_t seq = column_u64(q.row, VERSION_COLUMN_SEQ);
             *newest = seq > *newest ? seq : *newest;
-            if ((column_u64(s, VERSION_COLUMN_FLAGS) & VERSION_IS_NULL) != 0) {
+            if ((column_u64(q.row, VERSION_COLUMN_FLAGS) & VERSION_IS_NULL) !=
+                0) {
                 *has_null = true;
                 *null = seq;
             }
         }
-        meta_db_done(w->db, all[i]);
+        rc = query_close(&q);
     }
     return rc;
 }
@@ -101,26 +101,23 @@ static int key_numbers(struct walk *w, const char *key, uint64_t *newest,
  * q->after_version is still there. */
 static bool find_named(struct walk *w, int *rc, struct err *err)
 {
-    static const enum meta_statement all[] = {
-        STMT_VERSION_GET, STMT_HISTORY_GET, STMT_HISTORY_NAMED};
+    static const enum version_lookup all[] = {LOOKUP_CURRENT, LOOKUP_NUMBER,
+                                              LOOKUP_NAME};
     bool found = false;
 
     for (size_t i = 0; i < sizeof all / sizeof all[0] && *rc == 0 && !found;
          i++) {
-        sqlite3_stmt *s = meta_db_stmt(w->db, all[i]);
-        bind_u64(s, 1, w->bucket);
-        bind_bytes(s, 2, w->q->after, strlen(w->q->after));
-        if (all[i] != STMT_VERSION_GET) {
-            bind_u64(s, 3, w->q->after_version);
-        }
-        if (meta_read_step(w->db, s, rc, err) == 1) {
-            w->below = column_u64(s, VERSION_COLUMN_SEQ);
+        struct query q =
+            lookup_version(w->db, err, all[i], w->bucket, w->q->after,
+                           strlen(w->q->after), w->q->after_version);
+        if (query_next(&q)) {
+            w->below = column_u64(q.row, VERSION_COLUMN_SEQ);
             found = w->q->after_version ==
-                    version_name_in_row(column_u64(s, VERSION_COLUMN_FLAGS),
+                    version_name_in_row(column_u64(q.row, VERSION_COLUMN_FLAGS),
                                         w->below,
-                                        column_u64(s, VERSION_COLUMN_NAME));
+                                        column_u64(q.row, VERSION_COLUMN_NAME));
         }
-        meta_db_done(w->db, all[i]);
+        *rc = query_close(&q);
     }
     return found;
 }
@@ -129,27 +126,42 @@ static bool find_named(struct walk *w, int *rc, struct err *err)
  * that empties the bucket removes it before it asks for the next page. */
 static int number_of_removed(struct walk *w, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(w->db, STMT_REPLICA_NAMED);
     uint64_t name = w->q->after_version;
-    bool brought;
-    int rc = 0;
+    uint64_t key = command_replica_key(w->q->after, strlen(w->q->after));
+    /* The last condition is version_name_shared. */
+    struct query q = sql_open(
+        w->db, err,
+        SQL("SELECT version FROM replica WHERE bucket = ?1 AND key = ?2"
+            " AND site <> 0 AND version > 1 AND ?3 IN (origin, (1 << 61) +"
+            " ((origin + (site & 0x0ffffffffffffc00)) & 0x0fffffffffffffff))",
+            U64(w->bucket), U64(key), U64(name)));
+    bool brought = query_next(&q);
 
-    bind_u64(s, 1, w->bucket);
-    bind_u64(s, 2, command_replica_key(w->q->after, strlen(w->q->after)));
-    bind_u64(s, 3, name);
-    brought = meta_read_step(w->db, s, &rc, err) == 1;
-    w->below = brought ? column_u64(s, 0) : name;
-    meta_db_done(w->db, STMT_REPLICA_NAMED);
-    if (rc != 0 || brought || name < META_VERSION_SHARED) {
-        return rc;
+    w->below = brought ? column_u64(q.row, 0) : name;
+    if (query_close(&q) != 0 || brought || name < META_VERSION_SHARED) {
+        return q.status;
     }
-    s = meta_db_stmt(w->db, STMT_BUCKET_ID);
-    bind_text(s, 1, w->q->bucket, strlen(w->q->bucket));
-    if (meta_read_step(w->db, s, &rc, err) == 1) {
-        w->below = version_name_number(column_u64(s, 3), name);
+    q = lookup_bucket(w->db, err, w->q->bucket, strlen(w->q->bucket));
+    if (query_next(&q)) {
+        w->below = version_name_number(column_u64(q.row, 3), name);
     }
-    meta_db_done(w->db, STMT_BUCKET_ID);
-    return rc;
+    return query_close(&q);
+}
+
+/* The columns of meta_versions_from, but without the tags. */
+#define HISTORY                                                           \
+    "SELECT key, size, modified, etag, attrs, seq, flags, NULL, name, id" \
+    " FROM history WHERE bucket = ?1"
+
+static void seek(struct walk *w, struct rows *t, struct err *err)
+{
+    t->q = t == &w->current
+               ? meta_versions_from(w->db, err, w->bucket, w->position,
+                                    w->position_len)
+               : sql_open(w->db, err,
+                          SQL(HISTORY " AND key >= ?2 ORDER BY key, seq DESC",
+                              U64(w->bucket),
+                              BLOB_OF(w->position, w->position_len)));
 }
 
 /* Go on within the versions of q->after. When the null version, of which the
@@ -182,15 +194,13 @@ static int start_behind_version(struct walk *w, struct err *err)
         w->seen_len = strlen(after);
     }
     w->history.rest = true;
-    w->history.s = meta_db_stmt(w->db, STMT_HISTORY_OF);
-    bind_u64(w->history.s, 1, w->bucket);
-    bind_bytes(w->history.s, 2, after, strlen(after));
-    bind_u64(w->history.s, 3, w->below);
-    w->current.s = meta_db_stmt(w->db, w->current.from);
-    bind_u64(w->current.s, 1, w->bucket);
-    bind_bytes(w->current.s, 2, w->position, w->position_len);
+    w->history.q =
+        sql_open(w->db, err,
+                 SQL(HISTORY " AND key = ?2 AND seq < ?3 ORDER BY seq DESC",
+                     U64(w->bucket), STRING_BLOB(after), U64(w->below)));
+    seek(w, &w->current, err);
     step_behind(w); /* where the history goes on */
-    return 0;
+    return w->history.q.status != 0 ? w->history.q.status : w->current.q.status;
 }
 
 static int set_start(struct walk *w, struct err *err)
@@ -230,32 +240,27 @@ static int set_start(struct walk *w, struct err *err)
 /* See that the next row of the table, if any, is at hand. */
 static int fill(struct walk *w, struct rows *t, struct err *err)
 {
-    int rc = 0;
-    int step;
+    bool found;
 
     if (t->have || t->end) {
         return 0;
     }
-    do {
-        if (t->s == NULL) {
-            t->s = meta_db_stmt(w->db, t->from);
-            bind_u64(t->s, 1, w->bucket);
-            bind_bytes(t->s, 2, w->position, w->position_len);
-        }
-        step = meta_read_step(w->db, t->s, &rc, err);
-        if (step == 0 && t->rest) {
-            t->rest = false;
-            t->s = NULL;
-            step = 2;
-        }
-    } while (step == 2);
-    if (step != 1) {
-        t->end = true; /* to step again would begin anew */
-        return rc;
+    if (t->q.row == NULL) {
+        seek(w, t, err);
     }
-    t->key = sqlite3_column_blob(t->s, 0);
-    t->key_len = (size_t)sqlite3_column_bytes(t->s, 0);
-    t->seq = column_u64(t->s, 5);
+    found = query_next(&t->q);
+    if (!found && t->rest && query_close(&t->q) == 0) {
+        t->rest = false;
+        seek(w, t, err);
+        found = query_next(&t->q);
+    }
+    if (!found) {
+        t->end = true; /* to step again would begin anew */
+        return t->q.status;
+    }
+    t->key = sqlite3_column_blob(t->q.row, 0);
+    t->key_len = (size_t)sqlite3_column_bytes(t->q.row, 0);
+    t->seq = column_u64(t->q.row, 5);
     t->have = t->key_len >= w->prefix_len &&
               (!w->q->exact || t->key_len == w->prefix_len) &&
               memcmp(t->key, w->q->prefix, w->prefix_len) == 0;
@@ -307,16 +312,16 @@ static int next(struct walk *w, struct rows **out, struct err *err)
 
 static void take(struct walk *w, struct rows *t, struct meta_list_entry *e)
 {
-    uint64_t flags = column_u64(t->s, 6);
+    uint64_t flags = column_u64(t->q.row, 6);
 
     e->name = mem_strndup((const char *)t->key, t->key_len);
-    e->size_bytes = column_u64(t->s, 1);
-    e->modified_ms = column_u64(t->s, 2);
-    meta_column_etag(t->s, 3, e->etag);
-    e->attrs = meta_column_bytes(t->s, 4, &e->attrs_len);
-    e->version = version_name_in_row(flags, t->seq, column_u64(t->s, 8));
+    e->size_bytes = column_u64(t->q.row, 1);
+    e->modified_ms = column_u64(t->q.row, 2);
+    meta_column_etag(t->q.row, 3, e->etag);
+    e->attrs = meta_column_bytes(t->q.row, 4, &e->attrs_len);
+    e->version = version_name_in_row(flags, t->seq, column_u64(t->q.row, 8));
     if (version_name_is_hashed(e->version)) {
-        e->id = meta_column_text(t->s, 9);
+        e->id = meta_column_text(t->q.row, 9);
     }
     e->order = t->seq;
     e->is_replica = (flags & VERSION_IS_REPLICA) != 0;
@@ -357,11 +362,7 @@ static int collect(struct walk *w, struct meta_list *list, struct err *err)
 int meta_list_versions_on(struct meta_db *db, const struct meta_list_query *q,
                           struct meta_list *out, struct err *err)
 {
-    struct walk w = {.db = db,
-                     .q = q,
-                     .prefix_len = strlen(q->prefix),
-                     .current = {.from = STMT_VERSION_FROM},
-                     .history = {.from = STMT_HISTORY_FROM}};
+    struct walk w = {.db = db, .q = q, .prefix_len = strlen(q->prefix)};
     struct meta_list list = {0};
     int rc = meta_read_bucket(db, q->bucket, &w.bucket, err);
 
@@ -373,9 +374,8 @@ int meta_list_versions_on(struct meta_db *db, const struct meta_list_query *q,
         list.entries = mem_calloc(q->max, sizeof *list.entries);
         rc = collect(&w, &list, err);
     }
-    meta_db_done(db, STMT_VERSION_FROM);
-    meta_db_done(db, STMT_HISTORY_FROM);
-    meta_db_done(db, STMT_HISTORY_OF);
+    query_close(&w.current.q);
+    query_close(&w.history.q);
     free(w.seen);
     if (rc != 0) {
         meta_list_free(&list);

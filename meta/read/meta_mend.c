@@ -6,38 +6,25 @@
 #include "crypto/sigv4.h"
 #include "meta/command/command_link.h"
 #include "meta/command/command_mend.h"
-#include "meta/db/query.h"
 #include "meta/read/meta_internal.h"
 
 #define OF_KEY " WHERE bucket = ?1 AND key = ?2"
 #define OWED_OF_KEY \
     "SELECT 1 FROM owed WHERE bucket IN (?1, ?1 + (1 << 62)) AND key = ?2"
 
-static struct query open_at_key(struct meta_db *db, uint64_t bucket,
-                                const char *key, const char *sql,
-                                struct err *err)
-{
-    struct query q = query_open(db, err, sql);
-
-    bind_u64(q.row, 1, bucket);
-    bind_bytes(q.row, 2, key, strlen(key));
-    return q;
-}
-
 static int read_traits(struct meta_db *db, uint64_t bucket,
                        const struct meta_list_entry *e, struct meta_traits *out,
                        struct err *err)
 {
-    struct query q = open_at_key(
-        db, bucket, e->name,
-        "SELECT *, EXISTS (" OWED_OF_KEY
-        ") FROM ("
-        "SELECT flags, lock, length(tags) FROM version" OF_KEY
-        " AND seq = ?3 UNION ALL "
-        "SELECT flags, lock, length(tags) FROM history" OF_KEY " AND seq = ?3)",
-        err);
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT *, EXISTS (" OWED_OF_KEY ") FROM ("
+                     "SELECT flags, lock, length(tags) FROM version" OF_KEY
+                     " AND seq = ?3 UNION ALL "
+                     "SELECT flags, lock, length(tags) FROM history" OF_KEY
+                     " AND seq = ?3)",
+                     U64(bucket), STRING_BLOB(e->name), U64(e->order)));
 
-    bind_u64(q.row, 3, e->order);
     *out = (struct meta_traits){.gone = !query_next(&q)};
     if (!out->gone) {
         uint64_t flags = column_u64(q.row, 0);
@@ -88,22 +75,20 @@ static int read_evidence(struct meta_db *db, uint64_t bucket, const char *key,
                          const struct command_replica *r, struct evidence *out,
                          struct err *err)
 {
-    struct query q = open_at_key(
-        db, bucket, key,
-        "SELECT r.version <> 0, r.removed,"
-        " EXISTS (SELECT 1 FROM skipped WHERE low <= ?6 AND ?6 < high),"
-        " EXISTS (" OWED_OF_KEY
-        " AND version >= (1 << 62)),"
-        " (SELECT min(removed) FROM replica INDEXED BY replica_removed"
-        " WHERE bucket = ?1 AND removed > 0)"
-        " FROM (SELECT 1) LEFT JOIN replica r ON r.bucket = ?1 AND r.key = ?3"
-        " AND r.modified = ?4 AND r.site = ?5 AND r.origin = ?6",
-        err);
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT r.version <> 0, r.removed,"
+            " EXISTS (SELECT 1 FROM skipped WHERE low <= ?6 AND ?6 < high),"
+            " EXISTS (" OWED_OF_KEY " AND version >= (1 << 62)),"
+            " (SELECT min(removed) FROM replica INDEXED BY replica_removed"
+            " WHERE bucket = ?1 AND removed > 0)"
+            " FROM (SELECT 1) LEFT JOIN replica r ON r.bucket = ?1"
+            " AND r.key = ?3 AND r.modified = ?4"
+            " AND r.site = ?5 AND r.origin = ?6",
+            U64(bucket), STRING_BLOB(key),
+            U64(command_replica_key(key, strlen(key))), U64(r->modified_ms),
+            U64(r->site), U64(r->origin)));
 
-    bind_u64(q.row, 3, command_replica_key(key, strlen(key)));
-    bind_u64(q.row, 4, r->modified_ms);
-    bind_u64(q.row, 5, r->site);
-    bind_u64(q.row, 6, r->origin);
     if (query_next(&q)) {
         *out = (struct evidence){.arrived = column_u64(q.row, 0) != 0,
                                  .removed_ms = column_u64(q.row, 1),

@@ -9,7 +9,6 @@
 #include "meta/command/command_bundle.h"
 #include "meta/command/partition.h"
 #include "meta/command/values.h"
-#include "meta/db/query.h"
 #include "meta/read/meta_bundle.h"
 #include "meta/read/meta_internal.h"
 
@@ -21,7 +20,7 @@
 static int read_step(struct meta_db *db, struct meta_purge *p, struct err *err)
 {
     struct query q =
-        query_open(db, err, "SELECT since, upto, step, task FROM purge");
+        sql_open(db, err, SQL("SELECT since, upto, step, task FROM purge"));
 
     if (query_next(&q)) {
         p->since = column_u64(q.row, 0);
@@ -36,9 +35,9 @@ static int read_step(struct meta_db *db, struct meta_purge *p, struct err *err)
 static int read_answers(struct meta_db *db, struct meta_purge *p,
                         struct err *err)
 {
-    struct query q = query_open(
-        db, err,
-        "SELECT server, waiting FROM purge_server JOIN purge USING (step)");
+    struct query q = sql_open(db, err,
+                              SQL("SELECT server, waiting FROM purge_server"
+                                  " JOIN purge USING (step)"));
     struct buf all = {0};
 
     while (query_next(&q)) {
@@ -82,25 +81,16 @@ const char *meta_purge_waiting(const struct meta_purge *p, uint32_t server)
     return NULL;
 }
 
-static int read_number(struct meta *m, const char *sql, uint64_t *out,
-                       struct err *err)
-{
-    struct meta_db *db = NULL;
-    int rc = meta_read_begin(m, &db, err);
-
-    rc = rc == 0 ? query_number(db, sql, out, err) : rc;
-    meta_read_end(m, db);
-    return rc;
-}
-
 _Static_assert(META_ERASE_DONE == 3, "in the statement below");
 
 int meta_purge_wanted(struct meta *m, uint64_t *out, struct err *err)
 {
-    return read_number(m,
-                       "SELECT max(entry) FROM erasure, purge"
-                       " WHERE state = 3 AND entry > max(since, upto)",
-                       out, err);
+    struct query q =
+        meta_query(m, err,
+                   SQL("SELECT max(entry) FROM erasure, purge"
+                       " WHERE state = 3 AND entry > max(since, upto)"));
+
+    return query_number(q, out);
 }
 
 /* ---- shared chunks ---- */
@@ -135,15 +125,13 @@ static int find_gaps(struct meta_db *db, struct meta_gap_search *s,
                      struct meta_hollow *out, size_t max, size_t *count,
                      struct err *err)
 {
-    struct query q =
-        query_open(db, err,
-                   "SELECT hi, lo, content FROM bundled JOIN body ON id = body"
-                   " WHERE (hi, lo) > (?1, ?2) AND hi <= ?3 ORDER BY hi, lo");
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT hi, lo, content FROM bundled JOIN body ON id = body"
+            " WHERE (hi, lo) > (?1, ?2) AND hi <= ?3 ORDER BY hi, lo",
+            U64(s->hi), U64(s->lo), U64(s->end_hi)));
     size_t bodies = 0;
 
-    bind_u64(q.row, 1, s->hi);
-    bind_u64(q.row, 2, s->lo);
-    bind_u64(q.row, 3, s->end_hi);
     s->ended = !query_next(&q);
     while (!s->ended && *count < max && bodies < SEARCH_BODIES) {
         if (has_gap(&q, s, &bodies)) {
@@ -164,7 +152,7 @@ int meta_gaps_find(struct meta *one, struct meta_gap_search *search,
 
     if (rc == 0 && s.end_hi == 0) {
         s.hi = (uint64_t)INT64_MIN; /* SQLite's numbers are signed */
-        rc = query_number(db, "SELECT max(hi) FROM bundled", &s.end_hi, err);
+        rc = sql_number(db, err, &s.end_hi, SQL("SELECT max(hi) FROM bundled"));
     }
     rc = rc == 0 ? find_gaps(db, &s, out, max, &found, err) : rc;
     meta_read_end(one, db);
@@ -179,39 +167,19 @@ int meta_gaps_find(struct meta *one, struct meta_gap_search *search,
 
 int meta_garbage_last(struct meta *one, uint64_t *last, struct err *err)
 {
-    return read_number(one, "SELECT max(id) FROM garbage", last, err);
+    return query_number(
+        meta_query(one, err, SQL("SELECT max(id) FROM garbage")), last);
 }
 
 int meta_garbage_upto(struct meta *one, uint64_t last, size_t max,
                       struct meta_garbage **out, size_t *count, struct err *err)
 {
-    struct meta_garbage *rows;
-    struct meta_db *db = NULL;
-    struct query q;
-    size_t n = 0;
-    int rc = meta_read_begin(one, &db, err);
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT id, manifest FROM garbage WHERE id <= ?1 LIMIT ?2",
+            U64(last), U64(max)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    rows = mem_calloc(max, sizeof *rows);
-    q = query_open(db, err, "SELECT id, manifest FROM garbage WHERE id <= ?1");
-    bind_u64(q.row, 1, last);
-    for (; n < max && query_next(&q); n++) {
-        rows[n].id =
-            partition_mark(column_u64(q.row, 0), meta_partition_number(one));
-        rows[n].manifest = meta_column_bytes(q.row, 1, &rows[n].manifest_len);
-    }
-    rc = query_close(&q);
-    meta_read_end(one, db);
-    if (rc != 0) {
-        while (n > 0) {
-            meta_garbage_free(&rows[--n]);
-        }
-        free(rows);
-        return rc;
-    }
-    *out = rows;
-    *count = n;
-    return 0;
+    *out = NULL;
+    *count = 0;
+    return meta_garbage_append(q, one, out, count);
 }

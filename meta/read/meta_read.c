@@ -9,26 +9,12 @@
 #include "base/mem.h"
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
+#include "meta/db/meta_sql.h"
 #include "meta/read/meta_bundle.h"
 #include "meta/read/meta_internal.h"
 #include "meta/read/meta_user.h"
 
 /* ---- columns ---- */
-
-int meta_read_step(struct meta_db *db, sqlite3_stmt *s, int *rc,
-                   struct err *err)
-{
-    int step = sqlite3_step(s);
-
-    if (step == SQLITE_ROW) {
-        return 1;
-    }
-    if (step == SQLITE_DONE) {
-        return 0;
-    }
-    *rc = meta_db_error(db, "read", err);
-    return -1;
-}
 
 char *meta_column_text(sqlite3_stmt *s, int at)
 {
@@ -46,38 +32,15 @@ uint8_t *meta_column_bytes(sqlite3_stmt *s, int at, size_t *len)
     return *len > 0 ? mem_dup(p, *len) : NULL;
 }
 
-static void copy_text(sqlite3_stmt *s, int at, char *out, size_t max)
-{
-    size_t len = (size_t)sqlite3_column_bytes(s, at);
-
-    if (len > max) {
-        len = max;
-    }
-    if (len > 0) {
-        memcpy(out, sqlite3_column_text(s, at), len);
-    }
-    out[len] = '\0';
-}
-
 void meta_column_etag(sqlite3_stmt *s, int at, char out[META_ETAG_MAX + 1])
 {
-    copy_text(s, at, out, META_ETAG_MAX);
+    column_text(s, at, out, META_ETAG_MAX);
 }
 
-/* One row or @missing; the row stays readable. */
-static int one_row(struct meta_db *db, sqlite3_stmt *s, int missing,
-                   struct err *err)
+/* Steps to the row, or ends the query with the error @missing. */
+static bool one_row(struct query *q, int missing)
 {
-    int rc = 0;
-
-    switch (meta_read_step(db, s, &rc, err)) {
-        case 1:
-            return 0;
-        case 0:
-            return err_set(err, missing, "%s", err_text(missing));
-        default:
-            return rc;
-    }
+    return query_expect(q, missing, "%s", err_text(missing));
 }
 
 /* *@versioned: it keeps versions, or did. */
@@ -85,26 +48,22 @@ static int read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
                        bool *versioned, struct err *err)
 {
     struct meta_db_bucket *last = &db->bucket;
-    sqlite3_stmt *s;
-    int rc = 0;
 
     if (last->name[0] == '\0' || strcmp(last->name, bucket) != 0) {
+        struct query q = lookup_bucket(db, err, bucket, strlen(bucket));
         last->name[0] = '\0';
-        s = meta_db_stmt(db, STMT_BUCKET_ID);
-        bind_text(s, 1, bucket, strlen(bucket));
-        rc = one_row(db, s, ERR_NO_BUCKET, err);
-        if (rc == 0) {
+        if (one_row(&q, ERR_NO_BUCKET)) {
             snprintf(last->name, sizeof last->name, "%s", bucket);
-            last->id = column_u64(s, 0);
-            last->flags = column_u64(s, 1);
+            last->id = column_u64(q.row, 0);
+            last->flags = column_u64(q.row, 1);
         }
-        meta_db_done(db, STMT_BUCKET_ID);
+        if (query_close(&q) != 0) {
+            return q.status;
+        }
     }
-    if (rc == 0) {
-        *id = last->id;
-        *versioned = (last->flags & (BUCKET_VERSIONED | BUCKET_SUSPENDED)) != 0;
-    }
-    return rc;
+    *id = last->id;
+    *versioned = (last->flags & (BUCKET_VERSIONED | BUCKET_SUSPENDED)) != 0;
+    return 0;
 }
 
 int meta_read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
@@ -116,67 +75,69 @@ int meta_read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
 }
 
 /* A list that grows while rows are stepped. */
-struct growing {
-    uint8_t *items;
-    size_t count;
-    size_t room;
-};
-
-static void *grow(struct growing *g, size_t item_size)
-{
-    if (g->count == g->room) {
-        g->room = g->room * 2 + 16;
-        g->items = mem_realloc(g->items, g->room * item_size);
-    }
-    memset(g->items + g->count * item_size, 0, item_size);
-    return g->items + g->count++ * item_size;
-}
 
 /* ---- buckets ---- */
 
-static void bucket_row(sqlite3_stmt *s, struct meta_bucket *out)
+static void bucket_row(sqlite3_stmt *s, void *row)
 {
-    copy_text(s, 0, out->name, META_BUCKET_MAX);
+    struct meta_bucket *out = row;
+
+    column_text(s, 0, out->name, META_BUCKET_MAX);
     out->owner = meta_column_text(s, 1);
     out->created_ms = column_u64(s, 2);
+}
+
+static void bucket_drop(void *row)
+{
+    meta_bucket_free(row);
+}
+
+int meta_config_append(struct meta_db *db, uint64_t bucket, unsigned kind,
+                       struct buf *out, struct err *err)
+{
+    struct query q = lookup_config(db, err, bucket, kind);
+
+    if (query_next(&q)) {
+        column_append(q.row, 0, out);
+    }
+    return query_close(&q);
 }
 
 static int bucket_configs(struct meta_db *db, uint64_t id,
                           struct meta_bucket *out, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_CONFIG_LIST);
-    int rc = 0;
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT kind, value FROM bucket_config WHERE bucket = ?1"
+            " AND kind >= ?2 AND kind <= ?3",
+            U64(id), U64(META_CONFIG_VERSIONING), U64(META_CONFIG_END - 1)));
 
-    bind_u64(s, 1, id);
-    bind_u64(s, 2, META_CONFIG_VERSIONING);
-    bind_u64(s, 3, META_CONFIG_END - 1);
-    while (meta_read_step(db, s, &rc, err) == 1) {
-        struct meta_config *c = &out->config[column_u64(s, 0)];
-        c->value = (uint8_t *)meta_column_text(s, 1);
-        c->len = (size_t)sqlite3_column_bytes(s, 1);
+    while (query_next(&q)) {
+        struct meta_config *c = &out->config[column_u64(q.row, 0)];
+        c->value = (uint8_t *)meta_column_text(q.row, 1);
+        c->len = (size_t)sqlite3_column_bytes(q.row, 1);
     }
-    meta_db_done(db, STMT_CONFIG_LIST);
-    return rc;
+    return query_close(&q);
 }
 
 static int bucket_on(struct meta_db *db, const char *bucket,
                      struct meta_bucket *out, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_BUCKET_GET);
-    int rc;
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT name, owner, created, id, due FROM bucket WHERE name = ?1",
+            STRING(bucket)));
 
     *out = (struct meta_bucket){0};
-    bind_text(s, 1, bucket, strlen(bucket));
-    rc = one_row(db, s, ERR_NO_BUCKET, err);
-    if (rc == 0) {
-        bucket_row(s, out);
-        out->due = column_u64(s, 4);
-        rc = bucket_configs(db, column_u64(s, 3), out, err);
+    if (one_row(&q, ERR_NO_BUCKET)) {
+        bucket_row(q.row, out);
+        out->due = column_u64(q.row, 4);
+        q.status = bucket_configs(db, column_u64(q.row, 3), out, err);
     }
-    if (rc != 0) {
+    if (query_close(&q) != 0) {
         meta_bucket_free(out);
     }
-    return rc;
+    return q.status;
 }
 
 int meta_bucket_get(struct meta *m, const char *bucket, struct meta_bucket *out,
@@ -214,48 +175,29 @@ void meta_bucket_free(struct meta_bucket *b)
     memset(b, 0, sizeof *b);
 }
 
-static int buckets_by(struct meta *m, enum meta_statement name,
-                      const char *after, size_t max, struct meta_bucket **out,
-                      size_t *count, struct err *err)
-{
-    struct growing g = {0};
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int step;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, name);
-    bind_text(s, 1, after, after != NULL ? strlen(after) : 0);
-    bind_u64(s, 2, max);
-    while ((step = meta_read_step(db, s, &rc, err)) == 1) {
-        bucket_row(s, grow(&g, sizeof(struct meta_bucket)));
-    }
-    meta_read_end(m, db);
-    if (step < 0) {
-        for (size_t i = 0; i < g.count; i++) {
-            meta_bucket_free(&((struct meta_bucket *)(void *)g.items)[i]);
-        }
-        free(g.items);
-        return rc;
-    }
-    *out = (struct meta_bucket *)(void *)g.items;
-    *count = g.count;
-    return 0;
-}
-
 int meta_buckets(struct meta *m, const char *after, size_t max,
                  struct meta_bucket **out, size_t *count, struct err *err)
 {
-    return buckets_by(m, STMT_BUCKET_LIST, after, max, out, count, err);
+    struct query q =
+        meta_query(m, err,
+                   SQL("SELECT name, owner, created FROM bucket WHERE name > ?1"
+                       " ORDER BY name LIMIT ?2",
+                       STRING(after != NULL ? after : ""), U64(max)));
+
+    return QUERY_ROWS(q, bucket_row, bucket_drop, out, count);
 }
 
 int meta_buckets_told(struct meta *m, const char *after, size_t max,
                       struct meta_bucket **out, size_t *count, struct err *err)
 {
-    return buckets_by(m, STMT_BUCKETS_TOLD, after, max, out, count, err);
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT name, owner, created FROM bucket WHERE name > ?1"
+            " AND id IN (SELECT bucket FROM bucket_config"
+            " WHERE kind IN (13, 14, 16, 19)) ORDER BY name LIMIT ?2",
+            STRING(after != NULL ? after : ""), U64(max)));
+
+    return QUERY_ROWS(q, bucket_row, bucket_drop, out, count);
 }
 
 /* ---- objects ---- */
@@ -263,29 +205,27 @@ int meta_buckets_told(struct meta *m, const char *after, size_t max,
 static int object_content(struct meta_db *db, bool with_content,
                           struct meta_object *o, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_BODY_GET);
-    int rc;
+    struct query q = lookup_body(db, err, o->body);
 
-    bind_u64(s, 1, o->body);
-    rc = one_row(db, s, ERR_CORRUPT, err);
-    if (rc != 0) {
-        return err_wrap(err, rc, "body %llu", (unsigned long long)o->body);
+    if (!one_row(&q, ERR_CORRUPT)) {
+        return err_wrap(err, query_close(&q), "body %llu",
+                        (unsigned long long)o->body);
     }
-    o->parts = (uint32_t)sqlite3_column_int(s, 1);
+    o->parts = (uint32_t)sqlite3_column_int(q.row, 1);
     if (with_content) {
         size_t len;
-        switch (sqlite3_column_int(s, 0)) {
+        switch (sqlite3_column_int(q.row, 0)) {
             case COMMAND_INLINE:
-                o->inline_bytes = meta_column_bytes(s, 2, &len);
+                o->inline_bytes = meta_column_bytes(q.row, 2, &len);
                 break;
             case COMMAND_MANIFEST:
-                o->manifest = meta_column_bytes(s, 2, &o->manifest_len);
+                o->manifest = meta_column_bytes(q.row, 2, &o->manifest_len);
                 break;
             default:
                 break;
         }
     }
-    return 0;
+    return query_close(&q);
 }
 
 /* Of two retentions the one that counts now. */
@@ -332,7 +272,7 @@ static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
         version_name_in_row(flags, column_u64(s, VERSION_COLUMN_SEQ), 0);
     o->version = versioned ? name_of_row(s) : META_VERSION_CURRENT;
     if (version_name_is_hashed(o->version)) {
-        copy_text(s, VERSION_COLUMN_ID, o->id, META_VERSION_ID_MAX);
+        column_text(s, VERSION_COLUMN_ID, o->id, META_VERSION_ID_MAX);
     }
 }
 
@@ -343,42 +283,38 @@ static bool row_is(sqlite3_stmt *s, uint64_t which)
            which == (column_u64(s, VERSION_COLUMN_SEQ) | META_VERSION_NUMBER);
 }
 
-/* Runs the statement @name for the key. Returns like find_version. */
-static int try_row(struct meta_db *db, enum meta_statement name,
-                   uint64_t bucket, const char *key, uint64_t which,
-                   sqlite3_stmt **out, int *rc, struct err *err)
+/* Looks for the version among one kind of rows. Returns like find_version. */
+static bool try_row(struct meta_db *db, enum version_lookup lookup,
+                    uint64_t bucket, const char *key, uint64_t which,
+                    struct query *q, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, name);
-    int step;
-
-    bind_u64(s, 1, bucket);
-    bind_bytes(s, 2, key, strlen(key));
-    if (name == STMT_HISTORY_GET || name == STMT_HISTORY_NAMED) {
-        bind_u64(s, 3, which & ~META_VERSION_NUMBER);
+    *q = lookup_version(db, err, lookup, bucket, key, strlen(key),
+                        which & ~META_VERSION_NUMBER);
+    if (query_next(q) && row_is(q->row, which)) {
+        return true;
     }
-    step = meta_read_step(db, s, rc, err);
-    *out = s;
-    return step == 1 && !row_is(s, which) ? 0 : step;
+    query_close(q);
+    return false;
 }
 
-/* 1: the row of *@out is it; 0: there is none; -1: *@rc. */
-static int find_version(struct meta_db *db, uint64_t bucket, const char *key,
-                        uint64_t which, bool versioned, sqlite3_stmt **out,
-                        int *rc, struct err *err)
+/* Returns true and leaves @q open at the version's row. Otherwise @q is closed,
+ * and its status tells a failure from a missing version. */
+static bool find_version(struct meta_db *db, uint64_t bucket, const char *key,
+                         uint64_t which, bool versioned, struct query *q,
+                         struct err *err)
 {
-    static const enum meta_statement others[] = {
-        STMT_HISTORY_NEWEST, STMT_HISTORY_GET_NULL, STMT_HISTORY_GET};
-    int step = try_row(db, STMT_VERSION_GET, bucket, key, which, out, rc, err);
+    static const enum version_lookup others[] = {LOOKUP_NEWEST, LOOKUP_NULL,
+                                                 LOOKUP_NUMBER};
+    bool found = try_row(db, LOOKUP_CURRENT, bucket, key, which, q, err);
 
-    if (step == 0 && versioned) {
-        step = try_row(db, others[which < 2 ? which : 2], bucket, key, which,
-                       out, rc, err);
+    if (!found && q->status == 0 && versioned) {
+        found = try_row(db, others[which < 2 ? which : 2], bucket, key, which,
+                        q, err);
     }
-    if (step == 0 && versioned && which > META_VERSION_NULL) {
-        step =
-            try_row(db, STMT_HISTORY_NAMED, bucket, key, which, out, rc, err);
+    if (!found && q->status == 0 && versioned && which > META_VERSION_NULL) {
+        found = try_row(db, LOOKUP_NAME, bucket, key, which, q, err);
     }
-    return step;
+    return found;
 }
 
 int meta_version_get(struct meta *m, const char *bucket, const char *key,
@@ -389,7 +325,7 @@ int meta_version_get(struct meta *m, const char *bucket, const char *key,
     struct meta_object o = {0};
     bool versioned = false;
     struct meta_db *db;
-    sqlite3_stmt *s;
+    struct query q;
     uint64_t id;
     int rc;
 
@@ -399,19 +335,13 @@ int meta_version_get(struct meta *m, const char *bucket, const char *key,
         return rc;
     }
     rc = read_bucket(db, bucket, &id, &versioned, err);
-    if (rc == 0) {
-        switch (find_version(db, id, key, which, versioned, &s, &rc, err)) {
-            case 1:
-                object_row(s, versioned, &o);
-                rc =
-                    o.is_marker ? 0 : object_content(db, with_content, &o, err);
-                break;
-            case 0:
-                rc = err_set(err, missing, "%s", err_text(missing));
-                break;
-            default:
-                break;
-        }
+    if (rc == 0 && find_version(db, id, key, which, versioned, &q, err)) {
+        object_row(q.row, versioned, &o);
+        query_close(&q);
+        rc = o.is_marker ? 0 : object_content(db, with_content, &o, err);
+    } else if (rc == 0) {
+        rc = q.status != 0 ? q.status
+                           : err_set(err, missing, "%s", err_text(missing));
     }
     meta_read_end(m, db);
     if (rc != 0) {
@@ -450,8 +380,14 @@ void meta_object_free(struct meta_object *o)
 
 /* ---- parts ---- */
 
-static void part_row(sqlite3_stmt *s, bool with_content, struct meta_part *p)
+#define PART_HEAD "SELECT number, offset, size, modified, etag, checksum"
+#define PARTS_AFTER \
+    " FROM part WHERE body = ?1 AND number > ?2 ORDER BY number LIMIT ?3"
+
+/* Reads PART_HEAD, and the kind and the content if they follow. */
+static void part_row(sqlite3_stmt *s, void *row)
 {
+    struct meta_part *p = row;
     size_t len;
 
     p->number = (uint32_t)sqlite3_column_int(s, 0);
@@ -462,7 +398,7 @@ static void part_row(sqlite3_stmt *s, bool with_content, struct meta_part *p)
     if (sqlite3_column_type(s, 5) != SQLITE_NULL) {
         p->check = meta_column_text(s, 5);
     }
-    if (!with_content) {
+    if (sqlite3_column_count(s) == 6) {
         return;
     }
     switch (sqlite3_column_int(s, 6)) {
@@ -477,21 +413,24 @@ static void part_row(sqlite3_stmt *s, bool with_content, struct meta_part *p)
     }
 }
 
+static void part_drop(void *row)
+{
+    meta_part_free(row);
+}
+
 static int part_read(struct meta_db *db, uint64_t body, uint32_t number,
                      struct meta_part *out, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_PART_GET);
-    int rc;
+    struct query q = sql_open(db, err,
+                              SQL(PART_HEAD ", kind, content FROM part"
+                                            " WHERE body = ?1 AND number = ?2",
+                                  U64(body), U64(number)));
 
-    bind_u64(s, 1, body);
-    bind_u64(s, 2, number);
-    rc = one_row(db, s, ERR_NOT_FOUND, err);
-    if (rc == 0) {
+    if (one_row(&q, ERR_NOT_FOUND)) {
         memset(out, 0, sizeof *out);
-        part_row(s, true, out);
+        part_row(q.row, out);
     }
-    meta_db_done(db, STMT_PART_GET);
-    return rc;
+    return query_close(&q);
 }
 
 /* Numbers and offsets rise together, so the part is found by halving: no index
@@ -499,32 +438,28 @@ static int part_read(struct meta_db *db, uint64_t body, uint32_t number,
 static int part_find(struct meta_db *db, uint64_t body, uint64_t offset,
                      uint32_t *number, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_BODY_HEAD);
+    struct query q = sql_open(
+        db, err, SQL("SELECT parts FROM body WHERE id = ?1", U64(body)));
     uint32_t low = 1;
-    uint32_t high;
-    uint64_t end = 0;
-    int rc;
+    uint32_t high =
+        one_row(&q, ERR_NOT_FOUND) ? (uint32_t)column_u64(q.row, 0) : 0;
 
-    bind_u64(s, 1, body);
-    rc = one_row(db, s, ERR_NOT_FOUND, err);
-    if (rc != 0) {
-        return rc;
+    if (query_close(&q) != 0) {
+        return q.status;
     }
-    high = (uint32_t)sqlite3_column_int(s, 1);
-    meta_db_done(db, STMT_BODY_HEAD);
     /* The answer, if any, is in low..high: the first that ends after it. */
     while (low <= high) {
         uint32_t mid = low + (high - low) / 2;
-        s = meta_db_stmt(db, STMT_PART_HEAD);
-        bind_u64(s, 1, body);
-        bind_u64(s, 2, mid);
-        rc = one_row(db, s, ERR_CORRUPT, err);
-        if (rc != 0) {
-            return err_wrap(err, rc, "body %llu: part %u",
+        uint64_t end;
+        q = sql_open(db, err,
+                     SQL("SELECT offset + size FROM part"
+                         " WHERE body = ?1 AND number = ?2",
+                         U64(body), U64(mid)));
+        end = one_row(&q, ERR_CORRUPT) ? column_u64(q.row, 0) : 0;
+        if (query_close(&q) != 0) {
+            return err_wrap(err, q.status, "body %llu: part %u",
                             (unsigned long long)body, mid);
         }
-        end = column_u64(s, 0) + column_u64(s, 1);
-        meta_db_done(db, STMT_PART_HEAD);
         if (end > offset) {
             high = mid - 1;
             *number = mid;
@@ -584,12 +519,14 @@ void meta_part_free(struct meta_part *p)
 
 /* ---- uploads ---- */
 
+#define UPLOADS                                      \
+    "SELECT u.id, b.name, u.key, u.created, u.attrs" \
+    " FROM upload u JOIN bucket b ON b.id = u.bucket"
+
 static void upload_row(sqlite3_stmt *s, struct meta_upload *u)
 {
-    if (sqlite3_column_bytes(s, 0) == META_UPLOAD_ID) {
-        memcpy(u->id, sqlite3_column_blob(s, 0), META_UPLOAD_ID);
-    }
-    copy_text(s, 1, u->bucket, META_BUCKET_MAX);
+    column_fixed(s, 0, u->id, META_UPLOAD_ID);
+    column_text(s, 1, u->bucket, META_BUCKET_MAX);
     u->key = meta_column_text(s, 2);
     u->created_ms = column_u64(s, 3);
     u->attrs = meta_column_bytes(s, 4, &u->attrs_len);
@@ -601,7 +538,6 @@ int meta_upload_get(struct meta *m, const char *bucket, const char *key,
 {
     struct meta_upload u = {0};
     struct meta_db *db;
-    sqlite3_stmt *s;
     uint64_t bucket_id;
     int rc;
 
@@ -612,12 +548,13 @@ int meta_upload_get(struct meta *m, const char *bucket, const char *key,
     }
     rc = meta_read_bucket(db, bucket, &bucket_id, err);
     if (rc == 0) {
-        s = meta_db_stmt(db, STMT_UPLOAD_GET);
-        bind_bytes(s, 1, id, META_UPLOAD_ID);
-        rc = one_row(db, s, ERR_NO_UPLOAD, err);
-    }
-    if (rc == 0) {
-        upload_row(s, &u);
+        struct query q = sql_open(
+            db, err,
+            SQL(UPLOADS " WHERE u.id = ?1", BLOB_OF(id, META_UPLOAD_ID)));
+        if (one_row(&q, ERR_NO_UPLOAD)) {
+            upload_row(q.row, &u);
+        }
+        rc = query_close(&q);
     }
     meta_read_end(m, db);
     if (rc == 0 && (strcmp(u.bucket, bucket) != 0 || strcmp(u.key, key) != 0)) {
@@ -641,26 +578,20 @@ void meta_upload_free(struct meta_upload *u)
 static int upload_body(struct meta_db *db, const uint8_t *id, uint64_t *body,
                        struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_UPLOAD_HEAD);
-    int rc;
+    struct query q = sql_open(db, err,
+                              SQL("SELECT body FROM upload WHERE id = ?1",
+                                  BLOB_OF(id, META_UPLOAD_ID)));
 
-    bind_bytes(s, 1, id, META_UPLOAD_ID);
-    rc = one_row(db, s, ERR_NO_UPLOAD, err);
-    if (rc == 0) {
-        *body = column_u64(s, 2);
-    }
-    meta_db_done(db, STMT_UPLOAD_HEAD);
-    return rc;
+    *body = one_row(&q, ERR_NO_UPLOAD) ? column_u64(q.row, 0) : 0;
+    return query_close(&q);
 }
 
 int meta_upload_parts(struct meta *m, const uint8_t id[META_UPLOAD_ID],
                       uint32_t after, size_t max, bool with_content,
                       struct meta_part **out, size_t *count, struct err *err)
 {
-    struct growing g = {0};
     struct meta_db *db;
     uint64_t body;
-    int step = 0;
     int rc;
 
     m = meta_at_upload(m, id);
@@ -670,132 +601,97 @@ int meta_upload_parts(struct meta *m, const uint8_t id[META_UPLOAD_ID],
     }
     rc = upload_body(db, id, &body, err);
     if (rc == 0) {
-        sqlite3_stmt *s = meta_db_stmt(
-            db, with_content ? STMT_PART_LIST : STMT_PART_LIST_HEADS);
-        bind_u64(s, 1, body);
-        bind_u64(s, 2, after);
-        bind_u64(s, 3, max);
-        while ((step = meta_read_step(db, s, &rc, err)) == 1) {
-            part_row(s, with_content, grow(&g, sizeof(struct meta_part)));
-        }
-    }
-    meta_read_end(m, db);
-    if (rc != 0) {
-        for (size_t i = 0; i < g.count; i++) {
-            meta_part_free(&((struct meta_part *)(void *)g.items)[i]);
-        }
-        free(g.items);
-        return rc;
-    }
-    *out = (struct meta_part *)(void *)g.items;
-    *count = g.count;
-    return 0;
-}
-
-/* Add up to @max rows of one partition to @g. */
-static int add_older(struct meta *m, enum meta_statement statement,
-                     uint64_t before_ms, size_t max, size_t size,
-                     void (*read)(sqlite3_stmt *s, unsigned partition,
-                                  void *row),
-                     struct growing *g, struct err *err)
-{
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, statement);
-    bind_u64(s, 1, before_ms);
-    bind_u64(s, 2, max);
-    while (meta_read_step(db, s, &rc, err) == 1) {
-        read(s, meta_partition_number(m), grow(g, size));
+        struct query q = sql_open(
+            db, err,
+            with_content
+                ? SQL(PART_HEAD ", kind, content" PARTS_AFTER, U64(body),
+                      U64(after), U64(max))
+                : SQL(PART_HEAD PARTS_AFTER, U64(body), U64(after), U64(max)));
+        rc = QUERY_ROWS(q, part_row, part_drop, out, count);
     }
     meta_read_end(m, db);
     return rc;
 }
 
-/* Up to @max rows of @statement that are older than @before_ms: an array of
- * @size bytes each, filled by @read and on an error freed by @release. */
-static int list_older(struct meta *m, enum meta_statement statement,
-                      uint64_t before_ms, size_t max, size_t size,
-                      void (*read)(sqlite3_stmt *s, unsigned partition,
-                                   void *row),
-                      void (*release)(void *row), struct growing *out,
-                      struct err *err)
-{
-    struct growing g = {0};
-    int rc = 0;
-
-    for (unsigned i = 0; i < meta_partitions(m) && g.count < max && rc == 0;
-         i++) {
-        rc = add_older(meta_partition(m, i), statement, before_ms,
-                       max - g.count, size, read, &g, err);
-    }
-    if (rc != 0) {
-        for (size_t i = 0; i < g.count; i++) {
-            release(g.items + i * size);
-        }
-        free(g.items);
-        return rc;
-    }
-    *out = g;
-    return 0;
-}
-
-static void read_upload(sqlite3_stmt *s, unsigned partition, void *row)
-{
-    (void)partition; /* the id says it */
-    upload_row(s, row);
-}
-
-static void free_upload(void *row)
-{
-    meta_upload_free(row);
-}
-
 int meta_uploads_older(struct meta *m, uint64_t before_ms, size_t max,
                        struct meta_upload **out, size_t *count, struct err *err)
 {
-    struct growing g;
-    int rc = list_older(m, STMT_UPLOAD_OLDER, before_ms, max, sizeof **out,
-                        read_upload, free_upload, &g, err);
+    struct buf all = {0};
+    size_t n = 0;
+    int rc = 0;
 
-    if (rc == 0) {
-        *out = (struct meta_upload *)(void *)g.items;
-        *count = g.count;
+    for (unsigned i = 0; i < meta_partitions(m) && n < max && rc == 0; i++) {
+        struct query q =
+            meta_query(meta_partition(m, i), err,
+                       SQL(UPLOADS " WHERE u.created < ?1"
+                                   " ORDER BY u.created, u.id LIMIT ?2",
+                           U64(before_ms), U64(max - n)));
+        for (; query_next(&q); n++) {
+            struct meta_upload u = {0};
+            upload_row(q.row, &u);
+            buf_append(&all, &u, sizeof u);
+        }
+        rc = query_close(&q);
+    }
+    *out = (void *)all.data;
+    *count = n;
+    if (rc != 0) {
+        while (*count > 0) {
+            meta_upload_free(&(*out)[--*count]);
+        }
+        buf_free(&all);
+        *out = NULL;
     }
     return rc;
 }
 
 /* ---- garbage, runs, layout ---- */
 
-static void read_garbage(sqlite3_stmt *s, unsigned partition, void *row)
+int meta_garbage_append(struct query q, const struct meta *one,
+                        struct meta_garbage **list, size_t *count)
 {
-    struct meta_garbage *g = row;
-
-    g->id = partition_mark(column_u64(s, 0), partition);
-    g->manifest = meta_column_bytes(s, 1, &g->manifest_len);
+    while (query_next(&q)) {
+        struct meta_garbage g = {
+            .id = partition_mark(column_u64(q.row, 0),
+                                 meta_partition_number(one))};
+        g.manifest = meta_column_bytes(q.row, 1, &g.manifest_len);
+        *list = mem_realloc(*list, (*count + 1) * sizeof g);
+        (*list)[(*count)++] = g;
+    }
+    if (query_close(&q) != 0) {
+        while (*count > 0) {
+            meta_garbage_free(&(*list)[--*count]);
+        }
+        free(*list);
+        *list = NULL;
+    }
+    return q.status;
 }
 
-static void free_garbage(void *row)
-{
-    meta_garbage_free(row);
-}
-
-static int list_garbage(struct meta *m, enum meta_statement statement,
-                        uint64_t before_ms, size_t max,
-                        struct meta_garbage **out, size_t *count,
+static int list_garbage(struct meta *m, bool kept, uint64_t before_ms,
+                        size_t max, struct meta_garbage **out, size_t *count,
                         struct err *err)
 {
-    struct growing g;
-    int rc = list_older(m, statement, before_ms, max, sizeof **out,
-                        read_garbage, free_garbage, &g, err);
+    int rc = 0;
 
-    if (rc == 0) {
-        *out = (struct meta_garbage *)(void *)g.items;
-        *count = g.count;
+    *out = NULL;
+    *count = 0;
+    for (unsigned i = 0; i < meta_partitions(m) && *count < max && rc == 0;
+         i++) {
+        const struct sql_value before = U64(before_ms),
+                               left = U64(max - *count);
+        struct meta *one = meta_partition(m, i);
+        struct query q = meta_query(
+            one, err,
+            kept ? SQL("SELECT id, manifest FROM garbage"
+                       " WHERE since >= " META_SQL_KEPT
+                       " AND since < " META_SQL_KEPT
+                       " + ?1 ORDER BY since, id LIMIT ?2",
+                       before, left)
+                 : SQL("SELECT id, manifest FROM garbage WHERE since < ?1"
+                       " ORDER BY since, id LIMIT ?2",
+                       before, left));
+        rc = meta_garbage_append(q, one, out, count);
     }
     return rc;
 }
@@ -803,13 +699,13 @@ static int list_garbage(struct meta *m, enum meta_statement statement,
 int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
                       struct meta_garbage **out, size_t *count, struct err *err)
 {
-    return list_garbage(m, STMT_GARBAGE_LIST, before_ms, max, out, count, err);
+    return list_garbage(m, false, before_ms, max, out, count, err);
 }
 
 int meta_kept_list(struct meta *m, uint64_t before_ms, size_t max,
                    struct meta_garbage **out, size_t *count, struct err *err)
 {
-    return list_garbage(m, STMT_KEPT_LIST, before_ms, max, out, count, err);
+    return list_garbage(m, true, before_ms, max, out, count, err);
 }
 
 void meta_garbage_free(struct meta_garbage *g)
@@ -823,19 +719,18 @@ int meta_layout(struct meta *m, uint32_t *epoch, struct buf *out,
                 struct err *err)
 {
     struct meta_db *db;
-    sqlite3_stmt *s;
+    struct query q;
     int rc = meta_read_begin(m, &db, err);
 
     if (rc != 0) {
         return rc;
     }
-    s = meta_db_stmt(db, STMT_LAYOUT_GET);
-    rc = one_row(db, s, ERR_NOT_FOUND, err);
-    if (rc == 0) {
-        *epoch = (uint32_t)sqlite3_column_int64(s, 0);
-        buf_append(out, sqlite3_column_blob(s, 1),
-                   (size_t)sqlite3_column_bytes(s, 1));
+    q = lookup_layout(db, err);
+    if (one_row(&q, ERR_NOT_FOUND)) {
+        *epoch = (uint32_t)column_u64(q.row, 0);
+        column_append(q.row, 1, out);
     }
+    rc = query_close(&q);
     meta_read_end(m, db);
     return rc;
 }

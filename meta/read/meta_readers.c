@@ -110,21 +110,10 @@ static void give_back(struct lane *l, struct meta_db *db)
     pthread_mutex_unlock(&l->mutex);
 }
 
-static int plain(struct meta_db *db, enum meta_statement name, struct err *err)
-{
-    sqlite3_stmt *s = meta_db_stmt(db, name);
-
-    if (sqlite3_step(s) != SQLITE_DONE) {
-        return meta_db_error(db, "read transaction", err);
-    }
-    meta_db_done(db, name);
-    return 0;
-}
-
 static int end_read(struct meta_db *db)
 {
     db->reading = false;
-    return plain(db, STMT_COMMIT, NULL); /* of a read: nothing can be lost */
+    return sql_run(db, NULL, SQL("COMMIT")); /* a read can lose nothing */
 }
 
 /* A snapshot at least as new as this call. */
@@ -141,7 +130,7 @@ static int begin_read(struct meta_readers *r, struct meta_db *db,
         end_read(db);
     }
     db->bucket.name[0] = '\0';
-    rc = plain(db, STMT_READ, err);
+    rc = sql_run(db, err, SQL("BEGIN"));
     db->reading = rc == 0;
     db->generation = generation;
     return rc;
@@ -284,26 +273,11 @@ int meta_readers_take(struct meta_readers *r, struct meta_db **out,
     return 0;
 }
 
-/* End the statements that were left in the middle. */
-static void end_statements(struct meta_db *db)
-{
-    for (int i = 0; i < STMT_COUNT; i++) {
-        if (db->used[i / 64] == 0) {
-            i |= 63;
-        } else if ((db->used[i / 64] >> i % 64 & 1) != 0 &&
-                   sqlite3_stmt_busy(db->statements[i])) {
-            meta_db_done(db, i);
-        }
-    }
-    memset(db->used, 0, sizeof db->used);
-}
-
 void meta_readers_give(struct meta_readers *r, struct meta_db *db)
 {
     if (db == NULL) {
         return;
     }
-    end_statements(db);
     sql_end_all(db);
     db->reading = sqlite3_get_autocommit(db->sqlite) == 0;
     if (db->reading && !r->keep) {
@@ -320,7 +294,38 @@ int meta_read_begin(struct meta *m, struct meta_db **out, struct err *err)
     return rc != 0 ? rc : meta_readers_take(meta_readers_of(m), out, err);
 }
 
+int meta_read_begin_as(struct meta *m, bool local, struct meta_db **out,
+                       struct err *err)
+{
+    return local ? meta_readers_take(meta_readers_of(m), out, err)
+                 : meta_read_begin(m, out, err);
+}
+
 void meta_read_end(struct meta *m, struct meta_db *db)
 {
     meta_readers_give(meta_readers_of(m), db);
+}
+
+static void end_query(void *m, struct meta_db *db)
+{
+    meta_read_end(m, db);
+}
+
+struct query meta_query_as(struct meta *m, bool local, struct err *err,
+                           struct sql sql)
+{
+    struct meta_db *db;
+    struct query q = {.status = meta_read_begin_as(m, local, &db, err)};
+
+    if (q.status == 0) {
+        q = sql_open(db, err, sql);
+        q.give_back = end_query;
+        q.owner = m;
+    }
+    return q;
+}
+
+struct query meta_query(struct meta *m, struct err *err, struct sql sql)
+{
+    return meta_query_as(m, false, err, sql);
 }

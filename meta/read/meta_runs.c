@@ -6,24 +6,24 @@ static int find_in(struct meta *one, bool current, struct meta_run *runs,
                    size_t count, struct err *err)
 {
     struct meta_db *db;
-    int rc = current ? meta_read_begin(one, &db, err)
-                     : meta_readers_take(meta_readers_of(one), &db, err);
+    int rc = meta_read_begin_as(one, !current, &db, err);
 
     if (rc != 0) {
         return rc;
     }
     for (struct meta_run *r = runs; r < runs + count && rc == 0; r++) {
-        sqlite3_stmt *s;
         if (r > runs && r->hi == r[-1].hi && r->lo == r[-1].lo) {
             *r = r[-1];
         } else if (!r->named) {
-            s = meta_db_stmt(db, STMT_RUN_GET);
-            bind_u64(s, 1, r->hi);
-            bind_u64(s, 2, r->lo);
-            if (meta_read_step(db, s, &rc, err) == 1) {
+            struct query q =
+                sql_open(db, err,
+                         SQL("SELECT refs FROM run WHERE hi = ?1 AND lo = ?2",
+                             U64(r->hi), U64(r->lo)));
+            if (query_next(&q)) {
                 r->known = true;
-                r->named = column_u64(s, 0) > 0;
+                r->named = column_u64(q.row, 0) > 0;
             }
+            rc = query_close(&q);
         }
     }
     meta_read_end(one, db);

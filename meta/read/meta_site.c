@@ -23,31 +23,39 @@ static void take_row(sqlite3_stmt *s, bool stored, struct site_items *out)
     }
 }
 
-static int read_items(struct meta *m, enum meta_statement name,
-                      struct site_items *out, struct err *err)
+static int read_items(struct query q, bool stored, struct site_items *out)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc != 0) {
-        return rc;
+    while (query_next(&q)) {
+        take_row(q.row, stored, out);
     }
-    s = meta_db_stmt(db, name);
-    while (meta_read_step(db, s, &rc, err) == 1) {
-        take_row(s, name == STMT_SITE_LIST, out);
-    }
-    meta_db_done(db, name);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err)
 {
-    return read_items(meta_first(m), STMT_SITE_LIST, out, err);
+    struct query q =
+        meta_query(meta_first(m), err,
+                   SQL("SELECT name, value, stamp, number, seen, trouble"
+                       " FROM site_item ORDER BY name"));
+
+    return read_items(q, true, out);
 }
 
 int meta_site_present(struct meta *m, struct site_items *out, struct err *err)
 {
-    return read_items(meta_first(m), STMT_SITE_PRESENT, out, err);
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT 'account\n' || name, kind || '\n' || epoch"
+            " FROM account_terms"
+            " UNION ALL SELECT 'bucket\n' || name, owner FROM bucket"
+            " UNION ALL SELECT 'group\n' || name, policy FROM user_group"
+            " UNION ALL SELECT 'key\n' || id, user || '\n' || secret || '\n' ||"
+            " ifnull(terms, '') FROM access_key LEFT JOIN key_terms USING (id)"
+            " UNION ALL SELECT 'member\n' || user_group || '\n' || user, ''"
+            " FROM group_member"
+            " UNION ALL SELECT 'setting\n' || name || '\n' || owner || '\n' ||"
+            " kind, value FROM bucket_config JOIN bucket b ON b.id = bucket"
+            " UNION ALL SELECT 'user\n' || name, policy FROM user ORDER BY 1"));
+
+    return read_items(q, false, out);
 }

@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "meta/command/command_timeline.h"
-#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
@@ -31,18 +30,13 @@ static int find_timeline(struct meta *m, const struct meta_point *point,
 {
     struct meta *one = meta_partition(m, point->partition);
     struct meta_db *db;
-    struct query q;
     int rc = meta_readers_take(meta_readers_of(one), &db, err);
 
-    if (rc != 0) {
-        return rc;
+    if (rc == 0) {
+        rc = lookup_passed(db, err, any ? 0 : point->timeline, point->index,
+                           out);
+        meta_read_end(one, db);
     }
-    q = query_open(db, err, META_SQL_PASSED);
-    bind_u64(q.row, 1, any ? 0 : point->timeline);
-    bind_u64(q.row, 2, point->index);
-    *out = query_next(&q) ? column_u64(q.row, 0) : 0;
-    rc = query_close(&q);
-    meta_read_end(one, db);
     return rc;
 }
 
@@ -105,18 +99,13 @@ int meta_runs_forgotten(struct meta *m, uint64_t *out, struct err *err)
 
     *out = 0;
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        struct meta *one = meta_partition(m, i);
-        struct meta_db *db;
-        uint64_t runs = 0;
-        rc = meta_readers_take(meta_readers_of(one), &db, err);
-        if (rc == 0) {
-            /* The ids of garbage count up, and are never used again. */
-            rc = query_number(db,
-                              "SELECT seq - garbage FROM sqlite_sequence, state"
-                              " WHERE name = 'garbage'",
-                              &runs, err);
-            meta_read_end(one, db);
-        }
+        /* The ids of garbage count up, and are never used again. */
+        struct query q =
+            meta_query_as(meta_partition(m, i), READ_LOCAL, err,
+                          SQL("SELECT seq - garbage FROM sqlite_sequence, state"
+                              " WHERE name = 'garbage'"));
+        uint64_t runs;
+        rc = query_number(q, &runs);
         *out += runs;
     }
     return rc;
@@ -127,9 +116,10 @@ int meta_runs_forgotten(struct meta *m, uint64_t *out, struct err *err)
 static int doubts_on(struct meta_db *db, struct meta_doubts *out,
                      struct err *err)
 {
-    struct query q = query_open(db, err,
-                                "SELECT drive, kind, evidence, since, resolved"
-                                " FROM doubt ORDER BY drive");
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT drive, kind, evidence, since, resolved"
+                     " FROM doubt ORDER BY drive"));
     struct meta_doubts all = {0};
 
     while (query_next(&q)) {

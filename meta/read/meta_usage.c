@@ -7,26 +7,14 @@
 #include "base/err.h"
 #include "meta/read/meta_internal.h"
 
-static int begin(struct meta *one, bool local, struct meta_db **db,
-                 struct err *err)
-{
-    return local ? meta_readers_take(meta_readers_of(one), db, err)
-                 : meta_read_begin(one, db, err);
-}
-
-static void copy_column(sqlite3_stmt *s, int at, char *out, size_t size)
-{
-    snprintf(out, size, "%s", (const char *)sqlite3_column_text(s, at));
-}
-
 /* ---- usage ---- */
 
 static void usage_row(sqlite3_stmt *s, void *row)
 {
     struct meta_usage *u = row;
 
-    copy_column(s, 0, u->bucket, sizeof u->bucket);
-    copy_column(s, 1, u->owner, sizeof u->owner);
+    column_text(s, 0, u->bucket, sizeof u->bucket - 1);
+    column_text(s, 1, u->owner, sizeof u->owner - 1);
     u->counted = sqlite3_column_int(s, 2) != 0;
     for (int i = 0; i < META_COUNTS; i++) {
         u->count[i] = column_u64(s, i + 3);
@@ -36,16 +24,14 @@ static void usage_row(sqlite3_stmt *s, void *row)
 static int usage_in(struct meta *one, bool local, void **rows, size_t *count,
                     struct err *err)
 {
-    struct meta_db *db;
-    int rc = begin(one, local, &db, err);
+    struct query q = meta_query_as(
+        one, local, err,
+        SQL("SELECT name, owner, b.id < ifnull((SELECT bucket"
+            " FROM usage_reached), 0), " USAGE_COLUMNS
+            " FROM bucket b LEFT JOIN usage ON bucket = b.id ORDER BY name"));
 
-    if (rc == 0) {
-        rc = meta_read_rows(
-            db, STMT_USAGE_LIST, meta_db_stmt(db, STMT_USAGE_LIST),
-            sizeof(struct meta_usage), usage_row, NULL, rows, count, err);
-        meta_read_end(one, db);
-    }
-    return rc;
+    return query_rows(q, sizeof(struct meta_usage), usage_row, NULL, rows,
+                      count);
 }
 
 /* Both lists are sorted. A bucket that has no shadow yet is empty there. */
@@ -98,16 +84,11 @@ int meta_usage_counted(struct meta *m, bool local, bool *all, struct err *err)
     int rc = 0;
 
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0 && counted; i++) {
-        struct meta *one = meta_partition(m, i);
-        struct meta_db *db;
-        rc = begin(one, local, &db, err);
-        if (rc == 0) {
-            sqlite3_stmt *s = meta_db_stmt(db, STMT_USAGE_REACHED_GET);
-            counted = meta_read_step(db, s, &rc, err) == 1 &&
-                      column_u64(s, 0) == META_ALL_COUNTED;
-            meta_db_done(db, STMT_USAGE_REACHED_GET);
-            meta_read_end(one, db);
-        }
+        struct query q = meta_query_as(meta_partition(m, i), local, err,
+                                       SQL("SELECT bucket FROM usage_reached"));
+        uint64_t reached;
+        rc = query_number(q, &reached);
+        counted = reached == META_ALL_COUNTED;
     }
     if (rc == 0) {
         *all = counted;
@@ -121,63 +102,52 @@ static void limit_row(sqlite3_stmt *s, void *row)
 {
     struct meta_limit *l = row;
 
-    copy_column(s, 0, l->subject, sizeof l->subject);
+    column_text(s, 0, l->subject, sizeof l->subject - 1);
     for (int i = 1; i < sqlite3_column_count(s); i++) {
         l->value[i - 1] = column_u64(s, i);
     }
 }
 
-static int limit_rows(struct meta *one, bool local, enum meta_statement name,
-                      struct meta_limit **out, size_t *count, struct err *err)
-{
-    struct meta_db *db;
-    void *rows = NULL;
-    int rc = begin(one, local, &db, err);
-
-    if (rc == 0) {
-        rc = meta_read_rows(db, name, meta_db_stmt(db, name), sizeof **out,
-                            limit_row, NULL, &rows, count, err);
-        meta_read_end(one, db);
-    }
-    if (rc == 0) {
-        *out = rows;
-    }
-    return rc;
-}
-
 int meta_limits(struct meta *m, bool local, struct meta_limit **out,
                 size_t *count, struct err *err)
 {
-    return limit_rows(meta_first(m), local, STMT_LIMIT_LIST, out, count, err);
+    struct query q =
+        meta_query_as(meta_first(m), local, err,
+                      SQL("SELECT * FROM limits ORDER BY subject"));
+
+    return QUERY_ROWS(q, limit_row, NULL, out, count);
 }
 
 int meta_allowed_local(struct meta *one, struct meta_limit **out, size_t *count,
                        struct err *err)
 {
-    return limit_rows(one, true, STMT_ALLOWANCE_ANY, out, count, err);
+    struct query q =
+        meta_query_as(one, READ_LOCAL, err,
+                      SQL("SELECT subject FROM allowance a WHERE " IS_LIMITED));
+
+    return QUERY_ROWS(q, limit_row, NULL, out, count);
 }
 
 static int limit_on(struct meta_db *db, const char *subject,
                     struct meta_limit *out, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_LIMIT_GET);
-    int rc = 0;
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT * FROM limits WHERE subject = ?1", STRING(subject)));
 
     *out = (struct meta_limit){.value = {0}};
     snprintf(out->subject, sizeof out->subject, "%s", subject);
-    bind_text(s, 1, subject, strlen(subject));
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        limit_row(s, out);
+    if (query_next(&q)) {
+        limit_row(q.row, out);
     }
-    meta_db_done(db, STMT_LIMIT_GET);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_limit_get(struct meta *m, bool local, const char *subject,
                    struct meta_limit *out, struct err *err)
 {
     struct meta_db *db;
-    int rc = begin(meta_first(m), local, &db, err);
+    int rc = meta_read_begin_as(meta_first(m), local, &db, err);
 
     if (rc == 0) {
         rc = limit_on(db, subject, out, err);
@@ -192,20 +162,19 @@ int meta_limits_of_bucket(struct meta *m, bool local, const char *bucket,
     char account[META_SUBJECT_MAX + 1] = META_ACCOUNT_PREFIX;
     size_t prefix = strlen(account);
     struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = begin(meta_first(m), local, &db, err);
+    struct query q;
+    int rc = meta_read_begin_as(meta_first(m), local, &db, err);
 
     if (rc != 0) {
         return rc;
     }
-    s = meta_db_stmt(db, STMT_BUCKET_GET);
-    bind_text(s, 1, bucket, strlen(bucket));
-    if (meta_read_step(db, s, &rc, err) == 1) {
-        copy_column(s, 1, account + prefix, sizeof account - prefix);
-    } else if (rc == 0) {
-        rc = err_set(err, ERR_NO_BUCKET, "%s", err_text(ERR_NO_BUCKET));
+    q = sql_open(
+        db, err,
+        SQL("SELECT owner FROM bucket WHERE name = ?1", STRING(bucket)));
+    if (query_expect(&q, ERR_NO_BUCKET, "%s", err_text(ERR_NO_BUCKET))) {
+        column_text(q.row, 0, account + prefix, META_SUBJECT_MAX - prefix);
     }
-    meta_db_done(db, STMT_BUCKET_GET);
+    rc = query_close(&q);
     if (rc == 0) {
         rc = limit_on(db, bucket, &out[0], err);
     }
@@ -226,7 +195,7 @@ int meta_shares(struct meta *m, bool local, const char *subject,
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
         struct meta *one = meta_partition(m, i);
         struct meta_db *db;
-        rc = begin(one, local, &db, err);
+        rc = meta_read_begin_as(one, local, &db, err);
         if (rc == 0) {
             rc = meta_share_on(db, &name, &out[i], err);
             meta_read_end(one, db);

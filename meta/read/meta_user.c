@@ -5,18 +5,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/db/query.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
-
-static void column_text(sqlite3_stmt *s, int at, char *out, size_t max)
-{
-    size_t len = (size_t)sqlite3_column_bytes(s, at);
-
-    len = len > max ? max : len;
-    memcpy(out, sqlite3_column_text(s, at), len);
-    out[len] = '\0';
-}
 
 void meta_user_row(sqlite3_stmt *s, void *row)
 {
@@ -29,6 +19,10 @@ void meta_user_row(sqlite3_stmt *s, void *row)
         u->policy = meta_column_text(s, 2);
     }
 }
+
+#define KEYS                                                 \
+    "SELECT id, user, secret, created, terms, used, service" \
+    " FROM access_key LEFT JOIN key_terms USING (id)"
 
 static void key_row(sqlite3_stmt *s, void *row)
 {
@@ -75,35 +69,27 @@ void meta_user_free(struct meta_user *u)
 static int find_user(struct meta_db *db, const char *name,
                      struct meta_user *out, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_USER_GET);
-    int rc = 0, step;
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT name, created, policy FROM user WHERE name = ?1",
+                     STRING(name)));
 
-    bind_text(s, 1, name, strlen(name));
-    step = meta_read_step(db, s, &rc, err);
-    if (step == 1) {
-        meta_user_row(s, out);
-    } else if (step == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no user %s", name);
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no user %s", name)) {
+        meta_user_row(q.row, out);
     }
-    meta_db_done(db, STMT_USER_GET);
-    return rc;
+    return query_close(&q);
 }
 
 static int find_key(struct meta_db *db, const char *access_key,
                     struct meta_key *out, struct err *err)
 {
-    sqlite3_stmt *s = meta_db_stmt(db, STMT_KEY_GET);
-    int rc = 0, step;
+    struct query q =
+        sql_open(db, err, SQL(KEYS " WHERE id = ?1", STRING(access_key)));
 
-    bind_text(s, 1, access_key, strlen(access_key));
-    step = meta_read_step(db, s, &rc, err);
-    if (step == 1) {
-        key_row(s, out);
-    } else if (step == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no such access key");
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no such access key")) {
+        key_row(q.row, out);
     }
-    meta_db_done(db, STMT_KEY_GET);
-    return rc;
+    return query_close(&q);
 }
 
 int meta_user_get(struct meta *m, const char *name, struct meta_user *out,
@@ -130,26 +116,20 @@ int meta_user_spelling(struct meta *m, bool group, char name[META_USER_MAX + 1],
                        struct err *err)
 {
     char found[META_USER_MAX + 1];
-    struct meta_db *db;
-    struct query q;
+    struct query q =
+        meta_query(m, err,
+                   group ? SQL(SPELLING("user_group"), STRING(name))
+                         : SQL(SPELLING("user"), STRING(name)));
     bool single = false;
-    int rc = meta_read_begin(m, &db, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    q = query_open(db, err, group ? SPELLING("user_group") : SPELLING("user"));
-    bind_text(q.row, 1, name, strlen(name));
     if (query_next(&q)) {
         column_text(q.row, 0, found, META_USER_MAX);
         single = !query_next(&q);
     }
-    rc = query_close(&q);
-    meta_read_end(m, db);
-    if (rc == 0 && single) {
+    if (query_close(&q) == 0 && single) {
         strcpy(name, found);
     }
-    return rc;
+    return q.status;
 }
 
 static void user_drop(void *row)
@@ -160,43 +140,19 @@ static void user_drop(void *row)
 int meta_users(struct meta *m, struct meta_user **out, size_t *count,
                struct err *err)
 {
-    struct meta_db *db;
-    void *rows;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q = meta_query(
+        m, err, SQL("SELECT name, created, policy FROM user ORDER BY name"));
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_rows(db, STMT_USER_LIST, meta_db_stmt(db, STMT_USER_LIST),
-                        sizeof **out, meta_user_row, user_drop, &rows, count,
-                        err);
-    meta_read_end(m, db);
-    if (rc == 0) {
-        *out = rows;
-    }
-    return rc;
+    return QUERY_ROWS(q, meta_user_row, user_drop, out, count);
 }
 
 int meta_keys(struct meta *m, const char *user, struct meta_key **out,
               size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    void *rows;
-    int rc = meta_read_begin(m, &db, err);
+    struct query q = meta_query(
+        m, err, SQL(KEYS " WHERE user = ?1 ORDER BY id", STRING(user)));
 
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_KEY_LIST);
-    bind_text(s, 1, user, strlen(user));
-    rc = meta_read_rows(db, STMT_KEY_LIST, s, sizeof **out, key_row, key_drop,
-                        &rows, count, err);
-    meta_read_end(m, db);
-    if (rc == 0) {
-        *out = rows;
-    }
-    return rc;
+    return QUERY_ROWS(q, key_row, key_drop, out, count);
 }
 
 int meta_key_get(struct meta *m, const char *access_key, struct meta_key *out,
@@ -247,25 +203,16 @@ int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
 int meta_root_account_local(struct meta *m, char name[META_USER_MAX + 1],
                             struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err), step;
+    struct query q =
+        meta_query_as(m, READ_LOCAL, err,
+                      SQL("SELECT name FROM account WHERE number = ?1",
+                          U64(META_ACCOUNT_ROOT)));
 
-    if (rc != 0) {
-        return rc;
+    if (query_expect(&q, ERR_NOT_FOUND,
+                     "the root user's account has no name yet")) {
+        column_text(q.row, 0, name, META_USER_MAX);
     }
-    s = meta_db_stmt(db, STMT_ACCOUNT_GET);
-    bind_u64(s, 1, META_ACCOUNT_ROOT);
-    step = meta_read_step(db, s, &rc, err);
-    if (step == 1) {
-        column_text(s, 0, name, META_USER_MAX);
-    } else if (step == 0) {
-        rc = err_set(err, ERR_NOT_FOUND,
-                     "the root user's account has no name yet");
-    }
-    meta_db_done(db, STMT_ACCOUNT_GET);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
 }
 
 void meta_master_key_row(sqlite3_stmt *s, void *row)
@@ -287,47 +234,28 @@ void meta_master_key_row(sqlite3_stmt *s, void *row)
 int meta_master_keys(struct meta *m, bool local, struct meta_master_key **out,
                      size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    void *rows;
-    int rc = local ? meta_readers_take(meta_readers_of(m), &db, err)
-                   : meta_read_begin(m, &db, err);
+    struct query q =
+        meta_query_as(m, local, err,
+                      SQL("SELECT name, number, created, disabled, wrapped"
+                          " FROM master_key ORDER BY name, number"));
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_rows(db, STMT_MASTER_KEY_LIST,
-                        meta_db_stmt(db, STMT_MASTER_KEY_LIST), sizeof **out,
-                        meta_master_key_row, NULL, &rows, count, err);
-    meta_read_end(m, db);
-    if (rc == 0) {
-        *out = rows;
-    }
-    return rc;
+    return QUERY_ROWS(q, meta_master_key_row, NULL, out, count);
 }
 
 int meta_root_key(struct meta *m, struct meta_root_key *out, struct err *err)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(m, &db, err);
-    int step;
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT mark, changed, entry FROM root_key WHERE length(mark) = ?1",
+            U64(META_ROOT_MARK)));
 
-    if (rc != 0) {
-        return rc;
+    if (query_expect(&q, ERR_NOT_FOUND,
+                     "no change of the root key has been recorded")) {
+        column_fixed(q.row, 0, out->mark, META_ROOT_MARK);
+        out->changed_ms = column_u64(q.row, 1);
+        out->entry = column_u64(q.row, 2);
     }
-    s = meta_db_stmt(db, STMT_ROOT_KEY_GET);
-    step = meta_read_step(db, s, &rc, err);
-    if (step == 1 && sqlite3_column_bytes(s, 0) == META_ROOT_MARK) {
-        memcpy(out->mark, sqlite3_column_blob(s, 0), META_ROOT_MARK);
-        out->changed_ms = column_u64(s, 1);
-        out->entry = column_u64(s, 2);
-    } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND,
-                     "no change of the root key has been recorded");
-    }
-    meta_db_done(db, STMT_ROOT_KEY_GET);
-    meta_read_end(m, db);
-    return rc;
+    return query_close(&q);
 }
 
 uint64_t meta_access_revision(struct meta *m)

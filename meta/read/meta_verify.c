@@ -55,7 +55,7 @@ static int each_part(struct each *e, const struct name *n)
 
     while (rc == 0 && !e->stop) {
         struct meta_db *db;
-        sqlite3_stmt *s;
+        struct query q;
         uint8_t *content = NULL;
         size_t len = 0;
         bool there;
@@ -64,17 +64,15 @@ static int each_part(struct each *e, const struct name *n)
         if (rc != 0) {
             break;
         }
-        s = meta_db_stmt(db, STMT_PART_RUNS);
-        bind_u64(s, 1, n->body);
-        bind_u64(s, 2, after);
-        bind_u64(s, 3, 1);
-        there = meta_read_step(db, s, &rc, e->err) == 1;
+        q = lookup_parts(db, e->err, n->body, after, 1);
+        there = query_next(&q);
         if (there) {
-            after = (uint32_t)sqlite3_column_int(s, 2);
-            if (sqlite3_column_int(s, 0) == COMMAND_MANIFEST) {
-                content = meta_column_bytes(s, 1, &len);
+            after = (uint32_t)sqlite3_column_int(q.row, 2);
+            if (sqlite3_column_int(q.row, 0) == COMMAND_MANIFEST) {
+                content = meta_column_bytes(q.row, 1, &len);
             }
         }
+        rc = query_close(&q);
         meta_read_end(e->m, db);
         if (content != NULL) {
             e->stop = !e->fn(e->arg, n->bucket, n->key, after, content, len);
@@ -92,7 +90,7 @@ static int each_part(struct each *e, const struct name *n)
 static int each_body(struct each *e, const struct name *n)
 {
     struct meta_db *db;
-    sqlite3_stmt *s;
+    struct query q;
     uint8_t *content = NULL;
     size_t len = 0;
     bool parts = false;
@@ -105,14 +103,14 @@ static int each_body(struct each *e, const struct name *n)
     if (rc != 0) {
         return rc;
     }
-    s = meta_db_stmt(db, STMT_BODY_GET);
-    bind_u64(s, 1, n->body);
-    if (meta_read_step(db, s, &rc, e->err) == 1) {
-        if (sqlite3_column_int(s, 0) == COMMAND_MANIFEST) {
-            content = meta_column_bytes(s, 2, &len);
+    q = lookup_body(db, e->err, n->body);
+    if (query_next(&q)) {
+        if (sqlite3_column_int(q.row, 0) == COMMAND_MANIFEST) {
+            content = meta_column_bytes(q.row, 2, &len);
         }
-        parts = sqlite3_column_int(s, 1) > 0;
+        parts = sqlite3_column_int(q.row, 1) > 0;
     }
+    rc = query_close(&q);
     meta_read_end(e->m, db);
     if (content != NULL) {
         e->stop = !e->fn(e->arg, n->bucket, n->key, 0, content, len);
@@ -121,90 +119,75 @@ static int each_body(struct each *e, const struct name *n)
     return parts && rc == 0 ? each_part(e, n) : rc;
 }
 
+static int version_names(struct query q, struct name *out, size_t *count)
+{
+    for (*count = 0; query_next(&q); (*count)++) {
+        out[*count] = (struct name){.bucket_id = column_u64(q.row, 0),
+                                    .bucket = meta_column_text(q.row, 1),
+                                    .key = meta_column_text(q.row, 2),
+                                    .body = column_u64(q.row, 3),
+                                    .kind = sqlite3_column_int(q.row, 4),
+                                    .seq = column_u64(q.row, 5)};
+    }
+    return query_close(&q);
+}
+
 /* The next names after @from: of objects, in listing order. */
 static int object_names(struct each *e, const struct name *from,
                         struct name *out, size_t *count)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(e->m, &db, e->err);
+    struct query q = meta_query(
+        e->m, e->err,
+        SQL("SELECT v.bucket, b.name, v.key, v.body, o.kind, 0"
+            " FROM version v JOIN bucket b ON b.id = v.bucket"
+            " JOIN body o ON o.id = v.body"
+            " WHERE (v.bucket, v.key) > (?1, ?2)"
+            " ORDER BY v.bucket, v.key LIMIT ?3",
+            U64(from->bucket_id),
+            STRING_BLOB(from->key != NULL ? from->key : ""), U64(STEP)));
 
-    *count = 0;
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_VERSION_NAMES);
-    bind_u64(s, 1, from->bucket_id);
-    bind_bytes(s, 2, from->key, from->key != NULL ? strlen(from->key) : 0);
-    bind_u64(s, 3, STEP);
-    while (meta_read_step(db, s, &rc, e->err) == 1) {
-        struct name *n = &out[(*count)++];
-        n->bucket_id = column_u64(s, 0);
-        n->bucket = meta_column_text(s, 1);
-        n->key = meta_column_text(s, 2);
-        n->body = column_u64(s, 3);
-        n->kind = sqlite3_column_int(s, 4);
-    }
-    meta_read_end(e->m, db);
-    return rc;
+    return version_names(q, out, count);
 }
 
 /* ... of versions that are not current. Markers have no body. */
 static int history_names(struct each *e, const struct name *from,
                          struct name *out, size_t *count)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(e->m, &db, e->err);
+    struct query q =
+        meta_query(e->m, e->err,
+                   SQL("SELECT h.bucket, b.name, h.key, h.body, o.kind, h.seq"
+                       " FROM history h JOIN bucket b ON b.id = h.bucket"
+                       " LEFT JOIN body o ON o.id = h.body"
+                       " WHERE (h.bucket, h.key) >= (?1, ?2)"
+                       " AND ((h.bucket, h.key) > (?1, ?2) OR h.seq < ?3)"
+                       " ORDER BY h.bucket, h.key, h.seq DESC LIMIT ?4",
+                       U64(from->bucket_id),
+                       STRING_BLOB(from->key != NULL ? from->key : ""),
+                       U64(from->seq), U64(STEP)));
 
-    *count = 0;
-    if (rc != 0) {
-        return rc;
-    }
-    s = meta_db_stmt(db, STMT_HISTORY_NAMES);
-    bind_u64(s, 1, from->bucket_id);
-    bind_bytes(s, 2, from->key, from->key != NULL ? strlen(from->key) : 0);
-    bind_u64(s, 3, from->seq);
-    bind_u64(s, 4, STEP);
-    while (meta_read_step(db, s, &rc, e->err) == 1) {
-        struct name *n = &out[(*count)++];
-        n->bucket_id = column_u64(s, 0);
-        n->bucket = meta_column_text(s, 1);
-        n->key = meta_column_text(s, 2);
-        n->body = column_u64(s, 3);
-        n->kind = sqlite3_column_int(s, 4);
-        n->seq = column_u64(s, 5);
-    }
-    meta_read_end(e->m, db);
-    return rc;
+    return version_names(q, out, count);
 }
 
 /* ... of uploads in progress, in order of id. */
 static int upload_names(struct each *e, const struct name *from,
                         struct name *out, size_t *count)
 {
-    struct meta_db *db;
-    sqlite3_stmt *s;
-    int rc = meta_read_begin(e->m, &db, e->err);
+    size_t id_len = from->bucket != NULL ? META_UPLOAD_ID : 0;
+    struct query q =
+        meta_query(e->m, e->err,
+                   SQL("SELECT u.id, b.name, u.key, u.body FROM upload u"
+                       " JOIN bucket b ON b.id = u.bucket WHERE u.id > ?1"
+                       " ORDER BY u.id LIMIT ?2",
+                       BLOB_OF(from->upload, id_len), U64(STEP)));
 
-    *count = 0;
-    if (rc != 0) {
-        return rc;
+    for (*count = 0; query_next(&q); (*count)++) {
+        struct name *n = &out[*count];
+        column_fixed(q.row, 0, n->upload, META_UPLOAD_ID);
+        n->bucket = meta_column_text(q.row, 1);
+        n->key = meta_column_text(q.row, 2);
+        n->body = column_u64(q.row, 3);
     }
-    s = meta_db_stmt(db, STMT_UPLOAD_BODIES);
-    bind_bytes(s, 1, from->upload, from->bucket != NULL ? META_UPLOAD_ID : 0);
-    bind_u64(s, 2, STEP);
-    while (meta_read_step(db, s, &rc, e->err) == 1) {
-        struct name *n = &out[(*count)++];
-        if (sqlite3_column_bytes(s, 0) == META_UPLOAD_ID) {
-            memcpy(n->upload, sqlite3_column_blob(s, 0), META_UPLOAD_ID);
-        }
-        n->bucket = meta_column_text(s, 1);
-        n->key = meta_column_text(s, 2);
-        n->body = column_u64(s, 3);
-    }
-    meta_read_end(e->m, db);
-    return rc;
+    return query_close(&q);
 }
 
 static int each_name(struct each *e,
@@ -349,16 +332,11 @@ static const char *const dumps[] = {
 /* Returns false if @db has a table that no statement above reads. */
 static bool dumps_everything(struct meta_db *db)
 {
-    static const char tables[] =
-        "SELECT count(*) FROM sqlite_schema WHERE type = 'table'";
-    sqlite3_stmt *s = NULL;
-    bool all =
-        sqlite3_prepare_v2(db->sqlite, tables, -1, &s, NULL) == SQLITE_OK &&
-        sqlite3_step(s) == SQLITE_ROW &&
-        sqlite3_column_int(s, 0) == sizeof dumps / sizeof dumps[0];
+    uint64_t tables;
 
-    sqlite3_finalize(s);
-    return all;
+    sql_number(db, NULL, &tables,
+               SQL("SELECT count(*) FROM sqlite_schema WHERE type = 'table'"));
+    return tables == sizeof dumps / sizeof dumps[0];
 }
 
 static void dump_column(sqlite3_stmt *s, int at, struct buf *out)
@@ -386,27 +364,21 @@ static void dump_column(sqlite3_stmt *s, int at, struct buf *out)
 
 int meta_dump_on(struct meta_db *db, struct buf *out, struct err *err)
 {
+    int rc = 0;
+
     CHECK(dumps_everything(db));
-    for (size_t i = 0; i < sizeof dumps / sizeof dumps[0]; i++) {
-        sqlite3_stmt *s;
-        int step;
-        if (sqlite3_prepare_v2(db->sqlite, dumps[i], -1, &s, NULL) !=
-            SQLITE_OK) {
-            return meta_db_error(db, "dump", err);
-        }
-        while ((step = sqlite3_step(s)) == SQLITE_ROW) {
-            for (int c = 0; c < sqlite3_column_count(s); c++) {
+    for (size_t i = 0; i < sizeof dumps / sizeof dumps[0] && rc == 0; i++) {
+        struct query q = sql_open_once(db, err, dumps[i]);
+        while (query_next(&q)) {
+            for (int c = 0; c < sqlite3_column_count(q.row); c++) {
                 buf_str(out, c > 0 ? "|" : "");
-                dump_column(s, c, out);
+                dump_column(q.row, c, out);
             }
             buf_char(out, '\n');
         }
-        sqlite3_finalize(s);
-        if (step != SQLITE_DONE) {
-            return meta_db_error(db, "dump", err);
-        }
+        rc = query_close(&q);
     }
-    return 0;
+    return rc;
 }
 
 /* ---- references ---- */

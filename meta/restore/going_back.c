@@ -130,16 +130,16 @@ static int keep_lock(struct going_back *g, struct survivor *later,
 static int keep_locks(struct going_back *g, struct survivor *later,
                       struct survivor *made, struct err *err)
 {
-    struct query q =
-        query_open(&later->db, err,
-                   MAY_BE_KEPT("version") " UNION ALL " MAY_BE_KEPT("history"));
+    struct query q = sql_open(
+        &later->db, err,
+        SQL(MAY_BE_KEPT("version") " UNION ALL " MAY_BE_KEPT("history"),
+            U64((INT64_MAX & ~VERSION_FLAGS) | VERSION_HELD),
+            U64(BUCKET_RULED)));
     /* survivor_open may have left a transaction open. */
     int rc = sqlite3_get_autocommit(made->db.sqlite)
                  ? meta_apply_begin(&made->apply, err)
                  : 0;
 
-    bind_u64(q.row, 1, (INT64_MAX & ~VERSION_FLAGS) | VERSION_HELD);
-    bind_u64(q.row, 2, BUCKET_RULED);
     while (rc == 0 && query_next(&q)) {
         rc = keep_lock(g, later, made, q.row, err);
     }
@@ -185,7 +185,7 @@ static int find_collected(struct going_back *g, struct meta_db *later,
                           struct meta_db *made, uint64_t *count,
                           struct err *err)
 {
-    static const char *const epoch = "SELECT max(epoch) FROM layout";
+    const struct sql epoch = SQL("SELECT max(epoch) FROM layout");
     uint64_t then = 0, now = 0;
     int rc =
         survivor_join(made, "SELECT 0, hi, lo FROM run WHERE refs > 0", later,
@@ -200,8 +200,8 @@ static int find_collected(struct going_back *g, struct meta_db *later,
                            " WHERE place = ?1 AND id = ?2 AND state <> 4)",
                            count_row, count, err);
     }
-    rc = rc == 0 ? query_number(made, epoch, &then, err) : rc;
-    rc = rc == 0 ? query_number(later, epoch, &now, err) : rc;
+    rc = rc == 0 ? sql_number(made, err, &then, epoch) : rc;
+    rc = rc == 0 ? sql_number(later, err, &now, epoch) : rc;
     g->moved = g->moved || then != now;
     return rc;
 }

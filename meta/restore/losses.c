@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "meta/command/command_secret.h"
 #include "meta/command/values.h"
-#include "meta/db/query.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
 
@@ -173,8 +172,8 @@ static bool read_secret(const struct sum *s, const char *access_key,
     snprintf(out, META_STORED_SECRET_MAX + 1, "%s", stored);
     for (int i = 0; i < 2 && !read && s->keys->roots != NULL; i++) {
         struct query q =
-            query_open(i == 0 ? s->backup : s->newer, NULL,
-                       "SELECT * FROM master_key WHERE name = 's3'");
+            sql_open(i == 0 ? s->backup : s->newer, NULL,
+                     SQL("SELECT * FROM master_key WHERE name = 's3'"));
         struct meta_master_key master;
         while (!read && query_next(&q)) {
             meta_master_key_row(q.row, &master);
@@ -191,14 +190,14 @@ static bool add_key(void *arg, sqlite3_stmt *row)
 {
     const struct sum *s = arg;
     const char *id = (const char *)sqlite3_column_text(row, 0);
+    const struct command_bytes terms = column_bytes(row, 3);
     char then[META_STORED_SECRET_MAX + 1], now[META_STORED_SECRET_MAX + 1];
-    struct query q = query_open(s->newer, NULL,
-                                "SELECT secret FROM " KEY_WITH_TERMS
-                                " WHERE k.id = ?1 AND " TERMS " = ?2");
+    struct query q = sql_open(s->newer, NULL,
+                              SQL("SELECT secret FROM " KEY_WITH_TERMS
+                                  " WHERE k.id = ?1 AND " TERMS " = ?2",
+                                  STRING(id), TEXT(terms)));
     bool same;
 
-    bind_text(q.row, 1, id, strlen(id));
-    sqlite3_bind_value(q.row, 2, sqlite3_column_value(row, 3));
     same =
         query_next(&q) &&
         read_secret(s, id, (const char *)sqlite3_column_text(row, 2), then) &&

@@ -10,7 +10,6 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/command/command_erase.h"
-#include "meta/db/query.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
 
@@ -111,14 +110,15 @@ int lost_erasures_find(struct lost_erasures *l, struct meta_db *survivor,
 int lost_erasures_list(struct lost_erasures *l, size_t first,
                        struct meta_db *survivor, struct err *err)
 {
-    struct query q = query_open(
-        survivor, err,
-        "SELECT key, version, size, etag, how FROM erased WHERE request = ?1");
+    int rc = 0;
 
-    for (size_t i = first; i < l->count && q.status == 0; i++) {
+    for (size_t i = first; i < l->count && rc == 0; i++) {
         struct lost_erasure *e = &l->items[i];
-        sqlite3_reset(q.row);
-        bind_u64(q.row, 1, e->request.id);
+        struct query q =
+            sql_open(survivor, err,
+                     SQL("SELECT key, version, size, etag, how FROM erased"
+                         " WHERE request = ?1",
+                         U64(e->request.id)));
         while (query_next(&q)) {
             struct meta_erased *v = add_version(e);
             v->key = meta_column_text(q.row, 0);
@@ -127,8 +127,9 @@ int lost_erasures_list(struct lost_erasures *l, size_t first,
             meta_column_etag(q.row, 3, v->etag);
             v->how = (enum meta_erased_how)column_u64(q.row, 4);
         }
+        rc = query_close(&q);
     }
-    return query_close(&q);
+    return rc;
 }
 
 /* ---- the file ---- */

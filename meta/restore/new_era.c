@@ -34,7 +34,7 @@ void era_used_add(struct era_used *used, struct meta_db *db)
 {
     for (size_t i = 0; i < ERA_COUNTERS; i++) {
         uint64_t value = 0;
-        query_number(db, counters[i].select, &value, NULL);
+        query_number(sql_open_once(db, NULL, counters[i].select), &value);
         used->value[i] = value > used->value[i] ? value : used->value[i];
     }
 }
@@ -75,33 +75,27 @@ static int apply_next(struct meta_apply *a, struct buf *command,
 static int record_restore(struct meta_apply *a, const struct era_start *s,
                           struct err *err)
 {
-    struct query q = query_open(
-        a->db, err, "INSERT OR REPLACE INTO restored VALUES (1, ?1, ?2, ?3)");
-
-    bind_u64(q.row, 1, s->as_of_ms);
-    bind_u64(q.row, 2, version_number_from(a->state.applied));
-    bind_u64(q.row, 3, skipped(s, ERA_ERASURE));
-    return query_run(&q);
+    return sql_run(
+        a->db, err,
+        SQL("INSERT OR REPLACE INTO restored VALUES (1, ?1, ?2, ?3)",
+            U64(s->as_of_ms), U64(version_number_from(a->state.applied)),
+            U64(skipped(s, ERA_ERASURE))));
 }
 
 /* Another site may still have versions that were made in the lost history. */
 static int record_skipped(struct meta_apply *a, uint64_t first, struct err *err)
 {
-    struct query q = query_open(
-        a->db, err, "INSERT OR REPLACE INTO skipped VALUES (?1, ?2)");
-
-    bind_u64(q.row, 1, version_number_from(first));
-    bind_u64(q.row, 2, version_number_from(a->state.applied));
-    return query_run(&q);
+    return sql_run(a->db, err,
+                   SQL("INSERT OR REPLACE INTO skipped VALUES (?1, ?2)",
+                       U64(version_number_from(first)),
+                       U64(version_number_from(a->state.applied))));
 }
 
 static int record_recovery(struct meta_apply *a, uint64_t era, struct err *err)
 {
-    struct query q = query_open(
-        a->db, err, "INSERT OR REPLACE INTO recovered VALUES (1, ?1)");
-
-    bind_u64(q.row, 1, era);
-    return query_run(&q);
+    return sql_run(
+        a->db, err,
+        SQL("INSERT OR REPLACE INTO recovered VALUES (1, ?1)", U64(era)));
 }
 
 /* Servers of older releases would delete what must be kept, so the registry
@@ -109,17 +103,17 @@ static int record_recovery(struct meta_apply *a, uint64_t era, struct err *err)
 static int renew_registry(struct meta_apply *a, const struct era_start *s,
                           struct err *err)
 {
-    struct query ids = query_open(
-        a->db, err, "UPDATE cluster SET next_server = ?1, next_drive = ?2");
-    struct query formats =
-        query_open(a->db, err, "UPDATE server SET format = max(format, ?1)");
-    int rc;
+    int rc =
+        sql_run(a->db, err,
+                SQL("UPDATE cluster SET next_server = ?1, next_drive = ?2",
+                    U64(skipped(s, ERA_SERVER)), U64(skipped(s, ERA_DRIVE))));
 
-    bind_u64(ids.row, 1, skipped(s, ERA_SERVER));
-    bind_u64(ids.row, 2, skipped(s, ERA_DRIVE));
-    bind_u64(formats.row, 1, META_FORMAT_DOUBTS);
-    rc = query_run(&ids);
-    return query_run(&formats) != 0 ? formats.status : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return sql_run(a->db, err,
+                   SQL("UPDATE server SET format = max(format, ?1)",
+                       U64(META_FORMAT_DOUBTS)));
 }
 
 static int audit_restore(struct meta_apply *a, const struct era_start *s,
@@ -127,16 +121,19 @@ static int audit_restore(struct meta_apply *a, const struct era_start *s,
 {
     struct audit_entry e = {
         .kind = AUDIT_CHANGE, .time_ms = s->now_ms, .server = s->server};
-    struct query q =
-        query_open(a->db, err, "UPDATE audit_state SET number = ?1");
     struct buf draft = {0}, command = {0};
     char when[TEXT_TIME_MAX], detail[TEXT_TIME_MAX + 16];
     uint64_t last = 0;
-    int rc = query_number(a->db, counters[ERA_AUDIT].select, &last, err);
+    int rc = query_number(sql_open_once(a->db, err, counters[ERA_AUDIT].select),
+                          &last);
 
-    bind_u64(q.row, 1, skipped(s, ERA_AUDIT));
-    if (query_run(&q) != 0 || rc != 0) {
-        return rc != 0 ? rc : q.status;
+    if (rc == 0) {
+        rc = sql_run(a->db, err,
+                     SQL("UPDATE audit_state SET number = ?1",
+                         U64(skipped(s, ERA_AUDIT))));
+    }
+    if (rc != 0) {
+        return rc;
     }
     e.count = skipped(s, ERA_AUDIT) - last;
     text_iso8601(s->as_of_ms, when);

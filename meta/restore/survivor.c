@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/db/meta_era.h"
+#include "meta/db/meta_sql.h"
 #include "meta/db/query.h"
 #include "meta/restore/replay.h"
 
@@ -78,8 +79,8 @@ int survivor_join(struct meta_db *from, const char *select, struct meta_db *in,
                   bool (*found)(void *arg, sqlite3_stmt *row), void *arg,
                   struct err *err)
 {
-    struct query rows = query_open(from, err, select);
-    struct query q = query_open(in, err, probe);
+    struct query rows = sql_open_once(from, err, select);
+    struct query q = sql_open_once(in, err, probe);
     bool more = true;
     int rc;
 

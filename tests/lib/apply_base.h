@@ -36,6 +36,24 @@ static inline void report(void *arg, const char *what)
     print_error("defect: %s\n", what);
 }
 
+/* Opens the one statement of the product that contains @text. For a file that
+ * the test does not call, see WHOLE in the Makefile. */
+static inline struct query base_query(struct base *b, const char *text,
+                                      const struct sql_value *values)
+{
+    size_t count;
+    const struct statement *all = sql_statements(&count), *found = NULL;
+
+    for (size_t i = 0; i < count; i++) {
+        if (strstr(all[i].text, text) != NULL) {
+            assert_null(found);
+            found = &all[i];
+        }
+    }
+    assert_non_null(found);
+    return sql_open(&b->db, NULL, (struct sql){found, values});
+}
+
 static inline void base_init(struct base *b)
 {
     memset(b, 0, sizeof *b);

@@ -29,9 +29,9 @@ static uint64_t propose(struct base *b, uint64_t epoch,
     COMMAND(&b->command, ACCOUNT_TERMS, .name = bytes_of("ann"),
             .kind = account.kind, .epoch = account.epoch, .mode = mode);
     assert_int_equal(go(b), status);
-    assert_int_equal(
-        query_number(&b->db, "SELECT epoch FROM account_terms", &epoch, NULL),
-        0);
+    assert_int_equal(sql_number(&b->db, NULL, &epoch,
+                                SQL("SELECT epoch FROM account_terms")),
+                     0);
     return epoch;
 }
 

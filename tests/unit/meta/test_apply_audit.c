@@ -104,18 +104,13 @@ static int checkpoint(struct base *b, uint64_t n, const uint8_t *hash)
 {
     struct audit_checkpoint c = {
         .number = n, .clock_ms = b->apply.state.clock_ms, .server = 1};
-    sqlite3_stmt *s;
+    struct query q = sql_open(
+        &b->db, NULL, SQL("SELECT hash FROM audit WHERE number = ?1", U64(n)));
 
-    assert_int_equal(
-        sqlite3_prepare_v2(b->db.sqlite,
-                           "SELECT hash FROM audit WHERE number = ?1", -1, &s,
-                           NULL),
-        SQLITE_OK);
-    bind_u64(s, 1, n);
-    if (sqlite3_step(s) == SQLITE_ROW) {
-        memcpy(c.hash, sqlite3_column_blob(s, 0), 32);
+    if (query_next(&q)) {
+        column_fixed(q.row, 0, c.hash, 32);
     }
-    sqlite3_finalize(s);
+    assert_int_equal(query_close(&q), 0);
     if (hash != NULL) {
         memcpy(c.hash, hash, 32);
     }

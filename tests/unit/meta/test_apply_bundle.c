@@ -377,14 +377,13 @@ static void a_chunk_stays_kept_when_the_time_goes_back(void **state)
 {
     struct command_bundled bodies[2];
     struct base b;
-    sqlite3_stmt *q;
+    struct query q;
 
     (void)state;
     put_and_move_two(&b, bodies);
-    q = meta_db_stmt(&b.db, STMT_GARBAGE_SET_BACK);
-    bind_u64(q, 1, 4);
-    assert_int_equal(sqlite3_step(q), SQLITE_DONE);
-    meta_db_done(&b.db, STMT_GARBAGE_SET_BACK);
+    q = base_query(&b, "UPDATE garbage SET since = ?1", &U64(4));
+    assert_false(query_next(&q));
+    assert_int_equal(query_close(&q), 0);
     assert_int_equal(number(&b, "SELECT since FROM garbage"),
                      META_GARBAGE_KEPT + 4);
     base_close(&b);

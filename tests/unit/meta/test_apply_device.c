@@ -225,7 +225,7 @@ static void what_devices_hold_is_added_up(void **state)
         "{\"backlog_objects\":7,\"backlog_bytes\":900}";
     struct base b;
     uint64_t device = with_device(&b);
-    sqlite3_stmt *q;
+    struct query q;
 
     (void)state;
     assert_int_equal(device_put(&b, "other", code_b), 0);
@@ -233,14 +233,13 @@ static void what_devices_hold_is_added_up(void **state)
     COMMAND(&b.command, DEVICE_REPORT, .number = device,
             .report = bytes_of(report), .time_ms = 40);
     assert_int_equal(go(&b), 0);
-    q = meta_db_stmt(&b.db, STMT_FLEET);
-    bind_u64(q, 1, 30);
-    assert_int_equal(sqlite3_step(q), SQLITE_ROW);
-    assert_int_equal(column_u64(q, 0), 2);
-    assert_int_equal(column_u64(q, 1), 1);
-    assert_int_equal(column_u64(q, 2), 7);
-    assert_int_equal(column_u64(q, 3), 900);
-    meta_db_done(&b.db, STMT_FLEET);
+    q = base_query(&b, "WITH enrolled", &U64(30));
+    assert_true(query_next(&q));
+    assert_int_equal(column_u64(q.row, 0), 2);
+    assert_int_equal(column_u64(q.row, 1), 1);
+    assert_int_equal(column_u64(q.row, 2), 7);
+    assert_int_equal(column_u64(q.row, 3), 900);
+    assert_int_equal(query_close(&q), 0);
     base_close(&b);
 }
 

@@ -114,19 +114,17 @@ static int drop(struct base *b, const char *key, uint64_t version)
 static struct command_owed next_of(struct base *b, char key[32])
 {
     struct command_owed o = {.key = BYTES(""), .trouble = BYTES("")};
-    sqlite3_stmt *q = meta_db_stmt(&b->db, STMT_OWED_NEXT);
+    const struct sql_value values[] = {U64(number(b, "SELECT id FROM bucket")),
+                                       U64(1000), U64(1)};
+    struct query q = base_query(b, "ORDER BY next, number LIMIT ?3", values);
 
-    bind_u64(q, 1, number(b, "SELECT id FROM bucket"));
-    bind_u64(q, 2, 1000);
-    bind_u64(q, 3, 1);
-    if (sqlite3_step(q) == SQLITE_ROW) {
-        snprintf(key, 32, "%.*s", sqlite3_column_bytes(q, 0),
-                 (const char *)sqlite3_column_blob(q, 0));
+    if (query_next(&q)) {
+        column_text(q.row, 0, key, 31);
         o.key = bytes_of(key);
-        o.version = column_u64(q, 1);
-        o.number = column_u64(q, 2);
+        o.version = column_u64(q.row, 1);
+        o.number = column_u64(q.row, 2);
     }
-    meta_db_done(&b->db, STMT_OWED_NEXT);
+    assert_int_equal(query_close(&q), 0);
     return o;
 }
 

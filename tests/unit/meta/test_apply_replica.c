@@ -656,23 +656,22 @@ static bool send_one(struct ring *r, unsigned from, bool answered)
 {
     unsigned to = (from + 1) % r->count;
     struct base *b = &r->sites[from];
-    sqlite3_stmt *q = meta_db_stmt(&b->db, STMT_OWED_NEXT);
+    const struct sql_value values[] = {U64(number(b, "SELECT id FROM bucket")),
+                                       U64(INT64_MAX - 1), U64(1)};
+    struct query q = base_query(b, "ORDER BY next, number LIMIT ?3", values);
     struct command_more m = {.replica.here = site_id(to)};
     char key[2] = "";
     struct command_owed o = {.key = {(const uint8_t *)key, 1},
                              .trouble = BYTES("")};
     uint64_t what = 0, version, site;
 
-    bind_u64(q, 1, number(b, "SELECT id FROM bucket"));
-    bind_u64(q, 2, INT64_MAX - 1);
-    bind_u64(q, 3, 1);
-    if (sqlite3_step(q) == SQLITE_ROW) {
-        key[0] = *(const char *)sqlite3_column_blob(q, 0);
-        o.version = column_u64(q, 1);
-        o.number = column_u64(q, 2);
-        what = column_u64(q, 3);
+    if (query_next(&q)) {
+        column_text(q.row, 0, key, 1);
+        o.version = column_u64(q.row, 1);
+        o.number = column_u64(q.row, 2);
+        what = column_u64(q.row, 3);
     }
-    meta_db_done(&b->db, STMT_OWED_NEXT);
+    assert_int_equal(query_close(&q), 0);
     if (key[0] == '\0') {
         return false;
     }

@@ -20,7 +20,7 @@
 #include "meta/command/command_doubt.h"
 #include "meta/command/command_erase.h"
 #include "meta/command/command_timeline.h"
-#include "meta/db/query.h"
+#include "meta/db/lookup.h"
 #include "meta/restore/new_era.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
@@ -43,14 +43,10 @@ static int change(struct base *b, const char *bucket)
 
 static bool passed(struct base *b, uint64_t timeline, uint64_t index)
 {
-    struct query q = query_open(&b->db, NULL, META_SQL_PASSED);
-    bool found;
+    uint64_t found;
 
-    bind_u64(q.row, 1, timeline);
-    bind_u64(q.row, 2, index);
-    found = query_next(&q);
-    assert_int_equal(query_close(&q), 0);
-    return found;
+    assert_int_equal(lookup_passed(&b->db, NULL, timeline, index, &found), 0);
+    return found != 0;
 }
 
 static void only_changes_move_the_point(void **state)

@@ -45,22 +45,15 @@ static void world_init(struct world *w)
 
 static void add_to(struct world *w, uint64_t bucket, const char *key)
 {
-    sqlite3_stmt *s = meta_db_stmt(&w->db, STMT_VERSION_PUT);
+    int rc = sql_run(
+        &w->db, NULL,
+        SQL("INSERT OR REPLACE INTO version (bucket, key, version, seq, size,"
+            " etag, modified, body, attrs, flags)"
+            " VALUES (?1, ?2, 0, 1, length(?2), 'etag', 55, 1, ?3, ?4)",
+            U64(bucket), STRING_BLOB(key), STRING_BLOB("attr"),
+            U64(VERSION_IS_NULL)));
 
-    bind_u64(s, 1, bucket);
-    bind_bytes(s, 2, key, strlen(key));
-    bind_u64(s, 3, 1);
-    bind_u64(s, 4, strlen(key));
-    bind_text(s, 5, "etag", 4);
-    bind_u64(s, 6, 55);
-    bind_u64(s, 7, 1);
-    bind_bytes(s, 8, "attr", 4);
-    bind_u64(s, 9, VERSION_IS_NULL);
-    bind_u64(s, 10, META_LOCK_NONE);
-    bind_u64(s, 11, 0);
-    bind_bytes(s, 12, "", 0);
-    assert_int_equal(sqlite3_step(s), SQLITE_DONE);
-    meta_db_done(&w->db, STMT_VERSION_PUT);
+    assert_int_equal(rc, 0);
 }
 
 /* Add a key unless it is there. */
@@ -79,21 +72,15 @@ static void add(struct world *w, const char *key)
 static void add_upload(struct world *w, const char *key, uint64_t created,
                        uint8_t id)
 {
-    sqlite3_stmt *s = meta_db_stmt(&w->db, STMT_UPLOAD_INSERT);
     uint8_t upload[META_UPLOAD_ID] = {id};
+    int rc = sql_run(
+        &w->db, NULL,
+        SQL("INSERT INTO upload (id, bucket, key, created, body, attrs)"
+            " VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+            BLOB_OF(upload, sizeof upload), U64(BUCKET_ID), STRING_BLOB(key),
+            U64(created), U64(id), STRING_BLOB("up")));
 
-    bind_bytes(s, 1, upload, sizeof upload);
-    bind_u64(s, 2, BUCKET_ID);
-    bind_bytes(s, 3, key, strlen(key));
-    bind_u64(s, 4, created);
-    bind_u64(s, 5, id);
-    bind_bytes(s, 6, "up", 2);
-    bind_u64(s, 7, 0);
-    bind_u64(s, 8, META_LOCK_NONE);
-    bind_u64(s, 9, 0);
-    bind_bytes(s, 10, "", 0);
-    assert_int_equal(sqlite3_step(s), SQLITE_DONE);
-    meta_db_done(&w->db, STMT_UPLOAD_INSERT);
+    assert_int_equal(rc, 0);
 }
 
 static void world_close(struct world *w)

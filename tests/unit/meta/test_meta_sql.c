@@ -16,7 +16,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/db/meta_sql.h"
 #include "meta/db/query.h"
 #include "tests/lib/temp_dir.h"
 
@@ -94,7 +93,7 @@ static void every_statement_fits_the_schema_and_its_arguments(void **state)
     size_t count;
     const struct statement *all = sql_statements(&count);
 
-    assert_true(count > 200);
+    assert_true(count > 300);
     for (size_t i = 0; i < count; i++) {
         const char *rest;
         sqlite3_stmt *s;
@@ -117,7 +116,7 @@ static void failed_changes_are_found_without_reading_the_backlog(void **state)
 
 static void links_are_listed_without_reading_all_buckets(void **state)
 {
-    assert_true(plan_has(*state, meta_sql[STMT_LINK_LIST], "SEARCH b"));
+    expect_plan(*state, "FROM link l", "JOIN bucket b", "SEARCH b");
 }
 
 int main(void)
