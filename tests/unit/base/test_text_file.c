@@ -19,7 +19,6 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/text_file.h"
-#include "tests/lib/commands.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 

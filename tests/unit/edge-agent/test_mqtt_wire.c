@@ -15,7 +15,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "edge-agent/local/mqtt_wire.h"
-#include "tests/lib/commands.h"
 
 #define BYTES(s) (const uint8_t *)(s), sizeof(s) - 1
 
