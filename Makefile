@@ -81,7 +81,8 @@ link_libs = $(foreach f,$(LINK_$(1)),$(LIBS_$(f)))
 
 # A folder's files, with those of its rooms. crypto/mbed is a library of its own,
 # and events/send has programs.
-srcs = $(sort $(wildcard $(1)/*.c) $(filter-out crypto/mbed/% events/send/%,$(wildcard $(1)/*/*.c)))
+srcs = $(sort $(wildcard $(1)/*.c $(1)/*/*/*.c) \
+    $(filter-out crypto/mbed/% events/send/%,$(wildcard $(1)/*/*.c)))
 objs = $(patsubst %.c,$(B)/%.o,$(call srcs,$(1)))
 
 .DEFAULT_GOAL := all
@@ -371,7 +372,8 @@ $(B)/bench/bench_seal_mbed: $(B)/bench/bench_seal.o $(B)/libcrypto_mbed.a $(B)/l
 bench: deps all $(BENCH_BIN) ## measure the figures; writes bench/results/
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit bench/run.sh
 
-C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch]))
+C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch])) \
+    $(wildcard meta/tables/*/*.[ch])
 # Warnings come when a file is compiled, so this has a folder of its own. Where
 # nothing was built yet, LINT_BUILD=build saves compiling all of it twice.
 LINT_BUILD ?= build-lint

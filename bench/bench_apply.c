@@ -18,9 +18,9 @@
 #include "meta/apply/meta_apply.h"
 #include "meta/command/command.h"
 #include "meta/command/command_batch.h"
-#include "meta/command/command_bucket.h"
-#include "meta/command/command_object.h"
 #include "meta/db/meta_db.h"
+#include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/objects/command_object.h"
 
 #define BATCH 100
 

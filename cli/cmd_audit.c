@@ -12,7 +12,7 @@
 #include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/table.h"
-#include "meta/command/audit_check.h"
+#include "meta/tables/audit/audit_check.h"
 
 #define PATH "/-/audit"
 #define FOLLOW_US 1000000

@@ -16,7 +16,7 @@
 #include "crypto/digest.h"
 #include "crypto/jws.h"
 #include "meta/command/command.h"
-#include "meta/command/command_erase.h"
+#include "meta/tables/erasures/command_erase.h"
 
 #define PATH "/-/erasures"
 #define LOOK_MS 500
@@ -444,7 +444,7 @@ static size_t count_shared(const struct json_node *json)
     return count;
 }
 
-/* One link of the digest, as meta/read/meta_erase.h has it. */
+/* One link of the digest, as meta/tables/erasures/meta_erase.h has it. */
 static void link_of(uint8_t digest[DIGEST], const struct json_node *e)
 {
     const char *key = answer_text(e, "key"), *how = answer_text(e, "how");

@@ -311,7 +311,7 @@ int cluster_sign_policy(struct cluster *c, const void *p, size_t len,
  * requested the token, for the audit log, and may be NULL. The function can
  * return:
  * - ERR_BAD_INPUT if a value exceeds its limit
- *   (meta/command/command_cluster.h);
+ *   (meta/tables/registry/command_cluster.h);
  * - ERR_PRECONDITION while the cluster is being founded;
  * - ERR_LIMIT if there are too many tokens;
  * - ERR_UNAVAILABLE if the catalogue is unavailable. */

@@ -17,7 +17,7 @@
 #include "cluster/identity.h"
 #include "cluster/join_wire.h"
 #include "cluster/key_shares.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "net/net.h"
 #include "object/object_move.h"
 

@@ -15,10 +15,10 @@
 #include "base/wire.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/members.h"
-#include "meta/command/command_clock.h"
 #include "meta/disk/meta_stop.h"
 #include "meta/format.h"
 #include "meta/meta.h"
+#include "meta/tables/registry/command_clock.h"
 #include "node/peers.h"
 
 #define ROUND_MS 500

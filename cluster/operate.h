@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "erasure/map_list.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 
 struct cluster;
 struct command_actor;

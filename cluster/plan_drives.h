@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "erasure/map.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 
 struct peers;
 

@@ -6,7 +6,7 @@
 #include "cluster/join_wire.h"
 #include "meta/command/command_decode.h"
 #include "meta/format.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 
 /* Returns the server of the drive @id, or NULL. */
 static const struct meta_server *owner_of(const struct meta_registry *r,

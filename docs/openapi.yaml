@@ -1263,7 +1263,7 @@ paths:
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
       responses:
         "200":
-          description: What is hashed and signed stands in meta/command/audit_entry.h
+          description: What is hashed and signed stands in meta/tables/audit/audit_entry.h
           content:
             application/json: {schema: {$ref: "#/components/schemas/AuditState"}}
             application/x-ndjson: {schema: {$ref: "#/components/schemas/AuditLine"}}

@@ -16,7 +16,7 @@
 #include "gateway/tls_auto.h"
 #include "gateway/tls_cert.h"
 #include "gateway/tls_files.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/identity/credentials.h"
 #include "store/keys/root_source.h"
 

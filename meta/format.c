@@ -1,7 +1,7 @@
 #include "meta/format.h"
 
 #include "meta/command/command_decode.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 
 /* The tests build a program of the next format out of this one (Makefile). */
 #ifndef GODWIT_FORMAT

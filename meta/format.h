@@ -17,7 +17,7 @@
  *   all copies of the catalogue stay identical, whichever version applies the
  *   log.
  * - An older server may receive a copy of the database from a newer one. It can
- *   read that copy if the newer format only added tables (META_FORMAT_SINCE).
+ *   read that copy if the newer format only added tables (DB_FORMAT_SINCE).
  * - A server answers an unknown request with ERR_UNSUPPORTED, and ignores
  *   unknown fields at the end of a reply.
  *

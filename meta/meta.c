@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "meta/apply/apply_step.h"
-#include "meta/command/command_timeline.h"
 #include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/lookup.h"
@@ -27,6 +26,7 @@
 #include "meta/meta_shrink.h"
 #include "meta/raft/raft_log.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/history/command_timeline.h"
 
 #define SNAPSHOT_ENTRIES 8192
 #define TRAILING_ENTRIES 4096

@@ -25,8 +25,8 @@
 #include "meta/db/meta_vfs.h"
 #include "meta/db/page_file.h"
 #include "meta/meta_core.h"
-#include "meta/meta_last_backup.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/history/meta_last_backup.h"
 
 #define HEAD_MAGIC "GWCATBAK"
 #define TAIL_MAGIC "GWCATEND"
@@ -300,7 +300,7 @@ int meta_backup_open(struct meta_db *db, const char *temp_path,
     b->copy.fd = -1;
     b->reading = b;
     b->info = *who;
-    b->info.format = META_FORMAT;
+    b->info.format = DB_FORMAT;
     b->info.made_ms = clock_real_ms();
     rc = meta_backup_copy_open(db, temp_path, r, err);
     if (rc == 0) {
@@ -616,12 +616,12 @@ static int decode_head(const uint8_t *p, uint64_t at, const char *path,
     out->partition = load_u16(p + 108);
     out->partitions = load_u16(p + 110);
     if ((version != META_BACKUP_PLAIN && !out->sealed) ||
-        out->format > META_FORMAT) {
+        out->format > DB_FORMAT) {
         return err_set(err, ERR_VERSION,
                        "%s: was written by a newer Godwit (version %u, format "
                        "%u); this program reads up to version %d, format %d",
                        path, version, out->format, META_BACKUP_SEALED,
-                       META_FORMAT);
+                       DB_FORMAT);
     }
     return 0;
 }

@@ -5,7 +5,7 @@
  *     off  len  field
  *       0    8  "GWCATBAK"
  *       8    4  version: 1 if plain, 2 if sealed (encrypted)
- *      12    4  format of the database (META_FORMAT)
+ *      12    4  format of the database (DB_FORMAT)
  *      16   16  id of the cluster
  *      32    8  index of the last log entry applied to the database
  *      40    8  era (meta_era.h)

@@ -6,13 +6,13 @@
 #include "base/latch.h"
 #include "base/mem.h"
 #include "meta/command/command_decode.h"
-#include "meta/command/command_timeline.h"
 #include "meta/db/db_files.h"
 #include "meta/meta_backup.h"
 #include "meta/meta_core.h"
 #include "meta/meta_damage.h"
 #include "meta/raft/raft_entry.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/history/command_timeline.h"
 
 /* ---- the base ---- */
 

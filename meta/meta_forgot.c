@@ -9,8 +9,8 @@
 #include "base/wire.h"
 #include "meta/command/command.h"
 #include "meta/command/command_batch.h"
-#include "meta/command/command_object.h"
 #include "meta/meta_net_internal.h"
+#include "meta/tables/objects/command_object.h"
 
 /* The index up to which the database came from another member, as a u64. */
 #define COPIED_FILE "copied"

@@ -16,8 +16,8 @@
 #include "base/wire.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
-#include "meta/read/meta_audit.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/audit/meta_audit.h"
 
 static int read_taken(struct meta *m, unsigned partition, uint64_t *taken,
                       struct err *err)

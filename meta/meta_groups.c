@@ -15,8 +15,8 @@
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
 #include "meta/raft/raft_log.h"
-#include "meta/read/meta_erase.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/erasures/meta_erase.h"
 
 #define SEGMENT_STEP (1u << 20)
 

@@ -448,7 +448,7 @@ void meta_take_snapshot(struct meta *m)
     uint64_t keep = m->net != NULL && !m->erasing ? m->trailing_entries : 0;
     uint8_t data[RAFT_BASE_DATA];
 
-    store_u64(data, META_FORMAT);
+    store_u64(data, DB_FORMAT);
     store_u64(data + 8, m->given);
     if (!meta_repair_needs_log(m) &&
         raft_driver_snapshot(m->driver, m->given,

@@ -23,15 +23,15 @@
 #include "meta/db/db_files.h"
 #include "meta/db/meta_db.h"
 #include "meta/meta_groups.h"
-#include "meta/meta_last_backup.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_internal.h"
-#include "meta/read/meta_timeline.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/source.h"
 #include "meta/restore/survey.h"
+#include "meta/tables/history/meta_last_backup.h"
+#include "meta/tables/history/meta_timeline.h"
 
 #define TERM 1 /* of a new era, so it may begin again */
 
@@ -247,7 +247,7 @@ static int write_snapshot(uint32_t server, uint64_t index, const char *dir,
     struct buf file = {0};
     int rc;
 
-    store_u64(b.data, META_FORMAT);
+    store_u64(b.data, DB_FORMAT);
     store_u64(b.data + 8, index);
     raft_servers_add(&b.servers, server, address, RAFT_VOTER);
     raft_snapshot_encode(&b, &file);

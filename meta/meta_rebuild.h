@@ -17,8 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/command/command_secret.h"
 #include "meta/meta_backup.h"
+#include "meta/tables/keys/command_secret.h"
 
 struct buf;
 struct err;

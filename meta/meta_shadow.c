@@ -30,12 +30,12 @@
 #include "base/err.h"
 #include "base/wire.h"
 #include "meta/apply/apply_step.h"
-#include "meta/command/event.h"
 #include "meta/format.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/events/event.h"
+#include "meta/tables/users/meta_user.h"
 
 #define TRIES 100 /* each time another change has come between */
 #define PAGE 1000

@@ -305,7 +305,7 @@ static int catch_up(struct meta_shrink *s, struct err *err)
         return rc;
     }
     if (meta_vfs_has_sums(db.sqlite)) {
-        rc = meta_db_require_format(&db, META_FORMAT_SUMS, err);
+        rc = meta_db_require_format(&db, DB_FORMAT_SUMS, err);
     }
     rc = rc == 0 ? meta_apply_init(&apply, &db, err) : rc;
     apply.partition = s->m->partition;

@@ -21,8 +21,8 @@
 #include "meta/meta_damage.h"
 #include "meta/meta_rebuild.h"
 #include "meta/meta_shrink.h"
-#include "meta/read/meta_erase.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/erasures/meta_erase.h"
 
 #define ASIDE_MS 1000 /* between two looks at what may hold a receipt back */
 

@@ -36,8 +36,8 @@
  *      45   ..  the chunk, as in version 2; with shift 0 as in version 1
  *
  * Version 4 is for an object whose bytes are kept in a remote store
- * (meta/command/command_away.h). If a restored copy of the object is on the
- * drives, the manifest of that copy is embedded at offset 32, and
+ * (meta/tables/classes/command_away.h). If a restored copy of the object is on
+ * the drives, the manifest of that copy is embedded at offset 32, and
  * manifest_decode returns the embedded manifest. Otherwise manifest_decode
  * returns a manifest without chunks.
  *

@@ -19,8 +19,8 @@
  * protection that a general rule gives.
  *
  * Every server evaluates policies when it applies Raft commands to the
- * catalogue (meta/apply/apply_policy.c), and all must get the same result. So
- * the meaning of a version 1 policy must never change.
+ * catalogue (meta/tables/buckets/apply_policy.c), and all must get the same
+ * result. So the meaning of a version 1 policy must never change.
  *
  * Pure functions. Threads: any; a policy is never changed once read.
  */
@@ -72,7 +72,7 @@ enum store_sealing {
 
 /* The audit level that a rule demands. The level determines which requests are
  * written to the audit log, and it applies even if the store's own audit level
- * is lower. The values match those in meta/command/audit_entry.h. */
+ * is lower. The values match those in meta/tables/audit/audit_entry.h. */
 enum store_telling {
     STORE_TELLING_UNSAID,
     STORE_TELLING_DENIED,

@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
-#include "meta/command/command_cluster.h"
+#include "meta/tables/registry/command_cluster.h"
 #include "policy/condition.h"
 #include "store/keys/root_source.h"
 #include "store/mirror/plan.h"

@@ -4,6 +4,9 @@
 A room is a folder in a folder. Rooms may include the headers that stand at the
 top, and each other, in one direction only, also by way of others: a header at the
 top may include a room that includes none of those headers.
+
+The files in meta/tables stand together by subject, but depend on each other by
+layer. Each counts as part of the room that has the shared code of its layer.
 """
 from __future__ import annotations
 
@@ -16,18 +19,26 @@ import sys
 TOP_HEADERS = "its top-level headers"
 
 
+def room_of(path: str) -> str:
+    """The room whose rules a file obeys."""
+    if not path.startswith("meta/tables/"):
+        return os.path.dirname(path)
+    layer = os.path.basename(path).split("_")[0]
+    return {"apply": "meta/apply", "meta": "meta/read"}.get(layer, "meta/command")
+
+
 def read_includes(folder: str) -> dict[str, dict[str, str]]:
     """For each room the rooms that it includes, with an example."""
     uses: dict[str, dict[str, str]] = collections.defaultdict(dict)
     for path in glob.glob(f"{folder}/**/*.[ch]", recursive=True):
-        room = os.path.dirname(path)
+        room = room_of(path)
         if room == folder:
             if path.endswith(".c"):
                 continue  # it may use every room, and no room uses it
             room = TOP_HEADERS
         with open(path, encoding="utf-8") as file:
             for header in re.findall(r'#include "([^"]+)"', file.read()):
-                other = os.path.dirname(header)
+                other = room_of(header)
                 if header.startswith(f"{folder}/") and other != room:
                     uses[room].setdefault(
                         TOP_HEADERS if other == folder else other,

@@ -7,9 +7,9 @@
 #include "gateway/access/identities.h"
 #include "gateway/access/mentions.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_account.h"
-#include "meta/command/command_user.h"
-#include "meta/read/meta_account.h"
+#include "meta/tables/users/command_account.h"
+#include "meta/tables/users/command_user.h"
+#include "meta/tables/users/meta_account.h"
 #include "store/identity/accounts.h"
 #include "store/store.h"
 

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "meta/command/command_account.h"
+#include "meta/tables/users/command_account.h"
 
 struct err;
 struct request;

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_audit.h"
+#include "meta/tables/audit/command_audit.h"
 #include "policy/store_policy.h"
 #include "store/documents/version_id.h"
 #include "store/identity/access.h"

@@ -18,7 +18,7 @@
 #include "gateway/http/http_loop.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
 
 #define SEQUENCE "x-godwit-sequence"

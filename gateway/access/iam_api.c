@@ -18,7 +18,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/identity/session.h"

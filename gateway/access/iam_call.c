@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_group.h"
+#include "meta/tables/users/meta_group.h"
 #include "policy/decision.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"

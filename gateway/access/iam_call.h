@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "gateway/access/query_form.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/documents/s3_error.h"
 #include "store/identity/iam_record.h"
 

@@ -8,7 +8,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "store/identity/accounts.h"
 #include "store/identity/ready_policies.h"
 #include "store/store.h"

@@ -1,7 +1,7 @@
 #include "gateway/access/s3_task.h"
 
 #include "gateway/http/request.h"
-#include "meta/command/command_task.h"
+#include "meta/tables/events/command_task.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 #include "store/tasks/author.h"

@@ -10,7 +10,7 @@
 #include "gateway/access/own_keys.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "store/identity/credentials.h"
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"

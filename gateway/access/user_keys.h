@@ -12,7 +12,7 @@
 #ifndef GODWIT_GATEWAY_USER_KEYS_H
 #define GODWIT_GATEWAY_USER_KEYS_H
 
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/identity/key_terms.h"
 
 struct request;

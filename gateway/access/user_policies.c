@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "gateway/access/identities.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_group.h"
+#include "meta/tables/users/meta_group.h"
 #include "store/store.h"
 
 int user_policies_attach(struct request *r, const char *account,

@@ -19,7 +19,7 @@
 #include "gateway/http/request.h"
 #include "gateway/serve/http.h"
 #include "meta/format.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "store/jobs/timekeeper.h"

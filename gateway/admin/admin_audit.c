@@ -18,7 +18,7 @@
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_audit.h"
+#include "meta/tables/audit/meta_audit.h"
 #include "store/jobs/audit.h"
 #include "store/store.h"
 

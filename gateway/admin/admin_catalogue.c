@@ -8,7 +8,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/meta_backup.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "object/object_bytes.h"
 #include "store/jobs/backups.h"
 #include "store/keys/master_keys.h"

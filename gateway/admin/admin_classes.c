@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_away.h"
+#include "meta/tables/classes/meta_away.h"
 #include "policy/store_policy.h"
 #include "store/classes/away_sweep.h"
 #include "store/classes/class_tidy.h"

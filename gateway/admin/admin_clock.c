@@ -4,7 +4,7 @@
 #include "base/err.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_clock.h"
+#include "meta/tables/registry/command_clock.h"
 #include "store/jobs/timekeeper.h"
 
 int admin_clock(struct request *r, struct err *err)

@@ -15,7 +15,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "store/store.h"
 

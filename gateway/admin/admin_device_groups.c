@@ -19,8 +19,8 @@
 #include "gateway/edge/device_update.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_device.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
 
 #define CODE_USES_MAX 1000000 /* more than one catalogue is meant to hold */

@@ -14,8 +14,8 @@
 #include "gateway/edge/device_policy.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_device.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 
 static int set_for_device(struct request *r, const char *name,
                           const char *policy, struct err *err)

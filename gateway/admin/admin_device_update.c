@@ -13,8 +13,8 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_device.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
 
 #define PAGE 1000

@@ -5,9 +5,9 @@
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_away.h"
 #include "meta/meta.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/classes/command_away.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "object/object_explain.h"
 #include "store/store.h"
 

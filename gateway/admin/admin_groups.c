@@ -8,8 +8,8 @@
 #include "base/json_write.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_user.h"
-#include "meta/read/meta_group.h"
+#include "meta/tables/users/command_user.h"
+#include "meta/tables/users/meta_group.h"
 #include "policy/iam.h"
 #include "store/store.h"
 

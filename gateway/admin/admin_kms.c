@@ -11,7 +11,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/root_loss.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/jobs/cleanness.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_change.h"

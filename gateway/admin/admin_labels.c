@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "store/open/labels.h"
 #include "store/open/layout.h"
 #include "store/open/layout_move.h"

@@ -13,7 +13,7 @@
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
 #include "meta/meta.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "net/net.h"
 #include "object/drives.h"
 #include "object/object_store.h"

@@ -17,7 +17,7 @@
 #include "gateway/signin/directory.h"
 #include "gateway/signin/provider_settings.h"
 #include "gateway/signin/signin.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "store/identity/person.h"
 #include "store/identity/web_token.h"
 

@@ -8,7 +8,7 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
 #include "store/sites/site_group.h"

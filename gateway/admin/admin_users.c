@@ -21,7 +21,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "store/identity/accounts.h"
 #include "store/identity/person_keys.h"
 #include "store/store.h"

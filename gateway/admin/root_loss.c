@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "meta/read/meta_away.h"
-#include "meta/read/meta_device.h"
-#include "meta/read/meta_event.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/classes/meta_away.h"
+#include "meta/tables/devices/meta_device.h"
+#include "meta/tables/events/meta_event.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/events/event_password.h"
 #include "store/identity/provider.h"
 #include "store/objects/sse.h"

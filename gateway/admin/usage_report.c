@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "meta/read/meta_usage.h"
+#include "meta/tables/usage/meta_usage.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/command_usage.h"
+#include "meta/tables/usage/command_usage.h"
 
 struct err;
 struct store;

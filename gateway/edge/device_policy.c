@@ -17,9 +17,9 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
-#include "meta/command/command_device.h"
 #include "meta/meta.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
 

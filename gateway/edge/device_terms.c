@@ -10,9 +10,9 @@
 #include "base/mem.h"
 #include "crypto/seal_key.h"
 #include "gateway/s3/edge_open.h"
-#include "meta/command/command_device.h"
 #include "meta/meta.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
 
 #define RECIPIENTS_MAX 7 /* one more may be the device's own */

@@ -13,7 +13,7 @@
 #include <stddef.h>
 
 #include "base/buf.h"
-#include "meta/command/command_device.h"
+#include "meta/tables/devices/command_device.h"
 
 struct command_device;
 struct err;

@@ -9,7 +9,7 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "gateway/edge/device_terms.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/objects/sse.h"
 #include "store/objects/store_get.h"
 #include "store/store.h"

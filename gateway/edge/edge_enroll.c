@@ -28,8 +28,8 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
-#include "meta/command/command_device.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
 
 #define NAME_KEY_BYTES 6 /* of the key, in the default name of a device */

@@ -11,8 +11,8 @@
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_device.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "fleet/habit.h"
 #include "gateway/edge/device_terms.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/options.h"
 #include "store/store.h"
 

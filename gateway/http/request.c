@@ -13,7 +13,7 @@
 #include "gateway/http/http_loop.h"
 #include "gateway/http/sts_reply.h"
 #include "gateway/http/website_reply.h"
-#include "meta/meta_limit.h"
+#include "meta/tables/usage/meta_limit.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/jobs/audit.h"

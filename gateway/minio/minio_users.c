@@ -8,8 +8,8 @@
 #include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
-#include "meta/command/command_user.h"
-#include "meta/read/meta_group.h"
+#include "meta/tables/users/command_user.h"
+#include "meta/tables/users/meta_group.h"
 #include "store/store.h"
 
 #define FORMAT_DISABLED 7 /* an older program ignores IAM_DISABLED */

@@ -10,7 +10,7 @@
 #include "crypto/seal.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_sse.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"

@@ -18,7 +18,7 @@
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
-#include "meta/command/command_object.h"
+#include "meta/tables/objects/command_object.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"

@@ -18,7 +18,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/find_expr.h"
 #include "gateway/s3/s3_token.h"
-#include "meta/read/meta_cursor.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "policy/acl.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"

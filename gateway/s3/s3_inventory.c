@@ -13,7 +13,7 @@
 #include "gateway/access/s3_task.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_token.h"
-#include "meta/meta_record.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_xml.h"
 #include "store/store.h"

@@ -1,8 +1,9 @@
 /* Object Lock: the default of a bucket, retention and legal hold of versions.
  *
- * What is retained is judged where it is applied (meta/apply/apply_version.c);
- * here documents are read and written. x-amz-bypass-governance-retention is for
- * who may do s3:BypassGovernanceRetention.
+ * What is retained is judged where it is applied
+ * (meta/tables/objects/apply_version.c); here documents are read and written.
+ * x-amz-bypass-governance-retention is for who may do
+ * s3:BypassGovernanceRetention.
  *
  * Source: AWS S3 API Reference, PutObjectLockConfiguration,
  * GetObjectLockConfiguration, PutObjectRetention, GetObjectRetention,
@@ -20,8 +21,8 @@
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
-#include "meta/command/command_bucket.h"
-#include "meta/command/command_object.h"
+#include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/objects/command_object.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/jobs/timekeeper.h"

@@ -6,7 +6,7 @@
  */
 
 #include "gateway/http/request.h"
-#include "meta/command/command_bucket.h"
+#include "meta/tables/buckets/command_bucket.h"
 #include "policy/iam.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_tree.h"

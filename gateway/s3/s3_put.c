@@ -20,7 +20,7 @@
 #include "gateway/s3/s3_snowball.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
-#include "meta/command/command_object.h"
+#include "meta/tables/objects/command_object.h"
 #include "store/documents/s3_attrs.h"
 #include "store/store.h"
 

@@ -3,7 +3,7 @@
 #include "base/err.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_replica.h"
-#include "meta/command/command_mend.h"
+#include "meta/tables/replication/command_mend.h"
 #include "policy/store_policy.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"

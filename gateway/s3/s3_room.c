@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_snowball.h"
-#include "meta/meta_limit.h"
+#include "meta/tables/usage/meta_limit.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 

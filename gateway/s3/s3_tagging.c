@@ -9,7 +9,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
-#include "meta/command/command_object.h"
+#include "meta/tables/objects/command_object.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_xml.h"
 

@@ -15,9 +15,9 @@
 
 #include "meta/apply/meta_apply.h"
 #include "meta/command/command.h"
-#include "meta/command/command_link.h"
-#include "meta/command/event.h"
 #include "meta/db/lookup.h"
+#include "meta/tables/events/event.h"
+#include "meta/tables/replication/command_link.h"
 
 #define APPLY_RUN_LOW_BITS 0xffffffu /* of a chunk id: place in its run */
 #define META_IDS_PER_ENTRY 1024      /* ids by place in an entry */
@@ -99,7 +99,7 @@ struct version_row {
     uint64_t size_bytes;
     uint64_t modified_ms;
     uint64_t seq;
-    uint64_t name;                /* meta/command/version_name.h */
+    uint64_t name;                /* meta/tables/objects/version_name.h */
     char id[META_VERSION_ID_MAX]; /* if the name is a hash */
     size_t id_len;
     uint64_t flags; /* VERSION_* */
@@ -497,7 +497,7 @@ int device_delivered(struct step *s);
  * the first. @place: below which number the versions are that were there; 0: by
  * the time. */
 int erase_make_share(struct step *s, uint64_t request, uint64_t place);
-/* One more link (meta/read/meta_erase.h) for what was erased. */
+/* One more link (meta/tables/erasures/meta_erase.h) for what was erased. */
 void erase_link(uint8_t digest[32], const struct command_erased *item,
                 uint64_t size_bytes, const void *etag, size_t etag_len);
 

@@ -17,9 +17,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/apply/apply_usage.h"
 #include "meta/command/command_decode.h"
 #include "meta/db/meta_db.h"
+#include "meta/tables/usage/apply_usage.h"
 
 struct err;
 

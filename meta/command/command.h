@@ -27,11 +27,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/audit_entry.h"
-#include "meta/command/command_cluster.h"
 #include "meta/command/command_table.h"
 #include "meta/command/field.h"
-#include "meta/command/version_name.h"
+#include "meta/tables/audit/audit_entry.h"
+#include "meta/tables/objects/version_name.h"
+#include "meta/tables/registry/command_cluster.h"
 
 struct command; /* command_decode.h */
 
@@ -308,7 +308,7 @@ enum meta_config_kind {
       "the cluster's other servers have a newer Godwit by now: upgrade this "  \
       "server to their version")
 /* The reasons why a bucket's policy can refuse a command
- * (meta/apply/apply_policy.c). */
+ * (meta/tables/buckets/apply_policy.c). */
 #define COMMAND_POLICY_REFUSALS(X)                                             \
     X(UNSEALED, 24,                                                            \
       "the bucket's policy requires a different kind of encryption (sealing)") \

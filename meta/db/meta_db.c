@@ -123,7 +123,7 @@ static int take_steps(struct meta_db *db, int from, int since, struct err *err)
     char version[128];
     int rc = 0;
 
-    for (int i = from; i < META_FORMAT; i++) {
+    for (int i = from; i < DB_FORMAT; i++) {
         const char *text;
         for (int j = 0; rc == 0 && (text = meta_sql_step(i, j)) != NULL; j++) {
             rc = meta_db_exec(db, text, err);
@@ -133,8 +133,8 @@ static int take_steps(struct meta_db *db, int from, int since, struct err *err)
         snprintf(version, sizeof version,
                  "PRAGMA application_id = %d; PRAGMA user_version = %d",
                  APPLICATION_ID,
-                 (since > META_FORMAT_SINCE ? since : META_FORMAT_SINCE) << 16 |
-                     META_FORMAT);
+                 (since > DB_FORMAT_SINCE ? since : DB_FORMAT_SINCE) << 16 |
+                     DB_FORMAT);
         rc = meta_db_exec(db, version, err);
     }
     return rc == 0 ? meta_db_exec(db, "COMMIT", err) : rc;
@@ -154,13 +154,13 @@ static int check_format(struct meta_db *db, const char *path, struct err *err)
     }
     format = user_version & 0xffff;
     since = user_version >> 16 != 0 ? user_version >> 16 : format;
-    if (user_version < 0 || since > META_FORMAT ||
+    if (user_version < 0 || since > DB_FORMAT ||
         id != (format != 0 ? APPLICATION_ID : 0)) {
         return err_set(err, ERR_VERSION,
                        "%s: format %lld is not known (this program writes %d)",
-                       path, (long long)format, META_FORMAT);
+                       path, (long long)format, DB_FORMAT);
     }
-    if (format >= META_FORMAT) {
+    if (format >= DB_FORMAT) {
         return 0;
     }
     rc = meta_db_exec(db, "BEGIN IMMEDIATE", err);
@@ -170,7 +170,7 @@ static int check_format(struct meta_db *db, const char *path, struct err *err)
     /* On failure the connection is closed, which rolls back. */
     return rc == 0 ? 0
                    : err_wrap(err, rc, "%s: upgrading from format %lld to %d",
-                              path, (long long)format, META_FORMAT);
+                              path, (long long)format, DB_FORMAT);
 }
 
 int meta_db_require_format(struct meta_db *db, int format, struct err *err)
@@ -242,7 +242,7 @@ int meta_db_create(const char *path, struct err *err)
              : meta_db_error(&db, made, err);
     if (rc == 0) {
         meta_db_reserve_sums(db.sqlite);
-        rc = meta_db_require_format(&db, META_FORMAT_SUMS, err);
+        rc = meta_db_require_format(&db, DB_FORMAT_SUMS, err);
     }
     meta_db_close(&db);
     if (rc == 0) {

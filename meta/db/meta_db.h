@@ -23,28 +23,28 @@ struct err;
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
-#define META_FORMAT 13
-/* The oldest format whose programs can use a database of META_FORMAT. Later
+#define DB_FORMAT 13
+/* The oldest format whose programs can use a database of DB_FORMAT. Later
  * formats only add tables, indexes, and columns that stay 0 until a command
  * arrives that no older program has to apply (format.h). This matters because
  * servers of any version copy databases to each other during an upgrade. If it
  * differs from the format, user_version holds it in the 16 bits above the
  * format's 16 bits. */
-#define META_FORMAT_SINCE 4
+#define DB_FORMAT_SINCE 4
 /* The first format that maintains the counters in table usage. */
-#define META_FORMAT_USAGE 9
+#define DB_FORMAT_USAGE 9
 /* The first format whose programs obey table key_terms. */
-#define META_FORMAT_KEY_TERMS 11
+#define DB_FORMAT_KEY_TERMS 11
 /* The first format whose programs know bytes that are stored at a remote. */
-#define META_FORMAT_AWAY_TABLES 12
+#define DB_FORMAT_AWAY_TABLES 12
 /* The first format whose programs keep the names of versions. */
-#define META_FORMAT_NAMES 12
+#define DB_FORMAT_NAMES 12
 /* The first format whose programs keep every table of the shared chunks. */
-#define META_FORMAT_BUNDLES 12
+#define DB_FORMAT_BUNDLES 12
 /* The first format whose programs keep timelines, and obey the table doubt. */
-#define META_FORMAT_TIMELINES 13
+#define DB_FORMAT_TIMELINES 13
 /* The first format whose programs keep the checksums of pages (page_sum.h). */
-#define META_FORMAT_SUMS 13
+#define DB_FORMAT_SUMS 13
 
 /* Bits of the column flags in the tables version and history. */
 enum {
@@ -74,7 +74,7 @@ enum {
     BUCKET_SUSPENDED = 2,
     BUCKET_LOCKED = 4,
     BUCKET_CLOSED = 8,  /* a shadow of a bucket that is being deleted */
-    BUCKET_TELLS = 16,  /* it has event rules: meta/command/event.h */
+    BUCKET_TELLS = 16,  /* it has event rules: meta/tables/events/event.h */
     BUCKET_RULED = 32,  /* it has a STORE_POLICY */
     BUCKET_LINKED = 64, /* its changes are replicated: apply_link.c */
     /* With BUCKET_LINKED: the times of a key's versions increase, changes get
@@ -178,7 +178,7 @@ static inline uint64_t version_name_in_row(uint64_t flags, uint64_t seq,
 struct meta_state {
     uint64_t applied; /* Raft index of the last entry applied */
     uint64_t buckets, objects, uploads, garbage; /* rows */
-    uint64_t timeline, changed; /* meta/command/command_timeline.h */
+    uint64_t timeline, changed; /* meta/tables/history/command_timeline.h */
     uint64_t clock_ms;  /* the cluster time, from table clock; 0 if never set */
     uint64_t latest_ms; /* the highest value that clock_ms has had */
 };

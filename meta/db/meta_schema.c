@@ -379,8 +379,8 @@ static const char *const classes =
     "CREATE INDEX twin_family ON twin (family);";
 
 /* Format 12. The name of a version if that is not its number, and its id if the
- * name is a hash (meta/command/version_name.h). Shared: the site of a bucket
- * that gives such names, or 0. */
+ * name is a hash (meta/tables/objects/version_name.h). Shared: the site of a
+ * bucket that gives such names, or 0. */
 static const char *const version_names =
     "ALTER TABLE bucket ADD COLUMN shared INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE version ADD COLUMN name INTEGER NOT NULL DEFAULT 0;"
@@ -433,7 +433,7 @@ static const char *const timelines =
     " low INTEGER PRIMARY KEY, high INTEGER NOT NULL) STRICT;";
 
 /* Format 13. The newest backup, and the last log entry that spoiled backups for
- * each cause (meta/command/command_backup.h). */
+ * each cause (meta/tables/history/command_backup.h). */
 static const char *const backups =
     "CREATE TABLE backup ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), entry INTEGER NOT NULL,"
@@ -446,14 +446,14 @@ static const char *const recovered =
     "CREATE TABLE recovered ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), era INTEGER NOT NULL) STRICT;";
 
-/* Format 13. meta/command/command_shares.h. */
+/* Format 13. meta/tables/keys/command_shares.h. */
 static const char *const key_shares =
     "CREATE TABLE key_shares ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), renewals INTEGER NOT NULL) "
     "STRICT;";
 
 /* Format 13. The present step of the purge, and each server's last answer
- * (meta/command/command_purge.h). */
+ * (meta/tables/erasures/command_purge.h). */
 static const char *const purges =
     "CREATE TABLE purge ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), since INTEGER NOT NULL,"
@@ -463,13 +463,13 @@ static const char *const purges =
     " server INTEGER PRIMARY KEY, step INTEGER NOT NULL,"
     " waiting TEXT NOT NULL) STRICT;";
 
-/* Format 13. meta/command/command_account.h. */
+/* Format 13. meta/tables/users/command_account.h. */
 static const char *const account_terms =
     "CREATE TABLE account_terms ("
     " name TEXT PRIMARY KEY, kind INTEGER NOT NULL,"
     " epoch INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
 
-/* Format 13. meta/command/command_task.h. */
+/* Format 13. meta/tables/events/command_task.h. */
 static const char *const tasks =
     "CREATE TABLE event_users ("
     " target TEXT PRIMARY KEY, users TEXT NOT NULL) STRICT, WITHOUT ROWID;"
@@ -482,7 +482,7 @@ static const char *const tasks =
     " content BLOB NOT NULL, PRIMARY KEY (target, bucket, number))"
     " STRICT, WITHOUT ROWID;";
 
-/* Format 13. meta/command/command_refused.h. */
+/* Format 13. meta/tables/events/command_refused.h. */
 static const char *const refused =
     "CREATE TABLE event_refused ("
     " target TEXT NOT NULL, number INTEGER NOT NULL, retry INTEGER NOT NULL,"
@@ -491,7 +491,7 @@ static const char *const refused =
     "CREATE INDEX event_retry ON event_refused (target, retry);";
 
 /* Format 13. A row once secrets are encrypted, with the last entry of the log
- * that replaced one (meta/command/command_secret.h). */
+ * that replaced one (meta/tables/keys/command_secret.h). */
 static const char *const secrets =
     "CREATE TABLE secrets ("
     " one INTEGER PRIMARY KEY CHECK (one = 1), entry INTEGER NOT NULL) STRICT;";
@@ -502,7 +502,7 @@ static const char *const server_keys =
     "CREATE TABLE server_key ("
     " server INTEGER PRIMARY KEY, generation INTEGER NOT NULL) STRICT;";
 
-/* Format 13. meta/apply/apply_retention.c. */
+/* Format 13. meta/tables/replication/apply_retention.c. */
 static const char *const retention_stamps =
     "CREATE TABLE retention_stamp ("
     " bucket INTEGER NOT NULL, key INTEGER NOT NULL, version INTEGER NOT NULL,"
@@ -514,7 +514,7 @@ static const char *const remote_cas =
     "CREATE TABLE remote_ca (remote TEXT PRIMARY KEY, ca BLOB NOT NULL)"
     " STRICT, WITHOUT ROWID;";
 
-/* Format 13. meta/read/meta_follow.h. */
+/* Format 13. meta/tables/history/meta_follow.h. */
 static const char *const follows =
     "CREATE TABLE follow ("
     " url TEXT NOT NULL, path TEXT NOT NULL, remote TEXT NOT NULL,"
@@ -522,7 +522,7 @@ static const char *const follows =
     " wiped INTEGER NOT NULL, whole INTEGER NOT NULL,"
     " PRIMARY KEY (url, path)) STRICT, WITHOUT ROWID;";
 
-static const char *const *const steps[META_FORMAT][STEP_MAX] = {
+static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
     {&bucket_config, &versions, &clock_table, &users, &master_keys, &devices,

@@ -1,6 +1,6 @@
 /* meta_share.h: what one partition holds of a subject, and may hold.
  *
- * Apply and the readers both go by it (meta/command/command_usage.h).
+ * Apply and the readers both go by it (meta/tables/usage/command_usage.h).
  *
  * Threads: the one that has the connection.
  */
@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "meta/command/command_usage.h"
+#include "meta/tables/usage/command_usage.h"
 
 struct err;
 struct meta_db;

@@ -21,8 +21,8 @@ const char *meta_sql_step(int format, int n);
 #define META_SQL_KEPT "(1 << 62)"
 
 /* Returns a row if the database has passed through the point with the timeline
- * ?1 and the index ?2 (meta/command/command_timeline.h). With ?1 = 0 it returns
- * the timelines that have reached that index, the oldest first. */
+ * ?1 and the index ?2 (meta/tables/history/command_timeline.h). With ?1 = 0 it
+ * returns the timelines that have reached that index, the oldest first. */
 #define META_SQL_PASSED                                          \
     "SELECT t.id FROM timeline t, state s WHERE ?1 IN (0, t.id)" \
     " AND ?2 <= iif(t.id = s.timeline, s.changed, t.changed)"    \

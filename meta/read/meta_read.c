@@ -10,9 +10,9 @@
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
 #include "meta/db/meta_sql.h"
-#include "meta/read/meta_bundle.h"
 #include "meta/read/meta_internal.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/objects/meta_bundle.h"
+#include "meta/tables/users/meta_user.h"
 
 /* ---- columns ---- */
 

@@ -8,10 +8,10 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "meta/command/command_away.h"
 #include "meta/command/command_decode.h"
 #include "meta/db/meta_sql.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/classes/command_away.h"
 
 #define STEP 256 /* names read in one transaction */
 #define LOW_BITS 0xffffffu

@@ -5,12 +5,12 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/apply/apply_step.h"
-#include "meta/command/command_away.h"
 #include "meta/db/query.h"
 #include "meta/meta_groups.h"
-#include "meta/read/meta_erase.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/classes/command_away.h"
+#include "meta/tables/erasures/meta_erase.h"
 
 #define NAMES_MAX 20
 #define NAME_BYTES_MAX 200

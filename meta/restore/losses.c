@@ -5,10 +5,10 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/command/command_secret.h"
 #include "meta/command/values.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/keys/command_secret.h"
 
 #define NAMES_MAX 20
 #define NAME_BYTES_MAX 200

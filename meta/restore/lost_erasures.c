@@ -9,9 +9,9 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
-#include "meta/command/command_erase.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/erasures/command_erase.h"
 
 #define MAGIC 0x31414547u /* "GEA1" */
 #define FILE_MAX ((size_t)1 << 31)

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 
 struct meta_db;
 

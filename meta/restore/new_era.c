@@ -8,10 +8,10 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "meta/apply/apply_step.h"
-#include "meta/command/command_doubt.h"
-#include "meta/command/command_timeline.h"
 #include "meta/db/meta_era.h"
 #include "meta/db/query.h"
+#include "meta/tables/history/command_doubt.h"
+#include "meta/tables/history/command_timeline.h"
 
 static const struct {
     const char *select;

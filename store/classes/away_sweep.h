@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 
 struct err;
 struct job;

@@ -6,7 +6,7 @@
 
 #include "base/alarm.h"
 #include "base/log.h"
-#include "meta/read/meta_away.h"
+#include "meta/tables/classes/meta_away.h"
 #include "store/classes/away_sweep.h"
 #include "store/jobs/job.h"
 #include "store/jobs/policy_walk.h"

@@ -9,7 +9,7 @@
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/text.h"
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 
 #define KEY_SHOWN 200 /* bytes, so that several problems fit */
 /* Between passes a move rests some times as long as the last one took. */

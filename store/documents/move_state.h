@@ -27,7 +27,7 @@
 #define GODWIT_STORE_MOVE_STATE_H
 
 #include "base/err.h"
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 
 struct json_writer;
 

@@ -6,8 +6,8 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
-#include "meta/command/command_link.h"
 #include "meta/meta.h"
+#include "meta/tables/replication/command_link.h"
 
 uint64_t replica_site(const uint8_t cluster_id[16],
                       const struct meta_bucket *bucket)

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "meta/command/command_usage.h"
+#include "meta/tables/usage/command_usage.h"
 
 static const struct {
     const char *code;

@@ -1,9 +1,9 @@
 /* <NotificationConfiguration>: which events of a bucket go where.
  *
- * A destination is a target of events (meta/read/meta_event.h), named by the
- * end of an ARN of SQS, SNS or Lambda, whatever its region and account, or by
- * the account of one of MinIO's, arn:minio:sqs:REGION:NAME:TYPE. What is kept
- * is the rules, as apply obeys them, and behind them the document.
+ * A destination is a target of events (meta/tables/events/meta_event.h), named
+ * by the end of an ARN of SQS, SNS or Lambda, whatever its region and account,
+ * or by the account of one of MinIO's, arn:minio:sqs:REGION:NAME:TYPE. What is
+ * kept is the rules, as apply obeys them, and behind them the document.
  *
  * Source: AWS S3 API Reference, PutBucketNotificationConfiguration; S3 User
  * Guide, "Configuring event notifications using object key name filtering".
@@ -15,7 +15,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "meta/command/event.h"
+#include "meta/tables/events/event.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/digest.h"
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"

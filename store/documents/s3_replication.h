@@ -4,7 +4,7 @@
  * All rules of a ReplicationConfiguration must have the same destination. In
  * the destination's ARN, the region field holds the name of a *remote*, which
  * is another store that the operator has registered
- * (meta/command/command_link.h):
+ * (meta/tables/replication/command_link.h):
  *
  *     arn:aws:s3:REMOTE::BUCKET
  *     arn:minio:replication::REMOTE:BUCKET
@@ -27,7 +27,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_tags.h"
 

@@ -1,7 +1,7 @@
 /* version_id.h: parses and formats S3's version ids. Clients identify an object
  * version by its version id, which is a string. The catalogue uses a 64-bit
  * integer instead, which the code calls the version's *name*.
- * meta/command/version_name.h explains how the strings are mapped to the
+ * meta/tables/objects/version_name.h explains how the strings are mapped to the
  * integers.
  *
  * Threads: any.
@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/command/version_name.h"
+#include "meta/tables/objects/version_name.h"
 
 #define VERSION_ID_TEXT (META_VERSION_ID_MAX + 1)
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/alarm.h"
-#include "meta/read/meta_event.h"
+#include "meta/tables/events/meta_event.h"
 
 enum { FAILING, REFUSED, LOST, KINDS };
 

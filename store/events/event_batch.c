@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "events/protocol.h"
-#include "meta/read/meta_event.h"
+#include "meta/tables/events/meta_event.h"
 #include "store/events/event_record.h"
 #include "store/identity/access.h"
 #include "store/store.h"

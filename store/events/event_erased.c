@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "meta/command/command_erase.h"
 #include "meta/meta.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/command_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "store/jobs/erase_walk.h"
 
 #define PAGE 100 /* requests */

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "meta/command/command_task.h"
 #include "meta/meta.h"
-#include "meta/meta_record.h"
-#include "meta/read/meta_event.h"
+#include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/events/command_task.h"
+#include "meta/tables/events/meta_event.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 

@@ -12,8 +12,8 @@ struct err;
 struct meta;
 struct store;
 
-/* Begins and ends the holds (meta/command/command_task.h) of @target in the
- * partition @part, as the present rights demand. Lowers *@until_ms to the
+/* Begins and ends the holds (meta/tables/events/command_task.h) of @target in
+ * the partition @part, as the present rights demand. Lowers *@until_ms to the
  * monotonic time at which it must be called again, which is 0 if events may
  * remain to be released. */
 int event_holds_settle(struct store *store, struct meta *part,

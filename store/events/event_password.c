@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "meta/command/event.h"
+#include "meta/tables/events/event.h"
 #include "store/keys/secret.h"
 
 #define PURPOSE "godwit event password 1"

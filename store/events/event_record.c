@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "events/protocol.h"
-#include "meta/command/event.h"
+#include "meta/tables/events/event.h"
 #include "store/documents/version_id.h"
 
 static void put_run(struct json_writer *w, const char *name,

@@ -8,7 +8,7 @@
  * target that hangs does not delay the others.
  *
  * An event that the target refuses as invalid is set aside for an operator
- * (meta/command/command_refused.h), and the events behind it go on.
+ * (meta/tables/events/command_refused.h), and the events behind it go on.
  *
  * Each message is signed with the header x-godwit-signature: t=SECONDS,v1=HEX.
  * HEX is the HMAC-SHA256 of "SECONDS.BODY", keyed with the target's secret.

@@ -36,7 +36,8 @@ struct piece_label {
     uint64_t written_ms;
     uint32_t bases; /* in a head: the number of the chain's base pieces */
     uint32_t partitions;
-    /* How far the writer's history had come (meta/read/meta_timeline.h). */
+    /* How far the writer's history had come
+     * (meta/tables/history/meta_timeline.h). */
     struct {
         uint64_t timeline, index;
     } points[META_PARTITIONS_MAX];

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
-#include "meta/command/command_follow.h"
+#include "meta/tables/history/command_follow.h"
 
 #define FOLDER "godwit-catalogue/"
 #define PLAIN_CHARACTERS                                   \

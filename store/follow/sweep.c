@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/meta.h"
-#include "meta/read/meta_timeline.h"
+#include "meta/tables/history/meta_timeline.h"
 #include "store/store.h"
 
 enum owner { OWN, FOREIGN, OTHER_CLUSTER };

@@ -13,7 +13,7 @@
 #include "meta/meta_export.h"
 #include "meta/meta_feed.h"
 #include "meta/raft/raft_entry.h"
-#include "meta/read/meta_timeline.h"
+#include "meta/tables/history/meta_timeline.h"
 #include "store/store.h"
 
 /* One more request costs a restore about as much as this many bytes. */

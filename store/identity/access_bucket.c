@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/config_judge.h"

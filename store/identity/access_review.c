@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/read/meta_device.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/devices/meta_device.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/identity/access.h"
 #include "store/identity/person.h"
 #include "store/store.h"

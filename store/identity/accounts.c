@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "meta/read/meta_account.h"
+#include "meta/tables/users/meta_account.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 

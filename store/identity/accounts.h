@@ -5,7 +5,7 @@
 #ifndef GODWIT_STORE_ACCOUNTS_H
 #define GODWIT_STORE_ACCOUNTS_H
 
-#include "meta/command/command_account.h"
+#include "meta/tables/users/command_account.h"
 #include "store/documents/owner_id.h"
 
 struct err;

@@ -4,8 +4,8 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "meta/command/command_user.h"
 #include "meta/meta.h"
+#include "meta/tables/users/command_user.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/prim.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "store/store.h"
 
 void record_row_init(struct record_row *out, const char *name)

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/identity/iam_record.h"
 
 struct buf;

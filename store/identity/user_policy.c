@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/read/meta_group.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_group.h"
+#include "meta/tables/users/meta_user.h"
 #include "policy/iam.h"
 #include "store/identity/iam_record.h"
 #include "store/store.h"

@@ -26,7 +26,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/command/audit_entry.h"
+#include "meta/tables/audit/audit_entry.h"
 
 struct audit;
 struct buf;

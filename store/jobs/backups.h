@@ -2,7 +2,8 @@
  *
  * After each start, it searches this server's drives for small objects that the
  * catalogue has lost track of (bundle_rescue.h). On the leader, it raises an
- * alarm while the newest backup is spoiled (meta/command/command_backup.h).
+ * alarm while the newest backup is spoiled
+ * (meta/tables/history/command_backup.h).
  *
  * Threads: any that may wait for the catalogue.
  */

@@ -7,9 +7,9 @@
 #include "base/mem.h"
 #include "cluster/cluster.h"
 #include "meta/meta_rebuild.h"
-#include "meta/read/meta_cluster.h"
-#include "meta/read/meta_erase.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/registry/meta_cluster.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/store.h"
 
 void cleanness_free(struct cleanness *c)

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/read/meta_follow.h"
-#include "meta/read/meta_purge.h"
+#include "meta/tables/erasures/meta_purge.h"
+#include "meta/tables/history/meta_follow.h"
 
 struct buf;
 struct err;

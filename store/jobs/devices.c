@@ -5,7 +5,7 @@
 #include "base/alarm.h"
 #include "base/buf.h"
 #include "base/json_tree.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 

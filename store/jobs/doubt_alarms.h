@@ -5,7 +5,7 @@
 #ifndef GODWIT_STORE_DOUBT_ALARMS_H
 #define GODWIT_STORE_DOUBT_ALARMS_H
 
-#include "meta/read/meta_timeline.h"
+#include "meta/tables/history/meta_timeline.h"
 
 /* A drive of this server. */
 struct doubt_drive {

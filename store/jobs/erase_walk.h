@@ -23,7 +23,7 @@
 #include <stdbool.h>
 
 #include "meta/command/command.h"
-#include "meta/command/command_erase.h"
+#include "meta/tables/erasures/command_erase.h"
 
 struct err;
 struct store;

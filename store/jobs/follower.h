@@ -1,5 +1,6 @@
 /* follower.h: the job "follow", which keeps a copy of the catalogue in another
- * S3 store up to date (meta/command/command_follow.h, store/follow/piece.h).
+ * S3 store up to date (meta/tables/history/command_follow.h,
+ * store/follow/piece.h).
  *
  * The leader uploads all partitions. It begins a chain when it starts to lead,
  * when the log has outgrown the bases, after an erasure, and for a new root

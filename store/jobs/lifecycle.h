@@ -2,8 +2,8 @@
  *
  * Every lifecycle_interval_ms the job reloads the rules, so that responses can
  * say when an object expires. On the leader it also proposes commands, in
- * batches, that remove whatever has expired. meta/apply/apply_expire.c checks
- * each command again, against the cluster's time and the current state.
+ * batches, that remove whatever has expired. meta/tables/expiry/apply_expire.c
+ * checks each command again, against the cluster's time and the current state.
  *
  * Threads: any; struct lifecycle has its own lock.
  */

@@ -1,9 +1,10 @@
 /* lifecycle_walk.h: of lifecycle.c: one bucket, gone by its rules.
  *
  * Those of its lifecycle, and its policy. Proposes to let go of what is due,
- * and says of each other key when to look at it again (meta/read/meta_due.h),
- * so the next walk reads but what is due by then, or has changed. Only when the
- * rules are others than before all versions are gone through.
+ * and says of each other key when to look at it again
+ * (meta/tables/expiry/meta_due.h), so the next walk reads but what is due by
+ * then, or has changed. Only when the rules are others than before all versions
+ * are gone through.
  *
  * While the store has storage classes, every bucket is indexed in this way,
  * because a put may name a class. A key that needs a move stays due until the

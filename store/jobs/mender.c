@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/survey.h"
-#include "meta/read/meta_manifests.h"
+#include "meta/tables/objects/meta_manifests.h"
 #include "object/drives.h"
 #include "object/object_mend.h"
 #include "store/jobs/jobs.h"

@@ -2,8 +2,8 @@
 
 #include "cluster/cluster.h"
 #include "meta/meta.h"
-#include "meta/read/meta_runs.h"
-#include "meta/read/meta_timeline.h"
+#include "meta/tables/history/meta_timeline.h"
+#include "meta/tables/objects/meta_runs.h"
 #include "object/object_gc.h"
 #include "store/jobs/job.h"
 #include "store/jobs/witness.h"

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "meta/read/meta_due.h"
+#include "meta/tables/expiry/meta_due.h"
 #include "policy/store_policy.h"
 
 struct err;

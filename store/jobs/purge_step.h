@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/command/command_purge.h"
+#include "meta/tables/erasures/command_purge.h"
 
 struct err;
 struct job;

@@ -10,8 +10,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "meta/command/command_clock.h"
 #include "meta/meta.h"
+#include "meta/tables/registry/command_clock.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 

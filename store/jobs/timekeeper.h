@@ -1,9 +1,10 @@
 /* timekeeper.h: reports the time to the catalogue, and detects wrong clocks.
  *
  * All expiry is decided by the cluster's time, which the catalogue keeps
- * (meta/apply/apply_clock.c), and not by a server's own clock. On a single
- * server, a job reports the current time to the catalogue. In a cluster, the
- * leader does that (cluster/keeper.c). A warning is logged if clocks disagree.
+ * (meta/tables/registry/apply_clock.c), and not by a server's own clock. On a
+ * single server, a job reports the current time to the catalogue. In a cluster,
+ * the leader does that (cluster/keeper.c). A warning is logged if clocks
+ * disagree.
  *
  * Threads: any.
  */

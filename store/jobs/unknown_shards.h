@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/read/meta_runs.h"
+#include "meta/tables/objects/meta_runs.h"
 
 struct err;
 struct job;

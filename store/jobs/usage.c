@@ -1,5 +1,5 @@
 /* Usage: counts a catalogue that an older program wrote, then keeps every limit
- * divided evenly among the partitions (meta/meta_limit.h). */
+ * divided evenly among the partitions (meta/tables/usage/meta_limit.h). */
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "meta/meta.h"
-#include "meta/meta_limit.h"
-#include "meta/read/meta_usage.h"
+#include "meta/tables/usage/meta_limit.h"
+#include "meta/tables/usage/meta_usage.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 

@@ -2,10 +2,10 @@
  * stops deletion when they do not fit the catalogue.
  *
  * A drive whose marks the catalogue lacks is recorded there as a doubt
- * (meta/command/command_doubt.h), so that the other servers stop too. There is
- * one exception. If the only voter starts with such a catalogue, and no restore
- * explains it, the server records nothing and refuses all changes. The operator
- * can then put the right catalogue back without losing a write.
+ * (meta/tables/history/command_doubt.h), so that the other servers stop too.
+ * There is one exception. If the only voter starts with such a catalogue, and
+ * no restore explains it, the server records nothing and refuses all changes.
+ * The operator can then put the right catalogue back without losing a write.
  *
  * Threads: any but an event loop.
  */

@@ -18,9 +18,9 @@
 #include "crypto/aead.h"
 #include "crypto/prim.h"
 #include "crypto/root_key.h"
-#include "meta/command/command_master_key.h"
 #include "meta/meta.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/keys/command_master_key.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/keys/root_source.h"
 #include "store/store.h"
 

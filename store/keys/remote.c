@@ -11,9 +11,9 @@
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "crypto/ca_bundle.h"
-#include "meta/command/command_link.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
 

@@ -9,9 +9,9 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/wire.h"
-#include "meta/command/command_secret.h"
 #include "meta/command/values.h"
-#include "meta/read/meta_secret.h"
+#include "meta/tables/keys/command_secret.h"
+#include "meta/tables/keys/meta_secret.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 

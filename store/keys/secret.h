@@ -18,7 +18,7 @@
 #define GODWIT_STORE_SECRET_H
 
 #include "crypto/aead.h"
-#include "meta/command/command_secret.h"
+#include "meta/tables/keys/command_secret.h"
 
 struct buf;
 struct err;

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "meta/read/meta_usage.h"
+#include "meta/tables/usage/meta_usage.h"
 
 #define SECOND_US 1e6
 /* A server that missed two ticks is taken to be idle. */

@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "policy/metadata.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"

@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 #include "meta/meta.h"
-#include "meta/meta_record.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_check.h"
 #include "store/store.h"

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 
 struct err;
 struct link_check;

@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 
 struct buf;
 struct err;

@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "meta/read/meta_cursor.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/store.h"

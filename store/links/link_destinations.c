@@ -6,10 +6,10 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "meta/command/command_mend.h"
 #include "meta/meta.h"
-#include "meta/meta_record.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/replication/command_mend.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
 #include "store/store.h"
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "meta/command/command_erase.h"
 #include "meta/meta.h"
-#include "meta/read/meta_erase.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/erasures/command_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/erase_walk.h"
 #include "store/store.h"

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "crypto/sigv4.h"
-#include "meta/command/command_erase.h"
 #include "meta/meta.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/command_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "policy/store_policy.h"
 #include "store/jobs/erase_walk.h"
 #include "store/store.h"

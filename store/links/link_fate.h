@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "meta/read/meta_mend.h"
+#include "meta/tables/replication/meta_mend.h"
 
 struct store;
 struct store_policy;

@@ -13,9 +13,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
-#include "meta/command/command_link.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_internal.h"
 

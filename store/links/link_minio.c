@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"

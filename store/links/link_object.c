@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "policy/metadata.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"

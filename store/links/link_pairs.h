@@ -12,7 +12,7 @@
 
 #include "client/s3_client.h"
 #include "meta/meta.h"
-#include "meta/read/meta_mend.h"
+#include "meta/tables/replication/meta_mend.h"
 #include "store/links/link_check.h"
 
 struct s3_lifecycle;

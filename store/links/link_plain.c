@@ -17,7 +17,7 @@
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_xml.h"

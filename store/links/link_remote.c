@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "client/s3_client.h"
-#include "meta/command/version_name.h"
+#include "meta/tables/objects/version_name.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
 #include "store/keys/remote.h"

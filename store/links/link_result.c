@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/rng.h"
-#include "meta/command/command_link.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/links/link_transfer.h"
 
 #define AGAIN_MAX_MS 3600000

@@ -5,9 +5,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "meta/command/command_link.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/jobs/job.h"
 
 #define RETRIES_MAX 10000 /* each takes a command, while other checks wait */

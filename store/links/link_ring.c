@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/links/link_transfer.h"
 
 /* A site that took this long to fail is not asked again for SILENT_MS, so that

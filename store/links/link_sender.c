@@ -1,11 +1,11 @@
 /* Changes of linked buckets on their way to other stores.
  *
  * What is owed stands in the catalogue from the transaction of the change until
- * the other store has confirmed it (meta/apply/apply_link.c). Whoever leads a
- * partition of the catalogue sends what it owes: of each key one change at a
- * time, the oldest first, and several keys at once. What is refused is tried
- * again after 1 s to an hour; when the store takes nothing at all, one change
- * now and then, at least every minute.
+ * the other store has confirmed it (meta/tables/replication/apply_link.c).
+ * Whoever leads a partition of the catalogue sends what it owes: of each key
+ * one change at a time, the oldest first, and several keys at once. What is
+ * refused is tried again after 1 s to an hour; when the store takes nothing at
+ * all, one change now and then, at least every minute.
  *
  *     looker     reads what may be sent, and hands it to
  *     lanes      one for each queue of a linked bucket and each partition,
@@ -32,10 +32,10 @@
 #include "base/workers.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
-#include "meta/command/command_link.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/meta_link.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"

@@ -4,9 +4,9 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "meta/command/command_user.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
+#include "meta/tables/users/command_user.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"

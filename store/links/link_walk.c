@@ -5,9 +5,9 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "meta/command/command_link.h"
 #include "meta/meta.h"
-#include "meta/read/meta_cursor.h"
+#include "meta/tables/objects/meta_cursor.h"
+#include "meta/tables/replication/command_link.h"
 
 #define WALK_PAGE 1000
 

@@ -11,7 +11,7 @@
 #include "base/metrics.h"
 #include "cluster/key_shares.h"
 #include "meta/meta.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "object/drives.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_source.h"

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "meta/meta.h"
-#include "meta/meta_shares.h"
+#include "meta/tables/keys/meta_shares.h"
 #include "object/drives.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_source.h"

@@ -6,7 +6,7 @@
 #include "base/rng.h"
 #include "meta/meta.h"
 #include "meta/meta_backup.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "store/mirror/chain.h"
 #include "store/mirror/mirror_private.h"
 

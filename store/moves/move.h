@@ -21,7 +21,7 @@
 #ifndef GODWIT_STORE_MOVE_H
 #define GODWIT_STORE_MOVE_H
 
-#include "meta/read/meta_away.h"
+#include "meta/tables/classes/meta_away.h"
 #include "store/documents/move_state.h"
 
 struct json_writer;

@@ -12,7 +12,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/metrics.h"
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 #include "store/documents/version_id.h"
 #include "store/jobs/jobs.h"
 #include "store/moves/move_job.h"

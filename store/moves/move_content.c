@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/digest.h"
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 #include "store/objects/away.h"
 #include "store/objects/run_copy.h"
 #include "store/objects/sse.h"

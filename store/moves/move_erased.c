@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "meta/command/command_erase.h"
+#include "meta/tables/erasures/command_erase.h"
 #include "store/jobs/erase_walk.h"
 
 int move_erasures_read(struct meta *m, const char *bucket, uint64_t first,

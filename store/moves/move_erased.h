@@ -6,14 +6,14 @@
  * unfinished at the start of the move or is requested later.
  *
  * A page reads the erasures once. The catalogue refuses its versions if the
- * bucket has got another erasure since (meta/command/command_move.h).
+ * bucket has got another erasure since (meta/tables/moves/command_move.h).
  *
  * Threads: any that may block; several may share a list.
  */
 #ifndef GODWIT_STORE_MOVE_ERASED_H
 #define GODWIT_STORE_MOVE_ERASED_H
 
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "store/moves/move_facts.h"
 
 struct move_erasures {

@@ -6,9 +6,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/digest.h"
-#include "meta/meta_move.h"
-#include "meta/read/meta_cursor.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/moves/meta_move.h"
+#include "meta/tables/objects/meta_cursor.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/moves/move_page.h"
 #include "store/store.h"
 

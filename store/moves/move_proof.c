@@ -9,7 +9,7 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/jobs/audit.h"
 #include "store/jobs/jobs.h"
 #include "store/moves/move_content.h"

@@ -1,7 +1,7 @@
 #include "store/moves/move_trouble.h"
 
 #include "base/buf.h"
-#include "meta/meta_record.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "store/moves/move_job.h"
 #include "store/objects/away_outage.h"
 #include "store/store.h"

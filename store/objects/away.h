@@ -1,7 +1,8 @@
 /* away.h: bodies and parts whose bytes are stored in a remote's bucket.
  *
- * meta/command/command_away.h describes their manifests. store_get.h reads them
- * like any others, and the catalogue counts them (meta/read/meta_away.h).
+ * meta/tables/classes/command_away.h describes their manifests. store_get.h
+ * reads them like any others, and the catalogue counts them
+ * (meta/tables/classes/meta_away.h).
  *
  * Plain bytes are requested by version id and ETag, and the object's size is
  * compared. If their MD5 is known, a read of all of them fails before its last
@@ -17,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 
 struct buf;
 struct err;

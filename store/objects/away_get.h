@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 
 struct away_get;
 struct away_pace;

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/text.h"
 #include "meta/meta.h"
-#include "meta/read/meta_away.h"
+#include "meta/tables/classes/meta_away.h"
 #include "store/objects/away_put.h"
 #include "store/objects/storage_class.h"
 #include "store/store.h"

@@ -9,7 +9,7 @@
 #ifndef GODWIT_STORE_AWAY_LOSS_H
 #define GODWIT_STORE_AWAY_LOSS_H
 
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 
 struct err;
 struct store;

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
-#include "meta/read/meta_away.h"
+#include "meta/tables/classes/meta_away.h"
 #include "store/objects/away_remote.h"
 #include "store/store.h"
 

@@ -2,8 +2,8 @@
  * storage class keeps in another S3 store (a *remote*).
  *
  * The remote receives only ciphertext, under random names. away_get.h describes
- * how the data is split into pieces, and meta/command/command_away.h describes
- * how the catalogue tracks it.
+ * how the data is split into pieces, and meta/tables/classes/command_away.h
+ * describes how the catalogue tracks it.
  *
  * Threads: any that is allowed to block.
  */
@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 
 struct away_pace;
 struct buf;

@@ -14,7 +14,7 @@
 #include "base/wire.h"
 #include "base/workers.h"
 #include "client/s3_client.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "object/object_bytes.h"
 #include "store/keys/remote.h"
 #include "store/objects/away.h"

@@ -19,8 +19,8 @@
  * has accepted or refused each of its bodies. The catalogue deletes a chunk
  * once all of its committed bodies have been deleted, even if another body in
  * the chunk is not committed yet. The catalogue then refuses that late body
- * with ERR_BUSY (meta/apply/apply_bundle.c). The gateway still has the body's
- * bytes, and stores them separately.
+ * with ERR_BUSY (meta/tables/objects/apply_bundle.c). The gateway still has the
+ * body's bytes, and stores them separately.
  *
  * Threads: any, unless noted otherwise.
  */

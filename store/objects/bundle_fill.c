@@ -1,6 +1,6 @@
 #include "store/objects/bundle_fill.h"
 
-#include "meta/command/command_bundle.h"
+#include "meta/tables/objects/command_bundle.h"
 
 bool bundle_kind_same(const struct bundle_kind *a, const struct bundle_kind *b)
 {

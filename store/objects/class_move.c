@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 #include "object/manifest.h"
 #include "object/object_put.h"
 #include "object/object_store.h"

@@ -29,7 +29,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/event.h"
+#include "meta/tables/events/event.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/objects/storage_class.h"
 

@@ -2,7 +2,7 @@
 
 #include "base/err.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
 #include "store/store.h"
 

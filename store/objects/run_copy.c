@@ -1,7 +1,7 @@
 #include "store/objects/run_copy.h"
 
 #include "base/mem.h"
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 #include "object/manifest.h"
 #include "store/objects/away.h"
 #include "store/store.h"

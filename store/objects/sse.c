@@ -14,7 +14,7 @@
 #include "crypto/digest.h"
 #include "crypto/prim.h"
 #include "meta/meta.h"
-#include "meta/read/meta_attrs.h"
+#include "meta/tables/objects/meta_attrs.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"

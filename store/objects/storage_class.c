@@ -10,9 +10,9 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "crypto/digest.h"
-#include "meta/command/command_away.h"
 #include "meta/meta.h"
-#include "meta/read/meta_away.h"
+#include "meta/tables/classes/command_away.h"
+#include "meta/tables/classes/meta_away.h"
 #include "store/store.h"
 
 static const char *const states[] = {[CLASS_OPEN] = "open",

@@ -17,7 +17,7 @@
 
 #include "base/err.h"
 #include "erasure/map.h"
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 
 struct buf;
 struct json_writer;

@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 #include "object/object_get.h"
 #include "store/objects/away_get.h"
 #include "store/objects/away_remote.h"

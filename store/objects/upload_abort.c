@@ -1,8 +1,8 @@
 #include "store/objects/upload_abort.h"
 
 #include "base/clock.h"
-#include "meta/command/command_object.h"
 #include "meta/meta.h"
+#include "meta/tables/objects/command_object.h"
 #include "store/store.h"
 
 int upload_abort(struct store *store, const char *bucket, const char *key,

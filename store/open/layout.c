@@ -17,7 +17,7 @@
 #include "erasure/map_plan.h"
 #include "meta/meta.h"
 #include "meta/meta_rebuild.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "policy/store_policy.h"

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "erasure/map_label.h"
 #include "erasure/map_plan.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "object/object_move.h"
 #include "store/open/layout.h"

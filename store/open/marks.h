@@ -2,11 +2,11 @@
  * deleted on that evidence.
  *
  * For each partition, a drive keeps the latest point that it has seen
- * (meta/command/command_timeline.h). If the catalogue has passed through all
- * these points, its history covers the time in which the drive's shards were
- * written. A shard that it does not know then belongs to no object. A point
- * that the catalogue lacks stays on the drive until an operator gives it up, so
- * that the right catalogue is recognized if it comes back.
+ * (meta/tables/history/command_timeline.h). If the catalogue has passed through
+ * all these points, its history covers the time in which the drive's shards
+ * were written. A shard that it does not know then belongs to no object. A
+ * point that the catalogue lacks stays on the drive until an operator gives it
+ * up, so that the right catalogue is recognized if it comes back.
  *
  * The marks are the drive's note (node/shard_store.h); docs/DISK.md has the
  * bytes.
@@ -20,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/read/meta_timeline.h"
+#include "meta/tables/history/meta_timeline.h"
 
 struct buf;
 struct meta_witness;

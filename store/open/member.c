@@ -15,7 +15,7 @@
 #include "cluster/gather.h"
 #include "meta/format.h"
 #include "meta/meta.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "store/identity/access.h"
 #include "store/identity/credentials.h"

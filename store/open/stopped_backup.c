@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/meta_backup.h"
-#include "meta/meta_last_backup.h"
+#include "meta/tables/history/meta_last_backup.h"
 #include "store/store.h"
 
 #define FILE_BYTES_MAX (1 << 20) /* far more than 256 partitions need */

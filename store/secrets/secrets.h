@@ -12,7 +12,7 @@
 #define GODWIT_STORE_SECRETS_H
 
 #include "base/buf.h"
-#include "meta/command/command_secret.h"
+#include "meta/tables/keys/command_secret.h"
 
 struct err;
 struct json_writer;

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "meta/command/command_bucket.h"
-#include "meta/command/command_link.h"
 #include "meta/meta.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/meta_link.h"
 #include "policy/store_policy.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "policy/acl.h"
 #include "store/documents/owner_id.h"
 #include "store/identity/access.h"

@@ -6,9 +6,9 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
-#include "meta/command/command_secret.h"
 #include "meta/meta.h"
-#include "meta/read/meta_secret.h"
+#include "meta/tables/keys/command_secret.h"
+#include "meta/tables/keys/meta_secret.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 

@@ -7,8 +7,8 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "crypto/digest.h"
-#include "meta/command/command_link.h"
-#include "meta/read/meta_site.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/meta_site.h"
 #include "store/sites/site_secret.h"
 #include "store/store.h"
 

@@ -3,11 +3,12 @@
  * A *site group* is up to three clusters, its *sites*, that keep their buckets,
  * bucket settings, users, groups, policies and keys in sync. Each of these is
  * represented by an *item*, which has a name and a value
- * (meta/command/command_site.h; meta/read/meta_site.h lists the names). Each
- * site is represented by an item too. That item's name has the fields "site"
- * and ID, and its value is '+' followed by the fields CLUSTER, URL, REGION and
- * SECRET. If a site's certificate has a private CA, the item with the fields
- * "ca" and ID has '+' followed by that CA (crypto/ca_bundle.h).
+ * (meta/tables/replication/command_site.h; meta/tables/replication/meta_site.h
+ * lists the names). Each site is represented by an item too. That item's name
+ * has the fields "site" and ID, and its value is '+' followed by the fields
+ * CLUSTER, URL, REGION and SECRET. If a site's certificate has a private CA,
+ * the item with the fields "ca" and ID has '+' followed by that CA
+ * (crypto/ca_bundle.h).
  *
  * The *stored* items describe the desired state, and the sites send them to
  * each other. The job "sites" compares them with the *present* items, which
@@ -32,7 +33,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "meta/command/command_site.h"
+#include "meta/tables/replication/command_site.h"
 
 struct err;
 struct meta_bucket;
@@ -55,7 +56,7 @@ struct store;
 /* The kinds of item that the sites share. They are listed in order of
  * dependency, so a site can create items in this order. */
 enum site_kind {
-    SITE_ACCOUNT, /* meta/command/command_account.h */
+    SITE_ACCOUNT, /* meta/tables/users/command_account.h */
     SITE_USER,
     SITE_GROUP,
     SITE_MEMBER,

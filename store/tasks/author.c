@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "meta/meta.h"
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_tags.h"
 #include "store/identity/access.h"

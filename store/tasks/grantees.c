@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "meta/command/command_task.h"
 #include "meta/meta.h"
-#include "meta/read/meta_event.h"
-#include "meta/read/meta_link.h"
+#include "meta/tables/events/command_task.h"
+#include "meta/tables/events/meta_event.h"
+#include "meta/tables/replication/meta_link.h"
 #include "store/identity/access.h"
 #include "store/store.h"
 

@@ -29,7 +29,7 @@ POLICY = ('{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":'
 
 
 def bytes_of(e):
-    """What is hashed, as meta/command/audit_entry.h says."""
+    """What is hashed, as meta/tables/audit/audit_entry.h says."""
     out = struct.pack("<QQBBBBHIQQQQ", e["number"], e["clock_ms"], 1,
                       KINDS[e["kind"]], e["denied"], RULES.index(e["rule"]),
                       e["status"], e["server"], e["time_ms"], e["version"],

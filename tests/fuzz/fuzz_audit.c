@@ -9,9 +9,9 @@
 
 #include "base/buf.h"
 #include "base/check.h"
-#include "meta/command/audit_check.h"
 #include "meta/command/command.h"
 #include "meta/command/command_decode.h"
+#include "meta/tables/audit/audit_check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t len);
 

@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 #include "store/documents/config_judge.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tags.h"

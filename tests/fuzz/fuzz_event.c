@@ -9,7 +9,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "meta/command/event.h"
+#include "meta/tables/events/event.h"
 #include "store/documents/config_judge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

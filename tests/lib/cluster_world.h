@@ -28,7 +28,7 @@
 #include "base/workers.h"
 #include "cluster/cluster.h"
 #include "meta/meta.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "net/net.h"
 #include "tests/lib/temp_dir.h"
 

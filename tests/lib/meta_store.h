@@ -16,10 +16,10 @@
 #include "base/latch.h"
 #include "base/list.h"
 #include "base/mem.h"
-#include "meta/command/command_bucket.h"
-#include "meta/command/command_object.h"
 #include "meta/meta.h"
-#include "meta/read/meta_runs.h"
+#include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/meta_runs.h"
 
 #define STORE_SEGMENT (256 << 10)
 #define STORE_WAIT_MS 60000

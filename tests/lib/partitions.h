@@ -10,8 +10,8 @@
 
 #include <stdint.h>
 
-#include "meta/command/command_bucket.h"
 #include "meta/meta_groups.h"
+#include "meta/tables/buckets/command_bucket.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
 

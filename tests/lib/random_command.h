@@ -21,8 +21,8 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/command/command.h"
-#include "meta/command/command_bundle.h"
 #include "meta/command/command_decode.h"
+#include "meta/tables/objects/command_bundle.h"
 #include "tests/lib/commands.h"
 
 #define RANDOM_MANIFEST_SIZE 40

@@ -531,7 +531,7 @@ static void take_snapshot(struct sim_member *m)
     if (c->applied < c->snapshot_index + m->s->knobs.snapshot_entries) {
         return;
     }
-    store_u64(data, META_FORMAT);
+    store_u64(data, DB_FORMAT);
     store_u64(data + 8, c->applied);
     sim_state_empty(&m->state, c->applied);
     if (raft_driver_snapshot(c->driver, c->applied,

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/command/command_batch.h"
-#include "meta/command/command_object.h"
+#include "meta/tables/objects/command_object.h"
 #include "tests/lib/random_command.h"
 #include "tests/sim/sim.h"
 

@@ -30,7 +30,7 @@
 #include "erasure/map_plan.h"
 #include "meta/command/command.h"
 #include "meta/meta.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "net/net.h"
 #include "node/peers.h"
 #include "tests/lib/cluster_world.h"

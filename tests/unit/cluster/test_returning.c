@@ -15,7 +15,7 @@
 #include "base/err.h"
 #include "cluster/join_wire.h"
 #include "cluster/returning.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 
 static struct meta_server servers[] = {
     {.id = 1, .zone = "a", .roles = META_SERVER_ROLES, .format = 9},

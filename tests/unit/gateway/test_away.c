@@ -23,7 +23,7 @@
 #include "gateway/gateway.h"
 #include "gateway/gateway_internal.h"
 #include "meta/meta.h"
-#include "meta/read/meta_away.h"
+#include "meta/tables/classes/meta_away.h"
 #include "store/documents/s3_attrs.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/remote.h"

@@ -13,7 +13,7 @@
 #include "base/buf.h"
 #include "fleet/habit.h"
 #include "gateway/edge/fleet_state.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/meta_device.h"
 
 #define DAY HABIT_DAY_MS
 #define HOUR (DAY / 24)

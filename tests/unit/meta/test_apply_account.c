@@ -13,9 +13,9 @@
 #include <cmocka.h>
 
 #include "base/fs.h"
-#include "meta/command/command_account.h"
-#include "meta/command/command_user.h"
 #include "meta/db/query.h"
+#include "meta/tables/users/command_account.h"
+#include "meta/tables/users/command_user.h"
 #include "tests/lib/apply_base.h"
 
 #define GOLDEN "tests/golden/commands-account-v9.bin"

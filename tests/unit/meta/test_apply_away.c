@@ -14,8 +14,8 @@
 #include <cmocka.h>
 
 #include "base/wire.h"
-#include "meta/command/command_move.h"
 #include "meta/format.h"
+#include "meta/tables/moves/command_move.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/golden.h"
@@ -291,7 +291,7 @@ static void plain_bytes_are_counted_and_never_deleted(void **state)
         put(&s.b, "p", (struct command_bytes){manifest.data, manifest.len}), 0);
     assert_int_equal(number(&s.b, AWAY_BYTES), 100);
     assert_int_equal(number(&s.b, "PRAGMA user_version") >> 16,
-                     META_FORMAT_AWAY_TABLES);
+                     DB_FORMAT_AWAY_TABLES);
     assert_int_equal(drop(&s.b, "p"), 0);
     assert_int_equal(number(&s.b, AWAY_BYTES), 0);
     assert_int_equal(number(&s.b, GARBAGE), 0);

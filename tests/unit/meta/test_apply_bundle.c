@@ -16,11 +16,11 @@
 #include <cmocka.h>
 
 #include "base/wire.h"
-#include "meta/command/command_backup.h"
-#include "meta/command/command_bundle.h"
 #include "meta/db/meta_sql.h"
 #include "meta/format.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/history/command_backup.h"
+#include "meta/tables/objects/command_bundle.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
@@ -491,11 +491,10 @@ static void the_first_slice_locks_out_older_programs(void **state)
 
     (void)state;
     begin(&b);
-    assert_int_equal(number(&b, "PRAGMA user_version") >> 16,
-                     META_FORMAT_SINCE);
+    assert_int_equal(number(&b, "PRAGMA user_version") >> 16, DB_FORMAT_SINCE);
     put(&b, "a", CHUNK, 0);
     assert_int_equal(number(&b, "PRAGMA user_version") >> 16,
-                     META_FORMAT_BUNDLES);
+                     DB_FORMAT_BUNDLES);
     base_close(&b);
 }
 

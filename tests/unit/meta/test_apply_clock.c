@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_timeline.h"
+#include "meta/tables/history/command_timeline.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_device.h"
-#include "meta/read/meta_device.h"
+#include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/meta_device.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

@@ -18,8 +18,8 @@
 
 #include "base/wire.h"
 #include "crypto/digest.h"
-#include "meta/command/command_away.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/classes/command_away.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

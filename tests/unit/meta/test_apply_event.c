@@ -17,9 +17,9 @@
 
 #include "base/fs.h"
 #include "meta/command/command_decode.h"
-#include "meta/command/command_refused.h"
-#include "meta/command/command_task.h"
-#include "meta/command/event.h"
+#include "meta/tables/events/command_refused.h"
+#include "meta/tables/events/command_task.h"
+#include "meta/tables/events/event.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "tests/lib/apply_base.h"
 
 static int group_put(struct base *b, const char *name, bool create)

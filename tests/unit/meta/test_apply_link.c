@@ -16,9 +16,9 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_link.h"
-#include "meta/command/command_timeline.h"
 #include "meta/format.h"
+#include "meta/tables/history/command_timeline.h"
+#include "meta/tables/replication/command_link.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

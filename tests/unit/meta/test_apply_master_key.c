@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "meta/read/meta_user.h"
+#include "meta/tables/users/meta_user.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

@@ -14,8 +14,8 @@
 #include <cmocka.h>
 
 #include "base/fs.h"
-#include "meta/command/command_link.h"
-#include "meta/command/command_mend.h"
+#include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/command_mend.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

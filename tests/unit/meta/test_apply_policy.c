@@ -17,7 +17,7 @@
 #include "base/wire.h"
 #include "erasure/map_list.h"
 #include "erasure/map_plan.h"
-#include "meta/command/command_away.h"
+#include "meta/tables/classes/command_away.h"
 #include "policy/store_policy.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"

@@ -14,9 +14,9 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_link.h"
-#include "meta/command/command_move.h"
 #include "meta/format.h"
+#include "meta/tables/moves/command_move.h"
+#include "meta/tables/replication/command_link.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

@@ -14,10 +14,10 @@
 #include <cmocka.h>
 
 #include "base/fs.h"
-#include "meta/command/command_secret.h"
-#include "meta/command/command_site.h"
-#include "meta/command/command_user.h"
 #include "meta/format.h"
+#include "meta/tables/keys/command_secret.h"
+#include "meta/tables/replication/command_site.h"
+#include "meta/tables/users/command_user.h"
 #include "tests/lib/apply_base.h"
 
 #define GOLDEN "tests/golden/commands-secrets-v9.bin"

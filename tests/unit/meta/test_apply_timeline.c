@@ -17,11 +17,11 @@
 
 #include "base/fs.h"
 #include "base/wire.h"
-#include "meta/command/command_doubt.h"
-#include "meta/command/command_erase.h"
-#include "meta/command/command_timeline.h"
 #include "meta/db/lookup.h"
 #include "meta/restore/new_era.h"
+#include "meta/tables/erasures/command_erase.h"
+#include "meta/tables/history/command_doubt.h"
+#include "meta/tables/history/command_timeline.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 

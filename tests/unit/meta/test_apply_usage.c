@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "base/fs.h"
-#include "meta/command/command_usage.h"
 #include "meta/format.h"
+#include "meta/tables/usage/command_usage.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
@@ -176,12 +176,11 @@ static void older_programs_open_it_until_the_count_begins(void **state)
     make(&b, "b", "me");
     put(&b, "b", "k", 100);
     assert_int_equal(number(&b, "SELECT count(*) FROM usage"), 0);
-    assert_int_equal(number(&b, "PRAGMA user_version") >> 16,
-                     META_FORMAT_SINCE);
+    assert_int_equal(number(&b, "PRAGMA user_version") >> 16, DB_FORMAT_SINCE);
     assert_true(count(&b, 10));
     assert_counts(&b, "100 1 1 0 0 0");
     assert_int_equal(number(&b, "PRAGMA user_version"),
-                     META_FORMAT_USAGE << 16 | META_FORMAT);
+                     DB_FORMAT_USAGE << 16 | DB_FORMAT);
     base_close(&b);
 }
 

@@ -13,9 +13,9 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_bucket.h"
-#include "meta/command/command_object.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/objects/command_object.h"
+#include "meta/tables/users/command_user.h"
 #include "tests/lib/apply_base.h"
 
 static int user_put(struct base *b, const char *name, bool create)

@@ -20,7 +20,7 @@
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/sign.h"
-#include "meta/command/audit_check.h"
+#include "meta/tables/audit/audit_check.h"
 
 #define LINES_MAX 64
 

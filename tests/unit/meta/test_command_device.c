@@ -17,8 +17,8 @@
 #include "base/fs.h"
 #include "base/wire.h"
 #include "meta/command/command_decode.h"
-#include "meta/command/command_device.h"
 #include "meta/format.h"
+#include "meta/tables/devices/command_device.h"
 #include "tests/lib/commands.h"
 
 #define GOLDEN "tests/golden/commands-device-v1.bin"

@@ -16,8 +16,8 @@
 
 #include "base/buf.h"
 #include "meta/command/command_decode.h"
-#include "meta/command/event.h"
 #include "meta/format.h"
+#include "meta/tables/events/event.h"
 #include "tests/lib/commands.h"
 
 static void names_make_sets(void **state)

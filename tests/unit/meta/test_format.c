@@ -12,7 +12,7 @@
 #include "meta/command/command.h"
 #include "meta/command/command_decode.h"
 #include "meta/format.h"
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "tests/lib/commands.h"
 
 static void a_cluster_reads_what_its_oldest_server_does(void **state)

@@ -145,7 +145,7 @@ static void a_backup_holds_every_row_of_its_moment(void **state)
     assert_int_equal(meta_backup_check(w->file, &info, &err), 0);
     assert_memory_equal(info.cluster, who.cluster, 16);
     assert_int_equal(info.server, 7);
-    assert_int_equal(info.format, META_FORMAT);
+    assert_int_equal(info.format, DB_FORMAT);
     assert_int_equal(info.era, 0);
     assert_true(info.made_ms > 0);
     assert_int_equal(info.size_bytes, meta_backup_info(b)->size_bytes);
@@ -270,7 +270,7 @@ static void a_newer_version_or_format_is_refused(void **state)
     for (int i = 0; i < 2; i++) {
         uint8_t *p = all.data;
         uint32_t was = load_u32(p + fields[i]);
-        store_u32(p + fields[i], META_FORMAT + 1);
+        store_u32(p + fields[i], DB_FORMAT + 1);
         store_u32(p + 124, crc32c(0, p, 124));
         fs_write(w->file, p, all.len, 0600, NULL);
         refused(w, ERR_VERSION, "newer Godwit");

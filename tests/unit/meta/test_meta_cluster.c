@@ -15,7 +15,7 @@
 
 #include <cmocka.h>
 
-#include "meta/read/meta_cluster.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
@@ -124,13 +124,14 @@ static void assert_lists(struct meta *m)
     struct meta_server *s;
     struct meta_drive *d;
     struct meta_token *t;
-    struct meta_cluster c;
+    struct meta_registry r = {0};
     size_t n;
 
-    assert_int_equal(meta_cluster_get(m, &c, NULL), 0);
-    assert_memory_equal(c.id, cluster, sizeof cluster);
-    assert_int_equal(c.created_ms, 10);
-    assert_int_equal(c.revision, 2);
+    assert_int_equal(meta_registry_get(m, &r, NULL), 0);
+    assert_memory_equal(r.cluster.id, cluster, sizeof cluster);
+    assert_int_equal(r.cluster.created_ms, 10);
+    assert_int_equal(r.cluster.revision, 2);
+    meta_registry_free(&r);
     assert_int_equal(meta_servers(m, &s, &n, NULL), 0);
     assert_servers(s, n);
     free(s);
@@ -288,7 +289,6 @@ static void a_store_without_a_cluster_has_no_servers(void **state)
 {
     char *dir = temp_dir_new();
     struct meta *m = must_open(dir);
-    struct meta_cluster c;
     struct meta_registry r = {0};
     struct meta_server *s;
     struct meta_drive *d;
@@ -296,7 +296,6 @@ static void a_store_without_a_cluster_has_no_servers(void **state)
     size_t n = 9;
 
     (void)state;
-    assert_int_equal(meta_cluster_get(m, &c, NULL), ERR_NOT_FOUND);
     assert_int_equal(meta_registry_get(m, &r, NULL), ERR_NOT_FOUND);
     assert_int_equal(meta_registry_local(m, &r, NULL), ERR_NOT_FOUND);
     assert_int_equal(meta_servers(m, &s, &n, NULL), 0);

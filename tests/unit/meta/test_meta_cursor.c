@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "meta/read/meta_cursor.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "tests/lib/partitions.h"
 
 #define KEYS "aabbbc" /* a version for each letter */

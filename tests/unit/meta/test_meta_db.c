@@ -148,8 +148,7 @@ static void an_old_database_keeps_its_rows_and_gets_the_new_tables(void **state)
     assert_old_rows(&c.db);
     assert_int_equal(meta_verify_on(&c.db, report, NULL), 0);
     meta_db_close(&c.db);
-    assert_int_equal(raw_number(&c, "PRAGMA user_version") & 0xffff,
-                     META_FORMAT);
+    assert_int_equal(raw_number(&c, "PRAGMA user_version") & 0xffff, DB_FORMAT);
     assert_int_equal(raw_number(&c, "SELECT count(*) FROM server"), 0);
     must_open(&c); /* and again */
     assert_old_rows(&c.db);

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "meta/read/meta_due.h"
+#include "meta/tables/expiry/meta_due.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"

@@ -15,9 +15,9 @@
 
 #include <cmocka.h>
 
-#include "meta/read/meta_audit.h"
-#include "meta/read/meta_device.h"
-#include "meta/read/meta_event.h"
+#include "meta/tables/audit/meta_audit.h"
+#include "meta/tables/devices/meta_device.h"
+#include "meta/tables/events/meta_event.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/partitions.h"
 

@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "meta/command/command_decode.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/partitions.h"
 

@@ -12,11 +12,11 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_object.h"
-#include "meta/command/command_usage.h"
-#include "meta/limit_plan.h"
-#include "meta/meta_limit.h"
-#include "meta/read/meta_usage.h"
+#include "meta/tables/objects/command_object.h"
+#include "meta/tables/usage/command_usage.h"
+#include "meta/tables/usage/meta_limit.h"
+#include "meta/tables/usage/meta_limit_plan.h"
+#include "meta/tables/usage/meta_usage.h"
 #include "tests/lib/partitions.h"
 #include "tests/lib/random_command.h"
 

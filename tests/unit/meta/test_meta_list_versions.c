@@ -15,8 +15,8 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_bucket.h"
-#include "meta/command/command_object.h"
+#include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/objects/command_object.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/random_command.h"
 

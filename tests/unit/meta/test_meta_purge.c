@@ -11,10 +11,10 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_object.h"
-#include "meta/command/command_purge.h"
-#include "meta/read/meta_bundle.h"
-#include "meta/read/meta_purge.h"
+#include "meta/tables/erasures/command_purge.h"
+#include "meta/tables/erasures/meta_purge.h"
+#include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/meta_bundle.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/random_command.h"
 #include "tests/lib/temp_dir.h"

@@ -20,7 +20,7 @@
 #include "base/wire.h"
 #include "meta/meta.h"
 #include "meta/read/meta_internal.h"
-#include "meta/read/meta_manifests.h"
+#include "meta/tables/objects/meta_manifests.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/random_command.h"

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_bundle.h"
+#include "meta/tables/objects/command_bundle.h"
 #include "store/objects/bundle_fill.h"
 
 static uint64_t state = 42;

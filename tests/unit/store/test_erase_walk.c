@@ -17,7 +17,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
-#include "meta/read/meta_erase.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "store/jobs/erase_walk.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"

@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "client/credentials.h"
-#include "meta/command/command_user.h"
+#include "meta/tables/users/command_user.h"
 #include "store/identity/access.h"
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"

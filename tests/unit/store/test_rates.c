@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
-#include "meta/read/meta_usage.h"
+#include "meta/tables/usage/meta_usage.h"
 #include "store/limits/rates.h"
 
 #define SERVERS 3

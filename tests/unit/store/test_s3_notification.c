@@ -14,7 +14,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "meta/command/event.h"
+#include "meta/tables/events/event.h"
 #include "store/documents/config_judge.h"
 
 #define NS " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""

@@ -15,7 +15,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/command/command_link.h"
+#include "meta/tables/replication/command_link.h"
 #include "store/documents/s3_replication.h"
 
 #define TO(arn) "<Destination><Bucket>" arn "</Bucket></Destination>"

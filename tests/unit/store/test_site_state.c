@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "meta/command/command_site.h"
+#include "meta/tables/replication/command_site.h"
 #include "store/sites/site_state.h"
 #include "tests/lib/apply_base.h"
 

@@ -19,7 +19,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
-#include "meta/command/command_object.h"
+#include "meta/tables/objects/command_object.h"
 #include "store/documents/s3_attrs.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/bucket_rules.h"

@@ -1,0 +1,211 @@
+#include "meta/tables/audit/meta_audit.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "meta/read/meta_internal.h"
+
+#define CHECKPOINTS \
+    "SELECT number, clock, server, hash, key, signature FROM audit_checkpoint"
+
+static void point_row(sqlite3_stmt *s, void *row)
+{
+    struct audit_checkpoint *c = row;
+
+    c->number = column_u64(s, 0);
+    c->clock_ms = column_u64(s, 1);
+    c->server = (uint32_t)column_u64(s, 2);
+    column_fixed(s, 3, c->hash, AUDIT_HASH);
+    column_fixed(s, 4, c->key, AUDIT_KEY);
+    column_fixed(s, 5, c->signature, AUDIT_SIGNATURE);
+}
+
+static int read_state(struct meta_db *db, struct meta_audit_state *out,
+                      struct err *err)
+{
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT number, hash, base, level, hash_keys, keep"
+                     " FROM audit_state"));
+
+    *out = (struct meta_audit_state){0};
+    if (query_next(&q)) {
+        out->number = column_u64(q.row, 0);
+        column_fixed(q.row, 1, out->hash, AUDIT_HASH);
+        out->base = column_u64(q.row, 2);
+        out->set.level = (uint8_t)column_u64(q.row, 3);
+        out->set.hash_keys = column_u64(q.row, 4) != 0;
+        out->set.keep_ms = column_u64(q.row, 5);
+    }
+    if (query_close(&q) != 0) {
+        return q.status;
+    }
+    q = sql_open(db, err, SQL(CHECKPOINTS " ORDER BY number DESC LIMIT 1"));
+    if (query_next(&q)) {
+        out->checkpoint = column_u64(q.row, 0);
+        out->checkpoint_ms = column_u64(q.row, 1);
+    }
+    return query_close(&q);
+}
+
+int meta_audit_state(struct meta *m, struct meta_audit_state *out,
+                     struct err *err)
+{
+    struct meta_db *db;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc == 0) {
+        rc = read_state(db, out, err);
+        meta_read_end(m, db);
+    }
+    return rc;
+}
+
+int meta_audit_state_local(struct meta *m, struct meta_audit_state *out,
+                           struct err *err)
+{
+    struct meta_db *db;
+    int rc = meta_readers_take(meta_readers_of(m), &db, err);
+
+    if (rc == 0) {
+        rc = read_state(db, out, err);
+        meta_read_end(m, db);
+    }
+    return rc;
+}
+
+static void audit_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_audit_row *r = row;
+
+    column_fixed(s, 0, r->hash, AUDIT_HASH);
+    r->content = meta_column_bytes(s, 1, &r->len);
+}
+
+static void audit_drop(void *row)
+{
+    free(((struct meta_audit_row *)row)->content);
+}
+
+static struct query open_entries(struct meta_db *db, uint64_t after,
+                                 uint64_t max, struct err *err)
+{
+    return sql_open(db, err,
+                    SQL("SELECT hash, content FROM audit WHERE number > ?1"
+                        " ORDER BY number LIMIT ?2",
+                        U64(after), U64(max)));
+}
+
+int meta_audit_list(struct meta *m, uint64_t after, size_t max,
+                    struct meta_audit_row **out, size_t *count, struct err *err)
+{
+    struct meta_db *db;
+    int rc = meta_read_begin(m, &db, err);
+
+    if (rc == 0) {
+        rc = QUERY_ROWS(open_entries(db, after, max, err), audit_row,
+                        audit_drop, out, count);
+        meta_read_end(m, db);
+    }
+    return rc;
+}
+
+int meta_audit_checkpoints(struct meta *m, uint64_t from, size_t max,
+                           struct audit_checkpoint **out, size_t *count,
+                           struct err *err)
+{
+    struct query q = meta_query(
+        m, err,
+        SQL(CHECKPOINTS " WHERE number >= ?1 ORDER BY number LIMIT ?2",
+            U64(from), U64(max)));
+
+    return QUERY_ROWS(q, point_row, NULL, out, count);
+}
+
+int meta_audit_before(struct meta *m, uint64_t clock_ms, uint64_t *number,
+                      struct err *err)
+{
+    struct query q =
+        meta_query(m, err,
+                   SQL("SELECT number FROM audit_checkpoint WHERE clock < ?1"
+                       " ORDER BY number DESC LIMIT 1",
+                       U64(clock_ms)));
+
+    return query_number(q, number);
+}
+
+/* ---- is it whole ---- */
+
+/* The hash and number that the first entry that is there is chained to. */
+static int find_base(struct meta_db *db, uint64_t base,
+                     uint8_t hash[AUDIT_HASH], struct err *err)
+{
+    struct query q;
+
+    memset(hash, 0, AUDIT_HASH);
+    if (base == 0) {
+        return 0;
+    }
+    q = sql_open(
+        db, err,
+        SQL("SELECT hash FROM audit_checkpoint WHERE number = ?1", U64(base)));
+    if (query_expect(&q, ERR_CORRUPT,
+                     "audit log: no checkpoint precedes its first entry")) {
+        column_fixed(q.row, 0, hash, AUDIT_HASH);
+    }
+    return query_close(&q);
+}
+
+/* @number and @hash go along the rows. */
+static int follow(struct meta_db *db, uint64_t *number,
+                  uint8_t hash[AUDIT_HASH], struct err *err)
+{
+    const struct command_bytes chained = {hash, AUDIT_HASH};
+    struct query q = open_entries(db, *number, INT64_MAX, err);
+    struct audit_entry e;
+
+    while (query_next(&q)) {
+        struct command_bytes entry = column_bytes(q.row, 1);
+        q.status = audit_entry_read(entry.p, entry.len, &e, err);
+        if (q.status != 0) {
+            break;
+        }
+        audit_chain(hash, entry.p, entry.len);
+        if (!audit_entry_follows(&e, *number) ||
+            !column_is(q.row, 0, &chained)) {
+            q.status =
+                err_set(err, ERR_CORRUPT,
+                        "audit log: entry %llu does not match the hash chain",
+                        (unsigned long long)*number + 1);
+            break;
+        }
+        *number = e.number;
+    }
+    return query_close(&q);
+}
+
+int meta_audit_check_on(struct meta_db *db, struct err *err)
+{
+    struct meta_audit_state state = {0};
+    uint8_t hash[AUDIT_HASH] = {0};
+    uint64_t number;
+    int rc = read_state(db, &state, err);
+
+    if (rc == 0) {
+        rc = find_base(db, state.base, hash, err);
+    }
+    number = state.base;
+    if (rc == 0) {
+        rc = follow(db, &number, hash, err);
+    }
+    if (rc == 0 &&
+        (number != state.number || memcmp(hash, state.hash, AUDIT_HASH) != 0)) {
+        rc = err_set(err, ERR_CORRUPT,
+                     "audit log: its last entry (%llu) does not match the "
+                     "recorded end of the log (entry %llu)",
+                     (unsigned long long)number,
+                     (unsigned long long)state.number);
+    }
+    return rc;
+}

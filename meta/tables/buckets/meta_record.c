@@ -1,0 +1,115 @@
+#include "meta/tables/buckets/meta_record.h"
+
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "meta/read/meta_internal.h"
+#include "meta/tables/buckets/command_record.h"
+
+/* Each failed attempt means that another writer has succeeded. */
+#define ATTEMPTS_MAX 1000
+
+int meta_record_get(struct meta *m, const char *bucket,
+                    enum meta_record_kind kind, struct buf *out,
+                    struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc;
+
+    m = meta_first(m);
+    rc = meta_read_begin(m, &db, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        rc = meta_config_append(db, id, kind, out, err);
+    }
+    meta_read_end(m, db);
+    return rc;
+}
+
+static void record_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_record *r = row;
+
+    r->bucket = meta_column_text(s, 0);
+    r->value = meta_column_bytes(s, 1, &r->len);
+}
+
+static void record_drop(void *row)
+{
+    struct meta_record *r = row;
+
+    free(r->bucket);
+    free(r->value);
+}
+
+int meta_records(struct meta *m, enum meta_record_kind kind,
+                 struct meta_record **out, size_t *count, struct err *err)
+{
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT name, value FROM bucket"
+            " JOIN bucket_config ON bucket_config.bucket = id AND kind = ?1"
+            " ORDER BY name",
+            U64(kind)));
+
+    return QUERY_ROWS(q, record_row, record_drop, out, count);
+}
+
+void meta_records_free(struct meta_record *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        record_drop(&list[i]);
+    }
+    free(list);
+}
+
+/* Sets *@again if another writer came first. */
+static int change_once(struct meta *m, const struct meta_record_change *c,
+                       bool *again, struct err *err)
+{
+    struct buf old = {0}, value = {0}, command = {0};
+    int rc = meta_record_get(m, c->bucket, c->kind, &old, err);
+
+    *again = false;
+    if (rc == 0) {
+        rc = c->change(c->arg, &old, &value, err);
+    }
+    if (rc == 0 && value.len > META_CONFIG_MAX) {
+        rc = err_set(err, ERR_LIMIT,
+                     "a bucket's configurations of one type may have at most "
+                     "%d bytes in total",
+                     META_CONFIG_MAX);
+    }
+    if (rc == 0) {
+        command_bucket_record(&command, c->bucket, c->kind, &old, &value,
+                              c->note != NULL ? c->note : "", clock_real_ms());
+        if (c->actor != NULL) {
+            command_add_actor(&command, 0, c->actor);
+        }
+        rc = meta_propose_wait(m, &command, NULL, err);
+        *again = rc == ERR_PRECONDITION;
+    }
+    buf_free(&old);
+    buf_free(&value);
+    buf_free(&command);
+    return rc;
+}
+
+int meta_record_change(struct meta *m, const struct meta_record_change *c,
+                       struct err *err)
+{
+    for (int i = 0; i < ATTEMPTS_MAX; i++) {
+        bool again;
+        int rc = change_once(m, c, &again, err);
+        if (!again) {
+            return rc;
+        }
+    }
+    return err_set(err, ERR_BUSY, "%s: too many changes at the same time",
+                   c->bucket);
+}

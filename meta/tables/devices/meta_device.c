@@ -1,0 +1,315 @@
+#include "meta/tables/devices/meta_device.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/format.h"
+#include "meta/meta_core.h"
+#include "meta/read/meta_internal.h"
+
+static char *text_of(sqlite3_stmt *s, int at, size_t *len)
+{
+    *len = (size_t)sqlite3_column_bytes(s, at);
+    return meta_column_text(s, at);
+}
+
+#define DEVICES                                                          \
+    "SELECT d.name, d.number, d.state, d.created, d.enrolled, d.policy," \
+    " d.settings, d.expires, d.fingerprint, f.floor, r.seen, r.report"   \
+    " FROM device d LEFT JOIN device_floor f USING (number)"             \
+    " LEFT JOIN device_report r USING (number)"
+
+/* Columns as DEVICE_SELECT has them. */
+static void device_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_device *d = row;
+
+    *d = (struct meta_device){
+        .number = column_u64(s, 1),
+        .state = (enum meta_device_state)column_u64(s, 2),
+        .created_ms = column_u64(s, 3),
+        .enrolled_ms = column_u64(s, 4),
+        .code_expires_ms = column_u64(s, 7),
+        .floor = column_u64(s, 9),
+        .seen_ms = column_u64(s, 10),
+    };
+    column_text(s, 0, d->name, META_DEVICE_MAX);
+    d->policy = text_of(s, 5, &d->policy_len);
+    d->settings = text_of(s, 6, &d->settings_len);
+    column_fixed(s, 8, d->fingerprint, META_FINGERPRINT);
+    if (sqlite3_column_type(s, 11) != SQLITE_NULL) {
+        d->report = text_of(s, 11, &d->report_len);
+    }
+}
+
+void meta_device_free(struct meta_device *d)
+{
+    free(d->policy);
+    free(d->settings);
+    free(d->report);
+    *d = (struct meta_device){.policy = NULL};
+}
+
+/* The one row of a bound statement. */
+static int read_device(struct query q, struct meta_device *out)
+{
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no such device")) {
+        device_row(q.row, out);
+    }
+    return query_close(&q);
+}
+
+int meta_device_get(struct meta *m, const char *name, struct meta_device *out,
+                    struct err *err)
+{
+    return read_device(
+        meta_query(m, err, SQL(DEVICES " WHERE d.name = ?1", STRING(name))),
+        out);
+}
+
+int meta_device_local(struct meta *m, uint64_t number, struct meta_device *out,
+                      struct err *err)
+{
+    struct query q = meta_query_as(
+        m, READ_LOCAL, err,
+        SQL(DEVICES " WHERE d.number = ?1 AND d.number <> 0", U64(number)));
+
+    return read_device(q, out);
+}
+
+int meta_device_by_key(struct meta *m,
+                       const uint8_t fingerprint[META_FINGERPRINT],
+                       struct meta_device *out, struct err *err)
+{
+    struct query q = meta_query(
+        m, err,
+        SQL(DEVICES " WHERE fingerprint = ?1 AND fingerprint IS NOT NULL",
+            BLOB_OF(fingerprint, META_FINGERPRINT)));
+
+    return read_device(q, out);
+}
+
+int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
+                     uint64_t *expires_ms, struct err *err)
+{
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT expires FROM device WHERE code = ?1 AND code IS NOT NULL",
+            BLOB_OF(code_hash, META_CODE_HASH)));
+
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no such enrolment code")) {
+        *expires_ms = column_u64(q.row, 0);
+    }
+    return query_close(&q);
+}
+
+static void device_drop(void *row)
+{
+    meta_device_free(row);
+}
+
+#define SAID(field) \
+    "iif(json_valid(said), json_extract(said, '$." field "'), 0)"
+#define SUM_SAID(field) "ifnull(sum(CAST(" SAID(field) " AS INTEGER)), 0)"
+/* clang-format off */
+#define FLEET                                                                 \
+    "WITH enrolled AS (SELECT seen, CAST(report AS TEXT) AS said"             \
+    " FROM device LEFT JOIN device_report USING (number) WHERE state = 1)"    \
+    " SELECT count(*), ifnull(sum(ifnull(seen, 0) < ?1), 0), "                \
+    SUM_SAID("backlog_objects") ", " SUM_SAID("backlog_bytes") ","            \
+    " total(" SAID("shed") "), total(" SAID("rejected") "),"                  \
+    " total(" SAID("damaged") ") FROM enrolled"
+/* clang-format on */
+
+int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
+                     struct err *err)
+{
+    struct query q =
+        meta_query_as(m, READ_LOCAL, err, SQL(FLEET, U64(since_ms)));
+
+    if (query_next(&q)) {
+        *out = (struct meta_fleet){.devices = column_u64(q.row, 0),
+                                   .silent = column_u64(q.row, 1),
+                                   .backlog_objects = column_u64(q.row, 2),
+                                   .backlog_bytes = column_u64(q.row, 3),
+                                   .shed_objects = column_u64(q.row, 4),
+                                   .rejected_objects = column_u64(q.row, 5),
+                                   .damaged_objects = column_u64(q.row, 6)};
+    }
+    return query_close(&q);
+}
+
+/* Releases @db. */
+static int list_devices(struct meta *m, bool local, const char *after,
+                        size_t max, struct meta_device **out, size_t *count,
+                        struct err *err)
+{
+    struct query q =
+        meta_query_as(m, local, err,
+                      SQL(DEVICES " WHERE d.name > ?1 ORDER BY d.name LIMIT ?2",
+                          STRING(after), U64(max)));
+
+    return QUERY_ROWS(q, device_row, device_drop, out, count);
+}
+
+int meta_devices(struct meta *m, const char *after, size_t max,
+                 struct meta_device **out, size_t *count, struct err *err)
+{
+    return list_devices(m, false, after, max, out, count, err);
+}
+
+int meta_devices_local(struct meta *m, const char *after, size_t max,
+                       struct meta_device **out, size_t *count, struct err *err)
+{
+    return list_devices(m, READ_LOCAL, after, max, out, count, err);
+}
+
+/* ---- groups ---- */
+
+bool meta_knows_fleets(const struct meta *m)
+{
+    return meta_format(m) >= format_of_command(COMMAND_DEVICE_JOIN);
+}
+
+bool meta_knows_updates(const struct meta *m)
+{
+    return meta_format(m) >= format_of_command(COMMAND_DEVICE_GROUP_IF);
+}
+
+#define GROUPS "SELECT name, defaults, policy, expires, uses FROM device_group"
+
+static void group_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_device_group *g = row;
+
+    *g = (struct meta_device_group){.defaults = meta_column_text(s, 1),
+                                    .policy = meta_column_text(s, 2),
+                                    .code_expires_ms = column_u64(s, 3),
+                                    .code_uses = column_u64(s, 4)};
+    column_text(s, 0, g->name, META_DEVICE_MAX);
+}
+
+void meta_device_group_free(struct meta_device_group *g)
+{
+    free(g->defaults);
+    free(g->policy);
+    *g = (struct meta_device_group){.policy = NULL};
+}
+
+static void group_drop(void *row)
+{
+    meta_device_group_free(row);
+}
+
+static int read_group(struct query q, struct meta_device_group *out)
+{
+    if (query_expect(&q, ERR_NOT_FOUND, "there is no such group")) {
+        group_row(q.row, out);
+    }
+    return query_close(&q);
+}
+
+int meta_device_group_get(struct meta *m, const char *name,
+                          struct meta_device_group *out, struct err *err)
+{
+    return read_group(
+        meta_query(m, err, SQL(GROUPS " WHERE name = ?1", STRING(name))), out);
+}
+
+int meta_device_group_by_code(struct meta *m,
+                              const uint8_t code_hash[META_CODE_HASH],
+                              struct meta_device_group *out, struct err *err)
+{
+    struct query q = meta_query(
+        m, err,
+        SQL(GROUPS " WHERE code = ?1", BLOB_OF(code_hash, META_CODE_HASH)));
+
+    return read_group(q, out);
+}
+
+int meta_device_groups(struct meta *m, struct meta_device_group **out,
+                       size_t *count, struct err *err)
+{
+    struct query q = meta_query(m, err, SQL(GROUPS " ORDER BY name"));
+
+    return QUERY_ROWS(q, group_row, group_drop, out, count);
+}
+
+/* ---- deliveries ---- */
+
+/* 0: none is known, or it has ended. */
+static uint64_t floor_on(struct meta_db *db, uint64_t number, int *rc,
+                         struct err *err)
+{
+    uint64_t floor;
+
+    *rc = sql_number(
+        db, err, &floor,
+        SQL("SELECT floor FROM device_floor WHERE number = ?1", U64(number)));
+    return floor == META_FLOOR_ENDED ? 0 : floor;
+}
+
+uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told)
+{
+    unsigned count = meta_partitions(m);
+
+    for (unsigned i = 0; i < count && count > 1; i++) {
+        struct meta *one = meta_partition(m, i);
+        struct meta_db *db;
+        int rc = meta_readers_take(meta_readers_of(one), &db, NULL);
+        if (rc == 0) {
+            uint64_t floor = floor_on(db, number, &rc, NULL);
+            told = floor > told ? floor : told;
+            meta_read_end(one, db);
+        }
+    }
+    return told;
+}
+
+static int check_mark(struct meta_db *db, const struct command_more *delivery,
+                      struct err *err)
+{
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT mark FROM delivered_mark WHERE device = ?1"
+                     " AND sequence = ?2",
+                     U64(delivery->device), U64(delivery->sequence)));
+
+    if (query_next(&q) && column_u64(q.row, 0) != delivery->mark) {
+        q.status =
+            err_set(err, ERR_MISMATCH,
+                    "the device has already delivered a different object with "
+                    "this sequence number");
+    }
+    return query_close(&q);
+}
+
+int meta_delivered(struct meta *m, const char *bucket, const char *key,
+                   const struct command_more *delivery, bool *yes,
+                   struct err *err)
+{
+    struct meta *one = meta_at_key(m, bucket, key);
+    struct meta_db *db;
+    uint64_t floor;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    floor = floor_on(db, delivery->device, &rc, err);
+    *yes = delivery->sequence < floor || delivery->sequence < delivery->floor;
+    if (rc == 0 && !*yes) {
+        rc = sql_has(
+            db, err, yes,
+            SQL("SELECT 1 FROM delivered WHERE device = ?1 AND sequence = ?2",
+                U64(delivery->device), U64(delivery->sequence)));
+    }
+    if (rc == 0 && *yes && delivery->mark != 0) {
+        rc = check_mark(db, delivery, err);
+        *yes = rc == 0;
+    }
+    meta_read_end(one, db);
+    return rc;
+}

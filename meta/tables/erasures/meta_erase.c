@@ -1,0 +1,360 @@
+#include "meta/tables/erasures/meta_erase.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "crypto/digest.h"
+#include "meta/apply/apply_step.h"
+#include "meta/read/meta_internal.h"
+
+/* Frees @more, whose content is now in what is given. */
+static void *append_rows(void *list, size_t *count, void *more,
+                         size_t more_count, size_t size)
+{
+    if (*count == 0) {
+        free(list);
+        *count = more_count;
+        return more;
+    }
+    if (more_count > 0) {
+        list = mem_realloc(list, (*count + more_count) * size);
+        memcpy((uint8_t *)list + *count * size, more, more_count * size);
+        *count += more_count;
+    }
+    free(more);
+    return list;
+}
+
+/* ---- requests ---- */
+
+#define ERASURES                                                       \
+    "SELECT id, bucket, selector, key, version, field, value, reason," \
+    " who, created, state, versions, keys, bytes, held, retained,"     \
+    " until, digest, done, entry FROM erasure"
+
+/* Columns as ERASURE_SELECT has them. */
+static void erase_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_erase *e = row;
+
+    *e = (struct meta_erase){
+        .id = column_u64(s, 0),
+        .bucket = meta_column_text(s, 1),
+        .selector = (enum meta_erase_selector)column_u64(s, 2),
+        .key = meta_column_text(s, 3),
+        .version = column_u64(s, 4),
+        .field = meta_column_text(s, 5),
+        .value = meta_column_text(s, 6),
+        .reason = meta_column_text(s, 7),
+        .by = meta_column_text(s, 8),
+        .created_ms = column_u64(s, 9),
+        .state = (enum meta_erase_state)column_u64(s, 10),
+        .versions = column_u64(s, 11),
+        .keys = column_u64(s, 12),
+        .bytes = column_u64(s, 13),
+        .held = column_u64(s, 14),
+        .retained = column_u64(s, 15),
+        .until_ms = column_u64(s, 16),
+        .done_ms = column_u64(s, 18),
+        .entry = column_u64(s, 19),
+    };
+    column_fixed(s, 17, e->digest, META_ERASE_DIGEST);
+}
+
+void meta_erase_free(struct meta_erase *e)
+{
+    free(e->bucket);
+    free(e->key);
+    free(e->field);
+    free(e->value);
+    free(e->reason);
+    free(e->by);
+    free(e->shares);
+    free(e->places);
+    *e = (struct meta_erase){.id = 0};
+}
+
+uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
+                          const char *key)
+{
+    unsigned i = meta_partition_number(meta_at_key(m, e->bucket, key));
+
+    if (i == 0) {
+        return e->version;
+    }
+    return e->places != NULL ? e->places[i - 1] : 0;
+}
+
+static void drop_erase(void *row)
+{
+    meta_erase_free(row);
+}
+
+int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
+                   struct err *err)
+{
+    struct meta_erase *list = NULL;
+    size_t count = 0;
+    int rc = id == 0 ? 0 : meta_erase_list(m, id - 1, 1, &list, &count, err);
+
+    if (rc == 0 && (count == 0 || list[0].id != id)) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no erasure %llu",
+                     (unsigned long long)id);
+    }
+    if (rc == 0) {
+        *out = list[0];
+        count = 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        meta_erase_free(&list[i]);
+    }
+    free(list);
+    return rc;
+}
+
+/* ---- shares of other partitions ---- */
+
+static void add_share(struct meta_erase *e, const struct meta_erase *share,
+                      unsigned partition)
+{
+    uint8_t both[2 * META_ERASE_DIGEST], out[DIGEST_MAX];
+
+    e->versions += share->versions;
+    e->keys += share->keys;
+    e->bytes += share->bytes;
+    e->held += share->held;
+    e->retained += share->retained;
+    if (e->until_ms == 0 ||
+        (share->until_ms != 0 && share->until_ms < e->until_ms)) {
+        e->until_ms = share->until_ms;
+    }
+    e->shares[partition - 1] = share->entry;
+    e->places[partition - 1] = share->version;
+    e->unplaced = e->unplaced || (e->version != 0 && share->version == 0);
+    memcpy(both, e->digest, META_ERASE_DIGEST);
+    memcpy(both + META_ERASE_DIGEST, share->digest, META_ERASE_DIGEST);
+    digest_of(DIGEST_SHA256, both, sizeof both, out);
+    memcpy(e->digest, out, META_ERASE_DIGEST);
+}
+
+static int add_shares_of(struct meta *m, unsigned partition,
+                         struct meta_erase *list, size_t count, struct err *err)
+{
+    struct meta *one = meta_partition(m, partition);
+    struct meta_db *db;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        struct query q =
+            sql_open(db, err, SQL(ERASURES " WHERE id = ?1", U64(list[i].id)));
+        struct meta_erase share = {.id = 0};
+        if (query_next(&q)) {
+            erase_row(q.row, &share);
+        }
+        rc = query_close(&q);
+        add_share(&list[i], &share, partition);
+        meta_erase_free(&share);
+    }
+    meta_read_end(one, db);
+    return rc;
+}
+
+/* The digest is that of the list, if all are in it. */
+static int digest_list(struct meta *m, struct meta_erase *e, struct err *err)
+{
+    struct meta_erased *list = NULL;
+    size_t count = 0;
+    int rc = e->versions <= META_ERASE_LISTED_MAX
+                 ? meta_erased_list(m, e->id, &list, &count, err)
+                 : 0;
+
+    if (rc == 0 && e->versions <= META_ERASE_LISTED_MAX) {
+        memset(e->digest, 0, sizeof e->digest);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct command_erased item = {.key = bytes_of(list[i].key),
+                                            .version = list[i].version,
+                                            .how = list[i].how};
+        erase_link(e->digest, &item, list[i].size_bytes, list[i].etag,
+                   strlen(list[i].etag));
+    }
+    meta_erased_free(list, count);
+    return rc;
+}
+
+/* Let the rows of the first partition be of all; frees them when it fails. */
+static int add_shares(struct meta *m, bool digests, struct meta_erase *list,
+                      size_t count, struct err *err)
+{
+    unsigned partitions = meta_partitions(m);
+    int rc = 0;
+
+    for (size_t i = 0; i < count && partitions > 1; i++) {
+        list[i].shares = mem_calloc(partitions - 1, sizeof *list[i].shares);
+        list[i].places = mem_calloc(partitions - 1, sizeof *list[i].places);
+    }
+    for (unsigned p = 1; p < partitions && count > 0 && rc == 0; p++) {
+        rc = add_shares_of(m, p, list, count, err);
+    }
+    for (size_t i = 0; i < count && partitions > 1 && digests && rc == 0; i++) {
+        rc = digest_list(m, &list[i], err);
+    }
+    for (size_t i = 0; i < count && rc != 0; i++) {
+        meta_erase_free(&list[i]);
+    }
+    return rc;
+}
+
+static int list_of(struct meta *m, bool all, uint64_t after, size_t max,
+                   struct meta_erase **out, size_t *count, struct err *err)
+{
+    struct query q =
+        meta_query(m, err,
+                   all ? SQL(ERASURES " WHERE id > ?1 ORDER BY id LIMIT ?2",
+                             U64(after), U64(max))
+                       : SQL(ERASURES " WHERE state IN (1, 2) AND id > ?1"
+                                      " ORDER BY id LIMIT ?2",
+                             U64(after), U64(max)));
+    int rc = QUERY_ROWS(q, erase_row, drop_erase, out, count);
+
+    if (rc == 0 && (rc = add_shares(m, all, *out, *count, err)) != 0) {
+        free(*out);
+        *out = NULL;
+        *count = 0;
+    }
+    return rc;
+}
+
+int meta_erase_list(struct meta *m, uint64_t after, size_t max,
+                    struct meta_erase **out, size_t *count, struct err *err)
+{
+    return list_of(m, true, after, max, out, count, err);
+}
+
+int meta_erase_pending(struct meta *m, uint64_t after, size_t max,
+                       struct meta_erase **out, size_t *count, struct err *err)
+{
+    return list_of(m, false, after, max, out, count, err);
+}
+
+/* ---- what was erased ---- */
+
+static void erased_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_erased *e = row;
+
+    *e = (struct meta_erased){
+        .key = meta_column_text(s, 0),
+        .version = column_u64(s, 1),
+        .size_bytes = column_u64(s, 2),
+        .how = (enum meta_erased_how)column_u64(s, 4),
+    };
+    meta_column_etag(s, 3, e->etag);
+}
+
+static void drop_erased(void *row)
+{
+    free(((struct meta_erased *)row)->key);
+}
+
+void meta_erased_free(struct meta_erased *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        free(list[i].key);
+    }
+    free(list);
+}
+
+static int by_key(const void *a, const void *b)
+{
+    const struct meta_erased *x = a, *y = b;
+    int order = strcmp(x->key, y->key);
+
+    return order != 0 ? order
+                      : (x->version < y->version) - (x->version > y->version);
+}
+
+/* Append what one partition has. */
+static int append_erased(struct meta *one, uint64_t id,
+                         struct meta_erased **list, size_t *count,
+                         struct err *err)
+{
+    struct query q =
+        meta_query(one, err,
+                   SQL("SELECT key, version, size, etag, how FROM erased"
+                       " WHERE request = ?1 ORDER BY n",
+                       U64(id)));
+    struct meta_erased *rows;
+    size_t more;
+    int rc = QUERY_ROWS(q, erased_row, drop_erased, &rows, &more);
+
+    *list = append_rows(*list, count, rows, more, sizeof **list);
+    return rc;
+}
+
+int meta_erased_list(struct meta *m, uint64_t id, struct meta_erased **out,
+                     size_t *count, struct err *err)
+{
+    struct meta_erased *list = NULL;
+    unsigned partitions = meta_partitions(m);
+    size_t n = 0;
+    int rc = 0;
+
+    for (unsigned i = 0; i < partitions && rc == 0; i++) {
+        rc = append_erased(meta_partition(m, i), id, &list, &n, err);
+    }
+    if (rc != 0) {
+        meta_erased_free(list, n);
+        return rc;
+    }
+    if (partitions > 1 && n > 1) {
+        qsort(list, n, sizeof *list, by_key);
+    }
+    while (n > META_ERASE_LISTED_MAX) {
+        free(list[--n].key);
+    }
+    *out = list;
+    *count = n;
+    return 0;
+}
+
+/* ---- who is clean ---- */
+
+static void clean_row(sqlite3_stmt *s, void *row)
+{
+    *(struct meta_erase_clean *)row = (struct meta_erase_clean){
+        .server = (uint32_t)column_u64(s, 0), .upto = column_u64(s, 1)};
+}
+
+int meta_erase_cleaned(struct meta *m, struct meta_erase_clean **out,
+                       size_t *count, struct err *err)
+{
+    struct meta_erase_clean *list = NULL;
+    size_t n = 0;
+    int rc = 0;
+
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        struct query q =
+            meta_query(meta_partition(m, i), err,
+                       SQL("SELECT server, upto FROM erase_clean"));
+        struct meta_erase_clean *rows;
+        size_t more, from = n;
+        rc = QUERY_ROWS(q, clean_row, NULL, &rows, &more);
+        list = append_rows(list, &n, rows, more, sizeof *list);
+        for (; from < n; from++) {
+            list[from].partition = i;
+        }
+    }
+    if (rc != 0) {
+        free(list);
+        return rc;
+    }
+    *out = list;
+    *count = n;
+    return 0;
+}

@@ -1,0 +1,185 @@
+#include "meta/tables/erasures/meta_purge.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/command/partition.h"
+#include "meta/command/values.h"
+#include "meta/read/meta_internal.h"
+#include "meta/tables/objects/command_bundle.h"
+#include "meta/tables/objects/meta_bundle.h"
+
+/* Bodies that one read looks at, so that it does not hold back a checkpoint. */
+#define SEARCH_BODIES 20000
+
+/* ---- the steps ---- */
+
+static int read_step(struct meta_db *db, struct meta_purge *p, struct err *err)
+{
+    struct query q =
+        sql_open(db, err, SQL("SELECT since, upto, step, task FROM purge"));
+
+    if (query_next(&q)) {
+        p->since = column_u64(q.row, 0);
+        p->upto = column_u64(q.row, 1);
+        p->step = column_u64(q.row, 2);
+        p->task =
+            (enum meta_purge_task)(column_u64(q.row, 3) % META_PURGE_TASKS);
+    }
+    return query_close(&q);
+}
+
+static int read_answers(struct meta_db *db, struct meta_purge *p,
+                        struct err *err)
+{
+    struct query q = sql_open(db, err,
+                              SQL("SELECT server, waiting FROM purge_server"
+                                  " JOIN purge USING (step)"));
+    struct buf all = {0};
+
+    while (query_next(&q)) {
+        struct meta_purge_answer a = {.server = (uint32_t)column_u64(q.row, 0)};
+        snprintf(a.waiting, sizeof a.waiting, "%s",
+                 (const char *)sqlite3_column_text(q.row, 1));
+        buf_append(&all, &a, sizeof a);
+    }
+    p->answers = (struct meta_purge_answer *)(void *)all.data;
+    p->answer_count = all.len / sizeof *p->answers;
+    return query_close(&q);
+}
+
+int meta_purge_get(struct meta *m, struct meta_purge *out, struct err *err)
+{
+    struct meta_db *db = NULL;
+    int rc = meta_read_begin(m, &db, err);
+
+    *out = (struct meta_purge){.since = 0};
+    rc = rc == 0 ? read_step(db, out, err) : rc;
+    if (rc == 0 && out->task != META_PURGE_NONE) {
+        rc = read_answers(db, out, err);
+    }
+    meta_read_end(m, db);
+    return rc;
+}
+
+void meta_purge_free(struct meta_purge *p)
+{
+    free(p->answers);
+    p->answers = NULL;
+}
+
+const char *meta_purge_waiting(const struct meta_purge *p, uint32_t server)
+{
+    for (size_t i = 0; i < p->answer_count; i++) {
+        if (p->answers[i].server == server) {
+            return p->answers[i].waiting;
+        }
+    }
+    return NULL;
+}
+
+_Static_assert(META_ERASE_DONE == 3, "in the statement below");
+
+int meta_purge_wanted(struct meta *m, uint64_t *out, struct err *err)
+{
+    struct query q =
+        meta_query(m, err,
+                   SQL("SELECT max(entry) FROM erasure, purge"
+                       " WHERE state = 3 AND entry > max(since, upto)"));
+
+    return query_number(q, out);
+}
+
+/* ---- shared chunks ---- */
+
+static bool is_of_chunk(sqlite3_stmt *row, const struct meta_gap_search *s)
+{
+    return column_u64(row, 0) == s->hi && column_u64(row, 1) == s->lo;
+}
+
+/* Reads the rows of one chunk, from the current row on, and adds them to
+ * *@bodies. Returns true unless its bodies are known to fill the chunk. */
+static bool has_gap(struct query *q, struct meta_gap_search *s, size_t *bodies)
+{
+    uint64_t used = 0, bytes = 1;
+
+    s->hi = column_u64(q->row, 0);
+    s->lo = column_u64(q->row, 1);
+    do {
+        struct command_bytes manifest = {sqlite3_column_blob(q->row, 2), 0};
+        manifest.len = (size_t)sqlite3_column_bytes(q->row, 2);
+        if (command_is_slice(&manifest)) {
+            used += command_slice_get(manifest.p).bytes;
+            bytes = command_slice_of(manifest.p);
+        }
+        ++*bodies;
+        s->ended = !query_next(q);
+    } while (!s->ended && is_of_chunk(q->row, s));
+    return used != bytes;
+}
+
+static int find_gaps(struct meta_db *db, struct meta_gap_search *s,
+                     struct meta_hollow *out, size_t max, size_t *count,
+                     struct err *err)
+{
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT hi, lo, content FROM bundled JOIN body ON id = body"
+            " WHERE (hi, lo) > (?1, ?2) AND hi <= ?3 ORDER BY hi, lo",
+            U64(s->hi), U64(s->lo), U64(s->end_hi)));
+    size_t bodies = 0;
+
+    s->ended = !query_next(&q);
+    while (!s->ended && *count < max && bodies < SEARCH_BODIES) {
+        if (has_gap(&q, s, &bodies)) {
+            out[(*count)++] = (struct meta_hollow){.hi = s->hi, .lo = s->lo};
+        }
+    }
+    return query_close(&q);
+}
+
+int meta_gaps_find(struct meta *one, struct meta_gap_search *search,
+                   struct meta_hollow *out, size_t max, size_t *count,
+                   struct err *err)
+{
+    struct meta_gap_search s = *search;
+    struct meta_db *db = NULL;
+    size_t found = 0;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc == 0 && s.end_hi == 0) {
+        s.hi = (uint64_t)INT64_MIN; /* SQLite's numbers are signed */
+        rc = sql_number(db, err, &s.end_hi, SQL("SELECT max(hi) FROM bundled"));
+    }
+    rc = rc == 0 ? find_gaps(db, &s, out, max, &found, err) : rc;
+    meta_read_end(one, db);
+    if (rc == 0) {
+        *search = s;
+        *count = found;
+    }
+    return rc;
+}
+
+/* ---- garbage ---- */
+
+int meta_garbage_last(struct meta *one, uint64_t *last, struct err *err)
+{
+    return query_number(
+        meta_query(one, err, SQL("SELECT max(id) FROM garbage")), last);
+}
+
+int meta_garbage_upto(struct meta *one, uint64_t last, size_t max,
+                      struct meta_garbage **out, size_t *count, struct err *err)
+{
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT id, manifest FROM garbage WHERE id <= ?1 LIMIT ?2",
+            U64(last), U64(max)));
+
+    *out = NULL;
+    *count = 0;
+    return meta_garbage_append(q, one, out, count);
+}

@@ -1,0 +1,72 @@
+/* meta_purge.h: how far the purge has come
+ * (meta/tables/erasures/command_purge.h), and what it has to remove.
+ *
+ * Threads: any that may wait for the catalogue.
+ */
+#ifndef GODWIT_META_META_PURGE_H
+#define GODWIT_META_META_PURGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "meta/tables/erasures/command_purge.h"
+
+struct err;
+struct meta;
+struct meta_garbage;
+struct meta_hollow;
+
+struct meta_purge_answer {
+    uint32_t server;
+    char waiting[META_PURGE_WAITING_MAX + 1];
+};
+
+/* All is 0 until the cluster can purge. */
+struct meta_purge {
+    /* These are indexes of the log. An erasure that finished after @since waits
+     * for a purge. Those up to @upto have been purged. */
+    uint64_t since, upto;
+    uint64_t step;
+    enum meta_purge_task task;
+    struct meta_purge_answer *answers; /* to this step */
+    size_t answer_count;
+};
+
+/* Call meta_purge_free even after a failure. */
+int meta_purge_get(struct meta *m, struct meta_purge *out, struct err *err);
+void meta_purge_free(struct meta_purge *p);
+/* Returns what @server is waiting for in the present step, "" if it has done
+ * its task, or NULL if it has not answered. */
+const char *meta_purge_waiting(const struct meta_purge *p, uint32_t server);
+
+/* Sets *@out to the log index of the last finished erasure that waits for a
+ * purge, or to 0 if there is none. */
+int meta_purge_wanted(struct meta *m, uint64_t *out, struct err *err);
+
+/* The functions below read the partition @one (meta_partition). */
+
+/* A search for shared chunks. It starts zeroed, and covers the chunks that
+ * exist then. */
+struct meta_gap_search {
+    uint64_t hi, lo; /* the chunk that was looked at last */
+    uint64_t end_hi;
+    bool ended;
+};
+/* Continues @search for a short time, and lists up to @max shared chunks in
+ * @out that have bytes which belong to no body. Unlike meta_hollow_list, it
+ * also finds the bytes of failed uploads that nobody has recorded. */
+int meta_gaps_find(struct meta *one, struct meta_gap_search *search,
+                   struct meta_hollow *out, size_t max, size_t *count,
+                   struct err *err);
+
+/* Sets *@last to a mark for all the garbage that there is now, or to 0 if there
+ * is none. */
+int meta_garbage_last(struct meta *one, uint64_t *last, struct err *err);
+/* Like meta_garbage_list, for the garbage up to the mark @last, whether or not
+ * it is kept for backups. */
+int meta_garbage_upto(struct meta *one, uint64_t last, size_t max,
+                      struct meta_garbage **out, size_t *count,
+                      struct err *err);
+
+#endif

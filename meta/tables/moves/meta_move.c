@@ -1,0 +1,60 @@
+#include "meta/tables/moves/meta_move.h"
+
+#include <string.h>
+
+#include "meta/read/meta_internal.h"
+#include "meta/tables/moves/command_move.h"
+#include "meta/tables/replication/command_link.h"
+
+int meta_move_watch(struct meta *m, const char *bucket, bool on,
+                    struct err *err)
+{
+    struct buf command = {0};
+    int rc = 0;
+
+    COMMAND(&command, MOVE_WATCH, .bucket = bytes_of(bucket), .on = on);
+    for (unsigned i = 0; rc == 0 && i < meta_partitions(m);) {
+        struct meta_proposal p = {0};
+        rc = meta_propose_wait(meta_partition(m, i), &command, &p, err);
+        i += p.body == 0;
+    }
+    buf_free(&command);
+    return rc;
+}
+
+/* Returns true if the table replica says that a client removed the version. */
+static int was_removed(struct meta_db *db, uint64_t bucket, uint64_t key,
+                       uint64_t which, uint64_t modified_ms, bool *removed,
+                       struct err *err)
+{
+    struct query q = lookup_replica(db, err, bucket, key, modified_ms,
+                                    REPLICA_SITE_FOREIGN, which);
+
+    *removed = query_next(&q) && column_u64(q.row, 5) != 0 &&
+               column_u64(q.row, 3) != META_MOVE_WITHDRAWN;
+    return query_close(&q);
+}
+
+int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
+                      uint64_t which, uint64_t modified_ms, bool *gone,
+                      struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id, hash = command_replica_key(key, strlen(key));
+    int rc;
+
+    m = meta_at_key(m, bucket, key);
+    rc = meta_read_begin(m, &db, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        rc = lookup_is_gone(db, err, id, hash, which, modified_ms, gone);
+    }
+    if (rc == 0 && !*gone) {
+        rc = was_removed(db, id, hash, which, modified_ms, gone, err);
+    }
+    meta_read_end(m, db);
+    return rc;
+}

@@ -1,0 +1,538 @@
+#include "meta/tables/replication/meta_link.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "meta/meta_core.h"
+#include "meta/read/meta_internal.h"
+
+/* ---- remotes ---- */
+
+static void remote_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_remote *r = row;
+
+    r->name = meta_column_text(s, 0);
+    r->url = meta_column_text(s, 1);
+    r->region = meta_column_text(s, 2);
+    r->access_key = meta_column_text(s, 3);
+    r->secret = meta_column_bytes(s, 4, &r->secret_len);
+    r->users = meta_column_text(s, 5);
+    r->created_ms = column_u64(s, 6);
+    r->ca = meta_column_text(s, 7);
+}
+
+static void remote_drop(void *row)
+{
+    struct meta_remote *r = row;
+
+    free(r->name);
+    free(r->url);
+    free(r->region);
+    free(r->access_key);
+    free(r->secret);
+    free(r->users);
+    free(r->ca);
+}
+
+/* Reads the remote @name, or all if that is NULL. */
+static int read_remotes(struct meta *m, const char *name,
+                        struct meta_remote **out, size_t *count,
+                        struct err *err)
+{
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT name, url, region, access_key, secret, users, created,"
+            " ca FROM remote LEFT JOIN remote_ca ON remote = name"
+            " WHERE ?1 IS NULL OR name = ?1 ORDER BY name",
+            NULL_UNLESS(name != NULL, STRING(name))));
+
+    return QUERY_ROWS(q, remote_row, remote_drop, out, count);
+}
+
+int meta_remotes(struct meta *m, struct meta_remote **out, size_t *count,
+                 struct err *err)
+{
+    return read_remotes(m, NULL, out, count, err);
+}
+
+void meta_remotes_free(struct meta_remote *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        remote_drop(&list[i]);
+    }
+    free(list);
+}
+
+int meta_remote_get(struct meta *m, const char *name, struct meta_remote *out,
+                    struct err *err)
+{
+    struct meta_remote *list = NULL;
+    size_t count = 0;
+    int rc = read_remotes(m, name, &list, &count, err);
+
+    if (count > 0) {
+        *out = list[0];
+        list[0] = (struct meta_remote){.name = NULL};
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "there is no remote %s; create it with godwit remote add",
+                     name);
+    }
+    meta_remotes_free(list, count);
+    return rc;
+}
+
+void meta_remote_free(struct meta_remote *r)
+{
+    remote_drop(r);
+    *r = (struct meta_remote){.name = NULL};
+}
+
+/* ---- links ---- */
+
+static void link_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_link *l = row;
+    size_t len = (size_t)sqlite3_column_bytes(s, 1);
+
+    l->id = column_u64(s, 0);
+    memcpy(l->bucket, sqlite3_column_text(s, 1),
+           len < sizeof l->bucket ? len : sizeof l->bucket - 1);
+    l->linked = sqlite3_column_int(s, 2) != 0;
+}
+
+static void link_drop(void *row)
+{
+    struct meta_link *l = row;
+
+    for (unsigned i = 0; i < META_QUEUES; i++) {
+        free(l->queues[i].reached);
+        free(l->queues[i].trouble);
+    }
+}
+
+void meta_links_free(struct meta_link *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        link_drop(&list[i]);
+    }
+    free(list);
+}
+
+/* How old the oldest is, and what failed. */
+static int read_ages(struct meta_db *db, uint64_t id, struct meta_queue *l,
+                     struct err *err)
+{
+    struct query q;
+    int rc = sql_number(
+        db, err, &l->oldest_ms,
+        SQL("SELECT since FROM owed WHERE bucket = ?1 ORDER BY next, number"
+            " LIMIT 1",
+            U64(id)));
+
+    if (rc != 0) {
+        return rc;
+    }
+    q = sql_open(
+        db, err,
+        SQL("SELECT count(*), min(since), max(trouble) FROM owed"
+            " INDEXED BY owed_failed WHERE bucket = ?1 AND trouble <> ''",
+            U64(id)));
+    if (query_next(&q)) {
+        uint64_t since = column_u64(q.row, 1);
+        l->failed = column_u64(q.row, 0);
+        l->trouble = meta_column_text(q.row, 2);
+        if (l->failed > 0 && since < l->oldest_ms) {
+            l->oldest_ms = since;
+        }
+    }
+    return query_close(&q);
+}
+
+static int read_queue(struct meta_db *db, uint64_t id, struct meta_queue *l,
+                      struct err *err)
+{
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT walk, walked, owed, bytes, reached FROM link"
+                     " WHERE bucket = ?1",
+                     U64(id)));
+
+    if (query_next(&q)) {
+        l->walk = column_u64(q.row, 0);
+        l->walked = column_u64(q.row, 1) != 0;
+        l->owed = column_u64(q.row, 2);
+        l->bytes = column_u64(q.row, 3);
+        l->reached = meta_column_text(q.row, 4);
+    }
+    return query_close(&q) == 0 && l->owed > 0 ? read_ages(db, id, l, err)
+                                               : q.status;
+}
+
+int meta_links(struct meta *one, struct meta_link **out, size_t *count,
+               struct err *err)
+{
+    struct meta_db *db;
+    struct query q;
+    int rc = meta_read_begin(one, &db, err);
+
+    *out = NULL;
+    *count = 0;
+    if (rc != 0) {
+        return rc;
+    }
+    q = sql_open(
+        db, err,
+        SQL("SELECT l.bucket, b.name, b.flags & 64 <> 0 FROM link l"
+            " CROSS JOIN bucket b ON b.id = l.bucket ORDER BY b.name"));
+    rc = QUERY_ROWS(q, link_row, link_drop, out, count);
+    for (size_t i = 0; rc == 0 && i < *count; i++) {
+        struct meta_link *l = &(*out)[i];
+        for (unsigned n = 0; rc == 0 && n < META_QUEUES; n++) {
+            rc = read_queue(db, META_QUEUE_ID(l->id, n), &l->queues[n], err);
+        }
+    }
+    meta_read_end(one, db);
+    if (rc != 0) {
+        meta_links_free(*out, *count);
+        *out = NULL;
+        *count = 0;
+    }
+    return rc;
+}
+
+/* ---- what is owed ---- */
+
+static void owed_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_owed *o = row;
+
+    o->key = meta_column_text(s, 0);
+    o->version = column_u64(s, 1);
+    o->number = column_u64(s, 2);
+    o->what = (uint8_t)column_u64(s, 3);
+    o->modified_ms = column_u64(s, 3) >> META_OWED_TIME_SHIFT;
+    o->size_bytes = column_u64(s, 4);
+    o->since_ms = column_u64(s, 5);
+    o->fails = (uint32_t)column_u64(s, 6);
+}
+
+static void owed_drop(void *row)
+{
+    free(((struct meta_owed *)row)->key);
+}
+
+int meta_owed(struct meta *one, uint64_t id, uint64_t now_ms, size_t max,
+              struct meta_owed **out, size_t *count, struct err *err)
+{
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT key, version, number, what, size, since, fails, next"
+            " FROM owed WHERE bucket = ?1 AND next <= ?2"
+            " ORDER BY next, number LIMIT ?3",
+            U64(id), U64(now_ms), U64(max)));
+
+    return QUERY_ROWS(q, owed_row, owed_drop, out, count);
+}
+
+int meta_owed_parked(struct meta *one, uint64_t id, uint64_t parked, size_t max,
+                     struct meta_owed **out, size_t *count, struct err *err)
+{
+    /* Two ranges, so that the rows between them are not read. */
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT key, version, number, what, size, since, fails FROM owed"
+            " INDEXED BY owed_by_next"
+            " WHERE bucket = ?1 AND next >= 1 << 62 AND next < ?2 UNION ALL"
+            " SELECT key, version, number, what, size, since, fails FROM owed"
+            " INDEXED BY owed_by_next WHERE bucket = ?1 AND next > ?2"
+            " AND next < 9223372036854775807 LIMIT ?3",
+            U64(id), U64(parked), U64(max)));
+
+    return QUERY_ROWS(q, owed_row, owed_drop, out, count);
+}
+
+static void failed_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_failed *f = row;
+
+    owed_row(s, &f->row);
+    column_text(s, 7, f->trouble, sizeof f->trouble - 1);
+}
+
+static void failed_drop(void *row)
+{
+    owed_drop(&((struct meta_failed *)row)->row);
+}
+
+int meta_owed_failed(struct meta *one, uint64_t id, size_t max,
+                     struct meta_failed **out, size_t *count, struct err *err)
+{
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT key, version, number, what, size, since, fails,"
+            " trouble FROM owed INDEXED BY owed_failed"
+            " WHERE bucket = ?1 AND trouble <> '' AND next < 1 << 62 LIMIT ?2",
+            U64(id), U64(max)));
+
+    return QUERY_ROWS(q, failed_row, failed_drop, out, count);
+}
+
+static enum meta_owed_state state_on(struct meta_db *db, const char *bucket,
+                                     const char *key, uint64_t version,
+                                     uint64_t *walked)
+{
+    enum meta_owed_state state = META_OWED_NOTHING;
+    uint64_t id;
+    int rc = meta_read_bucket(db, bucket, &id, NULL);
+
+    if (rc != 0) {
+        return rc == ERR_NO_BUCKET ? state : META_OWED_PENDING;
+    }
+    for (unsigned i = 0;
+         i < META_QUEUES && rc == 0 && state != META_OWED_FAILED; i++) {
+        struct query q = sql_open(
+            db, NULL,
+            SQL("SELECT trouble FROM owed"
+                " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
+                U64(META_QUEUE_ID(id, i)), STRING_BLOB(key), U64(version)));
+        if (query_next(&q)) {
+            state = sqlite3_column_bytes(q.row, 0) > 0 ? META_OWED_FAILED
+                                                       : META_OWED_PENDING;
+        }
+        rc = query_close(&q);
+    }
+    if (rc == 0) {
+        rc = sql_number(
+            db, NULL, walked,
+            SQL("SELECT walk FROM link WHERE bucket = ?1 AND walked", U64(id)));
+    }
+    return rc == 0 ? state : META_OWED_PENDING;
+}
+
+enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
+                                  const char *key, uint64_t version,
+                                  uint64_t *walked)
+{
+    enum meta_owed_state state = META_OWED_PENDING;
+    struct meta_db *db;
+
+    *walked = 0;
+    m = meta_at_key(m, bucket, key);
+    if (meta_readers_take(meta_readers_of(m), &db, NULL) == 0) {
+        state = state_on(db, bucket, key, version, walked);
+        meta_read_end(m, db);
+    }
+    return state;
+}
+
+static int partition_owes_erasure(struct meta *one, const char *bucket,
+                                  bool *owes, struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    for (unsigned i = 0; i < META_QUEUES && rc == 0 && !*owes; i++) {
+        rc = sql_has(
+            db, err, owes,
+            SQL("SELECT 1 FROM owed WHERE bucket = ?1 AND what & 16 LIMIT 1",
+                U64(META_QUEUE_ID(id, i))));
+    }
+    meta_read_end(one, db);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
+                      struct err *err)
+{
+    int rc = 0;
+
+    *owes = false;
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0 && !*owes; i++) {
+        rc = partition_owes_erasure(meta_partition(m, i), bucket, owes, err);
+    }
+    return rc;
+}
+
+static int partition_owes_versions(struct meta *one, const char *bucket,
+                                   uint64_t time_ms, uint64_t walk, bool *owes,
+                                   struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc = meta_read_begin(one, &db, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        /* 1 and 8 are META_OWED_NEW and META_OWED_WALK. */
+        rc = sql_has(
+            db, err, owes,
+            SQL("SELECT 1 FROM link WHERE bucket IN (?1, ?1 + (1 << 62))"
+                " AND ?3 <> 0 AND (bucket = ?1 OR walk <> 0)"
+                " AND (walk <> ?3 OR NOT walked) UNION ALL"
+                " SELECT 1 FROM owed WHERE bucket IN (?1, ?1 + (1 << 62))"
+                " AND what & 1 AND (since <= ?2 OR what & 8)",
+                U64(id), U64(time_ms), U64(walk)));
+    }
+    meta_read_end(one, db);
+    return rc;
+}
+
+int meta_owes_versions(struct meta *m, const char *bucket, uint64_t time_ms,
+                       uint64_t walk, bool *owes, struct err *err)
+{
+    int rc = 0;
+
+    *owes = false;
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0 && !*owes; i++) {
+        rc = partition_owes_versions(meta_partition(m, i), bucket, time_ms,
+                                     walk, owes, err);
+    }
+    return rc;
+}
+
+/* It reads from the newest back, so a replica that did not wait costs a row. */
+int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
+                        uint64_t time_ms, uint64_t **out, size_t *count,
+                        struct err *err)
+{
+    struct query q =
+        meta_query(meta_first(m), err,
+                   SQL("SELECT id, created, bucket = ?1 AND (length(key) = 0"
+                       " OR key = substr(?2, 1, length(key)))"
+                       " FROM erasure ORDER BY id DESC",
+                       STRING(bucket), STRING_BLOB(key)));
+
+    *out = NULL;
+    *count = 0;
+    while (query_next(&q) && column_u64(q.row, 1) >= time_ms) {
+        if (column_u64(q.row, 2) != 0) {
+            *out = mem_realloc(*out, (*count + 1) * sizeof **out);
+            (*out)[(*count)++] = column_u64(q.row, 0);
+        }
+    }
+    return query_close(&q);
+}
+
+/* ---- replicas ---- */
+
+int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
+                         uint64_t version, uint64_t *out, struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc;
+
+    m = meta_at_key(m, bucket, key);
+    rc = meta_read_begin(m, &db, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        struct query q =
+            sql_open(db, err,
+                     SQL("SELECT weakened FROM retention_stamp"
+                         " WHERE bucket = ?1 AND key = ?2 AND version = ?3",
+                         U64(id), U64(command_replica_key(key, strlen(key))),
+                         U64(version)));
+        *out = query_next(&q) ? column_u64(q.row, 0) : REPLICA_NEVER_WEAKENED;
+        rc = query_close(&q);
+    }
+    meta_read_end(m, db);
+    return rc;
+}
+
+/* Reads the row of the replica @r or, if @version is not NULL, that of the
+ * version with this number and the time of @r. */
+static int read_replica(struct meta *m, const char *bucket, const char *key,
+                        const struct command_replica *r,
+                        const uint64_t *version, struct meta_replica *out,
+                        struct err *err)
+{
+    struct meta_db *db;
+    uint64_t id;
+    int rc;
+
+    m = meta_at_key(m, bucket, key);
+    rc = meta_read_begin(m, &db, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_read_bucket(db, bucket, &id, err);
+    if (rc == 0) {
+        uint64_t hash = command_replica_key(key, strlen(key));
+        struct query q =
+            version != NULL
+                ? lookup_replica_of(db, err, id, hash, r->modified_ms, *version)
+                : lookup_replica(db, err, id, hash, r->modified_ms, r->site,
+                                 r->origin);
+        if (query_next(&q)) {
+            *out = (struct meta_replica){
+                column_u64(q.row, 0), column_u64(q.row, 1),
+                column_u64(q.row, 3), column_u64(q.row, 4),
+                column_u64(q.row, 2) == 0};
+        }
+        rc = query_close(&q);
+    }
+    meta_read_end(m, db);
+    return rc;
+}
+
+int meta_replica_of(struct meta *m, const char *bucket, const char *key,
+                    uint64_t version, uint64_t modified_ms,
+                    struct meta_replica *out, struct err *err)
+{
+    const struct command_replica r = {.modified_ms = modified_ms};
+
+    *out = (struct meta_replica){.origin = version};
+    return read_replica(m, bucket, key, &r, &version, out, err);
+}
+
+int meta_replica_known(struct meta *m, const char *bucket, const char *key,
+                       const struct command_replica *r, bool *known,
+                       struct err *err)
+{
+    struct meta_replica row = {.site = 0};
+    int rc = read_replica(m, bucket, key, r, NULL, &row, err);
+
+    *known = !row.expected && (row.site != 0 || r->site == r->here);
+    return rc;
+}
+
+int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
+                     struct err *err)
+{
+    struct buf command = {0};
+    int rc = 0;
+
+    if (meta_format(m) < META_FORMAT_IDS) {
+        return 0;
+    }
+    COMMAND(&command, BUCKET_SHARE, .bucket = bytes_of(bucket), .site = site);
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        rc = meta_propose_wait(meta_partition(m, i), &command, NULL, err);
+    }
+    buf_free(&command);
+    return rc;
+}
+
+void meta_on_owed(struct meta *m, void (*fn)(void *arg), void *arg)
+{
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        struct meta *one = meta_partition(m, i);
+        meta_watch_set(one, &one->on_owed, fn, arg);
+    }
+}

@@ -1,0 +1,61 @@
+#include "meta/tables/replication/meta_site.h"
+
+#include "meta/read/meta_internal.h"
+
+static void take_row(sqlite3_stmt *s, bool stored, struct site_items *out)
+{
+    struct site_item *item =
+        site_items_add(out, (const char *)sqlite3_column_text(s, 0));
+    const void *value = sqlite3_column_blob(s, 1);
+
+    if (!stored) {
+        buf_char(&item->value, '+');
+    }
+    if (value != NULL) {
+        buf_append(&item->value, value, (size_t)sqlite3_column_bytes(s, 1));
+    }
+    if (stored) {
+        item->stamp = column_u64(s, 2);
+        item->number = column_u64(s, 3);
+        item->seen = column_u64(s, 4);
+        item->trouble =
+            sqlite3_column_bytes(s, 5) > 0 ? meta_column_text(s, 5) : NULL;
+    }
+}
+
+static int read_items(struct query q, bool stored, struct site_items *out)
+{
+    while (query_next(&q)) {
+        take_row(q.row, stored, out);
+    }
+    return query_close(&q);
+}
+
+int meta_site_items(struct meta *m, struct site_items *out, struct err *err)
+{
+    struct query q =
+        meta_query(meta_first(m), err,
+                   SQL("SELECT name, value, stamp, number, seen, trouble"
+                       " FROM site_item ORDER BY name"));
+
+    return read_items(q, true, out);
+}
+
+int meta_site_present(struct meta *m, struct site_items *out, struct err *err)
+{
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT 'account\n' || name, kind || '\n' || epoch"
+            " FROM account_terms"
+            " UNION ALL SELECT 'bucket\n' || name, owner FROM bucket"
+            " UNION ALL SELECT 'group\n' || name, policy FROM user_group"
+            " UNION ALL SELECT 'key\n' || id, user || '\n' || secret || '\n' ||"
+            " ifnull(terms, '') FROM access_key LEFT JOIN key_terms USING (id)"
+            " UNION ALL SELECT 'member\n' || user_group || '\n' || user, ''"
+            " FROM group_member"
+            " UNION ALL SELECT 'setting\n' || name || '\n' || owner || '\n' ||"
+            " kind, value FROM bucket_config JOIN bucket b ON b.id = bucket"
+            " UNION ALL SELECT 'user\n' || name, policy FROM user ORDER BY 1"));
+
+    return read_items(q, false, out);
+}

@@ -1,0 +1,36 @@
+/* meta_site.h: reads the users, buckets and settings that sites keep in sync.
+ *
+ * Each of these is described by an *item*, which is a name and a value. Both
+ * functions fill an empty list with items in name order. Free the list even
+ * after a failure.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_META_META_SITE_H
+#define GODWIT_META_META_SITE_H
+
+#include "meta/tables/replication/command_site.h"
+
+struct err;
+struct meta;
+
+/* Reads the items that the catalogue stores for synchronizing users, buckets
+ * and settings with other sites (command_site.h). */
+int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
+
+/* Describes the buckets, users, groups and keys that now exist in this cluster,
+ * as a list of items (name and value pairs). All items are read from one
+ * snapshot. Within a name or a value, line feeds separate the fields. Each
+ * value begins with '+':
+ *
+ *     name                       value
+ *     bucket BUCKET              + OWNER
+ *     group GROUP                + POLICY
+ *     key ACCESS-KEY             + USER SECRET TERMS
+ *     member GROUP USER          +
+ *     setting BUCKET OWNER KIND  + VALUE
+ *     user USER                  + POLICY
+ */
+int meta_site_present(struct meta *m, struct site_items *out, struct err *err);
+
+#endif

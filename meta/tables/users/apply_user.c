@@ -1,0 +1,300 @@
+/* Users and access keys. */
+#include <string.h>
+
+#include "base/err.h"
+#include "meta/apply/apply_step.h"
+#include "meta/command/values.h"
+#include "meta/tables/users/command_user.h"
+
+/* A statement about the table of users or that of groups. */
+#define SQL_OF(kind, before, after, ...)                               \
+    ((kind) == PRINCIPAL_USER ? SQL(before " user" after, __VA_ARGS__) \
+                              : SQL(before " user_group" after, __VA_ARGS__))
+
+int principal_exists(struct step *s, enum principal kind,
+                     const struct command_bytes *name, bool *found)
+{
+    return step_has(
+        s, found,
+        SQL_OF(kind, "SELECT 1 FROM", " WHERE name = ?1", TEXT(*name)));
+}
+
+/* Is the policy still what was read? */
+static int same_policy(struct step *s, const struct command_bytes *read,
+                       const struct command_bytes *name, enum principal kind,
+                       bool *same)
+{
+    struct query q = step_query(
+        s, SQL_OF(kind, "SELECT policy FROM", " WHERE name = ?1", TEXT(*name)));
+
+    *same = query_next(&q) && column_is(q.row, 0, read);
+    return query_close(&q);
+}
+
+/* Is @name there, or, if it is to stand alone, another that differs from it by
+ * case? */
+static int is_taken(struct step *s, const struct command_bytes *old_name,
+                    enum principal kind, const struct command_bytes *name,
+                    bool *taken)
+{
+    int rc = principal_exists(s, kind, name, taken);
+
+    if (rc != 0 || *taken || !s->c->more.alone) {
+        return rc;
+    }
+    /* It may change its own case. The account is all up to the '/'. */
+    return step_has(s, taken,
+                    SQL_OF(kind, "SELECT 1 FROM",
+                           " WHERE name = ?1 COLLATE NOCASE AND name <> ?2"
+                           " AND substr(name, 1, instr(name, '/')) ="
+                           " substr(?1, 1, instr(?1, '/'))",
+                           TEXT(*name), TEXT(*old_name)));
+}
+
+int principal_put(struct step *s, const struct command_user_put *c,
+                  enum principal kind)
+{
+    bool found, same = true;
+    int rc = is_taken(s, &c->name, kind, &c->name, &found);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (found ==
+        (c->mode ==
+         COMMAND_PUT_CREATE)) { /* to be made, and there; or not, and not */
+        s->status = found ? ERR_EXISTS : ERR_NOT_FOUND;
+        return 0;
+    }
+    if (c->read.p != NULL) {
+        rc = same_policy(s, &c->read, &c->name, kind, &same);
+    }
+    if (rc != 0 || !same) {
+        s->status = rc == 0 ? ERR_PRECONDITION : 0;
+        return rc;
+    }
+    s->a->access_changes++;
+    return step_run(s, SQL_OF(kind, "INSERT INTO",
+                              " VALUES (?1, ?2, ?3)"
+                              " ON CONFLICT (name) DO UPDATE SET policy = ?3",
+                              TEXT(c->name), U64(c->time_ms), BLOB(c->policy)));
+}
+
+int apply_user_put(struct step *s, const struct command_user_put *c)
+{
+    return principal_put(s, c, PRINCIPAL_USER);
+}
+
+int principal_rename(struct step *s, const struct command_user_rename *c,
+                     enum principal kind, const struct sql *list)
+{
+    bool found, taken = false;
+    int rc = principal_exists(s, kind, &c->name, &found);
+
+    if (rc == 0) {
+        rc = is_taken(s, &c->name, kind, &c->to, &taken);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (!found || taken) {
+        s->status = found ? ERR_EXISTS : ERR_NOT_FOUND;
+        return 0;
+    }
+    s->a->access_changes++;
+    return step_run_list(s, list);
+}
+
+int apply_user_rename(struct step *s, const struct command_user_rename *c)
+{
+    const struct sql_value from = TEXT(c->name), to = TEXT(c->to);
+
+    return principal_rename(
+        s, c, PRINCIPAL_USER,
+        SQL_LIST(
+            SQL("UPDATE user SET name = ?2 WHERE name = ?1", from, to),
+            SQL("UPDATE access_key SET user = ?2 WHERE user = ?1", from, to),
+            SQL("UPDATE group_member SET user = ?2 WHERE user = ?1", from,
+                to)));
+}
+
+/* The names in the account ?1: '0' follows '/'. */
+#define IN_ACCOUNT " WHERE name > ?1 || '/' AND name < ?1 || '0'"
+
+int apply_user_remove(struct step *s, const struct command_user_remove *c)
+{
+    const struct sql_value name = TEXT(c->name);
+    bool found, owns = false;
+    int rc = principal_exists(s, PRINCIPAL_USER, &c->name, &found);
+
+    if (rc == 0 && found) {
+        rc = step_has(
+            s, &owns,
+            SQL("SELECT 1 FROM bucket WHERE owner = ?1 LIMIT 1", name));
+    }
+    if (rc == 0 && found && !owns) {
+        rc = step_has(s, &owns, SQL("SELECT 1 FROM user" IN_ACCOUNT, name));
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (!found || owns) {
+        s->status = owns ? ERR_PRECONDITION : ERR_NOT_FOUND;
+        return 0;
+    }
+    s->a->access_changes++;
+    return step_run_all(
+        s,
+        SQL("DELETE FROM key_terms WHERE id IN (SELECT id FROM access_key"
+            " WHERE user = ?1)",
+            name),
+        SQL("DELETE FROM access_key WHERE user = ?1", name),
+        SQL("DELETE FROM group_member WHERE user = ?1", name),
+        SQL("DELETE FROM user_group" IN_ACCOUNT, name), /* nobody is in them */
+        SQL("DELETE FROM limits WHERE subject = 'account/' || ?1", name),
+        SQL("DELETE FROM user WHERE name = ?1", name));
+}
+
+int apply_user_remove_if(struct step *s, const struct command_user_remove_if *c)
+{
+    bool found, same = true;
+    int rc = principal_exists(s, PRINCIPAL_USER, &c->name, &found);
+
+    s->audit.as = COMMAND_USER_REMOVE;
+    if (rc == 0 && found) {
+        rc = same_policy(s, &c->read, &c->name, PRINCIPAL_USER, &same);
+    }
+    if (rc != 0 || !same) {
+        s->status = rc == 0 ? ERR_PRECONDITION : 0;
+        return rc;
+    }
+    return apply_user_remove(s, &(struct command_user_remove){c->name});
+}
+
+static int key_exists(struct step *s, const struct command_bytes *access_key,
+                      bool *found)
+{
+    return step_has(
+        s, found,
+        SQL("SELECT 1 FROM access_key WHERE id = ?1", TEXT(*access_key)));
+}
+
+static int put_key(struct step *s, const struct command_bytes *access_key,
+                   const struct command_bytes *user,
+                   const struct command_bytes *secret, bool of_root)
+{
+    bool found = true, taken = false;
+    int rc = of_root ? 0 : principal_exists(s, PRINCIPAL_USER, user, &found);
+
+    if (rc == 0) {
+        rc = key_exists(s, access_key, &taken);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (!found || taken) {
+        s->status = taken ? ERR_EXISTS : ERR_NOT_FOUND;
+        return 0;
+    }
+    s->a->access_changes++;
+    return step_run(s, SQL("INSERT INTO access_key VALUES (?1, ?2, ?3, ?4)",
+                           TEXT(*access_key), TEXT(*user), TEXT(*secret),
+                           U64(s->c->time_ms)));
+}
+
+int apply_key_put(struct step *s, const struct command_key_put *c)
+{
+    return put_key(s, &c->access_key, &c->user, &c->secret, false);
+}
+
+static int change_key(struct step *s, const struct command_key_set *c)
+{
+    struct query q =
+        step_query(s, SQL("SELECT user, terms FROM access_key"
+                          " LEFT JOIN key_terms USING (id) WHERE id = ?1",
+                          TEXT(c->access_key)));
+
+    s->status = !query_next(&q) || !column_is(q.row, 0, &c->user)
+                    ? ERR_NOT_FOUND
+                : !column_is(q.row, 1, &c->read) ? ERR_PRECONDITION
+                                                 : 0;
+    if (query_close(&q) != 0 || s->status != 0) {
+        return q.status;
+    }
+    s->a->access_changes++;
+    if (c->secret.len == 0) {
+        return 0;
+    }
+    return step_run(s, SQL("UPDATE access_key SET secret = ?2 WHERE id = ?1",
+                           TEXT(c->access_key), TEXT(c->secret)));
+}
+
+int apply_key_set(struct step *s, const struct command_key_set *c)
+{
+    bool of_root = c->user.len == strlen(META_ROOT_USER) &&
+                   memcmp(c->user.p, META_ROOT_USER, c->user.len) == 0;
+    int rc = c->create
+                 ? put_key(s, &c->access_key, &c->user, &c->secret, of_root)
+                 : change_key(s, c);
+
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    /* An older program would let the key do all that its user may. */
+    rc = meta_db_require_format(s->db, DB_FORMAT_KEY_TERMS, s->err);
+    if (rc != 0) {
+        return rc;
+    }
+    return step_run(
+        s, SQL("INSERT INTO key_terms VALUES (?1, ?2, 0, '') ON CONFLICT (id)"
+               " DO UPDATE SET terms = ?2",
+               TEXT(c->access_key), BLOB(c->terms)));
+}
+
+int apply_key_used(struct step *s, const struct command_key_used *c)
+{
+    bool found;
+    int rc = key_exists(s, &c->access_key, &found);
+
+    if (rc != 0 || !found) {
+        s->status = rc == 0 ? ERR_NOT_FOUND : 0;
+        return rc;
+    }
+    return step_run(
+        s, SQL("INSERT INTO key_terms VALUES (?1, x'', ?2, ?3)"
+               " ON CONFLICT (id) DO UPDATE SET used = ?2, service = ?3"
+               " WHERE used < ?2",
+               TEXT(c->access_key), U64(c->time_ms), TEXT(c->service)));
+}
+
+int apply_key_remove(struct step *s, const struct command_key_remove *c)
+{
+    bool found;
+    int rc = key_exists(s, &c->access_key, &found);
+
+    if (rc != 0 || !found) {
+        s->status = found || rc != 0 ? 0 : ERR_NOT_FOUND;
+        return rc;
+    }
+    s->a->access_changes++;
+    return step_run_all(
+        s, SQL("DELETE FROM key_terms WHERE id = ?1", TEXT(c->access_key)),
+        SQL("DELETE FROM access_key WHERE id = ?1", TEXT(c->access_key)));
+}
+
+int apply_root_account(struct step *s, const struct command_root_account *c)
+{
+    bool found;
+    int rc = step_has(
+        s, &found,
+        SQL("SELECT 1 FROM account WHERE number = ?1", U64(META_ACCOUNT_ROOT)));
+
+    if (rc != 0 || found) {
+        s->status = found && rc == 0 ? ERR_EXISTS : 0;
+        return rc;
+    }
+    s->a->access_changes++;
+    return step_run(
+        s, SQL("INSERT INTO account VALUES (?1, ?2, ?3)",
+               U64(META_ACCOUNT_ROOT), TEXT(c->name), U64(c->time_ms)));
+}

@@ -1,0 +1,24 @@
+/* meta_account.h: reads the records of meta/tables/users/command_account.h.
+ *
+ * The functions read this server's copy of the catalogue. Threads: any.
+ */
+#ifndef GODWIT_META_META_ACCOUNT_H
+#define GODWIT_META_META_ACCOUNT_H
+
+#include "meta/tables/users/command_account.h"
+
+struct err;
+struct meta;
+
+/* A name without a record gives ERR_NOT_FOUND, and zeros in @out. */
+int meta_account_local(struct meta *m, const char *name,
+                       struct meta_account *out, struct err *err);
+/* Gives the name of a bucket that the account owns, or "". */
+int meta_account_bucket(struct meta *m, const char *name,
+                        char out[META_BUCKET_MAX + 1], struct err *err);
+/* Counts the accounts of unknown kind that have a policy or a group. Appends
+ * the names of the first @max to @names, with ", " between them. */
+int meta_accounts_undecided(struct meta *m, size_t max, struct buf *names,
+                            size_t *count, struct err *err);
+
+#endif
