@@ -233,6 +233,7 @@ static int read_flags(struct agent *a, struct err *err)
     r->intake.zstd = c->zstd;
     r->intake.local_read = c->local_read;
     r->intake.never_metadata = &c->redact_metadata;
+    r->intake.revealed = &c->reveal_subject;
     r->sync.rate = c->rate;
     r->sync.budget = (struct edge_data_budget){
         c->data_day, c->data_month, EDGE_DATA_RESERVED, EDGE_CLASSES - 1};

@@ -33,7 +33,7 @@ struct agent_config {
     struct config_list watch;
     bool watch_subfolders;
     struct sources_config sources;
-    struct config_list recipient, redact_metadata;
+    struct config_list recipient, redact_metadata, reveal_subject;
     char *cipher;
     char *format;
     uint64_t max_bytes;

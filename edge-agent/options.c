@@ -58,6 +58,9 @@ const struct config_row agent_table[] = {
     {"redact-metadata", CONFIG_LIST, AT(redact_metadata), NULL, 0, 0, "NAME",
      "Remove this metadata field from every object, whatever the cluster's "
      "policy says. Metadata is not sealed."},
+    {"reveal-subject", CONFIG_LIST, AT(reveal_subject), NULL, 0, 0, "NAME",
+     "Let a gather rule copy this JSON member of readings into metadata, so "
+     "that the store can find a person's readings."},
     {"cipher", CONFIG_STRING, AT(cipher), "auto", 0, 0, "aes|chacha|auto",
      "Cipher for sealing. auto chooses chacha, which is faster."},
     {"format", CONFIG_STRING, AT(format), "godwit", 0, 0, "godwit|age",

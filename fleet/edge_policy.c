@@ -10,6 +10,7 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "policy/metadata.h"
 
 #define BYTES_MIN ((uint64_t)4 << 20) /* four segments of the spool */
 #define BYTES_MAX ((uint64_t)60 << 30)
@@ -421,6 +422,44 @@ static int read_data_budget(struct edge_policy *p, const struct json_node *n,
 
 /* ---- gathering ---- */
 
+static void lower(char *text)
+{
+    for (char *c = text; *c != '\0'; c++) {
+        *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
+    }
+}
+
+bool edge_gather_owns(const char *name)
+{
+    static const char *const own[] = {EDGE_READINGS, EDGE_FIRST, EDGE_LAST,
+                                      EDGE_INDEX, EDGE_SORTED_BY};
+
+    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
+        if (text_ieq(name, own[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A JSON member may have capitals; the metadata field has none. */
+static int read_subject(struct edge_gather *g, const struct json_node *n,
+                        struct err *err)
+{
+    char field[sizeof g->subject];
+
+    snprintf(g->subject, sizeof g->subject, "%s", n->text);
+    memcpy(field, g->subject, sizeof field);
+    lower(field);
+    if (n->kind != JSON_STRING || strlen(n->text) >= sizeof field ||
+        !metadata_name_ok(field)) {
+        return bad(err, n->name, "must be a metadata name of at most 64 bytes");
+    }
+    return edge_gather_owns(field)
+               ? bad(err, n->name, "the agent uses this name itself")
+               : 0;
+}
+
 static int read_gather_member(struct edge_gather *g, const struct json_node *n,
                               struct err *err)
 {
@@ -429,6 +468,8 @@ static int read_gather_member(struct edge_gather *g, const struct json_node *n,
             return bad(err, n->name, "must be a string of at most 128 bytes");
         }
         snprintf(g->prefix, sizeof g->prefix, "%s", n->text);
+    } else if (strcmp(n->name, "subject") == 0) {
+        return read_subject(g, n, err);
     } else if (strcmp(n->name, "wait") == 0) {
         if (!take_time(n, 1000, 24 * HOUR_MS, &g->wait_ms)) {
             return bad(err, n->name, "must be a time from 1s to 24h");
@@ -494,8 +535,8 @@ static int read_names(const struct json_node *n, bool small,
             return bad(err, n->name, "each name must have 1 to 128 bytes");
         }
         name = mem_strdup(i->text);
-        for (char *c = name; small && *c != '\0'; c++) {
-            *c = *c >= 'A' && *c <= 'Z' ? (char)(*c - 'A' + 'a') : *c;
+        if (small) {
+            lower(name);
         }
         out->items[out->count++] = name;
     }

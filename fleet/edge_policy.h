@@ -95,6 +95,15 @@ struct edge_data_budget {
 
 #define EDGE_GATHER_MAX 8 /* rules */
 #define EDGE_GATHER_PREFIX_MAX 128
+#define EDGE_GATHER_SUBJECT_MAX 64
+/* The metadata of an object of gathered readings. EDGE_SORTED_BY names the
+ * rule's subject, and promises that all readings of the object have the
+ * object's own value of that field, or none if the object has none. */
+#define EDGE_READINGS "readings"
+#define EDGE_FIRST "first"
+#define EDGE_LAST "last"
+#define EDGE_INDEX "index"
+#define EDGE_SORTED_BY "sorted-by"
 
 /* A rule by which a device combines small objects and MQTT messages into one
  * larger object. The rule covers the keys that begin with the device's own
@@ -107,7 +116,12 @@ struct edge_gather {
     /* How long the device may delay acknowledging an object or message, so that
      * it can store several objects or messages with one disk write. */
     uint64_t commit_delay_ms;
+    /* The field that says whose data a reading is, or "". */
+    char subject[EDGE_GATHER_SUBJECT_MAX + 1];
 };
+
+/* Returns true if @name, in any case, is one of the metadata fields above. */
+bool edge_gather_owns(const char *name);
 
 /* A parsed policy. A field that the policy omits is zero or NULL, except that
  * the priorities have default values. A flag named *_said is true if the policy

@@ -23,6 +23,10 @@
  * 2^20 above that. */
 #define ID_DISTANCE_MAX ((uint64_t)1 << 18)
 #define MARK_BITS 48
+/* The last slot takes the labels that find no other, and ends with each write.
+ * To close a waiting group instead would thrash when subjects take turns. */
+#define SLOTS (GATHER_GROUPS_MAX + 1)
+#define OWN_META 3 /* fields that pieces have too */
 
 /* Where a run of a group's readings begins. */
 struct start {
@@ -35,8 +39,9 @@ struct start {
 struct group {
     const struct edge_gather *rule; /* only compared; NULL: not in use */
     uint8_t class_id;
-    char *folder;    /* "BUCKET/" and the prefixes */
-    struct buf text; /* secret */
+    char *folder;     /* "BUCKET/" and the prefixes */
+    struct buf label; /* names and values, each with its NUL */
+    struct buf text;  /* secret */
     struct buf index;
     size_t indexed; /* the place of its last entry */
     uint64_t count, last_ms;
@@ -49,7 +54,7 @@ struct group {
 
 struct gather {
     struct intake *in;
-    struct group groups[GATHER_GROUPS_MAX];
+    struct group groups[SLOTS];
     size_t unwritten;   /* readings */
     size_t since_write; /* readings since all were written */
     uint64_t taken;
@@ -105,6 +110,68 @@ static void put_content(struct buf *out, const struct buf *text)
     }
 }
 
+/* Appends the member "meta" if there is metadata. Returns false if it is too
+ * much, or has a name twice. */
+static bool put_metadata(struct buf *out, const struct intake_meta *m)
+{
+    struct buf json = {0};
+    struct json_writer w;
+    bool fits;
+
+    if (m->count == 0) {
+        return true;
+    }
+    w = json_write_start(&json);
+    for (size_t i = 0; i < 2 * m->count; i += 2) {
+        json_write_text(&w, m->pairs[i], m->pairs[i + 1]);
+    }
+    json_write_finish(&w);
+    fits = m->count <= GATHER_META_MAX && json.len <= GATHER_META_BYTES_MAX &&
+           is_json(&json);
+    buf_printf(out, ",\"meta\":%s", (char *)json.data);
+    buf_wipe(&json);
+    return fits;
+}
+
+/* ---- labels ---- */
+
+static void label_add(struct buf *label, const char *name, const char *value)
+{
+    buf_append(label, name, strlen(name) + 1);
+    buf_append(label, value, strlen(value) + 1);
+}
+
+/* Returns false if the label has nothing of the reading's own. A bucket's
+ * policy may refuse objects without "purpose". */
+static bool label_make(const struct gather_reading *r, struct buf *out)
+{
+    const char *subject = r->rule->subject;
+    bool own;
+
+    if (r->subject.value != NULL) {
+        label_add(out, subject, r->subject.value);
+    }
+    for (size_t i = 0; i < 2 * r->meta.count; i += 2) {
+        const char *name = r->meta.pairs[i];
+        if (*subject == '\0'
+                ? !edge_gather_owns(name)
+                : strcmp(name, "purpose") == 0 && !text_ieq(name, subject)) {
+            label_add(out, name, r->meta.pairs[i + 1]);
+        }
+    }
+    own = out->len > 0;
+    if (*subject != '\0' && r->subject.hidden == NULL) {
+        label_add(out, EDGE_SORTED_BY, subject);
+    }
+    return own;
+}
+
+static bool label_equals(const struct buf *a, const struct buf *b)
+{
+    return a->len == b->len &&
+           (a->len == 0 || memcmp(a->data, b->data, a->len) == 0);
+}
+
 /* ---- writing ---- */
 
 /* Appends the group's marks from @from on, as intake_marks reads them. */
@@ -148,22 +215,28 @@ static int store(struct gather *g, struct group *group,
                  const struct start *from, uint8_t lane, struct err *err)
 {
     char count[24], first[TEXT_TIME_MAX], last[TEXT_TIME_MAX];
-    const char *meta[] = {"readings", count,
-                          "first",    text_iso8601(from->time_ms, first),
-                          "last",     text_iso8601(group->last_ms, last),
-                          "index",    (const char *)group->index.data};
+    const char *meta[2 * INTAKE_META_MAX] = {
+        EDGE_READINGS, count,
+        EDGE_FIRST,    text_iso8601(from->time_ms, first),
+        EDGE_LAST,     text_iso8601(group->last_ms, last),
+        EDGE_INDEX,    (const char *)group->index.data};
+    size_t texts = 2 * (from->at == 0 ? OWN_META + 1 : OWN_META);
     char *key =
         name_of(group->folder, from->time_ms, spool_coming_id(g->in->spool));
-    const struct intake_what what = {.key = key,
-                                     .key_len = strlen(key),
-                                     .class_id = group->class_id,
-                                     .content_type = "application/x-ndjson",
-                                     .meta = meta,
-                                     .meta_count = from->at == 0 ? 4 : 3,
-                                     .size = group->text.len - from->at};
+    struct intake_what what = {.key = key,
+                               .key_len = strlen(key),
+                               .class_id = group->class_id,
+                               .content_type = "application/x-ndjson",
+                               .meta = meta,
+                               .size = group->text.len - from->at};
     struct buf marks = {0};
     int code;
 
+    for (size_t at = 0; at < group->label.len; texts++) {
+        meta[texts] = (const char *)group->label.data + at;
+        at += strlen(meta[texts]) + 1;
+    }
+    what.meta_count = texts / 2;
     snprintf(count, sizeof count, "%llu",
              (unsigned long long)(group->count - from->count));
     put_marks(g, group, from->marks, &marks);
@@ -198,20 +271,24 @@ static bool write_rest(struct gather *g, struct group *group)
 static void clear(struct group *group)
 {
     free(group->folder);
+    buf_free(&group->label);
     buf_wipe(&group->text);
     buf_free(&group->index);
     *group = (struct group){0};
     list_init(&group->waiters);
 }
 
-/* Without @replace, the pieces are delivered as they are. */
+/* Without @replace, the pieces are delivered as they are. A single piece needs
+ * no whole, but keeps its lane until it is delivered. So it gets one when lanes
+ * are scarce, or a device that is offline would stop gathering. */
 static void end_group(struct gather *g, struct group *group, bool replace)
 {
     struct spool *s = g->in->spool;
     uint64_t id = spool_coming_id(s);
 
     if (group->lane != 0) {
-        replace = replace && group->pieces > 1 &&
+        bool scarce = group->lane >= SPOOL_LANES - GATHER_GROUPS_MAX;
+        replace = replace && (group->pieces > 1 || scarce) &&
                   spool_lane_intact(s, group->lane) &&
                   store(g, group, &group->first,
                         (uint8_t)(group->lane | SPOOL_WHOLE), NULL) == 0;
@@ -229,12 +306,12 @@ static void close_group(struct gather *g, struct group *group)
 void gather_write(struct gather *g)
 {
     g->since_write = 0;
-    for (size_t i = 0; i < GATHER_GROUPS_MAX && g->unwritten > 0; i++) {
+    for (size_t i = 0; i < SLOTS && g->unwritten > 0; i++) {
         struct group *group = &g->groups[i];
         if (group->unwritten.count == group->count) {
             continue;
         }
-        if (group->lane == 0) {
+        if (group->lane == 0 && i < GATHER_GROUPS_MAX) {
             group->lane = spool_lane_open(g->in->spool);
             group->first_id = spool_coming_id(g->in->spool);
         }
@@ -246,7 +323,7 @@ void gather_write(struct gather *g)
 
 size_t gather_due(const struct gather *g)
 {
-    for (size_t i = 0; i < GATHER_GROUPS_MAX && g->unwritten > 0; i++) {
+    for (size_t i = 0; i < SLOTS && g->unwritten > 0; i++) {
         const struct group *group = &g->groups[i];
         if (group->unwritten.count < group->count &&
             group->write_ms <= clock_mono_ms()) {
@@ -260,7 +337,7 @@ uint64_t gather_close(struct gather *g, bool all)
 {
     uint64_t now = clock_mono_ms(), next = UINT64_MAX;
 
-    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+    for (size_t i = 0; i < SLOTS; i++) {
         struct group *group = &g->groups[i];
         if (group->rule == NULL) {
             continue;
@@ -283,19 +360,20 @@ uint64_t gather_close(struct gather *g, bool all)
 
 /* ---- taking ---- */
 
-static const struct edge_gather *find_rule(const struct intake_rules *rules,
-                                           const struct gather_reading *r)
+const struct edge_gather *gather_rule(const struct intake_rules *rules,
+                                      const char *key, size_t key_len,
+                                      size_t name_len)
 {
-    size_t skip = strlen(rules->gather_below);
+    size_t skip = rules->gather_count > 0 ? strlen(rules->gather_below) : 0;
 
-    if (r->name_len <= skip || memcmp(r->key, rules->gather_below, skip) != 0) {
+    if (rules->gather_count == 0 || name_len <= skip ||
+        memcmp(key, rules->gather_below, skip) != 0) {
         return NULL;
     }
     for (size_t i = 0; i < rules->gather_count; i++) {
         const char *prefix = rules->gather[i].prefix;
         size_t len = strlen(prefix);
-        if (r->key_len - skip >= len &&
-            memcmp(r->key + skip, prefix, len) == 0) {
+        if (key_len - skip >= len && memcmp(key + skip, prefix, len) == 0) {
             return &rules->gather[i];
         }
     }
@@ -322,26 +400,56 @@ static bool open_group(struct gather *g, struct group *group,
     return true;
 }
 
-/* Returns a group with room for a line of @len bytes, or NULL. */
-static struct group *find_group(struct gather *g,
-                                const struct edge_gather *rule,
-                                uint8_t class_id, size_t len)
+static void bound_memory(struct gather *g)
 {
-    struct group *found = g->groups;
+    struct group *largest = g->groups;
+    size_t bytes = 0;
 
-    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+    for (size_t i = 0; i < SLOTS; i++) {
         struct group *group = &g->groups[i];
-        if (group->rule == rule && group->class_id == class_id) {
-            if (group->text.len + len <= rule->size) {
-                return group;
-            }
-            found = group;
-            break;
-        }
-        found = group->close_ms < found->close_ms ? group : found;
+        bytes += group->text.len;
+        largest = group->text.len > largest->text.len ? group : largest;
     }
-    close_group(g, found); /* an unused one has the earliest deadline */
-    return open_group(g, found, rule, class_id) ? found : NULL;
+    if (bytes > GATHER_BYTES_MAX) {
+        close_group(g, largest);
+    }
+}
+
+/* Returns a group with room for a line of @len bytes, or NULL. Readings without
+ * metadata always get a slot that waits, however many labels there are. */
+static struct group *find_group(struct gather *g,
+                                const struct gather_reading *r, size_t len)
+{
+    struct group *found = NULL, *earliest = g->groups;
+    struct buf label = {0};
+    bool labelled = label_make(r, &label);
+
+    bound_memory(g);
+    for (size_t i = 0; i < SLOTS && found == NULL; i++) {
+        struct group *group = &g->groups[i];
+        if (group->rule == r->rule && group->class_id == r->class_id &&
+            label_equals(&group->label, &label)) {
+            found = group;
+        } else if (i < GATHER_GROUPS_MAX &&
+                   group->close_ms < earliest->close_ms) {
+            earliest = group; /* an unused one has the earliest deadline */
+        }
+    }
+    if (found == NULL || found->text.len + len > r->rule->size) {
+        if (found == NULL) {
+            found = labelled && earliest->rule != NULL
+                        ? &g->groups[GATHER_GROUPS_MAX]
+                        : earliest;
+        }
+        close_group(g, found);
+        if (open_group(g, found, r->rule, r->class_id)) {
+            found->label = label;
+            return found;
+        }
+        found = NULL;
+    }
+    buf_free(&label);
+    return found;
 }
 
 static void add_line(struct gather *g, struct group *group,
@@ -372,21 +480,22 @@ static void add_line(struct gather *g, struct group *group,
 bool gather_take(struct gather *g, const struct gather_reading *r,
                  intake_done done, void *arg)
 {
-    const struct edge_gather *rule = find_rule(&g->in->rules, r);
     size_t skip = strlen(g->in->rules.gather_below);
     uint64_t now = clock_real_ms();
     char time[TEXT_TIME_MAX];
     struct buf line = {0};
     struct group *group;
+    bool fits;
 
-    if (rule == NULL || r->text->len > GATHER_READING_MAX) {
+    if (r->meta.header_count > 0 || r->text->len > GATHER_READING_MAX) {
         return false;
     }
     buf_printf(&line, "{\"time\":\"%s\",\"key\":", text_iso8601(now, time));
     put_string(&line, r->key + skip, r->name_len - skip);
     put_content(&line, r->text);
+    fits = put_metadata(&line, &r->meta);
     buf_str(&line, "}\n");
-    group = find_group(g, rule, r->class_id, line.len);
+    group = fits ? find_group(g, r, line.len) : NULL;
     if (group != NULL) {
         add_line(g, group, &line, now);
         intake_wait_in(&group->waiters, done, arg);
@@ -394,7 +503,7 @@ bool gather_take(struct gather *g, const struct gather_reading *r,
             g->marks[g->mark_count++ % INTAKE_MARKS_MAX] =
                 r->mark | (uint64_t)(group - g->groups) << MARK_BITS;
         }
-        if (group->count >= rule->count) {
+        if (group->count >= r->rule->count) {
             close_group(g, group);
         }
     }
@@ -412,7 +521,7 @@ struct gather *gather_new(struct intake *in)
     struct gather *g = mem_alloc(sizeof *g);
 
     g->in = in;
-    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+    for (size_t i = 0; i < SLOTS; i++) {
         list_init(&g->groups[i].waiters);
     }
     return g;
@@ -420,7 +529,7 @@ struct gather *gather_new(struct intake *in)
 
 void gather_free(struct gather *g)
 {
-    for (size_t i = 0; g != NULL && i < GATHER_GROUPS_MAX; i++) {
+    for (size_t i = 0; g != NULL && i < SLOTS; i++) {
         intake_join(g->in, &g->groups[i].waiters, 0, NULL);
         clear(&g->groups[i]);
     }
@@ -429,7 +538,7 @@ void gather_free(struct gather *g)
 
 void gather_forget(struct gather *g, const void *arg)
 {
-    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+    for (size_t i = 0; i < SLOTS; i++) {
         intake_forget_in(&g->groups[i].waiters, arg);
     }
 }
@@ -438,7 +547,7 @@ void gather_status(const struct gather *g, struct json_writer *w)
 {
     uint64_t waiting = 0;
 
-    for (size_t i = 0; i < GATHER_GROUPS_MAX; i++) {
+    for (size_t i = 0; i < SLOTS; i++) {
         waiting += g->groups[i].count;
     }
     json_write_u64(w, "gathered_readings", g->taken);

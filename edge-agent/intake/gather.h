@@ -1,11 +1,14 @@
 /* gather.h: collects small readings into objects of JSON Lines, by policy.
  *
- * The readings of one rule and class form a group, which is kept in memory,
- * because a device cannot open what it has sealed. A reading is acknowledged
- * only when it is durable: each commit writes the group's new lines as a piece
- * (edge-agent/spool/spool_lane.h). When the group is old or large enough, one
- * object with all its lines replaces the pieces. A piece has the same format as
- * that object, so after a crash the pieces are simply delivered.
+ * A reading's label is the metadata that its object must have: its subject and
+ * its purpose if the rule names a subject, and otherwise all of its metadata.
+ * The readings of one rule, class and label form a group, which is kept in
+ * memory, because a device cannot open what it has sealed. A reading is
+ * acknowledged only when it is durable: each commit writes the group's new
+ * lines as a piece (edge-agent/spool/spool_lane.h). When the group is old or
+ * large enough, one object with all its lines replaces the pieces. A piece has
+ * the same format as that object, so after a crash the pieces are simply
+ * delivered.
  *
  * For intake*.c alone. Threads: the agent's loop.
  */
@@ -13,30 +16,44 @@
 #define GODWIT_EDGE_GATHER_H
 
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/intake/subject.h"
 
-#define GATHER_READING_MAX                                               \
-    4096U                    /* larger objects fill blocks by themselves \
-                              */
-#define GATHER_GROUPS_MAX 16 /* bounds the memory; one more closes one */
+#define GATHER_READING_MAX                            \
+    4096U /* larger objects fill blocks by themselves \
+           */
+/* A reading's metadata, as JSON, must leave room for the object's own. */
+#define GATHER_META_BYTES_MAX 1024
+#define GATHER_META_MAX 24
+/* Groups that wait for more readings. Each needs a lane, and half of the lanes
+ * are left to pieces that wait for their delivery. */
+#define GATHER_GROUPS_MAX 64
+#define GATHER_BYTES_MAX (4U << 20) /* of all groups; then the largest closes \
+                                     */
 
 struct gather;
 struct json_writer;
 
 struct gather_reading {
+    const struct edge_gather *rule;
     const char *key; /* "BUCKET/KEY" */
-    size_t key_len;
     size_t name_len; /* as in struct intake_what */
     uint8_t class_id;
     uint64_t mark;
-    const struct buf *text; /* redacted */
+    const struct buf *text;  /* redacted */
+    struct intake_meta meta; /* redacted */
+    struct subject subject;
 };
 
 struct gather *gather_new(struct intake *in);
 /* Wipes the open groups, and calls nobody back. Accepts NULL. */
 void gather_free(struct gather *g);
 
-/* Returns false if no rule applies to the reading. Otherwise @done will be
- * called as for intake_put_finish. */
+/* Returns the first rule that applies to a reading, or NULL. */
+const struct edge_gather *gather_rule(const struct intake_rules *rules,
+                                      const char *key, size_t key_len,
+                                      size_t name_len);
+/* Returns false if the reading does not fit into a line. Otherwise @done will
+ * be called as for intake_put_finish. */
 bool gather_take(struct gather *g, const struct gather_reading *r,
                  intake_done done, void *arg);
 void gather_forget(struct gather *g, const void *arg);

@@ -32,6 +32,7 @@
 static const char *const event_messages[INTAKE_EVENTS] = {
     [INTAKE_UNREDACTED] =
         "could not redact an object, and sealed it unredacted",
+    [INTAKE_UNSORTED] = "could not label a reading with its subject",
     [INTAKE_REJECTED] = "rejected an object",
     [INTAKE_SHED] = "dropped an object to make room",
     [INTAKE_EXPIRED] = "dropped an object that was past its deadline",

@@ -68,6 +68,8 @@ struct intake_rules {
     const struct config_list *drop_metadata, *drop_json;
     /* More metadata to leave out, which no policy can bring back; or NULL. */
     const struct config_list *never_metadata;
+    /* The JSON members that may become metadata (subject.h); or NULL. */
+    const struct config_list *revealed;
     enum redact_unreadable unreadable; /* with drop_json */
     /* Rules for gathering readings, and the "BUCKET/PREFIX" that their prefixes
      * follow. Kept until the next. */

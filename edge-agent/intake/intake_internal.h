@@ -14,6 +14,7 @@
 /* Events that are logged as summaries. */
 enum intake_event {
     INTAKE_UNREDACTED,
+    INTAKE_UNSORTED,
     INTAKE_REJECTED,
     INTAKE_SHED,
     INTAKE_EXPIRED,
@@ -49,6 +50,9 @@ struct intake {
     unsigned streams;      /* large texts that are shrunk now */
 };
 
+/* Both ignore case. @names may be NULL. */
+bool intake_is_listed(const struct config_list *names, const char *name);
+bool intake_is_dropped(const struct intake_rules *r, const char *metadata_name);
 /* In place of *@to. */
 int intake_fresh_segment(struct intake *in, struct seal_segment **to,
                          struct err *err);

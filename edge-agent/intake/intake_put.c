@@ -13,6 +13,7 @@
 #include "crypto/age.h"
 #include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
+#include "fleet/edge_policy.h"
 #include "policy/metadata.h"
 
 #define PART INTAKE_SMALL
@@ -80,7 +81,7 @@ static int put_pair(struct buf *b, const char *name, const char *value,
     return 0;
 }
 
-static bool is_listed(const struct config_list *names, const char *name)
+bool intake_is_listed(const struct config_list *names, const char *name)
 {
     for (size_t i = 0; names != NULL && i < names->count; i++) {
         if (text_ieq(names->items[i], name)) {
@@ -90,10 +91,10 @@ static bool is_listed(const struct config_list *names, const char *name)
     return false;
 }
 
-static bool is_dropped(const struct intake_rules *r, const char *name)
+bool intake_is_dropped(const struct intake_rules *r, const char *name)
 {
-    return is_listed(r->drop_metadata, name) ||
-           is_listed(r->never_metadata, name);
+    return intake_is_listed(r->drop_metadata, name) ||
+           intake_is_listed(r->never_metadata, name);
 }
 
 static int put_header(struct buf *b, const char *name, const char *value,
@@ -130,14 +131,14 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     }
     put_text(b, what->content_type);
     for (size_t i = 0; i < what->meta_count; i++) {
-        count += is_dropped(rules, what->meta[2 * i]) ? 0 : 1;
+        count += intake_is_dropped(rules, what->meta[2 * i]) ? 0 : 1;
     }
     for (size_t i = 0; i < what->header_count; i++) {
-        count += is_dropped(rules, what->headers[2 * i]) ? 0 : 1;
+        count += intake_is_dropped(rules, what->headers[2 * i]) ? 0 : 1;
     }
     put_u16(b, (uint16_t)count);
     for (size_t i = 0; code == 0 && i < what->header_count; i++) {
-        if (!is_dropped(rules, what->headers[2 * i])) {
+        if (!intake_is_dropped(rules, what->headers[2 * i])) {
             code = put_header(b, what->headers[2 * i], what->headers[2 * i + 1],
                               err);
         }
@@ -145,7 +146,7 @@ static int put_meta(struct buf *b, const struct intake_what *what,
     for (size_t i = 0; code == 0 && i < what->meta_count; i++) {
         const char *name = what->meta[2 * i];
         const char *value = what->meta[2 * i + 1];
-        if (is_dropped(rules, name)) {
+        if (intake_is_dropped(rules, name)) {
             continue;
         }
         bytes += strlen(name) + strlen(value);
@@ -213,9 +214,7 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
     p->key = mem_dup(what->key, what->key_len);
     p->key_len = what->key_len;
     p->class_id = what->class_id;
-    /* A line has no place for metadata. */
-    p->name_len =
-        what->meta_count + what->header_count == 0 ? what->name_len : 0;
+    p->name_len = what->name_len;
     p->mark = what->mark;
     p->upload.unsized = what->size == 0;
     if (in->rules.drop_json != NULL && in->rules.drop_json->count > 0) {
@@ -663,25 +662,71 @@ int intake_redact_text(struct intake *in, const char *name, const char *text,
     return code;
 }
 
-static bool is_gathered(struct intake_put *p, intake_done done, void *arg)
+/* Makes the put's metadata that of @r, with the subject added. */
+static int add_subject(struct intake_put *p, const struct gather_reading *r,
+                       struct err *err)
 {
-    const struct gather_reading r = {p->key,      p->key_len, p->name_len,
-                                     p->class_id, p->mark,    &p->text};
+    const char *pairs[2 * (INTAKE_META_MAX + 1)] = {r->rule->subject,
+                                                    r->subject.value};
+    const struct intake_what what = {
+        .content_type = r->meta.content_type,
+        .meta = pairs,
+        .meta_count = r->meta.count + 1,
+        .headers = (const char *const *)r->meta.headers,
+        .header_count = r->meta.header_count};
 
-    return p->name_len > 0 && !p->large && p->in->rules.gather_count > 0 &&
-           gather_take(p->in->gather, &r, done, arg);
+    memcpy(pairs + 2, r->meta.pairs, sizeof r->meta.pairs);
+    buf_clear(&p->meta);
+    return put_meta(&p->meta, &what, &p->in->rules, err);
+}
+
+/* Applies the gather rule, if one matches. A reading that stays an object of
+ * its own still gets its subject. */
+static int offer_reading(struct intake_put *p, intake_done done, void *arg,
+                         bool *gathered, struct err *err)
+{
+    struct intake *in = p->in;
+    const struct spool_object o = object_of(p);
+    struct gather_reading r = {
+        .rule = gather_rule(&in->rules, p->key, p->key_len, p->name_len),
+        .key = p->key,
+        .name_len = p->name_len,
+        .class_id = p->class_id,
+        .mark = p->mark,
+        .text = &p->text};
+    int code = r.rule != NULL ? intake_meta_read(&o, &r.meta, err) : 0;
+
+    if (r.rule == NULL || code != 0) {
+        return code;
+    }
+    if (r.rule->subject[0] != '\0') {
+        r.subject = subject_find(&in->rules, r.rule->subject, &r.meta, r.text);
+    }
+    if (r.subject.hidden != NULL) {
+        tally_add(&in->tallies[INTAKE_UNSORTED], p->key, p->key_len,
+                  r.subject.hidden);
+    }
+    *gathered = gather_take(in->gather, &r, done, arg);
+    if (!*gathered && r.subject.in_content) {
+        code = add_subject(p, &r, err);
+    }
+    free(r.subject.value);
+    intake_meta_free(&r.meta);
+    return code;
 }
 
 int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
                       struct err *err)
 {
     uint8_t digest[PRIM_MD5];
-    bool gathered;
+    bool gathered = false;
     int code;
 
     intake_put_md5(p, digest);
     code = p->redact != NULL ? end_redaction(p, err) : 0;
-    gathered = code == 0 && is_gathered(p, done, arg);
+    if (code == 0 && p->name_len > 0 && !p->large) {
+        code = offer_reading(p, done, arg, &gathered, err);
+    }
     if (code == 0 && !gathered) {
         code = p->large     ? finish_large(p, err)
                : p->in->age ? finish_small_age(p, err)

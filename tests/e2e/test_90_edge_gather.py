@@ -58,9 +58,9 @@ def test_lines_keep_any_content_and_are_indexed(make_device):
     binary = b"\xff" + util.blob(4095)
     for body in (b'{\n "t": 21.5\n}\n', 'a "b"\n\u00e4'.encode(), b"", *[binary] * 14):
         d.give("r/%C3%A4", body)
-    alone = {"large": bytes(4097), "tagged": b"1"}
+    alone = {"large": bytes(4097), "cached": b"1"}
     d.give("large", alone["large"])
-    d.give("tagged", alone["tagged"], x_amz_meta_unit="C")
+    d.give("cached", alone["cached"], cache_control="no-store")
     d.give("r/alarm", "9", x_godwit_class="9")
     d.flush()
     alarm, name = sorted(set(d.versions()) - set(alone),
@@ -81,6 +81,55 @@ def test_lines_keep_any_content_and_are_indexed(make_device):
     assert len(index) == 5
     for time, offset in index:
         assert json.loads(text[int(offset):].splitlines()[0])["time"] == time
+
+
+def labelled(device):
+    """Returns each object's metadata that is about its readings, and its lines."""
+    out = []
+    for name in sorted(device.versions()):
+        text, o = device.read(name)
+        out.append(({k: v for k, v in o["Metadata"].items() if not k.startswith("godwit-")
+                     and k not in ("readings", "first", "last", "index")},
+                    [json.loads(line) for line in text.splitlines()]))
+    return out
+
+
+def test_readings_keep_their_metadata(make_device):
+    d = make_device()
+    give(d, {"gather": [{"wait": "24h"}], "redact": {"metadata": ["serial"]}})
+    for i in range(4):
+        d.give("r", str(i), x_amz_meta_Unit="CF"[i % 2], x_amz_meta_serial=str(i),
+               x_amz_meta_readings=f'"{i}"')
+    d.give("r", "4")
+    d.give("wordy", "5", x_amz_meta_note="n" * 1500)
+    d.flush()
+    *gathered, alone = labelled(d)
+    assert alone == ({"note": "n" * 1500}, [5])
+    assert sorted((label.get("unit", ""), [(r["value"], r.get("meta")) for r in lines])
+                  for label, lines in gathered) == [
+        ("", [(4, None)]),
+        ("C", [(i, {"unit": "C", "readings": f'"{i}"'}) for i in (0, 2)]),
+        ("F", [(i, {"unit": "F", "readings": f'"{i}"'}) for i in (1, 3)])]
+
+
+def test_a_subject_sorts_readings_into_objects(make_device):
+    d = make_device("--reveal-subject", "personId")
+    give(d, {"gather": [{"prefix": "secret/", "subject": "pin", "wait": "24h"},
+                        {"subject": "personId", "wait": "24h"}]})
+    for n, person in enumerate([17, "17", "Zoe M", None, [1, 2], " 17", "x" * 129]):
+        d.give("r", json.dumps({"n": n, "personId": person}), x_amz_meta_seq=str(n))
+    d.give("r", '{"n": 7}', x_amz_meta_personid="17")
+    d.give("r", '{"n": 8}')
+    d.give("r", '{"n": 9, "personId": 17}', x_amz_meta_purpose="care")
+    d.give("long", json.dumps({"value": {"n": 10}, "personId": 17, "pad": "x" * 5000}))
+    d.give("secret/r", '{"n": 11, "pin": 1234}')
+    d.flush()
+    by = {"sorted-by": "personId"}
+    assert sorted(([r["value"]["n"] for r in lines], label) for label, lines in labelled(d)) == [
+        ([0, 1, 7], {**by, "personid": "17"}), ([2], {**by, "personid": "Zoe M"}),
+        ([3, 8], by), ([4, 5, 6], {}), ([9], {**by, "personid": "17", "purpose": "care"}),
+        ([10], {"personid": "17"}), ([11], {})]
+    assert "--reveal-subject does not name the member" in d.text()
 
 
 def test_readings_are_redacted_and_sealed_one_by_one(make_device):

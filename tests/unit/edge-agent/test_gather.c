@@ -14,7 +14,9 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "base/config.h"
 #include "base/log.h"
+#include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/spool/spool_lane.h"
 #include "fleet/edge_policy.h"
@@ -28,6 +30,7 @@
 struct reading {
     bool acknowledged;
     unsigned delivered;
+    char person[16]; /* "": nobody */
 };
 
 static struct {
@@ -55,6 +58,8 @@ static uint64_t mono_us(void *data)
 
 static void start(bool zstd)
 {
+    static char *members[] = {"person"};
+    static const struct config_list revealed = {members, 1};
     struct seal_recipient recipient;
     struct intake_options o = {.recipients = &recipient,
                                .recipient_count = 1,
@@ -64,6 +69,7 @@ static void start(bool zstd)
     struct intake_rules rules = {
         .spool = {.max_bytes = o.max_bytes, .max_objects = o.max_objects},
         .zstd = zstd,
+        .revealed = &revealed,
         .gather = t.rules,
         .gather_count = 2,
         .gather_below = "bucket/"};
@@ -85,8 +91,8 @@ static int set_up(void **state)
     t.max_objects = 100000;
     t.sim = sim_new(1);
     t.sim->garbles = true;
-    t.rules[0] = (struct edge_gather){"a/", HOUR_MS, 3, 65536, 0};
-    t.rules[1] = (struct edge_gather){"b/", HOUR_MS, 11, 65536, 0};
+    t.rules[0] = (struct edge_gather){"a/", HOUR_MS, 3, 65536, 0, ""};
+    t.rules[1] = (struct edge_gather){"b/", HOUR_MS, 11, 65536, 0, ""};
     seal_identity_new(&t.owner);
     clock_use(&ops);
     return 0;
@@ -134,6 +140,39 @@ static void give_next(const char *key)
     give(key, text, 0, &t.readings[t.count++]);
 }
 
+/* Gives a reading of @person, or of nobody if that is 0. */
+static void give_of(unsigned person)
+{
+    struct reading *r = &t.readings[t.count];
+    char text[64];
+
+    assert_true(t.count < READINGS);
+    if (person != 0) {
+        snprintf(r->person, sizeof r->person, "%u", person);
+    }
+    snprintf(text, sizeof text, "{\"n\":%u,\"person\":%s}", t.count++,
+             person != 0 ? r->person : "null");
+    give("bucket/b/x", text, 0, r);
+}
+
+static void read_person(uint64_t id, char out[16])
+{
+    struct spool_object o;
+    struct intake_meta m;
+    struct buf text = {0};
+
+    assert_int_equal(spool_get(intake_spool(t.in), id, &o, &text, NULL), 0);
+    assert_int_equal(intake_meta_read(&o, &m, NULL), 0);
+    out[0] = '\0';
+    for (size_t i = 0; i < 2 * m.count; i += 2) {
+        if (strcmp(m.pairs[i], "person") == 0) {
+            snprintf(out, 16, "%s", m.pairs[i + 1]);
+        }
+    }
+    intake_meta_free(&m);
+    buf_free(&text);
+}
+
 /* Stores an object unless its id is known, and counts its readings. */
 static void store(uint64_t id)
 {
@@ -144,8 +183,10 @@ static void store(uint64_t id)
     size_t len, rest;
     unsigned lines = 0;
     uint64_t size;
+    char person[16];
     bool more;
 
+    read_person(id, person);
     assert_int_equal(intake_envelope_open(t.in, id, &e, &size, NULL), 0);
     assert_int_equal(intake_envelope_next(e, &sealed, &more, NULL), 0);
     assert_int_equal(
@@ -154,7 +195,10 @@ static void store(uint64_t id)
     assert_int_equal(seal_opener_final(opener, text + len, &rest, NULL), 0);
     text[len + rest] = '\0';
     for (char *p = (char *)text; (p = strstr(p, "\"value\":")) != NULL;) {
-        t.readings[strtoul(p + 8, &p, 10)].delivered++;
+        struct reading *r =
+            &t.readings[strtoul(p + strcspn(p, "0123456789"), &p, 10)];
+        assert_string_equal(r->person, person);
+        r->delivered++;
         lines++;
     }
     t.stored[id] = true;
@@ -285,15 +329,63 @@ static void without_a_free_lane_readings_go_singly(void **state)
 {
     (void)state;
     start(false);
-    for (unsigned i = 1; i < SPOOL_LANES; i++) {
-        give_next("bucket/a/x");
-        intake_flush(t.in); /* its only piece stays in the lane */
+    for (unsigned i = 1; i < SPOOL_LANES; i++) { /* as crashes leave them */
+        assert_int_equal(spool_lane_open(intake_spool(t.in)), i);
     }
     give_next("bucket/a/x");
     give_next("bucket/a/x");
     deliver_after(0);
-    assert_int_equal(t.objects, SPOOL_LANES + 1);
+    assert_int_equal(t.objects, 2);
     check_exactly_once();
+}
+
+static void a_reading_stays_with_its_subject_whatever_fails(void **state)
+{
+    (void)state;
+    strcpy(t.rules[1].subject, "person");
+    start(false);
+    for (int cycle = 1; cycle <= 16; cycle++) {
+        t.sim->cut_at = t.sim->calls + 4 + (long)(draw(t.sim) % 500);
+        t.sim->fail_at =
+            cycle % 4 == 0 ? t.sim->cut_at - (long)(draw(t.sim) % 40) : -1;
+        while (!t.sim->cut) {
+            give_of((unsigned)(draw(t.sim) % (draw(t.sim) % 2 ? 3 : 500)));
+        }
+        die(true);
+        deliver_after(0);
+    }
+    check_exactly_once();
+    assert_true(t.gathered > 16);
+}
+
+static void more_subjects_than_groups_take_turns(void **state)
+{
+    (void)state;
+    strcpy(t.rules[1].subject, "person");
+    start(false);
+    for (int round = 0; round < 3; round++) {
+        for (unsigned i = 1; i <= GATHER_GROUPS_MAX + 5; i++) {
+            give_of(i);
+        }
+    }
+    check_exactly_once();
+    assert_int_equal(t.gathered, GATHER_GROUPS_MAX);
+    assert_int_equal(t.objects, GATHER_GROUPS_MAX + 3 * 5);
+}
+
+static void rare_subjects_do_not_use_up_the_lanes(void **state)
+{
+    (void)state;
+    strcpy(t.rules[1].subject, "person");
+    start(false);
+    for (unsigned i = 1; i < SPOOL_LANES + 10; i++) {
+        give_of(i);
+        intake_flush(t.in); /* and nothing is delivered */
+    }
+    give_of(1);
+    give_of(1);
+    check_exactly_once();
+    assert_int_equal(t.gathered, 1);
 }
 
 static void a_delayed_reading_goes_with_the_next_write(void **state)
@@ -329,7 +421,8 @@ static void a_whole_has_the_marks_of_its_readings(void **state)
     struct spool_object o;
 
     (void)state;
-    t.rules[1] = (struct edge_gather){"b/", HOUR_MS, 1100, 256 << 10, HOUR_MS};
+    t.rules[1] =
+        (struct edge_gather){"b/", HOUR_MS, 1100, 256 << 10, HOUR_MS, ""};
     start(false);
     for (uint64_t i = 0; i < 1100; i++) { /* runs, gaps, and the wrap to 1 */
         uint64_t number = (65000 + (i < 800 ? i : 2 * i)) % 65535 + 1;
@@ -376,7 +469,7 @@ static void small_readings_write_less_than_twice_their_size(void **state)
 
     (void)state;
     t.rules[0] =
-        (struct edge_gather){"a/", 17 * 60000, 1000, 256 << 10, 17 * 60000};
+        (struct edge_gather){"a/", 17 * 60000, 1000, 256 << 10, 17 * 60000, ""};
     start(true);
     for (int i = 0; i < 2; i++) { /* a segment's file is zeroed once */
         struct reading r;
@@ -398,6 +491,9 @@ int main(void)
         TEST(a_whole_outlives_the_cursor),
         TEST(a_full_spool_releases_the_pieces),
         TEST(without_a_free_lane_readings_go_singly),
+        TEST(a_reading_stays_with_its_subject_whatever_fails),
+        TEST(more_subjects_than_groups_take_turns),
+        TEST(rare_subjects_do_not_use_up_the_lanes),
         TEST(a_delayed_reading_goes_with_the_next_write),
         TEST(a_whole_has_the_marks_of_its_readings),
         TEST(small_readings_write_less_than_twice_their_size),

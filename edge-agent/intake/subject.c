@@ -1,0 +1,56 @@
+#include "edge-agent/intake/subject.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/json_tree.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "edge-agent/intake/intake_internal.h"
+#include "policy/metadata.h"
+
+/* Returns why the member @n cannot become metadata, or NULL. */
+static const char *why_hidden(const struct intake_rules *rules,
+                              const struct json_node *n)
+{
+    size_t len = strlen(n->text); /* 0 unless it is a string or a number */
+
+    if (!intake_is_listed(rules->revealed, n->name)) {
+        return "--reveal-subject does not name the member";
+    }
+    if (intake_is_dropped(rules, n->name)) {
+        return "metadata of that name is redacted";
+    }
+    /* HTTP would lose the spaces. */
+    return len == 0 || len > SUBJECT_VALUE_MAX || n->text[0] == ' ' ||
+                   n->text[len - 1] == ' ' || !metadata_value_ok(n->text)
+               ? "the member's value cannot be metadata"
+               : NULL;
+}
+
+struct subject subject_find(const struct intake_rules *rules, const char *field,
+                            const struct intake_meta *meta,
+                            const struct buf *text)
+{
+    struct subject s = {0};
+    struct json_tree *tree = NULL;
+    const struct json_node *n;
+
+    for (size_t i = 0; i < 2 * meta->count; i += 2) {
+        if (text_ieq(meta->pairs[i], field) && meta->pairs[i + 1][0] != '\0') {
+            s.value = mem_strdup(meta->pairs[i + 1]);
+            return s;
+        }
+    }
+    if (text->len > 0) {
+        (void)json_tree_read(text->data, text->len, &tree, NULL);
+    }
+    n = json_tree_member(json_tree_root(tree), field);
+    if (n != NULL && n->kind != JSON_NULL) {
+        s.hidden = why_hidden(rules, n);
+        s.in_content = s.hidden == NULL;
+        s.value = s.in_content ? mem_strdup(n->text) : NULL;
+    }
+    json_tree_free(tree);
+    return s;
+}
