@@ -386,7 +386,7 @@ lint: deps ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.
 	$(Q)tests/rooms.py base crypto erasure net node object meta cluster store edge-agent gateway
 	$(Q)cppcheck --quiet --std=c11 --enable=warning,performance,portability \
 	    --inline-suppr --error-exitcode=1 --suppress=missingIncludeSystem \
-	    --suppress=unknownMacro --suppress=varFuncNullUB -I. -D_GNU_SOURCE \
+	    --suppress=unknownMacro --suppress=varFuncNullUB -I. -D_GNU_SOURCE -DCPPCHECK \
 	    -DGODWIT_VERSION='""' -DGODWIT_COMMIT='""' -j2 $(FOLDERS)
 
 format: ## reformat all C files
