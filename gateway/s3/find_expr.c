@@ -1,6 +1,7 @@
 #include "gateway/s3/find_expr.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,6 +25,7 @@ struct node {
     char *text;     /* EQ and NE of texts */
     uint64_t count; /* bytes or milliseconds */
     double number;  /* LT to GE of texts */
+    bool is_time;   /* LT to GE of texts: @count, instead of @number */
     struct pattern pattern;
 };
 
@@ -218,16 +220,42 @@ static bool parse_number(const char *s, double *out)
     return *end == '\0';
 }
 
+/* Reads "+02:00" or "-09:30" as the milliseconds east of UTC. */
+static bool parse_offset(const char *s, int64_t *east_ms)
+{
+    char clock[TEXT_TIME_MAX];
+    uint64_t ms;
+
+    snprintf(clock, sizeof clock, "1970-01-01T%.5s:00Z", s + 1);
+    if ((s[0] != '+' && s[0] != '-') || !text_parse_iso8601(clock, &ms)) {
+        return false;
+    }
+    *east_ms = s[0] == '-' ? -(int64_t)ms : (int64_t)ms;
+    return true;
+}
+
+/* Reads a day, which begins at midnight UTC, or a time of RFC 3339. */
 static bool parse_time(const char *s, uint64_t *out)
 {
-    char full[TEXT_TIME_MAX];
+    size_t len = strlen(s), offset_len = strlen("+02:00");
+    int64_t east_ms = 0;
+    char utc[64];
 
-    if (strlen(s) != strlen("2026-01-01")) {
+    if (len < strlen("2026-01-01") || len >= sizeof utc) {
+        return false;
+    }
+    if (len == strlen("2026-01-01")) {
+        snprintf(utc, sizeof utc, "%.10sT00:00:00Z", s);
+    } else if (parse_offset(s + len - offset_len, &east_ms)) {
+        snprintf(utc, sizeof utc, "%.*sZ", (int)(len - offset_len), s);
+    } else {
         return text_parse_iso8601(s, out);
     }
-    memcpy(full, s, 10);
-    memcpy(full + 10, "T00:00:00Z", 11);
-    return text_parse_iso8601(full, out);
+    if (!text_parse_iso8601(utc, out) || (int64_t)*out < east_ms) {
+        return false;
+    }
+    *out = (uint64_t)((int64_t)*out - east_ms);
+    return true;
 }
 
 /* What was modified before a time is older than that. */
@@ -256,7 +284,10 @@ static int take_text(struct reader *r, struct node *n, const char *value)
         n->text = mem_strdup(value);
         return 0;
     }
-    return parse_number(value, &n->number) ? 0 : complain(r, "a number");
+    n->is_time = parse_time(value, &n->count);
+    return n->is_time || parse_number(value, &n->number)
+               ? 0
+               : complain(r, "a number or a time such as 2026-01-31T08:00:00Z");
 }
 
 /* The operator is the token: does the field go by it? */
@@ -494,6 +525,7 @@ static bool in_order(enum relation op, int sign)
 
 static bool text_holds(const struct node *n, const char *text)
 {
+    uint64_t ms;
     double v;
 
     if (text == NULL) {
@@ -509,6 +541,10 @@ static bool text_holds(const struct node *n, const char *text)
             return pattern_match(&n->pattern, text, strlen(text), NULL, NULL,
                                  NULL);
         default:
+            if (n->is_time) {
+                return parse_time(text, &ms) &&
+                       in_order(n->op, (ms > n->count) - (ms < n->count));
+            }
             return parse_number(text, &v) &&
                    in_order(n->op, (v > n->number) - (v < n->number));
     }

@@ -28,7 +28,10 @@ static const char *text_of(void *arg, enum find_field field, const char *name)
     } has[] = {{FIND_TAG, "project", "apollo"},
                {FIND_TAG, "cost centre", "12"},
                {FIND_META, "camera", "nikon z6"},
-               {FIND_META, "celsius", "-3.5"}};
+               {FIND_META, "celsius", "-3.5"},
+               {FIND_META, "first", "2026-06-15T12:00:00.120Z"},
+               {FIND_META, "local", "2026-06-15T01:00:00.123456+02:00"},
+               {FIND_TAG, "due", "2026-07-01"}};
 
     (void)arg;
     if (field == FIND_TYPE) {
@@ -72,6 +75,13 @@ static void an_object_is_judged(void **state)
         {false, "size != 1MiB"},
         {true, "modified > 2026-01-01 and modified <= 2026-06-15T12:00:00Z"},
         {false, "modified < 2026-06-15"},
+        {true, "meta.first > 2026-06-15T12:00:00Z and meta.first < 2026-06-16"},
+        {true, "meta.first >= 2026-06-15T02:30:00.120-09:30"},
+        {false, "meta.first > 2026-06-15T02:30:00.120-09:30"},
+        {true, "meta.local < 2026-06-15 and meta.local > 2026-06-14T23:00:00Z"},
+        {true, "tag.due <= 2026-07-01 and tag.due > 2026-06-30T23:59:59Z"},
+        {false, "meta.celsius < 2026-01-01 or meta.camera >= 2026-01-01"},
+        {false, "meta.first > 2025 or meta.missing < 2026-01-01"},
         {true, "age > 30d"},
         {false, "age < 30d"},
         {true, "key = album/cat.jpg"},
@@ -143,7 +153,8 @@ static void a_mistake_is_told_with_its_column(void **state)
         {"tag. = 1",
          "column 1: the name of a tag or of metadata expected, not "
          "tag."},
-        {"tag.n > many", "column 9: a number expected, not many"},
+        {"tag.n > many", "column 9: a number or a time such as 2026-01-31T08:00:00Z expected, not many"},
+        {"tag.n > 2026-02-30", "column 9: a number or a time such as 2026-01-31T08:00:00Z expected, not 2026-02-30"},
         {"key = \xff", "the expression must be at most 4096 bytes of UTF-8"},
     };
 
