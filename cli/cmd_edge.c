@@ -12,9 +12,6 @@
 #include "cli/edge_groups.h"
 #include "cli/edge_update.h"
 #include "cli/table.h"
-#include "cli/unseal.h"
-#include "crypto/pki.h"
-#include "crypto/seal_name.h"
 #include "fleet/edge_policy.h"
 
 #define PAGE_TEXT "1000"
@@ -33,16 +30,16 @@ static const struct config_row table[] = {
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
         "enroll, group: encrypt for this public key, so that no server can "
         "read the objects. `godwit identity create` makes a key pair. Required "
-        "except with --seal cluster."),
+        "except with --seal cluster. Give a second one as a spare: without a key, the objects are lost."),
     ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
         "enroll, group: who can decrypt the objects. With \"end-to-end\" or "
         "\"age\", only the owners of the --recipient keys can; \"age\" stores "
         "standard age files. With \"cluster\", the servers decrypt the objects "
         "for any user with read permission."),
     ROW("names", STRING, names, NULL, 0, 0, "FILE",
-        "enroll: also encrypt the names of objects. To list the names in plain "
+        "enroll, group: also encrypt the names of objects. To list the names in plain "
         "text, you need the identity (private key) in FILE; see godwit ls "
-        "--names."),
+        "--names. If a group has this option, each enroll --group needs it too."),
     ROW("read", BOOL, read, NULL, 0, 0, NULL,
         "enroll, group: let a device read the objects below its prefix."),
     ROW("expires", DURATION, expires_ms, "1h", 1000,
@@ -80,34 +77,6 @@ static const struct config_row table[] = {
 
 /* ---- enroll ---- */
 
-/* What its keys begin with, as the store is to see it. */
-static int read_prefix(const struct edge_options *o, const char *name,
-                       char **out, struct err *err)
-{
-    char *prefix =
-        o->prefix != NULL ? mem_strdup(o->prefix) : mem_printf("%s/", name);
-    size_t len = strlen(prefix);
-    struct seal_names names;
-    int rc = 0;
-
-    *out = prefix;
-    if (o->names == NULL) {
-        return 0;
-    }
-    if (len > 0 && prefix[len - 1] != '/') {
-        rc = err_set(err, ERR_BAD_INPUT, "--names: the prefix must end in '/'");
-    }
-    if (rc == 0) {
-        rc = unseal_read_names(o->names, &names, err);
-    }
-    if (rc == 0) {
-        rc = unseal_name(&names, prefix, out, err);
-        mem_wipe(&names, sizeof names);
-    }
-    free(prefix);
-    return rc;
-}
-
 static void put_enrolment(struct buf *b, const struct edge_options *o,
                           const char *name, const char *prefix)
 {
@@ -117,6 +86,8 @@ static void put_enrolment(struct buf *b, const struct edge_options *o,
     json_write_u64(&w, "expires_ms", o->expires_ms);
     if (o->bucket != NULL) {
         edge_put_terms(o, prefix, &w);
+    } else {
+        cli_write_texts(&w, STRINGS("sealed_prefix", prefix));
     }
     json_write_finish(&w);
 }
@@ -124,7 +95,7 @@ static void put_enrolment(struct buf *b, const struct edge_options *o,
 /* Returns true if an option that a group's defaults would replace was given. */
 static bool has_terms(const struct edge_options *o)
 {
-    return o->bucket != NULL || o->prefix != NULL || o->names != NULL ||
+    return o->bucket != NULL || o->prefix != NULL ||
            o->recipient.count > 0 || o->read ||
            strcmp(o->seal, "end-to-end") != 0;
 }
@@ -139,26 +110,6 @@ static void print_next(const struct edge_options *o, const char *code)
         "CODE\n\nThe code, valid for one device and %llu minutes:\n%s\n",
         endpoint, (unsigned long long)(o->expires_ms + 59999) / 60000, code);
     free(endpoint);
-}
-
-/* The server's code, and behind it what the server does not know. */
-static int add_names(const struct edge_options *o, char **code, struct err *err)
-{
-    uint8_t key[SEAL_NAMES_KEY];
-    char text[PKI_NAMES_TEXT];
-    int rc = o->names != NULL ? unseal_read_names_key(o->names, key, err) : 0;
-
-    if (rc == 0 && o->names != NULL) {
-        char *whole;
-        pki_names_format(key, text);
-        whole = mem_printf("%s.%s", *code, text);
-        mem_wipe(*code, strlen(*code));
-        free(*code);
-        *code = whole;
-        mem_wipe(key, sizeof key);
-        mem_wipe(text, sizeof text);
-    }
-    return rc;
 }
 
 static int enroll(const struct edge_options *o, const char *name,
@@ -179,22 +130,19 @@ static int enroll(const struct edge_options *o, const char *name,
                        "--limit applies only to a group's enrolment code: omit "
                        "the device's name");
     }
-    if (o->names != NULL && o->common.json) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "--names cannot be used with --json: the enrolment code in the "
-            "server's JSON would not include the key for sealing object names");
-    }
-    rc = read_prefix(o, name, &prefix, err);
+    rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err) : edge_group_prefix(o, name, &prefix, err);
     if (rc != 0) {
         return rc;
     }
     put_enrolment(&body, o, name, prefix);
     free(prefix);
     rc = cli_post(&o->common, "/-/devices", NULL, &body, &a, err);
+    if (rc == 0) {
+        edge_recommend_spare(o);
+    }
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
-        char *code = mem_strdup(answer_text(a.root, "code"));
-        rc = add_names(o, &code, err);
+        char *code = NULL;
+        rc = edge_code(o, &a, &code, err);
         if (rc == 0 && answer_bool(a.root, "enrolled?")) {
             fprintf(stderr,
                     "%s is enrolled already, and has the new rights from now "
@@ -205,8 +153,7 @@ static int enroll(const struct edge_options *o, const char *name,
         if (rc == 0) {
             print_next(o, code);
         }
-        mem_wipe(code, strlen(code));
-        free(code);
+        edge_code_free(code);
     }
     buf_free(&body);
     answer_free(&a);
@@ -618,6 +565,12 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct edge_options *o = options;
     const char *verb = argv[1];
 
+    if (o->names != NULL && o->common.json && strcmp(verb, "enroll") == 0) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--names cannot be used with --json: the enrolment code in the "
+            "server's JSON would not include the key for sealing object names");
+    }
     if (strcmp(verb, "policy") == 0) {
         return act_policy(o, rest, argv, err);
     }

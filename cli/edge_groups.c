@@ -10,8 +10,82 @@
 #include "base/text.h"
 #include "cli/answer.h"
 #include "cli/table.h"
+#include "cli/unseal.h"
+#include "crypto/pki.h"
 
 #define GROUPS "/-/devices/groups"
+
+int edge_prefix(const struct edge_options *o, const char *name,
+                       char **out, struct err *err)
+{
+    char *prefix =
+        o->prefix != NULL ? mem_strdup(o->prefix) : mem_printf("%s/", name);
+    size_t len = strlen(prefix);
+    struct seal_names names;
+    int rc = 0;
+
+    *out = prefix;
+    if (o->names == NULL) {
+        return 0;
+    }
+    if (len > 0 && prefix[len - 1] != '/') {
+        rc = err_set(err, ERR_BAD_INPUT, "--names: the prefix must end in '/'");
+    }
+    if (rc == 0) {
+        rc = unseal_read_names(o->names, &names, err);
+    }
+    if (rc == 0) {
+        rc = unseal_name(&names, prefix, out, err);
+        mem_wipe(&names, sizeof names);
+    }
+    free(prefix);
+    return rc;
+}
+
+int edge_code(const struct edge_options *o, const struct answer *a, char **out,
+              struct err *err)
+{
+    const char *code = answer_text(a->root, "code");
+    uint8_t key[SEAL_NAMES_KEY];
+    char text[PKI_NAMES_TEXT];
+    int rc;
+
+    if (o->names == NULL) {
+        *out = mem_strdup(code);
+        return 0;
+    }
+    rc = unseal_read_names_key(o->names, key, err);
+    if (rc == 0) {
+        pki_names_format(key, text);
+        *out = mem_printf("%s.%s", code, text);
+        mem_wipe(key, sizeof key);
+        mem_wipe(text, sizeof text);
+    }
+    return rc;
+}
+
+void edge_code_free(char *code)
+{
+    if (code != NULL) {
+        mem_wipe(code, strlen(code));
+        free(code);
+    }
+}
+
+void edge_recommend_spare(const struct edge_options *o)
+{
+    for (size_t i = 1; i < o->recipient.count; i++) {
+        if (!text_ieq(o->recipient.items[i], o->recipient.items[0])) {
+            return;
+        }
+    }
+    if (o->recipient.count > 0) {
+        fputs("Only one key will open these objects. If it is lost, they are "
+              "lost too. Make a spare with godwit identity create, keep it "
+              "elsewhere, and repeat this command with a second --recipient.\n",
+              stderr);
+    }
+}
 
 void edge_put_terms(const struct edge_options *o, const char *prefix,
                     struct json_writer *w)
@@ -40,19 +114,89 @@ int edge_group_put(const struct edge_options *o, const char *name,
                        "--bucket is required: the bucket that the group's "
                        "devices deliver to");
     }
-    prefix =
-        o->prefix != NULL ? mem_strdup(o->prefix) : mem_printf("%s/", name);
+    rc = edge_prefix(o, name, &prefix, err);
+    if (rc != 0) {
+        return rc;
+    }
     w = json_write_start(&body);
     json_write_text(&w, "name", name);
     edge_put_terms(o, prefix, &w);
     json_write_finish(&w);
     rc = cli_post(&o->common, GROUPS, NULL, &body, NULL, err);
     if (rc == 0) {
-        printf("New devices of %s deliver to s3://%s/%sDEVICE/\n", name,
-               o->bucket, prefix);
+        edge_recommend_spare(o);
+        printf("New devices of %s deliver to s3://%s/%s%sDEVICE/%s\n", name,
+               o->bucket, o->prefix != NULL ? o->prefix : name,
+               o->prefix != NULL ? "" : "/",
+               o->names != NULL ? ", with sealed names" : "");
     }
     free(prefix);
     buf_free(&body);
+    return rc;
+}
+
+/* @group is the group as the server shows it. */
+static int seal_folder(const struct edge_options *o,
+                       const struct json_node *group, const char *device,
+                       char **out, struct err *err)
+{
+    const char *sealed = answer_text(group, "defaults.prefix");
+    struct seal_names names;
+    struct buf plain = {0};
+    int rc;
+
+    if (!answer_bool(group, "defaults.names?")) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--names: the group %s does not seal names; set that "
+                       "with godwit edge group",
+                       o->group);
+    }
+    rc = unseal_read_names(o->names, &names, err);
+    if (rc == 0 &&
+        seal_name_open(&names, sealed, strlen(sealed), &plain, NULL) != 0) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--names: the group %s seals names with another key than "
+                     "that of %s",
+                     o->group, o->names);
+    }
+    if (rc == 0) {
+        buf_printf(&plain, "%s/", device);
+        rc = unseal_name(&names, (const char *)plain.data, out, err);
+    }
+    mem_wipe(&names, sizeof names);
+    buf_free(&plain);
+    return rc;
+}
+
+/* Finds the group that --group names in the new answer @a. */
+static int find_group(const struct edge_options *o, struct answer *a,
+                      const struct json_node **out, struct err *err)
+{
+    int rc = cli_ask(&o->common, "GET", GROUPS, NULL, a, err);
+
+    *out = rc == 0 ? answer_find(a->root, "groups", "name", o->group) : NULL;
+    if (rc == 0 && *out == NULL) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such group", o->group);
+    }
+    return rc;
+}
+
+int edge_group_prefix(const struct edge_options *o, const char *device,
+                      char **out, struct err *err)
+{
+    const struct json_node *group;
+    struct answer a = {0};
+    int rc;
+
+    if (o->names == NULL) {
+        *out = NULL;
+        return 0;
+    }
+    rc = find_group(o, &a, &group, err);
+    if (rc == 0) {
+        rc = seal_folder(o, group, device, out, err);
+    }
+    answer_free(&a);
     return rc;
 }
 
@@ -73,7 +217,8 @@ int edge_group_code(const struct edge_options *o, struct err *err)
 {
     char expires[24];
     const char *const pairs[] = {"name",       o->group, "limit", o->limit,
-                                 "expires_ms", expires,  NULL};
+                                 "expires_ms", expires, "names", o->names != NULL ? "true" : NULL,  NULL};
+    char *prefix = NULL, *code = NULL;
     struct answer a = {0};
     uint64_t limit;
     int rc;
@@ -85,14 +230,20 @@ int edge_group_code(const struct edge_options *o, struct err *err)
     }
     snprintf(expires, sizeof expires, "%llu",
              (unsigned long long)o->expires_ms);
-    rc = cli_ask(&o->common, "POST", GROUPS "/code", pairs, &a, err);
+    /* A code with the wrong key for names would replace one that works. */
+    rc = edge_group_prefix(o, "", &prefix, err);
+    free(prefix);
+    if (rc == 0) {
+        rc = cli_ask(&o->common, "POST", GROUPS "/code", pairs, &a, err);
+    }
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         if (limit == 0) {
             printf("%s now has no valid enrolment code\n", o->group);
-        } else {
-            print_code(o, answer_text(a.root, "code"));
+        } else if ((rc = edge_code(o, &a, &code, err)) == 0) {
+            print_code(o, code);
         }
     }
+    edge_code_free(code);
     answer_free(&a);
     return rc;
 }
@@ -128,16 +279,12 @@ int edge_groups_list(const struct edge_options *o, struct err *err)
 
 int edge_group_show_policy(const struct edge_options *o, struct err *err)
 {
+    const struct json_node *group;
     struct answer a = {0};
-    int rc = cli_ask(&o->common, "GET", GROUPS, NULL, &a, err);
-    const struct json_node *g =
-        rc == 0 ? answer_find(a.root, "groups", "name", o->group) : NULL;
+    int rc = find_group(o, &a, &group, err);
 
-    if (g != NULL) {
-        answer_print_raw(answer_at(g, "policy"));
-    } else if (rc == 0) {
-        rc =
-            err_set(err, ERR_NOT_FOUND, "%s: there is no such group", o->group);
+    if (rc == 0) {
+        answer_print_raw(answer_at(group, "policy"));
     }
     answer_free(&a);
     return rc;

@@ -11,6 +11,7 @@
 
 #include "cli/cli.h"
 
+struct answer;
 struct err;
 struct json_writer;
 
@@ -24,6 +25,23 @@ struct edge_options {
     char *set, *group, *limit;
     char *key, *version, *output, *release, *share;
 };
+
+/* Gets the prefix that the options give the device or group @name, as the store
+ * is to see it. The caller frees it. */
+int edge_prefix(const struct edge_options *o, const char *name, char **out,
+                struct err *err);
+/* Gets the sealed prefix of @device in the group that --group names, or NULL
+ * without --names. The caller frees it. Returns ERR_BAD_INPUT unless the group
+ * seals names with the key of --names. */
+int edge_group_prefix(const struct edge_options *o, const char *device,
+                      char **out, struct err *err);
+/* Gets the enrolment code in @a, followed by the key of --names, which the
+ * server never sees. edge_code_free wipes it, and accepts NULL. */
+int edge_code(const struct edge_options *o, const struct answer *a, char **out,
+              struct err *err);
+void edge_code_free(char *code);
+/* Warns on standard error if the options name only one recipient. */
+void edge_recommend_spare(const struct edge_options *o);
 
 /* Writes the members for the bucket, @prefix and the sealing options. */
 void edge_put_terms(const struct edge_options *o, const char *prefix,

@@ -1460,6 +1460,7 @@ paths:
               properties:
                 name: {type: string}
                 group: {type: string, description: "Without a bucket, the group's defaults apply"}
+                sealed_prefix: {type: string, description: "With the defaults of a group that seals names: the group's prefix, the device's sealed name and /"}
                 bucket: {type: string}
                 prefix: {type: string}
                 seal: {enum: [end-to-end, age, cluster]}
@@ -1570,6 +1571,7 @@ paths:
                 name: {type: string}
                 bucket: {type: string}
                 prefix: {type: string, description: "Must not be empty. Each device's name and / are added"}
+                names: {type: boolean, description: "Devices seal the names of objects. The prefix must then be sealed, and end in /"}
                 seal: {enum: [end-to-end, age, cluster]}
                 read: {type: boolean}
                 recipients: {type: array, maxItems: 7, items: {type: string, pattern: "^age1"}}
@@ -1593,6 +1595,7 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000000, default: 1}}
+        - {name: names, in: query, description: "Must be true if the group seals names, to say that the caller appends their key to the code", schema: {type: boolean}}
         - {name: expires_ms, in: query, description: "How long it is valid", schema: {type: integer}}
       responses:
         "200":

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/seal_key.h"
+#include "crypto/seal_name.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/device_id.h"
@@ -28,6 +29,7 @@ struct enrolment {
     size_t url_count;
     const struct proxy *proxy;
     const char *name; /* may be NULL */
+    struct buf sealed_prefix; /* empty, unless the gateway has asked for it */
     uint8_t pin[DEVICE_ID_CA_PIN];
     char secret[DEVICE_ID_SECRET_TEXT + 1];
     struct device_id id;
@@ -157,6 +159,9 @@ static int ask(struct enrolment *e, struct err *err)
         if (e->name != NULL) {
             json_write_text(&w, "name", e->name);
         }
+        if (e->sealed_prefix.len > 0) {
+            json_write_text(&w, "sealed_prefix", (char *)e->sealed_prefix.data);
+        }
         json_write_text(&w, "request", (char *)request.data);
         json_write_finish(&w);
         r.body = body.data;
@@ -176,6 +181,36 @@ static int ask(struct enrolment *e, struct err *err)
     return code;
 }
 
+/* In a group that seals names, the gateway answers 428 with the group's prefix
+ * and the device's name, and wants to be asked again with the device's prefix.
+ */
+static int ask_with_prefix(struct enrolment *e, struct err *err)
+{
+    struct json_tree *tree = device_id_parse((const char *)e->body.data);
+    const char *group = json_text_or(json_tree_root(tree), "group_prefix", "");
+    struct seal_names names;
+    struct buf plain = {0};
+    int code;
+
+    seal_names_init(e->id.names.data, &names);
+    code = seal_name_open(&names, group, strlen(group), &plain, NULL);
+    if (code != 0) {
+        code = err_set(err, ERR_DENIED,
+                       "the group seals names with another key than the one in "
+                       "the enrolment code: ask for a new code");
+    } else {
+        buf_printf(&plain, "%s/", json_text_or(json_tree_root(tree), "device", ""));
+        buf_clear(&e->sealed_prefix);
+        code = seal_name(&names, (char *)plain.data, plain.len, &e->sealed_prefix, err);
+        buf_char(&e->sealed_prefix, '\0');
+    }
+    mem_wipe(&names, sizeof names);
+    buf_free(&plain);
+    json_tree_free(tree);
+    buf_clear(&e->body);
+    return code == 0 ? ask(e, err) : code;
+}
+
 /* Steps 1 and 2, at the first gateway that answers. */
 static int ask_any(struct enrolment *e, struct err *err)
 {
@@ -188,8 +223,12 @@ static int ask_any(struct enrolment *e, struct err *err)
         e->url = e->urls[i];
         buf_clear(&e->id.ca);
         buf_clear(&e->body);
+        e->status = 0;
         code = find_ca(e, err);
         code = code == 0 ? ask(e, err) : code;
+        if (e->status == 428 && e->body.len > 0 && e->id.names.len == SEAL_NAMES_KEY) {
+            code = ask_with_prefix(e, err);
+        }
     }
     return code;
 }
@@ -323,6 +362,7 @@ int enroll(const struct enroll_options *o, struct buf *name, struct err *err)
         code = enroll_locked(&e, data, name, err);
     }
     device_id_free(&e.id);
+    buf_free(&e.sealed_prefix);
     buf_wipe(&e.body);
     mem_wipe(e.secret, sizeof e.secret);
     if (lock >= 0) {

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "crypto/digest.h"
 #include "crypto/pki.h"
+#include "crypto/seal_name.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/admin_devices.h"
 #include "gateway/edge/device_policy.h"
@@ -24,8 +25,26 @@
 #include "store/store.h"
 
 #define CODE_USES_MAX 1000000 /* more than one catalogue is meant to hold */
+#define FORMAT_NAMES 9 /* older programs would give devices a plain folder */
 
 /* ---- defaults ---- */
+
+static int check_names(struct store *store, const char *prefix, struct err *err)
+{
+    size_t len = strlen(prefix);
+
+    if (meta_format(store->meta) < FORMAT_NAMES) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "names: a group can seal names only when all servers "
+                       "have been upgraded");
+    }
+    if (prefix[len - 1] != '/' || !seal_name_formed(prefix, len)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "prefix: with names, it must be a sealed name that ends "
+                       "in '/'");
+    }
+    return 0;
+}
 
 static int read_group(struct store *store, const struct json_node *body,
                       const char **name, struct device_terms *t,
@@ -53,10 +72,7 @@ static int read_group(struct store *store, const struct json_node *body,
                     "prefix it could write to any folder of the bucket");
     }
     if (rc == 0 && t->names) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "names: a device group cannot use encrypted object names, "
-                     "because the server assigns each device its prefix and "
-                     "cannot encrypt that prefix");
+        rc = check_names(store, t->prefix, err);
     }
     return rc == 0 ? device_terms_check(store, t, err) : rc;
 }
@@ -94,6 +110,10 @@ int admin_device_group_code(struct request *r, struct err *err)
         return ADMIN_REPLIED;
     }
     rc = admin_device_group_find(r, request_param(r, "name"), &group, err);
+    if (rc == 0 && uses > 0 && device_group_seals_names(&group) &&
+        strcmp(request_param_text(r, "names"), "true") != 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "names: " DEVICE_GROUP_NEEDS_NAMES);
+    }
     rc = rc == 0 ? admin_device_code(r->store, &code, hash, err) : rc;
     if (rc == 0) {
         const struct command_device_group g = {

@@ -106,6 +106,7 @@ void admin_device_code_json(struct json_writer *w, const char *name,
 struct asked {
     const char *name;
     const char *group; /* NULL: as before */
+    const char *sealed_prefix; /* in a group that seals names; otherwise "" */
     uint64_t expires_ms;
     bool has_terms; /* otherwise the group's defaults apply */
     struct device_terms terms;
@@ -118,6 +119,8 @@ static int take_member(struct asked *a, const struct json_node *m,
         a->name = m->text;
     } else if (strcmp(m->name, "group") == 0 && m->kind == JSON_STRING) {
         a->group = m->text;
+    } else if (strcmp(m->name, "sealed_prefix") == 0 && m->kind == JSON_STRING) {
+        a->sealed_prefix = m->text;
     } else if (strcmp(m->name, "expires_ms") != 0 || m->kind != JSON_NUMBER ||
                !text_u64(m->text, &a->expires_ms) || a->expires_ms == 0 ||
                a->expires_ms > ADMIN_CODE_EXPIRES_MAX_MS) {
@@ -132,7 +135,7 @@ static int read_asked(struct store *store, const struct json_node *body,
 {
     int rc = 0;
 
-    *a = (struct asked){.name = "", .expires_ms = ADMIN_CODE_EXPIRES_MS};
+    *a = (struct asked){.name = "", .sealed_prefix = "", .expires_ms = ADMIN_CODE_EXPIRES_MS};
     device_terms_init(&a->terms);
     for (const struct json_node *m = body->first; m != NULL && rc == 0;
          m = m->next) {
@@ -142,6 +145,10 @@ static int read_asked(struct store *store, const struct json_node *body,
         rc = device_name_check("name", a->name, err);
     }
     a->has_terms = a->has_terms || a->group == NULL;
+    if (rc == 0 && a->has_terms && *a->sealed_prefix != '\0') {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "sealed_prefix: applies only with a group's defaults");
+    }
     return rc == 0 && a->has_terms ? device_terms_check(store, &a->terms, err)
                                    : rc;
 }
@@ -161,7 +168,7 @@ static int make_row(struct store *store, const struct asked *a,
                   store, &a->terms,
                   a->group != NULL ? a->group : json_text_or(old, "group", ""),
                   policy, row, err)
-            : device_row_of_group(store, group, a->name, policy, row, err);
+            : device_row_of_group(store, group, a->name, a->sealed_prefix, policy, row, err);
 
     json_tree_free(tree);
     return rc;

@@ -8,7 +8,9 @@
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "crypto/seal_key.h"
+#include "crypto/seal_name.h"
 #include "gateway/s3/edge_open.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/command_device.h"
@@ -16,6 +18,7 @@
 #include "store/store.h"
 
 #define RECIPIENTS_MAX 7 /* one more may be the device's own */
+#define RESOURCE "arn:aws:s3:::%s/%s*" /* a device's bucket and prefix */
 
 int device_name_check(const char *field, const char *name, struct err *err)
 {
@@ -182,6 +185,9 @@ void device_terms_put(const struct device_terms *t, struct buf *out)
     json_write_text(&w, "prefix", t->prefix);
     json_write_text(&w, "seal", t->seal);
     json_write_bool(&w, "read", t->may_read);
+    if (t->names) {
+        json_write_bool(&w, "names", true);
+    }
     put_recipients(t, "", &w);
     json_write_finish(&w);
 }
@@ -203,7 +209,7 @@ static void put_iam(const struct device_terms *t, struct buf *out)
         json_write_text(&w, NULL, "s3:GetObject");
     }
     json_write_end(&w);
-    json_write_textf(&w, "Resource", "arn:aws:s3:::%s/%s*", t->bucket,
+    json_write_textf(&w, "Resource", RESOURCE, t->bucket,
                      t->prefix);
     json_write_finish(&w);
 }
@@ -251,8 +257,50 @@ int device_row_make(struct store *store, const struct device_terms *t,
     return 0;
 }
 
+bool device_group_seals_names(const struct meta_device_group *g)
+{
+    struct json_tree *tree = json_tree_of(g->defaults);
+    const struct json_node *names = json_at(json_tree_root(tree), "names");
+    bool seals = names != NULL && names->kind == JSON_TRUE;
+
+    json_tree_free(tree);
+    return seals;
+}
+
+/* Without the key, only the form of @sealed can be checked. So a device could
+ * name the folder of another device, and gain the right to delete its objects.
+ */
+static int check_sealed_folder(struct store *store,
+                               const struct device_terms *t, const char *name,
+                               const char *sealed, struct err *err)
+{
+    size_t at = strlen(t->prefix), len = SEAL_NAME_LEN(strlen(name));
+    bool taken = false;
+    char *resource;
+    int rc;
+
+    if (*sealed == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "names: " DEVICE_GROUP_NEEDS_NAMES);
+    }
+    if (!text_starts(sealed, t->prefix) || strcspn(sealed + at, "/") != len ||
+        strcmp(sealed + at + len, "/") != 0 ||
+        !seal_name_formed(sealed + at, len)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "sealed_prefix: must be the group's prefix, the "
+                       "device's sealed name and '/'");
+    }
+    resource = mem_printf(RESOURCE, t->bucket, sealed);
+    rc = meta_device_other_has(store->meta, name, resource, &taken, err);
+    free(resource);
+    if (rc == 0 && taken) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "sealed_prefix: another device writes to this folder");
+    }
+    return rc;
+}
+
 int device_row_of_group(struct store *store, const struct meta_device_group *g,
-                        const char *name, const struct json_node *signed_policy,
+                        const char *name, const char *sealed, const struct json_node *signed_policy,
                         struct device_row *out, struct err *err)
 {
     struct json_tree *tree = NULL;
@@ -266,8 +314,14 @@ int device_row_of_group(struct store *store, const struct meta_device_group *g,
             rc = device_terms_take(&t, m, err);
         }
     }
+    if (rc == 0 && t.names) {
+        rc = check_sealed_folder(store, &t, name, sealed, err);
+    } else if (rc == 0 && *sealed != '\0') {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "sealed_prefix: the group does not seal names");
+    }
     if (rc == 0) {
-        char *prefix = mem_printf("%s%s/", t.prefix, name);
+        char *prefix = t.names ? mem_strdup(sealed) : mem_printf("%s%s/", t.prefix, name);
         t.prefix = prefix;
         rc = device_row_make(store, &t, g->name, signed_policy, out, err);
         free(prefix);

@@ -66,10 +66,19 @@ int device_row_make(struct store *store, const struct device_terms *t,
                     const char *group, const struct json_node *signed_policy,
                     struct device_row *out, struct err *err);
 /* The same by the defaults of @g. The device's prefix is the group's, followed
- * by @name and '/'. */
+ * by @name and '/'. If the group seals names, the server cannot compute that
+ * prefix, and @sealed must be its sealed form; otherwise @sealed must be "".
+ * Returns ERR_BAD_INPUT if @sealed is no folder of the group, or is another
+ * device's. */
 int device_row_of_group(struct store *store, const struct meta_device_group *g,
-                        const char *name, const struct json_node *signed_policy,
+                        const char *name, const char *sealed,
+                        const struct json_node *signed_policy,
                         struct device_row *out, struct err *err);
+
+bool device_group_seals_names(const struct meta_device_group *g);
+#define DEVICE_GROUP_NEEDS_NAMES                                         \
+    "the group seals the names of objects, so its enrolment codes need " \
+    "the key: give godwit edge enroll the option --names"
 
 /* How often a change is tried again because another change came first. */
 #define DEVICE_TRIES_MAX 64

@@ -38,6 +38,7 @@ struct asked {
     struct json_tree *tree;
     const char *code, *request;
     const char *name; /* for the code of a group; may be "" */
+    const char *sealed_prefix; /* likewise, if the group seals names */
     uint8_t code_hash[DIGEST_MAX];
     uint8_t key[PKI_FINGERPRINT]; /* of the request */
 };
@@ -78,6 +79,7 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
     a->code = json_text_or(json_tree_root(a->tree), "code", "");
     a->request = json_text_or(json_tree_root(a->tree), "request", "");
     a->name = json_text_or(json_tree_root(a->tree), "name", "");
+    a->sealed_prefix = json_text_or(json_tree_root(a->tree), "sealed_prefix", "");
     if (enrols && !read_code(r, a)) {
         return false;
     }
@@ -259,7 +261,7 @@ static int propose_join(struct request *r, const struct asked *a,
                         struct err *err)
 {
     struct device_row row = {{0}, {0}};
-    int rc = device_row_of_group(r->store, g, name, NULL, &row, err);
+    int rc = device_row_of_group(r->store, g, name, a->sealed_prefix, NULL, &row, err);
 
     if (rc == 0) {
         COMMAND(&r->command, DEVICE_JOIN, .name = bytes_of(name),
@@ -273,6 +275,24 @@ static int propose_join(struct request *r, const struct asked *a,
     return rc;
 }
 
+/* Only the device can seal the name of its folder, so it is told what to seal.
+ * An agent that cannot do that shows the error. */
+static void ask_for_prefix(struct request *r, const struct meta_device_group *g,
+                           const char *name)
+{
+    struct json_tree *defaults = json_tree_of(g->defaults);
+    struct json_writer w = json_write_start(&r->reply_body);
+
+    json_write_text(&w, "error",
+                    "the group seals the names of objects: copy the whole "
+                    "code, and use an agent newer than release 0.2.0");
+    json_write_text(&w, "group_prefix",
+                    json_text_or(json_tree_root(defaults), "prefix", ""));
+    json_write_text(&w, "device", name);
+    reply_json_finish(r, 428, &w);
+    json_tree_free(defaults);
+}
+
 static void join(struct request *r, const struct asked *a,
                  const struct meta_device_group *g)
 {
@@ -283,6 +303,10 @@ static void join(struct request *r, const struct asked *a,
 
     if (g->code_expires_ms <= r->time_ms) {
         answer_again(r, a, EXPIRED);
+        return;
+    }
+    if (rc == 0 && *a->sealed_prefix == '\0' && device_group_seals_names(g)) {
+        ask_for_prefix(r, g, name);
         return;
     }
     if (rc == 0) {

@@ -105,6 +105,18 @@ int meta_device_code(struct meta *m, const uint8_t code_hash[META_CODE_HASH],
     return query_close(&q);
 }
 
+int meta_device_other_has(struct meta *m, const char *name, const char *text,
+                          bool *found, struct err *err)
+{
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT 1 FROM device WHERE name <> ?1 AND instr(policy, ?2)",
+            TEXT(bytes_of(name)), BLOB(bytes_of(text))));
+
+    *found = query_next(&q);
+    return query_close(&q);
+}
+
 static void device_drop(void *row)
 {
     meta_device_free(row);
