@@ -59,7 +59,8 @@ int cli_server_options(int argc, char **argv, struct server_options *o,
     X(share) X(explain) X(account) X(user) X(access) X(key) X(group) X(kms)   \
     X(event) X(erase) X(receipt) X(audit) X(edge) X(token) X(node) X(drive)   \
     X(catalogue) X(bucket) X(clock) X(cluster) X(job) X(identity) X(seal)     \
-    X(open_command) X(verify) X(bench) X(simulate) X(policy) X(remote)        \
+    X(open_command) X(reseal)                                                 \
+    X(verify) X(bench) X(simulate) X(policy) X(remote)                        \
     X(link) X(site) X(move) X(provider) X(usage_command) X(limit) X(class)
 /* clang-format on */
 

@@ -30,16 +30,19 @@ static const struct config_row table[] = {
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
         "enroll, group: encrypt for this public key, so that no server can "
         "read the objects. `godwit identity create` makes a key pair. Required "
-        "except with --seal cluster. Give a second one as a spare: without a key, the objects are lost."),
+        "except with --seal cluster. Give a second one as a spare: without a "
+        "key, the objects are lost."),
     ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
         "enroll, group: who can decrypt the objects. With \"end-to-end\" or "
         "\"age\", only the owners of the --recipient keys can; \"age\" stores "
         "standard age files. With \"cluster\", the servers decrypt the objects "
         "for any user with read permission."),
     ROW("names", STRING, names, NULL, 0, 0, "FILE",
-        "enroll, group: also encrypt the names of objects. To list the names in plain "
+        "enroll, group: also encrypt the names of objects. To list the names "
+        "in plain "
         "text, you need the identity (private key) in FILE; see godwit ls "
-        "--names. If a group has this option, each enroll --group needs it too."),
+        "--names. If a group has this option, each enroll --group needs it "
+        "too."),
     ROW("read", BOOL, read, NULL, 0, 0, NULL,
         "enroll, group: let a device read the objects below its prefix."),
     ROW("expires", DURATION, expires_ms, "1h", 1000,
@@ -95,9 +98,8 @@ static void put_enrolment(struct buf *b, const struct edge_options *o,
 /* Returns true if an option that a group's defaults would replace was given. */
 static bool has_terms(const struct edge_options *o)
 {
-    return o->bucket != NULL || o->prefix != NULL ||
-           o->recipient.count > 0 || o->read ||
-           strcmp(o->seal, "end-to-end") != 0;
+    return o->bucket != NULL || o->prefix != NULL || o->recipient.count > 0 ||
+           o->read || strcmp(o->seal, "end-to-end") != 0;
 }
 
 /* Where devices reach the server, as far as is known here. */
@@ -130,7 +132,8 @@ static int enroll(const struct edge_options *o, const char *name,
                        "--limit applies only to a group's enrolment code: omit "
                        "the device's name");
     }
-    rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err) : edge_group_prefix(o, name, &prefix, err);
+    rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err)
+                           : edge_group_prefix(o, name, &prefix, err);
     if (rc != 0) {
         return rc;
     }

@@ -119,7 +119,8 @@ const struct cli_command cli_find = {
     "tag exists. A comparison with a missing tag is false, so 'not tag.x = 1' "
     "also finds objects without the tag x. Quote text that contains spaces. "
     "Write sizes as 4096 or 1MiB, times as 2026-01-31 or 2026-01-31T08:00:00Z "
-    "(UTC, unless they end in an offset such as +02:00), and ages as 24h or 7d. "
+    "(UTC, unless they end in an offset such as +02:00), and ages as 24h or "
+    "7d. "
     "With < <= > >=, a tag or metadata is compared as a number or as a time, "
     "whichever the expression gives; a value of another kind does not match.",
     table,

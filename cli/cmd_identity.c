@@ -124,7 +124,8 @@ const struct cli_command cli_identity = {
     "With --output, it writes the identity to a file with mode 0600 and prints "
     "its recipient (the public key, age1...). Use the recipient with godwit "
     "seal, with age, or when you enrol devices. Keep the file: without it, "
-    "nobody can open what was sealed. So also seal to a spare identity, and keep that one elsewhere. show FILE prints the recipients of the "
+    "nobody can open what was sealed. So also seal to a spare identity, and "
+    "keep that one elsewhere. show FILE prints the recipients of the "
     "identities in FILE.",
     table,
     CLI_ACT(act, struct options, 1, 2),

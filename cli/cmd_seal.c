@@ -115,24 +115,6 @@ static int algorithm_of(const char *name, enum prim_algorithm *out,
     return 0;
 }
 
-static int recipients_of(const struct config_list *list,
-                         struct seal_recipient out[SEAL_RECIPIENTS_MAX],
-                         struct err *err)
-{
-    if (list->count < 1 || list->count > SEAL_RECIPIENTS_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "give from 1 to %d --recipient options",
-                       SEAL_RECIPIENTS_MAX);
-    }
-    for (size_t i = 0; i < list->count; i++) {
-        int rc = seal_recipient_parse(list->items[i], &out[i], err);
-        if (rc != 0) {
-            return err_wrap(err, rc, "--recipient %s", list->items[i]);
-        }
-    }
-    return 0;
-}
-
 /* A segment of its own for each file: its link 0. */
 static int begin_envelope(struct sealing *s, const struct seal_recipient *to,
                           size_t count, enum prim_algorithm algorithm,
@@ -164,7 +146,7 @@ static int begin(struct sealing *s, const struct seal_options *o,
 {
     struct seal_recipient to[SEAL_RECIPIENTS_MAX];
     enum prim_algorithm algorithm = PRIM_AES_256_GCM;
-    int rc = recipients_of(&o->recipients, to, err);
+    int rc = unseal_read_recipients(&o->recipients, to, err);
 
     if (rc == 0) {
         rc = algorithm_of(o->algorithm, &algorithm, err);

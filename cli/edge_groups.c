@@ -15,8 +15,8 @@
 
 #define GROUPS "/-/devices/groups"
 
-int edge_prefix(const struct edge_options *o, const char *name,
-                       char **out, struct err *err)
+int edge_prefix(const struct edge_options *o, const char *name, char **out,
+                struct err *err)
 {
     char *prefix =
         o->prefix != NULL ? mem_strdup(o->prefix) : mem_printf("%s/", name);
@@ -80,10 +80,7 @@ void edge_recommend_spare(const struct edge_options *o)
         }
     }
     if (o->recipient.count > 0) {
-        fputs("Only one key will open these objects. If it is lost, they are "
-              "lost too. Make a spare with godwit identity create, keep it "
-              "elsewhere, and repeat this command with a second --recipient.\n",
-              stderr);
+        fputs(UNSEAL_SPARE_ADVICE, stderr);
     }
 }
 
@@ -176,7 +173,8 @@ static int find_group(const struct edge_options *o, struct answer *a,
 
     *out = rc == 0 ? answer_find(a->root, "groups", "name", o->group) : NULL;
     if (rc == 0 && *out == NULL) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such group", o->group);
+        rc =
+            err_set(err, ERR_NOT_FOUND, "%s: there is no such group", o->group);
     }
     return rc;
 }
@@ -216,8 +214,10 @@ static void print_code(const struct edge_options *o, const char *code)
 int edge_group_code(const struct edge_options *o, struct err *err)
 {
     char expires[24];
-    const char *const pairs[] = {"name",       o->group, "limit", o->limit,
-                                 "expires_ms", expires, "names", o->names != NULL ? "true" : NULL,  NULL};
+    const char *const pairs[] = {
+        "name",       o->group, "limit", o->limit,
+        "expires_ms", expires,  "names", o->names != NULL ? "true" : NULL,
+        NULL};
     char *prefix = NULL, *code = NULL;
     struct answer a = {0};
     uint64_t limit;

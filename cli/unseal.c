@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/config.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text_file.h"
@@ -99,6 +100,24 @@ void unseal_identities_free(struct unseal_identities *i)
         free(i->items);
     }
     *i = (struct unseal_identities){NULL, 0};
+}
+
+int unseal_read_recipients(const struct config_list *list,
+                           struct seal_recipient out[SEAL_RECIPIENTS_MAX],
+                           struct err *err)
+{
+    if (list->count < 1 || list->count > SEAL_RECIPIENTS_MAX) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "give from 1 to %d --recipient options",
+                       SEAL_RECIPIENTS_MAX);
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        int rc = seal_recipient_parse(list->items[i], &out[i], err);
+        if (rc != 0) {
+            return err_wrap(err, rc, "--recipient %s", list->items[i]);
+        }
+    }
+    return 0;
 }
 
 int unseal_read_names_key(const char *path, uint8_t key[SEAL_NAMES_KEY],

@@ -14,8 +14,10 @@
 
 #include <stddef.h>
 
+#include "crypto/seal_key.h"
 #include "crypto/seal_name.h"
 
+struct config_list;
 struct err;
 struct seal_identity;
 struct seal_names;
@@ -32,6 +34,17 @@ struct unseal_identities {
 int unseal_read_identities(const char *path, struct unseal_identities *out,
                            struct err *err);
 void unseal_identities_free(struct unseal_identities *i); /* wipes */
+
+/* Parses the values of --recipient. Returns ERR_BAD_INPUT if there are none or
+ * too many, or if one is invalid. */
+int unseal_read_recipients(const struct config_list *list,
+                           struct seal_recipient out[SEAL_RECIPIENTS_MAX],
+                           struct err *err);
+/* What a command says when it is given only one recipient. */
+#define UNSEAL_SPARE_ADVICE                                                  \
+    "Only one key will open these objects. If it is lost, they are lost "    \
+    "too. Make a spare with godwit identity create, keep it elsewhere, and " \
+    "repeat this command with a second --recipient.\n"
 
 /* The same, not yet made ready: what a device is given. */
 int unseal_read_names_key(const char *path, uint8_t key[SEAL_NAMES_KEY],

@@ -28,7 +28,7 @@ struct enrolment {
     struct uplink_url urls[UPLINK_URLS_MAX];
     size_t url_count;
     const struct proxy *proxy;
-    const char *name; /* may be NULL */
+    const char *name;         /* may be NULL */
     struct buf sealed_prefix; /* empty, unless the gateway has asked for it */
     uint8_t pin[DEVICE_ID_CA_PIN];
     char secret[DEVICE_ID_SECRET_TEXT + 1];
@@ -199,9 +199,11 @@ static int ask_with_prefix(struct enrolment *e, struct err *err)
                        "the group seals names with another key than the one in "
                        "the enrolment code: ask for a new code");
     } else {
-        buf_printf(&plain, "%s/", json_text_or(json_tree_root(tree), "device", ""));
+        buf_printf(&plain, "%s/",
+                   json_text_or(json_tree_root(tree), "device", ""));
         buf_clear(&e->sealed_prefix);
-        code = seal_name(&names, (char *)plain.data, plain.len, &e->sealed_prefix, err);
+        code = seal_name(&names, (char *)plain.data, plain.len,
+                         &e->sealed_prefix, err);
         buf_char(&e->sealed_prefix, '\0');
     }
     mem_wipe(&names, sizeof names);
@@ -226,7 +228,8 @@ static int ask_any(struct enrolment *e, struct err *err)
         e->status = 0;
         code = find_ca(e, err);
         code = code == 0 ? ask(e, err) : code;
-        if (e->status == 428 && e->body.len > 0 && e->id.names.len == SEAL_NAMES_KEY) {
+        if (e->status == 428 && e->body.len > 0 &&
+            e->id.names.len == SEAL_NAMES_KEY) {
             code = ask_with_prefix(e, err);
         }
     }

@@ -81,6 +81,7 @@
       "s3:GetObjectVersionAttributes")                                         \
     X(RestoreObject, "s3:RestoreObject", NULL)                                 \
     X(Replica, "s3:ReplicateObject", NULL)                                     \
+    X(Reseal, "s3:ReplicateObject", NULL)                                      \
     X(DeleteObject, "s3:DeleteObject", "s3:DeleteObjectVersion")               \
     X(GetObjectTagging, "s3:GetObjectTagging", "s3:GetObjectVersionTagging")   \
     X(PutObjectTagging, "s3:PutObjectTagging", "s3:PutObjectVersionTagging")   \

@@ -105,7 +105,7 @@ void admin_device_code_json(struct json_writer *w, const char *name,
 
 struct asked {
     const char *name;
-    const char *group; /* NULL: as before */
+    const char *group;         /* NULL: as before */
     const char *sealed_prefix; /* in a group that seals names; otherwise "" */
     uint64_t expires_ms;
     bool has_terms; /* otherwise the group's defaults apply */
@@ -119,7 +119,8 @@ static int take_member(struct asked *a, const struct json_node *m,
         a->name = m->text;
     } else if (strcmp(m->name, "group") == 0 && m->kind == JSON_STRING) {
         a->group = m->text;
-    } else if (strcmp(m->name, "sealed_prefix") == 0 && m->kind == JSON_STRING) {
+    } else if (strcmp(m->name, "sealed_prefix") == 0 &&
+               m->kind == JSON_STRING) {
         a->sealed_prefix = m->text;
     } else if (strcmp(m->name, "expires_ms") != 0 || m->kind != JSON_NUMBER ||
                !text_u64(m->text, &a->expires_ms) || a->expires_ms == 0 ||
@@ -135,7 +136,8 @@ static int read_asked(struct store *store, const struct json_node *body,
 {
     int rc = 0;
 
-    *a = (struct asked){.name = "", .sealed_prefix = "", .expires_ms = ADMIN_CODE_EXPIRES_MS};
+    *a = (struct asked){
+        .name = "", .sealed_prefix = "", .expires_ms = ADMIN_CODE_EXPIRES_MS};
     device_terms_init(&a->terms);
     for (const struct json_node *m = body->first; m != NULL && rc == 0;
          m = m->next) {
@@ -168,7 +170,8 @@ static int make_row(struct store *store, const struct asked *a,
                   store, &a->terms,
                   a->group != NULL ? a->group : json_text_or(old, "group", ""),
                   policy, row, err)
-            : device_row_of_group(store, group, a->name, a->sealed_prefix, policy, row, err);
+            : device_row_of_group(store, group, a->name, a->sealed_prefix,
+                                  policy, row, err);
 
     json_tree_free(tree);
     return rc;

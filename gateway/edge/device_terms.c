@@ -17,7 +17,7 @@
 #include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
 
-#define RECIPIENTS_MAX 7 /* one more may be the device's own */
+#define RECIPIENTS_MAX 7               /* one more may be the device's own */
 #define RESOURCE "arn:aws:s3:::%s/%s*" /* a device's bucket and prefix */
 
 int device_name_check(const char *field, const char *name, struct err *err)
@@ -209,8 +209,7 @@ static void put_iam(const struct device_terms *t, struct buf *out)
         json_write_text(&w, NULL, "s3:GetObject");
     }
     json_write_end(&w);
-    json_write_textf(&w, "Resource", RESOURCE, t->bucket,
-                     t->prefix);
+    json_write_textf(&w, "Resource", RESOURCE, t->bucket, t->prefix);
     json_write_finish(&w);
 }
 
@@ -300,7 +299,8 @@ static int check_sealed_folder(struct store *store,
 }
 
 int device_row_of_group(struct store *store, const struct meta_device_group *g,
-                        const char *name, const char *sealed, const struct json_node *signed_policy,
+                        const char *name, const char *sealed,
+                        const struct json_node *signed_policy,
                         struct device_row *out, struct err *err)
 {
     struct json_tree *tree = NULL;
@@ -321,7 +321,8 @@ int device_row_of_group(struct store *store, const struct meta_device_group *g,
                      "sealed_prefix: the group does not seal names");
     }
     if (rc == 0) {
-        char *prefix = t.names ? mem_strdup(sealed) : mem_printf("%s%s/", t.prefix, name);
+        char *prefix =
+            t.names ? mem_strdup(sealed) : mem_printf("%s%s/", t.prefix, name);
         t.prefix = prefix;
         rc = device_row_make(store, &t, g->name, signed_policy, out, err);
         free(prefix);

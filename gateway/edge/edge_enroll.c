@@ -37,7 +37,7 @@
 struct asked {
     struct json_tree *tree;
     const char *code, *request;
-    const char *name; /* for the code of a group; may be "" */
+    const char *name;          /* for the code of a group; may be "" */
     const char *sealed_prefix; /* likewise, if the group seals names */
     uint8_t code_hash[DIGEST_MAX];
     uint8_t key[PKI_FINGERPRINT]; /* of the request */
@@ -79,7 +79,8 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
     a->code = json_text_or(json_tree_root(a->tree), "code", "");
     a->request = json_text_or(json_tree_root(a->tree), "request", "");
     a->name = json_text_or(json_tree_root(a->tree), "name", "");
-    a->sealed_prefix = json_text_or(json_tree_root(a->tree), "sealed_prefix", "");
+    a->sealed_prefix =
+        json_text_or(json_tree_root(a->tree), "sealed_prefix", "");
     if (enrols && !read_code(r, a)) {
         return false;
     }
@@ -261,7 +262,8 @@ static int propose_join(struct request *r, const struct asked *a,
                         struct err *err)
 {
     struct device_row row = {{0}, {0}};
-    int rc = device_row_of_group(r->store, g, name, a->sealed_prefix, NULL, &row, err);
+    int rc = device_row_of_group(r->store, g, name, a->sealed_prefix, NULL,
+                                 &row, err);
 
     if (rc == 0) {
         COMMAND(&r->command, DEVICE_JOIN, .name = bytes_of(name),

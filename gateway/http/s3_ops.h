@@ -129,6 +129,7 @@
     X(GetObjectAttributes, NONE, s3_get_object_attributes)  \
     X(RestoreObject, XML, s3_restore_object)                \
     X(Replica, XML, s3_replica)                             \
+    X(Reseal, XML, s3_reseal)                               \
     X(DeleteObject, FAST, s3_delete_object)                 \
     X(GetObjectTagging, FAST, s3_get_object_tagging)        \
     X(PutObjectTagging, XML, s3_put_object_tagging)         \

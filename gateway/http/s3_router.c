@@ -47,6 +47,7 @@ static const char *const known[] = {
     "metrics",
     "abac",
     "godwit-replica",
+    "godwit-reseal",
 };
 
 /* What S3 has beside, with the sentence that refuses it. */
@@ -162,6 +163,7 @@ static const struct route {
     {"PUT", KEY, "uploadId", S3_OP_UploadPart},
     {"POST", KEY, "restore", S3_OP_RestoreObject},
     {"POST", KEY, "godwit-replica", S3_OP_Replica},
+    {"POST", KEY, "godwit-reseal", S3_OP_Reseal},
     {"POST", KEY, "uploads", S3_OP_CreateMultipartUpload},
     {"POST", KEY, "uploadId", S3_OP_CompleteMultipartUpload},
     {"DELETE", KEY, NULL, S3_OP_DeleteObject},

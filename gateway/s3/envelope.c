@@ -8,6 +8,7 @@
 #include "crypto/age.h"
 #include "crypto/seal.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/s3_reseal.h"
 #include "gateway/s3/s3_sse.h"
 #include "object/object_bytes.h"
 #include "policy/store_policy.h"
@@ -42,7 +43,7 @@ void envelope_attr(const void *p, size_t len, struct buf *attrs)
 static bool is_wanted(struct request *r)
 {
     struct access_bucket *b = NULL;
-    bool wanted = false;
+    bool wanted = s3_reseal_asked(r);
 
     if (access_bucket(r->store, r->bucket, &b, NULL) == 0) {
         for (size_t i = 0; b->demands != NULL && i < b->demands->count; i++) {

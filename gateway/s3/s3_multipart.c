@@ -34,6 +34,7 @@
 #include "gateway/s3/s3_expiry.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
+#include "gateway/s3/s3_reseal.h"
 #include "gateway/s3/s3_sse.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/objects/command_object.h"
@@ -126,6 +127,7 @@ void s3_create_upload(struct request *r)
     int rc;
 
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
+        !s3_reseal_upload_begin(r, &attrs) ||
         !choose_checksum(r, &attrs, &algorithm, &type) ||
         !s3_minio_upload_begin(r, &attrs) || !s3_sse_new(r, &sse)) {
         goto out;
@@ -597,6 +599,22 @@ static bool judge_claims(struct completion *c)
     return true;
 }
 
+/* Writes r->command. Returns false if an error reply was sent. */
+static bool encode_completion(struct completion *c,
+                              const struct command_upload_complete *command)
+{
+    struct request *r = c->request;
+
+    if (s3_reseal_asked(r)) {
+        return s3_reseal_complete(r, command);
+    }
+    command_encode(&r->command, COMMAND_UPLOAD_COMPLETE, command);
+    if (c->more.device != 0 || c->more.replica.site != 0) {
+        command_add_more(&r->command, 0, &c->more);
+    }
+    return true;
+}
+
 /* The parts are right: make them the object. */
 static void propose_object(struct completion *c,
                            const struct meta_condition *condition)
@@ -609,6 +627,7 @@ static void propose_object(struct completion *c,
     struct command_part *parts = mem_calloc(c->wanted.count, sizeof *parts);
     char computed[META_ETAG_MAX + 1];
     const char *etag;
+    bool encoded;
     int rc;
 
     for (size_t i = 0; i < c->wanted.count; i++) {
@@ -625,15 +644,21 @@ static void propose_object(struct completion *c,
         s3_attrs_add(&attrs, TYPE, type);
     }
     envelope_of_upload(r, &c->upload, &attrs);
-    COMMAND(&r->command, UPLOAD_COMPLETE, .bucket = bytes_of(r->bucket),
-            .key = bytes_of(r->key), .upload = c->id,
-            .parts = COMMAND_LIST(parts, c->wanted.count),
-            .part_min = part_min(r), .condition = command_condition(condition),
-            .etag = bytes_of(etag), .attrs = bytes_of_buf(&attrs),
-            .time_ms = r->date_ms);
+    encoded =
+        encode_completion(c, &(struct command_upload_complete){
+                                 .bucket = bytes_of(r->bucket),
+                                 .key = bytes_of(r->key),
+                                 .upload = c->id,
+                                 .parts = COMMAND_LIST(parts, c->wanted.count),
+                                 .part_min = part_min(r),
+                                 .condition = command_condition(condition),
+                                 .etag = bytes_of(etag),
+                                 .attrs = bytes_of_buf(&attrs),
+                                 .time_ms = r->date_ms});
     free(parts);
-    if (c->more.device != 0 || c->more.replica.site != 0) {
-        command_add_more(&r->command, 0, &c->more);
+    if (!encoded) {
+        buf_free(&attrs);
+        return;
     }
     rc = request_change_wait(r, &r->proposal, &err);
     if (rc == 0) {
@@ -691,7 +716,8 @@ static bool read_wanted(struct completion *c)
         return false;
     }
     c->minio_id = s3_minio_upload_id(&c->upload);
-    return s3_replica_take(r, c->minio_id, &c->more) &&
+    return s3_reseal_upload_fits(r, &c->upload) &&
+           s3_replica_take(r, c->minio_id, &c->more) &&
            s3_replica_heed_erasures(r, &c->more.replica, c->upload.attrs,
                                     c->upload.attrs_len) &&
            in_order(c);

@@ -17,6 +17,7 @@
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_post.h"
 #include "gateway/s3/s3_replica.h"
+#include "gateway/s3/s3_reseal.h"
 #include "gateway/s3/s3_snowball.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
@@ -74,7 +75,7 @@ static void reply_stored(struct request *r)
     } else {
         s3_version_reply_made(r, r->proposal.version);
     }
-    if (r->op != S3_OP_UploadPart && !repeated) {
+    if (r->op != S3_OP_UploadPart && !repeated && !s3_reseal_asked(r)) {
         reply_expiry(r);
     }
     reply_header_text(r, header, checksum);
@@ -82,6 +83,29 @@ static void reply_stored(struct request *r)
         reply_header_text(r, "x-amz-checksum-type", "FULL_OBJECT");
     }
     request_done(r);
+}
+
+static void propose_put(struct request *r,
+                        const struct meta_condition *condition,
+                        const struct buf *attrs, const struct s3_more *more)
+{
+    const struct command_object_put put = {
+        .bucket = bytes_of(r->bucket),
+        .key = bytes_of(r->key),
+        .condition = command_condition(condition),
+        .content = command_content(s3_upload_content(r->upload)),
+        .etag = bytes_of(etag_of(r)),
+        .attrs = bytes_of_buf(attrs),
+        .time_ms = r->date_ms};
+
+    if (!s3_reseal_asked(r)) {
+        command_encode(&r->command, COMMAND_OBJECT_PUT, &put);
+        s3_more_add(r, more);
+    } else if (!s3_reseal_put(r, &put)) {
+        request_done(r);
+        return;
+    }
+    request_propose(r, reply_stored);
 }
 
 void s3_put_object(struct request *r)
@@ -100,7 +124,8 @@ void s3_put_object(struct request *r)
         }
         return;
     }
-    if ((s3_grants_block(r) || s3_is_replica(r)) && request_on_loop(r)) {
+    if ((s3_grants_block(r) || s3_is_replica(r) || s3_reseal_asked(r)) &&
+        request_on_loop(r)) {
         request_in_worker(r, s3_put_object);
         return;
     }
@@ -128,13 +153,7 @@ void s3_put_object(struct request *r)
     }
     s3_upload_attrs(r->upload, &attrs);
     more.more.posted = r->op == S3_OP_PostObject;
-    COMMAND(&r->command, OBJECT_PUT, .bucket = bytes_of(r->bucket),
-            .key = bytes_of(r->key), .condition = command_condition(&condition),
-            .content = command_content(s3_upload_content(r->upload)),
-            .etag = bytes_of(etag_of(r)), .attrs = bytes_of_buf(&attrs),
-            .time_ms = r->date_ms);
-    s3_more_add(r, &more);
-    request_propose(r, reply_stored);
+    propose_put(r, &condition, &attrs, &more);
 out:
     s3_more_free(&more);
     buf_free(&attrs);

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/s3_reseal.h"
 #include "gateway/s3/s3_snowball.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "store/identity/access.h"
@@ -12,13 +13,14 @@
 /* A smaller body costs less to receive than to ask about. */
 #define WORTH_ASKING_BYTES ((uint64_t)256 << 10)
 
-/* A tar or a form does not tell the size of its objects, and a device's object
- * may have been delivered already. */
+/* A tar or a form does not tell the size of its objects, a reseal replaces as
+ * many bytes as it brings, and a device's object may have been delivered
+ * already. */
 static bool adds_its_length(const struct request *r)
 {
     return r->op == S3_OP_UploadPart ||
            (r->op == S3_OP_PutObject && !s3_snowball_asked(r) &&
-            (r->user == NULL || r->user->device == 0));
+            !s3_reseal_asked(r) && (r->user == NULL || r->user->device == 0));
 }
 
 bool s3_room_is_doubtful(const struct request *r, uint64_t bytes)

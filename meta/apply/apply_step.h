@@ -168,6 +168,11 @@ int version_find(struct step *s, uint64_t bucket,
 int version_find_number(struct step *s, uint64_t bucket,
                         const struct command_bytes *key, uint64_t number,
                         struct version_row *v);
+/* Finds a version of the command's key. The status is ERR_PRECONDITION unless
+ * it still has @body and @attrs, and 0 otherwise. */
+int version_find_unchanged(struct step *s, uint64_t bucket, uint64_t which,
+                           uint64_t body, const struct command_bytes *attrs,
+                           struct version_row *v);
 /* Returns the number of @v, or META_VERSION_NULL. */
 uint64_t version_number_of(const struct version_row *v);
 enum version_kept { VERSION_FREE, VERSION_ON_HOLD, VERSION_RETAINED };
@@ -233,6 +238,20 @@ int version_config_put(struct step *s, uint64_t bucket,
 
 /* ---- apply_upload.c ---- */
 
+struct upload_row {
+    uint64_t bucket;
+    uint64_t body;
+    uint8_t key[META_KEY_MAX];
+    size_t key_len;
+};
+
+/* Finds the upload, checks the parts that @c lists, and sums their sizes. The
+ * status can become one of those of UPLOAD_COMPLETE. */
+int upload_judge_parts(struct step *s, const struct command_upload_complete *c,
+                       struct upload_row *u, uint64_t *size_bytes);
+/* Ends the upload, and makes the body @u->body of those parts. */
+int upload_make_body(struct step *s, const struct command_upload_complete *c,
+                     const struct upload_row *u);
 /* Reads what the command's upload counts for. Status ERR_NO_UPLOAD. */
 int upload_usage(struct step *s, uint64_t out[META_QUOTAS]);
 
@@ -312,6 +331,8 @@ int apply_part_manifest_release(struct step *s, const uint8_t *manifest,
 int apply_parts_release(struct step *s, uint64_t body);
 int apply_body_insert(struct step *s, uint64_t id, unsigned kind,
                       uint64_t parts, const struct command_bytes *content);
+/* Makes the body s->id of @content, which apply_content_check has accepted. */
+int apply_body_make(struct step *s, const struct command_content *content);
 /* Reads the number of versions that name @body: 0 if it is gone. */
 int apply_body_names(struct step *s, uint64_t body, uint64_t *count);
 int apply_body_set_manifest(struct step *s, uint64_t body,

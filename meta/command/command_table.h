@@ -165,6 +165,8 @@ enum command_route {
     X(OWED_AGAIN, 195, 9, owed_again, owed_again, CHANGE, FITS, ONE) \
     X(REPLICA_MARK, 196, 9, replica_mark, replica_mark, CHANGE, FITS, ONE) \
     X(MOVE_REPAIR, 200, 9, move_repair, move_repair, CHANGE, FITS, ONE) \
+    X(OBJECT_RESEAL, 201, 9, object_reseal, object_reseal, AUDITED, ADDS, ONE) \
+    X(UPLOAD_RESEAL, 202, 9, upload_reseal, upload_reseal, AUDITED, ADDS, ONE) \
     X(EVENT_SET_ASIDE, 205, 9, event_set_aside, event_set_aside, UPKEEP, FITS, ONE) \
     X(EVENT_REQUEUE, 206, 9, event_requeue, event_requeue, UPKEEP, FITS, ONE) \
     X(EVENT_RETRY, 207, 9, event_retry, event_retry, AUDITED, FITS, ALL) \

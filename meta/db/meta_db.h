@@ -60,6 +60,7 @@ enum {
     /* It has a row in the table retention_stamp: apply_retention.c. */
     VERSION_RETENTION_STAMPED = 512,
     VERSION_IS_WEAKENED = 1024, /* that row records a bypass */
+    VERSION_IS_RESEALED = 2048, /* its size may have changed: apply_reseal.c */
 };
 /* The higher bits hold the time in ms until which governance mode retains the
  * version, in addition to its lock. */

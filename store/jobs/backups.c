@@ -54,6 +54,7 @@ static const char *const causes[META_SPOILED_CAUSES] = {
     [META_SPOILED_CLASS] = "objects were moved to a storage class",
     [META_SPOILED_LAYOUT] = "the layout of the drives has changed",
     [META_SPOILED_ROOT_KEY] = "the root key was replaced",
+    [META_SPOILED_RESEAL] = "objects were resealed",
 };
 
 struct backups {

@@ -7,7 +7,7 @@
 #include "store/documents/s3_attrs.h"
 
 #define SHOWN "x-amz-storage-class"
-#define PLACED S3_ATTRS_HIDDEN "placed"
+#define PLACED CLASS_PLACED_ATTR
 #define RESTORE CLASS_RESTORE_ATTR
 #define ASKED "asked "
 #define UNTIL "until "

@@ -38,6 +38,7 @@
 #define CLASS_BYTES_MIN ((uint64_t)128 << 10)
 #define CLASS_MIXED "*"
 #define CLASS_RESTORE_ATTR "godwit-restore"
+#define CLASS_PLACED_ATTR "godwit-placed"
 
 struct class_marks {
     char shown[META_CLASS_NAME_MAX + 1]; /* "": STANDARD */

@@ -249,7 +249,7 @@ def test_seal(machines):
     ready(m, "--data ./data")
     m.sh("godwit mb bucket")
     recipient = {"age1...": m.run("SEAL.md",
-                                  "godwit identity create").split()[-1]}
+                                  "godwit identity create --output key").split()[-1]}
     m.run("SEAL.md", "godwit seal report.pdf", recipient)
     m.run("SEAL.md", "godwit seal --compress", recipient)
     assert int(m.sh("wc -c < log.json.sealed")) < 1000
@@ -263,6 +263,10 @@ def test_seal(machines):
     m.run("SEAL.md", "godwit cp --names key a.json")
     assert "a.json" in m.run("SEAL.md", "godwit ls --names key")
     assert "a.json" not in m.sh("godwit ls --recursive s3://bucket/")
+    new = {f"age1{name}...": m.run("SEAL.md", f"godwit identity create --output {name}.key")
+           .split()[-1] for name in ("new", "spare")}
+    m.run("SEAL.md", "godwit reseal s3://bucket/", new)
+    assert m.sh("godwit cat --identity spare.key s3://bucket/report.pdf.sealed") == "report\n"
 
 
 def a_cluster(machines, count, more=""):

@@ -432,6 +432,16 @@ def replica(w, name):
     return call
 
 
+@operation("Reseal")
+def reseal(w, name):
+    bucket, key = w.place()
+    call = s3("POST", bucket, key, "ReplicateObject", {"godwit-reseal": "age"},
+              headers={"x-amz-godwit-reseal": "null other-etag"})
+    for action in "PutObject", "DeleteObjectVersion":
+        also(call, action, bucket, key)
+    return call
+
+
 @operation("Website")
 def website(w, name):
     """A website ignores signatures."""

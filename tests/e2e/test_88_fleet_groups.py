@@ -11,7 +11,7 @@ import pytest
 
 import edge_device
 import util
-from edge_agent import enroll
+from edge_agent import EDGE, Agent, enroll
 from edge_device import AGE, STORED, Item
 
 
@@ -21,6 +21,11 @@ def store():
                                  "--device-metrics", "1000")) as s:
         s.client().create_bucket(Bucket="sensors")
         yield s
+
+
+class Enrolled(Agent):
+    def arguments(self):
+        return [EDGE, "run", "--data", self.data, "--listen", "127.0.0.1:0"]
 
 
 def edge(store, *arguments):
@@ -237,3 +242,59 @@ def test_a_batch_may_use_all_of_a_limit(store):
     assert d.batch([Item(1, "tight1/a", bytes(2500))]) == {1: STORED}
     assert d.batch([Item(2, "tight1/b", bytes(2500))]) == {2: edge_device.RETRY}
     d.close()
+
+
+def test_one_recipient_brings_the_advice_of_a_spare(store, tmp_path):
+    spare = store.cli("identity", "create", "--output", str(tmp_path / "spare")).stdout.decode().strip()
+    for verb in "enroll", "group":
+        for more, advised in ((["--recipient", AGE], True),
+                              (["--recipient", AGE, "--recipient", AGE], True),
+                              (["--recipient", AGE, "--recipient", spare], False),
+                              (["--seal", "cluster"], False)):
+            out = store.cli("edge", verb, "advised", "--bucket", "sensors", *more,
+                            "--ca", store.tls_ca)
+            assert (b"Make a spare" in out.stderr) == advised, (verb, more)
+
+
+def test_a_group_seals_names(store, tmp_path):
+    key, other = str(tmp_path / "key"), str(tmp_path / "other")
+    recipient = store.cli("identity", "create", "--output", key).stdout.decode().strip()
+    store.cli("identity", "create", "--output", other)
+    edge(store, "group", "wards", "--bucket", "sensors", "--prefix", "clinic/wards/",
+         "--recipient", recipient, "--names", key)
+    many = "enroll", "--group", "wards", "--limit", "5"
+    code = edge(store, *many, "--names", key).split()[-1]
+    for how in many, ("enroll", "bed9", "--group", "wards"):
+        assert "the option --names" in complaint(store, *how)
+        assert "another key" in complaint(store, *how, "--names", other)
+    edge(store, "group", "plain", "--bucket", "sensors", "--recipient", AGE)
+    assert "does not seal names" in complaint(store, "enroll", "bed9", "--group", "plain",
+                                              "--names", key)
+
+    cut = join(store, code.rpartition(".")[0], tmp_path / "cut")
+    assert "copy the whole code" in cut.stderr and not devices(store, "wards")
+    own = edge(store, "enroll", "bed2", "--group", "wards", "--names", key).split()[-1]
+    for folder, with_code, flags in ("1", code, ["--name", "bed1"]), ("2", own, []), ("3", code, []):
+        assert join(store, with_code, tmp_path / folder / "data", *flags).returncode == 0
+        agent = Enrolled(tmp_path / folder)
+        try:
+            (tmp_path / "pulse.json").write_text("72")
+            assert agent.command("put", str(tmp_path / "pulse.json")).returncode == 0
+            assert agent.command("flush").returncode == 0
+        finally:
+            agent.kill()
+    assert "exists" in join(store, code, tmp_path / "again", "--name", "bed1").stderr
+
+    members = devices(store, "wards")
+    assert len(members) == 3
+    for name in members:
+        assert store.cli("cat", "--names", key, "--identity", key, "--ca", store.tls_ca,
+                         f"s3://sensors/clinic/wards/{name}/pulse.json").stdout == b"72"
+    stored = store.cli("ls", "--recursive", "s3://sensors/", "--ca", store.tls_ca).stdout
+    assert not any(word in stored for word in (b"clinic", b"wards", b"pulse"))
+
+    taken = members["bed1"]["settings"]["prefix"]
+    for prefix, why in (taken, b"another device"), (taken + taken, b"must be"), ("a/", b"must be"):
+        reply = store.raw().request("POST", path="/-/devices", body=json.dumps(
+            {"name": "bed3", "group": "wards", "sealed_prefix": prefix}).encode())
+        assert reply.status == 400 and why in reply.body

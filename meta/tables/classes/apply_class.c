@@ -55,26 +55,6 @@ int apply_class_put(struct step *s, const struct command_class_put *c)
 
 /* ---- VERSION_PLACE and MOVE_REPAIR ---- */
 
-/* Finds the version. The status is ERR_PRECONDITION if it has changed. */
-static int find_unchanged(struct step *s, const struct command_move_repair *c,
-                          uint64_t bucket, struct version_row *v)
-{
-    struct query q;
-    int rc = version_find(s, bucket, &s->c->key, c->place.version, v);
-
-    s->status = ERR_PRECONDITION;
-    if (rc != 0 || !v->there || (v->flags & VERSION_IS_MARKER) != 0 ||
-        v->body != c->place.body) {
-        return rc;
-    }
-    q = step_version_again(s, bucket, &s->c->key, v);
-    if (query_next(&q) &&
-        column_is(q.row, VERSION_COLUMN_ATTRS, &c->place.read_attrs)) {
-        s->status = 0;
-    }
-    return query_close(&q);
-}
-
 /* Checks that the bytes may go from the manifest @old to the command's. */
 static int judge_new_place(struct step *s, const struct command_move_repair *c,
                            const struct command_content *content,
@@ -227,7 +207,8 @@ int apply_move_repair(struct step *s, const struct command_move_repair *c)
     int rc = step_bucket(s, &s->c->bucket, &bucket);
 
     if (rc == 0 && s->status == 0) {
-        rc = find_unchanged(s, c, bucket, &v);
+        rc = version_find_unchanged(s, bucket, c->place.version, c->place.body,
+                                    &c->place.read_attrs, &v);
     }
     if (rc == 0 && s->status == 0 && c->place.manifest.len > 0) {
         rc = replace_run(s, c, bucket, &v, &body);

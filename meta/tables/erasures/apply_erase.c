@@ -162,11 +162,13 @@ int apply_erase_clean(struct step *s, const struct command_erase_clean *c)
 
 /* ---- a pass ---- */
 
+/* A version that was resealed since the walk saw it is still the same one. */
 static bool is_seen(const struct version_row *v,
                     const struct command_erased *item)
 {
     return v->there && v->modified_ms == item->modified_ms &&
-           v->size_bytes == item->size_bytes;
+           (v->size_bytes == item->size_bytes ||
+            (v->flags & VERSION_IS_RESEALED) != 0);
 }
 
 /* Does something keep it? Counts what does. */

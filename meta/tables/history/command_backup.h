@@ -18,6 +18,7 @@ enum meta_spoiled {
     META_SPOILED_CLASS = 2,
     META_SPOILED_LAYOUT = 3,
     META_SPOILED_ROOT_KEY = 4,
+    META_SPOILED_RESEAL = 5,
     META_SPOILED_CAUSES
 };
 

@@ -289,6 +289,19 @@ int apply_body_insert(struct step *s, uint64_t id, unsigned kind,
                            U64(id), U64(kind), U64(parts), BLOB(*content)));
 }
 
+int apply_body_make(struct step *s, const struct command_content *content)
+{
+    int rc = apply_content_keep(s, content);
+
+    if (rc == 0) {
+        rc = apply_body_insert(s, s->id, content->kind, 0, &content->bytes);
+    }
+    if (rc == 0 && content->kind == COMMAND_MANIFEST) {
+        rc = bundle_join(s, s->id, content->bytes.p, content->bytes.len);
+    }
+    return rc;
+}
+
 _Static_assert(COMMAND_MANIFEST == 2, "in the text of statements, too");
 
 int apply_recoded_row(struct step *s, const struct command_body_recode *c,

@@ -25,13 +25,7 @@ int apply_object_put(struct step *s, const struct command_object_put *c)
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = apply_content_keep(s, &c->content);
-    if (rc == 0) {
-        rc = apply_body_insert(s, s->id, c->content.kind, 0, &c->content.bytes);
-    }
-    if (rc == 0 && c->content.kind == COMMAND_MANIFEST) {
-        rc = bundle_join(s, s->id, c->content.bytes.p, c->content.bytes.len);
-    }
+    rc = apply_body_make(s, &c->content);
     if (rc == 0) {
         rc = step_version_put(s, &c->etag, bucket, &old, c->content.size_bytes,
                               s->id, &c->attrs);

@@ -8,13 +8,6 @@
 
 /* ---- uploads ---- */
 
-struct upload_row {
-    uint64_t bucket;
-    uint64_t body;
-    uint8_t key[META_KEY_MAX];
-    size_t key_len;
-};
-
 /* What was said when the upload was created is of the object. */
 static void take_made(struct step *s, sqlite3_stmt *q)
 {
@@ -330,32 +323,44 @@ static int parts_place(struct step *s, const struct command_upload_complete *c,
     return parts_drop_after(s, body, seen);
 }
 
+int upload_judge_parts(struct step *s, const struct command_upload_complete *c,
+                       struct upload_row *u, uint64_t *size_bytes)
+{
+    int rc = upload_find(s, c->upload, true, u);
+
+    return rc == 0 && s->status == 0 ? parts_check(s, c, u->body, size_bytes)
+                                     : rc;
+}
+
+int upload_make_body(struct step *s, const struct command_upload_complete *c,
+                     const struct upload_row *u)
+{
+    static const struct command_bytes none = {0};
+    int rc = upload_remove(s, c->upload, u);
+
+    if (rc == 0) {
+        rc = parts_place(s, c, u->body);
+    }
+    return rc == 0 ? apply_body_insert(s, u->body, APPLY_BODY_PARTS,
+                                       c->parts.count, &none)
+                   : rc;
+}
+
 int apply_upload_complete(struct step *s,
                           const struct command_upload_complete *c)
 {
-    static const struct command_bytes none = {0};
     struct upload_row u;
     struct version_row old;
     uint64_t bucket, size_bytes;
-    int rc = upload_find(s, c->upload, true, &u);
+    int rc = upload_judge_parts(s, c, &u, &size_bytes);
 
-    if (rc == 0 && s->status == 0) {
-        rc = parts_check(s, c, u.body, &size_bytes);
-    }
     if (rc == 0 && s->status == 0) {
         rc = step_place(s, &c->attrs, &c->condition, &bucket, &old);
     }
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    rc = upload_remove(s, c->upload, &u);
-    if (rc == 0) {
-        rc = parts_place(s, c, u.body);
-    }
-    if (rc == 0) {
-        rc = apply_body_insert(s, u.body, APPLY_BODY_PARTS, c->parts.count,
-                               &none);
-    }
+    rc = upload_make_body(s, c, &u);
     if (rc == 0) {
         rc = step_version_put(s, &c->etag, bucket, &old, size_bytes, u.body,
                               &c->attrs);

@@ -113,6 +113,25 @@ int version_find_number(struct step *s, uint64_t bucket,
     return rc;
 }
 
+int version_find_unchanged(struct step *s, uint64_t bucket, uint64_t which,
+                           uint64_t body, const struct command_bytes *attrs,
+                           struct version_row *v)
+{
+    struct query q;
+    int rc = version_find(s, bucket, &s->c->key, which, v);
+
+    s->status = ERR_PRECONDITION;
+    if (rc != 0 || !v->there || (v->flags & VERSION_IS_MARKER) != 0 ||
+        v->body != body) {
+        return rc;
+    }
+    q = step_version_again(s, bucket, &s->c->key, v);
+    if (query_next(&q) && column_is(q.row, VERSION_COLUMN_ATTRS, attrs)) {
+        s->status = 0;
+    }
+    return query_close(&q);
+}
+
 /* ---- judging ---- */
 
 /* Does it go by the cluster's time? Nobody's clock alone ends a retention. */

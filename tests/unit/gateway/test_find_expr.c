@@ -153,8 +153,12 @@ static void a_mistake_is_told_with_its_column(void **state)
         {"tag. = 1",
          "column 1: the name of a tag or of metadata expected, not "
          "tag."},
-        {"tag.n > many", "column 9: a number or a time such as 2026-01-31T08:00:00Z expected, not many"},
-        {"tag.n > 2026-02-30", "column 9: a number or a time such as 2026-01-31T08:00:00Z expected, not 2026-02-30"},
+        {"tag.n > many",
+         "column 9: a number or a time such as 2026-01-31T08:00:00Z expected, "
+         "not many"},
+        {"tag.n > 2026-02-30",
+         "column 9: a number or a time such as 2026-01-31T08:00:00Z expected, "
+         "not 2026-02-30"},
         {"key = \xff", "the expression must be at most 4096 bytes of UTF-8"},
     };
 

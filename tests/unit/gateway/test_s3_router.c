@@ -144,6 +144,7 @@ static const struct {
     {{"GET", 1, 1, 0, {"attributes"}}, S3_OP_GetObjectAttributes},
     {{"POST", 1, 1, 0, {"restore"}}, S3_OP_RestoreObject},
     {{"POST", 1, 1, 0, {"godwit-replica"}}, S3_OP_Replica},
+    {{"POST", 1, 1, 0, {"godwit-reseal"}}, S3_OP_Reseal},
     {{"DELETE", 1, 1, 0, {0}}, S3_OP_DeleteObject},
     {{"GET", 1, 1, 0, {"tagging", "versionId=x"}}, S3_OP_GetObjectTagging},
     {{"PUT", 1, 1, 0, {"tagging"}}, S3_OP_PutObjectTagging},

@@ -406,6 +406,43 @@ static void no_key_protects_bytes_in_an_old_store(void **state)
     base_close(&b);
 }
 
+/* Proposes to give @version of "k", as it was with @body, more bytes. */
+static int reseal(struct base *b, uint64_t version, uint64_t body)
+{
+    const struct command_object_put put = {
+        .bucket = BYTES("b"),
+        .key = BYTES("k"),
+        .etag = BYTES("new"),
+        .content = {COMMAND_INLINE, 6, BYTES("longer")},
+        .time_ms = NOW};
+
+    COMMAND(&b->command, OBJECT_RESEAL, .put = put,
+            .old = {version, body, BYTES("")});
+    return go(b);
+}
+
+static void a_reseal_neither_escapes_nor_undoes_an_erasure(void **state)
+{
+    struct base b;
+    uint64_t version, body;
+
+    (void)state;
+    init(&b);
+    version = put(&b, "k", "one", NULL);
+    body = b.body;
+    ask(&b);
+    struct command_erased seen = {BYTES("k"), version, 100, 3, RELEASED};
+    assert_int_equal(reseal(&b, version, body + 1), ERR_PRECONDITION);
+    assert_int_equal(reseal(&b, version, body), 0);
+    body = b.body;
+    assert_int_equal(pass(&b, 1, &seen, 1, true, true), 0);
+    assert_int_equal(rows(&b), 0);
+    assert_int_equal(reseal(&b, version, body), ERR_PRECONDITION);
+    version = put(&b, "k", "held", &(struct command_more){.hold = true});
+    assert_int_equal(reseal(&b, version, b.body), ERR_RETAINED);
+    base_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -418,6 +455,7 @@ int main(void)
         TEST(the_digest_is_of_all_that_was_erased),
         TEST(requests_are_numbered_cancelled_and_bounded_by_their_bucket),
         TEST(who_is_clean_never_goes_back),
+        TEST(a_reseal_neither_escapes_nor_undoes_an_erasure),
         cmocka_unit_test(no_key_protects_bytes_in_an_old_store),
     };
 

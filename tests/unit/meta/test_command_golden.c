@@ -480,6 +480,34 @@ static void places(void)
     sample();
 }
 
+static void reseals(void)
+{
+    const struct command_resealed old = {U64(1) >> 2, U64(2), BYTES("read")};
+    const struct command_part parts[] = {{1, BYTES("first")},
+                                         {2, BYTES("second")}};
+    const struct command_object_put put = {
+        .bucket = BYTES("bucket"),
+        .key = BYTES("key"),
+        .etag = BYTES("etag"),
+        .attrs = BYTES("attrs"),
+        .content = {COMMAND_INLINE, 5, BYTES("bytes")},
+        .time_ms = TIME};
+    const struct command_upload_complete complete = {
+        .bucket = BYTES("bucket"),
+        .key = BYTES("key"),
+        .etag = BYTES("etag"),
+        .attrs = BYTES("attrs"),
+        .upload = (const uint8_t *)"0123456789abcdef",
+        .part_min = U64(3),
+        .time_ms = TIME,
+        .parts = COMMAND_LIST(parts, 2)};
+
+    COMMAND(out, OBJECT_RESEAL, .put = put, .old = old);
+    sample();
+    COMMAND(out, UPLOAD_RESEAL, .complete = complete, .old = old);
+    sample();
+}
+
 static void replication(void)
 {
     const struct command_owed owed = {BYTES("key"), U64(1), U64(2),
@@ -534,6 +562,7 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     remote_bytes();
     places();
     replication();
+    reseals();
     assert_samples(GOLDEN);
 }
 
