@@ -15,6 +15,7 @@ extern const struct statement __start_statements[], __stop_statements[];
 /* A statement of one connection. */
 struct prepared {
     sqlite3_stmt *stmt;
+    bool open;             /* it was not reset since its last use */
     bool used;             /* since sql_end_all */
     struct prepared *next; /* of those that were used */
 };
@@ -119,17 +120,20 @@ struct query sql_open(struct meta_db *db, struct err *err, struct sql sql)
         p->next = db->in_use;
         db->in_use = p;
     }
-    sqlite3_reset(p->stmt);
+    if (p->open) {
+        sqlite3_reset(p->stmt);
+    }
+    p->open = true;
     for (size_t i = 0; i < sql.statement->arguments; i++) {
         CHECK(bind_value(p->stmt, (int)i + 1, &sql.values[i]) == SQLITE_OK);
     }
-    return (struct query){.db = db, .row = p->stmt, .err = err};
+    return (struct query){.db = db, .row = p->stmt, .err = err, .kept = p};
 }
 
 struct query sql_open_once(struct meta_db *db, struct err *err,
                            const char *text)
 {
-    struct query q = {.db = db, .err = err, .once = true};
+    struct query q = {.db = db, .err = err};
 
     if (sqlite3_prepare_v2(db->sqlite, text, -1, &q.row, NULL) != SQLITE_OK) {
         q.status = failure(db, err);
@@ -164,10 +168,11 @@ bool query_expect(struct query *q, int code, const char *fmt, ...)
 
 int query_close(struct query *q)
 {
-    if (q->once) {
-        sqlite3_finalize(q->row);
-    } else {
+    if (q->kept != NULL) {
         sqlite3_reset(q->row);
+        q->kept->open = false;
+    } else {
+        sqlite3_finalize(q->row);
     }
     if (q->give_back != NULL) {
         q->give_back(q->owner, q->db);

@@ -86,7 +86,7 @@ struct query {
     sqlite3_stmt *row;
     struct err *err;
     int status;
-    bool once; /* the connection does not keep the statement */
+    struct prepared *kept; /* NULL if the connection does not keep @row */
     /* If not NULL, query_close gives the connection back through this. */
     void (*give_back)(void *owner, struct meta_db *db);
     void *owner;
