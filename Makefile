@@ -274,12 +274,12 @@ test: ## install what is missing, build, run the tests of every part: ten minute
 	$(Q)packaging/deps.sh build unit test
 	$(Q)$(MAKE) --no-print-directory $(JOBS) quick-built
 
-test-all: deps ## all tests: also sanitizers, a browser, brokers, upgrades and the simulator
+test-all: deps deps-readers ## all tests: also sanitizers, a browser, brokers, upgrades and the simulator
 	$(Q)$(MAKE) --no-print-directory $(JOBS) UNIT_SAN=$(or $(SAN),address$(comma)undefined) \
 	    all-built
 
 # What `make test` leaves out, for CI.
-test-rest: deps
+test-rest: deps deps-readers
 	$(Q)$(MAKE) --no-print-directory $(JOBS) rest-built
 
 # With UNIT_SAN the unit tests run under those sanitizers, in a build of their own.
@@ -336,12 +336,21 @@ deps: ## install what all tests and lint need (Debian or Ubuntu; root or sudo)
 deps-build: ## of those only what building needs
 	$(Q)packaging/deps.sh build
 
+# Debian has no program that reads Parquet, so these two come from PyPI.
+.PHONY: duckdb deps-readers
+duckdb: ## fetch DuckDB from PyPI, as build/duckdb
+	$(Q)PYTHON=$(PYTHON) packaging/pypi.sh duckdb-cli 2.0.1
+	$(Q)ln -sf pypi/duckdb-cli/duckdb_cli/duckdb build/duckdb
+
+deps-readers: duckdb ## fetch DuckDB and pyarrow into build/, for the tests of godwit readings
+	$(Q)PYTHON=$(PYTHON) packaging/pypi.sh pyarrow 27.0.0
+
 run: deps-build ## install what is missing, build and start a whole store on 127.0.0.1:9000
 	$(Q)$(MAKE) --no-print-directory $(JOBS) all
 	$(Q)$(B)/godwit server --data ./data
 
 .PHONY: demo
-demo: deps ## a cluster, a device, losses, retention and erasure: narrated, all real
+demo: deps duckdb ## a cluster, a device, SQL, losses, retention and erasure: narrated, all real
 	$(Q)$(MAKE) --no-print-directory $(JOBS) all
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit GODWIT_EDGE=$(CURDIR)/$(B)/godwit-edge \
 	    /usr/bin/python3 tests/demo.py
@@ -369,7 +378,7 @@ $(B)/bench/bench_seal_mbed: $(B)/bench/bench_seal.o $(B)/libcrypto_mbed.a $(B)/l
 	@echo "  LD    $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(MBED_LIBS) $(LIBS_base)
 
-bench: deps all $(BENCH_BIN) ## measure the figures; writes bench/results/
+bench: deps duckdb all $(BENCH_BIN) ## measure the figures; writes bench/results/
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit bench/run.sh
 
 C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch])) \

@@ -11,6 +11,7 @@ import shutil
 import pytest
 
 import netlab
+import readers
 from documented import BARE, NEEDS_OWN_MACHINE, OPERATING, ROOT, Documents, Machine
 from util import eventually
 
@@ -67,9 +68,10 @@ def secrets(machine, path="data/credentials"):
 
 
 CLEAN_UP = "kill $(jobs -p)"
-BEFORE_CLEAN_UP = """build/godwit cat s3://sensors/dev42/reading.json > stored
-cat D.log > recovery.log
+# While the sensor's store runs, which must hold neither the key nor a reading.
+WITH_SENSOR = """grep -rlF -e celsius -e "$(grep ^AGE-SECRET owner.key)" S S.log E > leaks
 """
+BEFORE_CLEAN_UP = "cat D.log > recovery.log\n"
 
 
 def row(table, name):
@@ -99,7 +101,12 @@ def test_the_first_hour(machines):
                           m.env, m.folder)
     ready(m, "--data ./data")
     assert m.sh(docs.pasted("README.md")).endswith("README.md\n")
-    out = m.sh(docs.pasted("START.md").replace(CLEAN_UP, BEFORE_CLEAN_UP + CLEAN_UP))
+    os.symlink(readers.need(readers.DUCKDB), os.path.join(m.folder, "build/duckdb"))
+    sensor, middle, end = docs.pasted("START.md").split(CLEAN_UP)
+    sensor += WITH_SENSOR + "".join(
+        docs.take("READINGS.md", command).replace("godwit", "build/godwit") + "\n"
+        for command in docs.commands["READINGS.md"])
+    out = m.sh(sensor + CLEAN_UP + middle + BEFORE_CLEAN_UP + CLEAN_UP + end)
     assert "NOT FOUND" not in out
     link = re.search(r"http\S+/notes/README\.md\?X-Amz-Algorithm=\S+", out)[0]
     assert "X-Amz-Expires=3600&" in link
@@ -114,8 +121,9 @@ def test_the_first_hour(machines):
         m.sh("godwit explain s3://notes/program --data data | grep -c ' slot '")
     assert len(re.findall(r"127\.0\.0\.1:910\d .*127\.0\.0\.1:900", out)) >= 3
     assert "two suffice\n" in out
-    assert '{"celsius": 21.5}\n' in out
-    m.sh("test -s stored && ! grep -q celsius stored")
+    assert "\nsealed\n" in out and m.sh("cat leaks") == ""
+    assert re.search(r"hall\W+20\W+20\.5", out) and re.search(r"cellar\W+20\W+10\.5", out)
+    assert out.count('"room":"cellar"') == out.count(',"hall",') == 20  # READINGS.md
     assert m.sh("find . -name '*.key' -o -name '*.token'") == "./data/master.key\n"
     # What other pages show of such a store.
     keys = secrets(m)

@@ -1,0 +1,68 @@
+/* readings_plan.h: finds the objects of readings, and groups them by hour.
+ *
+ * Agents name such an object STEM TIME-ID.jsonl, where TIME is that of its
+ * first reading, and STEM is usually a folder.
+ *
+ * Threads: a finished plan is immutable.
+ */
+#ifndef GODWIT_CLI_READINGS_PLAN_H
+#define GODWIT_CLI_READINGS_PLAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct err;
+struct s3_client;
+struct seal_names;
+
+#define READINGS_HOUR_MS 3600000u
+/* Bounds a plan at about 1.5 GiB. It is a week of a thousand devices that each
+ * deliver every minute. */
+#define READINGS_OBJECTS_MAX 10100000
+
+struct readings_source {
+    const char *bucket;
+    const char *prefix;             /* as the store knows it */
+    const struct seal_names *names; /* NULL unless names are sealed */
+    /* Selects every hour that overlaps this period, which excludes its end. */
+    uint64_t since_ms, until_ms;
+};
+
+struct readings_object {
+    char *key;  /* as the store knows it */
+    char *name; /* the plain key; it is @key unless names are sealed */
+    uint64_t time_ms, received_ms, size;
+    uint8_t etag[16]; /* a hash of the ETag */
+};
+
+struct readings_hour {
+    uint64_t start_ms;
+    const struct readings_object *objects; /* in the order of their names */
+    size_t count;
+    uint64_t bytes;
+};
+
+struct readings_plan {
+    struct readings_object *objects;
+    size_t count;
+    struct readings_hour *hours; /* oldest first; none is empty */
+    size_t hour_count;
+    uint64_t others;       /* listed objects that have other names */
+    uint64_t other_sealed; /* those of them whose names look sealed */
+};
+
+/* Returns ERR_LIMIT for more than READINGS_OBJECTS_MAX objects. */
+int readings_plan_make(struct s3_client *c, const struct readings_source *s,
+                       struct readings_plan *out, struct err *err);
+void readings_plan_free(struct readings_plan *p);
+bool readings_plan_has(const struct readings_plan *p, uint64_t hour_ms);
+
+/* Returns false unless @name is that of an object of readings. */
+bool readings_parse_name(const char *name, size_t *stem_len, uint64_t *time_ms);
+
+/* Returns the key after which a listing that has reached @key should continue,
+ * or NULL if it has nothing to skip. The caller frees it. */
+char *readings_skip(const struct readings_source *s, const char *key);
+
+#endif

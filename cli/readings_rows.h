@@ -1,0 +1,60 @@
+/* readings_rows.h: turns the lines of an object into readings, and tests them.
+ *
+ * Every line that is not empty becomes one reading, whatever its bytes.
+ * docs/EDGE.md describes the lines that agents write.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_CLI_READINGS_ROWS_H
+#define GODWIT_CLI_READINGS_ROWS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct config_list;
+struct err;
+struct json_node;
+
+/* What is known of an object beside its lines. Its strings may be any bytes. */
+struct reading_origin {
+    const char *name;   /* the plain key */
+    const char *device; /* NULL if the store has not recorded it */
+    bool is_log;        /* it is known not to come from a gather rule */
+    uint64_t time_ms, received_ms;
+};
+
+struct reading_member {
+    const char *name;
+    const struct json_node *value;
+    const char *field; /* its name in the reading's metadata, or NULL */
+};
+
+/* All its strings are UTF-8, and the members' names are distinct. */
+struct reading {
+    uint64_t time_ms, received_ms;
+    const char *device; /* or NULL */
+    const char *key;
+    struct reading_member *members;
+    size_t count;
+};
+
+/* The reading is valid only during the call. An error ends the work. */
+typedef int (*reading_sink_f)(void *arg, const struct reading *r,
+                              struct err *err);
+
+/* Passes each line of @text to @sink. It fails only if @sink does. */
+int readings_parse(const struct reading_origin *origin, const void *text,
+                   size_t len, reading_sink_f sink, void *arg, struct err *err);
+
+/* These return false unless the type can hold the JSON number @text. A fraction
+ * may be rounded, but an integer may not. */
+bool reading_double(const char *text, double *out);
+bool reading_integer(const char *text, int64_t *out);
+
+/* Returns ERR_BAD_INPUT unless every condition has the form NAME=VALUE. */
+int reading_check_where(const struct config_list *where, struct err *err);
+/* Returns true if all the conditions hold. */
+bool reading_matches(const struct reading *r, const struct config_list *where);
+
+#endif
