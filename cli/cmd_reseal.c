@@ -40,7 +40,8 @@ static const struct config_row table[] = {
         "A file with identities (private keys). Give the old one, and that of "
         "at least one new recipient, with which each result is checked."),
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
-        "A public key that is to open the objects. These keys replace all "
+        "A public key that is to open the objects; -r for short. These keys "
+        "replace all "
         "present recipients, so name every one that is to stay."),
     ROW("names", STRING, names, NULL, 0, 0, "FILE",
         "The names of the objects are sealed with the identity in FILE. They "

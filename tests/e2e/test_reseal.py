@@ -79,7 +79,7 @@ class World:
         return seal_reference.open_envelope(by.private, self.stored(key, version))[1]
 
     def reseal(self, *flags, place="", status=0, to=None, **more):
-        recipients = [f"--recipient={k.recipient}" for k in to or (self.new, self.spare)]
+        recipients = [word for k in to or (self.new, self.spare) for word in ("-r", k.recipient)]
         out = self.store.cli("reseal", f"s3://{self.bucket}/{place}", "--identity", self.old.path,
                              "--identity", self.new.path, *recipients, *flags, check=False, **more)
         said = (out.stdout + out.stderr).decode()
