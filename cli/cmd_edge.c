@@ -199,6 +199,12 @@ static bool print_update(const char *before, const struct json_node *d)
     return true;
 }
 
+/* Returns true if the device has enrolled, but has never reported. */
+static bool is_unseen(const struct json_node *d)
+{
+    return answer_is(d, "state", "enrolled") && answer_u64(d, "seen_ms") == 0;
+}
+
 static const struct column columns[] = {
     {"DEVICE", -24, "{name}"},
     {"STATE", -8, NULL},
@@ -224,6 +230,7 @@ static void print_rows(const struct json_node *page)
         table_cells(
             columns, d,
             STRINGS(answer_bool(d, "overdue?") ? "overdue"
+                    : is_unseen(d)             ? "unseen"
                                                : answer_text(d, "state"),
                     ago(now_ms, answer_u64(d, "seen_ms"), seen),
                     ago(now_ms, answer_u64(d, "report.oldest_ms?"), oldest)));
@@ -307,6 +314,9 @@ static void print_device(const struct json_node *d)
     answer_print_if(d, "code_expires_ms",
                     "code until    {code_expires_ms:time}\n");
     answer_print_if(d, "seen_ms", "last seen     {seen_ms:time}\n");
+    if (is_unseen(d)) {
+        printf("last seen     never: the device has not reported yet\n");
+    }
     if (seen_ms != 0 && grace_ms != 0) {
         printf("%-13s %s\n",
                answer_bool(d, "overdue") ? "overdue since" : "expected by",
