@@ -1,11 +1,15 @@
 // Devices at the edge: who waits, who is silent, whose clock is wrong.
 
 import { admin } from "./api.js";
+import { newestObjects, recentReadings } from "./device_data.js";
+import { allGroups, tabs, termFields, termsOf } from "./device_groups.js";
+import { policyCard } from "./device_policy.js";
 import { ask, badge, button, card, changed, choice, command, crumbs, empty, facts, field, h,
-  head, hint, pageOf, sure, table } from "./dom.js";
+  head, hint, notice, pageOf, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 
-const PAGE = 500;
+const PAGE = 1000;
+const ROWS = 100; // drawn at a time: ten thousand rows would take seconds
 
 // What needs somebody's eye, as [level, text]; the first counts.
 function state(d, now) {
@@ -15,6 +19,7 @@ function state(d, now) {
     return d.code_expires_ms > now ? ["warn", "not enrolled yet"]
       : ["off", "enrolment code expired"];
   }
+  if (!d.seen_ms) return ["warn", "never seen"];
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
   if (d.overdue) return ["warn", "silent for longer than usual"];
@@ -32,23 +37,8 @@ function state(d, now) {
 async function enroll() {
   const made = await ask({
     title: "Add a device", verb: "Create the code",
-    body: [
-      field("Name", h("input", { name: "name", required: true }),
-        "Use letters, digits, dots, hyphens and underscores."),
-      field("Bucket", h("input", { name: "bucket", required: true })),
-      field("Prefix", h("input", { name: "prefix" }),
-        "The device can only write below this prefix. Default: NAME/."),
-      field("Who can read its objects", choice("seal", [
-        ["end-to-end", "Only the holders of the public keys below"],
-        ["cluster", "Users with access to the bucket"]])),
-      field("Public keys", h("textarea", { name: "recipients", rows: "2",
-        class: "short" }),
-      "One per line, as “godwit identity create” prints them (age1…). Optional if users " +
-        "with access to the bucket can read the objects."),
-    ],
-    act: ({ name, bucket, prefix, seal, recipients }) => admin("POST", "devices", {}, {
-      body: JSON.stringify({ name, bucket, seal, prefix: prefix || `${name}/`,
-        recipients: recipients.split(/\s+/).filter(Boolean) }) }),
+    body: termFields("The device can only write below this prefix."),
+    act: (form) => admin("POST", "devices", {}, { body: termsOf(form) }),
   });
   if (!made) return;
   await ask({ title: `Enrol ${made.name}`, body: [
@@ -68,9 +58,29 @@ const remove = (name) => sure("Remove", name, "It disappears from this list. Its
 const skew = (ms) => ms === undefined ? "–"
   : Math.abs(ms) < 1000 ? "correct" : `${span(Math.abs(ms) / 1000)} ${ms < 0 ? "ahead" : "behind"}`;
 
+async function move(d) {
+  const groups = await allGroups();
+  if (await ask({ title: `Change the group of ${d.name}`,
+    body: field("Group", choice("group", [["", "No group"], ...groups.map((g) => g.name)],
+      d.settings.group), "The device keeps its bucket, prefix and recipients. Unless it has a " +
+      "policy of its own, the new group's policy replaces the old group's."),
+    act: ({ group }) => admin("POST", "devices/move", { name: d.name, group }) })) changed();
+}
+
+const get = (name, signal) => admin("GET", "devices", { name }, { signal });
+const policyOf = (d) => d.settings.policy ? JSON.parse(d.settings.policy.document).policy : {};
+const groupLink = ({ settings: { group } }) =>
+  group && h("a", { href: pageOf("device-groups", group) }, group);
+
+async function objects(name, signal) {
+  const { devices: [d] } = await get(name, signal);
+  return { title: `Newest objects of ${name}`, content: [
+    crumbs(["Devices", "#/devices"], [name, pageOf("devices", name)], ["Newest objects"]),
+    head(`Newest objects of ${name}`), await newestObjects(d, signal)] };
+}
+
 async function one(name, signal) {
-  const { devices: [d], now_ms: now } = await admin("GET", "devices", { name },
-    { signal });
+  const { devices: [d], now_ms: now } = await get(name, signal);
   const r = d.report ?? {};
   const rules = d.settings.policy;
   const recipients = Array.isArray(r.recipients) ? r.recipients.map(String) : d.settings.recipients;
@@ -78,16 +88,23 @@ async function one(name, signal) {
   return { title: name, content: [
     crumbs(["Devices", "#/devices"], [name]),
     head(name, badge(...state(d, now)),
+      h("a", { class: "button", href: pageOf("devices", name, "objects") }, "Newest objects"),
+      button("Change group", () => move(d).catch(told)),
       d.state === "revoked" ? button("Remove", () => remove(name))
         : button("Revoke", () => revoke(name))),
+    d.state === "enrolled" && !d.seen_ms && notice({ level: "warn",
+      title: "This device has never reported.",
+      advice: "Check that “godwit-edge run” is running on it. “godwit-edge status” on the " +
+        "device shows why it cannot reach the cluster." }),
     h("div", { class: "tiles" },
-      card("Not delivered yet",
+      d.report && card("Not delivered yet",
         h("p", { class: "big" }, count(r.backlog_objects ?? 0),
-          h("small", {}, ` objects, ${size(r.backlog_bytes ?? 0)}`)),
+          h("small", {}, ` ${r.backlog_objects === 1 ? "object" : "objects"}, ${
+            size(r.backlog_bytes ?? 0)}`)),
         facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
           ["Delivered", count(r.delivered ?? 0)],
           ["Files waiting in watched folders", count(r.watch_waiting ?? 0)]], "counts")),
-      card("Problems", facts([
+      d.report && card("Problems", facts([
         ["Rejected by the device", count(r.rejected ?? 0)],
         ["Refused by the cluster", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)],
         ["Lost to damage", count(r.damaged ?? 0)],
@@ -98,22 +115,26 @@ async function one(name, signal) {
       card("Device", facts([
         ["Last seen", `${ago(d.seen_ms, now)}`], ["Enrolled", time(d.enrolled_ms)],
         d.seen_ms > 0 && ["Next report due by", time(d.seen_ms + d.overdue_after_ms)],
-        d.settings.group && ["Group", d.settings.group],
+        d.settings.group && ["Group", groupLink(d)],
         r.data_month >= 0 && ["Traffic this month", size(r.data_month)],
         ["Clock", skew(r.skew_ms)],
-        ["Flash written", size(r.flash_bytes ?? 0)],
+        d.report && ["Flash written", size(r.flash_bytes ?? 0)],
         ["Agent version", r.version ?? "–"],
-        ["Updates", r.update_error ?? (r.update ? "Enabled" : "Off")]])),
+        d.report && ["Updates", r.update_error ?? (r.update ? "Enabled" : "Off")]])),
       card("Permissions", facts([
         ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
         ["Encrypts for", recipients.length > 0
           ? recipients.map((k) => h("code", {}, k)) : "The cluster only"],
         r.settings_error && ["Changed settings ignored", r.settings_error],
-        ["Policy", rules ? `Version ${rules.version}; the device has version ${r.policy_version ?? 0}`
+        ["Policy", rules ? `Version ${rules.version}${rules.inherited ? ", from its group" : ""}; ` +
+          `the device has version ${r.policy_version ?? 0}`
           : "None"],
         r.policy_error && ["Policy refused", r.policy_error]]))),
-    rules && h("details", { class: "card" }, h("summary", {}, "Show the device policy"),
-      h("pre", { tabindex: "0" }, JSON.stringify(JSON.parse(rules.document).policy, null, 2))),
+    recentReadings(d, signal),
+    policyCard({ name }, policyOf(d), d.settings.group
+      ? "A device with a policy of its own no longer follows its group's. An empty policy " +
+        "returns it to the group's." : "The policy overrides the device's own options.",
+    async () => policyOf((await get(name)).devices[0])),
   ] };
 }
 
@@ -128,28 +149,58 @@ async function all(signal) {
   return [devices, now];
 }
 
-export async function show([name], signal) {
-  if (name) return one(name, signal);
+// Whether a device has each of the words. "group:NAME" matches only that group.
+const matches = (words) => ({ d, text }) => words.every((word) => word.startsWith("group:")
+  ? d.settings.group === word.slice("group:".length) : text.includes(word.toLowerCase()));
+
+const list = (found, now) => table("Devices", [["Device"], ["State"], ["Group"],
+  ["Last seen", "when"], ["Backlog", "number"], ["Oldest in backlog", "side"], ["Clock", "side"],
+  ["Flash written", "number side"], ["", "do"]],
+found.map(({ d, is }) => [
+  h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
+  badge(...is), groupLink(d), ago(d.seen_ms, now),
+  d.report ? size(d.report.backlog_bytes ?? 0) : "",
+  d.report?.oldest_ms ? ago(d.report.oldest_ms, now) : "",
+  d.report ? skew(d.report.skew_ms) : "",
+  d.report ? size(d.report.flash_bytes ?? 0) : "",
+  h("a", { href: pageOf("devices", d.name, "objects"),
+    "aria-label": `Newest objects of ${d.name}` }, "Objects")]));
+
+export async function search([words = ""], signal) {
   const [devices, now] = await all(signal);
-  const sum = (field) => devices.reduce((n, d) => n + (d.report?.[field] ?? 0), 0);
+  const rows = devices.map((d) => {
+    const is = state(d, now);
+    return { d, is, text: [d.name, is[1], d.settings.group, d.report?.version]
+      .filter((part) => typeof part === "string").join(" ").toLowerCase() };
+  });
+  const body = h("div", {});
+  const more = h("div", { class: "more", role: "status" });
+  const which = choice("which", [["", "All devices"], ["attention", "Need attention"]], "",
+    "Which devices");
+  const find = h("input", { type: "search", name: "words", value: words,
+    "aria-label": "Search devices", placeholder: "Name, group, state or version" });
+
+  function draw(most) {
+    const found = rows.filter(matches(find.value.split(/\s+/)))
+      .filter(({ is: [level] }) => !which.value || level === "warn" || level === "bad");
+    const backlog = found.reduce((n, { d }) => n + (d.report?.backlog_objects ?? 0), 0);
+    body.replaceChildren(found.length > 0 ? list(found.slice(0, most), now) : empty("No matches"));
+    more.replaceChildren(hint(found.length > most && `The first ${count(most)} of `,
+      `${some(found.length, "device")}; ${some(backlog, "object")} not delivered yet`),
+    found.length > most ? button("Show more", () => draw(most + ROWS)) : "");
+  }
+  find.addEventListener("input", () => draw(ROWS));
+  which.addEventListener("change", () => draw(ROWS));
+  draw(ROWS);
 
   return { title: "Devices", content: [
-    head("Devices",
-      devices.length > 0 && hint(`${some(devices.length, "device")}; ${
-        some(sum("backlog_objects"), "object", "objects")} not delivered yet`),
-      button("Add a device", enroll, "primary")),
-    devices.length > 0 ? table("Devices", [["Device"], ["State"], ["Last seen", "when"],
-      ["Backlog", "number"], ["Oldest in backlog", "side"], ["Clock", "side"],
-      ["Flash written", "number side"]],
-    devices.map((d) => [
-      h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
-      badge(...state(d, now)), ago(d.seen_ms, now),
-      d.report ? size(d.report.backlog_bytes ?? 0) : "",
-      d.report?.oldest_ms ? ago(d.report.oldest_ms, now) : "",
-      d.report ? skew(d.report.skew_ms) : "",
-      d.report ? size(d.report.flash_bytes ?? 0) : ""]))
+    head("Devices", button("Add a device", enroll, "primary")), tabs("Devices"),
+    devices.length > 0 ? [h("div", { class: "search" }, which, find), h("div", {}, more, body)]
       : empty("No devices yet", h("p", {}, "Devices run ", h("code", {}, "godwit-edge"),
         ", which encrypts objects, keeps them through power cuts and days offline, ",
         "and delivers each exactly once.")),
   ] };
 }
+
+export const show = ([name, part], signal) => !name ? search([], signal)
+  : part === "objects" ? objects(name, signal) : one(name, signal);

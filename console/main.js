@@ -9,6 +9,7 @@ import * as bucket from "./bucket.js";
 import * as buckets from "./buckets.js";
 import * as calendar from "./calendar.js";
 import * as demands from "./demands.js";
+import * as deviceGroups from "./device_groups.js";
 import * as devices from "./devices.js";
 import * as encryption from "./encryption.js";
 import * as erasures from "./erasures.js";
@@ -41,8 +42,10 @@ const offered = () => menu.filter(([, , , ...needs]) => !needs.length || needs.s
 const home = () => offered()[0][0];
 const pages = { ...Object.fromEntries(menu.map(([n, , show]) => [n, show])),
   bucket: bucket.show, calendar: calendar.show, deleted: objects.showDeleted,
+  "device-groups": deviceGroups.show, "device-search": devices.search,
   groups: groups.show, object: object.show, objects: objects.show, policy: demands.show };
 const belongs = { bucket: "buckets", calendar: "buckets", deleted: "buckets",
+  "device-groups": "devices", "device-search": "devices",
   groups: "users", object: "buckets", objects: "buckets", policy: "buckets" };
 
 const main = h("main", { id: "main", tabindex: "-1" });

@@ -3,13 +3,16 @@
 // PDF files get a type that is set here.
 
 import { linkTo, pathOf, secondsLeft, send } from "./api.js";
-import { h, hint } from "./dom.js";
-import { size } from "./format.js";
+import { command, h, hint } from "./dom.js";
+import { quoted, size } from "./format.js";
 
 const TEXT_MAX = 256 << 10;
 const FILE_MAX = 32 << 20;
 const DEPTH_MAX = 32; // of indentation
 const PDF = "application/pdf";
+
+// The first bytes of an envelope or an age file (docs/SEAL.md).
+const SEALED = /^(GWSE\x01[\0\x01]|age-encryption\.org\/v1\n)/;
 
 /** @type {[string, RegExp][]} The first bytes of each type of file. */
 const SIGNATURES = [
@@ -63,6 +66,19 @@ function player(tag, key, src) {
 }
 
 /**
+ * The server supplies this page and could take a key, so the page never asks for one.
+ * @param {string} bucket @param {string} key @param {string} [versionId]
+ */
+const sealed = (bucket, key, versionId) => [
+  h("h3", {}, "This object is sealed."),
+  h("p", {}, "Only the holder of a recipient's private key can read it. The console never asks ",
+    "for that key. ", versionId ? "Download this version, and open the file where the key is:"
+      : "Open the object where the key is:"),
+  command(versionId ? "godwit open --identity owner.key --output opened FILE"
+    : `godwit cp --endpoint ${location.origin} --identity owner.key ${
+      quoted(`s3://${bucket}/${key}`)} opened`)];
+
+/**
  * @param {string} bucket @param {string} key @param {{ versionId?: string }} version
  * @param {number} bytes @param {AbortSignal} signal
  */
@@ -72,6 +88,10 @@ export async function preview(bucket, key, version, bytes, signal) {
   const query = bytes > TEXT_MAX ? { ...version, "response-content-encoding": "identity" }
     : version;
   const read = (headers = {}) => send("GET", pathOf(bucket, key), { query, signal, headers });
+  // A sealed object may carry the Content-Encoding of what is inside it.
+  const first = await send("GET", pathOf(bucket, key), { signal, headers: { range: "bytes=0-31" },
+    query: { ...version, "response-content-encoding": "identity" } });
+  if (SEALED.test(await first.text())) return sealed(bucket, key, version.versionId);
   const reply = await read(bytes > TEXT_MAX ? { range: `bytes=0-${TEXT_MAX - 1}` } : {});
   const start = new Uint8Array(await reply.arrayBuffer(), 0).subarray(0, TEXT_MAX);
   const letters = String.fromCharCode(...start.subarray(0, 16));

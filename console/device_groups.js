@@ -1,0 +1,105 @@
+// Groups of devices, and the terms on which a device or a group delivers.
+
+import { admin } from "./api.js";
+import { policyCard } from "./device_policy.js";
+import { ask, button, card, changed, check, choice, command, crumbs, empty, facts, field, filtered,
+  h, head, pageOf, sure } from "./dom.js";
+import { count, size, time } from "./format.js";
+
+export const tabs = (/** @type {string} */ here) =>
+  h("nav", { class: "tabs", "aria-label": "Devices and groups" },
+    [["Devices", "#/devices"], ["Groups", "#/device-groups"]].map(([name, href]) =>
+      h("a", { href, "aria-current": name === here && "page" }, name)));
+
+/** @returns {Promise<any[]>} */
+export const allGroups = async () => (await admin("GET", "devices/groups")).groups;
+
+/** @param {string} below what the prefix means */
+export const termFields = (below) => [
+  field("Name", h("input", { name: "name", required: true }),
+    "Use letters, digits, dots, hyphens and underscores."),
+  field("Bucket", h("input", { name: "bucket", required: true })),
+  field("Prefix", h("input", { name: "prefix" }), `${below} Default: NAME/.`),
+  field("Who can read the objects", choice("seal", [
+    ["end-to-end", "Only the holders of the public keys below"],
+    ["cluster", "Users with access to the bucket"]])),
+  field("Public keys", h("textarea", { name: "recipients", rows: "2", class: "short" }),
+    "One per line, as “godwit identity create” prints them (age1…). Add a spare key, because a " +
+    "lost key loses its data. Leave it empty if users with access to the bucket can read the objects."),
+  check("read", "A device may also read the objects below its prefix")];
+
+/** @param {Record<string, string>} form */
+export function termsOf({ name, bucket, prefix, seal, recipients, read }) {
+  if (/AGE-SECRET-KEY/i.test(recipients)) {
+    throw new Error("That is a private key, and it was not sent. Give the public key (age1…).");
+  }
+  return JSON.stringify({ name, bucket, seal, prefix: prefix || `${name}/`, read: Boolean(read),
+    recipients: recipients.split(/\s+/).filter(Boolean) });
+}
+
+const create = () => ask({ title: "Create a group", verb: "Create",
+  body: termFields("Each device writes below PREFIX/DEVICE/."),
+  act: async (form) => {
+    if ((await allGroups()).some((g) => g.name === form.name)) {
+      throw new Error(`The group ${form.name} already exists.`);
+    }
+    await admin("POST", "devices/groups", {}, { body: termsOf(form) });
+    location.hash = pageOf("device-groups", form.name);
+  } });
+
+/** @param {string} name */
+async function code(name) {
+  const made = await ask({ title: `Add devices to ${name}`, verb: "Create the code", body: [
+    field("How many devices may use the code", h("input", { name: "limit", type: "number",
+      min: 1, value: 1, required: true }), "The new code cancels the group's previous one."),
+    field("Expires after", choice("expires_ms",
+      [[36e5, "1 hour"], [864e5, "1 day"], [7 * 864e5, "7 days"]]))],
+  act: (form) => admin("POST", "devices/groups/code", { name, ...form }) });
+  if (!made) return;
+  await ask({ title: `Enrol devices in ${name}`, body: [
+    h("p", {}, "Run this on each device. The code is shown only now, and expires ",
+      `${time(made.expires_ms)}.`),
+    command(`godwit-edge enroll --gateway ${location.origin} --code ${made.code}`)] });
+  changed();
+}
+
+/** @param {any} g @param {number} now */
+const one = (g, now) => ({ title: g.name, content: [
+  crumbs(["Devices", "#/devices"], ["Groups", "#/device-groups"], [g.name]),
+  head(g.name, button("Remove", () => sure("Remove", g.name,
+    "Only a group without devices can be removed.",
+    () => admin("DELETE", "devices/groups", { name: g.name }), "#/device-groups")),
+  // The code of a group with sealed names carries a key, which the console never has.
+  !g.defaults.names && button("Add devices", () => code(g.name), "primary")),
+  h("div", { class: "tiles" },
+    card("Devices", h("p", { class: "big" }, count(g.devices)),
+      facts([["Overdue", count(g.overdue)], ["Not delivered yet", size(g.backlog_bytes)]], "counts"),
+      h("a", { href: pageOf("device-search", `group:${g.name}`) }, "Show the devices")),
+    card("New devices", facts([
+      ["Write to", `${g.defaults.bucket}/${g.defaults.prefix}DEVICE/`],
+      ["Encrypt for", g.defaults.seal === "cluster" ? "The cluster only"
+        : g.defaults.recipients.map((/** @type {string} */ key) => h("div", {}, h("code", {}, key)))],
+      ["Enrolment code", g.code_uses > 0 && g.code_expires_ms > now
+        ? `For ${count(g.code_uses)} more, until ${time(g.code_expires_ms)}` : "None"]]))),
+  policyCard({ group: g.name }, g.policy,
+    "The policy applies to the group's devices that have none of their own.",
+    async () => (await allGroups()).find((x) => x.name === g.name)?.policy)] });
+
+/** @param {string[]} place @param {AbortSignal} signal */
+export async function show([name], signal) {
+  /** @type {{ groups: any[], now_ms: number }} */
+  const { groups, now_ms: now } = await admin("GET", "devices/groups", {}, { signal });
+  const chosen = groups.find((g) => g.name === name);
+
+  if (chosen) return one(chosen, now);
+  if (name) throw new Error(`There is no group "${name}".`);
+  return { title: "Groups of devices", content: [
+    head("Devices", button("Create a group", create, "primary")), tabs("Groups"),
+    groups.length > 0 ? filtered("Groups", [["Group"], ["Devices", "number"],
+      ["Overdue", "number"], ["Backlog", "number"], ["Writes to", "long"]],
+    groups.map((g) => ({ name: g.name, cells: [
+      h("a", { class: "main", href: pageOf("device-groups", g.name) }, g.name), count(g.devices),
+      count(g.overdue), size(g.backlog_bytes), `${g.defaults.bucket}/${g.defaults.prefix}`] })))
+      : empty("No groups yet", h("p", {}, "The devices of a group share their settings, ",
+        "an enrolment code and a policy."))] };
+}

@@ -1,0 +1,153 @@
+// The form for the policy of a device or a group (docs/EDGE.md). It writes only the fields that
+// the user has changed, so it keeps every member that it does not know.
+
+import { admin } from "./api.js";
+import { parseJson } from "./document.js";
+import { ask, button, changed, choice, Declined, facts, field, h, hint, panel, say, small } from
+  "./dom.js";
+
+/** @typedef {[path: string, label: string, kind?: string | string[]]} Field */
+
+const YES_NO = ["true", "false"];
+const ORDERS = ["oldest", "newest"];
+const GATHER_MAX = 8;
+
+/** @type {[string, Field[]][]} A kind is "number", "list", the choices, or an example of text. */
+const SECTIONS = [
+  ["Spool", [["when_full", "When it is full", ["refuse", "oldest", "class"]],
+    ["max_bytes", "Largest size", "64MiB"], ["max_objects", "Most objects", "number"],
+    ["flash_budget", "Disk writes per day", "1GiB"], ["zstd", "Compress", YES_NO],
+    ["local_read", "Allow local reads", YES_NO]]],
+  ["Delivery", [["order", "Deliver first", ORDERS], ["rate", "Bytes per second", "64K"],
+    ["hours", "Hours (UTC)", "22-6"], ["report", "Report every", "1m"],
+    ["idle_report", "When idle, report every", "6h"],
+    ["data_budget.day", "Traffic per day", "10MiB"],
+    ["data_budget.month", "Traffic per month", "200MiB"],
+    ["metered.file", "File that marks a metered link", "/run/metered"],
+    ["metered.priority", "Lowest priority on a metered link", "number"]]],
+  ["Redaction", [["redact.metadata", "Metadata fields, one per line", "list"],
+    ["redact.json", "JSON members, one per line", "list"],
+    ["redact.unreadable", "Content that cannot be parsed", ["refuse", "seal"]]]],
+];
+/** @type {Field[]} */
+const GATHER = [["prefix", "Keys that begin with", "temp/"], ["wait", "Wait at most", "1m"],
+  ["count", "Most readings", "number"], ["size", "Largest object", "64KiB"],
+  ["commit_delay", "Delay of disk writes", "0s"],
+  ["subject", "Field that names the subject", "person"]];
+
+/** @param {any} root @param {string} path */
+const at = (root, path) => path.split(".").reduce((node, name) => node?.[name], root);
+
+/**
+ * Sets a member. Undefined removes it, and its parent if that becomes empty.
+ * @param {any} node @param {string[]} path @param {unknown} value
+ */
+function put(node, [name, ...rest], value) {
+  if (rest.length > 0) put(node[name] ??= {}, rest, value);
+  else node[name] = value;
+  if (rest.length > 0 ? Object.keys(node[name]).length === 0 : value === undefined) {
+    delete node[name];
+  }
+}
+
+/** @param {string} words @param {Field[2]} kind */
+function valueOf(words, kind) {
+  if (words === "") return undefined;
+  if (kind === "list") return words.split("\n").map((line) => line.trim()).filter(Boolean);
+  if (kind === YES_NO) return words === "true";
+  return kind === "number" && /^\d+$/.test(words) ? Number(words) : words;
+}
+
+/**
+ * Fields that change `target` as the user types.
+ * @param {any} target @param {Field[]} fields @param {string} [above] the path of `target`
+ */
+const inputs = (target, fields, above = "") => h("div", { class: "pair" },
+  fields.map(([path, label, kind]) => {
+    const name = (above + path).replaceAll(".", "-");
+    const value = [at(target, path) ?? []].flat().join("\n");
+    const input = Array.isArray(kind)
+      ? choice(name, [["", "Not set"], ...new Set([...kind, value].filter(Boolean))], value)
+      : kind === "list" ? h("textarea", { name, value, class: "short" })
+        : h("input", { name, value, placeholder: kind !== "number" && `such as ${kind}` });
+    for (const event of ["input", "change"]) {
+      input.addEventListener(event, () =>
+        put(target, path.split("."), valueOf(input.value.trim(), kind)));
+    }
+    return field(label, input);
+  }));
+
+/** @param {any} draft */
+function gatherRules(draft) {
+  const box = h("div", { class: "stack tight" });
+  const draw = (/** @type {any[]} */ rules) => box.replaceChildren(
+    ...rules.flatMap((rule, i) => [
+      h("div", { class: "head" }, h("h3", {}, `Gather rule ${i + 1}`),
+        small("Remove", `gather rule ${i + 1}`, () => set(rules.filter((r) => r !== rule)))),
+      inputs(rule, GATHER, `gather.${i}.`)]),
+    rules.length < GATHER_MAX ? button("Add a gather rule", () => set([...rules, {}]), "small") : "");
+  const set = (/** @type {any[]} */ rules) => {
+    put(draft, ["gather"], rules.length > 0 ? rules : undefined);
+    draw(rules);
+    [...box.querySelectorAll("button")].pop().focus();
+  };
+  draw(draft.gather ?? []);
+  return box;
+}
+
+/**
+ * The values of a policy as [path, JSON].
+ * @param {any} node @param {string} [path] @returns {[string, string][]}
+ */
+const leaves = (node, path = "") =>
+  node && typeof node === "object" && Object.keys(node).length > 0 && typeof node[0] !== "string"
+    ? Object.entries(node).flatMap(([name, v]) => leaves(v, path ? `${path}.${name}` : name))
+    : path ? [[path, JSON.stringify(node)]] : [];
+
+/** @param {object} before @param {object} after */
+function review(before, after) {
+  const [was, is] = [before, after].map((policy) => new Map(leaves(policy)));
+  const paths = [...new Set([...was.keys(), ...is.keys()])].filter((p) => was.get(p) !== is.get(p));
+  return paths.length === 0 ? hint("No value changes.") : h("ul", { class: "changes" },
+    paths.map((p) => h("li", {}, `${p}: ${was.get(p) ?? "not set"} → ${is.get(p) ?? "not set"}`)));
+}
+
+/**
+ * @param {{ name?: string, group?: string }} whose
+ * @param {object} policy
+ * @param {string} effect what saving does
+ * @param {() => Promise<object>} reread gets the policy that is stored now
+ */
+export function policyCard(whose, policy, effect, reread) {
+  /** @param {object} next */
+  async function commit(next) {
+    if (!await ask({ title: "Save this policy?", body: [review(policy, next), hint(effect)],
+      act: async () => {
+        if (JSON.stringify(await reread()) !== JSON.stringify(policy)) {
+          throw new Error("Somebody has changed the policy meanwhile. Reload the page.");
+        }
+        await admin("POST", "devices/policy", whose, { body: JSON.stringify(next) });
+      } })) throw new Declined();
+  }
+  const report = (/** @type {unknown} */ saved) => {
+    if (!saved) return;
+    say("The policy was saved. A device gets it with its next report.");
+    changed();
+  };
+  const form = () => {
+    const draft = structuredClone(policy);
+    return ask({ title: "Edit the policy", verb: "Review", wide: true, act: () => commit(draft),
+      body: [hint("An empty field leaves the choice to the device. Members without a field, ",
+        "such as classes, stay as they are; edit those as JSON."),
+      SECTIONS.map(([title, fields]) => [h("h3", {}, title), inputs(draft, fields)]),
+      gatherRules(draft)] }).then(report);
+  };
+  const raw = () => ask({ title: "Policy as JSON", verb: "Review", wide: true,
+    body: [h("textarea", { name: "document", "aria-label": "Policy as JSON",
+      value: JSON.stringify(policy, null, 2) }), hint("Leave it empty to remove the policy.")],
+    act: (given) => commit(parseJson(given.document.trim() || "{}")) }).then(report);
+  const values = leaves(policy);
+
+  return panel("Policy", [button("Edit as JSON", raw, "small"), button("Edit policy", form, "small")],
+    values.length > 0 ? facts(values) : hint("There is no policy."));
+}
