@@ -1,10 +1,10 @@
 """What Godwit is for, in some ninety seconds: `make demo`.
 
-A data folder that is lost, three servers, a device, a cable that is pulled, a
-server that is killed, an object that nobody may delete and one that nobody can
-ever read again. Nothing is staged: each line after "$" is a command that runs
-then and there, and the demonstration ends with an error where one does not do
-what is said of it.
+A data folder that is lost, three servers, a device, a cable that is pulled,
+sealed readings that answer a query, a server that is killed, an object that
+nobody may delete and one that nobody can ever read again. Nothing is staged:
+each line after "$" is a command that runs then and there, and the demonstration
+ends with an error where one does not do what is said of it.
 
     demo.py [--pace SECONDS] [--keep]      with $GODWIT and $GODWIT_EDGE
 """
@@ -51,6 +51,7 @@ class Demo:
                                ("godwit-edge", "GODWIT_EDGE")):
             program = os.environ.get(variable, ROOT / "build" / name)
             (bin_folder / name).symlink_to(program)
+        (bin_folder / "duckdb").symlink_to(ROOT / "build" / "duckdb")
         self.env["PATH"] = f"{bin_folder}:{self.env['PATH']}"
         self.env["AWS_DEFAULT_REGION"] = "us-east-1"
         self.env["AWS_PAGER"] = ""
@@ -260,6 +261,24 @@ def no_link(d):
     d.say("150 versions of 150 objects: each came exactly once.")
 
 
+def a_question(d):
+    d.chapter("From a sensor to SQL, while the cluster never holds the key")
+    d.run("echo '{\"gather\": [{\"prefix\": \"temp/\"}]}' | godwit edge policy dev42 --set -")
+    d.until("the device gathers its readings", lambda: json.loads(d.ask(
+        "godwit-edge flush --data E >&2; godwit-edge status --json --data E"))["policy_version"])
+    d.run("for i in $(seq 11 30); do echo \"{\\\"celsius\\\": $i}\" | "
+          f"curl -fsS -T - {d.local}/temp/hall; done; godwit-edge flush --data E")
+    refused = d.run("godwit readings s3://sensors/", ok=False)
+    d.expect("it is sealed" in refused, "without the key, nothing can be read")
+    d.run("godwit readings s3://sensors/ --identity owner.key --since 24h --output day/")
+    if not (ROOT / "build" / "duckdb").exists():
+        d.say("DuckDB would now query day/*.parquet; `make duckdb` fetches it.")
+        return
+    answer = d.run("duckdb -c \"SELECT device, key, count(*), avg(celsius) "
+                   "FROM 'day/*.parquet' GROUP BY ALL\"")
+    d.expect("20.5" in answer, "the mean is that of the readings")
+
+
 def a_dead_server(d):
     d.chapter("A server dies")
     data = os.urandom(32 << 20)
@@ -356,7 +375,7 @@ def main():
     since = time.monotonic()
     status = 1
     try:
-        for part in (a_lost_data_folder, a_cluster, a_device, no_link,
+        for part in (a_lost_data_folder, a_cluster, a_device, no_link, a_question,
                      a_dead_server, retention, erasure, at_last):
             part(d)
         print(paint("1;32", f"\nAll of it happened, in "

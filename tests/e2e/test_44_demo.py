@@ -19,7 +19,7 @@ def test_the_demonstration():
                         GODWIT_EDGE=os.path.abspath(EDGE)))
     assert result.returncode == 0, result.stdout
     for shown in ("The drives alone brought it back", "votes",
-                  "150 versions of 150 objects",
+                  "150 versions of 150 objects", "wrote 20 readings",
                   "A third of its shards are gone; it reads, byte for byte",
                   "AccessDenied", "Keys destroyed: 1",
                   "are intact", "All of it happened"):
