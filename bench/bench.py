@@ -627,6 +627,12 @@ def bench_moves():
                      DEFAULTS, ROUNDS)
 
 
+def bench_readings():
+    """Sealed readings as a table."""
+    import of_readings
+    of_readings.measure(Result("readings", "Sealed readings as Parquet, against rclone copy"))
+
+
 BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
@@ -637,7 +643,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links,
            "moves": bench_moves, "ceilings": bench_ceilings,
-           "checksums": bench_checksums}
+           "readings": bench_readings, "checksums": bench_checksums}
 
 
 def main():
