@@ -405,12 +405,11 @@ static int read_rules(void *out, const struct json_node *n,
     struct store_policy *p = out;
     int rc = 0;
 
-    if (n->kind != JSON_ARRAY || n->count == 0 ||
-        n->count > STORE_POLICY_RULES_MAX) {
-        return json_refuse(err, at, "must be an array of 1 to %d rules",
+    if (n->kind != JSON_ARRAY || n->count > STORE_POLICY_RULES_MAX) {
+        return json_refuse(err, at, "must be an array of at most %d rules",
                            STORE_POLICY_RULES_MAX);
     }
-    p->rules = mem_calloc(n->count, sizeof *p->rules);
+    p->rules = mem_calloc(n->count + 1, sizeof *p->rules);
     for (const struct json_node *i = n->first; i != NULL && rc == 0;
          i = i->next) {
         const struct json_place here = {at, NULL, p->count};
@@ -701,12 +700,19 @@ static int read_document(struct store_policy *p, const struct json_node *root,
         {"bucket", read_bucket},   {"residency", read_residency},
         {"subject", read_subject}, {"redact", read_redact},
         {"rules", read_rules},     {NULL, NULL}};
-    static const char *const wanted[] = {"version", "bucket", "rules"};
+    static const char *const wanted[] = {"version", "bucket"};
+    static const struct json_place rules = {NULL, "rules", 0};
     int rc = json_take_members(p, root, NULL, members, err);
 
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0] && rc == 0; i++) {
         const struct json_place at = {NULL, wanted[i], 0};
         rc = has(root, wanted[i]) ? 0 : json_refuse(err, &at, "is missing");
+    }
+    if (rc == 0 && p->count == 0 && !has(root, "subject") &&
+        !has(root, "redact") && !has(root, "residency")) {
+        rc = json_refuse(err, &rules,
+                         "is missing or empty, and the policy has no subject, "
+                         "redact or residency");
     }
     return rc;
 }

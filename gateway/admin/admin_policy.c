@@ -437,6 +437,9 @@ static int propose(struct request *r, const char *bucket, const void *value,
                             : rc;
 }
 
+/* Older servers would refuse a policy without rules when they apply the log. */
+#define FORMAT_NO_RULES 9
+
 int admin_policy_put(struct request *r, struct err *err)
 {
     const struct buf *text = &r->document;
@@ -450,6 +453,11 @@ int admin_policy_put(struct request *r, struct err *err)
     rc = get_bucket(r, policy->bucket, &bucket, err);
     if (rc == 0 && request_param(r, "dry-run") != NULL) {
         rc = dry_run(r, &bucket, policy, err);
+    } else if (rc == 0 && policy->count == 0 &&
+               meta_format(r->store->meta) < FORMAT_NO_RULES) {
+        rc = admin_refuse(r, S3_PreconditionFailed,
+                          "rules: upgrade all servers before applying a "
+                          "policy without rules");
     } else if (rc == 0) {
         rc = is_inside(r, policy) ? meet_needs(r, &bucket, policy, err)
                                   : ADMIN_REPLIED;

@@ -46,6 +46,8 @@ GOOD = [
     {**rule(), "residency": {"data": ["eu-1", "eu-2"]}},
     {**rule(), "residency": {"data": ["eu"], "parity": ["eu"], "keys": ["eu"],
                              "catalogue": ["eu", "us"], "repair": ["eu"]}},
+    {"version": 1, "bucket": "abc", "subject": "person"},
+    {"version": 1, "bucket": "abc", "redact": {"json": ["gps"]}, "rules": []},
     {**rule(), "subject": "person_1"}, {**rule(), "redact": {}},
     {**rule(), "redact": {"metadata": ["serial"], "json": ["GPS \"x\""]}},
 ]

@@ -66,9 +66,11 @@ static void what_is_wrong_is_named_by_its_path(void **state)
     is_refused("{\"version\":2}", "version: only version 1 exists");
     is_refused("{\"version\":1,\"bucket\":\"b\"}",
                "bucket: must be a string of 3 to 63 bytes");
-    is_refused("{\"version\":1,\"bucket\":\"clinic\"}", "rules: is missing");
-    is_refused("{\"version\":1,\"rules\":[]}",
-               "rules: must be an array of 1 to 100 rules");
+    is_refused("{\"version\":1,\"bucket\":\"clinic\"}",
+               "rules: is missing or empty, and the policy has no subject, "
+               "redact or residency");
+    is_refused("{\"version\":1,\"rules\":{}}",
+               "rules: must be an array of at most 100 rules");
     is_refused("{\"version\":1,\"rules\":[{}]}",
                "rules[0]: every rule needs a name");
     is_refused(
