@@ -51,9 +51,22 @@ static const struct config_row table[] = {
             "Replace existing files and objects."),
     CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
             "Open sealed objects with the identities in FILE."),
-    CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-            "Seal (encrypt) the object's name with the first identity in FILE. "
-            "Cannot be combined with --recursive."),
+    CLI_ROW(
+        struct options, "names", STRING, names, NULL, 0, 0, "FILE",
+        "Seal (encrypt) the objects' names with the first identity in FILE."),
+    CLI_ROW(struct options, "where", STRING, copy.where, NULL, 0, 0,
+            "EXPRESSION",
+            "With -r: copy only the objects that this expression of godwit "
+            "find selects."),
+    CLI_ROW(struct options, "subject", STRING, copy.subject, NULL, 0, 0,
+            "[FIELD=]VALUE",
+            "With -r: export every version that godwit erase --subject would "
+            "erase into "
+            "an empty folder, with its metadata in index.jsonl."),
+    CLI_ROW(struct options, "skip-unsorted", BOOL, copy.skip_unsorted, NULL, 0,
+            0, NULL,
+            "With --subject: succeed although some gathered readings are not "
+            "sorted by the field."),
     CLI_ROW(struct options, "from-profile", STRING, from_profile, NULL, 0, 0,
             "NAME",
             "Read SOURCE from another store, with the endpoint_url and keys of "
@@ -296,10 +309,20 @@ static int check(const struct options *o, const struct copy *c, struct err *err)
             err, ERR_BAD_INPUT,
             "--identity works only when copying from a store to a file");
     }
-    if (o->names != NULL && (c->direction == COPY_ACROSS || o->recursive)) {
+    if (o->names != NULL && c->direction == COPY_ACROSS) {
         return err_set(
             err, ERR_BAD_INPUT,
-            "--names: works only when copying one file to or from a store");
+            "--names: works only when copying files to or from a store");
+    }
+    if (o->copy.where != NULL && (!o->recursive || c->direction == COPY_UP)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--where: works only with -r, from a store");
+    }
+    if (o->copy.subject != NULL &&
+        (!o->recursive || c->direction != COPY_DOWN || o->copy.where != NULL)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--subject: works only with -r, from a store to a "
+                       "folder, and without --where");
     }
     if ((c->direction != COPY_UP && c->from.bucket[0] == '\0') ||
         (c->direction != COPY_DOWN && c->to.bucket[0] == '\0')) {
@@ -418,6 +441,7 @@ static int run(int argc, char **argv)
     }
     o.identities = (struct unseal_identities){NULL, 0};
     o.copy.identities = NULL;
+    o.copy.names = o.names != NULL ? &o.names_key : NULL;
     if (rc == 0 && o.identity != NULL) {
         rc = unseal_read_identities(o.identity, &o.identities, &err);
         o.copy.identities = &o.identities;

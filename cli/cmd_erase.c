@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
@@ -20,6 +21,7 @@
 
 #define PATH "/-/erasures"
 #define LOOK_MS 500
+#define DEVICES_LOOK_MAX_MS 60000 /* a device may stay away for days */
 #define USUAL_MS 5000
 #define SHARED "shared with a copy" /* how a version was erased */
 #define RECEIPT_MAX ((size_t)64 << 20)
@@ -28,7 +30,7 @@
 struct options {
     struct cli_options common;
     char *version, *subject, *device, *reason, *key;
-    bool recursive, dry_run, wait;
+    bool recursive, dry_run, wait, wait_for_devices;
 };
 
 static const struct config_row table[] = {
@@ -52,6 +54,11 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "wait", BOOL, wait, NULL, 0, 0, NULL,
             "Wait until every server has finished; fail if a hold or retention "
             "blocks the erasure."),
+    CLI_ROW(struct options, "wait-for-devices", BOOL, wait_for_devices, NULL, 0,
+            0, NULL,
+            "Like --wait, with --subject. Then wait until the bucket's devices "
+            "have delivered what they held, and erase the subject again if "
+            "more of its objects have arrived."),
     CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
@@ -105,6 +112,10 @@ static int read_asked(const struct options *o, const struct cli_target *t,
     if (o->subject != NULL && (equals == o->subject || *o->subject == '\0')) {
         return err_set(err, ERR_BAD_INPUT, "--subject: [FIELD=]VALUE");
     }
+    if (o->wait_for_devices && o->subject == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--wait-for-devices: requires --subject");
+    }
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
                        "to erase a whole bucket, add --recursive");
@@ -144,6 +155,10 @@ static void print_dry_run(const struct json_node *json)
                      "would wait for {held:n} versions under legal hold and "
                      "{retained:n} under retention\n");
     }
+    answer_print_if(json, "unsorted_versions?",
+                    "would keep {unsorted_versions:n} objects of gathered "
+                    "readings that are not sorted by this field, and may hold "
+                    "readings of this person\n");
     answer_print_if(json, "moves?",
                     "would also prevent `godwit move` from copying these "
                     "objects' versions from the old store\n");
@@ -228,6 +243,54 @@ static void print_state(const struct json_node *e)
     }
 }
 
+/* Says what the erasure of a subject has not reached. Keys are quoted, so that
+ * they stay text. */
+static void print_left(const struct json_node *json, FILE *to)
+{
+    const char *key = answer_text(json, "left.unsorted_key?");
+    const char *join = ": ";
+    struct buf b = {0};
+
+    if (answer_u64(json, "left.later_versions?") > 0) {
+        answer_format(json,
+                      "Not erased: {left.later_versions:n} versions of this "
+                      "person that arrived after the request\n",
+                      &b);
+    }
+    if (answer_u64(json, "left.unsorted_versions?") > 0) {
+        answer_format(
+            json,
+            "Not erased: {left.unsorted_versions:n} objects of "
+            "gathered readings that are not sorted by this field, and "
+            "may hold readings of this person",
+            &b);
+        if (*key != '\0') {
+            buf_str(&b, ", such as ");
+            json_write_quoted(&b, key);
+        }
+        buf_char(&b, '\n');
+    }
+    if (answer_bool(json, "left.scan_cut_short?")) {
+        buf_str(&b,
+                "The bucket is too large to count all that is not erased\n");
+    }
+    if (answer_u64(json, "left.devices?") > 0) {
+        answer_format(json,
+                      "{left.devices:n} devices may still deliver data from "
+                      "before the request",
+                      &b);
+        ANSWER_EACH (name, json, "left.device_names?") {
+            buf_printf(&b, "%s%s", join, answer_text(name, ""));
+            join = ", ";
+        }
+        buf_char(&b, '\n');
+    }
+    if (b.len > 0) {
+        fputs((char *)b.data, to);
+    }
+    buf_free(&b);
+}
+
 static void print_erasures(const struct json_node *json)
 {
     static const struct column columns[] = {{"ID", 6, "{id:n}"},
@@ -248,6 +311,7 @@ static void print_erasures(const struct json_node *json)
         print_state(e);
         printf("\n");
     }
+    print_left(json, stdout);
 }
 
 /* ---- waiting ---- */
@@ -312,6 +376,97 @@ static int await(const struct options *o, uint64_t id, struct err *err)
     return rc;
 }
 
+static int ask_left(const struct options *o, uint64_t id, const char *what,
+                    struct answer *out, struct err *err)
+{
+    char text[24];
+
+    snprintf(text, sizeof text, "%llu", (unsigned long long)id);
+    return cli_ask(&o->common, "GET", PATH, STRINGS("id", text, "left", what),
+                   out, err);
+}
+
+/* The erasure stands whatever happens here. */
+static void warn_of_left(const struct options *o, uint64_t id)
+{
+    struct answer a = {0};
+    struct err err = {{0}};
+
+    if (ask_left(o, id, "all", &a, &err) == 0) {
+        print_left(a.root, stderr);
+    } else {
+        fprintf(stderr, "could not check what is not erased: %s\n", err.text);
+    }
+    answer_free(&a);
+}
+
+/* Sets *@again to whether more of the subject may have arrived by the end. */
+static int await_devices(const struct options *o, uint64_t id, bool *again,
+                         struct err *err)
+{
+    uint64_t shown = 0, began_ms = clock_mono_ms();
+    struct answer a = {0};
+    int rc;
+
+    while ((rc = ask_left(o, id, "devices", &a, err)) == 0 &&
+           answer_u64(a.root, "left.devices?") > 0) {
+        uint64_t pause_ms = LOOK_MS + (clock_mono_ms() - began_ms) / 10;
+        if (answer_u64(a.root, "left.devices") != shown) {
+            shown = answer_u64(a.root, "left.devices");
+            print_left(a.root, stderr);
+        }
+        clock_sleep_ms(pause_ms < DEVICES_LOOK_MAX_MS ? pause_ms
+                                                      : DEVICES_LOOK_MAX_MS);
+    }
+    rc = rc == 0 ? ask_left(o, id, "all", &a, err) : rc;
+    if (rc == 0 && answer_at(a.root, "left?") == NULL) {
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "--wait-for-devices: upgrade the server first");
+    }
+    *again = rc == 0 && (answer_u64(a.root, "left.later_versions") > 0 ||
+                         answer_bool(a.root, "left.scan_cut_short"));
+    answer_free(&a);
+    return rc;
+}
+
+/* Sends the request, and waits if that is wanted. */
+static int order(const struct options *o, const struct asked *a, uint64_t *id,
+                 struct err *err)
+{
+    struct answer made = {0};
+    int rc = cli_ask(&o->common, "POST", PATH, a->pairs, &made, err);
+
+    if (rc == 0) {
+        answer_show(&o->common, &made, o->dry_run ? print_dry_run : print_id);
+        *id = o->dry_run ? 0 : answer_u64(made.root, "id");
+    }
+    fflush(stdout);
+    answer_free(&made);
+    return rc == 0 && *id != 0 && (o->wait || o->wait_for_devices)
+               ? await(o, *id, err)
+               : rc;
+}
+
+static int erase_subject(const struct options *o, const struct asked *a,
+                         struct err *err)
+{
+    uint64_t id = 0, second;
+    bool again = false;
+    int rc = order(o, a, &id, err);
+
+    if (rc == 0 && id != 0 && o->wait_for_devices) {
+        rc = await_devices(o, id, &again, err);
+    }
+    if (again) {
+        rc = order(o, a, &second, err);
+    }
+    /* The first request is the one that the devices have answered. */
+    if (rc == 0 && id != 0) {
+        warn_of_left(o, id);
+    }
+    return rc;
+}
+
 /* A key that has no version is a mistake; of whole buckets, prefixes and
  * persons somebody may want a receipt that there was nothing. */
 static int look_for_key(const struct options *o, struct asked *a,
@@ -346,7 +501,7 @@ static int erase(const struct options *o, const char *target, struct err *err)
 {
     struct cli_target t = {NULL, NULL};
     struct asked a = {.count = 0};
-    struct answer made = {0};
+    uint64_t id = 0;
     int rc = cli_target(target, true, &t, err);
 
     if (rc == 0 && t.bucket[0] == '\0') {
@@ -360,16 +515,9 @@ static int erase(const struct options *o, const char *target, struct err *err)
         rc = look_for_key(o, &a, target, err);
     }
     if (rc == 0) {
-        rc = cli_ask(&o->common, "POST", PATH, a.pairs, &made, err);
+        rc = o->subject != NULL ? erase_subject(o, &a, err)
+                                : order(o, &a, &id, err);
     }
-    if (rc == 0) {
-        answer_show(&o->common, &made, o->dry_run ? print_dry_run : print_id);
-    }
-    fflush(stdout);
-    if (rc == 0 && o->wait && !o->dry_run) {
-        rc = await(o, answer_u64(made.root, "id"), err);
-    }
-    answer_free(&made);
     free(a.field);
     cli_target_free(&t);
     return rc;
@@ -383,8 +531,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return cli_show(&o->common, "GET", PATH, NULL, print_erasures, err);
     }
     if (strcmp(argv[1], "show") == 0 && rest == 2) {
-        return cli_show(&o->common, "GET", PATH, STRINGS("id", argv[2]),
-                        print_erasures, err);
+        return cli_show(&o->common, "GET", PATH,
+                        STRINGS("id", argv[2], "left", "all"), print_erasures,
+                        err);
     }
     if (strcmp(argv[1], "cancel") == 0 && rest == 2) {
         return cli_ask(&o->common, "DELETE", PATH, STRINGS("id", argv[2]), NULL,
@@ -520,6 +669,7 @@ static void print_receipt(const struct json_node *json, const char *key)
             shared);
     }
     print_replicas(json);
+    print_left(json, stdout);
     if (answer_is(json, "old_store?", "not erased")) {
         printf(
             "The bucket was moved here from another store. The objects were "

@@ -11,11 +11,14 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/download.h"
+#include "cli/export.h"
 #include "cli/progress.h"
 #include "cli/stores.h"
 #include "cli/transfer.h"
+#include "cli/unseal.h"
 #include "cli/upload.h"
 #include "client/s3_client.h"
 
@@ -32,6 +35,32 @@ static bool within_bucket(const struct copy *c)
     return c->direction == COPY_ACROSS &&
            strcmp(c->from.store->endpoint, c->to.store->endpoint) == 0 &&
            strcmp(c->from.bucket, c->to.bucket) == 0;
+}
+
+/* Returns @key as the store has it; the caller frees *@out. */
+static int stored_key(const struct copy *c, const char *key, char **out,
+                      struct err *err)
+{
+    if (c->o->names != NULL) {
+        return unseal_name(c->o->names, key, out, err);
+    }
+    *out = mem_strdup(key);
+    return 0;
+}
+
+char *copy_plain_key(const struct copy *c, const char *key)
+{
+    struct buf b = {0};
+    char *plain = NULL;
+
+    if (c->o->names == NULL) {
+        return mem_strdup(key);
+    }
+    if (seal_name_open(c->o->names, key, strlen(key), &b, NULL) == 0) {
+        plain = mem_strndup(b.len > 0 ? (const char *)b.data : "", b.len);
+    }
+    buf_free(&b);
+    return plain;
 }
 
 /* ---- one ---- */
@@ -342,8 +371,15 @@ static int walk_folder(struct copy *c, const char *folder, const char *prefix,
             rc = walk_folder(c, path, below, depth + 1, err);
             free(below);
         } else if (S_ISREG(st.st_mode)) {
-            add_item(c, path, key, (uint64_t)st.st_size, NULL);
-            path = key = NULL;
+            struct err own;
+            char *stored;
+            int code = stored_key(c, key, &stored, &own);
+            if (code == 0) {
+                add_item(c, mem_strdup(path), stored, (uint64_t)st.st_size,
+                         NULL);
+            } else {
+                report(c, err_wrap(&own, code, "%s", path), &own);
+            }
         }
         free(path);
         free(key);
@@ -352,12 +388,13 @@ static int walk_folder(struct copy *c, const char *folder, const char *prefix,
     return rc;
 }
 
-/* Add the object @o, which begins with @prefix, as what is below @to. Gives why
- * that cannot be, or NULL. */
+/* Add the object @o, whose plain @key begins with @prefix, as what is below
+ * @to. Gives why that cannot be, or NULL. */
 static const char *add_object(struct copy *c, const struct s3_object *o,
-                              const char *prefix, const char *to)
+                              const char *key, const char *prefix,
+                              const char *to)
 {
-    const char *relative = o->key + strlen(prefix);
+    const char *relative = key + strlen(prefix);
     const char *why;
     char *path, *plain = NULL;
 
@@ -367,7 +404,10 @@ static const char *add_object(struct copy *c, const struct s3_object *o,
             return why;
         }
         if (strcmp(path, relative) != 0) {
-            plain = mem_printf("%s%s", prefix, path);
+            char *tidy = mem_printf("%s%s", prefix, path);
+            (void)stored_key(c, tidy, &plain,
+                             NULL); /* it is shorter than @key */
+            free(tidy);
         }
         add_item(c, mem_strdup(o->key), mem_printf("%s%s", to, path), o->size,
                  plain);
@@ -392,30 +432,66 @@ static bool is_mark(const struct s3_object *o)
     return o->size == 0 && len > 0 && o->key[len - 1] == '/';
 }
 
-static void add_page(struct copy *c, const struct s3_page *p,
-                     const char *prefix, const char *to)
+static void add_listed(struct copy *c, const struct s3_object *o,
+                       const char *prefix, const char *to)
 {
-    for (size_t i = 0; i < p->object_count; i++) {
-        const struct s3_object *o = &p->objects[i];
-        const char *why;
-        struct err err = {{0}};
-        if ((c->direction == COPY_DOWN && is_mark(o)) ||
-            (to[0] == '\0' && o->key[strlen(prefix)] == '\0')) {
-            continue; /* it is no file, or would have no name */
-        }
-        why = add_object(c, o, prefix, to);
-        if (why != NULL) {
-            report(c,
-                   err_set(&err, ERR_DENIED, "s3://%s/%s: not copied: %s",
-                           c->from.bucket, o->key, why),
-                   &err);
-        }
+    char *key = copy_plain_key(c, o->key);
+    const char *why = NULL;
+    struct err err = {{0}};
+
+    if (key == NULL) {
+        why = "its name is not sealed by this identity";
+    } else if (!text_starts(key, prefix)) {
+        why = "it is not below the prefix";
+    } else if (!(c->direction == COPY_DOWN && is_mark(o)) &&
+               (to[0] != '\0' || key[strlen(prefix)] != '\0')) {
+        why = add_object(c, o, key, prefix, to);
     }
+    if (why != NULL) {
+        report(c,
+               err_set(&err, ERR_DENIED, "s3://%s/%s: not copied: %s",
+                       c->from.bucket, key != NULL ? key : o->key, why),
+               &err);
+    }
+    free(key);
 }
 
-/* Page by page, so that memory is bounded. */
-static int copy_prefix(struct copy *c, const char *prefix, const char *to,
-                       struct err *err)
+/* Like s3_client_list_objects, for the objects that match --where. */
+static int find_objects(const struct copy *c, const struct s3_list *l,
+                        struct s3_page *out, struct err *err)
+{
+    char *path = mem_printf("/%s", l->bucket);
+    struct answer a = {0};
+    int rc = answer_ask(c->from.store->client, "GET", path,
+                        STRINGS("query", c->o->where, "prefix", l->prefix,
+                                "continuation-token", l->token),
+                        &a, err);
+
+    if (rc == 0 && a.root == NULL) {
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "--where: this store cannot find objects");
+    }
+    if (rc == 0) {
+        const char *next = answer_text(a.root, "next?");
+        *out = (struct s3_page){
+            .objects = mem_calloc(answer_list(a.root, "objects")->count + 1,
+                                  sizeof *out->objects),
+            .next = *next != '\0' ? mem_strdup(next) : NULL};
+        ANSWER_EACH (o, a.root, "objects") {
+            out->objects[out->object_count++] =
+                (struct s3_object){.key = mem_strdup(answer_text(o, "key")),
+                                   .size = answer_u64(o, "size")};
+        }
+    }
+    answer_free(&a);
+    free(path);
+    return rc;
+}
+
+/* Page by page, so that memory is bounded. @stored is @prefix as the store has
+ * it. */
+static int copy_prefix(struct copy *c, const char *prefix, const char *stored,
+                       const char *to, struct err *err)
 {
     char *token = NULL;
     uint64_t total = 0;
@@ -423,16 +499,20 @@ static int copy_prefix(struct copy *c, const char *prefix, const char *to,
 
     do {
         struct s3_list l = {
-            .bucket = c->from.bucket, .prefix = prefix, .token = token};
+            .bucket = c->from.bucket, .prefix = stored, .token = token};
         struct s3_page p;
-        rc = s3_client_list_objects(c->from.store->client, &l, &p, err);
+        rc = c->o->where != NULL
+                 ? find_objects(c, &l, &p, err)
+                 : s3_client_list_objects(c->from.store->client, &l, &p, err);
         free(token);
         token = NULL;
         if (rc != 0) {
             return err_wrap(err, rc, "s3://%s/%s", c->from.bucket, prefix);
         }
         total += p.object_count;
-        add_page(c, &p, prefix, to);
+        for (size_t i = 0; i < p.object_count; i++) {
+            add_listed(c, &p.objects[i], prefix, to);
+        }
         token = p.next;
         p.next = NULL;
         s3_page_free(&p);
@@ -440,8 +520,9 @@ static int copy_prefix(struct copy *c, const char *prefix, const char *to,
         free_items(c);
     } while (token != NULL);
     if (total == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "s3://%s/%s: nothing there",
-                     c->from.bucket, prefix);
+        rc = err_set(err, ERR_NOT_FOUND, "s3://%s/%s: nothing there%s",
+                     c->from.bucket, prefix,
+                     c->o->where != NULL ? " matches" : "");
     }
     return rc;
 }
@@ -482,8 +563,15 @@ int copy_recursive(struct copy *c, const char *from, const char *from_key,
             copy_all(c);
         }
     } else {
-        c->progress = progress_new(from, 0, c->o->quiet);
-        rc = copy_prefix(c, source, target, err);
+        char *stored = NULL;
+        rc = stored_key(c, source, &stored, err);
+        if (rc == 0 && c->o->subject != NULL) {
+            rc = export_subject(c, stored, to, err);
+        } else if (rc == 0) {
+            c->progress = progress_new(from, 0, c->o->quiet);
+            rc = copy_prefix(c, source, stored, target, err);
+        }
+        free(stored);
     }
     free_items(c);
     free(source);

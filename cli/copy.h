@@ -18,6 +18,7 @@
 struct cli_store;
 struct err;
 struct progress;
+struct seal_names;
 struct unseal_identities;
 
 struct copy_options {
@@ -28,6 +29,10 @@ struct copy_options {
     uint64_t multipart_min;
     char *content_type; /* NULL: that of the source, or by the key's ending */
     const struct unseal_identities *identities; /* NULL: as stored */
+    const struct seal_names *names;             /* NULL: keys are not sealed */
+    /* These select what a recursive copy takes from a store; or NULL. */
+    char *where, *subject;
+    bool skip_unsorted; /* for export.h */
 };
 
 enum copy_direction { COPY_UP, COPY_DOWN, COPY_ACROSS };
@@ -71,6 +76,10 @@ int copy_pair(const struct copy *c, const struct copy_pair *i,
 /* All below @from, as @from_key in its store, to below @to. */
 int copy_recursive(struct copy *c, const char *from, const char *from_key,
                    const char *to, struct err *err);
+
+/* Returns @key, opened if names are sealed, or NULL if it does not open. The
+ * caller frees it. */
+char *copy_plain_key(const struct copy *c, const char *key);
 
 /* @s with a '/' at its end, unless it is empty; free(). */
 char *copy_as_folder(const char *s);

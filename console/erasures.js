@@ -44,6 +44,8 @@ async function begin(bucket) {
       ["Keys to destroy, unless a copy uses them", count(found.keys_destroyed)],
       found.held + found.retained > 0 && ["Postponed",
         `${found.held} on hold, ${found.retained} under retention: erased when that ends`],
+      found.unsorted_versions > 0 && ["Not erased", `${some(found.unsorted_versions, "object")
+      } of gathered readings, not sorted by person`],
       found.uploads > 0 && ["Unfinished uploads", found.uploads]])],
     act: () => admin("POST", "erasures", all),
   });

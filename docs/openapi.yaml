@@ -1351,6 +1351,7 @@ paths:
       summary: What was asked to be erased for ever, and how far it is
       parameters:
         - {name: id, in: query, schema: {type: integer}}
+        - {name: left, in: query, description: "With the id of a subject's erasure: say what it has not reached. The value all scans the bucket", schema: {enum: [devices, all]}}
         - {name: after, in: query, schema: {type: integer}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses:
@@ -1363,6 +1364,16 @@ paths:
                 required: [erasures]
                 properties:
                   erasures: {type: array, items: {$ref: "#/components/schemas/Erasure"}}
+                  left:
+                    type: object
+                    required: [devices, device_names]
+                    properties:
+                      devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request"}
+                      device_names: {type: array, maxItems: 10, items: {type: string}}
+                      later_versions: {type: integer, description: "Versions of the subject that arrived after the request"}
+                      unsorted_versions: {type: integer, description: "Objects of gathered readings that are not sorted by the field"}
+                      unsorted_key: {type: string, description: "The first of them"}
+                      scan_cut_short: {type: boolean, description: "The scan ended after 20 seconds, so the counts may be too low"}
     post:
       operationId: AdminErase
       tags: [erasures]
@@ -1417,12 +1428,43 @@ paths:
             was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
             "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
             docs/LINKS.md explains its members replicas and replicas_may_remain, and
-            docs/ERASE.md its member catalogue_copies_may_remain.
+            docs/ERASE.md its member catalogue_copies_may_remain. The receipt for a subject has the
+            member left, as in AdminErasures but without names.
           content:
             application/jose: {}
             application/json:
               schema: {type: object, required: [key], properties: {key: {type: string}}}
         "412": {$ref: "#/components/responses/Error"}
+  /-/subject:
+    get:
+      operationId: AdminSubject
+      tags: [erasures]
+      summary: The versions whose metadata names a person
+      description: A page may be empty and yet have a next one.
+      parameters:
+        - {$ref: "#/components/parameters/bucket"}
+        - {name: value, in: query, required: true, schema: {type: string}}
+        - {name: field, in: query, description: "A name of metadata; by default the subject of the bucket's policy", schema: {type: string}}
+        - {name: prefix, in: query, schema: {type: string}}
+        - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: continuation-token, in: query, description: "The member next of the previous page", schema: {type: string}}
+      responses:
+        "200":
+          description: By key, and then newest first
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [field, moving, versions, unsorted_versions, unsorted_key]
+                properties:
+                  field: {type: string}
+                  moving: {type: boolean, description: "The bucket is being moved in, so the old store may have more"}
+                  versions: {type: array, items: {type: object, required: [key, version, latest, modified, size, etag]}}
+                  unsorted_versions: {type: integer, description: "Objects of gathered readings in this page's range that are not sorted by the field"}
+                  unsorted_key: {type: string, description: "The first of them, or empty"}
+                  next: {type: string}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
   /-/devices:
     get:
       operationId: AdminDevices

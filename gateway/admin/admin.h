@@ -102,6 +102,14 @@ void admin_jobs_json(struct store *store, struct json_writer *w);
 /* Writes the member "undecided_accounts". */
 void admin_access_json(struct store *store, struct json_writer *w);
 
+/* ---- admin_subject.c ---- */
+
+/* Copies the subject's field from the policy of the bucket @name into the
+ * META_ERASE_FIELD_MAX + 1 bytes at @field. Returns ERR_BAD_INPUT if the policy
+ * names none. */
+int admin_subject_field(struct request *r, const char *name, char *field,
+                        struct err *err);
+
 /* ---- admin_usage.c ---- */
 
 /* Sets the META_LIMIT_KINDS limits in @value for @subject, as LIMIT_SET

@@ -14,6 +14,7 @@
 #include "crypto/prim.h"
 #include "crypto/sign.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/subject_gaps.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
@@ -146,11 +147,31 @@ static int count_shared(struct meta *m, uint64_t id, uint64_t *out,
     return rc;
 }
 
-/* ?id alone, or up to ?max after ?after. */
+/* Writes the member "left" if @e is about a subject. The devices come first:
+ * what one delivers meanwhile is then counted twice rather than never. */
+static int put_left(struct request *r, const struct meta_erase *e, bool scan,
+                    bool named, struct json_writer *w, struct err *err)
+{
+    int rc;
+
+    if (e->selector != META_ERASE_SUBJECT) {
+        return 0;
+    }
+    json_write_object(w, "left");
+    rc = subject_put_devices(r->store, e, named, w, err);
+    if (rc == 0 && scan) {
+        rc = subject_put_versions(r->store, e, named, w, err);
+    }
+    json_write_end(w);
+    return rc;
+}
+
+/* ?id alone, with ?left; or up to ?max after ?after. */
 int admin_erasures(struct request *r, struct err *err)
 {
     struct meta_erase *list = NULL;
     struct cleanness c = {.said = NULL};
+    const char *left = request_param(r, "left");
     uint64_t id, after, max, shared = 0;
     size_t count = 0;
     int rc;
@@ -170,6 +191,10 @@ int admin_erasures(struct request *r, struct err *err)
         count = rc == 0;
     } else if (rc == 0) {
         rc = meta_erase_list(r->store->meta, after, max, &list, &count, err);
+    }
+    if (id > 0 && count > 0 && left != NULL) {
+        rc =
+            put_left(r, list, strcmp(left, "devices") != 0, true, r->json, err);
     }
     json_write_array(r->json, "erasures");
     for (size_t i = 0; i < count; i++) {
@@ -256,39 +281,12 @@ static int parse(struct request *r, struct erase_query *e, struct err *err)
     return 0;
 }
 
-/* For ?subject, copies the name of the metadata field that identifies the
- * subject from the bucket's policy to @field. */
-static int parse_subject(struct request *r, struct erase_query *e,
-                         char field[META_ERASE_FIELD_MAX + 1], struct err *err)
-{
-    struct meta_bucket bucket = {.owner = NULL};
-    struct store_policy *policy;
-    int rc = meta_bucket_get(r->store->meta, e->bucket, &bucket, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    policy = policy_of_bucket(&bucket);
-    meta_bucket_free(&bucket);
-    if (policy != NULL && policy->subject != NULL) {
-        snprintf(field, META_ERASE_FIELD_MAX + 1, "%s", policy->subject);
-        e->field = field;
-    } else {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "subject: the bucket's policy does not say which metadata field "
-            "identifies the data subject; give the subject as FIELD=VALUE");
-    }
-    store_policy_free(policy);
-    return rc;
-}
-
 /* What a dry run finds. */
 struct tally {
     struct store *store;
-    const char *bucket;
+    const char *bucket, *field;
     struct store_policy *policy;
-    uint64_t clock_ms, versions, keys, bytes, held, retained, uploads;
+    uint64_t clock_ms, versions, keys, bytes, held, retained, uploads, unsorted;
 };
 
 static bool goes_on(void *arg)
@@ -320,6 +318,15 @@ static int count_version(void *arg, const struct meta_list_entry *e,
     return rc;
 }
 
+static void count_other(void *arg, const struct meta_list_entry *e,
+                        bool selected)
+{
+    struct tally *t = arg;
+
+    t->unsorted +=
+        !selected && *t->field != '\0' && subject_is_unsorted(e, t->field);
+}
+
 static int count_upload(const struct erase_walk *w,
                         const struct meta_list_entry *e, struct err *err)
 {
@@ -348,7 +355,8 @@ static int dry_run(struct request *r, const struct erase_query *asked,
                    struct err *err)
 {
     struct meta_erase e = as_of_now(asked);
-    struct tally t = {.store = r->store, .bucket = asked->bucket};
+    struct tally t = {
+        .store = r->store, .bucket = asked->bucket, .field = asked->field};
     struct meta_bucket bucket = {.owner = NULL};
     struct json_writer *w = r->json;
     struct meta_stats stats;
@@ -366,6 +374,7 @@ static int dry_run(struct request *r, const struct erase_query *asked,
                                          .erase = &e,
                                          .stopping = goes_on,
                                          .version = count_version,
+                                         .other = count_other,
                                          .upload = count_upload,
                                          .arg = &t},
                     err);
@@ -379,6 +388,9 @@ static int dry_run(struct request *r, const struct erase_query *asked,
         json_write_u64(w, "moves", 1);
     }
     json_write_u64(w, "uploads", t.uploads);
+    if (t.unsorted > 0) {
+        json_write_u64(w, "unsorted_versions", t.unsorted);
+    }
     return rc;
 }
 
@@ -408,7 +420,8 @@ int admin_erase(struct request *r, struct err *err)
     int rc = parse(r, &e, err);
 
     if (rc == 0 && request_param(r, "subject") != NULL) {
-        rc = parse_subject(r, &e, field, err);
+        e.field = field;
+        rc = admin_subject_field(r, e.bucket, field, err);
     }
     if (rc == 0 && request_param(r, "dry-run") != NULL) {
         return dry_run(r, &e, err);
@@ -455,6 +468,7 @@ int admin_erase_cancel(struct request *r, struct err *err)
 
 /* ---- the receipt ---- */
 
+/* Leaves the receipt open. */
 static void receipt_json(struct json_writer *w, const struct meta_erase *e,
                          const struct cleanness *c,
                          const struct link_receipt *links,
@@ -500,7 +514,6 @@ static void receipt_json(struct json_writer *w, const struct meta_erase *e,
         json_write_end(w);
     }
     json_write_end(w);
-    json_write_end(w);
 }
 
 static int receipt_seed(struct request *r, uint8_t seed[JWS_KEY])
@@ -545,9 +558,13 @@ static int reply_receipt(struct request *r, const struct meta_erase *e,
     if (rc == 0) {
         rc = meta_erased_list(r->store->meta, e->id, &list, &count, err);
     }
-    if (rc == 0 && (rc = receipt_seed(r, seed)) == 0) {
+    if (rc == 0) {
         struct json_writer w = {.out = &payload};
         receipt_json(&w, e, c, &links, old_store, list, count);
+        rc = put_left(r, e, true, false, &w, err);
+        json_write_finish(&w);
+    }
+    if (rc == 0 && (rc = receipt_seed(r, seed)) == 0) {
         jws_sign(seed, payload.data, payload.len, &r->reply_body);
         buf_char(&r->reply_body, '\n');
         mem_wipe(seed, sizeof seed);

@@ -97,6 +97,7 @@ enum route_flag {
     X(POST, "/-/erasures", AdminErase, admin_erase, 0)                         \
     X(DELETE, "/-/erasures", AdminEraseCancel, admin_erase_cancel, 0)          \
     X(GET, "/-/erasures/receipt", AdminEraseReceipt, admin_erase_receipt, 0)   \
+    X(GET, "/-/subject", AdminSubject, admin_subject, 0)                       \
     X(GET, "/-/events", AdminEvents, admin_events, 0)                          \
     X(GET, "/-/events/refused", AdminEventsRefused, admin_events_refused, 0)   \
     X(POST, "/-/events/refused", AdminEventRetry, admin_event_retry, 0)        \

@@ -125,10 +125,15 @@ static int check_stop(void *arg, struct err *err)
 static int see(const struct erase_walk *w, const struct meta_list_entry *e,
                struct err *err)
 {
-    bool covered = was_there(w, e);
-    int rc = covered ? 0 : was_brought(w, e, &covered, err);
+    bool selected = erase_selects(w->erase, e);
+    bool covered = selected && was_there(w, e);
+    int rc = covered || !selected ? 0 : was_brought(w, e, &covered, err);
 
-    return covered ? w->version(w->arg, e, how_of(e), err) : rc;
+    if (!covered && w->other != NULL) {
+        w->other(w->arg, e, selected);
+    }
+    return covered && w->version != NULL ? w->version(w->arg, e, how_of(e), err)
+                                         : rc;
 }
 
 static int walk_versions(const struct erase_walk *w, struct err *err)
@@ -143,7 +148,7 @@ static int walk_versions(const struct erase_walk *w, struct err *err)
     c.before_page = check_stop;
     c.arg = (void *)w;
     while (rc == 0 && (e = meta_cursor_next(&c)) != NULL) {
-        rc = erase_selects(w->erase, e) ? see(w, e, err) : 0;
+        rc = see(w, e, err);
     }
     return meta_cursor_close(&c, rc, err);
 }
@@ -249,7 +254,7 @@ int erase_walk(const struct erase_walk *w, struct err *err)
     /* Uploads first: one that is completed meanwhile would be of later. */
     int rc = ended ? walk_ended(w, err) : walk_uploads(w, err);
 
-    if (rc == 0 && !ended && w->version != NULL) {
+    if (rc == 0 && !ended && (w->version != NULL || w->other != NULL)) {
         rc = walk_versions(w, err);
     }
     return rc == ERR_NO_BUCKET ? 0 : rc; /* gone, with all that it had */

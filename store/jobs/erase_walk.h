@@ -40,6 +40,9 @@ struct erase_walk {
      * and so may @upload. */
     int (*version)(void *arg, const struct meta_list_entry *e,
                    enum meta_erased_how how, struct err *err);
+    /* Called for each other version that the walk passes; may be NULL. If it is
+     * @selected, it came after the request. */
+    void (*other)(void *arg, const struct meta_list_entry *e, bool selected);
     /* Called for each unfinished upload. */
     int (*upload)(const struct erase_walk *w, const struct meta_list_entry *e,
                   struct err *err);

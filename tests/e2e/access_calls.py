@@ -635,7 +635,8 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     RemoteTrust Moves Move MoveProof MoveSource
     Classes ClassPut ClassRemove ClassEmpty ClassCheck Site SiteJoin
     SiteLeave SiteOffer SiteTake SiteInvite Usage LimitSet Audit AuditSet Policy PolicyPut
-    PolicyRemove Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove
+    PolicyRemove Subject
+    Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove
     DeviceRevoke DevicePolicy DeviceMove DeviceGroups DeviceGroupPut DeviceGroupRemove
     DeviceGroupCode DeviceUpdates DeviceUpdatePut""".split()]
 

@@ -207,9 +207,13 @@ def test_names_are_sealed_and_listed_by_folder(server, raw, tmp, key):
         "ls", "--names", path, "s3://names").stdout
     half = server.cli("ls", "--names", path, "s3://names/si", check=False)
     assert half.returncode == 2 and b"must end in '/'" in half.stderr
-    many = server.cli("cp", "-r", "--names", path, "s3://names", tmp,
+    many = server.cli("cp", "-r", "--names", path, "s3://names", f"{tmp}/down",
                       check=False)
-    assert many.returncode == 2 and b"--names" in many.stderr
+    assert many.returncode == 1 and b"plain: not copied" in many.stderr
+    server.cli("cp", "-r", "--names", path, f"{tmp}/down/site", "s3://names/up")
+    server.cli("cp", "-r", "--names", path, "s3://names/up", f"{tmp}/again")
+    with open(f"{tmp}/again/7/b.json", "rb") as f:
+        assert f.read() == b"site/7/b.json"
 
 
 def test_wrong_questions_are_answered(tmp, key):

@@ -132,6 +132,7 @@ ASKED = [  # in this order; what is made is then shown
     ("POST", "erasures", "bucket=gone&key=a", None),
     ("GET", "erasures", "", None),
     ("GET", "erasures/receipt", "", None),
+    ("GET", "subject", "bucket=sensors&field=person&value=17", None),
     ("POST", "policy", "dry-run=", POLICY),
     ("POST", "policy", "", POLICY),
     ("GET", "policy", "bucket=sensors", None),

@@ -1,0 +1,187 @@
+#include "gateway/admin/subject_gaps.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "fleet/edge_policy.h"
+#include "gateway/edge/device_terms.h"
+#include "meta/meta.h"
+#include "meta/tables/devices/meta_device.h"
+#include "meta/tables/erasures/meta_erase.h"
+#include "policy/metadata.h"
+#include "store/documents/s3_attrs.h"
+#include "store/jobs/erase_walk.h"
+#include "store/store.h"
+
+#define PAGE 1000
+#define NAMES_MAX 10  /* of devices, for one line of a terminal */
+#define SCAN_MS 20000 /* a client waits a minute for its answer */
+
+/* ---- versions ---- */
+
+static char *metadata(const struct meta_list_entry *e, const char *field)
+{
+    char *name = mem_printf(METADATA_HEADER "%s", field);
+    char *value = s3_attrs_get(e->attrs, e->attrs_len, name);
+
+    free(name);
+    return value;
+}
+
+static bool has(const struct meta_list_entry *e, const char *field)
+{
+    char *value = metadata(e, field);
+    bool there = value != NULL && *value != '\0';
+
+    free(value);
+    return there;
+}
+
+bool subject_is_unsorted(const struct meta_list_entry *e, const char *field)
+{
+    char *by;
+    bool sorted;
+
+    if (!has(e, EDGE_READINGS) || !has(e, EDGE_FIRST) || has(e, field)) {
+        return false;
+    }
+    by = metadata(e, EDGE_SORTED_BY);
+    sorted = by != NULL && text_ieq(by, field);
+    free(by);
+    return !sorted;
+}
+
+struct scan {
+    const char *field;
+    uint64_t until_ms, later, unsorted;
+    char *example;
+};
+
+static bool scan_stops(void *arg)
+{
+    return clock_mono_ms() >= ((const struct scan *)arg)->until_ms;
+}
+
+static void see_other(void *arg, const struct meta_list_entry *e, bool selected)
+{
+    struct scan *s = arg;
+
+    if (selected) {
+        s->later++;
+    } else if (subject_is_unsorted(e, s->field) && s->unsorted++ == 0) {
+        s->example = mem_strdup(e->name);
+    }
+}
+
+int subject_put_versions(struct store *store, const struct meta_erase *e,
+                         bool named, struct json_writer *w, struct err *err)
+{
+    struct scan s = {.field = e->field, .until_ms = clock_mono_ms() + SCAN_MS};
+    int rc = erase_walk(&(struct erase_walk){.store = store,
+                                             .erase = e,
+                                             .stopping = scan_stops,
+                                             .other = see_other,
+                                             .arg = &s},
+                        err);
+
+    json_write_u64(w, "later_versions", s.later);
+    json_write_u64(w, "unsorted_versions", s.unsorted);
+    if (named && s.example != NULL) {
+        json_write_text(w, "unsorted_key", s.example);
+    }
+    json_write_bool(w, "scan_cut_short", rc == ERR_BUSY);
+    free(s.example);
+    return rc == ERR_BUSY ? 0 : rc;
+}
+
+/* ---- devices ---- */
+
+/* Finds the longest `wait` and `commit_delay` of a device's gather rules. */
+static void read_delays(const char *settings, uint64_t *wait_ms,
+                        uint64_t *commit_ms)
+{
+    struct json_tree *tree = json_tree_of(settings);
+    struct json_tree *document =
+        json_tree_of(json_text_or(json_tree_root(tree), "policy.document", ""));
+    const struct json_node *n = json_at(json_tree_root(document), "policy");
+    struct edge_policy p;
+
+    *wait_ms = *commit_ms = 0;
+    if (n != NULL && edge_policy_read(n->raw, n->raw_len, &p, NULL) == 0) {
+        for (size_t i = 0; i < p.gather_count; i++) {
+            const struct edge_gather *g = &p.gather[i];
+            *wait_ms = g->wait_ms > *wait_ms ? g->wait_ms : *wait_ms;
+            *commit_ms = g->commit_delay_ms > *commit_ms ? g->commit_delay_ms
+                                                         : *commit_ms;
+        }
+        edge_policy_free(&p);
+    }
+    json_tree_free(document);
+    json_tree_free(tree);
+}
+
+/* An object of gathered readings is younger than its first reading by up to
+ * `wait`. A reading is in no backlog during its `commit_delay`. */
+uint64_t subject_delivered_until(const char *settings, const char *report,
+                                 uint64_t seen_ms)
+{
+    struct json_tree *tree = json_tree_of(report);
+    const struct json_node *root = json_tree_root(tree);
+    uint64_t now_ms = json_u64_or(root, "time_ms", 0);
+    uint64_t oldest_ms = json_u64_or(root, "oldest_ms", 0);
+    uint64_t wait_ms, commit_ms, age_ms = UINT64_MAX;
+
+    read_delays(settings, &wait_ms, &commit_ms);
+    if (json_u64_or(root, "backlog_objects", 1) == 0) {
+        age_ms = commit_ms;
+    } else if (oldest_ms != 0 && oldest_ms <= now_ms &&
+               now_ms - oldest_ms < seen_ms) {
+        age_ms = now_ms - oldest_ms + wait_ms;
+    }
+    json_tree_free(tree);
+    return age_ms < seen_ms ? seen_ms - age_ms : 0;
+}
+
+static bool may_hold(const struct meta_device *d, const struct meta_erase *e)
+{
+    return d->state == META_DEVICE_ENROLLED &&
+           device_setting_is(d, "bucket", e->bucket) &&
+           subject_delivered_until(d->settings, d->report, d->seen_ms) <=
+               e->created_ms;
+}
+
+int subject_put_devices(struct store *store, const struct meta_erase *e,
+                        bool named, struct json_writer *w, struct err *err)
+{
+    char after[META_DEVICE_MAX + 1] = "";
+    uint64_t pending = 0;
+    size_t count = PAGE;
+    int rc = 0;
+
+    if (named) {
+        json_write_array(w, "device_names");
+    }
+    while (rc == 0 && count == PAGE) {
+        struct meta_device *list = NULL;
+        rc = meta_devices(store->meta, after, PAGE, &list, &count, err);
+        for (size_t i = 0; rc == 0 && i < count; i++) {
+            if (may_hold(&list[i], e) && pending++ < NAMES_MAX && named) {
+                json_write_text(w, NULL, list[i].name);
+            }
+            memcpy(after, list[i].name, sizeof after);
+            meta_device_free(&list[i]);
+        }
+        free(list);
+    }
+    if (named) {
+        json_write_end(w);
+    }
+    json_write_u64(w, "devices", pending);
+    return rc;
+}

@@ -1,0 +1,38 @@
+/* subject_gaps.h: what a search for a person's objects cannot see.
+ *
+ * The search goes by metadata. It misses gathered readings that were not sorted
+ * by that field, and whatever a device has yet to deliver. These functions find
+ * both, so that neither an erasure nor an export claims too much.
+ *
+ * Threads: workers.
+ */
+#ifndef GODWIT_GATEWAY_SUBJECT_GAPS_H
+#define GODWIT_GATEWAY_SUBJECT_GAPS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct err;
+struct json_writer;
+struct meta_erase;
+struct meta_list_entry;
+struct store;
+
+/* Returns true if @e holds gathered readings, and does not say whose they are
+ * by the metadata @field. */
+bool subject_is_unsorted(const struct meta_list_entry *e, const char *field);
+
+/* Returns a time before which a device held nothing that it has not delivered
+ * since, or 0. It goes by the device's @settings and its @report of @seen_ms,
+ * and compares the device's clock only with itself. */
+uint64_t subject_delivered_until(const char *settings, const char *report,
+                                 uint64_t seen_ms);
+
+/* Both write members of "left" (docs/openapi.yaml) about the erasure @e of a
+ * subject. @named adds examples, which a receipt must not have. */
+int subject_put_devices(struct store *store, const struct meta_erase *e,
+                        bool named, struct json_writer *w, struct err *err);
+int subject_put_versions(struct store *store, const struct meta_erase *e,
+                         bool named, struct json_writer *w, struct err *err);
+
+#endif
