@@ -10,6 +10,7 @@
 #include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/edge_groups.h"
+#include "cli/edge_send.h"
 #include "cli/edge_update.h"
 #include "cli/table.h"
 #include "fleet/edge_policy.h"
@@ -28,7 +29,8 @@ static const struct config_row table[] = {
         "enroll, group: the prefix of all keys. Default: NAME/. In a group, "
         "each device writes below PREFIX/DEVICE/."),
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
-        "enroll, group: encrypt for this public key, so that no server can "
+        "enroll, group, send: encrypt for this public key, so that no server "
+        "can "
         "read the objects. `godwit identity create` makes a key pair. Required "
         "except with --seal cluster. Give a second one as a spare: without a "
         "key, the objects are lost."),
@@ -50,7 +52,7 @@ static const struct config_row table[] = {
         "enroll: how long the code is valid."),
     ROW("group", STRING, group, NULL, 0, 0, "NAME",
         "With enroll or move, put the device in this group. With ls, policy, "
-        "remove or update, act on this group."),
+        "remove, update or send, act on this group."),
     ROW("limit", STRING, limit, NULL, 0, 0, "N",
         "enroll: create one enrolment code that up to N devices can use. Give "
         "--group and no device name. The new code replaces the group's "
@@ -60,7 +62,7 @@ static const struct config_row table[] = {
         "policy: read the new policy from FILE ('-' is standard input)."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
     ROW("key", STRING, key, NULL, 0, 0, "FILE",
-        "sign: the file with the signing key, made by keygen."),
+        "sign, send: the file with the signing key, made by keygen."),
     ROW("version", STRING, version, NULL, 0, 0, "N.N.N",
         "sign: the release's version. A device installs a release only if it "
         "is newer than the version that the device runs."),
@@ -69,9 +71,15 @@ static const struct config_row table[] = {
     ROW("release", STRING, release, NULL, 0, 0, "s3://BUCKET/KEY",
         "update: the object that holds the release file."),
     ROW("share", STRING, share, NULL, 0, 0, "PERCENT",
-        "update: offer the release to this percentage of the group's devices. "
-        "0 withdraws the offer of this release. If you give 0 and omit "
-        "--release, all offers to the group are withdrawn."),
+        "update, send: offer the release or parcel to this percentage of the "
+        "group's devices; for a new parcel, the default is 100. "
+        "0 withdraws the offer. update with 0 and without --release withdraws "
+        "all releases."),
+    ROW("folder", STRING, folder, NULL, 0, 0, "DIR",
+        "send: the folder whose files the devices get."),
+    ROW("store", STRING, store, NULL, 0, 0, "s3://BUCKET/PREFIX",
+        "send: where to keep the parcel and its files. Default: where the "
+        "previous parcel is."),
     CLI_ROW_JSON(struct edge_options),
     CLI_ROW_DATA(struct edge_options),
     CLI_ROWS(struct edge_options),
@@ -243,8 +251,8 @@ static void print_rows(const struct json_node *page)
     }
 }
 
-/* A device keeps the recipients of its enrolment, so its report is the better
- * source. Agents of release 0.2.0 and older report none. */
+/* A device keeps the recipients of its enrolment or its parcel, so its report
+ * is the better source. Agents of release 0.2.0 and older report none. */
 static void print_recipients(const struct json_node *d)
 {
     bool reported = answer_list(d, "report.recipients?")->count > 0;
@@ -297,6 +305,17 @@ static void print_report(const struct json_node *d)
                     "data budget   {report.data_budget?}\n");
 }
 
+static void print_parcel(const struct json_node *d)
+{
+    if (!answer_is(d, "report.parcel?", "") &&
+        !answer_is(d, "report.parcel?", "none")) {
+        answer_print(
+            d, "parcel        {report.parcel_serial?:n|none}, {report.parcel}");
+        answer_print_if(d, "report.parcel_error?", ": {report.parcel_error?}");
+        printf("\n");
+    }
+}
+
 static void print_device(const struct json_node *d)
 {
     uint64_t seen_ms = answer_u64(d, "seen_ms");
@@ -327,6 +346,7 @@ static void print_device(const struct json_node *d)
         answer_print_if(d, "report.update_error?", ": {report.update_error?}");
         printf("\n");
     }
+    print_parcel(d);
     if (answer_u64(d, "report.sources_down?") > 0) {
         answer_print(d, "sources down  {report.sources_down:n}");
         answer_print_if(d, "report.source_error?", ": {report.source_error?}");
@@ -541,7 +561,7 @@ static int usage(struct err *err)
 {
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, groups, group NAME, keygen FILE, sign "
-                   "PROGRAM, update, or "
+                   "PROGRAM, update, send, or "
                    "(enroll|show|policy|move|revoke|remove) DEVICE");
 }
 
@@ -557,6 +577,9 @@ static int act_alone(const struct edge_options *o, const char *verb,
     }
     if (strcmp(verb, "update") == 0) {
         return edge_update_offer(o, err);
+    }
+    if (strcmp(verb, "send") == 0) {
+        return edge_send(o, err);
     }
     if (o->group != NULL && strcmp(verb, "enroll") == 0) {
         return has_terms(o)
@@ -627,7 +650,7 @@ const struct cli_command cli_edge = {
     "edge",
     "ls|groups | enroll|remove [DEVICE] | show|revoke|move DEVICE | "
     "policy [DEVICE] [show|clear] | group NAME | keygen FILE | "
-    "sign PROGRAM | update --group NAME",
+    "sign PROGRAM | update|send --group NAME",
     "enrol and manage devices",
     "Devices run godwit-edge, which accepts objects, encrypts them and "
     "delivers each exactly once. The server must run with --tls auto.\n\n"
@@ -652,7 +675,12 @@ const struct cli_command cli_edge = {
     "public key for the devices' --update-key. sign PROGRAM makes a release "
     "file. Neither needs a server. update --group NAME offers an uploaded "
     "release to a --share of the group, and shows the progress "
-    "(docs/UPDATES.md).",
+    "(docs/UPDATES.md).\n\n"
+    "send --group NAME --key FILE gives the group's devices the files of a "
+    "--folder, new --recipient keys or both, in a parcel signed with that key. "
+    "An omitted part is kept from the previous parcel. Without --key, it shows "
+    "which device has what; with only --share, it repeats the offer "
+    "(docs/PARCELS.md).",
     table,
     CLI_ACT(act, struct edge_options, 1, 3),
 };

@@ -24,6 +24,7 @@ struct edge_options {
     bool read, all;
     char *set, *group, *limit;
     char *key, *version, *output, *release, *share;
+    char *folder, *store;
 };
 
 /* Gets the prefix that the options give the device or group @name, as the store

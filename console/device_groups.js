@@ -5,6 +5,7 @@ import { policyCard } from "./device_policy.js";
 import { ask, button, card, changed, check, choice, command, crumbs, empty, facts, field, filtered,
   h, head, pageOf, sure } from "./dom.js";
 import { count, size, time } from "./format.js";
+import { groupParcelCard } from "./parcels.js";
 
 export const tabs = (/** @type {string} */ here) =>
   h("nav", { class: "tabs", "aria-label": "Devices and groups" },
@@ -63,8 +64,8 @@ async function code(name) {
   changed();
 }
 
-/** @param {any} g @param {number} now */
-const one = (g, now) => ({ title: g.name, content: [
+/** @param {any} g @param {number} now @param {unknown} parcel its card */
+const one = (g, now, parcel) => ({ title: g.name, content: [
   crumbs(["Devices", "#/devices"], ["Groups", "#/device-groups"], [g.name]),
   head(g.name, button("Remove", () => sure("Remove", g.name,
     "Only a group without devices can be removed.",
@@ -81,6 +82,7 @@ const one = (g, now) => ({ title: g.name, content: [
         : g.defaults.recipients.map((/** @type {string} */ key) => h("div", {}, h("code", {}, key)))],
       ["Enrolment code", g.code_uses > 0 && g.code_expires_ms > now
         ? `For ${count(g.code_uses)} more, until ${time(g.code_expires_ms)}` : "None"]]))),
+  parcel,
   policyCard({ group: g.name }, g.policy,
     "The policy applies to the group's devices that have none of their own.",
     async () => (await allGroups()).find((x) => x.name === g.name)?.policy)] });
@@ -91,7 +93,7 @@ export async function show([name], signal) {
   const { groups, now_ms: now } = await admin("GET", "devices/groups", {}, { signal });
   const chosen = groups.find((g) => g.name === name);
 
-  if (chosen) return one(chosen, now);
+  if (chosen) return one(chosen, now, await groupParcelCard(name, signal));
   if (name) throw new Error(`There is no group "${name}".`);
   return { title: "Groups of devices", content: [
     head("Devices", button("Create a group", create, "primary")), tabs("Groups"),

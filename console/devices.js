@@ -7,6 +7,7 @@ import { policyCard } from "./device_policy.js";
 import { ask, badge, button, card, changed, choice, command, crumbs, empty, facts, field, h,
   head, hint, notice, pageOf, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
+import { parcelCard } from "./parcels.js";
 
 const PAGE = 1000;
 const ROWS = 100; // drawn at a time: ten thousand rows would take seconds
@@ -25,6 +26,7 @@ function state(d, now) {
   if (d.overdue) return ["warn", "silent for longer than usual"];
   if (r.sources_down > 0) return ["warn", `${some(r.sources_down, "source")} down`];
   if (r.update === "failed") return ["warn", `update to ${r.update_version} failed`];
+  if (r.parcel === "failed") return ["warn", "parcel failed"];
   if (r.data_budget) return ["warn", r.data_budget === "reserve" ? "data budget nearly used up"
     : "data budget used up"];
   if (r.rejected > 0) return ["warn", `rejected ${some(r.rejected, "object")}`];
@@ -121,6 +123,7 @@ async function one(name, signal) {
         d.report && ["Flash written", size(r.flash_bytes ?? 0)],
         ["Agent version", r.version ?? "–"],
         d.report && ["Updates", r.update_error ?? (r.update ? "Enabled" : "Off")]])),
+      await parcelCard(d, signal),
       card("Permissions", facts([
         ["Can write to", `${d.settings.bucket}/${d.settings.prefix}`],
         ["Encrypts for", recipients.length > 0

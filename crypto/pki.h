@@ -132,6 +132,9 @@ void pki_key_new(struct buf *key, uint8_t point[PKI_POINT]);
  * ERR_BAD_INPUT unless @key is a P-256 key. */
 int pki_sign(const struct buf *key, const void *p, size_t len,
              struct buf *signature, struct err *err);
+/* Returns true if pki_sign made @signature for these bytes with this @key. */
+bool pki_is_signed(const struct buf *key, const void *p, size_t len,
+                   const void *signature, size_t signature_len);
 /* Returns true if @name is an IP address or host name that an HTTPS certificate
  * can contain. */
 bool pki_name_ok(const char *name);

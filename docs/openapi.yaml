@@ -1668,6 +1668,59 @@ paths:
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/devices/groups/parcels:
+    get:
+      operationId: AdminDeviceParcels
+      tags: [devices]
+      summary: The newest parcel of a group, and which enrolled device has what
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: device, in: query, description: "List only this device", schema: {type: string}}
+        - {name: after, in: query, schema: {type: string}}
+        - {name: max, in: query, schema: {type: integer, minimum: 0, maximum: 1000}}
+      responses:
+        "200":
+          description: Until a parcel is sent, it is absent and no device is listed
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [now_ms, place, seal, devices]
+                properties:
+                  parcel: {type: object, required: [serial, share, sha256, bucket, prefix, recipients, bytes, files, text]}
+                  devices: {type: array, items: {type: object, required: [name, state, reason, serial, files_serial, seen_ms]}}
+        "404": {$ref: "#/components/responses/Error"}
+    post:
+      operationId: AdminDeviceParcelPut
+      tags: [devices]
+      summary: Offer a parcel to a share of a group's devices
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+        - {name: share, in: query, required: true, schema: {type: integer, minimum: 0, maximum: 100}}
+        - {name: sha256, in: query, description: "Of the parcel. Without it, the newest offer is repeated", schema: {type: string}}
+        - {name: bucket, in: query, schema: {type: string}}
+        - {name: prefix, in: query, description: "Precedes the SHA-256 in the keys of the parcel and its files", schema: {type: string}}
+        - {name: previous, in: query, description: "The SHA-256 that the newest parcel must have, or none", schema: {type: string}}
+      responses:
+        "200": {description: "It is offered", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/edge/v1/parcel:
+    get:
+      operationId: EdgeParcel
+      tags: [device itself]
+      summary: A piece of the parcel that is offered to the device, or of one of its files
+      security: [{certificate: []}]
+      parameters:
+        - {name: sha256, in: query, required: true, schema: {type: string}}
+        - {name: offset, in: query, required: true, schema: {type: integer, minimum: 0}}
+        - {name: bytes, in: query, required: true, schema: {type: integer, minimum: 1, maximum: 524288}}
+      responses:
+        "200": {description: "The bytes", content: {application/octet-stream: {}}}
+        "400": {$ref: "#/components/responses/EdgeError"}
+        "403": {$ref: "#/components/responses/EdgeError"}
+        "404": {$ref: "#/components/responses/EdgeError"}
   /-/edge/v1/update:
     get:
       operationId: EdgeUpdate

@@ -35,6 +35,7 @@
 #include "edge-agent/sync/orders.h"
 #include "edge-agent/sync/rules.h"
 #include "edge-agent/sync/sync.h"
+#include "edge-agent/update/parcel_state.h"
 #include "edge-agent/update/update_state.h"
 
 #define TOKEN_MAX 256
@@ -55,6 +56,7 @@ struct agent {
     char *below;             /* "BUCKET/PREFIX" */
     struct rules flags;      /* by the flags alone */
     struct orders *orders;   /* NULL: not enrolled */
+    struct parcel parcel;    /* the newest that it has accepted */
     struct seal_names names; /* with settings.names */
     struct cache *cache;     /* NULL: none */
     struct fetch *fetch;
@@ -225,6 +227,11 @@ static int read_flags(struct agent *a, struct err *err)
     }
     if (code == 0 && c->proxy != NULL) {
         code = proxy_parse(c->proxy, &a->proxy, err);
+    }
+    if (code == 0 && c->receive != NULL &&
+        (*c->receive == '\0' || c->update_key.count == 0)) {
+        code = err_set(err, ERR_BAD_INPUT,
+                       "--receive needs a folder, and an --update-key");
     }
     a->budget_path = agent_path(c->data, "flash.json");
     r->intake.spool.max_bytes = c->max_bytes;
@@ -513,6 +520,31 @@ static void on_forget(void *arg, void *done_arg)
     sync_forget(a->sync, done_arg);
 }
 
+/* A parcel's recipients replace all others. Returns false if it has none. */
+static bool use_parcel(struct agent *a)
+{
+    struct parcel *p = &a->parcel;
+
+    if (p->recipient_count > 0) {
+        a->c.recipient =
+            (struct config_list){p->recipients, p->recipient_count};
+    }
+    return p->recipient_count > 0;
+}
+
+static void on_parcel(void *arg)
+{
+    struct agent *a = arg;
+    struct seal_recipient keys[PARCEL_RECIPIENTS_MAX];
+
+    for (size_t i = 0; i < a->parcel.recipient_count; i++) {
+        (void)seal_recipient_parse(a->parcel.recipients[i], &keys[i], NULL);
+    }
+    if (use_parcel(a)) {
+        intake_set_recipients(a->intake, keys, a->parcel.recipient_count);
+    }
+}
+
 /* The enrolment's settings count where no option was given. A device may put
  * only below its bucket and prefix, so those count in any case. */
 static int use_settings(struct agent *a, struct err *err)
@@ -530,6 +562,9 @@ static int use_settings(struct agent *a, struct err *err)
     if (code == 0) {
         code = device_id_open_prefix(&a->id, &a->settings, &a->names, err);
     }
+    if (code == 0) {
+        code = parcel_state_load(c->data, a->id.number, &a->parcel, err);
+    }
     if (code != 0) {
         return code;
     }
@@ -543,7 +578,7 @@ static int use_settings(struct agent *a, struct err *err)
                        "--prefix %s: this device may only write below %s",
                        c->prefix, a->below);
     }
-    if (c->recipient.count == 0) {
+    if (!use_parcel(a) && c->recipient.count == 0) {
         c->recipient = s->recipients;
     }
     if (s->cipher != NULL && strcmp(c->cipher, "auto") == 0) {
@@ -626,6 +661,9 @@ static int start_sync(struct agent *a, struct err *err)
         .hours = a->flags.sync.hours,
         .answer_ms = c->answer_timeout,
         .names = a->settings.names ? &a->names : NULL,
+        .parcel = &a->parcel,
+        .parcel_taken = on_parcel,
+        .receive = c->receive,
         .settings = on_settings,
         .report = on_report,
         .has_news = has_news,
@@ -770,6 +808,7 @@ static void stop(struct agent *a)
     device_id_settings_free(&a->settings);
     mem_wipe(&a->names, sizeof a->names);
     orders_free(a->orders);
+    parcel_free(&a->parcel);
     s3_keys_free(&a->keys);
     free(a->below);
     if (a->signals.fd >= 0) {

@@ -6,7 +6,7 @@
  *
  * DATA: lock (while an agent runs), socket, spool/, and when it is enrolled,
  * identity/ (edge-agent/link/device_id.h), sync.json and with --cache cache/;
- * with --tail, tail/; with --update-key, update/.
+ * with --tail, tail/; with --update-key, update/ and parcel.
  */
 #ifndef GODWIT_EDGE_AGENT_H
 #define GODWIT_EDGE_AGENT_H
@@ -65,6 +65,7 @@ struct agent_config {
     uint64_t report, idle_report;
     struct config_list update_key;
     uint64_t update_trial;
+    char *receive;
     char *config;
     char *log_level;
 };

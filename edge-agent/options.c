@@ -180,12 +180,15 @@ const struct config_row agent_table[] = {
      "Time between reports while the agent is idle. An idle device learns of a "
      "new policy with its next report."},
     {"update-key", CONFIG_LIST, AT(update_key), NULL, 0, 0, "gwu1...",
-     "Install agent updates that the cluster offers, if they are signed by "
-     "this key. Without a key, updates are off."},
+     "Accept the agent updates and the parcels that the cluster offers, if "
+     "they are signed by this key. Without a key, both are off."},
     {"update-trial", CONFIG_DURATION, AT(update_trial), "15m", 1000, 604800000,
      "TIME",
      "Roll an update back unless the new agent delivers successfully within "
      "this time."},
+    {"receive", CONFIG_STRING, AT(receive), NULL, 0, 0, "DIR",
+     "Put the files of the newest parcel (godwit edge send) into DIR/current. "
+     "Needs --update-key."},
     {"config", CONFIG_STRING, AT(config), NULL, 0, 0, "FILE",
      "Read settings from a file of \"key = value\" lines; flags override "
      "them."},

@@ -111,7 +111,7 @@ bool decision_gives_rights(const char *action)
         const char *verb = after(op, nouns[i]);
         if (verb != NULL) {
             return !text_ieq(verb, "s") && !text_ieq(verb, "Groups") &&
-                   !text_ieq(verb, "Updates");
+                   !text_ieq(verb, "Updates") && !text_ieq(verb, "Parcels");
         }
     }
     return text_ieq(op, "Catalogue") || changes_sites(action);

@@ -128,6 +128,17 @@ static void on_shed(void *arg, const struct spool_object *o, const char *why)
 
 /* ---- life ---- */
 
+/* Makes the next object begin a segment, for the present recipients. */
+static void end_segments(struct intake *in)
+{
+    seal_segment_free(in->apart);
+    seal_segment_free(in->segment);
+    in->apart = in->segment = NULL;
+    if (in->spool != NULL) {
+        (void)spool_end_segment(in->spool, NULL); /* on_committed hears */
+    }
+}
+
 /* The local key is the last recipient. */
 static void set_local_read(struct intake *in, bool on)
 {
@@ -143,12 +154,21 @@ static void set_local_read(struct intake *in, bool on)
         mem_wipe(&in->local, sizeof in->local);
         in->recipient_count--;
     }
-    seal_segment_free(in->apart); /* the next object begins others */
-    seal_segment_free(in->segment);
-    in->apart = in->segment = NULL;
-    if (in->spool != NULL) {
-        (void)spool_end_segment(in->spool, NULL); /* on_committed hears */
+    end_segments(in);
+}
+
+void intake_set_recipients(struct intake *in, const struct seal_recipient *keys,
+                           size_t count)
+{
+    CHECK(count > 0 && count <= INTAKE_RECIPIENTS_MAX);
+    intake_flush(in);
+    memcpy(in->recipients, keys, count * sizeof *keys);
+    in->recipient_count = count;
+    if (in->local_read) {
+        seal_identity_recipient(&in->local,
+                                &in->recipients[in->recipient_count++]);
     }
+    end_segments(in);
 }
 
 int intake_new(const struct spool_disk *disk, const struct intake_options *o,

@@ -85,6 +85,10 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
 void intake_free(struct intake *in);
 struct spool *intake_spool(struct intake *in);
 void intake_set_rules(struct intake *in, const struct intake_rules *r);
+/* Closes the gathered objects, and seals later ones to @keys, which it copies.
+ * A large object that has begun to arrive keeps the old recipients. */
+void intake_set_recipients(struct intake *in, const struct seal_recipient *keys,
+                           size_t count);
 /* Writes members of the status. */
 void intake_status(struct intake *in, struct json_writer *w);
 

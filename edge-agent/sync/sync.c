@@ -19,6 +19,7 @@
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/enroll.h"
 #include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_parcel.h"
 #include "edge-agent/sync/sync_update.h"
 
 /* The cursor: what it lags behind is sent once more. The first save comes soon,
@@ -680,7 +681,10 @@ static void make_flights(struct sync *s, const struct sync_options *o)
         s->flights[i].ids = mem_calloc(SYNC_BATCH_OBJECTS, sizeof(uint64_t));
     }
     s->reader = uplink_new(s->loop, &uo);
-    s->update = o->update != NULL ? sync_update_new(s, o->update) : NULL;
+    if (o->update != NULL) {
+        s->update = sync_update_new(s, o->update);
+        s->parcel = sync_parcel_new(s, o);
+    }
 }
 
 int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
@@ -780,6 +784,7 @@ void sync_free(struct sync *s)
     }
     uplink_free(s->reader);
     free(s->update);
+    sync_parcel_free(s->parcel);
     tally_flush(&s->refusals);
     tally_flush(&s->damages);
     sync_large_free(s);
@@ -822,4 +827,5 @@ void sync_status(struct sync *s, struct json_writer *w)
     sync_refused_put(s, w);
     sync_traffic_put(s, w);
     sync_update_put(s, w);
+    sync_parcel_put(s, w);
 }

@@ -34,6 +34,7 @@ struct err;
 struct intake;
 struct json_writer;
 struct loop;
+struct parcel;
 struct s3_keys;
 struct seal_names;
 struct sync;
@@ -66,6 +67,12 @@ struct sync_options {
     const struct sync_store *store; /* NULL: the cluster */
     /* NULL if updates are off (sync_update.h). */
     const struct update_options *update;
+    /* With @update, the sync replaces *@parcel by each one that it accepts, and
+     * calls @parcel_taken (sync_parcel.h). @receive is kept, and may be NULL.
+     */
+    struct parcel *parcel;
+    void (*parcel_taken)(void *arg);
+    const char *receive;
     /* The cluster's settings came, with a NUL at their end; what else to
      * report, as JSON members. May be NULL. */
     void (*settings)(void *arg, const struct buf *json);

@@ -1,7 +1,7 @@
 /* sync_care.c: what an agent asks and tells beside its objects: reports, which
  * also tell it the time; the settings, when a report's answer names another
  * policy or once a day; a new certificate at 2/3 of the old one's life; and
- * the pieces of an update (sync_update.h). */
+ * the pieces of an update or a parcel (sync_update.h, sync_parcel.h). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +15,7 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_parcel.h"
 #include "edge-agent/sync/sync_update.h"
 
 #define RENEW_AGAIN_MS (10 * 60 * 1000)
@@ -73,6 +74,7 @@ static void put_report(struct sync *s, struct buf *b)
     sync_refused_put(s, &w);
     sync_traffic_put(s, &w);
     sync_update_put(s, &w);
+    sync_parcel_put(s, &w);
     if (s->on_report != NULL) {
         s->on_report(s->arg, &w);
     }
@@ -110,7 +112,9 @@ static void on_report(void *arg, int code, const struct uplink_answer *a,
             sync_succeeded(s);
             sync_remember(s, false);
             look_for_policy(s, a->head);
+            s->download.failures = 0;
             sync_update_reported(s, a->head);
+            sync_parcel_reported(s, a->head);
         } else {
             sync_failed_answer(s, a);
         }
@@ -295,13 +299,14 @@ uint64_t sync_care_wait(const struct sync *s, bool busy)
     uint64_t due = s->settings_due ? 0 : report_plan_due(&s->reports, busy);
     uint64_t tick =
         s->reports.every_ms < TICK_MS ? s->reports.every_ms : TICK_MS;
-    uint64_t mono = clock_mono_ms(), update = sync_update_due(s);
+    uint64_t update = sync_update_due(s), parcel = sync_parcel_due(s);
+    uint64_t mono = clock_mono_ms(), piece = update < parcel ? update : parcel;
 
     if (s->store != NULL) {
         return TICK_MS; /* a store is told nothing */
     }
-    if (update < mono + tick) {
-        tick = update > mono ? update - mono : 0;
+    if (piece < mono + tick) {
+        tick = piece > mono ? piece - mono : 0;
     }
     return due <= now ? 0 : due - now < tick ? due - now : tick;
 }
@@ -334,5 +339,5 @@ bool sync_care_start(struct flight *f, bool busy)
         ask_settings(f);
         return true;
     }
-    return sync_update_start(f, busy);
+    return sync_update_start(f, busy) || sync_parcel_start(f, busy);
 }

@@ -18,6 +18,7 @@
 #include "edge-agent/sync/data_budget.h"
 #include "edge-agent/sync/report_plan.h"
 #include "edge-agent/sync/sync.h"
+#include "edge-agent/sync/sync_download.h"
 
 struct edge_tls_trust;
 struct json_writer;
@@ -108,8 +109,10 @@ struct sync {
     struct flight flights[SYNC_FLIGHTS];
     struct uplink *reader; /* of sync_ask */
     struct large *large;   /* NULL: none under way */
-    /* NULL if updates are off (sync_update.h). */
+    /* Both are NULL without an update key (sync_update.h, sync_parcel.h). */
     struct sync_update *update;
+    struct sync_parcel *parcel;
+    struct sync_download download;
     struct loop_timer wake;
     struct list_node waiters;
 

@@ -1,6 +1,7 @@
 #include "edge-agent/sync/sync_update.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,15 +11,9 @@
 #include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/rng.h"
 #include "base/text.h"
-#include "edge-agent/sync/enroll.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/update/update_state.h"
-
-#define PIECE_FIRST 4096 /* arrives in time at 100 bytes a second */
-#define FAILURES_MAX 8   /* in a row; then it waits for the next report */
-#define BUSY_TURN 4      /* while objects wait, one request in so many */
 
 struct sync_update {
     struct update_options o;
@@ -31,10 +26,6 @@ struct sync_update {
     bool offered;   /* the cluster has confirmed its offer of state.next */
     bool restarted; /* the download, because its digest was wrong */
     uint64_t have;  /* bytes of the program on the disk */
-    size_t piece;   /* the size that suits the link */
-    size_t asked;   /* by the request under way */
-    unsigned failures;
-    uint64_t due_ms, last_exchange;
 };
 
 struct sync_update *sync_update_new(struct sync *s,
@@ -52,7 +43,6 @@ struct sync_update *sync_update_new(struct sync *s,
     spool_status(s->spool, &st);
     u->delivered_before = st.counters.delivered_objects;
     u->started_ms = clock_mono_ms();
-    u->piece = PIECE_FIRST;
     return u;
 }
 
@@ -108,15 +98,6 @@ static bool enter(struct sync *s, enum update_phase phase)
 
 /* ---- the trial ---- */
 
-/* Returns true if objects of every priority may be sent now. */
-static bool is_link_free(const struct sync *s)
-{
-    bool known;
-
-    return s->metered_min == 0 && s->allowance.priority_min == 0 &&
-           sync_hours_open(&s->hours, sync_now(s, &known));
-}
-
 /* Readings that are still being gathered, and objects that are set aside, do
  * not count. */
 static bool has_deliverable(const struct sync *s)
@@ -146,7 +127,7 @@ void sync_update_prove(struct sync *s)
         .reported = u->reported,
         .delivered = st.counters.delivered_objects > u->delivered_before,
         /* A large object may take longer than any trial. */
-        .waiting = has_deliverable(s) && is_link_free(s) &&
+        .waiting = has_deliverable(s) && sync_download_link_free(s) &&
                    (s->large == NULL || s->failures > 0),
         .elapsed_ms = clock_mono_ms() - u->started_ms};
     if (!update_is_proven(&e, u->o.trial_ms)) {
@@ -205,7 +186,6 @@ static void take_piece(struct sync *s, const struct uplink_answer *a)
     struct sync_update *u = s->update;
     struct err err = {{0}};
 
-    sync_succeeded(s);
     if (update_program_write(u->o.data, &u->state.next, u->have, a->body,
                              a->body_len, &err) != 0) {
         discard(u); /* the spool needs the room more */
@@ -213,11 +193,6 @@ static void take_piece(struct sync *s, const struct uplink_answer *a)
         return;
     }
     u->have += a->body_len;
-    u->failures = 0;
-    u->due_ms = clock_mono_ms();
-    if (s->rate.per_second > 0) { /* the link limits only what is sent */
-        u->due_ms += a->body_len * 1000ull / s->rate.per_second;
-    }
     if (u->have == u->state.next.size) {
         finish(s);
     }
@@ -228,69 +203,37 @@ static void on_piece(void *arg, int code, const struct uplink_answer *a,
 {
     struct flight *f = arg;
     struct sync *s = f->sync;
-    struct sync_update *u = s->update;
-    bool answered = sync_landed(f, code, a, why);
-    struct buf text = {0};
+    struct err err = {{0}};
 
-    u->piece = sync_request_size(u->piece, RELEASE_PIECE_MAX, u->asked,
-                                 clock_mono_ms() - f->begun_ms, answered);
-    if (code == ERR_CLOSED && u->piece >= 2 * SYNC_REQUEST_MIN) {
-        u->piece /= 2; /* connections of this link may not last for a piece */
-    }
-    if (answered && a->status == 200 && a->body_len == u->asked) {
+    code = sync_download_landed(f, code, a, why, &err);
+    if (code == 0) {
         take_piece(s, a);
-    } else if (answered && a->status == 404) {
-        enroll_answer_error(a->status, a->body, a->body_len, &text);
-        fail(s, (char *)text.data);
-    } else {
-        if (answered) {
-            sync_failed_answer(s, a);
-        }
-        u->due_ms =
-            clock_mono_ms() + rng_pause_ms(u->failures++, SYNC_BACKOFF_MIN_MS,
-                                           SYNC_BACKOFF_MAX_MS);
-        u->offered = u->failures < FAILURES_MAX;
+    } else if (code == ERR_NOT_FOUND) {
+        fail(s, err.text);
+    } else if (code == ERR_UNAVAILABLE) {
+        s->update->offered = false;
     }
-    buf_free(&text);
     sync_pump(s);
-}
-
-/* Returns how many bytes may be fetched now. */
-static uint64_t bytes_allowed(const struct sync *s)
-{
-    return s->update->offered && is_link_free(s) && list_empty(&s->waiters)
-               ? data_budget_spare(&s->budget, &s->memory.data)
-               : 0;
-}
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 bool sync_update_start(struct flight *f, bool busy)
 {
-    struct sync *s = f->sync;
-    struct sync_update *u = s->update;
-    struct uplink_request r = {.method = "GET"};
-    char hex[2 * PRIM_SHA256 + 1];
+    const struct sync_update *u = f->sync->update;
+    char path[64], hex[2 * PRIM_SHA256 + 1];
+    struct sync_piece piece = {.path = path,
+                               .sha256 = hex,
+                               .max = RELEASE_PIECE_MAX,
+                               .done = on_piece};
 
-    if (u == NULL || bytes_allowed(s) == 0 || clock_mono_ms() < u->due_ms ||
-        (busy && s->exchanges + 1 < u->last_exchange + BUSY_TURN)) {
+    if (u == NULL || !u->offered) {
         return false;
     }
-    u->asked = (size_t)smaller(
-        smaller(u->piece, s->request_max),
-        smaller(u->state.next.size - u->have, bytes_allowed(s)));
-    buf_clear(&f->body);
-    buf_printf(
-        &f->body, "/-/edge/v1/update?arch=%s&sha256=%s&offset=%llu&bytes=%zu",
-        u->state.next.arch, text_hex(u->state.next.sha256, PRIM_SHA256, hex),
-        (unsigned long long)u->have, u->asked);
-    r.path = (char *)f->body.data;
-    sync_send(f, FLIGHT_CARE, &r, on_piece);
-    u->last_exchange = s->exchanges;
-    return true;
+    snprintf(path, sizeof path, "/-/edge/v1/update?arch=%s&",
+             u->state.next.arch);
+    text_hex(u->state.next.sha256, PRIM_SHA256, hex);
+    piece.offset = u->have;
+    piece.size = u->state.next.size;
+    return sync_download_start(f, busy, &piece);
 }
 
 uint64_t sync_update_due(const struct sync *s)
@@ -301,7 +244,7 @@ uint64_t sync_update_due(const struct sync *s)
         uint64_t half = u->started_ms + u->o.trial_ms / 2;
         return clock_mono_ms() < half ? half : UINT64_MAX;
     }
-    return u != NULL && bytes_allowed(s) > 0 ? u->due_ms : UINT64_MAX;
+    return u != NULL && u->offered ? sync_download_due(s, false) : UINT64_MAX;
 }
 
 /* ---- offers ---- */
@@ -314,7 +257,6 @@ static void resume(struct sync *s)
 
     u->have = stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
     u->offered = true;
-    u->failures = 0;
     free(path);
     if (u->have >= u->state.next.size) {
         finish(s);

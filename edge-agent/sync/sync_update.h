@@ -1,11 +1,10 @@
 /* sync_update.h: downloads an update of the agent, and proves one on trial.
  *
  * The answer to each report says what the cluster offers. A release that the
- * owner has signed is fetched in pieces, each of which is on the disk before
- * the next is requested. Objects go first, and the hours, the rate and the
- * budgets apply. Then the agent stops itself, and the launcher
- * (edge-agent/update/launcher.h) starts the new program. An offer that failed
- * is not tried again until the operator repeats it.
+ * owner has signed is fetched in pieces (sync_download.h), each of which is on
+ * the disk before the next is requested. Then the agent stops itself, and the
+ * launcher (edge-agent/update/launcher.h) starts the new program. An offer that
+ * failed is not tried again until the operator repeats it.
  *
  * Without s->update, updates are off and these functions do nothing.
  * Threads: the agent's loop.

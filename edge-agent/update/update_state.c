@@ -208,18 +208,27 @@ void update_state_fail(const char *data, struct update_state *s,
 
 /* ---- decisions ---- */
 
-static bool is_signed(const struct config_list *keys, const struct release *r)
+bool update_is_signed(const struct config_list *keys, const void *p, size_t len,
+                      const void *signature, size_t signature_len)
 {
-    struct buf statement = {0};
     uint8_t point[PKI_POINT];
     bool good = false;
 
-    release_statement(r, &statement);
     for (size_t i = 0; i < keys->count && !good; i++) {
         good = release_key_parse(keys->items[i], point) &&
-               edge_tls_is_signed(point, statement.data, statement.len,
-                                  r->signature, r->signature_len);
+               edge_tls_is_signed(point, p, len, signature, signature_len);
     }
+    return good;
+}
+
+static bool is_signed(const struct config_list *keys, const struct release *r)
+{
+    struct buf statement = {0};
+    bool good;
+
+    release_statement(r, &statement);
+    good = update_is_signed(keys, statement.data, statement.len, r->signature,
+                            r->signature_len);
     buf_free(&statement);
     return good;
 }

@@ -73,6 +73,9 @@ int update_program_write(const char *data, const struct release *r,
 int update_program_check(const char *data, const struct release *r,
                          struct err *err);
 
+/* Returns true if one of the @keys has signed the @len bytes at @p. */
+bool update_is_signed(const struct config_list *keys, const void *p, size_t len,
+                      const void *signature, size_t signature_len);
 /* Returns ERR_DENIED with the reason unless @r is signed by one of the keys, is
  * for this processor, and is newer than the version @running. */
 int update_judge(const struct update_options *o, const struct release *r,

@@ -159,10 +159,9 @@ int admin_device_updates(struct request *r, struct err *err)
 
 /* ---- changing ---- */
 
-/* Returns ERR_PRECONDITION if the group has changed since @old was read. */
-static int replace_defaults(struct request *r, const char *name,
-                            const char *old, const struct buf *defaults,
-                            struct err *err)
+int admin_device_group_replace(struct request *r, const char *name,
+                               const char *old, const struct buf *defaults,
+                               struct err *err)
 {
     const struct command_device_group g = {
         .name = bytes_of(name),
@@ -172,7 +171,8 @@ static int replace_defaults(struct request *r, const char *name,
     if (defaults->len > META_DEVICE_SETTINGS_MAX) {
         return err_set(err, ERR_LIMIT,
                        "the device group's settings would be too large; "
-                       "shorten its prefix or the object keys of its releases");
+                       "shorten its prefix or the object keys of its releases "
+                       "and parcels");
     }
     if (old != NULL && meta_knows_updates(r->store->meta)) {
         COMMAND(&r->command, DEVICE_GROUP_IF, .group = g,
@@ -201,7 +201,8 @@ int admin_device_group_change(struct request *r, const char *name,
         if (rc == 0 || (rc == ERR_NOT_FOUND && terms != NULL)) {
             device_offers_put(terms != NULL ? terms : old.defaults,
                               rc == 0 ? old.defaults : "{}", offer, &defaults);
-            rc = replace_defaults(r, name, old.defaults, &defaults, err);
+            rc = admin_device_group_replace(r, name, old.defaults, &defaults,
+                                            err);
         }
         buf_free(&defaults);
         meta_device_group_free(&old);

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct buf;
 struct device_offer;
 struct err;
 struct json_writer;
@@ -38,6 +39,11 @@ void admin_device_code_json(struct json_writer *w, const char *name,
                             const struct pki_token *code, uint64_t expires_ms,
                             bool enrolled);
 
+/* Replaces the defaults @old of the group @name, or creates it if @old is NULL.
+ * Returns ERR_PRECONDITION if the group has changed since @old was read. */
+int admin_device_group_replace(struct request *r, const char *name,
+                               const char *old, const struct buf *defaults,
+                               struct err *err);
 /* Changes the defaults of the group @name without undoing another change. New
  * @terms (device_terms_put) create the group if necessary; @offer is as for
  * device_offers_put. Either may be NULL. */

@@ -96,6 +96,11 @@ int device_terms_take(struct device_terms *t, const struct json_node *member,
     return 0;
 }
 
+bool device_terms_has(const char *member)
+{
+    return strcmp(member, "updates") != 0 && strcmp(member, "parcels") != 0;
+}
+
 static bool is_for_cluster(const struct device_terms *t)
 {
     return strcmp(t->seal, EDGE_FORMAT_CLUSTER) == 0;
@@ -310,7 +315,7 @@ int device_row_of_group(struct store *store, const struct meta_device_group *g,
 
     device_terms_init(&t);
     for (; m != NULL && rc == 0; m = m->next) {
-        if (strcmp(m->name, "updates") != 0) { /* device_update.h */
+        if (device_terms_has(m->name)) {
             rc = device_terms_take(&t, m, err);
         }
     }

@@ -74,9 +74,13 @@ void device_offers_put(const char *terms, const char *old,
     bool any = false;
 
     for (; m != NULL; m = m->next) {
-        if (strcmp(m->name, "updates") != 0) {
+        if (device_terms_has(m->name)) {
             device_copy_member(&w, m);
         }
+    }
+    m = json_at(json_tree_root(offers), "parcels");
+    if (m != NULL) {
+        device_copy_member(&w, m);
     }
     for (const char *const *arch = release_archs; *arch != NULL; arch++) {
         bool changed = change != NULL && change->release.arch == *arch;
@@ -124,9 +128,9 @@ int device_offer_find(struct store *store, const struct meta_device *d,
 
 /* ---- the object ---- */
 
-static int read_bytes(struct store *store, const struct meta_object *object,
-                      uint64_t offset, uint64_t len, struct buf *out,
-                      struct err *err)
+int device_read_object(struct store *store, const struct meta_object *object,
+                       uint64_t offset, uint64_t len, struct buf *out,
+                       struct err *err)
 {
     struct store_get get = {
         .store = store, .object = object, .offset = offset, .left = len};
@@ -191,7 +195,8 @@ int device_offer_inspect(struct store *store, struct device_offer *o,
         meta_object_get(store->meta, o->bucket, o->key, true, &object, err);
 
     if (rc == 0 && object.size_bytes <= RELEASE_LINE_MAX + RELEASE_SIZE_MAX) {
-        rc = read_bytes(store, &object, 0, object.size_bytes, &file, err);
+        rc = device_read_object(store, &object, 0, object.size_bytes, &file,
+                                err);
     }
     if (rc == 0) {
         rc = parse_file(&file, &o->release, err);
@@ -219,9 +224,9 @@ int device_offer_fetch(struct store *store, const struct device_offer *o,
                      "the release's object was deleted or replaced");
     }
     if (rc == 0) {
-        rc = read_bytes(store, &object,
-                        object.size_bytes - o->release.size + offset, len, out,
-                        err);
+        rc = device_read_object(store, &object,
+                                object.size_bytes - o->release.size + offset,
+                                len, out, err);
     }
     meta_object_free(&object);
     return rc;

@@ -1,8 +1,7 @@
 /* device_update.h: the releases of the agent that a group offers its devices.
  *
  * A release (fleet/release.h) is an ordinary object in any bucket. A group has
- * at most one offer for each processor, which is kept as the last member of its
- * defaults:
+ * at most one offer for each processor, which is kept in its defaults:
  *
  *     "updates":{"arm64":{"id":N,"share":PERCENT,"bucket":...,"key":...,
  *                         "etag":...,"release":LINE}}
@@ -24,6 +23,7 @@
 struct buf;
 struct err;
 struct meta_device;
+struct meta_object;
 struct store;
 
 struct device_offer {
@@ -38,9 +38,9 @@ void device_offer_free(struct device_offer *o);
  * none. */
 bool device_offer_read(const char *defaults, const char *arch,
                        struct device_offer *out);
-/* Appends @terms, which are defaults of a group, with the offers of the
- * defaults @old instead of their own. If @change is not NULL, it replaces the
- * offer for its processor, or removes it if its share is 0. */
+/* Appends @terms, which are defaults of a group, with the offers of updates and
+ * parcels in the defaults @old instead of their own. If @change is not NULL, it
+ * replaces the offer for its processor, or removes it if its share is 0. */
 void device_offers_put(const char *terms, const char *old,
                        const struct device_offer *change, struct buf *out);
 
@@ -49,6 +49,11 @@ void device_offers_put(const char *terms, const char *old,
 int device_offer_find(struct store *store, const struct meta_device *d,
                       const char *arch, struct device_offer *out,
                       struct err *err);
+
+/* Appends @len bytes of @object from @offset. ERR_BAD_INPUT under SSE-C. */
+int device_read_object(struct store *store, const struct meta_object *object,
+                       uint64_t offset, uint64_t len, struct buf *out,
+                       struct err *err);
 
 /* Fills the release and ETag of @o from the object that it names. Returns
  * ERR_BAD_INPUT if that is not a complete release file. */

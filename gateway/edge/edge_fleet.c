@@ -1,5 +1,5 @@
 /* What devices say of themselves and are told: POST /-/edge/v1/report and GET
- * /-/edge/v1/settings and /-/edge/v1/update.
+ * /-/edge/v1/settings, /-/edge/v1/update and /-/edge/v1/parcel.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "fleet/habit.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
@@ -61,6 +62,29 @@ static void tell_offer(struct request *r, const struct meta_device *d,
     device_offer_free(&o);
 }
 
+/* As for updates, only a device that takes parcels is told of them. */
+static void tell_parcel(struct request *r, const struct meta_device *d,
+                        const struct json_node *report)
+{
+    struct parcel_offers all;
+    const struct parcel_offer *o;
+
+    if (json_at(report, "parcel") == NULL ||
+        device_parcels_of(r->store, d, &all, NULL) != 0) {
+        return;
+    }
+    o = device_parcel_for(&all, d->name,
+                          json_u64_or(report, "parcel_serial", 0));
+    if (o != NULL) {
+        reply_header(r, "x-godwit-parcel", "%llu %llu %s",
+                     (unsigned long long)o->id, (unsigned long long)o->size,
+                     o->sha256);
+    } else {
+        reply_header(r, "x-godwit-parcel", "none");
+    }
+    device_parcels_free(&all);
+}
+
 /* The version makes the device fetch a new policy. The floor shows it whether a
  * copy of it has delivered. */
 static void tell_state(struct request *r, const struct json_node *report)
@@ -76,6 +100,7 @@ static void tell_state(struct request *r, const struct json_node *report)
                      (unsigned long long)meta_device_floor(r->store->meta,
                                                            d.number, d.floor));
         tell_offer(r, &d, report);
+        tell_parcel(r, &d, report);
         json_tree_free(settings);
         meta_device_free(&d);
     }
@@ -139,6 +164,22 @@ void edge_settings(struct request *r)
     meta_device_free(&d);
 }
 
+static void reply_piece(struct request *r, int rc, const struct buf *piece,
+                        const struct err *err)
+{
+    if (rc == 0) {
+        reply(r, 200);
+        reply_header(r, "Content-Type", "application/octet-stream");
+        buf_append(&r->reply_body, piece->data, piece->len);
+    } else {
+        edge_error(r,
+                   rc == ERR_NOT_FOUND ? 404
+                   : rc == ERR_RANGE   ? 400
+                                       : 503,
+                   "%s", err->text);
+    }
+}
+
 /* Appends the piece of the offered program that the request names. */
 static int read_piece(struct request *r, const struct device_offer *o,
                       struct buf *out, struct err *err)
@@ -178,18 +219,34 @@ void edge_update(struct request *r)
     if (rc == 0) {
         rc = read_piece(r, &o, &piece, &err);
     }
-    if (rc == 0) {
-        reply(r, 200);
-        reply_header(r, "Content-Type", "application/octet-stream");
-        buf_append(&r->reply_body, piece.data, piece.len);
-    } else {
-        edge_error(r,
-                   rc == ERR_NOT_FOUND ? 404
-                   : rc == ERR_RANGE   ? 400
-                                       : 503,
-                   "%s", err.text);
-    }
+    reply_piece(r, rc, &piece, &err);
     buf_free(&piece);
     device_offer_free(&o);
+    meta_device_free(&d);
+}
+
+void edge_parcel(struct request *r)
+{
+    struct meta_device d = {.policy = NULL};
+    struct parcel_offers all = {.count = 0};
+    struct buf piece = {0};
+    struct err err = {{0}};
+    uint64_t offset = UINT64_MAX, bytes = 0; /* out of range, unless given */
+    int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
+
+    (void)text_u64(request_param_text(r, "offset"), &offset);
+    (void)text_u64(request_param_text(r, "bytes"), &bytes);
+    rc = rc == 0 ? device_parcels_of(r->store, &d, &all, &err) : rc;
+    if (rc == 0) {
+        const struct parcel_offer *o = device_parcel_for(&all, d.name, 0);
+        rc = o != NULL ? device_parcel_fetch(r->store, o,
+                                             request_param_text(r, "sha256"),
+                                             offset, bytes, &piece, &err)
+                       : err_set(&err, ERR_NOT_FOUND,
+                                 "no parcel is offered to this device");
+    }
+    reply_piece(r, rc, &piece, &err);
+    buf_free(&piece);
+    device_parcels_free(&all);
     meta_device_free(&d);
 }

@@ -91,6 +91,10 @@ enum route_flag {
       admin_device_updates, 0)                                                 \
     X(POST, "/-/devices/groups/updates", AdminDeviceUpdatePut,                 \
       admin_device_update_put, 0)                                              \
+    X(GET, "/-/devices/groups/parcels", AdminDeviceParcels,                    \
+      admin_device_parcels, 0)                                                 \
+    X(POST, "/-/devices/groups/parcels", AdminDeviceParcelPut,                 \
+      admin_device_parcel_put, 0)                                              \
     X(POST, "/-/devices/groups/code", AdminDeviceGroupCode,                    \
       admin_device_group_code, 0)                                              \
     X(GET, "/-/erasures", AdminErasures, admin_erasures, 0)                    \
@@ -161,6 +165,7 @@ enum route_flag {
     X(POST, "/-/edge/v1/report", EdgeReport, edge_report,              \
       ROUTE_DEVICE | ROUTE_BODY)                                       \
     X(GET, "/-/edge/v1/update", EdgeUpdate, edge_update, ROUTE_DEVICE) \
+    X(GET, "/-/edge/v1/parcel", EdgeParcel, edge_parcel, ROUTE_DEVICE) \
     X(GET, "/-/edge/v1/settings", EdgeSettings, edge_settings, ROUTE_DEVICE)
 
 #endif

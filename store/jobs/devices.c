@@ -37,6 +37,13 @@ static const struct trouble {
       "A device ignores settings that were changed after its enrolment.",
       "Enrol the device with the new code, or repeat godwit edge enroll with "
       "its old settings. If nobody changed them, check the audit log."}},
+    {"parcel_failed",
+     "parcel_error",
+     {"device-parcel-failed",
+      "A device has refused a parcel, or cannot store its files.",
+      "Run godwit edge send --group NAME for the reasons. Remove the cause, "
+      "and "
+      "repeat the offer with --share."}},
 };
 
 #define TROUBLES (sizeof troubles / sizeof troubles[0])

@@ -215,6 +215,10 @@ def test_edge(machines, tmp_path):
          f"godwit edge group cams --bucket sensors --recipient {recipient}")
     shown = [m.run("UPDATES.md", command) for command in docs.commands["UPDATES.md"]]
     assert shown[0].startswith("gwu1.") and "10%" in shown[-1]
+    m.sh("mkdir models; echo 1 > models/detector.onnx")
+    shown = [m.run("PARCELS.md", command, {"age1...": recipient})
+             for command in docs.commands["PARCELS.md"]]
+    assert "10%" in shown[0] and "detector.onnx" in shown[-1]
     m.run("EDGE.md", "godwit edge revoke dev42")
     m.sh("godwit-edge put reading.json late.json")
     m.sh("godwit-edge flush", ok=False)

@@ -638,7 +638,7 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     PolicyRemove Subject
     Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove
     DeviceRevoke DevicePolicy DeviceMove DeviceGroups DeviceGroupPut DeviceGroupRemove
-    DeviceGroupCode DeviceUpdates DeviceUpdatePut""".split()]
+    DeviceGroupCode DeviceUpdates DeviceUpdatePut DeviceParcels DeviceParcelPut""".split()]
 
 
 @operation(*ADMIN)
@@ -654,7 +654,7 @@ def public(w, name):
     return Call(method, path, lambda c: Verdict(security == []), by_anyone=True)
 
 
-@operation("EdgeRenew", "EdgeReport", "EdgeUpdate", "EdgeSettings")
+@operation("EdgeRenew", "EdgeReport", "EdgeUpdate", "EdgeParcel", "EdgeSettings")
 def of_device(w, name):
     method, path, _ = ROUTES[name]
     return Call(method, path, lambda c: Verdict(c.who.kind == "device"),

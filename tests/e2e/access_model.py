@@ -30,7 +30,7 @@ SEES_TAGS = re.compile(r"s3:GetObject.*|s3:.*Object(Version)?(Acl|Tagging)")
 NEVER_BY_NARROW_KEY = re.compile(
     r"iam:(?!Get|List).*|godwit:Admin(Catalogue|(User|Key)(Put|Remove)"
     r"|Group(Put|Remove|Join|Leave)|Provider(Put|Remove|Map|Test)|Token(Create|Revoke)"
-    r"|Device(Put|Revoke|Remove|Policy|Move|Group(Put|Remove|Code)|UpdatePut))")
+    r"|Device(Put|Revoke|Remove|Policy|Move|Group(Put|Remove|Code)|UpdatePut|ParcelPut))")
 ON_SITES = re.compile(r"godwit:AdminSite.+")
 
 

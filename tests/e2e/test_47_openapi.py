@@ -144,6 +144,7 @@ ASKED = [  # in this order; what is made is then shown
     ("POST", "devices/groups/code", "name=cams&limit=5", None),
     ("POST", "devices/groups/updates", "name=cams&share=0", None),
     ("GET", "devices/groups/updates", "name=cams", None),
+    ("GET", "devices/groups/parcels", "name=cams", None),
     ("POST", "devices/move", "name=dev1", None),
     ("GET", "devices/groups", "", None),
     ("DELETE", "devices/groups", "name=cams", None),

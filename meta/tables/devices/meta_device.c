@@ -190,6 +190,11 @@ bool meta_knows_updates(const struct meta *m)
     return meta_format(m) >= format_of_command(COMMAND_DEVICE_GROUP_IF);
 }
 
+bool meta_knows_parcels(const struct meta *m)
+{
+    return meta_format(m) >= format_of_command(COMMAND_TIMELINE_BEGIN);
+}
+
 #define GROUPS "SELECT name, defaults, policy, expires, uses FROM device_group"
 
 static void group_row(sqlite3_stmt *s, void *row)

@@ -101,6 +101,8 @@ bool meta_knows_fleets(const struct meta *m);
  * changes to devices and device groups. The cluster needs conditional changes
  * in order to offer updates of the agent software to a group's devices. */
 bool meta_knows_updates(const struct meta *m);
+/* Returns true if all servers accept "parcels" in the defaults of a group. */
+bool meta_knows_parcels(const struct meta *m);
 
 /* Totals over all enrolled devices, from the local copy. */
 struct meta_fleet {
