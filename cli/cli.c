@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -116,6 +117,22 @@ static const char *stray_flag(char **argv, int rest)
     return NULL;
 }
 
+/* Rewrites awscli's name of an option to ours, which is its beginning. */
+static void respell(char *word)
+{
+    static const char *const names[][2] = {{"--endpoint-url", "--endpoint"},
+                                           {"--ca-bundle", "--ca"}};
+    size_t len = strcspn(word, "=");
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (len == strlen(names[i][0]) && text_starts(word, names[i][0])) {
+            memmove(word + strlen(names[i][1]), word + len,
+                    strlen(word + len) + 1);
+            return;
+        }
+    }
+}
+
 bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
               int rest_min, int rest_max, int *rest, int *code)
 {
@@ -129,6 +146,9 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     }
     for (int i = 1; i < argc; i++) {
         ended = ended || strcmp(argv[i], "--") == 0;
+        if (!ended) {
+            respell(argv[i]);
+        }
         /* The only short flag: everyone's fingers know it. */
         if (!ended && strcmp(argv[i], "-r") == 0) {
             argv[i] = (char *)(strcmp(c->name, "seal") == 0 ||
@@ -186,32 +206,74 @@ static const char *either(const char *a, const char *b)
     return a != NULL ? a : b;
 }
 
-const char *cli_endpoint(const struct cli_options *o)
+static void replace(char **field, const char *value)
 {
-    return either(o->endpoint, either(variable("GODWIT_ENDPOINT"), ENDPOINT));
+    char *copy = value != NULL ? mem_strdup(value) : NULL;
+
+    free(*field);
+    *field = copy;
+}
+
+/* Returns the endpoint that awscli would use with these @settings, or NULL. */
+static const char *aws_endpoint(const struct credentials *settings)
+{
+    const char *ignore = variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
+
+    if (ignore != NULL ? strcasecmp(ignore, "true") == 0
+                       : settings->ignores_endpoints) {
+        return NULL;
+    }
+    return either(variable("AWS_ENDPOINT_URL_S3"),
+                  either(variable("AWS_ENDPOINT_URL"), settings->endpoint));
+}
+
+int cli_place(const struct cli_options *o, struct credentials *out,
+              struct err *err)
+{
+    const char *given = either(o->endpoint, variable("GODWIT_ENDPOINT"));
+    struct credentials c = {0};
+    int rc = credentials_settings(o->profile, &c, err);
+
+    /* A file that cannot be read may name another store than the default. */
+    if (rc != 0 && given == NULL) {
+        return rc;
+    }
+    /* The region in awscli's settings is that of the store which they name. */
+    if (given != NULL || aws_endpoint(&c) == NULL) {
+        replace(&c.region, NULL);
+    }
+    replace(&c.endpoint, either(given, either(aws_endpoint(&c), ENDPOINT)));
+    replace(&c.ca_file, either(either(o->ca, variable("GODWIT_CA_BUNDLE")),
+                               either(variable("AWS_CA_BUNDLE"), c.ca_file)));
+    *out = c;
+    return 0;
 }
 
 int cli_credentials(const struct cli_options *o, struct credentials *out,
                     struct err *err)
 {
+    const char *region =
+        either(o->region,
+               either(variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")));
+    struct credentials place = {0};
     struct http_endpoint e;
-    int rc = http_endpoint_parse(cli_endpoint(o), &e, err);
-    const char *region;
+    int rc = cli_place(o, &place, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = credentials_find(o->profile, http_endpoint_is_loopback(&e), out, err);
-    http_endpoint_free(&e);
     if (rc == 0) {
-        region = either(o->region, either(variable("AWS_REGION"),
-                                          variable("AWS_DEFAULT_REGION")));
-        region = either(region, either(out->region, "us-east-1"));
-        if (region != out->region) {
-            free(out->region);
-            out->region = mem_strdup(region);
-        }
+        rc = http_endpoint_parse(place.endpoint, &e, err);
     }
+    if (rc == 0) {
+        rc = credentials_find(o->profile, http_endpoint_is_loopback(&e), out,
+                              err);
+        http_endpoint_free(&e);
+    }
+    if (rc == 0) {
+        replace(&out->region, either(either(region, out->region),
+                                     either(place.region, "us-east-1")));
+        replace(&out->endpoint, place.endpoint);
+        replace(&out->ca_file, place.ca_file);
+    }
+    credentials_free(&place);
     return rc;
 }
 
@@ -219,23 +281,23 @@ int cli_open(const struct cli_options *o, struct s3_client **out,
              struct err *err)
 {
     struct credentials keys;
-    struct s3_client_options options = {
-        .endpoint = cli_endpoint(o),
-        .ca_file = either(o->ca, variable("GODWIT_CA_BUNDLE")),
-        .insecure = o->insecure,
-        .stall_timeout_ms = o->answer_timeout_ms,
-    };
     int rc = cli_credentials(o, &keys, err);
 
-    if (rc != 0) {
-        return rc;
+    if (rc == 0) {
+        struct s3_client_options options = {
+            .endpoint = keys.endpoint,
+            .ca_file = keys.ca_file,
+            .insecure = o->insecure,
+            .stall_timeout_ms = o->answer_timeout_ms,
+            .region = keys.region,
+            .access_key = keys.access_key,
+            .secret_key = keys.secret_key,
+            .session_token = keys.session_token,
+        };
+
+        rc = s3_client_new(&options, out, err);
+        credentials_free(&keys);
     }
-    options.region = keys.region;
-    options.access_key = keys.access_key;
-    options.secret_key = keys.secret_key;
-    options.session_token = keys.session_token;
-    rc = s3_client_new(&options, out, err);
-    credentials_free(&keys);
     return rc;
 }
 
@@ -275,13 +337,24 @@ int cli_open_admin(const struct cli_options *o, struct s3_client **out,
     return rc;
 }
 
+char *cli_endpoint(const struct cli_options *o)
+{
+    struct credentials place = {0};
+    char *out;
+
+    cli_place(o, &place, NULL);
+    out = mem_strdup(either(place.endpoint, ENDPOINT));
+    credentials_free(&place);
+    return out;
+}
+
 char *cli_admin_endpoint(const struct cli_options *o)
 {
     struct credentials keys = {0};
     char *path, *out;
 
     if (o->data == NULL || o->endpoint != NULL) {
-        return mem_strdup(cli_endpoint(o));
+        return cli_endpoint(o);
     }
     path = mem_printf("%s/control", o->data);
     credentials_of_file(path, &keys, NULL);

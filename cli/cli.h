@@ -92,19 +92,23 @@ struct cli_options {
 /* Rows of struct cli_options; @type has it as its member `common`. */
 #define CLI_ROWS(type)                                                         \
     CLI_ROW(type, "endpoint", STRING, common.endpoint, NULL, 0, 0, "URL",      \
-            "Server to connect to. Default: $GODWIT_ENDPOINT, or else "        \
+            "Server to connect to; --endpoint-url is the same. Default: "      \
+            "$GODWIT_ENDPOINT, $AWS_ENDPOINT_URL, the profile's "              \
+            "endpoint_url, or else "                                           \
             "http://127.0.0.1:9000."),                                         \
         CLI_ROW(type, "region", STRING, common.region, NULL, 0, 0, "NAME",     \
                 "Region to sign for. Default: $AWS_REGION, "                   \
                 "$AWS_DEFAULT_REGION, the profile's region, or else "          \
                 "us-east-1."),                                                 \
         CLI_ROW(type, "profile", STRING, common.profile, NULL, 0, 0, "NAME",   \
-                "Section of the credentials file. Default: $AWS_PROFILE, or "  \
+                "Profile in ~/.aws/credentials and ~/.aws/config. Default: "   \
+                "$AWS_PROFILE, or "                                            \
                 "else \"default\"."),                                          \
         CLI_ROW(                                                               \
             type, "ca", STRING, common.ca, NULL, 0, 0, "FILE",                 \
             "Trust the certificates in FILE (PEM) and no others. Default: "    \
-            "$GODWIT_CA_BUNDLE, or else the system's."),                       \
+            "$GODWIT_CA_BUNDLE, $AWS_CA_BUNDLE, the profile's ca_bundle, or "  \
+            "else the system's."),                                             \
         CLI_ROW(type, "insecure", BOOL, common.insecure, NULL, 0, 0, NULL,     \
                 "Do not check the server's certificate."),                     \
         CLI_ROW(type, "answer-timeout", DURATION, common.answer_timeout_ms,    \
@@ -161,14 +165,17 @@ int cli_open(const struct cli_options *o, struct s3_client **out,
 int cli_open_admin(const struct cli_options *o, struct s3_client **out,
                    struct err *err);
 
-/* Finds the credentials and the region that cli_open would use. */
+/* Finds the endpoint and the CA that cli_open would use, without any key. */
+int cli_place(const struct cli_options *o, struct credentials *out,
+              struct err *err);
+/* Finds all that cli_open would use: those, the keys and the region. */
 int cli_credentials(const struct cli_options *o, struct credentials *out,
                     struct err *err);
 
-/* Returns the endpoint that cli_open_admin would use; the caller frees it. */
+/* Return the endpoint that cli_open or cli_open_admin would use; the caller
+ * frees it. */
+char *cli_endpoint(const struct cli_options *o);
 char *cli_admin_endpoint(const struct cli_options *o);
-/* Returns the endpoint that cli_open would use; the caller must not free it. */
-const char *cli_endpoint(const struct cli_options *o);
 
 /* ---- names ---- */
 

@@ -131,7 +131,10 @@ static int look(const struct bench *b, struct server_cost *out, struct err *err)
         return rc != 0 ? err_wrap(err, rc, "--pid") : 0;
     }
     if (o->servers == NULL) {
-        server_cost_ask(cli_endpoint(&o->common), out, NULL);
+        char *endpoint = cli_endpoint(&o->common);
+
+        server_cost_ask(endpoint, out, NULL);
+        free(endpoint);
         return 0;
     }
     rc = server_cost_ask(o->servers, out, err);
@@ -172,7 +175,7 @@ static uint64_t objects_of(const struct options *o, enum load_op op)
  * peer, which knows no S3. */
 static int make_bucket(struct bench *b, struct err *err)
 {
-    struct s3_client_options c = {.endpoint = cli_endpoint(&b->o->common),
+    struct s3_client_options c = {.endpoint = b->keys.endpoint,
                                   .region = b->keys.region,
                                   .access_key = b->keys.access_key,
                                   .secret_key = b->keys.secret_key};
@@ -439,8 +442,13 @@ static int check_options(const struct options *o, enum load_op op,
 static int open_bench(struct bench *b, struct err *err)
 {
     const struct options *o = b->o;
-    int rc = http_endpoint_parse(cli_endpoint(&o->common), &b->endpoint, err);
+    struct credentials place = {0};
+    int rc = cli_place(&o->common, &place, err);
 
+    if (rc == 0) {
+        rc = http_endpoint_parse(place.endpoint, &b->endpoint, err);
+    }
+    credentials_free(&place);
     if (rc != 0) {
         return rc;
     }

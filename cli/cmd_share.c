@@ -96,17 +96,17 @@ static int share(const struct options *o, const struct cli_target *t,
 {
     struct credentials keys;
     struct http_endpoint e;
-    int rc = http_endpoint_parse(cli_endpoint(&o->common), &e, err);
+    int rc = cli_credentials(&o->common, &keys, err);
 
     if (rc != 0) {
         return rc;
     }
-    rc = cli_credentials(&o->common, &keys, err);
+    rc = http_endpoint_parse(keys.endpoint, &e, err);
     if (rc == 0) {
         print_link(o, t, &e, &keys);
-        credentials_free(&keys);
+        http_endpoint_free(&e);
     }
-    http_endpoint_free(&e);
+    credentials_free(&keys);
     return rc;
 }
 

@@ -14,7 +14,7 @@ static int of_profile(struct cli_options *o, const char *profile,
                       const char *endpoint, struct credentials *section,
                       struct err *err)
 {
-    int rc = credentials_find(profile, false, section, err);
+    int rc = credentials_settings(profile, section, err);
 
     if (rc != 0) {
         return rc;
@@ -22,10 +22,16 @@ static int of_profile(struct cli_options *o, const char *profile,
     o->profile = (char *)profile;
     o->endpoint = endpoint != NULL ? (char *)endpoint : section->endpoint;
     if (o->endpoint == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "profile %s: has no endpoint_url; add one, or give the "
-                       "endpoint as an option",
-                       profile);
+        struct credentials keys = {0};
+
+        rc = credentials_find(profile, false, &keys, err);
+        credentials_free(&keys);
+        return rc != 0 ? rc
+                       : err_set(err, ERR_BAD_INPUT,
+                                 "profile %s: has no endpoint_url; add one, or "
+                                 "give the "
+                                 "endpoint as an option",
+                                 profile);
     }
     o->region = section->region != NULL ? section->region : o->region;
     o->ca = section->ca_file != NULL ? section->ca_file : o->ca;
@@ -48,7 +54,7 @@ int cli_store_open(const struct cli_options *o, const char *profile,
         rc = cli_open(&own, &out->client, err);
     }
     if (rc == 0) {
-        out->endpoint = mem_strdup(cli_endpoint(&own));
+        out->endpoint = cli_endpoint(&own);
     }
     credentials_free(&section);
     return rc;

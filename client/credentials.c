@@ -22,6 +22,7 @@ void credentials_free(struct credentials *c)
     free(c->region);
     free(c->endpoint);
     free(c->ca_file);
+    free(c->services);
     free(c->source);
     memset(c, 0, sizeof *c);
 }
@@ -165,6 +166,10 @@ static void take_pair(struct credentials *c, const char *line, size_t len,
         set_value(&c->endpoint, value, value_len);
     } else if (is_key(line, key_len, "ca_bundle")) {
         set_value(&c->ca_file, value, value_len);
+    } else if (is_key(line, key_len, "services")) {
+        set_value(&c->services, value, value_len);
+    } else if (is_key(line, key_len, "ignore_configured_endpoint_urls")) {
+        c->ignores_endpoints = is_key(value, value_len, "true");
     }
 }
 
@@ -175,6 +180,7 @@ struct place {
     /* A key without a value (as s3) has settings of its own below it: those
      * that are indented more. SIZE_MAX: there is no such key. */
     size_t above;
+    bool for_s3; /* that key is s3, in a section of services */
 };
 
 static int take_line(struct credentials *c, const char *line, size_t len,
@@ -205,58 +211,63 @@ static int take_line(struct credentials *c, const char *line, size_t len,
                        "expected a [section] or \"key = value\"");
     }
     indent = (size_t)(line - begin);
-    if (indent > at->above) {
-        return 0;
+    if (indent <= at->above) {
+        size_t key_len = (size_t)(equals - line);
+        const char *key = text_file_trim(line, &key_len);
+
+        at->above = equals + 1 == line + len ? indent : SIZE_MAX;
+        at->for_s3 =
+            text_starts(profile, "services ") && is_key(key, key_len, "s3");
     }
-    at->above = equals + 1 == line + len ? indent : SIZE_MAX;
-    if (at->inside) {
+    if (at->inside && (indent <= at->above || at->for_s3)) {
         take_pair(c, line, len, equals);
     }
     return 0;
+}
+
+/* Adds a section's values to @c. Returns ERR_NOT_FOUND if there is no such
+ * section. */
+static int take_section(const char *text, size_t len, const char *profile,
+                        struct credentials *c, struct err *err)
+{
+    const char *end = text + len;
+    unsigned number = 1;
+    struct place at = {.above = SIZE_MAX};
+
+    for (const char *line = text; line < end; number++) {
+        const char *stop = memchr(line, '\n', (size_t)(end - line));
+        int rc;
+
+        stop = stop != NULL ? stop : end;
+        rc = take_line(c, line, (size_t)(stop - line), profile, &at, err);
+        if (rc != 0) {
+            return err_wrap(err, rc, "line %u", number);
+        }
+        line = stop + 1;
+    }
+    unquote_all(c);
+    return at.found
+               ? 0
+               : err_set(err, ERR_NOT_FOUND, "has no section [%s]", profile);
 }
 
 int credentials_parse(const char *text, size_t len, const char *profile,
                       struct credentials *out, struct err *err)
 {
     struct credentials c = {0};
-    const char *end = text + len;
-    unsigned number = 1;
-    struct place at = {.above = SIZE_MAX};
-    int rc = 0;
+    int rc = take_section(text, len, profile, &c, err);
 
-    for (const char *line = text; line < end; number++) {
-        const char *stop = memchr(line, '\n', (size_t)(end - line));
-        stop = stop != NULL ? stop : end;
-        rc = take_line(&c, line, (size_t)(stop - line), profile, &at, err);
-        if (rc != 0) {
-            err_wrap(err, rc, "line %u", number);
-            goto err_after_parse;
-        }
-        line = stop + 1;
-    }
-    unquote_all(&c);
-    if (!at.found) {
-        rc = err_set(err, ERR_NOT_FOUND, "has no section [%s]", profile);
-    } else if (c.access_key == NULL) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "section [%s] has no "
-                     "aws_access_key_id",
-                     profile);
-    } else if (c.secret_key == NULL) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "section [%s] has no "
-                     "aws_secret_access_key",
-                     profile);
+    if (rc == 0 && (c.access_key == NULL || c.secret_key == NULL)) {
+        rc = err_set(err, ERR_BAD_INPUT, "section [%s] has no %s", profile,
+                     c.access_key == NULL ? "aws_access_key_id"
+                                          : "aws_secret_access_key");
     }
     if (rc != 0) {
-        goto err_after_parse;
+        credentials_free(&c);
+        return rc;
     }
     *out = c;
     return 0;
-
-err_after_parse:
-    credentials_free(&c);
-    return rc;
 }
 
 /* A variable that is set and not empty. */
@@ -305,16 +316,73 @@ static int from_file(const char *path, const char *profile,
     return rc;
 }
 
-/* AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials; free(). */
-static char *shared_file(void)
+/* Returns the file that the variable @name gives, or else ~/.aws/@file; free().
+ */
+static char *aws_file(const char *name, const char *file)
 {
-    const char *path = variable("AWS_SHARED_CREDENTIALS_FILE");
+    const char *path = variable(name);
     const char *home = variable("HOME");
 
     if (path != NULL) {
         return mem_strdup(path);
     }
-    return home != NULL ? mem_printf("%s/.aws/credentials", home) : NULL;
+    return home != NULL ? mem_printf("%s/.aws/%s", home, file) : NULL;
+}
+
+static char *shared_file(void)
+{
+    return aws_file("AWS_SHARED_CREDENTIALS_FILE", "credentials");
+}
+
+/* Like take_section, but a missing file or section is no error. */
+static int add_settings(const char *path, const char *section,
+                        struct credentials *c, struct err *err)
+{
+    struct buf text = {0};
+    int rc = path != NULL
+                 ? text_file_read(path, CREDENTIALS_FILE_MAX, "#;", &text, err)
+                 : ERR_NOT_FOUND;
+
+    if (rc == 0) {
+        rc = take_section((char *)text.data, text.len, section, c, err);
+        rc = rc != 0 ? err_wrap(err, rc, "%s", path) : 0;
+    }
+    buf_wipe(&text);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int credentials_settings(const char *profile, struct credentials *out,
+                         struct err *err)
+{
+    const char *named = profile != NULL ? profile : variable("AWS_PROFILE");
+    char *config = aws_file("AWS_CONFIG_FILE", "config");
+    char *shared = shared_file();
+    struct credentials c = {0};
+    int rc = 0;
+
+    if (profile != NULL || variable("AWS_ACCESS_KEY_ID") != NULL ||
+        variable("GODWIT_ACCESS_KEY_ID") == NULL) {
+        named = named != NULL ? named : "default";
+        rc = add_settings(config, named, &c, err);
+        rc = rc != 0 ? rc : add_settings(shared, named, &c, err);
+    }
+    if (rc == 0 && c.services != NULL) {
+        char *section = mem_printf("services %s", c.services);
+
+        rc = add_settings(config, section, &c, err);
+        free(section);
+    }
+    if (rc == 0) {
+        *out = (struct credentials){.region = c.region,
+                                    .endpoint = c.endpoint,
+                                    .ca_file = c.ca_file,
+                                    .ignores_endpoints = c.ignores_endpoints};
+        c.region = c.endpoint = c.ca_file = NULL;
+    }
+    credentials_free(&c);
+    free(config);
+    free(shared);
+    return rc;
 }
 
 int credentials_find(const char *profile, bool loopback,

@@ -35,7 +35,9 @@ struct credentials {
     char *endpoint;      /* the profile's endpoint_url, or NULL */
     /* Says where the credentials were found. This text is used in messages. */
     char *source;
-    char *ca_file; /* the profile's ca_bundle, or NULL */
+    char *ca_file;          /* the profile's ca_bundle, or NULL */
+    char *services;         /* the profile's section of services, or NULL */
+    bool ignores_endpoints; /* its ignore_configured_endpoint_urls */
 };
 
 void credentials_free(struct credentials *c); /* wipes */
@@ -47,6 +49,14 @@ void credentials_free(struct credentials *c); /* wipes */
  * file, line or section. */
 int credentials_find(const char *profile, bool loopback,
                      struct credentials *out, struct err *err);
+
+/* Reads a profile's settings, but not its keys, from $AWS_CONFIG_FILE (by
+ * default ~/.aws/config) and from the credentials file, which has priority. The
+ * endpoint is the one for S3. A missing file or section sets nothing, and
+ * neither does any profile while GODWIT_ACCESS_KEY_ID supplies the key, because
+ * that key belongs to no profile. */
+int credentials_settings(const char *profile, struct credentials *out,
+                         struct err *err);
 
 /* Reads credentials from two environment variables. Returns ERR_NOT_FOUND if
  * both are empty, and ERR_BAD_INPUT if only one is. */

@@ -38,6 +38,7 @@ def environment(**more):
     env = {k: v for k, v in os.environ.items()
            if not k.startswith(("AWS_", "GODWIT_", "S3_"))
            and k.lower() not in ("http_proxy", "https_proxy", "all_proxy")}
+    env["AWS_CONFIG_FILE"] = os.devnull
     env.update(more)
     return env
 

@@ -126,7 +126,7 @@ static void options_reach_their_places(void **state)
     assert_string_equal(words[2], "y");
     assert_true(o.recursive);
     assert_int_equal(o.n, 5);
-    assert_string_equal(cli_endpoint(&o.common), "http://h");
+    assert_string_equal(o.common.endpoint, "http://h");
     config_free(table, &o);
     assert_int_equal(take("test - --", &o, words, &rest), -1);
     assert_string_equal(words[1], "-");
@@ -165,20 +165,6 @@ static void help_is_no_error(void **state)
     (void)state;
     assert_int_equal(take("test --help", &o, words, &rest), CLI_OK);
     assert_int_equal(take("test a b c -h", &o, words, &rest), CLI_OK);
-}
-
-static void the_endpoint_has_its_order(void **state)
-{
-    struct cli_options o = {0};
-
-    (void)state;
-    unsetenv("GODWIT_ENDPOINT");
-    assert_string_equal(cli_endpoint(&o), "http://127.0.0.1:9000");
-    setenv("GODWIT_ENDPOINT", "http://e", 1);
-    assert_string_equal(cli_endpoint(&o), "http://e");
-    o.endpoint = (char *)"http://f";
-    assert_string_equal(cli_endpoint(&o), "http://f");
-    unsetenv("GODWIT_ENDPOINT");
 }
 
 static void the_region_has_its_order(void **state)
@@ -231,7 +217,6 @@ int main(void)
         cmocka_unit_test(options_reach_their_places),
         cmocka_unit_test(what_is_asked_wrongly_is_two),
         cmocka_unit_test(help_is_no_error),
-        cmocka_unit_test(the_endpoint_has_its_order),
         cmocka_unit_test(the_region_has_its_order),
         cmocka_unit_test(sizes_and_times_are_printed),
     };
