@@ -646,15 +646,62 @@ bool text_parse_basic8601(const char *s, uint64_t *time_ms)
            date_ms(&d, time_ms);
 }
 
+static bool scan_day(const char **s, struct date *d)
+{
+    return scan_digits(s, 4, &d->year) && scan_literal(s, "-") &&
+           scan_digits(s, 2, &d->month) && scan_literal(s, "-") &&
+           scan_digits(s, 2, &d->day);
+}
+
+static bool scan_day_and_time(const char **s, struct date *d)
+{
+    return scan_day(s, d) && scan_literal(s, "T") && scan_clock(s, d) &&
+           scan_fraction(s, &d->ms);
+}
+
 bool text_parse_iso8601(const char *s, uint64_t *time_ms)
 {
     struct date d = {0};
 
-    return scan_digits(&s, 4, &d.year) && scan_literal(&s, "-") &&
-           scan_digits(&s, 2, &d.month) && scan_literal(&s, "-") &&
-           scan_digits(&s, 2, &d.day) && scan_literal(&s, "T") &&
-           scan_clock(&s, &d) && scan_fraction(&s, &d.ms) &&
-           scan_literal(&s, "Z") && *s == 0 && date_ms(&d, time_ms);
+    return scan_day_and_time(&s, &d) && strcmp(s, "Z") == 0 &&
+           date_ms(&d, time_ms);
+}
+
+bool text_parse_rfc3339(const char *s, uint64_t *time_ms)
+{
+    struct date d = {0};
+    unsigned hours = 0, minutes = 0;
+    uint64_t wall_ms, offset_ms;
+    bool west = false;
+
+    if (!scan_day_and_time(&s, &d) || !date_ms(&d, &wall_ms)) {
+        return false;
+    }
+    if (!scan_literal(&s, "Z")) {
+        west = scan_literal(&s, "-");
+        if (!(west || scan_literal(&s, "+")) || !scan_digits(&s, 2, &hours)) {
+            return false;
+        }
+        s += *s == ':';
+        if (!scan_digits(&s, 2, &minutes) || hours > 23 || minutes > 59) {
+            return false;
+        }
+    }
+    offset_ms = (hours * 60 + minutes) * (uint64_t)60000;
+    if (*s != 0 || (!west && offset_ms > wall_ms)) {
+        return false;
+    }
+    *time_ms = west ? wall_ms + offset_ms : wall_ms - offset_ms;
+    return true;
+}
+
+bool text_parse_day_or_time(const char *s, uint64_t *time_ms)
+{
+    struct date d = {0};
+    const char *rest = s;
+
+    return scan_day(&rest, &d) && *rest == 0 ? date_ms(&d, time_ms)
+                                             : text_parse_rfc3339(s, time_ms);
 }
 
 /* " GMT", or " UTC" or " +0130" as in mail. */

@@ -81,6 +81,11 @@ char *text_http_date(uint64_t time_ms, char *out);
 bool text_parse_basic8601(const char *s, uint64_t *time_ms);
 /* Parses "2026-11-23T01:02:03Z", with or without fractions of a second. */
 bool text_parse_iso8601(const char *s, uint64_t *time_ms);
+/* The same, but it may end in an offset such as +02:00 or -0930 instead of Z.
+ */
+bool text_parse_rfc3339(const char *s, uint64_t *time_ms);
+/* The same, or a day such as "2026-11-23", which begins at midnight UTC. */
+bool text_parse_day_or_time(const char *s, uint64_t *time_ms);
 /* Parses an HTTP date in any of the three forms of RFC 9110 section 5.6.7. In
  * the usual form (IMF-fixdate), the time zones of RFC 5322 are accepted as well
  * as GMT. */

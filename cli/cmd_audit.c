@@ -120,7 +120,7 @@ static int read_since(const struct options *o, uint64_t *out, struct err *err)
         *out = now > ago ? now - ago : 1;
         return 0;
     }
-    return text_parse_iso8601(o->since, out)
+    return text_parse_day_or_time(o->since, out)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
                          "--since %s: expected a time such as "

@@ -75,8 +75,9 @@ static const struct config_row key_table[] = {
             ". The key may do only what both this policy and the user's "
             "policies allow."),
     CLI_ROW(struct options, "expires", STRING, expires, NULL, 0, 0, "TIME",
-            "add, rotate: when the new key expires, such as 90d or "
-            "2030-06-01T00:00:00Z."),
+            "add, rotate: when the new key expires, such as 90d, 2030-06-01 "
+            "(at midnight UTC) or "
+            "2030-06-01T12:00:00+02:00."),
     CLI_ROW(struct options, "old-for", STRING, old_for, NULL, 0, 0, "TIME",
             "rotate: how long the old key stays valid. Default: 7d."),
     CLI_ROW(struct options, "own", BOOL, own, NULL, 0, 0, NULL,

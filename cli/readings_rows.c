@@ -16,7 +16,6 @@
 
 #define EXACT_MAX ((int64_t)1 << 53)
 #define TIME_LEN 24 /* 2026-12-26T09:00:00.120Z */
-#define ZONE_LEN 6  /* +01:00 */
 #define META_PREFIX "meta_"
 /* An agent writes fewer. The bound keeps the search for free names short. */
 #define FIELDS_MAX 64
@@ -47,38 +46,12 @@ bool reading_double(const char *text, double *out)
     return errno == 0 && end != text && *end == '\0';
 }
 
-/* Reads a time of RFC 3339, which ends in Z or in an offset from UTC. */
-static bool parse_time(const char *text, uint64_t *time_ms)
-{
-    size_t len = strlen(text);
-    char utc[TEXT_TIME_MAX] = "";
-    uint64_t hours, minutes, wall_ms, offset_ms;
-    const char *zone;
-
-    if (len < ZONE_LEN || len >= sizeof utc || text[len - 1] == 'Z') {
-        return text_parse_iso8601(text, time_ms);
-    }
-    zone = text + len - ZONE_LEN;
-    memcpy(utc, text, len - ZONE_LEN);
-    utc[len - ZONE_LEN] = 'Z';
-    if ((zone[0] != '+' && zone[0] != '-') || zone[3] != ':' ||
-        !text_u64_n(zone + 1, 2, &hours) || !text_u64(zone + 4, &minutes) ||
-        !text_parse_iso8601(utc, &wall_ms)) {
-        return false;
-    }
-    offset_ms = (hours * 60 + minutes) * 60000;
-    if (zone[0] == '+' && offset_ms > wall_ms) {
-        return false;
-    }
-    *time_ms = zone[0] == '+' ? wall_ms - offset_ms : wall_ms + offset_ms;
-    return true;
-}
-
 /* Returns true if the reading's time then says all that the member does. */
 static bool take_time(struct reading *r, const struct json_node *m)
 {
     return strcmp(m->name, "time") == 0 && m->kind == JSON_STRING &&
-           parse_time(m->text, &r->time_ms) && strlen(m->text) <= TIME_LEN;
+           text_parse_rfc3339(m->text, &r->time_ms) &&
+           strlen(m->text) <= TIME_LEN;
 }
 
 /* ---- one line ---- */

@@ -86,17 +86,12 @@ static bool parse_number(const char *s, double *out)
     return *end == '\0';
 }
 
-/* ISO 8601, a day or a time in UTC, or seconds since 1970. */
+/* A day, a time of RFC 3339, or seconds since 1970. */
 static bool parse_date(const char *s, double *out)
 {
-    char full[40];
     uint64_t ms;
 
-    if (strlen(s) == 10 && s[4] == '-') {
-        snprintf(full, sizeof full, "%sT00:00:00Z", s);
-        s = full;
-    }
-    if (text_parse_iso8601(s, &ms)) {
+    if (text_parse_day_or_time(s, &ms)) {
         *out = (double)ms / 1000;
         return true;
     }

@@ -569,21 +569,30 @@ static int hide_others(const struct request *r, const char *access_key,
                : rc;
 }
 
-/* Parses a lifetime such as "90d", or a time such as "2027-06-01T00:00:00Z". */
+/* Parses a lifetime such as "90d", a day, or a time such as
+ * "2027-06-01T00:00:00Z". */
 static int read_end(const struct request *r, const char *field,
                     const char *text, uint64_t *end_ms, struct err *err)
 {
+    char midnight[TEXT_TIME_MAX];
     uint64_t ms;
 
+    snprintf(midnight, sizeof midnight, "%.9sT000000Z", text);
+    if (text_starts(text, "20") && text_parse_basic8601(midnight, &ms)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: %s could be a day or a number of seconds; write "
+                       "%.4s-%.2s-%.2s or %ss",
+                       field, text, text, text + 4, text + 6, text);
+    }
     if (text_duration_ms(text, &ms) && ms <= LIFETIME_MAX_MS) {
         *end_ms = r->time_ms + ms;
         return 0;
     }
-    return text_parse_iso8601(text, end_ms) && *end_ms > 0
+    return text_parse_day_or_time(text, end_ms) && *end_ms > 0
                ? 0
                : err_set(err, ERR_BAD_INPUT,
                          "%s: \"%.64s\" is neither a lifetime of up to 100 "
-                         "years, such as 90d, nor a time such as "
+                         "years, such as 90d, nor a day or time such as "
                          "2030-06-01T00:00:00Z",
                          field, text);
 }

@@ -17,7 +17,6 @@
 #include "store/store.h"
 
 #define LABEL_MAX 256 /* of a name or description, as in MinIO */
-#define ZONE_LEN (sizeof "+01:00" - 1)
 
 /* ---- whose key ---- */
 
@@ -93,27 +92,6 @@ static int find_key(struct minio_call *c, struct user_key *key, struct err *err)
 
 /* ---- terms ---- */
 
-/* Parses a time of RFC 3339, which Go writes with the local offset. */
-static bool parse_time(const char *text, uint64_t *time_ms)
-{
-    size_t len = strlen(text);
-    const char *zone = len > ZONE_LEN ? text + len - ZONE_LEN : "";
-    char utc[2 * TEXT_TIME_MAX];
-    uint64_t hours, minutes, ms, offset_ms;
-
-    if (zone[0] != '+' && zone[0] != '-') {
-        return text_parse_iso8601(text, time_ms);
-    }
-    snprintf(utc, sizeof utc, "%.*sZ", (int)(zone - text), text);
-    if (!text_u64_n(zone + 1, 2, &hours) || zone[3] != ':' ||
-        !text_u64_n(zone + 4, 2, &minutes) || !text_parse_iso8601(utc, &ms)) {
-        return false;
-    }
-    offset_ms = (hours * 60 + minutes) * 60000;
-    *time_ms = zone[0] == '-' ? ms + offset_ms : ms - offset_ms;
-    return ms >= offset_ms;
-}
-
 static int take_expiration(const struct minio_call *c, const char *field,
                            struct key_terms *t, struct err *err)
 {
@@ -126,7 +104,8 @@ static int take_expiration(const struct minio_call *c, const char *field,
         t->expires_ms = 0; /* both stand for "never" */
         return 0;
     }
-    return parse_time(text, &t->expires_ms) && t->expires_ms > c->r->time_ms
+    return text_parse_rfc3339(text, &t->expires_ms) &&
+                   t->expires_ms > c->r->time_ms
                ? 0
                : err_set(err, ERR_BAD_INPUT,
                          "%s: must be a time in the future, such as "

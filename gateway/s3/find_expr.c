@@ -220,44 +220,6 @@ static bool parse_number(const char *s, double *out)
     return *end == '\0';
 }
 
-/* Reads "+02:00" or "-09:30" as the milliseconds east of UTC. */
-static bool parse_offset(const char *s, int64_t *east_ms)
-{
-    char clock[TEXT_TIME_MAX];
-    uint64_t ms;
-
-    snprintf(clock, sizeof clock, "1970-01-01T%.5s:00Z", s + 1);
-    if ((s[0] != '+' && s[0] != '-') || !text_parse_iso8601(clock, &ms)) {
-        return false;
-    }
-    *east_ms = s[0] == '-' ? -(int64_t)ms : (int64_t)ms;
-    return true;
-}
-
-/* Reads a day, which begins at midnight UTC, or a time of RFC 3339. */
-static bool parse_time(const char *s, uint64_t *out)
-{
-    size_t len = strlen(s), offset_len = strlen("+02:00");
-    int64_t east_ms = 0;
-    char utc[64];
-
-    if (len < strlen("2026-01-01") || len >= sizeof utc) {
-        return false;
-    }
-    if (len == strlen("2026-01-01")) {
-        snprintf(utc, sizeof utc, "%.10sT00:00:00Z", s);
-    } else if (parse_offset(s + len - offset_len, &east_ms)) {
-        snprintf(utc, sizeof utc, "%.*sZ", (int)(len - offset_len), s);
-    } else {
-        return text_parse_iso8601(s, out);
-    }
-    if (!text_parse_iso8601(utc, out) || (int64_t)*out < east_ms) {
-        return false;
-    }
-    *out = (uint64_t)((int64_t)*out - east_ms);
-    return true;
-}
-
 /* What was modified before a time is older than that. */
 static int take_age(struct reader *r, struct node *n, const char *value)
 {
@@ -284,7 +246,7 @@ static int take_text(struct reader *r, struct node *n, const char *value)
         n->text = mem_strdup(value);
         return 0;
     }
-    n->is_time = parse_time(value, &n->count);
+    n->is_time = text_parse_day_or_time(value, &n->count);
     return n->is_time || parse_number(value, &n->number)
                ? 0
                : complain(r, "a number or a time such as 2026-01-31T08:00:00Z");
@@ -325,7 +287,7 @@ static int take_value(struct reader *r, struct node *n, bool age)
     } else if (age) {
         rc = take_age(r, n, value);
     } else if (n->field == FIND_MODIFIED) {
-        rc = parse_time(value, &n->count)
+        rc = text_parse_day_or_time(value, &n->count)
                  ? 0
                  : complain(
                        r, "a time such as 2026-01-31 or 2026-01-31T08:00:00Z");
@@ -542,7 +504,7 @@ static bool text_holds(const struct node *n, const char *text)
                                  NULL);
         default:
             if (n->is_time) {
-                return parse_time(text, &ms) &&
+                return text_parse_day_or_time(text, &ms) &&
                        in_order(n->op, (ms > n->count) - (ms < n->count));
             }
             return parse_number(text, &v) &&

@@ -453,6 +453,32 @@ static void iso8601_takes_fractions(void **state)
     expect_numbers(text_parse_iso8601, good, COUNT(good));
 }
 
+static void a_time_may_have_an_offset_or_be_a_day(void **state)
+{
+    static const struct number_case good[] = {
+        {"2026-11-23T01:02:03.456Z", T2026},
+        {"2026-11-23T01:02:03.456+00:00", T2026},
+        {"2026-11-23T03:02:03.456+02:00", T2026},
+        {"2026-11-22T15:32:03.456-0930", T2026},
+        {"2024-02-29", 1709164800000ull},
+    };
+    static const char *const bad[] = {
+        "2026-11-23T01:02:03",        "2026-11-23T01:02:03+02",
+        "2026-11-23T01:02:03+24:00",  "2026-11-23T01:02:03+02:60",
+        "2026-11-23T01:02:03Z+02:00", "2026-11-23T01:02:03+02:00 ",
+        "1970-01-01T00:00:00+01:00",  "2026-02-29",
+        "2026-11-23+02:00",
+    };
+    uint64_t ms;
+
+    (void)state;
+    expect_numbers(text_parse_day_or_time, good, COUNT(good));
+    for (size_t i = 0; i < COUNT(bad); i++) {
+        assert_false(text_parse_day_or_time(bad[i], &ms));
+    }
+    assert_false(text_parse_rfc3339("2024-02-29", &ms));
+}
+
 static void iso8601_refuses_the_rest(void **state)
 {
     static const char *const bad[] = {
@@ -634,6 +660,7 @@ int main(void)
         cmocka_unit_test(the_largest_time_fits_its_buffer),
         cmocka_unit_test(every_day_to_2404_comes_back),
         cmocka_unit_test(iso8601_takes_fractions),
+        cmocka_unit_test(a_time_may_have_an_offset_or_be_a_day),
         cmocka_unit_test(iso8601_refuses_the_rest),
         cmocka_unit_test(basic8601_refuses_all_but_its_form),
         cmocka_unit_test(http_dates_come_in_three_forms),

@@ -1,0 +1,35 @@
+"""Commands and values are taken as people type them, or refused by their cause."""
+import json
+import urllib.request
+
+import pytest
+
+
+@pytest.fixture(scope="module")
+def account(server):
+    server.cli("account", "add", "typist")
+    return "typist"
+
+
+@pytest.mark.parametrize("typed", ["2099-06-01", "2099-06-01T00:00:00+00:00",
+                                   "2099-06-01T02:00:00+02:00"])
+def test_a_key_expires_at_a_day_or_a_time_with_an_offset(server, account, typed):
+    made = json.loads(server.cli("key", "add", account, "--expires", typed, "--json").stdout)
+    listed = server.cli("key", "ls", account).stdout.decode()
+    line, = [line for line in listed.splitlines() if made["access_key"] in line]
+    assert "2099-06-01 00:00" in line.replace("T", " ")
+
+
+def test_a_day_without_hyphens_is_not_taken_for_seconds(server, account):
+    done = server.cli("key", "add", account, "--expires", "20990601", check=False)
+    assert done.returncode != 0 and b"write 2099-06-01 or 20990601s" in done.stderr
+    server.cli("key", "add", account, "--expires", "31536000")
+
+
+def test_a_condition_takes_a_time_with_an_offset(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="k", Body=b"x")
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Statement": [{
+        "Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
+        "Resource": f"arn:aws:s3:::{bucket}/*",
+        "Condition": {"DateLessThan": {"aws:CurrentTime": "2099-06-01T02:00:00+02:00"}}}]}))
+    assert urllib.request.urlopen(f"{server.endpoint}/{bucket}/k").read() == b"x"
