@@ -155,6 +155,23 @@ static bool is_control(char c)
 
 /* Eight bytes at a time, of which the sum tells whether one of them is below
  * blank or DEL (a tab, too: then each is looked at). */
+size_t text_control_len(const char *s)
+{
+    const unsigned char *u = (const unsigned char *)s;
+
+    if (u[0] < ' ' || u[0] == 0x7f) {
+        return 1;
+    }
+    if (u[0] == 0xc2) {
+        return u[1] >= 0x80 && u[1] < 0xa0 ? 2 : 0;
+    }
+    /* U+202A to U+202E, and U+2066 to U+2069 */
+    return u[0] == 0xe2 && ((u[1] == 0x80 && u[2] >= 0xaa && u[2] <= 0xae) ||
+                            (u[1] == 0x81 && u[2] >= 0xa6 && u[2] <= 0xa9))
+               ? 3
+               : 0;
+}
+
 bool text_has_control(const char *s, size_t len)
 {
     const uint64_t ones = 0x0101010101010101u, high = ones << 7;

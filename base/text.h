@@ -70,6 +70,9 @@ bool text_query_decode(struct buf *b, const char *s, size_t len);
 bool text_utf8(const void *p, size_t len);
 /* Returns true if @s contains DEL or a control character other than tab. */
 bool text_has_control(const char *s, size_t len);
+/* Returns the length of the character at @s if a terminal would obey it, or 0.
+ * These are C0, DEL and C1, and those that change the direction of the text. */
+size_t text_control_len(const char *s);
 
 /* The functions below take times in milliseconds since 1970-01-01T00:00:00Z. An
  * output buffer of TEXT_TIME_MAX bytes holds any formatted time. */

@@ -433,9 +433,12 @@ int cli_fail(const struct cli_command *c, int rc, const struct err *err)
 
 void cli_print_name(const char *name)
 {
-    for (; *name != '\0'; name++) {
-        unsigned char ch = (unsigned char)*name;
-        putchar((ch < ' ' || ch == 0x7f) && isatty(STDOUT_FILENO) ? '?' : ch);
+    while (*name != '\0') {
+        size_t len = text_control_len(name);
+        bool hide = len > 0 && isatty(STDOUT_FILENO);
+
+        putchar(hide ? '?' : *name);
+        name += hide ? len : 1;
     }
 }
 

@@ -200,8 +200,8 @@ bool cli_is_remote(const char *s); /* begins with s3:// */
  * ERR_BAD_INPUT, and CLI_FAILED otherwise. */
 int cli_fail(const struct cli_command *c, int rc, const struct err *err);
 
-/* Prints a key or path. On a terminal, control bytes become '?', so that a name
- * cannot move the cursor. */
+/* Prints a key or path. On a terminal, control characters become '?', so that a
+ * name cannot move the cursor. */
 void cli_print_name(const char *name);
 
 /* Formats a size as "1.5 GiB" if @human, otherwise as "1610612736". */

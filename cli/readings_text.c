@@ -10,21 +10,10 @@
 #include "base/text.h"
 #include "cli/readings_rows.h"
 
-/* Returns the length in UTF-8 of the control character at @p, or 0. */
-static size_t control_len(const char *p)
-{
-    const unsigned char *u = (const unsigned char *)p;
-
-    if (u[0] < ' ' || u[0] == 0x7f) {
-        return 1;
-    }
-    return u[0] == 0xc2 && u[1] >= 0x80 && u[1] < 0xa0 ? 2 : 0;
-}
-
 void readings_for_terminal(const char *text, struct buf *out)
 {
     while (*text != '\0') {
-        size_t len = *text != '\n' ? control_len(text) : 0;
+        size_t len = *text != '\n' ? text_control_len(text) : 0;
         buf_char(out, len > 0 ? '?' : *text);
         text += len > 0 ? len : 1;
     }
@@ -53,7 +42,7 @@ static bool begins_formula(const char *p)
 static void put_csv_text(const char *text, struct buf *out)
 {
     buf_char(out, '"');
-    if (*text != '\0' && (control_len(text) > 0 || begins_formula(text))) {
+    if (*text != '\0' && (text_control_len(text) > 0 || begins_formula(text))) {
         buf_char(out, '\'');
     }
     for (const char *p = text; *p != '\0'; p++) {
@@ -148,12 +137,14 @@ static size_t put_members(const struct reading *r, bool reserved,
 static void put_escaped(const char *json, struct buf *out)
 {
     for (const char *p = json; *p != '\0'; p++) {
-        size_t len = control_len(p);
+        size_t len = text_control_len(p);
         if (len == 0) {
             buf_char(out, *p);
         } else if ((unsigned char)*p >= ' ') {
             p += len - 1;
-            buf_printf(out, "\\u%04x", (unsigned char)*p);
+            buf_printf(out, "\\u%04x",
+                       len < 3 ? (unsigned char)*p
+                               : 0x2000u | (p[-1] & 0x3fu) << 6 | (*p & 0x3fu));
         }
     }
 }

@@ -1,8 +1,13 @@
 """Commands and values are taken as people type them, or refused by their cause."""
 import json
+import os
+import pty
+import subprocess
 import urllib.request
 
 import pytest
+
+from server import GODWIT, environment
 
 
 @pytest.fixture(scope="module")
@@ -33,3 +38,14 @@ def test_a_condition_takes_a_time_with_an_offset(server, s3, bucket):
         "Resource": f"arn:aws:s3:::{bucket}/*",
         "Condition": {"DateLessThan": {"aws:CurrentTime": "2099-06-01T02:00:00+02:00"}}}]}))
     assert urllib.request.urlopen(f"{server.endpoint}/{bucket}/k").read() == b"x"
+
+
+def test_no_control_character_of_a_name_reaches_the_terminal(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="a\x1bb\u009bc\u202ed\u2066é", Body=b"")
+    screen, terminal = pty.openpty()
+    subprocess.run([GODWIT, "ls", f"s3://{bucket}", "--endpoint", server.endpoint],
+                   stdout=terminal, check=True, env=environment(
+                       AWS_SHARED_CREDENTIALS_FILE=f"{server.data}/credentials"))
+    os.close(terminal)
+    with open(screen, "rb") as shown:
+        assert shown.readline().decode().rstrip().endswith(" a?b?c?d?é")
