@@ -7,11 +7,11 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "base/text_file.h"
 
 #define CONFIG_FILE_MAX ((size_t)1 << 20)
-#define KEY_MAX 40     /* longer ones get no suggestion */
 #define HELP_COLUMN 28 /* where help's sentences start */
 #define HELP_WIDTH 79  /* and where they end */
 
@@ -31,75 +31,19 @@ static const struct config_row *find_row(const struct config_row *table,
     return NULL;
 }
 
-static unsigned min3(unsigned a, unsigned b, unsigned c)
-{
-    unsigned least = a < b ? a : b;
-    return least < c ? least : c;
-}
-
-/* Letters to insert, remove, replace or swap with their neighbour to make @b
- * of @a (optimal string alignment). Both are at most KEY_MAX long. */
-static unsigned edit_distance(const char *a, const char *b)
-{
-    unsigned d[KEY_MAX + 1][KEY_MAX + 1];
-    unsigned a_len = (unsigned)strlen(a);
-    unsigned b_len = (unsigned)strlen(b);
-
-    for (unsigned i = 0; i <= a_len; i++) {
-        d[i][0] = i;
-    }
-    for (unsigned j = 0; j <= b_len; j++) {
-        d[0][j] = j;
-    }
-    for (unsigned i = 1; i <= a_len; i++) {
-        for (unsigned j = 1; j <= b_len; j++) {
-            unsigned other = a[i - 1] != b[j - 1];
-            d[i][j] =
-                min3(d[i - 1][j] + 1, d[i][j - 1] + 1, d[i - 1][j - 1] + other);
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] &&
-                a[i - 2] == b[j - 1] && d[i - 2][j - 2] + 1 < d[i][j]) {
-                d[i][j] = d[i - 2][j - 2] + 1;
-            }
-        }
-    }
-    return d[a_len][b_len];
-}
-
-/* The row whose key @key was probably meant to be, or NULL. */
-static const struct config_row *nearest_row(const struct config_row *table,
-                                            const char *key)
-{
-    const struct config_row *best = NULL;
-    unsigned best_distance = 3;
-
-    if (strlen(key) > KEY_MAX) {
-        return NULL;
-    }
-    for (; table->key != NULL; table++) {
-        unsigned distance;
-        if (strlen(table->key) > KEY_MAX) {
-            continue;
-        }
-        distance = edit_distance(key, table->key);
-        /* Half of its letters changed, it is another word. */
-        if (distance < best_distance && distance * 2 < strlen(table->key)) {
-            best_distance = distance;
-            best = table;
-        }
-    }
-    return best;
-}
-
 static int unknown_key(const struct config_row *table, const char *dashes,
                        const char *key, struct err *err)
 {
     const char *what = *dashes != 0 ? "option" : "setting";
-    const struct config_row *near = nearest_row(table, key);
+    struct spelling near = {.typed = key};
 
-    if (near != NULL) {
+    for (; table->key != NULL; table++) {
+        spelling_offer(&near, table->key);
+    }
+    if (near.meant != NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "unknown %s %s%s: did you mean %s%s?", what, dashes, key,
-                       dashes, near->key);
+                       dashes, near.meant);
     }
     return err_set(err, ERR_BAD_INPUT, "unknown %s %s%s", what, dashes, key);
 }

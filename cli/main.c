@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/spelling.h"
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/completion.h"
@@ -47,7 +48,7 @@ static void print_help(FILE *out)
     }
     fprintf(out,
             "  %-12s%s\n  %-12s%s\n  %-12s%s\n\n"
-            "`godwit COMMAND --help` describes a command. `godwit --version` "
+            "`godwit COMMAND --help` describes a command. `godwit version` "
             "prints the "
             "version.\n",
             "help", "describe a command", "man", "print the manual page (roff)",
@@ -174,7 +175,16 @@ static int print_completion(void)
 
 static int unknown_command(const char *name)
 {
-    fprintf(stderr, "godwit: unknown command \"%s\"\nTry: godwit help\n", name);
+    struct spelling near = {.typed = name};
+
+    for (size_t i = 0; i < COMMANDS; i++) {
+        spelling_offer(&near, commands[i]->name);
+    }
+    fprintf(stderr, "godwit: unknown command \"%s\"", name);
+    if (near.meant != NULL) {
+        fprintf(stderr, ": did you mean %s?", near.meant);
+    }
+    fputs("\nTry: godwit help\n", stderr);
     return CLI_USAGE;
 }
 
@@ -215,7 +225,8 @@ static int dispatch(int argc, char **argv)
         print_help(stderr);
         return CLI_USAGE;
     }
-    if (strcmp(argv[0], "--version") == 0 || strcmp(argv[0], "-V") == 0) {
+    if (strcmp(argv[0], "--version") == 0 || strcmp(argv[0], "-V") == 0 ||
+        strcmp(argv[0], "version") == 0) {
         printf("godwit %s (commit %s)\n", format_program(), GODWIT_COMMIT);
         return CLI_OK;
     }

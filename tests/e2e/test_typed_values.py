@@ -7,7 +7,7 @@ import urllib.request
 
 import pytest
 
-from server import GODWIT, environment
+from server import GODWIT, environment, run_godwit
 
 
 @pytest.fixture(scope="module")
@@ -49,3 +49,10 @@ def test_no_control_character_of_a_name_reaches_the_terminal(server, s3, bucket)
     os.close(terminal)
     with open(screen, "rb") as shown:
         assert shown.readline().decode().rstrip().endswith(" a?b?c?d?é")
+
+
+def test_a_misspelt_command_gets_a_suggestion():
+    done = run_godwit("stauts")
+    assert done.returncode == 2 and "did you mean status?" in done.stderr
+    assert "did you mean" not in run_godwit("xyzzy").stderr
+    assert run_godwit("version").stdout == run_godwit("--version").stdout != ""
