@@ -366,6 +366,21 @@ char *cli_admin_endpoint(const struct cli_options *o)
 
 /* ---- names ---- */
 
+void cli_tidy_list(char *list)
+{
+    size_t len = 0;
+
+    for (const char *p = list; p != NULL && *p != '\0'; p++) {
+        if (*p != ' ' || (len > 0 && list[len - 1] != ',' &&
+                          strchr(",", p[strspn(p, " ")]) == NULL)) {
+            list[len++] = *p;
+        }
+    }
+    if (list != NULL) {
+        list[len] = '\0';
+    }
+}
+
 bool cli_is_remote(const char *s)
 {
     return text_starts(s, "s3://");

@@ -210,6 +210,9 @@ char *cli_size(uint64_t bytes, bool human, char out[24]);
 /* Formats a time as "2026-11-23 01:02:03", in UTC. */
 char *cli_time(uint64_t time_ms, char out[40]);
 
+/* Removes the spaces around the commas of @list, which may be NULL. */
+void cli_tidy_list(char *list);
+
 /* Asks a question; returns true if the answer begins with y. */
 bool cli_confirm(const char *question);
 

@@ -131,6 +131,7 @@ static int add(const struct options *o, const char *name, struct err *err)
     }
     if (rc == 0) {
         struct json_writer w = json_write_start(&body);
+        cli_tidy_list(o->users);
         cli_write_texts(
             &w, STRINGS("name", name, "url", o->url, "secret",
                         secret.len > 0 ? (char *)secret.data : NULL, "password",

@@ -98,6 +98,7 @@ static int add(const struct options *o, const char *name, struct err *err)
     if (o->url == NULL || o->access_key == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
     }
+    cli_tidy_list(o->users);
     w = json_write_start(&body);
     rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
     rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;

@@ -171,6 +171,11 @@ int admin_remote_put(struct request *r, struct err *err)
                      fits("secret", secret, 1, META_SECRET_KEY_MAX, err))) {
         rc = ERR_BAD_INPUT;
     }
+    if (rc == 0 &&
+        (strstr(users, ", ") != NULL || strstr(users, " ,") != NULL)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "users: must be separated by commas without spaces");
+    }
     rc = rc == 0 ? read_ca(r, ca_text, &remote, &ca, err) : rc;
     remote.ca = (char *)ca.data;
     rc = rc == 0 ? put_remote(r, &remote, secret, accept, err) : rc;

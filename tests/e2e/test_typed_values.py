@@ -56,3 +56,14 @@ def test_a_misspelt_command_gets_a_suggestion():
     assert done.returncode == 2 and "did you mean status?" in done.stderr
     assert "did you mean" not in run_godwit("xyzzy").stderr
     assert run_godwit("version").stdout == run_godwit("--version").stdout != ""
+
+
+def test_a_list_of_users_may_have_spaces(server, make_server, account, tmp_path):
+    far = make_server()
+    (tmp_path / "secret").write_text(far.credentials[1])
+    server.cli("account", "add", "arts")
+    server.cli("remote", "add", "far", "--url", far.endpoint, "--access-key", far.credentials[0],
+               "--secret-file", str(tmp_path / "secret"), "--users", f" arts , {account} ")
+    server.cli("event", "target", "add", "hook", "--url", far.endpoint, "--users", f"arts, {account}")
+    for noun in ("remote", "event"):
+        assert f'"arts,{account}"'.encode() in server.cli(noun, "ls", "--json").stdout
