@@ -23,7 +23,7 @@ FILLED = {"overview": "1 object", "buckets": "desk", "objects/desk": "a.txt",
           "policy/desk": "Data policy", "calendar/desk": "Not protected",
           "deleted/desk": "No deleted objects",
           "servers": "voter", "devices": "dev7",
-          "devices/dev7": "Not delivered yet", "users": "bob", "users/bob": "Access key",
+          "devices/dev7": "not enrolled yet", "users": "bob", "users/bob": "Access key",
           "groups/team": "No members", "encryption": "Root key", "events": "hook",
           "erasures": "gone.txt", "keys": "bob", "audit": "BUCKET_CREATE"}
 
