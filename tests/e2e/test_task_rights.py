@@ -332,7 +332,7 @@ def test_a_target_serves_only_its_users(pair, hook):
     assert notify(heir, "heir", "closed") == "AccessDenied"
     tenant.s3.put_bucket_notification_configuration(Bucket="acme", NotificationConfiguration={})
     refused = pair.here.cli("event", "target", "add", "closed", "--url", "http://127.0.0.1:1/",
-                            "--users", "a, b", check=False)
+                            "--users", "a b", check=False)
     assert refused.returncode != 0 and b"users: must be names" in refused.stderr
 
 
