@@ -10,6 +10,7 @@
 #include "base/spelling.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "base/typed.h"
 
 #define CONFIG_FILE_MAX ((size_t)1 << 20)
 #define HELP_COLUMN 28 /* where help's sentences start */
@@ -93,23 +94,22 @@ static int out_of_bounds(const struct config_row *row, const char *shown,
 static int set_number(const struct config_row *row, void *config,
                       const char *shown, const char *value, struct err *err)
 {
-    const char *form;
-    uint64_t v;
-    bool ok;
+    const char *form, *cause;
+    uint64_t v = 0;
 
     if (row->type == CONFIG_SIZE) {
-        ok = text_size(value, &v);
+        cause = typed_size(value, &v);
         form = "a size, like 4096, 64KiB or 8MiB";
     } else if (row->type == CONFIG_DURATION) {
-        ok = text_duration_ms(value, &v);
+        cause = typed_duration_ms(value, &v);
         form = "a time, like 250ms, 30s, 10m, 24h or 7d";
     } else {
-        ok = text_u64(value, &v);
+        cause = text_u64(value, &v) ? NULL : "";
         form = "a whole number";
     }
-    if (!ok) {
-        return err_set(err, ERR_BAD_INPUT, "%s: \"%s\" is not %s", shown, value,
-                       form);
+    if (cause != NULL) {
+        return err_set(err, ERR_BAD_INPUT, "%s: \"%s\" is not %s%s%s", shown,
+                       value, form, typed_colon(cause), cause);
     }
     if (v < row->min) {
         return out_of_bounds(row, shown, value, true, err);

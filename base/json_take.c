@@ -8,6 +8,7 @@
 #include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/typed.h"
 
 #define DAY_MS ((uint64_t)86400000)
 #define YEARS_MAX 100
@@ -50,10 +51,8 @@ int json_take_time(const struct json_node *n, const struct json_place *at,
     bool good = n->kind == JSON_STRING;
 
     if (good && len > 1 && n->text[len - 1] == 'y') {
-        /* A year is 365 days and a quarter, rounded up to whole days: never
-         * shorter than one of the calendar. */
-        good = text_u64_n(n->text, len - 1, &v) && v <= YEARS_MAX;
-        v = good ? (v * 1461 + 3) / 4 * DAY_MS : 0;
+        good = text_u64_n(n->text, len - 1, &v) && v <= YEARS_MAX &&
+               typed_duration_ms(n->text, &v) == NULL;
     } else if (good) {
         good = len > 0 && (n->text[len - 1] < '0' || n->text[len - 1] > '9') &&
                text_duration_ms(n->text, &v) && v <= YEARS_MAX * 366 * DAY_MS;

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "base/typed.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/table.h"
@@ -109,13 +110,14 @@ static const struct json_node *parse_line(struct answer *a, const char *line,
 
 static int read_since(const struct options *o, uint64_t *out, struct err *err)
 {
+    const char *cause;
     uint64_t ago;
 
     *out = 0;
     if (o->since == NULL) {
         return 0;
     }
-    if (text_duration_ms(o->since, &ago)) {
+    if ((cause = typed_duration_ms(o->since, &ago)) == NULL) {
         uint64_t now = clock_real_ms();
         *out = now > ago ? now - ago : 1;
         return 0;
@@ -124,8 +126,8 @@ static int read_since(const struct options *o, uint64_t *out, struct err *err)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
                          "--since %s: expected a time such as "
-                         "2026-11-23T01:02:03Z or a duration such as 24h",
-                         o->since);
+                         "2026-11-23T01:02:03Z or a duration such as 24h%s%s",
+                         o->since, typed_colon(cause), cause);
 }
 
 static bool is_asked(const struct options *o, const struct json_node *json,
@@ -378,11 +380,14 @@ static int set_level(const struct options *o, const char *level,
                      struct err *err)
 {
     uint64_t keep = 0;
+    const char *cause;
     char ms[24];
 
-    if (o->keep != NULL && !text_duration_ms(o->keep, &keep)) {
+    if (o->keep != NULL &&
+        (cause = typed_duration_ms(o->keep, &keep)) != NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--keep %s: expected a duration such as 365d", o->keep);
+                       "--keep %s: expected a duration such as 365d%s%s",
+                       o->keep, typed_colon(cause), cause);
     }
     cli_size(keep, false, ms);
     return cli_ask(&o->common, "POST", PATH,

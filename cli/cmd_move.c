@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "base/typed.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/move_left_out.h"
@@ -465,6 +466,7 @@ static const struct action *find_action(int rest, char **argv)
 static int read_start_options(struct run *r, const struct action *a,
                               struct err *err)
 {
+    const char *cause;
     uint64_t rate;
 
     if ((r->o->rate != NULL || r->o->keep_key || r->o->remote_ca != NULL) &&
@@ -477,9 +479,12 @@ static int read_start_options(struct run *r, const struct action *a,
     if (r->o->rate == NULL) {
         return 0;
     }
-    if (!text_size(r->o->rate, &rate) || rate > MOVE_RATE_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--rate: expected a size of up to 1TiB, such as 10MiB");
+    cause = typed_size(r->o->rate, &rate);
+    if (cause != NULL || rate > MOVE_RATE_MAX) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--rate: expected a size of up to 1TiB, such as 10MiB%s%s",
+            typed_colon(cause), cause != NULL ? cause : "");
     }
     snprintf(r->rate, sizeof r->rate, "%llu", (unsigned long long)rate);
     return 0;

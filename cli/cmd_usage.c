@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "base/typed.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/table.h"
@@ -178,25 +179,28 @@ static int read_value(const struct kind *kind, const char *given,
     size_t len = strlen(given), suffix = strlen(kind->suffix);
     uint64_t value = 0;
     char text[2 * NUMBER_MAX];
+    const char *cause = NULL;
     bool good;
 
     if (len > suffix && strcmp(given + len - suffix, kind->suffix) == 0) {
         len -= suffix;
     }
     snprintf(text, sizeof text, "%.*s", (int)len, given);
-    good = len < sizeof text &&
-           (kind->unit == UNIT_BYTES ? text_size(text, &value)
-                                     : read_count(text, &value)) &&
-           value > 0 &&
-           value <= (kind->unit == UNIT_PERCENT ? 100 : INT64_MAX - 1);
+    good =
+        len < sizeof text &&
+        (kind->unit == UNIT_BYTES ? (cause = typed_size(text, &value)) == NULL
+                                  : read_count(text, &value)) &&
+        value > 0 &&
+        value <= (kind->unit == UNIT_PERCENT ? 100 : INT64_MAX - 1);
     if (!good && strcmp(given, "none") != 0) {
         return err_set(err, ERR_BAD_INPUT,
                        "--%s: \"%.40s\" is not a limit; give %s such as %s, or "
-                       "none to remove the limit",
+                       "none to remove the limit%s%s",
                        kind->flag, given,
                        kind->unit == UNIT_PERCENT ? "1 to 100 percent,"
                                                   : "a whole number above 0,",
-                       kind->example);
+                       kind->example, typed_colon(cause),
+                       cause != NULL ? cause : "");
     }
     cli_size(good ? value : 0, false, out);
     return 0;

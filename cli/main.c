@@ -103,9 +103,9 @@ static const char man_head[] =
     ".SH DESCRIPTION\n"
     "This program is both the server and the command-line client. Objects "
     "are\n"
-    "named s3://BUCKET/KEY. Sizes are in bytes unless they end in KiB, MiB, "
-    "GiB\n"
-    "or TiB. Times are in seconds unless they end in ms, s, m, h or d.\n"
+    "named s3://BUCKET/KEY. Sizes are in bytes unless they have a unit, as in "
+    "1.5GiB\n"
+    "or 10GB. Times are in seconds unless they end in ms, s, m, h, d, w or y.\n"
     ".SH COMMANDS\n";
 
 static const char man_tail[] =

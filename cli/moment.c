@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "base/typed.h"
 
 #define EXAMPLES "such as \"2026-11-23 14:05\" or \"10m ago\""
 #define DAY_S 86400
@@ -40,51 +41,32 @@ static bool take(const char **p, char c)
 
 /* ---- 10m ago ---- */
 
-/* Returns 0 for an unknown unit. */
-static uint64_t unit_s(const char *word, size_t len)
-{
-    static const struct {
-        const char *names;
-        uint64_t s;
-    } units[] = {{" s sec secs second seconds ", 1},
-                 {" m min mins minute minutes ", 60},
-                 {" h hr hrs hour hours ", 3600},
-                 {" d day days ", DAY_S}};
-    char padded[16];
-
-    snprintf(padded, sizeof padded, " %.*s ", (int)len, word);
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (strstr(units[i].names, padded) != NULL) {
-            return units[i].s;
-        }
-    }
-    return 0;
-}
-
-static int parse_ago(const char *p, uint64_t now_ms, uint64_t *out,
+static int parse_ago(const char *text, uint64_t now_ms, uint64_t *out,
                      struct err *err)
 {
-    uint64_t sum_ms = 0, n;
+    bool says_ago = text_ends(text, "ago");
+    char length[80];
+    const char *cause = "";
+    uint64_t ms = 0;
 
-    while (sum_ms <= now_ms && take_number(&p, 1, 9, &n)) {
-        size_t len;
-        p += strspn(p, " ");
-        len = strspn(p, "abcdefghijklmnopqrstuvwxyz");
-        if (len == 0 || unit_s(p, len) == 0) {
-            return refuse(err,
-                          "expected a date, or a whole number with the unit s, "
-                          "m, h or d, " EXAMPLES);
-        }
-        sum_ms += n * unit_s(p, len) * 1000;
-        p += len + strspn(p + len, " ");
+    snprintf(length, sizeof length, "%.*s", (int)strlen(text) - 3 * says_ago,
+             text);
+    if (strlen(text) < sizeof length &&
+        length[strspn(length, "0123456789 ")] != '\0') {
+        cause = typed_duration_ms(length, &ms);
     }
-    if (sum_ms >= now_ms) {
+    if (cause != NULL) {
+        return refuse(err, *cause != '\0' ? cause
+                                          : "expected a date, or a number with "
+                                            "the unit s, m, h or d, " EXAMPLES);
+    }
+    if (ms >= now_ms) {
         return refuse(err, "is before 1970");
     }
-    if (strcmp(p, "ago") != 0) {
+    if (!says_ago) {
         return refuse(err, "a length of time must end with \"ago\"");
     }
-    *out = now_ms - sum_ms;
+    *out = now_ms - ms;
     return 0;
 }
 

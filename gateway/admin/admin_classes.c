@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "base/typed.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/tables/classes/meta_away.h"
@@ -67,8 +68,8 @@ static int take_time(const struct request *r, const char *name, uint64_t min_ms,
 {
     const char *text = request_param(r, name);
 
-    if (text != NULL &&
-        (!text_duration_ms(text, out) || *out < min_ms || *out > TIME_MAX_MS)) {
+    if (text != NULL && (typed_duration_ms(text, out) != NULL ||
+                         *out < min_ms || *out > TIME_MAX_MS)) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s: expected a time from %llus to 3650d, such as 7d",
                        name, (unsigned long long)min_ms / 1000);
@@ -94,11 +95,11 @@ static int take_settings(const struct request *r, struct storage_class *c,
                            names[i]);
         }
     }
-    if (read_max != NULL && !text_size(read_max, &c->read_max)) {
+    if (read_max != NULL && typed_size(read_max, &c->read_max) != NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "read-max: expected a size such as 100GiB, or 0");
     }
-    if (piece != NULL && (!text_size(piece, &c->piece_bytes) ||
+    if (piece != NULL && (typed_size(piece, &c->piece_bytes) != NULL ||
                           (c->piece_bytes & (c->piece_bytes - 1)) != 0 ||
                           c->piece_bytes >> META_AWAY_SHIFT_MIN == 0 ||
                           c->piece_bytes >> META_AWAY_SHIFT_MAX > 1)) {

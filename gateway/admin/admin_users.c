@@ -13,6 +13,7 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/typed.h"
 #include "gateway/access/account_life.h"
 #include "gateway/access/identities.h"
 #include "gateway/access/own_keys.h"
@@ -575,6 +576,7 @@ static int read_end(const struct request *r, const char *field,
                     const char *text, uint64_t *end_ms, struct err *err)
 {
     char midnight[TEXT_TIME_MAX];
+    const char *cause;
     uint64_t ms;
 
     snprintf(midnight, sizeof midnight, "%.9sT000000Z", text);
@@ -584,7 +586,8 @@ static int read_end(const struct request *r, const char *field,
                        "%.4s-%.2s-%.2s or %ss",
                        field, text, text, text + 4, text + 6, text);
     }
-    if (text_duration_ms(text, &ms) && ms <= LIFETIME_MAX_MS) {
+    cause = typed_duration_ms(text, &ms);
+    if (cause == NULL && ms <= LIFETIME_MAX_MS) {
         *end_ms = r->time_ms + ms;
         return 0;
     }
@@ -593,8 +596,9 @@ static int read_end(const struct request *r, const char *field,
                : err_set(err, ERR_BAD_INPUT,
                          "%s: \"%.64s\" is neither a lifetime of up to 100 "
                          "years, such as 90d, nor a day or time such as "
-                         "2030-06-01T00:00:00Z",
-                         field, text);
+                         "2030-06-01T00:00:00Z%s%s",
+                         field, text, typed_colon(cause),
+                         cause != NULL ? cause : "");
 }
 
 static int add_key(struct request *r, const struct asked *a, const char *user,

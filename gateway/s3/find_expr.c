@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/typed.h"
 #include "policy/pattern.h"
 
 enum kind { AND, OR, NOT, COMPARE };
@@ -227,7 +228,7 @@ static int take_age(struct reader *r, struct node *n, const char *value)
         [LT] = GT, [LE] = GE, [GT] = LT, [GE] = LE};
     uint64_t ms;
 
-    if (!text_duration_ms(value, &ms)) {
+    if (typed_duration_ms(value, &ms) != NULL) {
         return complain(r, "a duration such as 90m, 24h or 7d");
     }
     n->op = turned[n->op];
@@ -281,7 +282,7 @@ static int take_value(struct reader *r, struct node *n, bool age)
         return complain(r, "a value");
     }
     if (n->field == FIND_SIZE) {
-        rc = text_size(value, &n->count)
+        rc = typed_size(value, &n->count) == NULL
                  ? 0
                  : complain(r, "a size such as 4096 or 1MiB");
     } else if (age) {

@@ -67,3 +67,20 @@ def test_a_list_of_users_may_have_spaces(server, make_server, account, tmp_path)
     server.cli("event", "target", "add", "hook", "--url", far.endpoint, "--users", f"arts, {account}")
     for noun in ("remote", "event"):
         assert f'"arts,{account}"'.encode() in server.cli(noun, "ls", "--json").stdout
+
+
+@pytest.mark.parametrize("typed, size", [("1.5GiB", 3 << 29), ("10GB", 10 ** 10), ("10 G", 10 << 30)])
+def test_a_quota_is_taken_as_it_is_typed(server, bucket, typed, size):
+    server.cli("limit", "set", f"s3://{bucket}", "--bytes", typed)
+    assert f":{size}".encode() in server.cli("limit", "ls", "--json").stdout
+
+
+def test_what_is_ambiguous_is_refused_by_its_cause(server, account, bucket):
+    for words, cause in (
+            (("limit", "set", f"s3://{bucket}", "--bytes", "1,5GiB"), b"a comma is ambiguous"),
+            (("key", "add", account, "--expires", "6M"), b"minutes or months"),
+            (("audit", "ls", "--since", "2 months"), b"months differ in length"),
+            (("bench", "put", "--size", "10Mb"), b"can mean bits")):
+        done = server.cli(*words, check=False)
+        assert done.returncode != 0 and cause in done.stderr, done.stderr
+    server.cli("key", "add", account, "--expires", "1y")

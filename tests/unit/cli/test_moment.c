@@ -23,6 +23,7 @@ static void each_form_gives_its_moment(void **state)
     static const char *const cases[][2] = {
         {"10m ago", "2020-12-31T23:50:00.000Z"},
         {"1h30m ago", "2020-12-31T22:30:00.000Z"},
+        {"1.5h ago", "2020-12-31T22:30:00.000Z"},
         {"2 days 1 second ago", "2020-12-29T23:59:59.000Z"},
         {"2020-01-05 14:05", "2020-01-05T13:05:00.000Z"},
         {"2020-7-5 4:05:06", "2020-07-05T02:05:06.000Z"},
@@ -50,8 +51,7 @@ static void the_rest_is_refused_by_cause(void **state)
         {"yesterday", "expected a time"},
         {"10m", "must end with \"ago\""},
         {"10 ago", "the unit"},
-        {"1.5h ago", "whole number"},
-        {"2 months ago", "the unit"},
+        {"2 months ago", "differ in length"},
         {"999999999d ago", "before 1970"},
         {"14:05", "needs a date"},
         {"2020-07-05", "needs a time of day"},
