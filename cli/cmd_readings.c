@@ -39,7 +39,8 @@ static const struct config_row table[] = {
             "Decrypt sealed object names with the first identity in FILE. A "
             "prefix must end in '/'."),
     CLI_ROW(struct options, "since", STRING, since, NULL, 0, 0, "TIME",
-            "Begin at this age or time, such as 24h or \"2026-11-23 14:00\". "
+            "Begin at this age, day or time, such as 24h, 2026-11-23 or "
+            "\"2026-11-23 14:00\", in the local time zone unless it names one. "
             "Default: the oldest reading."),
     CLI_ROW(struct options, "until", STRING, until, NULL, 0, 0, "TIME",
             "End before this age or time. Default: no end."),
@@ -107,19 +108,25 @@ static const char *objection(const struct options *o)
     return NULL;
 }
 
-/* Leaves *@out alone if the option is not given. "24h" means "24h ago". */
+/* Leaves *@out alone if the option is not given. "24h" means "24h ago", and a
+ * day means its beginning. */
 static int take_moment(const char *option, const char *text, uint64_t now_ms,
                        uint64_t *out, struct err *err)
 {
+    const char *rest = "";
     char *moment;
     int rc;
 
     if (text == NULL) {
         return 0;
     }
-    moment = mem_printf(
-        "%s%s", text,
-        strpbrk(text, "-:/") == NULL && !text_ends(text, "ago") ? " ago" : "");
+    if (strpbrk(text, "-:/") != NULL) {
+        now_ms = UINT64_MAX; /* a period may reach into the future */
+        rest = text[strspn(text, "0123456789-")] == '\0' ? " 00:00" : "";
+    } else if (!text_ends(text, "ago")) {
+        rest = " ago";
+    }
+    moment = mem_printf("%s%s", text, rest);
     rc = moment_parse(moment, now_ms, out, err);
     free(moment);
     return rc == 0 ? 0 : err_wrap(err, rc, "--%s %s", option, text);

@@ -283,9 +283,10 @@ static int conclude(const struct run *r, const char *place, int rc,
         return err_wrap(err, ERR_IO, "not finished, so keep the old key");
     }
     if (left > 0) {
-        return err_set(err, ERR_IO,
-                       "keep the old key: it may still be needed for the "
-                       "versions that are listed as left");
+        return err_set(
+            err, ERR_IO,
+            "keep the old keys: the versions that are listed as left still "
+            "need theirs, which may be one that you did not give");
     }
     if (r->arrived > 0) {
         return err_set(

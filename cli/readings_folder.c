@@ -114,11 +114,12 @@ int readings_folder_commit(struct readings_folder *f, int fd, uint64_t hour_ms,
 }
 
 int readings_folder_remove(struct readings_folder *f, uint64_t hour_ms,
-                           struct err *err)
+                           uint64_t *removed, struct err *err)
 {
     char name[TEXT_TIME_MAX];
 
-    return remove_name(f, name_of(hour_ms, name), err);
+    *removed += faccessat(f->fd, name_of(hour_ms, name), F_OK, 0) == 0;
+    return remove_name(f, name, err);
 }
 
 int readings_folder_prune(struct readings_folder *f,

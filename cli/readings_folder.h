@@ -48,9 +48,9 @@ int readings_folder_commit(struct readings_folder *f, int fd, uint64_t hour_ms,
                            struct err *err);
 void readings_folder_abort(struct readings_folder *f, int fd);
 
-/* Removes an hour's file, if there is one. */
+/* Removes and counts an hour's file, if there is one. */
 int readings_folder_remove(struct readings_folder *f, uint64_t hour_ms,
-                           struct err *err);
+                           uint64_t *removed, struct err *err);
 /* Removes the files of the hours that @p lacks, and counts them. */
 int readings_folder_prune(struct readings_folder *f,
                           const struct readings_plan *p, uint64_t *removed,

@@ -310,7 +310,8 @@ static int write_hours(struct run *run, struct err *err)
             count_hour(run, hour, failure, err);
         }
         if (failure != 0) { /* the old file may hold what has been erased */
-            rc = readings_folder_remove(run->job->folder, hour->start_ms, err);
+            rc = readings_folder_remove(run->job->folder, hour->start_ms,
+                                        &run->removed, err);
         }
     }
     free(stale);
@@ -434,6 +435,13 @@ static void report(const struct run *run)
             "and %" PRIu64 " with other names",
             run->plan.others);
     }
+    if (run->plan.count == 0 && job->source.names != NULL) {
+        say("omit --names unless the devices seal their objects' names");
+    }
+    if (run->written > 0 && run->readings == 0 && run->current == 0 &&
+        job->where.count > 0) {
+        say("no reading matches --where; names and values must match exactly");
+    }
     if (run->row.misfits > 0) {
         report_misfits(&run->row);
     }
@@ -465,6 +473,9 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
     if (rc == 0 && run.failed > 0) {
         rc = err_set(err, ERR_IO, "%" PRIu64 " of %zu hours failed", run.failed,
                      run.plan.hour_count);
+    } else if (rc == 0 && run.skipped > 0 && run.skipped == run.plan.count) {
+        rc = err_set(err, ERR_IO,
+                     "no object could be opened: is this the right key?");
     }
     job->succeeded = rc == 0;
     readings_fetcher_free(run.fetcher);

@@ -400,6 +400,32 @@ def test_an_unreadable_object_fails_its_hour_alone(place, store, tmp_path):
     assert place.values() == [1, 4, 2]
 
 
+def test_a_wrong_key_is_never_a_success(place, tmp_path):
+    owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
+    place.put(owner.seal(gathered(1)))
+    place.update("--identity", owner.key)
+    place.put(owner.seal(gathered(2)))
+    assert "0 unchanged, 1 removed" in place.update("--identity", other.key, status=1)
+    for _ in range(2):
+        assert "no object could be opened" in place.update("--identity", other.key,
+                                                           "--skip-unreadable", status=1)
+    place.update("--identity", owner.key)
+    assert place.values() == [1, 2]
+
+
+def test_an_empty_answer_comes_with_a_hint(place, tmp_path):
+    place.put(gathered(1))
+    assert b"no reading matches --where" in place.run("--where", "vlaue=1").stderr
+    assert b"omit --names" in place.run("--names", Owner(tmp_path / "key").key).stderr
+
+
+def test_a_period_may_be_whole_days(place):
+    place.put(gathered(1))
+    day = iso(NINE)[:10]
+    for words, count in ((("--since", day, "--until", "2099-01-01"), 1), (("--until", day), 0)):
+        assert len(place.run(*words, env={"TZ": "UTC"}).stdout.splitlines()) == count
+
+
 def test_a_mistake_costs_no_file(place, tmp_path):
     place.put(gathered(1))
     place.folder.mkdir()
