@@ -13,6 +13,7 @@
 #include "cli/edge_send.h"
 #include "cli/edge_update.h"
 #include "cli/table.h"
+#include "cli/unseal.h"
 #include "fleet/edge_policy.h"
 
 #define PAGE_TEXT "1000"
@@ -601,6 +602,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct edge_options *o = options;
     const char *verb = argv[1];
 
+    if (unseal_refuse_identities(&o->recipient, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
     if (o->names != NULL && o->common.json && strcmp(verb, "enroll") == 0) {
         return err_set(
             err, ERR_BAD_INPUT,

@@ -63,10 +63,15 @@ int unseal_read_identities(const char *path, struct unseal_identities *out,
 {
     struct unseal_identities all = {NULL, 0};
     struct buf text = {0};
-    int rc = text_file_read(path, FILE_MAX, "#", &text, err);
     unsigned number = 0;
+    int rc;
 
-    if (rc != 0) {
+    if (seal_holds_identity(path)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "identity file: give the name of the file, not the "
+                       "private key itself");
+    }
+    if ((rc = text_file_read(path, FILE_MAX, "#", &text, err)) != 0) {
         return err_wrap(err, rc, "identity file");
     }
     buf_char(&text, '\n');
@@ -102,6 +107,29 @@ void unseal_identities_free(struct unseal_identities *i)
     *i = (struct unseal_identities){NULL, 0};
 }
 
+static int read_recipient(const char *text, struct seal_recipient *out,
+                          struct err *err)
+{
+    int rc = seal_recipient_parse(text, out, err);
+
+    if (rc != 0 && seal_holds_identity(text)) {
+        return err_wrap(err, rc, "--recipient");
+    }
+    return rc == 0 ? 0 : err_wrap(err, rc, "--recipient %s", text);
+}
+
+int unseal_refuse_identities(const struct config_list *list, struct err *err)
+{
+    struct seal_recipient unused;
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (seal_holds_identity(list->items[i])) {
+            return read_recipient(list->items[i], &unused, err);
+        }
+    }
+    return 0;
+}
+
 int unseal_read_recipients(const struct config_list *list,
                            struct seal_recipient out[SEAL_RECIPIENTS_MAX],
                            struct err *err)
@@ -112,9 +140,9 @@ int unseal_read_recipients(const struct config_list *list,
                        SEAL_RECIPIENTS_MAX);
     }
     for (size_t i = 0; i < list->count; i++) {
-        int rc = seal_recipient_parse(list->items[i], &out[i], err);
+        int rc = read_recipient(list->items[i], &out[i], err);
         if (rc != 0) {
-            return err_wrap(err, rc, "--recipient %s", list->items[i]);
+            return rc;
         }
     }
     return 0;

@@ -40,6 +40,9 @@ void unseal_identities_free(struct unseal_identities *i); /* wipes */
 int unseal_read_recipients(const struct config_list *list,
                            struct seal_recipient out[SEAL_RECIPIENTS_MAX],
                            struct err *err);
+/* Fails if a value of --recipient is a private key. For a command that leaves
+ * the other checks to a server, which must never see such a key. */
+int unseal_refuse_identities(const struct config_list *list, struct err *err);
 /* What a command says when it is given only one recipient. */
 #define UNSEAL_SPARE_ADVICE                                                  \
     "Only one key will open these objects. If it is lost, they are lost "    \

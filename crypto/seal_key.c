@@ -52,9 +52,19 @@ void seal_recipient_id(const struct seal_recipient *r,
     memcpy(out, hash, SEAL_RECIPIENT_ID);
 }
 
+bool seal_holds_identity(const char *text)
+{
+    return strcasestr(text, "age-secret-key-1") != NULL;
+}
+
 int seal_recipient_parse(const char *text, struct seal_recipient *out,
                          struct err *err)
 {
+    if (seal_holds_identity(text)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "this is a private key, which must stay secret; give "
+                       "its recipient (age1...)");
+    }
     if (!bech32_decode(text, "age", out->public_key, sizeof out->public_key)) {
         return err_set(
             err, ERR_BAD_INPUT,

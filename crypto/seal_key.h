@@ -82,6 +82,9 @@ void seal_identity_recipient(const struct seal_identity *identity,
                              struct seal_recipient *out);
 void seal_recipient_id(const struct seal_recipient *r,
                        uint8_t out[SEAL_RECIPIENT_ID]);
+/* Returns true if @text contains a private key, so that no message may quote
+ * it. */
+bool seal_holds_identity(const char *text);
 /* These functions parse a key in the text form that the age tool uses. The
  * whole string must be the key, in either all upper case or all lower case. If
  * it is invalid, they return ERR_BAD_INPUT with the reason in @err. */

@@ -61,7 +61,7 @@ static int check_recipients(const struct json_node *list, struct err *err)
         }
         if (seal_recipient_parse(n->text, &recipient, err) != 0) {
             return err_wrap(err, ERR_BAD_INPUT, "recipients: \"%.80s\"",
-                            n->text);
+                            seal_holds_identity(n->text) ? "..." : n->text);
         }
     }
     return 0;

@@ -2,6 +2,7 @@
 import json
 import os
 import pty
+import socket
 import subprocess
 import urllib.request
 
@@ -84,3 +85,19 @@ def test_what_is_ambiguous_is_refused_by_its_cause(server, account, bucket):
         done = server.cli(*words, check=False)
         assert done.returncode != 0 and cause in done.stderr, done.stderr
     server.cli("key", "add", account, "--expires", "1y")
+
+
+def test_a_private_key_in_the_wrong_place_is_neither_shown_nor_sent(tmp_path):
+    run_godwit("identity", "create", "--output", str(tmp_path / "key"))
+    key = (tmp_path / "key").read_text().split()[-1]
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.setblocking(False)
+        here = "--endpoint", f"http://127.0.0.1:{listener.getsockname()[1]}"
+        for words in (("seal", str(tmp_path / "key"), "--recipient", key),
+                      ("cat", "s3://bucket/k", "--identity", key, *here),
+                      ("edge", "enroll", "d", "--bucket", "bucket", "--recipient", key, *here)):
+            done = subprocess.run([GODWIT, *words], capture_output=True, text=True, env=environment(
+                AWS_ACCESS_KEY_ID="key", AWS_SECRET_ACCESS_KEY="secret"))
+            assert "private key" in done.stderr and key[16:] not in done.stdout + done.stderr
+        with pytest.raises(BlockingIOError):
+            listener.accept()
