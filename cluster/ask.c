@@ -20,8 +20,14 @@ static void answer_in_worker(struct work *w)
     struct err err = {{0}};
     int rc = j->fn(j->c, j->request, &answer, &err);
 
-    net_reply(j->c->net, j->request, rc, err.text, answer.data, answer.len,
-              NULL, 0, NULL, NULL);
+    if (j->request->service == NET_CLUSTER &&
+        j->request->type == CLUSTER_TOPIC) { /* too long for a head */
+        net_reply(j->c->net, j->request, rc, err.text, NULL, 0, answer.data,
+                  answer.len, NULL, NULL);
+    } else {
+        net_reply(j->c->net, j->request, rc, err.text, answer.data, answer.len,
+                  NULL, 0, NULL, NULL);
+    }
     buf_wipe(&answer);
     free(j);
 }

@@ -17,6 +17,7 @@
 #include "cluster/identity.h"
 #include "cluster/join_wire.h"
 #include "cluster/key_shares.h"
+#include "cluster/topics.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "net/net.h"
 #include "object/object_move.h"
@@ -47,6 +48,11 @@ struct renewal {
     bool told;
     uint64_t told_ms;
     struct err why; /* it failed last */
+};
+
+struct served_topic {
+    const struct topic *topic; /* NULL: nobody serves it */
+    void *arg;
 };
 
 struct map_list;
@@ -81,6 +87,7 @@ struct cluster {
     char *join_secret_path; /* NULL: only tokens admit a server */
     struct cluster_root_keys root_keys;
     struct surveyor *surveyor;
+    struct served_topic topics[TOPICS];
 
     /* clock_mono_ms: when it began to ask others, and when it first knew who
      * leads the catalogue; 0: not yet. */
@@ -115,7 +122,9 @@ struct cluster {
     struct object_store *objects;
     uint32_t epoch; /* of the layout that they go by */
     unsigned objects_used;
-    bool letting_go; /* of the objects */
+    bool letting_go;      /* of the objects */
+    unsigned topics_used; /* answers under way */
+    bool topics_closed;
     struct cluster_progress progress;
     struct object_arrival arrivals[OBJECT_ARRIVALS_MAX]; /* arrivals.c */
     size_t arrival_count;
@@ -271,6 +280,14 @@ void cluster_answer_owed(struct cluster *c, struct net_request *r);
 struct surveyor *cluster_surveyor_new(void);
 void cluster_surveyor_free(struct surveyor *v);
 void cluster_answer_survey(struct cluster *c, struct net_request *r);
+
+/* ---- topics.c ---- */
+
+#define CLUSTER_TOPIC 21 /* NET_CLUSTER, to each server; the reply is a body \
+                          */
+
+int cluster_answer_topic(struct cluster *c, struct net_request *r,
+                         struct buf *answer, struct err *err);
 
 /* ---- ask.c ---- */
 

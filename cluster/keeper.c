@@ -88,6 +88,8 @@ static void on_request(void *arg, struct net_request *r)
         cluster_answer_owed(c, r);
     } else if (r->type == CLUSTER_SURVEY) {
         cluster_answer_survey(c, r);
+    } else if (r->type == CLUSTER_TOPIC) {
+        cluster_answer_server(c, r, cluster_answer_topic);
     } else if (r->type == CLUSTER_ISSUE) {
         cluster_answer_issue(c, r);
     } else if (r->type == CLUSTER_CA) {
