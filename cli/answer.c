@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/json_write.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "client/s3_client.h"
 
 /* A list of 100,000 users or devices has about a million values. */
@@ -95,6 +96,20 @@ int cli_show(const struct cli_options *o, const char *method, const char *path,
 {
     struct answer a = {0};
     int rc = cli_ask(o, method, path, pairs, &a, err);
+
+    if (rc == 0) {
+        answer_show(o, &a, print);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+int cli_show_post(const struct cli_options *o, const char *path,
+                  const char *const *pairs, const struct buf *body,
+                  answer_printer *print, struct err *err)
+{
+    struct answer a = {0};
+    int rc = cli_post(o, path, pairs, body, &a, err);
 
     if (rc == 0) {
         answer_show(o, &a, print);
@@ -295,7 +310,7 @@ bool answer_show(const struct cli_options *o, const struct answer *a,
                  answer_printer *print)
 {
     if (o->json) {
-        fputs((const char *)a->text.data, stdout);
+        result_line(a->text.len > 0 ? (const char *)a->text.data : "{}");
     } else if (print != NULL) {
         print(a->root);
     }

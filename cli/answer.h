@@ -58,6 +58,11 @@ int cli_post(const struct cli_options *o, const char *path,
 int cli_show(const struct cli_options *o, const char *method, const char *path,
              const char *const *pairs, answer_printer *print, struct err *err);
 
+/* The same for a POST of @body. */
+int cli_show_post(const struct cli_options *o, const char *path,
+                  const char *const *pairs, const struct buf *body,
+                  answer_printer *print, struct err *err);
+
 /* Writes the strings in @pairs as members of a request's body. As in a query,
  * it leaves out those whose value is NULL. */
 void cli_write_texts(struct json_writer *w, const char *const *pairs);

@@ -9,7 +9,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/spelling.h"
 #include "base/text.h"
+#include "cli/verbs.h"
 #include "client/credentials.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
@@ -94,6 +96,10 @@ void cli_usage(const struct cli_command *c)
         printf("\nOptions:\n%s", (const char *)b.data);
         buf_free(&b);
     }
+    for (const char *const *p = c->other_names; p != NULL && *p != NULL;
+         p += 2) {
+        printf("  --%-23s Another name for --%s.\n", p[0], p[1]);
+    }
 }
 
 bool cli_wants_help(int argc, char **argv)
@@ -106,31 +112,73 @@ bool cli_wants_help(int argc, char **argv)
     return false;
 }
 
-/* A word that was left over and looks like an option: "-x", but not "-". */
-static const char *stray_flag(char **argv, int rest)
+bool cli_take_flag(int *argc, char **argv, const char *flag)
 {
-    for (int i = 1; i <= rest; i++) {
-        if (argv[i][0] == '-' && argv[i][1] != '\0') {
-            return argv[i];
+    int kept = 1, given = *argc;
+
+    for (int i = 1; i < given; i++) {
+        if (strcmp(argv[i], flag) != 0) {
+            argv[kept++] = argv[i];
         }
     }
-    return NULL;
+    *argc = kept;
+    return kept < given;
 }
 
-/* Rewrites awscli's name of an option to ours, which is its beginning. */
-static void respell(char *word)
+/* Refuses a word that was left over and looks like an option: "-x", but not
+ * "-". */
+static int check_strays(const struct cli_command *c, char **argv, int rest,
+                        struct err *err)
 {
-    static const char *const names[][2] = {{"--endpoint-url", "--endpoint"},
-                                           {"--ca-bundle", "--ca"}};
-    size_t len = strcspn(word, "=");
+    for (int i = 1; i <= rest; i++) {
+        struct spelling near = {.typed = argv[i] + 1};
+        if (argv[i][0] != '-' || argv[i][1] == '\0') {
+            continue;
+        }
+        for (const struct config_row *r = c->table; r->key != NULL; r++) {
+            spelling_offer(&near, r->key);
+        }
+        return near.meant != NULL
+                   ? err_set(err, ERR_BAD_INPUT,
+                             "unknown option %s: did you mean --%s?", argv[i],
+                             near.meant)
+                   : err_set(err, ERR_BAD_INPUT, "unknown option %s", argv[i]);
+    }
+    return 0;
+}
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (len == strlen(names[i][0]) && text_starts(word, names[i][0])) {
-            memmove(word + strlen(names[i][1]), word + len,
-                    strlen(word + len) + 1);
-            return;
+/* Appends a copy of @row for each other name that @pairs has for it. */
+static void add_other_names(const struct config_row *row,
+                            const char *const *pairs, struct buf *rows)
+{
+    for (; pairs != NULL && pairs[0] != NULL; pairs += 2) {
+        if (strcmp(pairs[1], row->key) == 0) {
+            struct config_row copy = *row;
+            copy.key = pairs[0];
+            buf_append(rows, &copy, sizeof copy);
         }
     }
+}
+
+int cli_flags(const struct cli_command *c, void *options, int argc, char **argv,
+              int *rest, struct err *err)
+{
+    static const char *const awscli[] = {"endpoint-url", "endpoint",
+                                         "ca-bundle", "ca", NULL};
+    const struct config_row *row = c->table;
+    struct buf rows = {0};
+    int rc;
+
+    for (; row->key != NULL; row++) {
+        buf_append(&rows, row, sizeof *row);
+        add_other_names(row, awscli, &rows);
+        add_other_names(row, c->other_names, &rows);
+    }
+    buf_append(&rows, row, sizeof *row);
+    rc = config_args((const void *)rows.data, options, argc - 1, argv + 1, rest,
+                     err);
+    buf_free(&rows);
+    return rc;
 }
 
 bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
@@ -146,9 +194,6 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     }
     for (int i = 1; i < argc; i++) {
         ended = ended || strcmp(argv[i], "--") == 0;
-        if (!ended) {
-            respell(argv[i]);
-        }
         /* The only short flag: everyone's fingers know it. */
         if (!ended && strcmp(argv[i], "-r") == 0) {
             argv[i] = (char *)(strcmp(c->name, "seal") == 0 ||
@@ -158,11 +203,10 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
         }
     }
     config_init(c->table, options);
-    if (config_args(c->table, options, argc - 1, argv + 1, rest, &err) != 0) {
+    if (cli_flags(c, options, argc, argv, rest, &err) != 0 ||
+        (!ended && check_strays(c, argv, *rest, &err) != 0) ||
+        verbs_respell(c->usage, c->unlisted, argv + 1, *rest, &err) != 0) {
         fprintf(stderr, "godwit %s: %s\n", c->name, err.text);
-    } else if (!ended && stray_flag(argv, *rest) != NULL) {
-        fprintf(stderr, "godwit %s: unknown option %s\n", c->name,
-                stray_flag(argv, *rest));
     } else if (*rest < rest_min || *rest > rest_max) {
         fprintf(stderr, "godwit %s: too %s arguments\n", c->name,
                 *rest < rest_min ? "few" : "many");

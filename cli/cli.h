@@ -37,7 +37,14 @@ struct cli_command {
     int (*act)(void *options, int rest, char **argv, struct err *err);
     size_t options_size;
     int rest_min, rest_max;
+    /* Forms that work, but that the help does not show (cli/verbs.h). */
+    const char *unlisted;
+    /* Pairs of another name for an option and its key, ending in NULL. */
+    const char *const *other_names;
 };
+
+#define CLI_OTHER_NAMES(...) \
+    .other_names = ((const char *const[]){__VA_ARGS__, NULL})
 
 /* @function gets the options in a @type, and from @min to @max positional
  * arguments in argv[1] onwards. */
@@ -79,8 +86,7 @@ struct cli_options {
     char *ca;
     bool insecure;
     uint64_t answer_timeout_ms; /* 0: 60 s */
-    /* Only administrative commands have rows for these. */
-    char *data;
+    char *data; /* only administrative commands have a row for it */
     bool json;
 };
 
@@ -116,9 +122,10 @@ struct cli_options {
                 "How long to wait for the next bytes of a response. Default: " \
                 "60s, or 1h for catalogue backup.")
 
-#define CLI_ROW_JSON(type)                                     \
-    CLI_ROW(type, "json", BOOL, common.json, NULL, 0, 0, NULL, \
-            "Print the server's JSON response.")
+/* Every command has --json; cli/result.h says what it prints. */
+#define CLI_ROW_JSON(type) CLI_ROW_JSON_AS(type, "Print the result as JSON.")
+#define CLI_ROW_JSON_AS(type, help) \
+    CLI_ROW(type, "json", BOOL, common.json, NULL, 0, 0, NULL, help)
 
 #define CLI_ROW_DATA(type)                                           \
     CLI_ROW(type, "data", STRING, common.data, NULL, 0, 0, "DIR",    \
@@ -136,10 +143,18 @@ extern const struct config_row cli_admin_table[];
 
 /* Returns true if "-h" or "--help" appears before any "--". */
 bool cli_wants_help(int argc, char **argv);
+/* Takes @flag out of @argv, and returns true if it was there. It is for the
+ * commands whose options are the server's. */
+bool cli_take_flag(int *argc, char **argv, const char *flag);
+/* Calls config_args on argv[1] onwards, and also takes the options' other
+ * names. */
+int cli_flags(const struct cli_command *c, void *options, int argc, char **argv,
+              int *rest, struct err *err);
 /* Sets the defaults in @options and parses the flags. The *@rest positional
  * arguments, between @rest_min and @rest_max of them, are moved to argv[1]
- * onwards. Returns false if it printed the help or a usage error; the caller
- * then exits with *@code and has nothing to free. */
+ * onwards, with subcommands spelt as in the usage line. Returns false if it
+ * printed the help or a usage error; the caller then exits with *@code and has
+ * nothing to free. */
 bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
               int rest_min, int rest_max, int *rest, int *code);
 

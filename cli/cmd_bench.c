@@ -46,7 +46,7 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "size", SIZE, size, "4KiB", 0, 5 * GIB, "BYTES",
             "Size of each object."),
-    CLI_ROW(struct options, "concurrency", UINT, concurrency, "32", 1,
+    CLI_ROW(struct options, "parallel", UINT, concurrency, "32", 1,
             LOAD_CONNECTIONS_MAX, "N",
             "Connections, with one request in flight on each."),
     CLI_ROW(struct options, "duration", DURATION, duration_ms, "5s", 10,
@@ -553,4 +553,5 @@ const struct cli_command cli_bench = {
     "requests failed.",
     table,
     CLI_ACT(act, struct options, 1, 1),
+    CLI_OTHER_NAMES("concurrency", "parallel"),
 };

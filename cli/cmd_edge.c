@@ -32,7 +32,7 @@ static const struct config_row table[] = {
     ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
         "enroll, group, send: encrypt for this public key, so that no server "
         "can "
-        "read the objects. `godwit identity create` makes a key pair. Required "
+        "read the objects. `godwit identity add` makes a key pair. Required "
         "except with --seal cluster. Give a second one as a spare: without a "
         "key, the objects are lost."),
     ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
@@ -53,8 +53,8 @@ static const struct config_row table[] = {
         "enroll: how long the code is valid."),
     ROW("group", STRING, group, NULL, 0, 0, "NAME",
         "With enroll or move, put the device in this group. With ls, policy, "
-        "remove, update or send, act on this group."),
-    ROW("limit", STRING, limit, NULL, 0, 0, "N",
+        "rm, update or send, act on this group."),
+    ROW("uses", STRING, limit, NULL, 0, 0, "N",
         "enroll: create one enrolment code that up to N devices can use. Give "
         "--group and no device name. The new code replaces the group's "
         "previous one. With 0, the previous code is cancelled and no new one "
@@ -138,7 +138,7 @@ static int enroll(const struct edge_options *o, const char *name,
     }
     if (o->limit != NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--limit applies only to a group's enrolment code: omit "
+                       "--uses applies only to a group's enrolment code: omit "
                        "the device's name");
     }
     rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err)
@@ -563,7 +563,7 @@ static int usage(struct err *err)
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, groups, group NAME, keygen FILE, sign "
                    "PROGRAM, update, send, or "
-                   "(enroll|show|policy|move|revoke|remove) DEVICE");
+                   "(enroll|show|policy|move|revoke|rm) DEVICE");
 }
 
 /* The verbs that take no name. */
@@ -590,7 +590,7 @@ static int act_alone(const struct edge_options *o, const char *verb,
                              "with godwit edge group instead")
                    : edge_group_code(o, err);
     }
-    if (o->group != NULL && strcmp(verb, "remove") == 0) {
+    if (o->group != NULL && strcmp(verb, "rm") == 0) {
         return cli_ask(&o->common, "DELETE", "/-/devices/groups",
                        STRINGS("name", o->group), NULL, err);
     }
@@ -643,7 +643,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return cli_ask(&o->common, "POST", "/-/devices/revoke",
                        STRINGS("name", argv[2]), NULL, err);
     }
-    if (strcmp(verb, "remove") == 0) {
+    if (strcmp(verb, "rm") == 0) {
         return cli_ask(&o->common, "DELETE", "/-/devices",
                        STRINGS("name", argv[2]), NULL, err);
     }
@@ -652,7 +652,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
 const struct cli_command cli_edge = {
     "edge",
-    "ls|groups | enroll|remove [DEVICE] | show|revoke|move DEVICE | "
+    "ls|groups | enroll|rm [DEVICE] | show|revoke|move DEVICE | "
     "policy [DEVICE] [show|clear] | group NAME | keygen FILE | "
     "sign PROGRAM | update|send --group NAME",
     "enrol and manage devices",
@@ -663,10 +663,10 @@ const struct cli_command cli_edge = {
     "ls shows when each device last reported, its backlog, and how many "
     "objects it dropped, rejected or lost to damage. A device is overdue if it "
     "has been silent for much longer than usual. revoke takes effect at once; "
-    "the device keeps its backlog and can be enrolled again. remove forgets a "
+    "the device keeps its backlog and can be enrolled again. rm forgets a "
     "device, but keeps its objects.\n\n"
     "group NAME --bucket ... creates a group, or replaces the defaults for its "
-    "new devices. enroll --group NAME --limit N makes one code for N devices. "
+    "new devices. enroll --group NAME --uses N makes one code for N devices. "
     "groups lists the groups. move DEVICE --group NAME changes a device's "
     "group and keeps its prefix; without --group, it takes the device out of "
     "its group.\n\n"
@@ -687,4 +687,5 @@ const struct cli_command cli_edge = {
     "(docs/PARCELS.md).",
     table,
     CLI_ACT(act, struct edge_options, 1, 3),
+    CLI_OTHER_NAMES("limit", "uses"),
 };

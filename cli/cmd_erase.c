@@ -34,7 +34,7 @@ struct options {
 };
 
 static const struct config_row table[] = {
-    CLI_ROW(struct options, "version", STRING, version, NULL, 0, 0, "ID",
+    CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
             "Erase only this version of the key. Default: all versions."),
     CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
             "Erase all keys with this prefix. If you give only s3://BUCKET, "
@@ -99,9 +99,9 @@ static int read_asked(const struct options *o, const struct cli_target *t,
 
     add(a, "bucket", t->bucket);
     if (ways > 1 || (o->version != NULL && ways > 0)) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "use only one of --version, --recursive, --subject and --device");
+        return err_set(err, ERR_BAD_INPUT,
+                       "use only one of --version-id, --recursive, --subject "
+                       "and --device");
     }
     if ((o->subject != NULL || o->device != NULL) && t->key[0] != '\0') {
         return err_set(err, ERR_BAD_INPUT,
@@ -563,6 +563,7 @@ const struct cli_command cli_erase = {
     "copies made by clients still contain the data.",
     table,
     CLI_ACT(act, struct options, 1, 2),
+    CLI_OTHER_NAMES("version", "version-id"),
 };
 
 /* ---- receipts ---- */

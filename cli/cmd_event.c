@@ -158,7 +158,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct options *o = options;
     const char *const noun = argv[1];
 
-    if (rest == 1 && strcmp(noun, "ls") == 0) {
+    if (strcmp(argv[rest], "ls") == 0 &&
+        (rest == 1 || (rest == 2 && strcmp(noun, "target") == 0))) {
         return cli_show(&o->common, "GET", "/-/events", NULL, print_targets,
                         err);
     }
@@ -210,4 +211,5 @@ const struct cli_command cli_event = {
     "sends one again, and drop deletes it. The ID all means all of them.",
     table,
     CLI_ACT(act, struct options, 1, 3),
+    .unlisted = "target ls",
 };

@@ -107,25 +107,24 @@ static int act(void *options, int rest, char **argv, struct err *err)
                                             : show(o, name, err);
     } else if (strcmp(argv[1], "add") == 0 && rest == 3) {
         rc = ask(o, "POST", name, user, err);
-    } else if (strcmp(argv[1], "remove") == 0 && rest >= 2) {
+    } else if (strcmp(argv[1], "rm") == 0 && rest >= 2) {
         rc = ask(o, "DELETE", name, user, err);
     } else {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "expected ls, show GROUP, policy GROUP, add GROUP [USER] or remove "
-            "GROUP [USER]");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected ls, show GROUP, policy GROUP, add GROUP [USER] "
+                     "or rm GROUP [USER]");
     }
     return rc;
 }
 
 const struct cli_command cli_group = {
     "group",
-    "ls | show|policy GROUP | add|remove GROUP [USER]",
+    "ls | show|policy GROUP | add|rm GROUP [USER]",
     "manage groups of users that share a policy",
     "A group's policy applies to its members in addition to their own "
     "policies. The members are accounts; users within an account need the "
     "groups of the IAM API. add GROUP creates a group, and add GROUP USER adds "
-    "a member; a user can be in up to 10 groups. remove deletes a group or a "
+    "a member; a user can be in up to 10 groups. rm deletes a group or a "
     "membership. policy replaces the policy with --policy FILE, or removes it "
     "with --clear. Changes take effect at once on every server.",
     table,

@@ -21,7 +21,7 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
-            "create: write the identity to FILE, which must not exist."),
+            "add: write the identity to FILE, which must not exist."),
     CLI_ROWS_END,
 };
 
@@ -106,21 +106,21 @@ static int act(void *options, int rest, char **argv, struct err *err)
     struct options *o = options;
     int rc;
 
-    if (strcmp(argv[1], "create") == 0 && rest == 1) {
+    if (strcmp(argv[1], "add") == 0 && rest == 1) {
         rc = create(o, err);
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
         rc = show(argv[2], err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT, "expected create, or show FILE");
+        rc = err_set(err, ERR_BAD_INPUT, "expected add, or show FILE");
     }
     return rc;
 }
 
 const struct cli_command cli_identity = {
     "identity",
-    "create|show [options] [FILE]",
+    "add | show FILE",
     "create identities (private keys) for sealed objects",
-    "create generates an identity (a private key) in the format of age-keygen. "
+    "add generates an identity (a private key) in the format of age-keygen. "
     "With --output, it writes the identity to a file with mode 0600 and prints "
     "its recipient (the public key, age1...). Use the recipient with godwit "
     "seal, with age, or when you enrol devices. Keep the file: without it, "

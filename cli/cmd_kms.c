@@ -113,8 +113,7 @@ static int change_root(const struct options *o, const char *what,
 
 static bool is_change(const char *word)
 {
-    static const char *const words[] = {"create", "rotate", "disable",
-                                        "enable"};
+    static const char *const words[] = {"add", "rotate", "disable", "enable"};
 
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         if (strcmp(word, words[i]) == 0) {
@@ -142,12 +141,13 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(of_root, "save") == 0) {
         rc = change_root(o, "save-root", err);
     } else if (is_change(argv[1]) && rest == 2) {
+        const char *change = strcmp(argv[1], "add") == 0 ? "create" : argv[1];
         rc = cli_show(&o->common, "POST", PATH,
-                      STRINGS("name", argv[2], argv[1], ""), print_change, err);
+                      STRINGS("name", argv[2], change, ""), print_change, err);
     } else {
         rc = err_set(
             err, ERR_BAD_INPUT,
-            "expected ls, root, root rotate, root save, create NAME, rotate "
+            "expected ls, root, root rotate, root save, add NAME, rotate "
             "NAME, disable NAME or enable NAME");
     }
     return rc;
@@ -155,7 +155,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
 const struct cli_command cli_kms = {
     "kms",
-    "ls | create|rotate|disable|enable NAME | root [rotate|save]",
+    "ls | add|rotate|disable|enable NAME | root [rotate|save]",
     "create and rotate encryption keys",
     "An upload that uses aws:kms selects one of the store's master keys by "
     "name. Uploads that use AES256, or aws:kms without a key name, get the key "

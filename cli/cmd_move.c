@@ -54,7 +54,7 @@ static const struct config_row table[] = {
             "that have not been copied are lost."),
     CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
             "prove: also read and compare all bytes of both stores."),
-    CLI_ROW(struct options, "proofs", STRING, proofs, ".", 0, 0, "DIR",
+    CLI_ROW(struct options, "output", STRING, proofs, ".", 0, 0, "DIR",
             "prove: write the files BUCKET.proof into this folder."),
     CLI_ROW(struct options, "key", STRING, key, NULL, 0, 0, "HEX",
             "verify: require a signature by this public key. `godwit audit "
@@ -553,4 +553,5 @@ const struct cli_command cli_move = {
     "fetched.",
     table,
     CLI_ACT(act, struct options, 0, NAMED_MAX + 2),
+    CLI_OTHER_NAMES("proofs", "output"),
 };

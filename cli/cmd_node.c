@@ -16,10 +16,10 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
-            "remove: treat the server or drive as lost, and rebuild its data "
+            "rm: treat the server or drive as lost, and rebuild its data "
             "from the other shards."),
     CLI_ROW(struct options, "accept-loss", BOOL, accept_loss, NULL, 0, 0, NULL,
-            "remove --force: proceed even if objects become unreadable. godwit "
+            "rm --force: proceed even if objects become unreadable. godwit "
             "explain --lost lists them."),
     CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
             "list: print the server's JSON response."),
@@ -133,21 +133,21 @@ static int set_label(const struct options *o, const char *label, char **ids,
 static bool is_action(const char *word)
 {
     return strcmp(word, "drain") == 0 || strcmp(word, "resume") == 0 ||
-           strcmp(word, "remove") == 0;
+           strcmp(word, "rm") == 0;
 }
 
 static int act_on(struct options *o, bool node, int rest, char **argv,
                   struct err *err)
 {
-    if (o->accept_loss && (strcmp(argv[1], "remove") != 0 || !o->force)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--accept-loss requires remove --force");
+    if (o->accept_loss && (strcmp(argv[1], "rm") != 0 || !o->force)) {
+        return err_set(err, ERR_BAD_INPUT, "--accept-loss requires rm --force");
     }
-    if (strcmp(argv[1], "list") == 0 && rest == 1) {
+    if (strcmp(argv[1], "ls") == 0 && rest == 1) {
         return list(o, node, err);
     }
     if (is_action(argv[1]) && rest == 2) {
-        return act(o, node, argv[1], argv[2], err);
+        return act(o, node, strcmp(argv[1], "rm") == 0 ? "remove" : argv[1],
+                   argv[2], err);
     }
     if (!node && strcmp(argv[1], "label") == 0) {
         return rest >= 3 && argv[2][0] != '\0'
@@ -161,7 +161,7 @@ static int act_on(struct options *o, bool node, int rest, char **argv,
                                    "unlabel: expected the ids of drives");
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "expected list, or drain, resume or remove followed by %s",
+                   "expected ls, or drain, resume or rm followed by %s",
                    node ? "a server's id or name" : "a drive's id");
 }
 
@@ -177,10 +177,10 @@ static int act_on_drive(void *options, int rest, char **argv, struct err *err)
 
 const struct cli_command cli_node = {
     "node",
-    "list|drain|resume|remove [options] [SERVER]",
+    "ls | drain|resume|rm SERVER",
     "list, drain and remove the servers of a cluster",
-    "list shows the servers of the cluster. drain moves all data off a server, "
-    "and resume cancels that. remove permanently removes a server that is "
+    "ls shows the servers of the cluster. drain moves all data off a server, "
+    "and resume cancels that. rm permanently removes a server that is "
     "empty or, with --force, lost. Name a server by its id or its name. To add "
     "a server, use godwit server --join.",
     table,
@@ -189,11 +189,11 @@ const struct cli_command cli_node = {
 
 const struct cli_command cli_drive = {
     "drive",
-    "list | drain DRIVE | resume DRIVE | remove DRIVE | label LABEL DRIVE... | "
+    "ls | drain DRIVE | resume DRIVE | rm DRIVE | label LABEL DRIVE... | "
     "unlabel DRIVE...",
     "list, label, drain and remove drives",
-    "list shows the drives of all servers. drain moves all data off a drive, "
-    "and resume cancels that. remove permanently removes a drive that is empty "
+    "ls shows the drives of all servers. drain moves all data off a drive, "
+    "and resume cancels that. rm permanently removes a drive that is empty "
     "or, with --force, lost. To add a drive, restart its server with one more "
     "--drive.\n\n"
     "label gives drives a label such as hdd, and unlabel removes it. Both work "

@@ -302,18 +302,18 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(verb, "explain") == 0) {
         return explain(o, argv[2], err);
     }
-    if (strcmp(verb, "remove") == 0) {
+    if (strcmp(verb, "rm") == 0) {
         return remove_it(o, argv[2], err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "%s: expected apply, dry-run, diff, check, show, explain, "
-                   "remove or template",
+                   "rm or template",
                    verb);
 }
 
 const struct cli_command cli_policy = {
     "policy",
-    "apply|dry-run|diff|check FILE | show|remove BUCKET | explain "
+    "apply|dry-run|diff|check FILE | show|rm BUCKET | explain "
     "s3://BUCKET/KEY | template " POLICY_TEMPLATE_NAMES " BUCKET",
     "manage a bucket's rules for retention, sealing and residency",
     "A policy is a JSON document that names its bucket; docs/POLICY.md "

@@ -24,7 +24,7 @@ struct options {
     bool console, starttls, nested, keys;
     uint64_t timeout_ms, recheck_ms;
     char *claim, *group, *user, *attach;
-    char *token_file, *password_file;
+    char *token_file, *password_file, *remote_ca;
 };
 
 #define TEXT(key, field, arg, help) \
@@ -52,6 +52,9 @@ static const struct config_row table[] = {
     FLAG("console", console,
          "Show a sign-in button in the console. A new provider gets a button "
          "unless --no-console or --jwks is given."),
+    TEXT("remote-ca", remote_ca, "FILE",
+         "add, set: the CA certificates (PEM) that the servers trust for the "
+         "provider, instead of the system's."),
     TEXT("ldap", ldap, "URL", "The address of an LDAP directory."),
     FLAG("starttls", starttls, "Use StartTLS with an ldap:// address."),
     TEXT("base", base, "DN",
@@ -110,7 +113,7 @@ static void read_flags(int argc, char **argv)
 
     config_init(table, &o);
     o.console = o.starttls = o.nested = o.keys = true;
-    config_args(table, &o, argc - 1, copy + 1, &rest, NULL);
+    cli_flags(&cli_provider, &o, argc, copy, &rest, NULL);
     from_on = (struct flags){o.console, o.starttls, o.nested, o.keys};
     config_free(table, &o);
     free(copy);
@@ -197,7 +200,7 @@ static int put_settings(const struct options *o, struct json_writer *w,
     const char *const files[][2] = {
         {"client_secret", o->secret_file},
         {"bind_password", o->bind_password_file},
-        {"ca", o->common.ca},
+        {"ca", o->remote_ca != NULL ? o->remote_ca : o->common.ca},
         {"jwks", jwks_is_url ? NULL : o->jwks},
     };
     int rc = 0;
@@ -257,7 +260,9 @@ static int save(const struct options *o, const char *which, bool is_new,
     struct json_writer w = json_write_start(&body);
     int rc = is_new ? check_add(o, by_url, err) : 0;
 
-    common.ca = NULL; /* it is the provider's */
+    if (o->remote_ca == NULL) {
+        common.ca = NULL; /* it is the provider's */
+    }
     cli_write_texts(&w, STRINGS(by_url ? "url" : "name",
                                 is_new || o->oidc != NULL ? which : NULL, "url",
                                 o->ldap != NULL ? o->ldap : o->oidc));
@@ -374,10 +379,9 @@ const struct cli_command cli_provider = {
     "manage OpenID Connect providers and LDAP directories",
     "add registers a provider (--oidc and --client-id) or a directory (--ldap "
     "and --base) without contacting it. set changes only the settings that you "
-    "give; an empty value removes a setting. With add and set, --ca names the "
-    "certificates that the servers trust when they connect to the provider. To "
-    "make this command trust Godwit's own certificate, use "
-    "$GODWIT_CA_BUNDLE.\n\n"
+    "give; an empty value removes a setting. If add or set gets --ca without "
+    "--remote-ca, it means --remote-ca. To make this command trust Godwit's "
+    "own certificate in that case, use $GODWIT_CA_BUNDLE.\n\n"
     "map gives policies to the people who have a claim or are in a group, and "
     "unmap removes such a rule. People who match no rule cannot sign in, but "
     "they can still assume a role that trusts the provider. test checks a "

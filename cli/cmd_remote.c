@@ -32,7 +32,7 @@ static const struct config_row table[] = {
             "add: the region used to sign requests to the other store."),
     CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0, "KEY",
             "add: the access key for the other store."),
-    CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
+    CLI_ROW(struct options, "secret-key-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
             "add: the file with the secret key for --access-key. By default "
             "the command prompts for it."),
@@ -176,4 +176,5 @@ const struct cli_command cli_remote = {
     "rm removes a remote that no bucket is linked to.",
     table,
     CLI_ACT(act, struct options, 1, 2),
+    CLI_OTHER_NAMES("secret-file", "secret-key-file"),
 };

@@ -50,10 +50,9 @@ struct open_options {
 };
 
 static const struct config_row open_table[] = {
-    CLI_ROW(struct open_options, "identity", STRING, identity, NULL, 0, 0,
-            "FILE",
-            "File with the identities to decrypt with, from godwit identity "
-            "create."),
+    CLI_ROW(
+        struct open_options, "identity", STRING, identity, NULL, 0, 0, "FILE",
+        "File with the identities to decrypt with, from godwit identity add."),
     CLI_ROW(struct open_options, "output", STRING, output, NULL, 0, 0, "FILE",
             "The file to write. Default: the input file's name without " SUFFIX
             " or " SUFFIX_AGE "."),

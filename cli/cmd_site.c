@@ -28,7 +28,7 @@ static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0, "KEY",
             "join: root's access key at the other cluster."),
-    CLI_ROW(struct options, "secret-file", STRING, secret_file, NULL, 0, 0,
+    CLI_ROW(struct options, "secret-key-file", STRING, secret_file, NULL, 0, 0,
             "FILE",
             "join: the file with the secret key for --access-key. By default "
             "the command prompts for it."),
@@ -145,4 +145,5 @@ const struct cli_command cli_site = {
     "Every cluster keeps its data.",
     table,
     CLI_ACT(act, struct options, 1, 2),
+    CLI_OTHER_NAMES("secret-file", "secret-key-file"),
 };

@@ -161,7 +161,7 @@ static bool print_leaving(const struct json_node *json, bool server,
             return false;
         }
     }
-    printf(" is empty: godwit %s remove %llu\n", server ? "node" : "drive", id);
+    printf(" is empty: godwit %s rm %llu\n", server ? "node" : "drive", id);
     return true;
 }
 

@@ -19,11 +19,11 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "expires", DURATION, expires_ms, "1h", 1000,
             (uint64_t)365 * 86400 * 1000, "TIME",
-            "create: how long the token is valid."),
+            "add: how long the token is valid."),
     CLI_ROW(struct options, "uses", UINT, uses, "1", 1, 1000, "N",
-            "create: how many servers may join with the token."),
+            "add: how many servers may join with the token."),
     CLI_ROW(struct options, "note", STRING, note, NULL, 0, 0, "TEXT",
-            "create: a note, shown by godwit token list."),
+            "add: a note, shown by godwit token ls."),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -68,29 +68,30 @@ static int act(void *options, int rest, char **argv, struct err *err)
     struct options *o = options;
     int rc;
 
-    if (strcmp(argv[1], "create") == 0 && rest == 1) {
+    if (strcmp(argv[1], "add") == 0 && rest == 1) {
         rc = create(o, err);
-    } else if (strcmp(argv[1], "list") == 0 && rest == 1) {
+    } else if (strcmp(argv[1], "ls") == 0 && rest == 1) {
         rc = cli_show(&o->common, "GET", "/-/tokens", NULL, print_tokens, err);
-    } else if (strcmp(argv[1], "revoke") == 0 && rest == 2) {
+    } else if ((strcmp(argv[1], "revoke") == 0 || strcmp(argv[1], "rm") == 0) &&
+               rest == 2) {
         rc = cli_ask(&o->common, "DELETE", "/-/tokens", STRINGS("id", argv[2]),
                      NULL, err);
     } else {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "expected create, list, or revoke followed by an id from list");
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected ls, add, or revoke followed by an id from ls");
     }
     return rc;
 }
 
 const struct cli_command cli_token = {
     "token",
-    "create|list|revoke [options] [TOKEN]",
+    "ls | add | revoke TOKEN",
     "create and revoke join tokens",
     "A server needs a token to join the cluster: godwit server --join "
-    "ADDR:PORT --token TOKEN. create prints a new token once. list shows valid "
+    "ADDR:PORT --token TOKEN. add prints a new token once. ls shows valid "
     "and recent tokens, each identified by the start of its hash. revoke "
     "invalidates a token.",
     table,
     CLI_ACT(act, struct options, 1, 2),
+    .unlisted = "rm TOKEN",
 };

@@ -33,6 +33,8 @@ struct options {
         CLI_ROW(struct options, "secret-key-file", STRING, secret_key_file,   \
                 NULL, 0, 0, "FILE", "add: read the secret key from FILE.")
 
+#define KEY_NAMES CLI_OTHER_NAMES("secret-file", "secret-key-file")
+
 static const struct config_row user_table[] = {
     KEY_ROWS,
     CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
@@ -210,6 +212,14 @@ enum listing {
     LIST_KINDS
 };
 
+/* The server also lists roles, managed policies and identity providers. */
+static bool is_user(const char *name)
+{
+    return strstr(name, "/" IAM_POLICY) == NULL &&
+           strstr(name, "/" IAM_ROLE) == NULL &&
+           strstr(name, "/" IAM_PROVIDER) == NULL;
+}
+
 static void print_users(const struct json_node *json, enum listing what)
 {
     static const struct column kinds[] = {
@@ -230,8 +240,7 @@ static void print_users(const struct json_node *json, enum listing what)
     table_head(columns);
     ANSWER_EACH (u, json, "users") {
         const char *name = answer_text(u, "name");
-        if (what < LIST_ACCOUNTS ? strstr(name, "/" IAM_POLICY) == NULL
-                                 : strchr(name, '/') == NULL) {
+        if (what < LIST_ACCOUNTS ? is_user(name) : strchr(name, '/') == NULL) {
             table_cells(columns, u,
                         STRINGS(answer_is(u, "policy", "") ? "-" : "own"));
             puts(what != LIST_KINDS && answer_is(u, "state?", "disabled")
@@ -366,11 +375,11 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
                     o->detach != NULL
                 ? set_policy(o, argv[2], err)
                 : show_user(o, argv[2], err);
-    } else if (is_either(argv[1], "remove", "rm") && rest == 2) {
+    } else if (strcmp(argv[1], "rm") == 0 && rest == 2) {
         rc = take_away(o, USERS, "name", argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "expected list, or add, show, policy or remove NAME");
+                     "expected ls, or add, show, policy or rm NAME");
     }
     return rc;
 }
@@ -394,10 +403,10 @@ static int act_account(void *options, int rest, char **argv, struct err *err)
                    : err_set(err, ERR_BAD_INPUT,
                              "kind: must be tenant or colleague");
     }
-    if (is_either(argv[1], "remove", "rm") && rest == 2) {
+    if (strcmp(argv[1], "rm") == 0 && rest == 2) {
         return take_away(o, USERS, "name", argv[2], err);
     }
-    return is_either(argv[1], "list", "ls") && rest == 1
+    return strcmp(argv[1], "ls") == 0 && rest == 1
                ? list_users(o, LIST_ACCOUNTS, err)
                : err_set(err, ERR_BAD_INPUT,
                          "expected ls, add NAME, rm NAME, or kind NAME "
@@ -417,15 +426,15 @@ static int act_key(void *options, int rest, char **argv, struct err *err)
         rc = add(o, KEYS, own, "name", o->own ? "" : argv[2], err);
     } else if (strcmp(argv[1], "rotate") == 0 && rest == 2) {
         rc = add(o, KEYS, own, "rotate", argv[2], err);
-    } else if (strcmp(argv[1], "ls") == 0) {
-        rc = list_keys(o, rest == 2 ? argv[2] : NULL, true, err);
     } else if (strcmp(argv[1], "list") == 0 && rest == 2) {
         rc = list_keys(o, argv[2], false, err);
-    } else if (is_either(argv[1], "remove", "rm") && rest == 2) {
+    } else if (is_either(argv[1], "ls", "list")) {
+        rc = list_keys(o, rest == 2 ? argv[2] : NULL, true, err);
+    } else if (strcmp(argv[1], "rm") == 0 && rest == 2) {
         rc = take_away(o, KEYS, "access_key", argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "expected ls [USER], add USER, list USER, rotate "
+                     "expected ls [USER], add USER, rotate "
                      "ACCESS-KEY or rm ACCESS-KEY");
     }
     return rc;
@@ -444,36 +453,41 @@ const struct cli_command cli_account = {
     "roles.",
     account_table,
     CLI_ACT(act_account, struct options, 1, 3),
+    KEY_NAMES,
 };
 
 const struct cli_command cli_user = {
     "user",
-    "ls|list|add|show|policy|remove [NAME] [options]",
+    "ls | add|show|policy|rm NAME",
     "create and remove users",
     "add creates a user, and prints its access key and secret once. Without "
     "--account, the user gets its own account as a colleague: its policy can "
     "grant access to every bucket. For a tenant, use `godwit account add`. A "
     "user within an account is called ACCOUNT/NAME; a user in root's account "
     "is called /NAME. show and policy also find it as NAME, if no account has "
-    "that name. ls works like list, but also shows each user's account. show "
+    "that name. ls lists the accounts and their users. show "
     "prints a user's policy and canonical id; policies and ACLs refer to the "
     "user by that id. policy replaces the policy with --policy FILE, or "
     "removes it with --clear; attached policies stay in force until you name "
-    "them in --detach. remove deletes a user and its keys; it fails if the "
+    "them in --detach. rm deletes a user and its keys; it fails if the "
     "user still owns buckets.",
     user_table,
     CLI_ACT(act_user, struct options, 1, 2),
+    .unlisted = "list", /* scripts may read its released columns */
+    KEY_NAMES,
 };
 
 const struct cli_command cli_key = {
     "key",
-    "ls [USER] | add|list USER | rotate|rm|remove ACCESS-KEY",
+    "ls [USER] | add USER | rotate|rm ACCESS-KEY",
     "create, rotate and remove access keys",
     "Access keys sign requests. add creates another key for a user, or for "
     "root, and prints it once. rotate creates a key with the same policy and "
     "lifetime, and makes the old one expire after --old-for. ls shows each "
-    "key's state and last use; list shows only each key's creation time. rm "
+    "key's state and last use. rm "
     "invalidates a key at once on every server.",
     key_table,
     CLI_ACT(act_key, struct options, 1, 2),
+    .unlisted = "list", /* scripts may read its released columns */
+    KEY_NAMES,
 };

@@ -225,7 +225,7 @@ int edge_group_code(const struct edge_options *o, struct err *err)
 
     if (o->limit == NULL || !text_u64(o->limit, &limit)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--limit N is required: how many devices the code may "
+                       "--uses N is required: how many devices the code may "
                        "enrol");
     }
     snprintf(expires, sizeof expires, "%llu",

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "cli/cli.h"
 #include "cli/completion.h"
+#include "cli/verbs.h"
 #include "gateway/gateway.h"
 #include "meta/format.h"
 
@@ -179,6 +180,9 @@ static int unknown_command(const char *name)
 
     for (size_t i = 0; i < COMMANDS; i++) {
         spelling_offer(&near, commands[i]->name);
+    }
+    if (verbs_twin(name) != NULL && find_command(verbs_twin(name)) != NULL) {
+        near.meant = verbs_twin(name);
     }
     fprintf(stderr, "godwit: unknown command \"%s\"", name);
     if (near.meant != NULL) {

@@ -128,7 +128,7 @@ static void find_default_key(const struct move_bucket *b)
         !move_has_named(b, "/-/master-keys", "keys", e.name)) {
         move_leave_out(b,
                        "the default KMS key: the bucket takes no object "
-                       "unless you have run godwit kms create %s",
+                       "unless you have run godwit kms add %s",
                        e.name);
     }
     free(document);

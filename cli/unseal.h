@@ -44,9 +44,9 @@ int unseal_read_recipients(const struct config_list *list,
  * the other checks to a server, which must never see such a key. */
 int unseal_refuse_identities(const struct config_list *list, struct err *err);
 /* What a command says when it is given only one recipient. */
-#define UNSEAL_SPARE_ADVICE                                                  \
-    "Only one key will open these objects. If it is lost, they are lost "    \
-    "too. Make a spare with godwit identity create, keep it elsewhere, and " \
+#define UNSEAL_SPARE_ADVICE                                               \
+    "Only one key will open these objects. If it is lost, they are lost " \
+    "too. Make a spare with godwit identity add, keep it elsewhere, and " \
     "repeat this command with a second --recipient.\n"
 
 /* The same, not yet made ready: what a device is given. */

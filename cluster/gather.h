@@ -8,7 +8,7 @@
  *
  * A server that still has drives returns with them (returning.h), and never
  * answers that it is new. One with empty drives that has the name and address
- * of a member takes its place, if `godwit node remove --force` would remove
+ * of a member takes its place, if `godwit node rm --force` would remove
  * that member.
  *
  * The secret's file is read at each use, so it can be replaced at any time.

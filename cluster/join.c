@@ -257,7 +257,7 @@ int cluster_join(struct cluster *c, const struct cluster_options *o,
 
     if (o->token == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "token: --join needs --token; run `godwit token create` "
+                       "token: --join needs --token; run `godwit token add` "
                        "on a server of the cluster");
     }
     rc = pki_token_parse(o->token, &t, err);

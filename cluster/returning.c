@@ -144,7 +144,7 @@ int returning_judge(const struct meta_registry *r,
         rc = err_set(err, ERR_VERSION,
                      "a server can return with its drives only if all servers "
                      "were upgraded, itself included: remove server %u with "
-                     "\"godwit node remove --force\", and join with empty "
+                     "\"godwit node rm --force\", and join with empty "
                      "drives",
                      s->id);
     }

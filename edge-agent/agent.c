@@ -160,7 +160,7 @@ static int intake_options(const struct agent_config *c, bool names,
                       c->recipient.count > INTAKE_RECIPIENTS_MAX)) {
         code = err_set(err, ERR_BAD_INPUT,
                        "--recipient: give 1 to %d public keys (godwit identity "
-                       "create makes one), or enrol the device",
+                       "add makes one), or enrol the device",
                        INTAKE_RECIPIENTS_MAX);
     }
     for (size_t i = 0; code == 0 && i < c->recipient.count; i++) {

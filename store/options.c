@@ -70,7 +70,7 @@ const struct config_row server_table[] = {
     ROW("join", STRING, join, NULL, 0, 0, "ADDR:PORT",
         "The --cluster address of a server to join at the first start."),
     ROW("token", STRING, token, NULL, 0, 0, "TOKEN",
-        "Join token from `godwit token create`."),
+        "Join token from `godwit token add`."),
     ROW("token-file", STRING, token_file, NULL, 0, 0, "FILE",
         "File with the join token; safer than --token, which other local users "
         "can see."),

@@ -177,7 +177,7 @@ def a_cluster(d):
     d.start("A", d.server["A"])
     d.until("the first server is ready",
             d.well)
-    token = d.run("godwit token create --uses 2 --data A",
+    token = d.run("godwit token add --uses 2 --data A",
                   quiet=True).split()[-1]
     for name in "BC":
         d.start(name, d.server[name] +
@@ -210,7 +210,7 @@ def a_device(d):
     d.run("godwit mb s3://sensors")
     d.run(f"{d.aws} s3api put-bucket-versioning --bucket sensors "
           "--versioning-configuration Status=Enabled")
-    recipient = d.run("godwit identity create --output owner.key",
+    recipient = d.run("godwit identity add --output owner.key",
                       quiet=True).split()[-1]
     code = d.run("godwit edge enroll dev42 --bucket sensors "
                  f"--recipient {recipient}", quiet=True).split()[-1]

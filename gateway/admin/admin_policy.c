@@ -321,10 +321,9 @@ static int need_key(struct store *store, const char *name, struct err *err)
 
     return rc != ERR_NOT_FOUND
                ? 0
-               : err_set(
-                     err, rc,
-                     "there is no key %s; create it with godwit kms create %s",
-                     name, name);
+               : err_set(err, rc,
+                         "there is no key %s; create it with godwit kms add %s",
+                         name, name);
 }
 
 static size_t count_needs(const struct store_policy *policy)

@@ -72,7 +72,7 @@ static void judge_service(struct judging *j, const struct health_facts *f)
     }
     add(j, "servers", warn_if(f->servers_silent > 0),
         "`godwit status` shows unreachable servers as SILENT; if a server is "
-        "permanently lost, remove it with `godwit node remove`",
+        "permanently lost, remove it with `godwit node rm`",
         "%llu of %llu other servers are unreachable",
         (unsigned long long)f->servers_silent, (unsigned long long)f->servers);
 }

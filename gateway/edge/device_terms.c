@@ -136,7 +136,7 @@ int device_terms_check(struct store *store, const struct device_terms *t,
         return err_set(
             err, ERR_BAD_INPUT,
             "recipients: a public key is required; give one with --recipient "
-            "(`godwit identity create` makes a key pair), or set seal to "
+            "(`godwit identity add` makes a key pair), or set seal to "
             "\"cluster\" to encrypt with the cluster's key");
     }
     return rc;

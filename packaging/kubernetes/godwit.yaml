@@ -3,7 +3,7 @@
 # token:
 #
 #     kubectl apply -f godwit.yaml
-#     kubectl exec godwit-0 -- godwit token create --uses 100 --expires 1d \
+#     kubectl exec godwit-0 -- godwit token add --uses 100 --expires 1d \
 #             --data /var/lib/godwit | tail -n 1 > token
 #     kubectl create secret generic godwit-token --from-file=token && rm token
 #

@@ -42,7 +42,7 @@ def test_a_drained_server_is_emptied_and_let_go(three):
     assert result.returncode == 1 and "slots" in result.stderr, result
     assert admin.cli("node", "drain", "4").returncode == 0
     assert "Draining   server 4: drive" in admin.cli("status").stdout
-    until(lambda: "server 4 is empty: godwit node remove 4" in
+    until(lambda: "server 4 is empty: godwit node rm 4" in
           admin.cli("status").stdout, lambda: admin.cli("status").stdout)
     removed = admin.cli("node", "remove", "4")
     assert removed.returncode == 0, removed
@@ -217,7 +217,7 @@ def test_bad_commands_say_why(three):
             (["node", "remove", "1"], "slots"),
             (["drive", "drain", "999"], "drive"),
             (["drive", "remove", "0"], "drain"),
-            (["node", "fly", "1"], "expected list"),
+            (["node", "fly", "1"], "expected ls"),
             (["token", "revoke", "00000000"], "no token"),
             (["explain", "s3://bkt"], "the key is missing"),
             (["explain", "s3://no-such/key"], "NoSuchBucket")):

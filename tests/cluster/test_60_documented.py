@@ -166,7 +166,7 @@ def test_edge(machines, tmp_path):
     m.daemon("START.md", "build/godwit server --data S")
     ready(m)
     m.sh("godwit mb s3://sensors")
-    recipient = m.run("EDGE.md", "godwit identity create").split()[-1]
+    recipient = m.run("EDGE.md", "godwit identity add").split()[-1]
     code = m.run("EDGE.md", "godwit edge enroll dev42",
                  {"age1...": recipient}).split()[-1]
     # The agent's folder is DATA wherever none is named.
@@ -223,7 +223,7 @@ def test_edge(machines, tmp_path):
     m.sh("godwit-edge put reading.json late.json")
     m.sh("godwit-edge flush", ok=False)
     assert "late.json" in m.run("EDGE.md", "godwit-edge ls")  # stays on the device
-    m.run("EDGE.md", "godwit edge remove dev42")
+    m.run("EDGE.md", "godwit edge rm dev42")
     assert "dev42" not in m.sh("godwit edge ls")
     assert "reading" in m.sh(delivered)  # its objects stay
     m.run(OPERATING, "godwit erase s3://sensors --device")
@@ -261,7 +261,7 @@ def test_seal(machines):
     ready(m, "--data ./data")
     m.sh("godwit mb bucket")
     recipient = {"age1...": m.run("SEAL.md",
-                                  "godwit identity create --output key").split()[-1]}
+                                  "godwit identity add --output key").split()[-1]}
     m.run("SEAL.md", "godwit seal report.pdf", recipient)
     m.run("SEAL.md", "godwit seal --compress", recipient)
     assert int(m.sh("wc -c < log.json.sealed")) < 1000
@@ -275,7 +275,7 @@ def test_seal(machines):
     m.run("SEAL.md", "godwit cp --names key a.json")
     assert "a.json" in m.run("SEAL.md", "godwit ls --names key")
     assert "a.json" not in m.sh("godwit ls --recursive s3://bucket/")
-    new = {f"age1{name}...": m.run("SEAL.md", f"godwit identity create --output {name}.key")
+    new = {f"age1{name}...": m.run("SEAL.md", f"godwit identity add --output {name}.key")
            .split()[-1] for name in ("new", "spare")}
     m.run("SEAL.md", "godwit reseal s3://bucket/", new)
     assert m.sh("godwit cat --identity spare.key s3://bucket/report.pdf.sealed") == "report\n"
@@ -299,7 +299,7 @@ def a_cluster(machines, count, more=""):
                               {"--zone rack1": f"--zone rack1 {more}"})]
     ready(first, "--data srv/godwit")
     for m in made[1:]:
-        token = first.run(OPERATING, "godwit token create --data "
+        token = first.run(OPERATING, "godwit token add --data "
                           "/srv/godwit").split()[-1]
         number = m.host.number
         lines.append({"10.0.0.2": m.host.address, "rack2": f"rack{number}",
@@ -341,9 +341,9 @@ def test_operate_day_by_day(machines):
     # It exits with 1 while a late shard of that object waits for its repair.
     m.until(m.text(OPERATING, "godwit status", {}) + " > status")
     assert "24 in all, 0 of them not up" in m.sh("cat status")
-    assert sorted(columns(op("godwit drive list"), "NODE", "ZONE", "STATE")) == [
+    assert sorted(columns(op("godwit drive ls"), "NODE", "ZONE", "STATE")) == [
         (str(n), f"rack{n}", "up") for n in (1, 2, 3, 4) for _ in range(6)]
-    assert "rack4" in op("godwit node list")
+    assert "rack4" in op("godwit node ls")
     assert "code 4+2" in op("godwit explain s3://bucket/key")
     assert "can be read" in op("godwit explain --lost")
     assert "Durability" in op("godwit simulate")
@@ -369,12 +369,12 @@ def test_operate_day_by_day(machines):
     m.sh("AWS_ACCESS_KEY_ID=KEYOFTHECI AWS_SECRET_ACCESS_KEY=secret-of-ci "
          "godwit cat s3://bucket/key | cmp - file")  # by its policy
     assert row(op("godwit user show alice"), "canonical") == row(alice, "canonical")
-    op("godwit user remove alice")
+    op("godwit user rm alice")
     assert "alice" not in m.sh("godwit user ls")
     op("godwit group add readers --policy")
     op("godwit group add readers ci")
     assert row(op("godwit group ls"), "readers") == ["own", "ci"]
-    op("godwit group remove readers ci")
+    op("godwit group rm readers ci")
     assert row(m.sh("godwit group ls"), "readers") == ["own"]
     # Audit.
     key = re.search(r"[0-9a-f]{64}", op("godwit audit level --data")).group(0)
@@ -394,7 +394,7 @@ def test_operate_day_by_day(machines):
     follow.kill9()
     # Encryption.
     assert row(op("godwit kms ls"), "s3")[-1] == "enabled"
-    op("godwit kms create payroll")
+    op("godwit kms add payroll")
     op("aws s3api put-bucket-encryption")
     m.until("godwit cp key1 s3://pay/k && s3 pay/k --head | grep payroll")
     op("godwit kms rotate payroll")
@@ -436,15 +436,15 @@ def test_operate_day_by_day(machines):
     op("godwit cluster rebalance")
     assert json.loads(m.sh("godwit status --json", None))["cluster"]["layout"]["moves_left"] == 0
     m.until("godwit status | grep 'server 4 is empty'")
-    op("godwit node remove 4")
+    op("godwit node rm 4")
     processes[3].term()
-    drive = m.sh("godwit drive list | awk '$1 == 17 || $1 == 11 {print $1}' "
+    drive = m.sh("godwit drive ls | awk '$1 == 17 || $1 == 11 {print $1}' "
                  "| head -n 1").strip()
     op("godwit drive drain 17", {"17": drive})
-    m.until_run(OPERATING, "godwit drive remove 17", {"17": drive})
+    m.until_run(OPERATING, "godwit drive rm 17", {"17": drive})
     ready(m)
-    assert "rack4" not in m.sh("godwit node list")
-    left = columns(m.sh("godwit drive list"), "DRIVE", "STATE")
+    assert "rack4" not in m.sh("godwit node ls")
+    left = columns(m.sh("godwit drive ls"), "DRIVE", "STATE")
     assert len(left) == 17 and (drive, "up") not in left
     m.sh("godwit cat s3://bucket/key | cmp - file")
     for process in processes[:3]:
@@ -812,12 +812,12 @@ def test_a_lost_data_folder(machines):
 
     first = "--data D --drive a --drive b --cluster 127.0.0.1:9100"
     servers = [serve(first)]
-    m.until("godwit token create --data D")
+    m.until("godwit token add --data D")
     for i in 2, 3:
         servers.append(serve(
             f"--data D{i} --drive s{i}-a --drive s{i}-b --listen 127.0.0.1:900{i} "
             f"--cluster 127.0.0.1:910{i} --join 127.0.0.1:9100 "
-            "--token $(godwit token create --data D | awk 'END { print $NF }')"))
+            "--token $(godwit token add --data D | awk 'END { print $NF }')"))
         m.until(f"godwit status --data D{i} | grep 'Mirror  *kept'")
     m.sh("godwit mb three")
     m.until("test $(ls [ab]/catalogue s[23]-[ab]/catalogue | grep ^key | sort -u | wc -l) = 1")

@@ -12,6 +12,7 @@ The running programs are those of released.py.
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import re
 from collections.abc import Iterator
@@ -41,6 +42,7 @@ QUESTIONS = {
            "explain s3://spread/large", "bench put --duration 20ms --concurrency 1"],
 }
 SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
+TWINS = {"ls": "list", "rm": "remove", "add": "create"}
 TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
          float: "number"}
 
@@ -54,8 +56,16 @@ def _flags(program: str, text: str) -> Iterator[str]:
         yield f"flag {program} {letter}"
 
 
+def _takes(name: str, verb: str) -> bool:
+    """Does the command get as far as its work? Its server is never there."""
+    data = [] if name == "identity" else ["--data", os.devnull]
+    tries = (run(server_module.GODWIT, name, verb, *rest, *data, check=False)
+             for rest in ([], ["name"]))
+    return any(done.returncode == 0 or f"{os.devnull}/control" in done.stdout for done in tries)
+
+
 def command_line(estate: Estate) -> Iterator[str]:
-    """What the programs' help lists."""
+    """What the programs' help lists, and the other spellings of its verbs that work."""
     for name in re.findall(r"^  (\w+)  ", run(server_module.GODWIT, "help").stdout, re.M):
         text = run(server_module.GODWIT, name, "--help", check=False).stdout
         yield f"command godwit {name}"
@@ -64,6 +74,8 @@ def command_line(estate: Estate) -> Iterator[str]:
             for word in re.split(r"[][| ]+", re.sub(r"\[options.*?]", "", usage)):
                 if re.fullmatch(r"[a-z][a-z-]*", word):
                     yield f"command godwit {name} {word}"
+                    if word in TWINS and _takes(name, TWINS[word]):
+                        yield f"command godwit {name} {TWINS[word]}"
     text = run(estate.edge, "--help").stdout
     yield from (f"command godwit-edge {name}" for name in re.findall(r"^  (\w+)  ", text, re.M))
     yield from _flags("godwit-edge", text)

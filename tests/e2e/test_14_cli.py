@@ -387,7 +387,7 @@ def test_bash_completes_commands_options_and_buckets(server):
 
 
 @pytest.mark.parametrize("typed, offered", [
-    ("user ", "add list ls policy remove show"),
+    ("user ", "add ls policy rm show"),
     ("node dr", "drain"),
     ("event ", "drop ls refused retry target"),
     ("event target ", "add rm"),

@@ -227,7 +227,7 @@ def test_wrong_questions_are_answered(tmp, key):
             (("open", plain, "--identity", path), b"give --output FILE"),
             (("open", plain + ".sealed"), b"--identity FILE is required"),
             (("open", "-", "--identity", plain), b"plain:1: not an identity"),
-            (("identity", "destroy"), b"expected create")):
+            (("identity", "destroy"), b"expected add")):
         assert why in godwit(*args, status=2).stderr
     assert b"No such file" in godwit("open", "x.age", "--identity",
                                      "/nowhere/key", status=1).stderr

@@ -86,7 +86,7 @@ def test_revoked_shown_and_forgotten(store):
     (("enroll", "x" * 65, "--bucket", "sensors"), "name: must have 1 to 64"),
     (("enroll", "dev9", "--bucket", "none"), "NoSuchBucket"),
     (("enroll", "dev9"), "--bucket"),
-    (("enroll", "dev9", "--bucket", "sensors"), "godwit identity create"),
+    (("enroll", "dev9", "--bucket", "sensors"), "godwit identity add"),
     (("enroll", "dev9", "--bucket", "sensors", "--recipient", "age1x"),
      "recipients:"),
     (("enroll", "dev9", "--bucket", "sensors", "--prefix", "*"), "prefix:"),

@@ -285,7 +285,7 @@ def test_what_the_store_lacks_is_told_before_it_is_refused(server, bucket,
     no_zones, no_key = dry_run()
     assert no_zones.startswith("residency.data: ")
     assert no_key == ("rules[0].privacy.key: there is no key lacking; create it "
-                      "with godwit kms create lacking")
+                      "with godwit kms add lacking")
     said = server.cli("policy", "dry-run", str(file)).stdout.decode()
     assert f"the policy would be refused: {no_key}\n" in said
     write()

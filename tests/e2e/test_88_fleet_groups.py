@@ -199,7 +199,7 @@ def test_a_group_of_several_pages_gets_its_policy(store, tmp_path):
     (("group", "g"), "--bucket"),
     (("group", "g", "--bucket", "none"), "NoSuchBucket"),
     (("group", "g", "--bucket", "sensors"), "recipients:"),
-    (("enroll", "--group", "g"), "--limit"),
+    (("enroll", "--group", "g"), "--uses"),
     (("enroll", "--group", "g", "--limit", "1"), "no such group"),
     (("enroll", "--group", "g", "--limit", "1", "--read"), "godwit edge group"),
     (("enroll", "d", "--group", "g"), "no such group"),

@@ -199,7 +199,7 @@ def test_the_limits_and_the_default_key_of_another_godwit_are_named(make_server,
         {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": "films"}}]})
     printed = Move(make_server(), old.endpoint, old.credentials, tmp)("start")
     assert printed.count("Not copied: ") == 3
-    assert all(text in printed for text in ("quota of 1 GiB", "limits on objects", "kms create films"))
+    assert all(text in printed for text in ("quota of 1 GiB", "limits on objects", "kms add films"))
 
 
 def test_a_folder_without_listed_versions_is_moved(from_fake):

@@ -166,7 +166,7 @@ def move_minio_settings(move: Move, old: OtherStore) -> None:
     document = f"<LifecycleConfiguration>{rules}</LifecycleConfiguration>".encode()
     old.request("PUT", f"/{move.bucket}?lifecycle", document,
                 Content_MD5=base64.b64encode(hashlib.md5(document).digest()).decode())
-    assert f"godwit kms create {KMS_KEY}" in move("start")
+    assert f"godwit kms add {KMS_KEY}" in move("start")
     move.new.cli("kms", "create", KMS_KEY)
     move.look()
     print(status := move("status"), end="")

@@ -1,0 +1,106 @@
+"""Goal: every command takes both spellings of its verbs and the other names of its options, shows
+one of them, and never takes a name for a verb.
+
+Method: the commands are found in the help. With --data and no server, a command that has understood
+its words fails for the missing server."""
+import json
+import re
+
+import boto3
+import pytest
+
+from command_help import forms, helps
+from server import run_godwit
+
+TWINS = {"ls": "list", "rm": "remove", "add": "create"}
+
+
+def test_the_help_shows_one_spelling():
+    shown = {(name, *form) for name in helps() for form in forms(name) if {*form} & {*TWINS.values()}}
+    assert shown == {("bench", "list")}  # the S3 operation, like put, get and delete
+
+
+def test_every_command_takes_the_other_spelling(tmp_path):
+    def outcome(name, words):
+        done = run_godwit(name, *words, "--data", str(tmp_path))
+        return done.returncode, done.stderr
+
+    tried = [(name, form) for name in helps() for form in forms(name)
+             if form and form[-1] in TWINS and name != "identity"]
+    assert len(tried) > 35
+    for name, form in tried:
+        for rest in [["s3://name"], [], ["name", "other"]][form[-1] == "ls":]:
+            first = outcome(name, [*form, *rest])
+            if re.search("no server is running|--url is|are needed|--client-id is", first[1]):
+                break
+        else:
+            pytest.fail(f"{name} {form}: {first}")
+        assert outcome(name, [*form[:-1], TWINS[form[-1]], *rest]) == first, (name, form)
+    for verb in "add", "create":
+        assert "AGE-SECRET-KEY-" in run_godwit("identity", verb).stdout
+
+
+def test_names_are_never_rewritten(server):
+    def said(*words):
+        return json.loads(server.cli(*words, "--json").stdout)
+
+    names = [*TWINS, *TWINS.values(), "lst"]
+    for name in names:
+        assert said("user", "create", name)["name"] == name
+        assert said("kms", "create", name)["name"] == name
+    server.cli("group", "create", "remove")
+    server.cli("group", "create", "remove", "list")
+    assert [g["members"] for g in said("group", "list")["groups"] if g["name"] == "remove"] == [["list"]]
+    server.cli("user", "remove", "list")
+    assert {u["name"] for u in said("user", "list")["users"]} & {*names} == {*names} - {"list"}
+
+
+@pytest.mark.parametrize("line", [
+    "site rm", "site remove x", "erase rm 1", "erase remove 1", "kms remove key", "job remove janitor",
+    "edge create dev", "bench remove", "catalogue remove", "move remove old", "user delete ann"])
+def test_no_other_verb_stands_in(server, line):
+    done = server.cli(*line.split(), check=False)
+    assert (done.returncode, done.stdout) == (2, b""), done
+
+
+@pytest.mark.parametrize("line, meant", [
+    ("user lsit", "ls"), ("user remvoe ann", "rm"), ("user delete ann", "rm"), ("kms craete k", "add"),
+    ("kms root rotat", "rotate"), ("event targte add x", "target"), ("event target ad x", "add"),
+    ("erase shwo 1", "show"), ("policy aply", "apply"), ("list", "ls"), ("user ls --jsno", "--json"),
+    ("user ls -json", "--json"), ("remote add x --secret-keyfile f", "--secret-key-file")])
+def test_did_you_mean(server, line, meant):
+    done = server.cli(*line.split(), check=False)
+    assert done.returncode == 2 and f"did you mean {meant}?" in done.stderr.decode(), done
+
+
+def test_other_names_of_options(server, tmp_path):
+    (tmp_path / "secret").write_text("a-secret-of-some-length\n")
+    for i, option in enumerate(("--secret-file", "--secret-key-file")):
+        made = server.cli("user", "add", f"named{i}", "--access-key", f"NAMEDKEY000{i}", option,
+                          str(tmp_path / "secret"))
+        assert b"a-secret-of-some-length" in made.stdout
+    others = [(name, *pair) for name, text in helps().items()
+              for pair in re.findall(r"^  (--\S+) +Another name for (--\S+)\.", text, re.M)]
+    assert ("remote", "--secret-file", "--secret-key-file") in others
+    for name, other, option in others:
+        said = run_godwit(name, other).stderr
+        assert "needs a value" in said
+        assert said.replace(other, option) == run_godwit(name, option).stderr
+
+
+def test_user_ls_lists_only_users(server):
+    iam = boto3.client("iam", "us-east-1", endpoint_url=server.endpoint,
+                       aws_access_key_id=server.credentials[0],
+                       aws_secret_access_key=server.credentials[1])
+    allow = {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}
+    trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}}
+    iam.create_user(UserName="listed")
+    iam.create_policy(PolicyName="unlisted", PolicyDocument=json.dumps(
+        {"Version": "2012-10-17", "Statement": [allow]}))
+    iam.create_role(RoleName="unlisted", AssumeRolePolicyDocument=json.dumps(
+        {"Version": "2012-10-17", "Statement": [trust]}))
+    server.cli("provider", "add", "far", "--ldap", "ldaps://127.0.0.1:1", "--base", "dc=test")
+    names = [line.split()[0] for line in server.cli("user", "ls").stdout.decode().splitlines()]
+    assert "/listed" in names and not [name for name in names if ":" in name]
+    assert {"/listed", "/policy:unlisted", "/role:unlisted"} <= {
+        user["name"] for user in json.loads(server.cli("user", "ls", "--json").stdout)["users"]}
