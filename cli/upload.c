@@ -15,6 +15,7 @@
 #include "base/fs.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/parallel.h"
 #include "cli/progress.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
@@ -34,6 +35,7 @@ struct job {
     struct s3_client_upload upload;
     pthread_mutex_t mutex;
     int fd;
+    const struct stat *before;          /* of @fd, if it is a regular file */
     const struct upload_source *source; /* instead of @fd; or NULL */
     bool stream;                        /* read in order, size not known */
     uint64_t size;                      /* of the file */
@@ -177,11 +179,12 @@ static int fetch_part(const struct upload_source *s, struct s3_body *b,
     return s->read(s->arg, b->offset, *memory, (size_t)b->size, err);
 }
 
-static void *send_parts(void *arg)
+static void send_parts(void *arg, size_t thread)
 {
     struct job *j = arg;
     uint8_t *memory = NULL;
 
+    (void)thread;
     for (;;) {
         struct s3_body b = body_of(j->o);
         struct err err = {{0}};
@@ -214,28 +217,36 @@ static void *send_parts(void *arg)
         pthread_mutex_unlock(&j->mutex);
     }
     free(memory);
-    return NULL;
+}
+
+static uint64_t mtime_ns(const struct stat *st)
+{
+    return (uint64_t)st->st_mtim.tv_sec * 1000000000 +
+           (uint64_t)st->st_mtim.tv_nsec;
+}
+
+static bool has_changed(int fd, const struct stat *before)
+{
+    struct stat now;
+
+    return fstat(fd, &now) == 0 && (now.st_size != before->st_size ||
+                                    mtime_ns(&now) != mtime_ns(before));
 }
 
 /* Send what is missing and complete. */
 static int run_job(struct job *j, struct err *err)
 {
-    pthread_t threads[UPLOAD_PARALLEL_MAX];
-    unsigned started = 0;
-
     CHECK(j->o->parallel >= 1 && j->o->parallel <= UPLOAD_PARALLEL_MAX);
     pthread_mutex_init(&j->mutex, NULL);
-    while (started + 1 < j->o->parallel &&
-           pthread_create(&threads[started], NULL, send_parts, j) == 0) {
-        started++;
-    }
-    send_parts(j); /* this thread too: it goes on when no other starts */
-    for (unsigned i = 0; i < started; i++) {
-        pthread_join(threads[i], NULL);
-    }
+    parallel_each(j->o->parallel, j->o->parallel, send_parts, j);
     pthread_mutex_destroy(&j->mutex);
     if (j->rc != 0) {
         return err_set(err, j->rc, "%s", j->err.text);
+    }
+    /* An object of mixed parts would be newer than the file, and so look like
+     * a good copy of it. */
+    if (j->before != NULL && has_changed(j->fd, j->before)) {
+        return err_set(err, ERR_MISMATCH, "changed during the upload");
     }
     return s3_client_complete_upload(j->o->client, &j->upload, j->parts,
                                      j->count, err);
@@ -252,8 +263,7 @@ static void free_parts(struct job *j)
 
 /* ---- what is there already ---- */
 
-/* MD5 of a part of the file, as its ETag has it. */
-static bool same_md5(int fd, uint64_t offset, uint64_t size, const char *etag)
+bool upload_same_md5(int fd, uint64_t offset, uint64_t size, const char *etag)
 {
     uint8_t *piece = mem_realloc(NULL, PIECE);
     uint8_t sum[DIGEST_MAX];
@@ -294,7 +304,7 @@ static void adopt_parts(struct job *j, struct s3_parts *there)
             continue;
         }
         due = j->size - at < j->part_bytes ? j->size - at : j->part_bytes;
-        if (p->size == due && same_md5(j->fd, at, due, p->etag)) {
+        if (p->size == due && upload_same_md5(j->fd, at, due, p->etag)) {
             j->parts[p->number - 1] = *p;
             p->etag = NULL;
             if (j->o->progress != NULL) {
@@ -487,12 +497,6 @@ int upload_refuse_clobber(const struct upload_options *o, const char *bucket,
     return rc == ERR_NO_KEY ? 0 : rc;
 }
 
-static uint64_t mtime_ns(const struct stat *st)
-{
-    return (uint64_t)st->st_mtim.tv_sec * 1000000000 +
-           (uint64_t)st->st_mtim.tv_nsec;
-}
-
 /* Room for all parts, whose size is known. */
 static int reserve_parts(struct job *j, struct err *err)
 {
@@ -514,6 +518,7 @@ static int put_parts(const struct upload_options *o, int fd,
         .o = o,
         .upload = {.bucket = bucket, .key = key, .no_clobber = o->no_clobber},
         .fd = fd,
+        .before = st,
         .size = size,
         .part_bytes = upload_part_size(size, o->part_bytes),
         .next = 1};
@@ -522,6 +527,7 @@ static int put_parts(const struct upload_options *o, int fd,
     struct s3_put put = put_of(o, bucket, key);
     const char *type = put.content_type;
     char *id = NULL;
+    bool useless;
     int rc = reserve_parts(&j, err);
 
     rc = rc != 0 ? rc : upload_refuse_clobber(o, bucket, key, err);
@@ -537,13 +543,14 @@ static int put_parts(const struct upload_options *o, int fd,
         }
     }
     rc = rc != 0 ? rc : run_job(&j, err);
-    if (rc == ERR_PRECONDITION &&
-        id != NULL) { /* an object came there meanwhile */
+    /* An object came there meanwhile, or the parts are of an older file. */
+    useless = id != NULL &&
+              (rc == ERR_PRECONDITION || (rc != 0 && has_changed(fd, st)));
+    if (useless) {
         s3_client_abort_upload(o->client, &j.upload, NULL);
     }
     /* Aborted under our hands it is begun anew next time. */
-    if (state != NULL &&
-        (rc == 0 || rc == ERR_PRECONDITION || rc == ERR_NO_UPLOAD)) {
+    if (state != NULL && (rc == 0 || useless || rc == ERR_NO_UPLOAD)) {
         unlink(state);
     }
 done:
@@ -557,7 +564,7 @@ int upload_file(const struct upload_options *o, const char *path,
                 const char *bucket, const char *key, struct err *err)
 {
     struct s3_body body = body_of(o);
-    struct stat before, after;
+    struct stat before;
     int rc;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
@@ -583,9 +590,7 @@ int upload_file(const struct upload_options *o, const char *path,
     }
     if (rc != 0) {
         err_wrap(err, rc, "%s", path);
-    } else if (fstat(fd, &after) == 0 &&
-               (after.st_size != before.st_size ||
-                mtime_ns(&after) != mtime_ns(&before))) {
+    } else if (has_changed(fd, &before)) {
         rc = err_set(err, ERR_IO,
                      "%s: changed during the upload; the object may mix old "
                      "and new bytes",

@@ -16,12 +16,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cli/parallel.h"
+
 struct err;
 struct http_header;
 struct progress;
 struct s3_client;
 
-#define UPLOAD_PARALLEL_MAX 64
+#define UPLOAD_PARALLEL_MAX PARALLEL_MAX
 
 struct upload_options {
     struct s3_client *client;
@@ -64,6 +66,9 @@ struct upload_source {
 };
 int upload_source(const struct upload_options *o, const struct upload_source *s,
                   const char *bucket, const char *key, struct err *err);
+
+/* Returns true if @etag is the MD5 of these bytes of the file @fd. */
+bool upload_same_md5(int fd, uint64_t offset, uint64_t size, const char *etag);
 
 /* Bytes of each part of @size bytes, so that S3_CLIENT_PARTS_MAX suffice. */
 uint64_t upload_part_size(uint64_t size, uint64_t part_bytes);
