@@ -1,4 +1,4 @@
-/* godwit cp: copy between files and objects. */
+/* godwit cp and mv: copy or move between files and objects. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,78 +8,43 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
-#include "cli/copy.h"
-#include "cli/download.h"
+#include "cli/copy_command.h"
 #include "cli/progress.h"
-#include "cli/stores.h"
-#include "cli/unseal.h"
-#include "cli/upload.h"
-#include "client/s3_client.h"
-#include "crypto/seal_name.h"
-
-#define MIB ((uint64_t)1 << 20)
 
 struct options {
-    struct cli_options common;
-    struct copy_options copy;
+    struct copy_command c;
     bool recursive;
-    char *identity;
-    char *names;
-    char *from_profile, *from_endpoint;
-    char *to_profile, *to_endpoint;
-    struct seal_names names_key;
-    struct unseal_identities identities; /* of the file; none: as stored */
+    bool among; /* there are several sources */
 };
 
-static const struct config_row table[] = {
-    CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
-            "Copy everything below a folder or prefix; -r for short."),
-    CLI_ROW(struct options, "parallel", UINT, copy.parallel, "4", 1,
-            UPLOAD_PARALLEL_MAX, "N",
-            "Number of parts or files to transfer in parallel."),
-    CLI_ROW(struct options, "part-size", SIZE, copy.part_bytes, "16MiB",
-            5 * MIB, 5120 * MIB, "BYTES", "Size of the parts of large files."),
-    CLI_ROW(struct options, "multipart-min", SIZE, copy.multipart_min, "32MiB",
-            5 * MIB, 5120 * MIB, "BYTES",
-            "Files of at least this size are sent in parts."),
-    CLI_ROW(struct options, "content-type", STRING, copy.content_type, NULL, 0,
-            0, "TYPE",
-            "Content type of the objects. Default: guessed from the key's "
-            "extension."),
-    CLI_ROW(struct options, "clobber", BOOL, copy.clobber, "true", 0, 0, NULL,
-            "Replace existing files and objects."),
-    CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
-            "Open sealed objects with the identities in FILE."),
-    CLI_ROW(
-        struct options, "names", STRING, names, NULL, 0, 0, "FILE",
-        "Seal (encrypt) the objects' names with the first identity in FILE."),
-    CLI_ROW(struct options, "where", STRING, copy.where, NULL, 0, 0,
-            "EXPRESSION",
-            "With -r: copy only the objects that this expression of godwit "
-            "find selects."),
-    CLI_ROW(struct options, "subject", STRING, copy.subject, NULL, 0, 0,
+#define ROWS(verb)                                                             \
+    CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,    \
+            verb " everything below a folder or prefix; -r for short."),       \
+        CLI_ROW(struct options, "clobber", BOOL, c.copy.clobber, "true", 0, 0, \
+                NULL, "Replace existing files and objects."),                  \
+        CLI_ROW(struct options, "where", STRING, c.copy.where, NULL, 0, 0,     \
+                "EXPRESSION",                                                  \
+                "With -r: take only the objects that this expression of "      \
+                "godwit find selects.")
+
+static const struct config_row cp_table[] = {
+    ROWS("Copy"),
+    CLI_ROW(struct options, "subject", STRING, c.copy.subject, NULL, 0, 0,
             "[FIELD=]VALUE",
             "With -r: export every version that godwit erase --subject would "
             "erase into "
             "an empty folder, with its metadata in index.jsonl."),
-    CLI_ROW(struct options, "skip-unsorted", BOOL, copy.skip_unsorted, NULL, 0,
-            0, NULL,
+    CLI_ROW(struct options, "skip-unsorted", BOOL, c.copy.skip_unsorted, NULL,
+            0, 0, NULL,
             "With --subject: succeed although some gathered readings are not "
             "sorted by the field."),
-    CLI_ROW(struct options, "from-profile", STRING, from_profile, NULL, 0, 0,
-            "NAME",
-            "Read SOURCE from another store, with the endpoint_url and keys of "
-            "this profile in the credentials file."),
-    CLI_ROW(struct options, "from-endpoint", STRING, from_endpoint, NULL, 0, 0,
-            "URL", "Read SOURCE from the store at URL."),
-    CLI_ROW(struct options, "to-profile", STRING, to_profile, NULL, 0, 0,
-            "NAME", "Like --from-profile, but for TARGET."),
-    CLI_ROW(struct options, "to-endpoint", STRING, to_endpoint, NULL, 0, 0,
-            "URL", "Like --from-endpoint, but for TARGET."),
-    CLI_ROW(struct options, "quiet", BOOL, copy.quiet, NULL, 0, 0, NULL,
-            "Show no progress."),
-    CLI_ROWS(struct options),
+    COPY_COMMAND_ROWS,
+    CLI_ROWS_END,
+};
+
+static const struct config_row mv_table[] = {
+    ROWS("Move"),
+    COPY_COMMAND_ROWS,
     CLI_ROWS_END,
 };
 
@@ -116,62 +81,88 @@ static char *single_name(const struct copy *c, const char *from, const char *to)
                       base_name(from));
 }
 
-static uint64_t size_of_source(const struct copy *c, const char *from)
+static int examine_file(const struct copy *c, struct copy_pair *i,
+                        struct err *err)
 {
-    struct s3_info info;
     struct stat st;
-    uint64_t size = 0;
 
-    if (c->direction == COPY_UP) {
-        return stat(from, &st) == 0 && S_ISREG(st.st_mode)
-                   ? (uint64_t)st.st_size
-                   : 0;
+    if (strcmp(i->from, "-") == 0) {
+        return 0;
     }
-    /* Only for who watches. */
-    if (!c->o->quiet && isatty(STDERR_FILENO) == 1 &&
-        s3_client_head_object(c->from.store->client, c->from.bucket, from,
-                              &info, NULL) == 0) {
-        size = info.size;
-        s3_info_free(&info);
+    if (stat(i->from, &st) != 0) {
+        return err_errno(err, "%s", i->from);
     }
-    return size;
-}
-
-/* The object's key becomes its sealed form. */
-static int seal_key_of(const struct seal_names *names, const struct copy *c,
-                       struct copy_pair *i, struct err *err)
-{
-    char *sealed;
-    int rc = unseal_name(names, c->direction == COPY_UP ? i->to : i->from,
-                         &sealed, err);
-
-    if (rc != 0) {
-        return rc;
+    if (S_ISDIR(st.st_mode)) {
+        return err_set(err, ERR_BAD_INPUT, "%s: is a folder; use -r", i->from);
     }
-    if (c->direction == COPY_UP) {
-        free(i->to);
-        i->to = sealed;
-    } else {
-        i->from = sealed;
+    if (S_ISREG(st.st_mode)) {
+        i->size = (uint64_t)st.st_size;
+        i->size_unknown = false;
+    } else if (c->o->move) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is not a regular file; use godwit cp", i->from);
     }
     return 0;
 }
 
-static int copy_single(const struct options *o, struct copy *c,
-                       const char *from, const char *to, struct err *err)
+static int examine_object(const struct copy *c, struct copy_pair *i,
+                          struct err *err)
 {
-    struct copy_pair i = {.from = (char *)from};
+    bool needed = c->o->move || c->outcome->dry_run;
+    bool watched =
+        c->outcome->json || (!c->o->quiet && isatty(STDERR_FILENO) == 1);
+    struct s3_info info;
+    int rc;
+
+    if (!needed && !watched) {
+        return 0;
+    }
+    rc = s3_client_head_object(c->from.store->client, c->from.bucket, i->from,
+                               &info, err);
+    if (rc != 0) {
+        return needed ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
+                      : 0;
+    }
+    i->size = info.size;
+    i->size_unknown = false;
+    i->etag = mem_strdup(info.etag);
+    i->time_ms = info.time_ms;
+    s3_info_free(&info);
+    return 0;
+}
+
+/* Replaces the object's key by its sealed form. */
+static int seal_key_of(const struct copy *c, struct copy_pair *i,
+                       struct err *err)
+{
+    char **key = c->direction == COPY_UP ? &i->to : &i->from;
+    char *sealed;
+    int rc = objects_stored_key(c->o->names, *key, &sealed, err);
+
+    if (rc == 0) {
+        free(*key);
+        *key = sealed;
+    }
+    return rc;
+}
+
+static int copy_single(struct copy *c, const char *from, const char *to,
+                       struct err *err)
+{
+    struct copy_pair i = {.size_unknown = true};
     int rc = 0;
 
     if (from[0] == '\0') {
         return err_set(
             err, ERR_BAD_INPUT,
-            "s3://%s is not an object; use -r to copy the whole bucket",
-            c->from.bucket);
+            "s3://%s is not an object; use -r to %s the whole bucket",
+            c->from.bucket, c->o->move ? "move" : "copy");
     }
+    if (!filter_selects(c->o->filter, base_name(from))) {
+        return 0;
+    }
+    i.from = mem_strdup(from);
     i.to = single_name(c, from, to);
-    i.size = size_of_source(c, from);
-    c->progress = progress_new(base_name(from), i.size, c->o->quiet);
     if (i.to[0] == '\0' || strcmp(base_name(i.to), "") == 0 ||
         (strcmp(from, "-") == 0 && strcmp(base_name(i.to), "-") == 0 &&
          c->direction == COPY_UP && strcmp(to, i.to) != 0)) {
@@ -180,19 +171,21 @@ static int copy_single(const struct options *o, struct copy *c,
                      "give the target's full name",
                      from);
     }
-    if (rc == 0 && c->direction == COPY_DOWN && strcmp(i.to, "-") != 0) {
-        rc = download_make_folders(i.to, err);
+    if (rc == 0 && c->o->move) {
+        rc = copy_check_apart(c, i.from, i.to, false, err);
     }
-    if (rc == 0 && o->names != NULL) {
-        rc = seal_key_of(&o->names_key, c, &i, err);
+    rc = rc != 0 ? rc : seal_key_of(c, &i, err);
+    if (rc == 0) {
+        rc = c->direction == COPY_UP ? examine_file(c, &i, err)
+                                     : examine_object(c, &i, err);
     }
     if (rc == 0) {
+        c->progress = progress_new(base_name(from), i.size, c->o->quiet);
         rc = copy_pair(c, &i, (unsigned)c->o->parallel, err);
     }
-    if (i.from != from) {
-        free(i.from);
-    }
+    free(i.from);
     free(i.to);
+    free(i.etag);
     return rc;
 }
 
@@ -235,144 +228,50 @@ static char *place_among(const struct copy *c, const char *from, const char *to)
     return place;
 }
 
-static int copy_below(const struct options *o, struct copy *c, const char *from,
-                      const char *from_name, const char *to, bool among,
-                      struct err *err)
-{
-    char *place;
-    int rc;
-
-    if (is_file(c, from)) {
-        place = copy_as_folder(to);
-        rc = copy_single(o, c, from_name, place, err);
-    } else {
-        place = among ? place_among(c, from_name, to) : mem_strdup(to);
-        rc = copy_recursive(c, from, from_name, place, err);
-    }
-    free(place);
-    return rc;
-}
-
-/* The stores that are copied between: the one that the command asks, unless
- * others are named. */
-struct stores {
-    struct cli_store own, from, to;
-};
-
-/* A store can be named for what is in one. */
-static int check_named(const char *way, const char *what, bool in_store,
-                       const char *profile, const char *endpoint,
-                       struct err *err)
-{
-    if (in_store || (profile == NULL && endpoint == NULL)) {
-        return 0;
-    }
-    return err_set(
-        err, ERR_BAD_INPUT,
-        "--%s-%s: cannot be used, because %s does not begin with s3://", way,
-        profile != NULL ? "profile" : "endpoint", what);
-}
-
-static int open_stores(const struct options *o, bool from, bool to,
-                       struct stores *s, struct err *err)
-{
-    bool other_from = o->from_profile != NULL || o->from_endpoint != NULL;
-    bool other_to = o->to_profile != NULL || o->to_endpoint != NULL;
-    int rc = check_named("from", "SOURCE", from, o->from_profile,
-                         o->from_endpoint, err);
-
-    rc = rc != 0 ? rc
-                 : check_named("to", "TARGET", to, o->to_profile,
-                               o->to_endpoint, err);
-    if (rc != 0) {
-        return rc;
-    }
-    if ((from && !other_from) || (to && !other_to)) {
-        rc = cli_store_open(&o->common, NULL, NULL, &s->own, err);
-    }
-    if (rc == 0 && other_from) {
-        rc = cli_store_open(&o->common, o->from_profile, o->from_endpoint,
-                            &s->from, err);
-    }
-    if (rc == 0 && other_to) {
-        rc = cli_store_open(&o->common, o->to_profile, o->to_endpoint, &s->to,
-                            err);
-    }
-    return rc;
-}
-
 /* Do the options fit what is copied? */
 static int check(const struct options *o, const struct copy *c, struct err *err)
 {
-    if (o->identity != NULL && c->direction != COPY_DOWN) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "--identity works only when copying from a store to a file");
-    }
-    if (o->names != NULL && c->direction == COPY_ACROSS) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "--names: works only when copying files to or from a store");
-    }
-    if (o->copy.where != NULL && (!o->recursive || c->direction == COPY_UP)) {
+    if (c->o->where != NULL && (!o->recursive || c->direction == COPY_UP)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--where: works only with -r, from a store");
     }
-    if (o->copy.subject != NULL &&
-        (!o->recursive || c->direction != COPY_DOWN || o->copy.where != NULL)) {
+    if (c->o->subject != NULL &&
+        (!o->recursive || c->direction != COPY_DOWN || c->o->where != NULL)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--subject: works only with -r, from a store to a "
                        "folder, and without --where");
     }
-    if ((c->direction != COPY_UP && c->from.bucket[0] == '\0') ||
-        (c->direction != COPY_DOWN && c->to.bucket[0] == '\0')) {
+    if (c->o->subject != NULL && (o->c.dry_run || o->c.filter.count > 0)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "s3:// must be followed by a bucket name");
+                       "--subject: cannot be combined with --dry-run, "
+                       "--exclude or --include");
     }
     return 0;
 }
 
-/* From a name to a name. @among: it is one of several sources. */
-static int copy(const struct options *o, const struct stores *s,
-                const char *from, const char *to, bool among, struct err *err)
+static int copy(void *arg, struct copy *c, const char *from, const char *to,
+                struct err *err)
 {
-    struct cli_target source = {0};
-    struct cli_target target = {0};
-    struct copy c = {
-        .o = &o->copy,
-        .from = {.store = s->from.client != NULL ? &s->from : &s->own},
-        .to = {.store = s->to.client != NULL ? &s->to : &s->own}};
-    const char *from_name = from;
-    const char *to_name = to;
-    int rc = 0;
+    const struct options *o = arg;
+    char *place;
+    int rc = check(o, c, err);
 
-    if (!cli_is_remote(from) && !cli_is_remote(to)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "neither %s nor %s begins with s3://", from, to);
+    if (rc != 0 || !o->recursive) {
+        return rc != 0 ? rc : copy_single(c, from, to, err);
     }
-    c.direction = !cli_is_remote(from) ? COPY_UP
-                  : cli_is_remote(to)  ? COPY_ACROSS
-                                       : COPY_DOWN;
-    if (c.direction != COPY_UP) {
-        rc = cli_target(from, true, &source, err);
-        from_name = source.key;
+    if (is_file(c, from)) {
+        place = copy_as_folder(to);
+        rc = copy_single(c, from, place, err);
+    } else {
+        place = o->among ? place_among(c, from, to) : mem_strdup(to);
+        rc = copy_recursive(c, from, place, err);
     }
-    if (rc == 0 && c.direction != COPY_DOWN) {
-        rc = cli_target(to, true, &target, err);
-        to_name = target.key;
+    if (rc == 0 && c->o->subject != NULL) {
+        char *source = mem_printf("s3://%s/%s", c->from.bucket, from);
+        outcome_copied(c->outcome, "export", source, place, NULL);
+        free(source);
     }
-    c.from.bucket = source.bucket;
-    c.to.bucket = target.bucket;
-    rc = rc != 0 ? rc : check(o, &c, err);
-    if (rc == 0) {
-        copy_init(&c);
-        rc = o->recursive
-                 ? copy_below(o, &c, from, from_name, to_name, among, err)
-                 : copy_single(o, &c, from_name, to_name, err);
-        copy_close(&c);
-    }
-    cli_target_free(&source);
-    cli_target_free(&target);
+    free(place);
     return rc;
 }
 
@@ -387,11 +286,6 @@ static bool takes_many(const char *to)
     return key == NULL || key[1] == '\0' || to[strlen(to) - 1] == '/';
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* Several sources go below one place, each by its last name. */
 static int check_names(char *const *sources, size_t count, struct err *err)
 {
@@ -401,7 +295,7 @@ static int check_names(char *const *sources, size_t count, struct err *err)
     for (size_t i = 0; i < count; i++) {
         names[i] = last_name(sources[i]);
     }
-    qsort(names, count, sizeof *names, compare_names);
+    qsort(names, count, sizeof *names, text_order);
     for (size_t i = 1; i < count && rc == 0; i++) {
         if (strcmp(names[i - 1], names[i]) == 0) {
             rc = err_set(err, ERR_BAD_INPUT,
@@ -417,66 +311,92 @@ static int check_names(char *const *sources, size_t count, struct err *err)
     return rc;
 }
 
-static int run(int argc, char **argv)
+/* Checks the @count names, of which the last is the target. */
+static int check_words(const struct options *o, char *const *names, int count,
+                       struct err *err)
 {
-    struct options o;
-    struct err err = {{0}};
-    struct stores stores = {.own = {NULL, NULL}};
-    bool from_store = false, to_store, ready;
-    int code = CLI_OK;
-    int rest;
-    int rc = 0;
+    const char *target = names[count - 1];
+    int rc = filter_check(&o->c.filter, o->c.copy.move, err);
 
-    if (!cli_args(&cli_cp, &o, argc, argv, 2, 1000000, &rest, &code)) {
-        return code;
+    for (int i = 0; rc == 0 && o->c.copy.move && i < count; i++) {
+        char *last = last_name(names[i]);
+        if (strcmp(names[i], "-") == 0) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "cannot move from standard input or to standard "
+                         "output; use godwit cp");
+        } else if (o->among && i + 1 < count &&
+                   (strcmp(last, ".") == 0 || strcmp(last, "..") == 0)) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "%s: its files might replace those of the other "
+                         "sources; move it alone",
+                         names[i]);
+        }
+        free(last);
     }
-    if (rest > 2 && !takes_many(argv[rest])) {
-        rc = err_set(&err, ERR_BAD_INPUT,
+    if (rc == 0 && o->c.common.json && strcmp(target, "-") == 0) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--json: cannot be used when TARGET is standard output");
+    }
+    if (rc == 0 && o->among && !takes_many(target)) {
+        rc = err_set(err, ERR_BAD_INPUT,
                      "%s: with several sources, the target must be a folder "
                      "that ends in '/'",
-                     argv[rest]);
+                     target);
     }
-    if (rc == 0 && rest > 2) {
-        rc = check_names(argv + 1, (size_t)rest - 1, &err);
+    return rc != 0 ? rc : check_names(names, (size_t)count - 1, err);
+}
+
+static int run(const struct cli_command *command, int argc, char **argv)
+{
+    struct options o = {.c.copy.move = command == &cli_mv};
+    struct copy_command *c = &o.c;
+    struct err err = {{0}};
+    bool from_store = false, ready;
+    int code = CLI_OK;
+    int rest;
+    int rc;
+
+    if (!filter_args(command, &o, &c->filter, argc, argv, 2, 1000000, &rest,
+                     &code)) {
+        return code;
     }
-    o.identities = (struct unseal_identities){NULL, 0};
-    o.copy.identities = NULL;
-    o.copy.names = o.names != NULL ? &o.names_key : NULL;
-    if (rc == 0 && o.identity != NULL) {
-        rc = unseal_read_identities(o.identity, &o.identities, &err);
-        o.copy.identities = &o.identities;
-    }
-    if (rc == 0 && o.names != NULL) {
-        rc = unseal_read_names(o.names, &o.names_key, &err);
-    }
-    for (int i = 1; i < rest; i++) {
-        from_store = from_store || cli_is_remote(argv[i]);
-    }
-    to_store = cli_is_remote(argv[rest]);
-    rc = rc != 0 ? rc : open_stores(&o, from_store, to_store, &stores, &err);
+    o.among = rest > 2;
+    c->outcome = (struct outcome){.command = command,
+                                  .json = c->common.json,
+                                  .dry_run = c->dry_run,
+                                  .verbose = c->copy.move && !c->copy.quiet};
+    rc = check_words(&o, argv + 1, rest, &err);
+    rc = rc != 0 ? rc : copy_command_open(c, argv + 1, rest, &err);
     if (rc != 0) {
-        code = cli_fail(&cli_cp, rc, &err);
+        code = outcome_failed(&c->outcome, rc, &err);
     }
     ready = rc == 0;
     for (int i = 1; ready && i < rest; i++) {
-        rc = copy(&o, &stores, argv[i], argv[rest], rest > 2, &err);
+        from_store = from_store || cli_is_remote(argv[i]);
+        rc = copy_command_run(c, argv[i], argv[rest], copy, &o, &err);
         if (rc != 0) {
-            code = cli_fail(&cli_cp, rc, &err);
+            code = outcome_failed(&c->outcome, rc, &err);
         }
     }
-    if (code == CLI_OK && from_store && to_store && !o.copy.quiet &&
-        (stores.from.client != NULL || stores.to.client != NULL)) {
+    if (code == CLI_OK && from_store && cli_is_remote(argv[rest]) &&
+        !c->copy.quiet && (c->from.client != NULL || c->to.client != NULL)) {
         fprintf(stderr,
-                "godwit cp: metadata and tags were copied, but no older "
-                "versions, retention, legal holds or ACLs\n");
+                "godwit %s: metadata and tags were copied, but no older "
+                "versions, retention, legal holds or ACLs\n",
+                command->name);
     }
-    cli_store_close(&stores.own);
-    cli_store_close(&stores.from);
-    cli_store_close(&stores.to);
-    unseal_identities_free(&o.identities);
-    mem_wipe(&o.names_key, sizeof o.names_key);
-    config_free(table, &o);
+    copy_command_close(c, command);
     return code;
+}
+
+static int run_cp(int argc, char **argv)
+{
+    return run(&cli_cp, argc, argv);
+}
+
+static int run_mv(int argc, char **argv)
+{
+    return run(&cli_mv, argc, argv);
 }
 
 const struct cli_command cli_cp = {
@@ -491,7 +411,8 @@ const struct cli_command cli_cp = {
     "Large files are sent in parts. After an interruption, the same command "
     "resumes where it stopped; --no-clobber skips what exists. With "
     "--recursive, links to files are followed, links to folders are not, and "
-    "keys that would leave the target folder are refused. With --identity, "
+    "keys that would leave the target folder, also through a link, are "
+    "refused. With --identity, "
     "each object is decrypted, so it must have been sealed by Godwit or age; "
     "the file appears only when it is complete and authentic. Metadata and "
     "tags are kept in copies between buckets, but not in copies to files.\n\n"
@@ -500,6 +421,24 @@ const struct cli_command cli_cp = {
     "s3://photos. Objects then pass through memory and keep their type, "
     "metadata and tags, but not older versions, retention, legal holds, ACLs "
     "or dates.",
-    table,
-    .run = run,
+    cp_table,
+    .run = run_cp,
+    OUTCOME_OTHER_NAMES,
+};
+
+const struct cli_command cli_mv = {
+    "mv",
+    "[options] SOURCE ... TARGET",
+    "move files to objects and back, or rename objects",
+    "Copy as godwit cp does, and remove each source once its copy is stored. A "
+    "source "
+    "that has changed meanwhile is kept, and so is one that --no-clobber or a "
+    "filter skips. "
+    "A move onto itself, or between prefixes of which one contains the other, "
+    "is refused. "
+    "In a bucket with versioning, the source's versions remain behind a delete "
+    "marker.",
+    mv_table,
+    .run = run_mv,
+    OUTCOME_OTHER_NAMES,
 };

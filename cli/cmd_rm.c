@@ -6,8 +6,10 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "cli/cli.h"
-#include "client/s3_client.h"
+#include "base/text.h"
+#include "cli/filter.h"
+#include "cli/objects.h"
+#include "cli/outcome.h"
 
 struct options {
     struct cli_options common;
@@ -15,6 +17,9 @@ struct options {
     bool force;
     bool bucket;
     char *version;
+    bool dry_run;
+    struct filter filter;
+    struct outcome outcome;
 };
 
 static const struct config_row table[] = {
@@ -28,117 +33,56 @@ static const struct config_row table[] = {
             "to remove."),
     CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
             "Permanently remove this version of a single KEY."),
+    FILTER_ROWS(struct options, filter),
+    OUTCOME_ROWS(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static void on_failed(void *arg, const char *key, const char *why)
+/* Removes the object @key, or its version. DELETE does not say whether it was
+ * there, so this looks first if it @must_exist. */
+static int remove_one(const struct options *o, const struct objects *b,
+                      const char *key, bool must_exist, struct err *err)
 {
-    (void)arg;
-    fprintf(stderr, "godwit rm: %s: %s\n", key, why);
-}
-
-/* XML 1.0 cannot write most control bytes. */
-static bool fits_xml(const char *key)
-{
-    for (; *key != '\0'; key++) {
-        if ((unsigned char)*key < ' ' && strchr("\t\n\r", *key) == NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Delete what a page lists: by one document, and one by one what does not fit
- * into it. */
-static int remove_page(struct s3_client *c, const char *bucket,
-                       const struct s3_page *p, uint64_t *removed,
-                       uint64_t *kept, struct err *err)
-{
-    const char **keys = mem_calloc(p->object_count + 1, sizeof *keys);
-    size_t count = 0;
-    size_t failures = 0;
+    const char *slash = strrchr(key, '/');
+    struct s3_info info;
     int rc = 0;
 
-    for (size_t i = 0; i < p->object_count && rc == 0; i++) {
-        if (fits_xml(p->objects[i].key)) {
-            keys[count++] = p->objects[i].key;
-        } else {
-            rc = s3_client_delete_object(c, bucket, p->objects[i].key, err);
-        }
+    if (!filter_selects(&o->filter, slash != NULL ? slash + 1 : key)) {
+        return 0;
     }
-    if (rc == 0 && count > 0) {
-        rc = s3_client_delete_objects(c, bucket, keys, count, on_failed, NULL,
-                                      &failures, err);
-    }
-    free(keys);
-    if (rc == 0) {
-        *removed += p->object_count - failures;
-        *kept += failures;
-    }
-    return rc;
-}
-
-static int remove_below(struct s3_client *c, const char *bucket,
-                        const char *prefix, uint64_t *removed, struct err *err)
-{
-    uint64_t kept = 0;
-    char *token = NULL;
-    int rc = 0;
-
-    do {
-        struct s3_list l = {.bucket = bucket,
-                            .prefix = prefix,
-                            .token = token,
-                            .max_keys = S3_CLIENT_DELETE_MAX};
-        struct s3_page p;
-        rc = s3_client_list_objects(c, &l, &p, err);
-        free(token);
-        token = NULL;
+    if (must_exist) {
+        rc = s3_client_head_object(b->client, b->bucket, key, &info, err);
         if (rc != 0) {
             return rc;
         }
-        if (p.object_count > S3_CLIENT_DELETE_MAX) {
-            rc = err_set(err, ERR_CORRUPT,
-                         "the server listed more keys than requested");
-        }
-        rc = rc != 0 ? rc : remove_page(c, bucket, &p, removed, &kept, err);
-        token = p.next;
-        p.next = NULL;
-        s3_page_free(&p);
-    } while (rc == 0 && token != NULL);
-    free(token);
-    if (rc == 0 && kept > 0) {
-        rc = err_set(err, ERR_DENIED, "%llu objects were not removed",
-                     (unsigned long long)kept);
+        s3_info_free(&info);
+    }
+    if (!o->dry_run) {
+        rc = s3_client_delete_version(b->client, b->bucket, key, o->version,
+                                      err);
+    }
+    if (rc == 0) {
+        outcome_deleted(b->outcome, b->bucket, key, o->version);
     }
     return rc;
 }
 
 /* A name stands for itself and what is below it: log is neither logo nor
  * logs/1. */
-static int remove_all(struct s3_client *c, const struct cli_target *t,
-                      uint64_t *removed, struct err *err)
+static int remove_all(const struct options *o, const struct objects *b,
+                      const char *key, struct err *err)
 {
-    size_t len = strlen(t->key);
-    struct s3_info info;
     char *folder;
     int rc;
 
-    if (len == 0 || t->key[len - 1] == '/') {
-        return remove_below(c, t->bucket, t->key, removed, err);
+    if (key[0] == '\0' || text_ends(key, "/")) {
+        return objects_remove_below(b, key, &o->filter, err);
     }
-    rc = s3_client_head_object(c, t->bucket, t->key, &info, err);
-    if (rc == 0) {
-        s3_info_free(&info);
-        rc = s3_client_delete_object(c, t->bucket, t->key, err);
-        *removed += rc == 0;
-    } else if (rc == ERR_NO_KEY) {
-        rc = 0;
-    }
-    if (rc == 0) {
-        folder = mem_printf("%s/", t->key);
-        rc = remove_below(c, t->bucket, folder, removed, err);
+    rc = remove_one(o, b, key, true, err);
+    if (rc == 0 || rc == ERR_NO_KEY) {
+        folder = mem_printf("%s/", key);
+        rc = objects_remove_below(b, folder, &o->filter, err);
         free(folder);
     }
     return rc;
@@ -150,12 +94,14 @@ static bool may_remove(const struct options *o, const char *name)
     char *question;
     bool yes;
 
-    if (!o->recursive || o->force || isatty(STDIN_FILENO) != 1 ||
+    if (!o->recursive || o->force || o->dry_run || isatty(STDIN_FILENO) != 1 ||
         isatty(STDERR_FILENO) != 1) {
         return true;
     }
     question = mem_printf("Remove %s and everything below it%s?", name,
-                          o->bucket ? " and the bucket" : "");
+                          o->bucket             ? " and the bucket"
+                          : o->filter.count > 0 ? " that the filters select"
+                                                : "");
     yes = cli_confirm(question);
     free(question);
     return yes;
@@ -179,6 +125,11 @@ static int check_asked(const struct options *o, const struct cli_target *t,
         return err_set(err, ERR_BAD_INPUT,
                        "%s: --version-id requires exactly one key", name);
     }
+    if (o->bucket && o->filter.count > 0) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--bucket: cannot be combined with --exclude or --include");
+    }
     if (t->key[0] != '\0' && o->bucket) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s: --bucket requires s3://BUCKET without a key", name);
@@ -186,34 +137,31 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     return 0;
 }
 
-static int remove_target(const struct options *o, struct s3_client *c,
+static int remove_target(struct options *o, struct s3_client *c,
                          const struct cli_target *t, const char *name,
                          struct err *err)
 {
-    uint64_t removed = 0;
+    struct objects b = {
+        .client = c, .bucket = t->bucket, .outcome = &o->outcome};
+    uint64_t before = o->outcome.deleted;
     int rc = 0;
 
     if (o->recursive) {
-        rc = remove_all(c, t, &removed, err);
-        if (rc == 0 && removed == 0 && !o->force && !o->bucket) {
-            rc = err_set(err, ERR_NOT_FOUND, "nothing there");
+        rc = remove_all(o, &b, t->key, err);
+        if (rc == 0 && o->outcome.deleted == before && !o->force &&
+            !o->bucket) {
+            rc = err_set(err, ERR_NOT_FOUND, "nothing there%s",
+                         o->filter.count > 0 ? " matches" : "");
         }
     } else if (t->key[0] != '\0') {
-        struct s3_info info;
-        /* DELETE says nothing of what was not there; a person wants to know. */
-        rc = o->force || o->version != NULL
-                 ? 0
-                 : s3_client_head_object(c, t->bucket, t->key, &info, err);
-        if (rc == 0) {
-            if (!o->force && o->version == NULL) {
-                s3_info_free(&info);
-            }
-            rc =
-                s3_client_delete_version(c, t->bucket, t->key, o->version, err);
-        }
+        rc = remove_one(o, &b, t->key, !o->force && o->version == NULL, err);
     }
     if (rc == 0 && o->bucket) {
-        rc = s3_client_delete_bucket(c, t->bucket, err);
+        rc = o->dry_run ? s3_client_head_bucket(c, t->bucket, err)
+                        : s3_client_delete_bucket(c, t->bucket, err);
+        if (rc == 0) {
+            outcome_deleted(&o->outcome, t->bucket, "", NULL);
+        }
         if (rc == ERR_BUCKET_NOT_EMPTY && o->recursive) {
             err_set(err, rc,
                     "the bucket still has old versions; list them with `godwit "
@@ -228,8 +176,8 @@ static int remove_target(const struct options *o, struct s3_client *c,
     return rc != 0 ? err_wrap(err, rc, "%s", name) : 0;
 }
 
-static int remove_name(const struct options *o, struct s3_client *c,
-                       const char *name, struct err *err)
+static int remove_name(struct options *o, struct s3_client *c, const char *name,
+                       struct err *err)
 {
     struct cli_target t;
     int rc = cli_target(name, false, &t, err);
@@ -256,21 +204,26 @@ static int run(int argc, char **argv)
     int rest;
     int rc;
 
-    if (!cli_args(&cli_rm, &o, argc, argv, 1, 1000000, &rest, &code)) {
+    if (!filter_args(&cli_rm, &o, &o.filter, argc, argv, 1, 1000000, &rest,
+                     &code)) {
         return code;
     }
-    rc = cli_open(&o.common, &c, &err);
+    o.outcome = (struct outcome){
+        .command = &cli_rm, .json = o.common.json, .dry_run = o.dry_run};
+    rc = filter_check(&o.filter, true, &err);
+    rc = rc != 0 ? rc : cli_open(&o.common, &c, &err);
     if (rc != 0) {
-        code = cli_fail(&cli_rm, rc, &err);
+        code = outcome_failed(&o.outcome, rc, &err);
     } else {
         for (int i = 1; i <= rest; i++) {
             rc = remove_name(&o, c, argv[i], &err);
             if (rc != 0) {
-                code = cli_fail(&cli_rm, rc, &err);
+                code = outcome_failed(&o.outcome, rc, &err);
             }
         }
         s3_client_free(c);
     }
+    filter_free(&o.filter);
     config_free(table, &o);
     return code;
 }
@@ -284,4 +237,5 @@ const struct cli_command cli_rm = {
     "itself. Exits with 1 if something did not exist or could not be removed.",
     table,
     .run = run,
+    OUTCOME_OTHER_NAMES,
 };

@@ -1,28 +1,26 @@
 #include "cli/copy.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/download.h"
 #include "cli/export.h"
+#include "cli/filter.h"
+#include "cli/folder.h"
+#include "cli/outcome.h"
 #include "cli/progress.h"
 #include "cli/stores.h"
 #include "cli/transfer.h"
-#include "cli/unseal.h"
 #include "cli/upload.h"
 #include "client/s3_client.h"
-
-#define DEPTH_MAX 256 /* of folders */
 
 static bool between_stores(const struct copy *c)
 {
@@ -37,30 +35,81 @@ static bool within_bucket(const struct copy *c)
            strcmp(c->from.bucket, c->to.bucket) == 0;
 }
 
-/* Returns @key as the store has it; the caller frees *@out. */
-static int stored_key(const struct copy *c, const char *key, char **out,
-                      struct err *err)
+struct objects copy_objects(const struct copy *c,
+                            const struct copy_place *place)
 {
-    if (c->o->names != NULL) {
-        return unseal_name(c->o->names, key, out, err);
-    }
-    *out = mem_strdup(key);
-    return 0;
+    return (struct objects){.client = place->store->client,
+                            .bucket = place->bucket,
+                            .names = c->o->names,
+                            .outcome = c->outcome};
 }
 
-char *copy_plain_key(const struct copy *c, const char *key)
+static bool begin_alike(const struct s3_page *a, const struct s3_page *b)
 {
-    struct buf b = {0};
-    char *plain = NULL;
+    const struct s3_object *x = a->objects, *y = b->objects;
 
-    if (c->o->names == NULL) {
-        return mem_strdup(key);
+    if (a->object_count == 0 || b->object_count == 0) {
+        return a->object_count == b->object_count;
     }
-    if (seal_name_open(c->o->names, key, strlen(key), &b, NULL) == 0) {
-        plain = mem_strndup(b.len > 0 ? (const char *)b.data : "", b.len);
+    return strcmp(x->key, y->key) == 0 && x->time_ms == y->time_ms &&
+           (x->etag == NULL || y->etag == NULL ||
+            strcmp(x->etag, y->etag) == 0);
+}
+
+/* Sets *@same if both stores list the same first object, written at the same
+ * moment. They are then one store, or replicas that pass deletions on. */
+static int list_alike(const struct copy *c, const char *prefix, bool *same,
+                      struct err *err)
+{
+    struct s3_list l = {
+        .bucket = c->from.bucket, .prefix = prefix, .max_keys = 1};
+    struct s3_page before = {0}, there = {0}, after = {0};
+    int rc = s3_client_list_objects(c->from.store->client, &l, &before, err);
+
+    rc = rc != 0 ? rc
+                 : s3_client_list_objects(c->to.store->client, &l, &there, err);
+    rc = rc != 0
+             ? rc
+             : s3_client_list_objects(c->from.store->client, &l, &after, err);
+    if (rc == 0 && !begin_alike(&before, &after)) {
+        rc =
+            err_set(err, ERR_BUSY,
+                    "changed while it was compared with the target; try again");
     }
-    buf_free(&b);
-    return plain;
+    *same = before.object_count > 0 && begin_alike(&before, &there);
+    s3_page_free(&before);
+    s3_page_free(&there);
+    s3_page_free(&after);
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", l.bucket, prefix) : 0;
+}
+
+int copy_check_apart(const struct copy *c, const char *from, const char *to,
+                     bool prefixes, struct err *err)
+{
+    bool equal = strcmp(from, to) == 0;
+    bool same = within_bucket(c);
+    int rc = 0;
+
+    if (c->direction != COPY_ACROSS ||
+        strcmp(c->from.bucket, c->to.bucket) != 0 ||
+        !(equal ||
+          (prefixes && (text_starts(from, to) || text_starts(to, from))))) {
+        return 0;
+    }
+    /* To sync a prefix with itself or with its replica does no harm. */
+    if (!same && (c->o->move || !equal)) {
+        rc = list_alike(c, from, &same, err);
+    }
+    if (rc == 0 && same) {
+        rc =
+            err_set(err, ERR_BAD_INPUT, "s3://%s/%s and s3://%s/%s %s%s",
+                    c->from.bucket, from, c->to.bucket, to,
+                    equal ? "are the same" : "overlap",
+                    within_bucket(c)
+                        ? ""
+                        : ": both addresses lead to one store, or to replicas");
+    }
+    return rc;
 }
 
 /* ---- one ---- */
@@ -126,11 +175,14 @@ static int copy_down(const struct copy *c, const struct copy_pair *i,
                      struct err *err)
 {
     struct download_options o = download_options(c);
+    int rc;
 
-    return strcmp(i->to, "-") == 0
-               ? download_stream(&o, c->from.bucket, i->from, STDOUT_FILENO,
-                                 err)
-               : download_file(&o, c->from.bucket, i->from, i->to, err);
+    if (strcmp(i->to, "-") == 0) {
+        return download_stream(&o, c->from.bucket, i->from, STDOUT_FILENO, err);
+    }
+    rc = download_make_folders(i->to, err);
+    return rc != 0 ? rc
+                   : download_file(&o, c->from.bucket, i->from, i->to, err);
 }
 
 static int transfer(const struct copy *c, const struct copy_pair *i,
@@ -157,11 +209,27 @@ static int copy_one(const struct copy *c, const struct copy_pair *i,
                : rc;
 }
 
-/* ERR_EXISTS: it is there, and is not to be replaced. */
-int copy_pair(const struct copy *c, const struct copy_pair *i,
-              unsigned parallel, struct err *err)
+/* What a dry run does instead of copy_one. */
+static int pretend(const struct copy *c, const struct copy_pair *i,
+                   struct err *err)
 {
-    int rc = copy_one(c, i, parallel, err);
+    struct upload_options o;
+
+    if (c->direction == COPY_DOWN) {
+        return !c->o->clobber && access(i->to, F_OK) == 0
+                   ? err_set(err, ERR_EXISTS, "%s: already exists", i->to)
+                   : 0;
+    }
+    o = upload_options(c, 1);
+    return upload_refuse_clobber(&o, c->to.bucket, i->to, err);
+}
+
+/* ERR_EXISTS: it is there, and is not to be replaced. */
+static int make_copy(const struct copy *c, const struct copy_pair *i,
+                     unsigned parallel, struct err *err)
+{
+    int rc = c->outcome->dry_run ? pretend(c, i, err)
+                                 : copy_one(c, i, parallel, err);
 
     if (c->direction == COPY_DOWN) {
         return rc; /* a condition of a GET speaks of the source */
@@ -172,25 +240,66 @@ int copy_pair(const struct copy *c, const struct copy_pair *i,
     return rc == ERR_EXISTS ? ERR_IO : rc; /* some other conflict */
 }
 
-/* ---- many ---- */
-
-/* Of many what is there already is passed over. */
-static int copy_missing(const struct copy *c, const struct copy_pair *i,
-                        unsigned parallel, struct err *err)
+/* Returns the path, or the object's plain s3:// name. The caller frees it. */
+static char *shown_name(const struct copy *c, const struct copy_place *place,
+                        const char *name)
 {
-    int rc = copy_pair(c, i, parallel, err);
+    char *key, *shown;
 
-    return rc == ERR_EXISTS && !c->o->clobber ? 0 : rc;
+    if (place->bucket == NULL) {
+        return mem_strdup(name);
+    }
+    key = objects_plain_key(c->o->names, name);
+    shown = mem_printf("s3://%s/%s", place->bucket, key != NULL ? key : name);
+    free(key);
+    return shown;
 }
 
-static void add_item(struct copy *c, char *from, char *to, uint64_t size,
-                     char *plain)
+static int remove_object(const struct copy *c, const struct copy_pair *i,
+                         const char *shown, struct err *err)
 {
-    if ((c->count & (c->count - 1)) == 0) {
-        size_t cap = c->count == 0 ? 1 : c->count * 2;
-        c->items = mem_realloc(c->items, cap * sizeof *c->items);
+    struct objects b = copy_objects(c, &c->from);
+    struct s3_object seen = {
+        .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
+    int rc = c->direction == COPY_DOWN ? folder_sync(i->to, err) : 0;
+
+    rc = rc != 0 ? rc : objects_remove_unchanged(&b, &seen, err);
+    return rc != 0 ? err_wrap(err, rc, "%s", shown) : 0;
+}
+
+int copy_pair(const struct copy *c, const struct copy_pair *i,
+              unsigned parallel, struct err *err)
+{
+    bool real = !c->outcome->dry_run, up = c->direction == COPY_UP;
+    char *from = shown_name(c, &c->from, i->from);
+    char *to = shown_name(c, &c->to, i->to);
+    struct folder_file file = {.size = 0};
+    int rc = c->o->move && up ? folder_stat(i->from, &file, err) : 0;
+
+    rc = rc != 0 ? rc : make_copy(c, i, parallel, err);
+    if (rc == 0 && real && c->copied != NULL) {
+        c->copied(i);
     }
-    c->items[c->count++] = (struct copy_pair){from, to, size, plain};
+    if (rc == 0 && real && c->o->move &&
+        (up ? folder_remove(i->from, &file, err)
+            : remove_object(c, i, from, err)) != 0) {
+        rc = err_wrap(err, ERR_IO, "copied, but not removed");
+    }
+    if (rc == 0) {
+        outcome_copied(c->outcome, c->o->move ? "move" : "copy", from, to,
+                       i->size_unknown ? NULL : &i->size);
+    }
+    free(from);
+    free(to);
+    return rc;
+}
+
+/* ---- many ---- */
+
+void copy_add(struct copy *c, struct copy_pair i)
+{
+    c->items = array_grow(c->items, c->count, sizeof *c->items);
+    c->items[c->count++] = i;
 }
 
 static void free_items(struct copy *c)
@@ -199,18 +308,21 @@ static void free_items(struct copy *c)
         free(c->items[i].from);
         free(c->items[i].to);
         free(c->items[i].plain);
+        free(c->items[i].etag);
     }
     free(c->items);
     c->items = NULL;
     c->count = 0;
 }
 
-static void report(struct copy *c, int rc, const struct err *err)
+void copy_refuse(const struct copy *c, const char *key, const char *why)
 {
-    pthread_mutex_lock(&c->mutex);
-    cli_fail(&cli_cp, rc, err);
-    c->failed++;
-    pthread_mutex_unlock(&c->mutex);
+    struct err err;
+
+    outcome_failed(c->outcome,
+                   err_set(&err, ERR_DENIED, "s3://%s/%s: not copied: %s",
+                           c->from.bucket, key, why),
+                   &err);
 }
 
 /* Large uploads are parallel in themselves and go one at a time, after the
@@ -255,276 +367,209 @@ static int check_file(struct copy *c, const struct copy_pair *i,
     } else {
         return err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->plain);
     }
-    return err_set(
-        err, ERR_EXISTS,
-        "s3://%s/%s: not copied: another key maps to the same file, %s",
-        c->from.bucket, i->from, i->to);
+    return err_set(err, ERR_EXISTS,
+                   "s3://%s/%s: not copied: " COPY_SAME_FILE ", %s",
+                   c->from.bucket, i->from, i->to);
 }
 
-static int copy_to_file(struct copy *c, const struct copy_pair *i,
-                        struct err *err)
+/* Of many, what is there already is passed over. */
+static void copy_item(struct copy *c, const struct copy_pair *i,
+                      unsigned parallel)
 {
-    int rc = check_file(c, i, err);
+    struct err err = {{0}};
+    int rc = check_file(c, i, &err);
 
-    rc = rc != 0 ? rc : download_make_folders(i->to, err);
-    return rc != 0 ? rc : copy_missing(c, i, 1, err);
+    if (rc == 0 && c->direction == COPY_DOWN) {
+        rc = download_check_inside(i->to, c->root_len, &err);
+    }
+    if (rc == 0) {
+        rc = copy_pair(c, i, parallel, &err);
+        rc = rc == ERR_EXISTS && !c->o->clobber ? 0 : rc;
+    }
+    if (rc != 0) {
+        outcome_failed(c->outcome, rc, &err);
+    } else if (c->o->move && c->direction == COPY_UP && !c->outcome->dry_run) {
+        folder_prune(i->from, c->root_len);
+    }
 }
 
-static void *copy_small(void *arg)
+/* A link is moved before the file that it may point to. */
+static bool goes_first(const struct copy *c, const struct copy_pair *i)
+{
+    return c->o->move && i->is_link;
+}
+
+static void copy_if_small(void *arg, size_t index)
 {
     struct copy *c = arg;
+    const struct copy_pair *i = &c->items[index];
 
-    for (;;) {
-        const struct copy_pair *i = NULL;
-        struct err err = {{0}};
-        int rc;
-        pthread_mutex_lock(&c->mutex);
-        while (c->next < c->count && is_large(c, &c->items[c->next])) {
-            c->next++;
-        }
-        if (c->next < c->count) {
-            i = &c->items[c->next++];
-        }
-        pthread_mutex_unlock(&c->mutex);
-        if (i == NULL) {
-            return NULL;
-        }
-        rc = c->direction == COPY_DOWN ? copy_to_file(c, i, &err)
-                                       : copy_missing(c, i, 1, &err);
-        if (rc != 0) {
-            report(c, rc, &err);
-        }
+    if (!goes_first(c, i) && !is_large(c, i)) {
+        copy_item(c, i, 1);
     }
 }
 
-static void copy_all(struct copy *c)
+void copy_all(struct copy *c)
 {
-    pthread_t threads[UPLOAD_PARALLEL_MAX];
-    unsigned started = 0;
+    unsigned parallel = (unsigned)c->o->parallel;
 
-    c->next = 0;
-    while (started + 1 < c->o->parallel && started + 1 < c->count &&
-           pthread_create(&threads[started], NULL, copy_small, c) == 0) {
-        started++;
-    }
-    copy_small(c);
-    for (unsigned i = 0; i < started; i++) {
-        pthread_join(threads[i], NULL);
-    }
     for (size_t i = 0; i < c->count; i++) {
-        struct err err = {{0}};
-        int rc = 0;
-        if (is_large(c, &c->items[i])) {
-            rc = copy_missing(c, &c->items[i], (unsigned)c->o->parallel, &err);
-        }
-        if (rc != 0) {
-            report(c, rc, &err);
+        if (goes_first(c, &c->items[i])) {
+            copy_item(c, &c->items[i], parallel);
         }
     }
-}
-
-/* The next entry but "." and ".."; NULL at the end, and *@rc when there was an
- * error. */
-static struct dirent *next_entry(DIR *d, const char *folder, int *rc,
-                                 struct err *err)
-{
-    struct dirent *e;
-
-    do {
-        errno = 0;
-        e = readdir(d);
-    } while (e != NULL &&
-             (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0));
-    if (e == NULL && errno != 0) {
-        *rc = err_errno(err, "%s", folder);
-    }
-    return e;
-}
-
-/* All regular files below @folder; links to files are followed, links to
- * folders are not. What cannot be looked at is told, and the rest goes on. */
-static int walk_folder(struct copy *c, const char *folder, const char *prefix,
-                       unsigned depth, struct err *err)
-{
-    DIR *d = depth < DEPTH_MAX ? opendir(folder) : NULL;
-    struct dirent *e;
-    int rc = 0;
-
-    if (depth == DEPTH_MAX) {
-        return err_set(err, ERR_LIMIT, "%s: folders are nested too deeply",
-                       folder);
-    }
-    if (d == NULL) {
-        return err_errno(err, "%s", folder);
-    }
-    while (rc == 0 && (e = next_entry(d, folder, &rc, err)) != NULL) {
-        struct stat st, link;
-        char *path;
-        char *key;
-        path = mem_printf("%s/%s", folder, e->d_name);
-        key = mem_printf("%s%s", prefix, e->d_name);
-        if (stat(path, &st) != 0 || lstat(path, &link) != 0) {
-            struct err own;
-            report(c, err_errno(&own, "%s", path), &own);
-        } else if (S_ISDIR(st.st_mode) && !S_ISLNK(link.st_mode)) {
-            char *below = mem_printf("%s/", key);
-            rc = walk_folder(c, path, below, depth + 1, err);
-            free(below);
-        } else if (S_ISREG(st.st_mode)) {
-            struct err own;
-            char *stored;
-            int code = stored_key(c, key, &stored, &own);
-            if (code == 0) {
-                add_item(c, mem_strdup(path), stored, (uint64_t)st.st_size,
-                         NULL);
-            } else {
-                report(c, err_wrap(&own, code, "%s", path), &own);
-            }
+    /* A dry run prints its lines in order. */
+    parallel_each(c->count, c->outcome->dry_run ? 1 : parallel, copy_if_small,
+                  c);
+    for (size_t i = 0; i < c->count; i++) {
+        if (!goes_first(c, &c->items[i]) && is_large(c, &c->items[i])) {
+            copy_item(c, &c->items[i], parallel);
         }
-        free(path);
-        free(key);
     }
-    closedir(d);
-    return rc;
+    free_items(c);
 }
 
-/* Add the object @o, whose plain @key begins with @prefix, as what is below
- * @to. Gives why that cannot be, or NULL. */
-static const char *add_object(struct copy *c, const struct s3_object *o,
-                              const char *key, const char *prefix,
-                              const char *to)
+/* A recursive copy. Both names end in '/', or are an empty prefix. */
+struct tree {
+    struct copy *c;
+    const char *from, *to;
+    uint64_t bytes, listed;
+};
+
+static void add_file(void *arg, const char *name, const struct folder_file *f)
 {
-    const char *relative = key + strlen(prefix);
-    const char *why;
-    char *path, *plain = NULL;
-
-    if (c->direction == COPY_DOWN) {
-        why = download_name(relative, &path);
-        if (why != NULL) {
-            return why;
-        }
-        if (strcmp(path, relative) != 0) {
-            char *tidy = mem_printf("%s%s", prefix, path);
-            (void)stored_key(c, tidy, &plain,
-                             NULL); /* it is shorter than @key */
-            free(tidy);
-        }
-        add_item(c, mem_strdup(o->key), mem_printf("%s%s", to, path), o->size,
-                 plain);
-        free(path);
-        return NULL;
-    }
-    path = mem_printf("%s%s", to, relative);
-    /* What is copied later would be the copy. */
-    if (within_bucket(c) && text_starts(path, prefix)) {
-        free(path);
-        return "the copy would overwrite another source object";
-    }
-    add_item(c, mem_strdup(o->key), path, o->size, NULL);
-    return NULL;
-}
-
-/* Of a folder that a tool made: an empty object "folder/". */
-static bool is_mark(const struct s3_object *o)
-{
-    size_t len = strlen(o->key);
-
-    return o->size == 0 && len > 0 && o->key[len - 1] == '/';
-}
-
-static void add_listed(struct copy *c, const struct s3_object *o,
-                       const char *prefix, const char *to)
-{
-    char *key = copy_plain_key(c, o->key);
-    const char *why = NULL;
+    struct tree *t = arg;
+    struct copy_pair i = {.size = f->size, .is_link = f->is_link};
     struct err err = {{0}};
+    char *key;
+    int rc;
 
-    if (key == NULL) {
-        why = "its name is not sealed by this identity";
-    } else if (!text_starts(key, prefix)) {
-        why = "it is not below the prefix";
-    } else if (!(c->direction == COPY_DOWN && is_mark(o)) &&
-               (to[0] != '\0' || key[strlen(prefix)] != '\0')) {
-        why = add_object(c, o, key, prefix, to);
+    if (!f->regular) {
+        return;
     }
-    if (why != NULL) {
-        report(c,
-               err_set(&err, ERR_DENIED, "s3://%s/%s: not copied: %s",
-                       c->from.bucket, key != NULL ? key : o->key, why),
-               &err);
+    key = mem_printf("%s%s", t->to, name);
+    i.from = mem_printf("%s%s", t->from, name);
+    rc = objects_stored_key(t->c->o->names, key, &i.to, &err);
+    if (rc != 0) {
+        outcome_failed(t->c->outcome, err_wrap(&err, rc, "%s", i.from), &err);
+        free(i.from);
+    } else {
+        t->bytes += i.size;
+        copy_add(t->c, i);
     }
     free(key);
 }
 
-/* Like s3_client_list_objects, for the objects that match --where. */
-static int find_objects(const struct copy *c, const struct s3_list *l,
-                        struct s3_page *out, struct err *err)
+static int copy_folder(struct tree *t, struct err *err)
 {
-    char *path = mem_printf("/%s", l->bucket);
-    struct answer a = {0};
-    int rc = answer_ask(c->from.store->client, "GET", path,
-                        STRINGS("query", c->o->where, "prefix", l->prefix,
-                                "continuation-token", l->token),
-                        &a, err);
+    struct copy *c = t->c;
+    struct folder_walk w = {.filter = c->o->filter,
+                            .outcome = c->outcome,
+                            .broken_links_fail = true,
+                            .found = add_file,
+                            .arg = t};
+    int rc = folder_walk(&w, t->from, err);
 
-    if (rc == 0 && a.root == NULL) {
-        rc = err_set(err, ERR_UNSUPPORTED,
-                     "--where: this store cannot find objects");
-    }
     if (rc == 0) {
-        const char *next = answer_text(a.root, "next?");
-        *out = (struct s3_page){
-            .objects = mem_calloc(answer_list(a.root, "objects")->count + 1,
-                                  sizeof *out->objects),
-            .next = *next != '\0' ? mem_strdup(next) : NULL};
-        ANSWER_EACH (o, a.root, "objects") {
-            out->objects[out->object_count++] =
-                (struct s3_object){.key = mem_strdup(answer_text(o, "key")),
-                                   .size = answer_u64(o, "size")};
-        }
+        c->progress = progress_new(t->from, t->bytes, c->o->quiet);
+        copy_all(c);
     }
-    answer_free(&a);
-    free(path);
     return rc;
 }
 
-/* Page by page, so that memory is bounded. @stored is @prefix as the store has
- * it. */
-static int copy_prefix(struct copy *c, const char *prefix, const char *stored,
-                       const char *to, struct err *err)
+/* Adds the object @o, which is called @name below the prefix. Returns why that
+ * cannot be, or NULL. */
+static const char *add_object(const struct tree *t, const struct s3_object *o,
+                              const char *name)
 {
-    char *token = NULL;
-    uint64_t total = 0;
-    int rc = 0;
+    struct copy *c = t->c;
+    struct copy_pair i = {.size = o->size, .time_ms = o->time_ms};
+    char *path = NULL;
+    const char *why =
+        c->direction == COPY_DOWN ? download_name(name, &path) : NULL;
 
-    do {
-        struct s3_list l = {
-            .bucket = c->from.bucket, .prefix = stored, .token = token};
-        struct s3_page p;
-        rc = c->o->where != NULL
-                 ? find_objects(c, &l, &p, err)
-                 : s3_client_list_objects(c->from.store->client, &l, &p, err);
-        free(token);
-        token = NULL;
-        if (rc != 0) {
-            return err_wrap(err, rc, "s3://%s/%s", c->from.bucket, prefix);
+    if (why == NULL && path != NULL && strcmp(path, name) != 0) {
+        char *tidy = mem_printf("%s%s", t->from, path);
+        /* A key that was moved already no longer shows that it has the file. */
+        if (c->o->move) {
+            why =
+                "the file would have another name, and might replace another "
+                "object's";
+        } else { /* it is shorter than the key */
+            (void)objects_stored_key(c->o->names, tidy, &i.plain, NULL);
         }
-        total += p.object_count;
-        for (size_t i = 0; i < p.object_count; i++) {
-            add_listed(c, &p.objects[i], prefix, to);
-        }
-        token = p.next;
-        p.next = NULL;
-        s3_page_free(&p);
-        copy_all(c);
-        free_items(c);
-    } while (token != NULL);
-    if (total == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "s3://%s/%s: nothing there%s",
-                     c->from.bucket, prefix,
-                     c->o->where != NULL ? " matches" : "");
+        free(tidy);
     }
-    return rc;
+    i.to = mem_printf("%s%s", t->to, path != NULL ? path : name);
+    free(path);
+    /* What is copied later would be the copy. */
+    if (within_bucket(c) && text_starts(i.to, t->from)) {
+        why = "the copy would overwrite another source object";
+    }
+    if (why != NULL) {
+        free(i.to);
+        free(i.plain);
+        return why;
+    }
+    i.from = mem_strdup(o->key);
+    i.etag = o->etag != NULL ? mem_strdup(o->etag) : NULL;
+    copy_add(c, i);
+    return NULL;
+}
+
+static void add_listed(const struct tree *t, const struct s3_object *o)
+{
+    const struct copy *c = t->c;
+    char *key = objects_plain_key(c->o->names, o->key);
+    const char *why = NULL;
+
+    if (key == NULL) {
+        why = COPY_FOREIGN_NAME;
+    } else if (!text_starts(key, t->from)) {
+        why = "it is not below the prefix";
+    } else {
+        const char *name = key + strlen(t->from);
+        if (!(c->direction == COPY_DOWN && objects_is_mark(o)) &&
+            (t->to[0] != '\0' || name[0] != '\0') &&
+            filter_selects(c->o->filter, name)) {
+            why = add_object(t, o, name);
+        }
+    }
+    if (why != NULL) {
+        copy_refuse(c, key != NULL ? key : o->key, why);
+    }
+    free(key);
+}
+
+/* Page by page, so that memory is bounded. */
+static int copy_page(void *arg, const struct s3_page *p, struct err *err)
+{
+    struct tree *t = arg;
+
+    (void)err;
+    t->listed += p->object_count;
+    for (size_t i = 0; i < p->object_count; i++) {
+        add_listed(t, &p->objects[i]);
+    }
+    copy_all(t->c);
+    return 0;
+}
+
+/* @stored is the prefix as the store has it. */
+static int copy_prefix(struct tree *t, const char *stored, struct err *err)
+{
+    struct copy *c = t->c;
+    struct objects b = copy_objects(c, &c->from);
+    int rc;
+
+    b.where = c->o->where;
+    c->progress = progress_new(b.bucket, 0, c->o->quiet);
+    rc = objects_each_page(&b, stored, copy_page, t, err);
+    if (rc == 0 && t->listed == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "nothing there%s",
+                     b.where != NULL ? " matches" : "");
+    }
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", b.bucket, t->from) : 0;
 }
 
 /* @s with a '/' at its end, unless it is empty. */
@@ -535,50 +580,38 @@ char *copy_as_folder(const char *s)
     return mem_printf("%s%s", s, len == 0 || s[len - 1] == '/' ? "" : "/");
 }
 
-int copy_recursive(struct copy *c, const char *from, const char *from_key,
-                   const char *to, struct err *err)
+int copy_recursive(struct copy *c, const char *from, const char *to,
+                   struct err *err)
 {
+    char *source = copy_as_folder(from);
     char *target = copy_as_folder(to);
-    char *source = copy_as_folder(from_key);
-    uint64_t total = 0;
-    int rc;
+    struct tree t = {.c = c, .from = source, .to = target};
+    uint64_t before = c->outcome->failed;
+    char *stored = NULL;
+    int rc = c->o->move ? copy_check_apart(c, source, target, true, err) : 0;
 
-    if (within_bucket(c) && text_starts(target, source)) {
+    c->root_len = strlen(c->direction == COPY_UP ? source : target);
+    if (rc == 0 && within_bucket(c) && text_starts(target, source)) {
         /* Copies would be listed and copied again, for ever. */
-        rc = err_set(err, ERR_BAD_INPUT, "%s: would be copied into itself",
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "s3://%s/%s: would be copied into itself", c->from.bucket,
                      from);
-    } else if (c->direction == COPY_UP) {
-        char *folder = mem_strdup(from);
-        size_t len = strlen(folder);
-        while (len > 1 && folder[len - 1] == '/') {
-            folder[--len] = '\0';
-        }
-        rc = walk_folder(c, folder, target, 0, err);
-        free(folder);
-        for (size_t i = 0; i < c->count; i++) {
-            total += c->items[i].size;
-        }
-        c->progress = progress_new(from, total, c->o->quiet);
+    } else if (rc == 0 && c->direction == COPY_UP) {
+        rc = copy_folder(&t, err);
+    } else if (rc == 0) {
+        rc = objects_stored_key(c->o->names, source, &stored, err);
         if (rc == 0) {
-            copy_all(c);
+            rc = c->o->subject != NULL ? export_subject(c, stored, to, err)
+                                       : copy_prefix(&t, stored, err);
         }
-    } else {
-        char *stored = NULL;
-        rc = stored_key(c, source, &stored, err);
-        if (rc == 0 && c->o->subject != NULL) {
-            rc = export_subject(c, stored, to, err);
-        } else if (rc == 0) {
-            c->progress = progress_new(from, 0, c->o->quiet);
-            rc = copy_prefix(c, source, stored, target, err);
-        }
-        free(stored);
     }
-    free_items(c);
+    free(stored);
     free(source);
     free(target);
-    if (rc == 0 && c->failed > 0) {
-        rc = err_set(err, ERR_IO, "%llu not copied",
-                     (unsigned long long)c->failed);
+    if (rc == 0 && c->outcome->failed > before) {
+        rc = err_set(err, ERR_IO, "%llu not %s",
+                     (unsigned long long)(c->outcome->failed - before),
+                     c->o->move ? "moved" : "copied");
     }
     return rc;
 }
@@ -590,6 +623,7 @@ void copy_init(struct copy *c)
 
 void copy_close(struct copy *c)
 {
+    free_items(c);
     pthread_mutex_destroy(&c->mutex);
     progress_free(c->progress);
     tdestroy(c->files, free);

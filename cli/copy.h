@@ -3,7 +3,8 @@
  * One by one, or all that is below a folder or prefix: then several at a time,
  * and what cannot be copied is told by its name and reason while the rest goes
  * on. Objects go from store to store by CopyObject when it is one store, and
- * else through memory (transfer.h).
+ * else through memory (transfer.h). A move removes each source after its copy
+ * is acknowledged, if the source is unchanged.
  *
  * Threads: a recursive copy runs threads of its own and blocks its caller.
  */
@@ -15,6 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cli/objects.h"
+
 struct cli_store;
 struct err;
 struct progress;
@@ -24,6 +27,8 @@ struct unseal_identities;
 struct copy_options {
     bool clobber; /* replace what is there */
     bool quiet;
+    bool move;
+    const struct filter *filter;
     uint64_t parallel;
     uint64_t part_bytes;
     uint64_t multipart_min;
@@ -42,7 +47,12 @@ struct copy_pair {
     char *from; /* path or key */
     char *to;   /* key or path */
     uint64_t size;
+    bool size_unknown;
+    bool is_link;
     char *plain; /* a file's name is that of this key, too; NULL: of no other */
+    /* Of a source that is an object; @etag is NULL if it was not looked at. */
+    char *etag;
+    uint64_t time_ms;
 };
 
 /* Where objects are. */
@@ -56,30 +66,49 @@ struct copy {
     struct copy_place from, to; /* if it is objects that are there */
     struct progress *progress;
     enum copy_direction direction;
+    struct outcome *outcome;
+    /* An optional step after each copy. */
+    void (*copied)(const struct copy_pair *i);
     /* of a recursive copy */
+    size_t root_len; /* of the local folder, with which each path begins */
     struct copy_pair *items;
     size_t count;
     pthread_mutex_t mutex;
-    size_t next;     /* under mutex */
-    uint64_t failed; /* under mutex */
-    void *files;     /* under mutex; names that are those of other keys, too */
+    void *files; /* under mutex; names that are those of other keys, too */
 };
 
 /* Before the first copy, when options, places and direction are set. */
 void copy_init(struct copy *c);
 void copy_close(struct copy *c);
 
-/* ERR_EXISTS: it is there, and is not to be replaced. */
+/* Returns the objects at @place, which is @c->from or @c->to. */
+struct objects copy_objects(const struct copy *c,
+                            const struct copy_place *place);
+
+/* Returns ERR_BAD_INPUT if the source @from and the target @to are the same
+ * key, or if they are @prefixes and one contains the other. It also notices a
+ * bucket that is reached by two addresses. */
+int copy_check_apart(const struct copy *c, const char *from, const char *to,
+                     bool prefixes, struct err *err);
+
+/* Copies or moves one file or object, and tells the outcome if that succeeds.
+ * ERR_EXISTS: it is there, and is not to be replaced. */
 int copy_pair(const struct copy *c, const struct copy_pair *i,
               unsigned parallel, struct err *err);
 
-/* All below @from, as @from_key in its store, to below @to. */
-int copy_recursive(struct copy *c, const char *from, const char *from_key,
-                   const char *to, struct err *err);
+/* copy_add takes the strings of @i. copy_all copies what was added, tells the
+ * outcome of each, and empties the list. */
+void copy_add(struct copy *c, struct copy_pair i);
+void copy_all(struct copy *c);
 
-/* Returns @key, opened if names are sealed, or NULL if it does not open. The
- * caller frees it. */
-char *copy_plain_key(const struct copy *c, const char *key);
+/* Copies everything below the folder or prefix @from to below @to. */
+int copy_recursive(struct copy *c, const char *from, const char *to,
+                   struct err *err);
+
+/* Tells the outcome that the source object @key is not copied, and @why. */
+void copy_refuse(const struct copy *c, const char *key, const char *why);
+#define COPY_FOREIGN_NAME "its name is not sealed by this identity"
+#define COPY_SAME_FILE "another key maps to the same file"
 
 /* @s with a '/' at its end, unless it is empty; free(). */
 char *copy_as_folder(const char *s);

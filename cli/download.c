@@ -75,7 +75,8 @@ static int open_part(struct job *j, struct err *err)
     struct stat own, now;
 
     for (;;) {
-        j->fd = open(j->part_path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+        j->fd =
+            open(j->part_path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0666);
         if (j->fd < 0) {
             return err_errno(err, "%s", j->part_path);
         }
@@ -93,20 +94,27 @@ static int open_part(struct job *j, struct err *err)
     }
 }
 
+const char *download_crc_of(const struct s3_info *info)
+{
+    const char *crc =
+        http_response_header(&info->response, "x-amz-checksum-crc64nvme");
+
+    return crc != NULL && strchr(crc, '-') == NULL ? crc : NULL;
+}
+
 /* The answer's head came: open the part file. When it holds bytes already, end
  * this answer and ask for the rest. */
 static int on_begin(void *arg, const struct s3_info *info, struct err *err)
 {
     struct job *j = arg;
-    const char *crc =
-        http_response_header(&info->response, "x-amz-checksum-crc64nvme");
+    const char *crc = download_crc_of(info);
     struct stat st;
     int rc;
 
     if (j->fd >= 0) {
         return 0; /* the rest comes */
     }
-    if (crc != NULL && strchr(crc, '-') == NULL) {
+    if (crc != NULL) {
         j->crc = mem_strdup(crc);
     }
     j->etag = mem_strdup(info->etag);
@@ -128,8 +136,8 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     return 0;
 }
 
-/* Compare what was continued with the object's checksum. */
-static int check_whole(const struct job *j, struct err *err)
+int download_check_crc(int fd, const char *path, const char *expected,
+                       struct err *err)
 {
     uint8_t *piece;
     uint8_t sum[8];
@@ -138,22 +146,22 @@ static int check_whole(const struct job *j, struct err *err)
     off_t at = 0;
     ssize_t n;
 
-    if (j->crc == NULL) {
+    if (expected == NULL) {
         return 0;
     }
     piece = mem_realloc(NULL, PIECE);
-    while ((n = pread(j->fd, piece, PIECE, at)) > 0) {
+    while ((n = pread(fd, piece, PIECE, at)) > 0) {
         crc = crc64nvme(crc, piece, (size_t)n);
         at += n;
     }
     free(piece);
     if (n < 0) {
-        return err_errno(err, "%s", j->part_path);
+        return err_errno(err, "%s", path);
     }
     for (unsigned i = 0; i < 8; i++) {
         sum[i] = (uint8_t)(crc >> (56 - 8 * i));
     }
-    if (strcmp(text_base64(sum, 8, text), j->crc) != 0) {
+    if (strcmp(text_base64(sum, 8, text), expected) != 0) {
         return err_set(err, ERR_MISMATCH,
                        "the bytes do not match the stored CRC64NVME");
     }
@@ -191,7 +199,7 @@ static int fetch(struct job *j, struct err *err)
         rc = s3_client_get_object(j->o->client, &g, err);
     }
     s3_info_free(&info);
-    return rc != 0 ? rc : check_whole(j, err);
+    return rc != 0 ? rc : download_check_crc(j->fd, j->part_path, j->crc, err);
 }
 
 int download_make_folders(const char *path, struct err *err)
@@ -203,6 +211,28 @@ int download_make_folders(const char *path, struct err *err)
         *p = '\0';
         if (mkdir(folder, 0777) != 0 && errno != EEXIST) {
             rc = err_errno(err, "%s", folder);
+        }
+        *p = '/';
+    }
+    free(folder);
+    return rc;
+}
+
+int download_check_inside(const char *path, size_t root_len, struct err *err)
+{
+    char *folder = mem_strdup(path);
+    struct stat st;
+    int rc = 0;
+
+    for (char *p = folder + root_len; rc == 0 && (p = strchr(p, '/')) != NULL;
+         p++) {
+        *p = '\0';
+        if (lstat(folder, &st) == 0 && !S_ISDIR(st.st_mode)) {
+            rc = err_set(
+                err, ERR_DENIED, "%s: not written: %s is %s", path, folder,
+                S_ISLNK(st.st_mode)
+                    ? "a link, which may lead outside the target folder"
+                    : "not a folder");
         }
         *p = '/';
     }

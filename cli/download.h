@@ -12,11 +12,13 @@
 #define GODWIT_CLI_DOWNLOAD_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct err;
 struct progress;
 struct s3_client;
+struct s3_info;
 struct unseal_identities;
 
 #define DOWNLOAD_SUFFIX ".godwit-part"
@@ -42,6 +44,17 @@ int download_stream(const struct download_options *o, const char *bucket,
 char *download_part_path(const char *endpoint, const char *bucket,
                          const char *key, const char *etag, uint64_t size,
                          const char *path);
+
+/* Returns the CRC64NVME of the whole object in base64, or NULL. */
+const char *download_crc_of(const struct s3_info *info);
+/* Returns ERR_MISMATCH unless the file @fd has that checksum, or @expected is
+ * NULL. */
+int download_check_crc(int fd, const char *path, const char *expected,
+                       struct err *err);
+
+/* Returns ERR_DENIED if a folder in @path, after its first @root_len bytes, is
+ * a link or a file. */
+int download_check_inside(const char *path, size_t root_len, struct err *err);
 
 /* Make the folders above @path, mode 0777 less umask. */
 int download_make_folders(const char *path, struct err *err);

@@ -148,7 +148,7 @@ static char *file_name(unsigned long long number, const char *key)
 static int export_version(struct export_run *x, const struct json_node *v,
                           struct err *err)
 {
-    char *key = copy_plain_key(x->copy, answer_text(v, "key"));
+    char *key = objects_plain_key(x->copy->o->names, answer_text(v, "key"));
     const char *shown = key != NULL ? key : answer_text(v, "key");
     char *name = file_name(++x->found, shown);
     char *path = mem_printf("%s/%s", x->folder, name);

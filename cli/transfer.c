@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/download.h"
 #include "cli/upload.h"
 #include "client/s3_about.h"
 #include "policy/metadata.h"
@@ -41,17 +42,14 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     struct source *s = arg;
     const struct http_response *r = &info->response;
     const char *tags = http_response_header(r, "x-amz-tagging-count");
+    const char *crc = download_crc_of(info);
 
     (void)err;
     s->size = info->size;
     s->etag = mem_strdup(info->etag);
     s->type = copy_header(r, "content-type");
     s->version = copy_header(r, "x-amz-version-id");
-    s->crc64nvme = copy_header(r, "x-amz-checksum-crc64nvme");
-    if (s->crc64nvme != NULL && strchr(s->crc64nvme, '-') != NULL) {
-        free(s->crc64nvme); /* of checksums of parts */
-        s->crc64nvme = NULL;
-    }
+    s->crc64nvme = crc != NULL ? mem_strdup(crc) : NULL;
     s->tagged = tags != NULL && strcmp(tags, "0") != 0;
     s3_about_take(r, &s->about);
     for (size_t i = 0; i < s->about.count; i++) {

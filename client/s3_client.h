@@ -276,6 +276,10 @@ int s3_client_delete_object(struct s3_client *c, const char *bucket,
 int s3_client_delete_version(struct s3_client *c, const char *bucket,
                              const char *key, const char *version,
                              struct err *err);
+/* Deletes an object if it has @etag, and else returns ERR_PRECONDITION. */
+int s3_client_delete_matching(struct s3_client *c, const char *bucket,
+                              const char *key, const char *etag,
+                              struct err *err);
 /* Deletes up to S3_CLIENT_DELETE_MAX keys. Calls @failed, unless it is NULL,
  * for each key that was not deleted, and counts these in *@failures. */
 int s3_client_delete_objects(struct s3_client *c, const char *bucket,

@@ -408,6 +408,20 @@ int s3_client_delete_version(struct s3_client *c, const char *bucket,
     return s3_call_plain(c, &k, err);
 }
 
+int s3_client_delete_matching(struct s3_client *c, const char *bucket,
+                              const char *key, const char *etag,
+                              struct err *err)
+{
+    struct s3_call k = {.method = "DELETE",
+                        .bucket = bucket,
+                        .key = key,
+                        .conditional = true,
+                        .expected.deleted = true};
+
+    s3_call_header(&k, "if-match", etag);
+    return s3_call_plain(c, &k, err);
+}
+
 static void xml_escaped(struct buf *b, const char *s)
 {
     for (; *s != '\0'; s++) {

@@ -829,6 +829,24 @@ def test_a_lost_data_folder(machines):
     m.until("godwit ls s3://three")
 
 
+def test_sync(machines):
+    ran.add("sync")
+    m = machines()
+    m.host.spawn(["bash", "-c", "exec godwit server --data data"],
+                 os.path.join(m.folder, "log"), m.env, m.folder)
+    ready(m, "--data data")
+    m.sh("godwit mb photos && mkdir album && echo 1 >album/a.jpg && echo 2 >album/b.tmp"
+         " && godwit cp album/a.jpg s3://photos/album/old.jpg")
+    assert "would delete s3://photos/album/old.jpg" in m.run("SYNC.md", "godwit sync --dry-run")
+    m.run("SYNC.md", "godwit sync --delete")
+    m.run("SYNC.md", "godwit sync s3://")
+    assert m.sh("ls copy") == "a.jpg\n"
+    m.run("SYNC.md", "godwit mv")
+    assert m.run("SYNC.md", "godwit du") == "2 B\t1 object\ts3://photos/archive\n"
+    m.run("SYNC.md", "godwit rb")
+    assert m.sh("godwit ls") == ""
+
+
 def test_nothing_is_left():
     if len(ran) < 10:
         pytest.skip("only some of the tests above ran")

@@ -1,0 +1,247 @@
+/* godwit rb: remove buckets. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/filter.h"
+#include "cli/objects.h"
+#include "cli/outcome.h"
+#include "cli/parallel.h"
+
+#define THREADS 16     /* each version takes a request of its own */
+#define LOCKS_SHOWN 10 /* enough to see why; the rest are counted */
+
+struct options {
+    struct cli_options common;
+    bool force, versions;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "Remove the bucket's objects first, without asking."),
+    CLI_ROW(struct options, "versions", BOOL, versions, NULL, 0, 0, NULL,
+            "With --force: permanently remove every version in a bucket that "
+            "has versioning."),
+    OUTCOME_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+struct bucket {
+    struct objects b;
+    const struct s3_versions *page;
+    _Atomic uint64_t kept;
+};
+
+static const char *header(const struct s3_info *info, const char *name)
+{
+    const char *value = http_response_header(&info->response, name);
+
+    return value != NULL ? value : "";
+}
+
+static void keep(struct bucket *k, const struct s3_version *v, struct err *why)
+{
+    if (k->kept++ < LOCKS_SHOWN) {
+        err_wrap(why, ERR_RETAINED, "s3://%s/%s, version %s", k->b.bucket,
+                 v->key, v->version);
+        outcome_failed(k->b.outcome, ERR_RETAINED, why);
+    }
+}
+
+/* If a version cannot be examined, the store still refuses to delete it. */
+static void check_lock(void *arg, size_t index)
+{
+    struct bucket *k = arg;
+    const struct s3_version *v = &k->page->items[index];
+    struct s3_info info;
+    struct err why = {{0}};
+    uint64_t until_ms = 0;
+    char until[40];
+
+    if (v->is_marker || s3_client_head_version(k->b.client, k->b.bucket, v->key,
+                                               v->version, &info, NULL) != 0) {
+        return;
+    }
+    text_parse_iso8601(header(&info, "x-amz-object-lock-retain-until-date"),
+                       &until_ms);
+    if (strcmp(header(&info, "x-amz-object-lock-legal-hold"), "ON") == 0) {
+        err_set(&why, ERR_RETAINED, "is under a legal hold");
+        keep(k, v, &why);
+    } else if (until_ms > clock_real_ms()) {
+        err_set(&why, ERR_RETAINED, "is under %s retention until %s UTC",
+                header(&info, "x-amz-object-lock-mode"),
+                cli_time(until_ms, until));
+        keep(k, v, &why);
+    }
+    s3_info_free(&info);
+}
+
+static int check_locks(void *arg, const struct s3_versions *v, struct err *err)
+{
+    struct bucket *k = arg;
+
+    (void)err;
+    k->page = v;
+    parallel_each(v->count, THREADS, check_lock, k);
+    return 0;
+}
+
+static void remove_version(void *arg, size_t index)
+{
+    struct bucket *k = arg;
+    const struct s3_version *v = &k->page->items[index];
+    struct err why = {{0}};
+
+    if (s3_client_delete_version(k->b.client, k->b.bucket, v->key, v->version,
+                                 &why) == 0) {
+        outcome_deleted(k->b.outcome, k->b.bucket, v->key, v->version);
+    } else {
+        keep(k, v, &why);
+    }
+}
+
+static int remove_versions(void *arg, const struct s3_versions *v,
+                           struct err *err)
+{
+    struct bucket *k = arg;
+
+    k->page = v;
+    parallel_each(v->count, THREADS, remove_version, k);
+    return k->kept == 0
+               ? 0
+               : err_set(err, ERR_DENIED,
+                         "stopped, because %llu versions could not be removed",
+                         (unsigned long long)k->kept);
+}
+
+/* Sets *@found if the bucket's document @sub contains @text. */
+static int has_setting(const struct objects *b, const char *sub,
+                       const char *text, bool *found, struct err *err)
+{
+    char *document = NULL;
+    int rc = s3_client_get_document(b->client, b->bucket, sub, &document, err);
+
+    *found = rc == 0 && strstr(document, text) != NULL;
+    free(document);
+    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+}
+
+/* Removes nothing unless the whole bucket can go, as far as that can be told.
+ */
+static int empty_bucket(const struct options *o, struct bucket *k,
+                        struct err *err)
+{
+    const struct filter all = {.count = 0};
+    bool versioned, locked = false;
+    int rc = has_setting(&k->b, "versioning", "<Status>", &versioned, err);
+
+    if (rc == 0 && versioned) {
+        rc = has_setting(&k->b, "object-lock", ">Enabled<", &locked, err);
+    }
+    if (rc == 0 && locked && o->force) {
+        rc = objects_each_version_page(&k->b, NULL, check_locks, k, err);
+    }
+    if (rc != 0) {
+        return o->force ? rc
+                        : err_set(err, ERR_BUCKET_NOT_EMPTY,
+                                  "the bucket is not empty");
+    }
+    if (k->kept > 0) {
+        return err_set(
+            err, ERR_RETAINED,
+            "nothing was removed, because Object Lock keeps %llu version%s",
+            (unsigned long long)k->kept, k->kept == 1 ? "" : "s");
+    }
+    if (versioned && !o->versions) {
+        return err_set(
+            err, ERR_BUCKET_NOT_EMPTY,
+            "the bucket is not empty: it keeps versions, which `godwit ls "
+            "--versions` lists; --force --versions removes them for good%s",
+            locked ? ", unless Object Lock keeps them" : "");
+    }
+    if (!o->force) {
+        return err_set(
+            err, ERR_BUCKET_NOT_EMPTY,
+            "the bucket is not empty; --force removes its objects too");
+    }
+    return versioned
+               ? objects_each_version_page(&k->b, NULL, remove_versions, k, err)
+               : objects_remove_below(&k->b, "", &all, err);
+}
+
+/* A site group refuses an empty bucket while deletions are being replicated. */
+static bool is_empty(const struct objects *b)
+{
+    struct s3_list_versions l = {.bucket = b->bucket};
+    struct s3_versions v = {0};
+    bool empty =
+        s3_client_list_versions(b->client, &l, &v, NULL) == 0 && v.count == 0;
+
+    s3_versions_free(&v);
+    return empty;
+}
+
+static int remove_bucket(const struct options *o, struct s3_client *c,
+                         const char *name, struct err *err)
+{
+    struct outcome outcome = {.command = &cli_rb, .json = o->common.json};
+    struct bucket k = {.b = {.client = c, .bucket = name, .outcome = &outcome}};
+    /* This also shows, before anything is lost, whether it is allowed. */
+    int rc = s3_client_delete_bucket(c, name, err);
+
+    if (rc == ERR_BUCKET_NOT_EMPTY && !is_empty(&k.b)) {
+        rc = empty_bucket(o, &k, err);
+        rc = rc != 0 ? rc : s3_client_delete_bucket(c, name, err);
+    }
+    if (rc == 0) {
+        outcome_deleted(&outcome, name, "", NULL);
+    }
+    return rc != 0 ? err_wrap(err, rc, "s3://%s", name) : 0;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    struct cli_target *targets = mem_calloc((size_t)rest, sizeof *targets);
+    struct s3_client *c = NULL;
+    int rc = 0;
+
+    if (o->versions && !o->force) {
+        rc = err_set(err, ERR_BAD_INPUT, "--versions: works only with --force");
+    }
+    for (int i = 0; rc == 0 && i < rest; i++) {
+        rc = cli_target(argv[i + 1], false, &targets[i], err);
+        if (rc == 0 &&
+            (targets[i].bucket[0] == '\0' || targets[i].key[0] != '\0')) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "%s: give s3://BUCKET without a key; godwit rm -r "
+                         "removes a prefix",
+                         argv[i + 1]);
+        }
+    }
+    rc = rc != 0 ? rc : cli_open(&o->common, &c, err);
+    for (int i = 0; i < rest; i++) {
+        rc = rc != 0 ? rc : remove_bucket(o, c, targets[i].bucket, err);
+        cli_target_free(&targets[i]);
+    }
+    s3_client_free(c);
+    free(targets);
+    return outcome_json_error(o->common.json, rc, err);
+}
+
+const struct cli_command cli_rb = {
+    "rb",
+    "[options] s3://BUCKET ...",
+    "remove buckets",
+    "Remove empty buckets, and stop at the first that cannot be removed. "
+    "--force "
+    "removes the objects too. If the bucket has versioning, that also needs "
+    "--versions. If Object Lock keeps a version, nothing is removed, and the "
+    "version is named with its retention or legal hold.",
+    table,
+    CLI_ACT(act, struct options, 1, 1000000),
+};

@@ -1,0 +1,54 @@
+/* filter.h: --exclude and --include, as in awscli.
+ *
+ * Everything is selected at first, and the last pattern that matches a name
+ * decides. A pattern is matched against the whole name below the folder or
+ * prefix. It may contain '*', which also matches '/', '?' and [a-z]. A pattern
+ * that ends in '/' matches everything in that folder.
+ *
+ * Threads: any, between filter_args and filter_free.
+ */
+#ifndef GODWIT_CLI_FILTER_H
+#define GODWIT_CLI_FILTER_H
+
+#include <locale.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "cli/cli.h"
+
+struct filter_rule {
+    char *pattern;
+    bool include;
+};
+
+struct filter {
+    struct config_list excludes, includes; /* as the options' table has them */
+    struct filter_rule *rules;             /* both, in the order given */
+    size_t count;
+    locale_t utf8; /* makes '?' match a character; may be 0 */
+};
+
+/* The rows for a struct filter that is the member @field of @type. */
+#define FILTER_ROWS(type, field)                                              \
+    CLI_ROW(type, "exclude", LIST, field.excludes, NULL, 0, 0, "PATTERN",     \
+            "Leave out the names that match, such as '*.tmp' or 'cache/*'."), \
+        CLI_ROW(type, "include", LIST, field.includes, NULL, 0, 0, "PATTERN", \
+                "Select names that an earlier --exclude left out. The last "  \
+                "pattern that matches a name decides.")
+
+/* Like cli_args, and also fills @f, which is a member of @options. If it
+ * returns true, the caller must call filter_free. */
+bool filter_args(const struct cli_command *c, void *options, struct filter *f,
+                 int argc, char **argv, int rest_min, int rest_max, int *rest,
+                 int *code);
+void filter_free(struct filter *f);
+
+/* Returns ERR_BAD_INPUT for a pattern that cannot mean what it seems to. A
+ * command that @deletes also refuses to begin with --include. */
+int filter_check(const struct filter *f, bool deletes, struct err *err);
+
+bool filter_selects(const struct filter *f, const char *name);
+/* Returns true if no name below @folder, which ends in '/', is selected. */
+bool filter_skips_folder(const struct filter *f, const char *folder);
+
+#endif

@@ -1,0 +1,54 @@
+/* objects.h: lists and removes many objects of a bucket.
+ *
+ * Threads: any; each function blocks its caller.
+ */
+#ifndef GODWIT_CLI_OBJECTS_H
+#define GODWIT_CLI_OBJECTS_H
+
+#include "client/s3_client.h"
+
+struct filter;
+struct outcome;
+struct seal_names;
+
+struct objects {
+    struct s3_client *client;
+    const char *bucket;
+    const char *where; /* an expression of godwit find, or NULL for all */
+    const struct seal_names *names; /* NULL: keys are not sealed */
+    struct outcome *outcome;        /* for the functions that remove */
+};
+
+/* Return @key as the store has it, and the reverse. The caller frees the
+ * result. objects_plain_key returns NULL if @key does not open. */
+int objects_stored_key(const struct seal_names *names, const char *key,
+                       char **out, struct err *err);
+char *objects_plain_key(const struct seal_names *names, const char *key);
+
+/* Call @fn for each page of the listing of @prefix, until it returns an error.
+ */
+int objects_each_page(const struct objects *b, const char *prefix,
+                      int (*fn)(void *arg, const struct s3_page *p,
+                                struct err *err),
+                      void *arg, struct err *err);
+int objects_each_version_page(const struct objects *b, const char *prefix,
+                              int (*fn)(void *arg, const struct s3_versions *v,
+                                        struct err *err),
+                              void *arg, struct err *err);
+
+/* Returns true for an empty object "folder/", as some tools make them. */
+bool objects_is_mark(const struct s3_object *o);
+
+/* These remove objects, except in a dry run, and tell the outcome of each. They
+ * return an error only if a whole request fails. */
+int objects_remove(const struct objects *b, const char *const *keys,
+                   size_t count, struct err *err);
+int objects_remove_below(const struct objects *b, const char *prefix,
+                         const struct filter *filter, struct err *err);
+
+/* Removes the object if it is still as @seen, and else returns
+ * ERR_PRECONDITION. */
+int objects_remove_unchanged(const struct objects *b,
+                             const struct s3_object *seen, struct err *err);
+
+#endif

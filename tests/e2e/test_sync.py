@@ -1,0 +1,384 @@
+"""Goal: sync, mv, rm, du and rb do what docs/SYNC.md says, and never lose the only copy.
+
+Method: the commands run against a real server. Where something must fail or change in
+the middle of a command, a proxy calls the test before it passes a request on.
+"""
+import datetime
+import http.client
+import http.server
+import json
+import os
+import pathlib
+import threading
+
+import pytest
+
+from util import MIB, blob
+
+
+class Forward(http.server.BaseHTTPRequestHandler):
+    def log_message(self, *args):
+        pass
+
+    def serve(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.server.refuses(self.command, self.path):
+            self.send_error(403)
+            return
+        store = http.client.HTTPConnection(self.server.store)
+        store.request(self.command, self.path, body, dict(self.headers))
+        answer = store.getresponse()
+        self.send_response_only(answer.status)
+        for name, value in answer.getheaders():
+            if name.lower() not in ("connection", "transfer-encoding"):
+                self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(answer.read())
+        store.close()
+
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
+
+
+@pytest.fixture
+def proxy(server):
+    """proxy(refuses) returns a second address of the server. It answers 403 if
+    refuses(method, target) is true."""
+    made = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Forward)
+    made.store = server.endpoint.removeprefix("http://")
+    threading.Thread(target=made.serve_forever, args=(0.01,), daemon=True).start()
+
+    def address(refuses=lambda method, target: False):
+        made.refuses = refuses
+        return f"http://127.0.0.1:{made.server_port}"
+    yield address
+    made.shutdown()
+    made.server_close()
+
+
+class Site:
+    """A bucket and a folder."""
+
+    def __init__(self, server, bucket, tmp):
+        self.server, self.bucket, self.raw = server, bucket, server.raw()
+        self.url, self.tmp = f"s3://{bucket}", pathlib.Path(tmp)
+        self.dir = self.tmp / "dir"
+        self.dir.mkdir()
+
+    def write(self, *names, text=None):
+        for name in names:
+            (self.dir / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.dir / name).write_text(text or name)
+
+    def put(self, *keys, text=None):
+        for key in keys:
+            assert self.raw.put(self.bucket, key, (text or key).encode()).status == 200
+
+    def keys(self):
+        return sorted(self.raw.list_keys(self.bucket))
+
+    def read(self, key):
+        return self.raw.get(self.bucket, key).body
+
+    def files(self):
+        return sorted(str(p.relative_to(self.dir)) for p in self.dir.rglob("*") if p.is_file())
+
+    def lines(self, *words):
+        done = self.server.cli(*map(str, words), "--json")
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def run(self, *words):
+        """Returns each action, with its target's name below the bucket or the folder."""
+        return sorted(
+            f"{line['action']} "
+            + line["target"].removeprefix(f"{self.url}/").removeprefix(f"{self.dir}/")
+            for line in self.lines(*words) if line["action"] != "summary")
+
+    def fails(self, code, message, *words):
+        done = self.server.cli(*map(str, words), check=False)
+        assert done.returncode == code and message in done.stderr.decode(), done.stderr
+        return done.stderr.decode()
+
+
+@pytest.fixture
+def t(server, bucket, tmp):
+    return Site(server, bucket, tmp)
+
+
+# ---- what is copied ----
+
+def test_sync_up_copies_only_what_changed(t):
+    t.write("a", "d/b", "d/ä +&")
+    assert t.run("sync", t.dir, f"{t.url}/p") == ["copy p/a", "copy p/d/b", "copy p/d/ä +&"]
+    assert t.lines("sync", t.dir, f"{t.url}/p/") == [
+        {"action": "summary", "copied": 0, "deleted": 0, "unchanged": 3, "failed": 0}]
+    t.write("a", text="A")  # the same size, and an older time
+    os.utime(t.dir / "a", (1, 1))
+    os.utime(t.dir / "d/b")
+    assert t.run("sync", "--size-only", t.dir, f"{t.url}/p") == []
+    assert t.run("sync", t.dir, f"{t.url}/p") == ["copy p/a"]
+    assert t.read("p/a") == b"A"
+
+
+def test_sync_down_notices_a_change_on_either_side(t):
+    t.put("a", "b", "d/c")
+    t.raw.put(t.bucket, "mark/", b"")
+    assert t.run("sync", t.url, t.dir) == ["copy a", "copy b", "copy d/c"]
+    assert t.run("sync", t.url, t.dir) == t.run("sync", "--delete", t.dir, t.url) == []
+    t.put("a", text="A")
+    t.write("b", text="B")
+    assert t.run("sync", t.url, t.dir) == ["copy a", "copy b"]
+    assert (t.dir / "a").read_text() + (t.dir / "b").read_text() == "Ab"
+    stamp = (t.dir / "b").stat().st_mtime_ns
+    t.write("b", text="X")
+    os.utime(t.dir / "b", ns=(stamp, stamp))
+    assert t.run("sync", t.url, t.dir) == []
+    assert t.run("sync", "--checksum", t.url, t.dir) == ["copy b"]
+
+
+def test_sync_between_stores_compares_objects_of_other_parts(t, make_server):
+    other = make_server(env=dict(zip(("GODWIT_ACCESS_KEY_ID", "GODWIT_SECRET_ACCESS_KEY"),
+                                     t.server.credentials)))
+    t.server.cli("mb", t.url, "--endpoint", other.endpoint)
+    (t.dir / "large").write_bytes(blob(6 * MIB))
+    t.write("small")
+    up = ("sync", "--multipart-min", "5MiB", "--part-size", "5MiB", t.dir, t.url)
+    across = ("sync", "--delete", "--to-endpoint", other.endpoint, t.url, t.url)
+    assert t.run(*up) == t.run(*across) == ["copy large", "copy small"]
+    assert t.run(*up, "--checksum") == t.run(*across) == []
+    (t.dir / "large").write_bytes(blob(6 * MIB, seed=1))
+    (t.dir / "small").unlink()
+    assert t.run(*up, "--delete") == t.run(*across) == ["copy large", "delete small"]
+    assert t.run("mv", "-r", "--to-endpoint", other.endpoint, t.url, t.url) == ["move large"]
+    assert t.keys() == []
+
+
+def test_sync_opens_sealed_objects_and_names(t):
+    key = t.tmp / "key"
+    recipient = t.server.cli("identity", "create", "--output", str(key)).stdout.decode().strip()
+
+    def seal(name, text):
+        (t.tmp / "plain").write_text(text)
+        (t.dir / name).unlink(missing_ok=True)
+        t.server.cli("seal", str(t.tmp / "plain"), "-r", recipient, "--output", str(t.dir / name))
+
+    seal("a", "one")
+    seal("b", "two")
+    out = t.tmp / "out"
+    up = ("sync", "--delete", "--names", key, t.dir, f"{t.url}/p")
+    down = ("sync", "--delete", "--names", key, "--identity", key, f"{t.url}/p", out)
+    assert t.run(*up) == ["copy p/a", "copy p/b"] and "p/a" not in t.keys()
+    assert t.run(*down) == [f"copy {out}/a", f"copy {out}/b"]
+    assert t.run(*up) == t.run(*down) == []
+    assert t.lines("du", "--names", key, f"{t.url}/p")[0]["objects"] == 2
+    seal("a", "ONE")
+    (t.dir / "b").unlink()
+    assert t.run(*up, "--exclude", "b") == ["copy p/a"]
+    assert t.run(*up) == ["delete p/b"]
+    assert t.run(*down) == [f"copy {out}/a", f"delete {out}/b"]
+    assert (out / "a").read_text() == "ONE"
+    foreign = t.keys()[0].split("/")[0] + "/foreign"
+    t.put(foreign)
+    assert t.run(*up) == [] and foreign in t.keys()
+    t.fails(1, "not sealed by this identity", *down)
+
+
+def test_a_large_file_that_changes_is_not_published(t, proxy):
+    (t.dir / "f").write_bytes(blob(6 * MIB))
+    through = proxy(lambda method, target: "partNumber=2" in target and os.utime(t.dir / "f", (1, 1)))
+    t.fails(1, "changed during the upload", "sync", "--endpoint", through,
+            "--multipart-min", "5MiB", "--part-size", "5MiB", t.dir, t.url)
+    assert t.keys() == []
+
+
+# ---- filters and dry runs ----
+
+@pytest.mark.parametrize("filters,selected", [
+    (["--exclude", "*.tmp"], ["a.jpg", "d/c.jpg", "é"]),
+    (["--exclude", "*", "--include=*.jpg"], ["a.jpg", "d/c.jpg"]),
+    (["--exclude", "*", "--include", "*.jpg", "--exclude", "d/"], ["a.jpg"]),
+    (["--exclude", "d/*", "--include", "d/e/*", "--exclude", "?", "--exclude", "[a-b].*"],
+     ["d/e/f.tmp"]),
+])
+def test_the_last_pattern_decides_and_a_dry_run_changes_nothing(t, filters, selected):
+    names = ["a.jpg", "b.tmp", "d/c.jpg", "d/e/f.tmp", "é"]
+    t.write(*names)
+    t.put(*(f"p/{name}" for name in names))
+    for command, action in ((["cp", "-r"], "copy"), (["mv", "-r"], "move"), (["sync"], "copy")):
+        for source, target, shown in ((t.dir, f"{t.url}/q", "q"), (f"{t.url}/p", t.dir / "q", "q"),
+                                      (f"{t.url}/p", f"{t.url}/q", "q")):
+            assert t.run(*command, "--dry-run", *filters, source, target) == [
+                f"{action} {shown}/{name}" for name in selected]
+    removed = [f"delete p/{name}" for name in selected]
+    assert t.run("rm", "-r", "--dry-run", *filters, f"{t.url}/p") == removed
+    assert t.files() == names and len(t.keys()) == 5 and not (t.dir / "q").exists()
+    assert t.run("rm", "-r", *filters, f"{t.url}/p") == removed
+    assert t.keys() == [f"p/{name}" for name in names if name not in selected]
+
+
+def test_single_names_in_text_and_json(t):
+    t.write("a")
+    t.put("k")
+    assert t.server.cli("cp", "--dry-run", str(t.dir / "a"), t.url).stdout.decode() == \
+        f"would copy {t.dir}/a to {t.url}/a\n"
+    assert t.lines("rm", "--dryrun", f"{t.url}/k") == [
+        {"action": "delete", "dry_run": True, "target": f"{t.url}/k"}]
+    assert t.run("rm", "-r", "--bucket", "--dry-run", t.url) == ["delete k", f"delete {t.url}"]
+    assert t.run("rm", "--exclude", "k", f"{t.url}/k") == []
+    assert t.run("cp", "--exclude", "a", t.dir / "a", t.url) == [] and t.keys() == ["k"]
+    assert t.lines("cp", f"{t.url}/k", t.dir) == [
+        {"action": "copy", "source": f"{t.url}/k", "target": f"{t.dir}/k", "bytes": 1}]
+    for words in (["cp", "--dry-run", f"{t.url}/none", str(t.dir)], ["rb", t.url],
+                  ["du", "s3://no-such-bucket"]):
+        done = t.server.cli(*words, "--json", check=False)
+        assert done.returncode == 1 and json.loads(done.stdout)["action"] == "error"
+
+
+def test_what_cannot_be_meant_is_refused(t):
+    t.put("k")
+    for message, *words in (
+            ("put --exclude '*' before it", "rm", "-r", "--include", "*.tmp", t.url),
+            ("give a name below", "sync", "--delete", "--exclude", "./k", t.dir, t.url),
+            ("cannot be combined", "rm", "-r", "--bucket", "--exclude", "k", t.url),
+            ("TARGET is empty", "sync", "--dry-run", "--delete", t.url, ""),
+            ("neither", "sync", t.dir, t.tmp),
+            ("standard output", "mv", f"{t.url}/k", "-"),
+            ("standard output", "cp", "--json", f"{t.url}/k", "-"),
+            ("without a key", "rb", "--force", f"{t.url}/k")):
+        t.fails(2, message, *words)
+    assert t.keys() == ["k"]
+
+
+# ---- sync --delete ----
+
+def test_delete_spares_what_is_excluded_linked_or_beside(t):
+    t.write("a")
+    (t.dir / "linked").symlink_to(t.tmp)
+    t.put("p/old", "p/keep.tmp", "p/linked/x", "p2/other", "p")
+    up = ("sync", "--delete", "--exclude", "*.tmp", t.dir, f"{t.url}/p")
+    assert t.run(*up, "--dry-run") == t.run(*up) == ["copy p/a", "delete p/old"]
+    assert t.keys() == ["p", "p/a", "p/keep.tmp", "p/linked/x", "p2/other"]
+    t.write("gone/deep/x", "mine.tmp")
+    down = ("sync", "--delete", "--exclude", "*.tmp", f"{t.url}/p2", t.dir)
+    assert t.run(*down, "--dry-run") == t.run(*down) == [
+        "copy other", "delete a", "delete gone/deep/x"]
+    assert sorted(os.listdir(t.dir)) == ["linked", "mine.tmp", "other"]
+
+
+def test_delete_needs_a_whole_folder(t):
+    t.put("only")
+    t.fails(1, "No such file", "sync", "--delete", t.tmp / "typo", t.url)
+    t.fails(1, "--allow-empty", "sync", "--delete", t.dir, t.url)
+    t.write("a")
+    t.fails(1, "Not a directory", "sync", "--delete", t.dir / "a", t.url)
+    (t.dir / "broken").symlink_to("nowhere")
+    t.fails(1, "nothing was deleted", "sync", "--delete", t.dir, t.url)
+    (t.dir / "broken").unlink()
+    (t.dir / ("d/" * 260)).mkdir(parents=True)  # not even root can list it whole
+    t.fails(1, "nothing was deleted", "sync", "--delete", t.dir, t.url)
+    assert t.keys() == ["a", "only"]
+    assert t.run("sync", "--delete", "--exclude", "d/*", t.dir, t.url) == ["delete only"]
+    (t.tmp / "empty").mkdir()
+    assert t.run("sync", "--delete", "--allow-empty", t.tmp / "empty", t.url) == ["delete a"]
+
+
+def test_delete_needs_every_page_and_every_copy(t, proxy):
+    t.write(*(f"{i:04}" for i in range(1001)))
+    t.run("sync", "--parallel", "32", t.dir, t.url)
+    t.fails(1, "nothing there", "sync", "--delete", f"{t.url}/typo", t.dir)
+    t.fails(1, "NoSuchBucket", "sync", "--delete", "s3://no-such-bucket", t.dir)
+    t.fails(1, "403", "sync", "--delete", t.url, t.dir, "--endpoint",
+            proxy(lambda method, target: "continuation-token" in target))
+    assert len(t.files()) == 1001
+    new = t.tmp / "new"
+    new.mkdir()
+    (new / "f").write_text("f")
+    t.fails(1, "nothing was deleted", "sync", "--delete", new, t.url, "--endpoint",
+            proxy(lambda method, target: method == "PUT"))
+    assert t.lines("du", t.url) == [{"target": t.url, "objects": 1001, "bytes": 4004}]
+    assert len(t.run("sync", "--delete", new, t.url)) == 1002 and t.keys() == ["f"]
+
+
+@pytest.mark.parametrize("command", [["sync", "--delete"], ["mv", "-r"], ["cp", "-r"]])
+def test_nothing_is_written_or_deleted_outside_the_folder(t, s3, command):
+    outside = t.tmp / "outside"
+    outside.mkdir()
+    (outside / "mine").write_text("mine")
+    (t.dir / "link").symlink_to(outside)
+    (t.dir / "file").symlink_to(outside / "mine")
+    for key in ("../outside/up", "link/new", "link/mine", "file", "a/b", "a//b"):
+        s3.put_object(Bucket=t.bucket, Key=key, Body=key.encode())
+    told = t.fails(1, "is a link", *command, t.url, t.dir)
+    assert "would lead outside" in told and "a//b: not copied" in told
+    assert {p.name: p.read_text() for p in outside.iterdir()} == {"mine": "mine"}
+    assert (t.dir / "a/b").read_text() == "a/b" and (t.dir / "file").read_text() == "file"
+    assert {"../outside/up", "link/new", "link/mine", "a//b"} <= set(t.keys())
+
+
+# ---- mv ----
+
+def test_mv_in_every_direction(t):
+    t.write("a", "d/e/b")
+    (t.dir / "link").symlink_to("a")
+    assert t.run("mv", "-r", t.dir, f"{t.url}/p") == ["move p/a", "move p/d/e/b", "move p/link"]
+    assert os.listdir(t.dir) == [] and t.read("p/link") == b"a"
+    assert t.run("mv", f"{t.url}/p/a", f"{t.url}/p/c") == ["move p/c"]
+    assert t.run("mv", "-r", "--where", "size > 1", f"{t.url}/p", f"{t.url}/p2") == ["move p2/d/e/b"]
+    t.write("c")
+    assert t.run("mv", "-r", "--no-clobber", f"{t.url}/p", t.dir) == ["move link"]
+    assert t.keys() == ["p/c", "p2/d/e/b"] and (t.dir / "c").read_text() == "c"
+
+
+def test_mv_keeps_a_source_that_failed_or_changed(t, proxy):
+    t.write("f", "newer")
+    t.fails(1, "403", "mv", t.dir / "f", t.url, "--endpoint", proxy(lambda *_: True))
+    t.fails(1, "copied, but not removed", "mv", t.dir / "f", t.url, "--endpoint",
+            proxy(lambda *_: os.replace(t.dir / "newer", t.dir / "f")))
+    assert (t.dir / "f").read_text() == "newer"
+    for target in t.dir, f"{t.url}/g":
+        t.put("f")
+        t.fails(1, "has changed meanwhile", "mv", f"{t.url}/f", target, "--endpoint",
+                proxy(lambda method, _: method == "DELETE" and t.put("f", text="F")))
+        assert t.read("f") == b"F"
+
+
+@pytest.mark.parametrize("second_address", [False, True])
+def test_overlaps_are_refused(t, proxy, second_address):
+    t.put("p/a", "p/q/a")
+    more = ["--to-endpoint", proxy()] if second_address else []
+    for message, command, source, target in (
+            ("are the same", ["mv"], "p/a", "p/a"), ("are the same", ["mv"], "p/a", "p/"),
+            ("are the same", ["mv", "-r"], "p", "p/"), ("overlap", ["mv", "-r"], "p", "p/q"),
+            ("overlap", ["mv", "-r"], "p/q", ""), ("overlap", ["sync", "--delete"], "p/q", "p")):
+        t.fails(2, message, *command, *more, f"{t.url}/{source}", f"{t.url}/{target}")
+    assert t.keys() == ["p/a", "p/q/a"]
+
+
+# ---- du and rb ----
+
+def test_du_and_rb(t):
+    t.put("log", "log/1", "logo")
+    assert t.server.cli("du", f"{t.url}/log").stdout.decode() == f"8\t2 objects\t{t.url}/log\n"
+    assert {"target": t.url, "objects": 3, "bytes": 12} in t.lines("du")
+    t.fails(1, "not empty; --force", "rb", t.url)
+    assert t.run("rb", "--force", t.url) == [
+        "delete log", "delete log/1", "delete logo", f"delete {t.url}"]
+    t.fails(1, "NoSuchBucket", "rb", t.url)
+
+
+def test_rb_says_what_versions_and_locks_keep(server, s3, tmp):
+    t = Site(server, "rb-locked", tmp)
+    s3.create_bucket(Bucket=t.bucket, ObjectLockEnabledForBucket=True)
+    t.put("a", "a", "held")
+    s3.delete_object(Bucket=t.bucket, Key="a")
+    s3.put_object_legal_hold(Bucket=t.bucket, Key="held", LegalHold={"Status": "ON"})
+    kept = s3.put_object(Bucket=t.bucket, Key="kept", ObjectLockMode="GOVERNANCE",
+                         ObjectLockRetainUntilDate=datetime.datetime.now(datetime.timezone.utc)
+                         + datetime.timedelta(days=2))["VersionId"]
+    told = t.fails(1, "Object Lock keeps 2 versions", "rb", "--force", "--versions", t.url)
+    assert "legal hold" in told and f"kept, version {kept}: is under GOVERNANCE retention" in told
+    s3.put_object_legal_hold(Bucket=t.bucket, Key="held", LegalHold={"Status": "OFF"})
+    s3.delete_object(Bucket=t.bucket, Key="kept", VersionId=kept, BypassGovernanceRetention=True)
+    t.fails(1, "it keeps versions", "rb", "--force", t.url)
+    assert t.keys() == ["held"] and t.lines("du", "--versions", t.url)[0]["objects"] == 3
+    assert len(t.run("rb", "--force", "--versions", t.url)) == 5
+    t.fails(1, "NoSuchBucket", "du", t.url)
