@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/log_tally.h"
 #include "base/text.h"
 
 /* A longer line is cut: a pipe takes this much whole in one write (pipe(7)),
@@ -102,6 +103,7 @@ static void begin(struct buf *b, enum log_level level, const char *msg)
 {
     char time[TEXT_TIME_MAX];
 
+    log_tally_add(level_names[level], msg);
     add_pair(b, "time", text_iso8601(clock_real_ms(), time));
     add_pair(b, "level", level_names[level]);
     add_pair(b, "msg", msg);

@@ -25,8 +25,9 @@ void log_set_level(enum log_level level); /* LOG_INFO at start */
 bool log_level_parse(const char *name, enum log_level *out);
 bool log_enabled(enum log_level level);
 
-/* Logs @msg with extra fields. The arguments after @msg are pairs of strings, a
- * key and its value, and end with NULL. */
+/* Logs @msg with extra fields. Every @msg must be a constant (log_tally.h). The
+ * arguments after @msg are pairs of strings, a key and its value, and end with
+ * NULL. */
 void log_line(enum log_level level, const char *msg, ...)
     __attribute__((sentinel));
 

@@ -64,6 +64,7 @@ int cli_server_options(int argc, char **argv, struct server_options *o,
 #define CLI_COMMANDS(X)                                                       \
     X(server) X(status) X(mb) X(ls) X(find) X(cp) X(cat) X(rm) X(stat)        \
     X(sync) X(mv) X(du) X(rb) X(share) X(explain) X(readings)                 \
+    X(trace) X(support)                                                       \
     X(account) X(user) X(access) X(key) X(group) X(kms)                       \
     X(event) X(erase) X(receipt) X(audit) X(edge) X(token) X(node) X(drive)   \
     X(catalogue) X(bucket) X(clock) X(cluster) X(job) X(identity) X(seal)     \

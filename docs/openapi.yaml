@@ -104,6 +104,37 @@ paths:
           description: Of the first 64 chunks
           content: {application/json: {schema: {$ref: "#/components/schemas/Explain"}}}
         "404": {$ref: "#/components/responses/Error"}
+  /-/trace:
+    get:
+      operationId: AdminTrace
+      tags: [cluster]
+      summary: The requests that have ended on any server since this watcher last asked
+      description: |
+        The first call begins a watch on every server. Repeat it with the same parameters, at
+        any server, several times a second. A watch ends five seconds after its last call.
+        It needs no leader.
+      parameters:
+        - {name: watcher, in: query, required: true, description: "16 random hex digits", schema: {type: string}}
+        - {name: bucket, in: query, schema: {type: string}}
+        - {name: user, in: query, schema: {type: string}}
+        - {name: status, in: query, description: "Statuses or their classes, such as 403,5xx", schema: {type: string}}
+        - {name: least_ms, in: query, description: "The shortest duration", schema: {type: integer}}
+        - {name: all, in: query, description: "Also the routes that need no signature", schema: {type: boolean}}
+      responses:
+        "200":
+          description: Each server's requests, or why they are missing
+          content: {application/json: {schema: {$ref: "#/components/schemas/Trace"}}}
+        "400": {$ref: "#/components/responses/Error"}
+  /-/support:
+    get:
+      operationId: AdminSupport
+      tags: [cluster]
+      summary: Every server's state for a bug report, without secrets or the names of objects
+      description: It needs no leader. A text that could hold either reads "(withheld)".
+      responses:
+        "200":
+          description: Each server's report, or why it is missing
+          content: {application/json: {schema: {$ref: "#/components/schemas/Support"}}}
   /-/lost:
     get:
       operationId: AdminLost
@@ -2091,6 +2122,42 @@ components:
         age_ms: {type: integer, description: The copy has all changes that are older. Only the leader reports it}
         trouble: {type: string, description: Why the last upload failed}
         state: {type: string, enum: [starting, following, elsewhere], description: elsewhere means that this server is not the leader}
+    Trace:
+      type: object
+      required: [servers]
+      properties:
+        servers:
+          type: array
+          items:
+            type: object
+            required: [id, name]
+            oneOf: [{required: [error]}, {required: [queue, matched, requests]}]
+            properties:
+              id: {type: integer, description: "0 for a standalone server"}
+              name: {type: string}
+              error: {type: string}
+              queue: {type: string, description: "If it changes, the watch has begun anew, and requests were missed"}
+              matched: {type: integer, description: "Requests since the watch began; those that you have not received are lost"}
+              requests:
+                type: array
+                items:
+                  type: object
+                  required: [time_ms, server, request, method, operation, bucket, key, user, address, status, error, duration_us, received_bytes, sent_bytes]
+    Support:
+      type: object
+      required: [servers]
+      properties:
+        servers:
+          type: array
+          items:
+            type: object
+            required: [id, name]
+            oneOf: [{required: [error]}, {required: [report]}]
+            properties:
+              id: {type: integer, description: "0 for a standalone server"}
+              name: {type: string}
+              error: {type: string}
+              report: {type: object, required: [system, settings, status, health, log, metrics]}
     Lost:
       type: object
       required: [lost, looked, next]

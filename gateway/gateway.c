@@ -7,8 +7,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/topics.h"
 #include "crypto/sigv4.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/trace.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/serve/http.h"
 #include "gateway/signin/signin.h"
@@ -82,6 +84,8 @@ static int start_http(struct gateway *g, struct err *err)
     g->keys = sigv4_keys_new();
     g->signin = signin_new(g->store);
     admin_register_metrics(g->store);
+    admin_serve_support(g->store);
+    trace_open(g);
     rc = http_start(g, &g->http, err);
     if (rc != 0) {
         return rc;
@@ -102,6 +106,7 @@ static void close_tls(struct gateway *g)
 
 static void gateway_free(struct gateway *g)
 {
+    trace_close(g);
     sigv4_keys_free(g->keys);
     free(g->endpoint);
     free(g->admin_endpoint);
@@ -171,6 +176,7 @@ void gateway_stop(struct gateway *g)
 
     gateway_leave(g);
     control_remove(g);
+    topics_close(g->store->cluster);
     http_stop(g->http, STOP_GRACE_MS);
     stop_limit_set(limit, STOP_MS);
     store_leave(g->store);

@@ -19,6 +19,7 @@ struct signin;
 struct sigv4_keys;
 struct tls_auto;
 struct tls_files;
+struct watches;
 
 struct gateway {
     struct store *store;
@@ -29,6 +30,7 @@ struct gateway {
     struct signin *signin;
     struct job *control; /* keeps DATA/control */
     struct http *http;
+    struct watches *watches;
     struct tls_auto *tls;        /* NULL: not --tls auto */
     struct tls_files *tls_files; /* NULL: no --tls-cert */
     atomic_uint streams;         /* replies from drives: sets window sizes */

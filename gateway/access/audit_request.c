@@ -59,11 +59,12 @@ static bool is_wanted(const struct request *r, const char *bucket,
 }
 
 /* What no decision is made on: health, metrics, and the pages of the log
- * itself behind the first, of which each would make the next. */
+ * itself behind the first, of which each would make the next. A trace makes its
+ * own entry when it begins. */
 static bool is_silent(const struct request *r)
 {
     return r->op == S3_OP_NONE || r->op == S3_OP_Preflight ||
-           s3_op_has(r->op, ROUTE_PUBLIC) ||
+           s3_op_has(r->op, ROUTE_PUBLIC) || r->op == S3_OP_AdminTrace ||
            (r->op == S3_OP_AdminAudit && request_param(r, "after") != NULL);
 }
 
@@ -109,7 +110,7 @@ static void set_who(const struct request *r, struct audit_entry *e,
     e->time_ms = r->time_ms;
 }
 
-static bool is_stranger(const struct request *r)
+bool audit_is_stranger(const struct request *r)
 {
     return r->user == NULL || r->rule == AUDIT_BY_SIGNATURE;
 }
@@ -158,7 +159,7 @@ void audit_reply(struct request *r)
     if (e.denied && !(r->key != NULL && audit_hashes_keys(a))) {
         audit_set_text(&e, AUDIT_TEXT_DETAIL, r->err.text);
     }
-    audit_add(a, &e, e.denied && is_stranger(r));
+    audit_add(a, &e, e.denied && audit_is_stranger(r));
 }
 
 void audit_key(struct request *r, const char *operation, const char *bucket,
@@ -178,7 +179,7 @@ void audit_key(struct request *r, const char *operation, const char *bucket,
     audit_set_text(&e, AUDIT_TEXT_OPERATION, operation);
     set_who(r, &e, begin);
     set_key(r, &e, bucket, key, hashed);
-    audit_add(r->store->audit, &e, denied && is_stranger(r));
+    audit_add(r->store->audit, &e, denied && audit_is_stranger(r));
 }
 
 int audit_set(struct request *r, const struct audit_settings *set,

@@ -25,4 +25,7 @@ void audit_key(struct request *r, const char *operation, const char *bucket,
 int audit_set(struct request *r, const struct audit_settings *set,
               struct err *err);
 
+/* Returns true if no valid signature says who has sent @r. */
+bool audit_is_stranger(const struct request *r);
+
 #endif

@@ -65,14 +65,19 @@ void admin_ready(struct request *r)
     request_done(r);
 }
 
+void admin_metrics_text(struct store *store, struct buf *out)
+{
+    metrics_print(out);
+    alarms_print_metrics(out);
+    admin_usage_metrics(store, out);
+    fleet_metrics(store, out);
+}
+
 void admin_metrics(struct request *r)
 {
     reply(r, 200);
     reply_header(r, "Content-Type", "text/plain; version=0.0.4");
-    metrics_print(&r->reply_body);
-    alarms_print_metrics(&r->reply_body);
-    admin_usage_metrics(r->store, &r->reply_body);
-    fleet_metrics(r->store, &r->reply_body);
+    admin_metrics_text(r->store, &r->reply_body);
 }
 
 /* ---- status ---- */

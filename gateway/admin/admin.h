@@ -23,6 +23,7 @@ struct meta_registry;
 struct request;
 struct store;
 struct survey;
+struct topic_answer;
 
 /* ---- admin_dispatch.c ---- */
 
@@ -41,6 +42,10 @@ int admin_identity_error(struct request *r, int rc, const struct err *err);
 int admin_propose(struct request *r, const char *what);
 /* Writes the member "warning", unless @text is empty. */
 void admin_warn(struct request *r, const char *text);
+
+/* Opens an object with the "id" and "name" of the server that was asked. If it
+ * gave no answer, it adds the "error" and returns false. */
+bool admin_begin_server(struct json_writer *w, const struct topic_answer *a);
 
 /* Replies with r->reply_body, which is not JSON, and returns 0. */
 int admin_reply_raw(struct request *r, const char *content_type);
@@ -69,6 +74,8 @@ bool admin_may_manage_sites(struct request *r);
 
 /* Writes the members of /-/status. Each admin_*_json below writes a part. */
 void admin_status_json(struct store *store, struct json_writer *w);
+/* Appends the text of /-/metrics. */
+void admin_metrics_text(struct store *store, struct buf *out);
 /* Why S3 is not served here, as load balancers, people and monitors are told;
  * NULL: it is. */
 const char *admin_unready(struct store *store);
@@ -76,6 +83,16 @@ const char *admin_unready(struct store *store);
 void admin_survey(struct store *store, struct survey *out);
 /* Of users and groups: admin_users.c. */
 bool admin_is_user_name(const char *s);
+
+/* ---- admin_health.c ---- */
+
+/* Writes the members of /-/health. Returns false if a check fails. */
+bool admin_health_json(struct store *store, bool detail, struct json_writer *w);
+
+/* ---- admin_support.c ---- */
+
+/* Lets other servers ask for this one's report. Call it before store_begin. */
+void admin_serve_support(struct store *store);
 
 /* ---- admin_metrics.c ---- */
 

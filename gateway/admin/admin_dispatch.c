@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
+#include "cluster/topics.h"
 #include "gateway/access/identities.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
@@ -182,6 +183,17 @@ void admin_warn(struct request *r, const char *text)
     if (text[0] != '\0') {
         json_write_text(r->json, "warning", text);
     }
+}
+
+bool admin_begin_server(struct json_writer *w, const struct topic_answer *a)
+{
+    json_write_object(w, NULL);
+    json_write_u64(w, "id", a->server);
+    json_write_text(w, "name", a->name);
+    if (a->status != 0) {
+        json_write_text(w, "error", a->why.text);
+    }
+    return a->status == 0;
 }
 
 int admin_reply_raw(struct request *r, const char *content_type)

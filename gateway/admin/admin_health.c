@@ -80,20 +80,28 @@ static void put_checks(struct json_writer *w, const struct health_check *checks)
     json_write_end(w);
 }
 
-void admin_health(struct request *r)
+bool admin_health_json(struct store *store, bool detail, struct json_writer *w)
 {
-    struct json_writer w = json_write_start(&r->reply_body);
     struct health_check checks[HEALTH_CHECKS];
     struct health_facts facts;
     struct meta_stats meta;
     enum health_state worst;
 
-    gather(r->store, &meta, &facts);
+    gather(store, &meta, &facts);
     worst = health_judge(&facts, checks);
     alarms_free(&facts.alarms);
-    json_write_text(&w, "state", health_state_name(worst));
-    if (request_param(r, "detail") != NULL) {
-        put_checks(&w, checks);
+    json_write_text(w, "state", health_state_name(worst));
+    if (detail) {
+        put_checks(w, checks);
     }
-    reply_json_finish(r, worst == HEALTH_FAILING ? 503 : 200, &w);
+    return worst != HEALTH_FAILING;
+}
+
+void admin_health(struct request *r)
+{
+    struct json_writer w = json_write_start(&r->reply_body);
+    bool detail = request_param(r, "detail") != NULL;
+
+    reply_json_finish(r, admin_health_json(r->store, detail, &w) ? 200 : 503,
+                      &w);
 }

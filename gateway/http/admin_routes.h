@@ -31,6 +31,8 @@ enum route_flag {
 /* The admin API. gateway/admin/admin.h describes its handlers. */
 #define ADMIN_ROUTES(X)                                                        \
     X(GET, "/-/status", Status, admin_status, ROUTE_EARLY)                     \
+    X(GET, "/-/trace", AdminTrace, admin_trace, ROUTE_EARLY)                   \
+    X(GET, "/-/support", AdminSupport, admin_support, ROUTE_EARLY)             \
     X(GET, "/-/explain", AdminExplain, admin_explain, 0)                       \
     X(GET, "/-/access/who", AdminAccessWho, admin_access_who, 0)               \
     X(GET, "/-/access/can", AdminAccessCan, admin_access_can, 0)               \

@@ -25,6 +25,8 @@
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
+#include "gateway/admin/trace.h"
+#include "gateway/admin/watches.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
@@ -750,7 +752,6 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
 
     (void)cls;
     (void)c;
-    (void)code;
     if (r == NULL) {
         return;
     }
@@ -776,6 +777,9 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
         if (r->answer_us == 0) { /* done, though nobody waited for it */
             audit_reply(r);
         }
+    }
+    if (watches_any(r->gateway->watches)) {
+        trace_request(r, code == MHD_REQUEST_TERMINATED_COMPLETED_OK);
     }
     end_request(r);
 }

@@ -392,6 +392,15 @@ def test_operate_day_by_day(machines):
     op("godwit audit verify FILE", {"FILE": exported, "HEX": key[::-1]}, ok=False)
     eventually(lambda: os.path.getsize(follow.log) > 0, what="entries that are followed")
     follow.kill9()
+    # Traces and bug reports.
+    traces = [m.daemon(OPERATING, start) for start in ("godwit trace", "godwit trace --bucket")]
+    for trace in traces:
+        m.until(f"grep 'waiting for requests' {trace.log}")
+    assert '"began"' in op("godwit trace --slower-than")
+    m.until(f"godwit ls && grep ListBuckets {traces[0].log}")
+    for trace in traces:
+        trace.kill9()
+    assert "Wrote support.tar" in op("godwit support")
     # Encryption.
     assert row(op("godwit kms ls"), "s3")[-1] == "enabled"
     op("godwit kms add payroll")
