@@ -1,5 +1,6 @@
 #include "gateway/access/account_life.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,20 +91,18 @@ int account_life_create(struct request *r, const char *name,
                                 : rc;
 }
 
-static bool is_below(const char *row, const char *account)
-{
-    return text_starts(row, account) && row[strlen(account)] == '/';
-}
-
 /* Its managed policies go with an account, as its groups do. */
 static int empty_account(struct request *r, const char *account,
                          struct err *err)
 {
-    char bucket[META_BUCKET_MAX + 1];
+    char bucket[META_BUCKET_MAX + 1], below[META_USER_MAX + 2];
     struct meta_user *rows = NULL;
     size_t count = 0;
-    int rc = meta_users(r->store->meta, &rows, &count, err);
+    int rc;
 
+    snprintf(below, sizeof below, "%s/", account);
+    rc = meta_users_in(r->store->meta, (struct meta_span){below, "", 0}, &rows,
+                       &count, err);
     if (rc == 0) {
         rc = meta_account_bucket(r->store->meta, account, bucket, err);
     }
@@ -112,19 +111,16 @@ static int empty_account(struct request *r, const char *account,
                      "%s: still owns buckets, such as %s", account, bucket);
     }
     for (size_t i = 0; i < count && rc == 0; i++) {
-        if (is_below(rows[i].name, account) &&
-            strstr(rows[i].name, "/" IAM_POLICY) == NULL) {
+        if (strstr(rows[i].name, "/" IAM_POLICY) == NULL) {
             rc = err_set(err, ERR_PRECONDITION,
                          "%s: still has users or roles, such as %s", account,
                          rows[i].name);
         }
     }
     for (size_t i = 0; i < count && rc == 0; i++) {
-        if (is_below(rows[i].name, account)) {
-            COMMAND(&r->command, USER_REMOVE, .name = bytes_of(rows[i].name));
-            rc = identities_propose(r, err);
-            rc = rc == ERR_NOT_FOUND ? 0 : rc;
-        }
+        COMMAND(&r->command, USER_REMOVE, .name = bytes_of(rows[i].name));
+        rc = identities_propose(r, err);
+        rc = rc == ERR_NOT_FOUND ? 0 : rc;
     }
     iam_call_free_rows(rows, count);
     return rc;

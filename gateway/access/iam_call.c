@@ -21,8 +21,8 @@
 
 /* ---- kinds ---- */
 
-#define OF_USERS                                                      \
-    meta_user_get, meta_users, COMMAND_USER_PUT, COMMAND_USER_RENAME, \
+#define OF_USERS                                                         \
+    meta_user_get, meta_users_in, COMMAND_USER_PUT, COMMAND_USER_RENAME, \
         COMMAND_USER_REMOVE
 
 const struct iam_sort iam_users = {
@@ -54,7 +54,7 @@ const struct iam_sort iam_groups = {"Group",
                                     "",
                                     ACCESS_GROUP_MAX,
                                     meta_group_get,
-                                    meta_groups,
+                                    meta_groups_in,
                                     COMMAND_GROUP_PUT,
                                     COMMAND_GROUP_RENAME,
                                     COMMAND_GROUP_REMOVE};
@@ -217,16 +217,19 @@ const char *iam_call_name_of(const struct iam_sort *kind, const char *prefix,
 bool iam_call_rows(struct iam_call *c, const struct iam_sort *kind,
                    struct meta_user **rows, size_t *count)
 {
-    char prefix[META_USER_MAX + 2];
+    char prefix[META_USER_MAX + 2], first[2 * META_USER_MAX];
     size_t all = 0;
     struct err err = {{0}};
-    int rc = kind->all(c->r->store->meta, rows, &all, &err);
+    int rc;
 
+    iam_call_prefix(c->r, prefix);
+    snprintf(first, sizeof first, "%s%s", prefix, kind->row);
+    rc = kind->list(c->r->store->meta, (struct meta_span){first, "", 0}, rows,
+                    &all, &err);
     if (rc != 0) {
         reply_err(c->r, rc, &err);
         return false;
     }
-    iam_call_prefix(c->r, prefix);
     *count = 0;
     for (size_t i = 0; i < all; i++) {
         if (iam_call_name_of(kind, prefix, &(*rows)[i]) != NULL) {

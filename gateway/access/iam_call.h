@@ -49,8 +49,8 @@ struct iam_sort {
     size_t name_max;
     int (*get)(struct meta *m, const char *name, struct meta_user *out,
                struct err *err);
-    int (*all)(struct meta *m, struct meta_user **out, size_t *count,
-               struct err *err);
+    int (*list)(struct meta *m, struct meta_span span, struct meta_user **out,
+                size_t *count, struct err *err);
     enum command_type put, rename, remove;
 };
 

@@ -1,4 +1,5 @@
 /* Actions of the IAM API on users, roles and groups. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -14,6 +15,10 @@
 #include "policy/iam_check.h"
 #include "store/documents/s3_xml.h"
 #include "store/store.h"
+
+/* Rows read beyond a page: to see that more follow, and to pass those of other
+ * kinds in few queries. */
+#define PAGE_SPARE 16
 
 static bool is_path(const char *s)
 {
@@ -186,16 +191,17 @@ bool iam_delete(struct iam_call *c)
     return rc == 0;
 }
 
-/* A page of them, which are freed. */
+/* ---- pages ---- */
+
+/* Shows those of the @rows that belong on the page. */
 static void show_rows(struct iam_call *c, struct buf *b,
-                      const struct iam_sort *kind, struct meta_user *rows,
+                      const struct iam_sort *kind, const struct meta_user *rows,
                       size_t count)
 {
     char prefix[META_USER_MAX + 2];
 
     iam_call_prefix(c->r, prefix);
-    xml_open(b, kind->plural);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && !c->page.more; i++) {
         const char *name = iam_call_name_of(kind, prefix, &rows[i]);
         struct iam_record record = {.path = ""};
         if (name != NULL &&
@@ -209,22 +215,68 @@ static void show_rows(struct iam_call *c, struct buf *b,
         }
         iam_record_free(&record);
     }
-    iam_call_free_rows(rows, count);
-    xml_close(b, kind->plural);
-    iam_call_end_page(&c->page, b);
+}
+
+/* Reads on from the marker only until the page is full. With a @group, the
+ * page is of its members. */
+static int show_page(struct iam_call *c, struct buf *b,
+                     const struct iam_sort *kind, const char *group,
+                     struct err *err)
+{
+    char prefix[META_USER_MAX + 2], first[2 * META_USER_MAX],
+        after[4 * META_USER_MAX];
+    const struct meta_span span = {first, after, c->page.max + PAGE_SPARE};
+    struct meta *m = c->r->store->meta;
+    size_t count;
+    int rc;
+
+    iam_call_prefix(c->r, prefix);
+    snprintf(first, sizeof first, "%s%s", prefix, kind->row);
+    snprintf(after, sizeof after, "%s%.*s", first, META_USER_MAX,
+             c->page.marker);
+    do {
+        struct meta_user *rows = NULL;
+        count = 0;
+        rc = group != NULL
+                 ? meta_group_members_in(m, group, span, &rows, &count, err)
+                 : kind->list(m, span, &rows, &count, err);
+        show_rows(c, b, kind, rows, count);
+        if (count > 0) {
+            strcpy(after, rows[count - 1].name);
+        }
+        iam_call_free_rows(rows, count);
+    } while (count == span.limit && !c->page.more);
+    return rc;
+}
+
+/* Replies with the page of @members, which it frees, or with the error. */
+static bool reply_page(struct iam_call *c, const struct iam_sort *kind,
+                       struct buf *members, int rc, const struct err *err)
+{
+    if (rc != 0) {
+        reply_err(c->r, rc, err);
+    } else {
+        struct buf *b = sts_begin(c->r, c->action->name);
+        if (c->kind == &iam_groups && kind == &iam_users) {
+            iam_show_found(c, b);
+        }
+        xml_open(b, kind->plural);
+        buf_append(b, members->data, members->len);
+        xml_close(b, kind->plural);
+        iam_call_end_page(&c->page, b);
+        sts_end(c->r, c->action->name);
+    }
+    buf_free(members);
+    return false; /* replied */
 }
 
 bool iam_list_all(struct iam_call *c)
 {
-    struct meta_user *rows = NULL;
-    size_t count = 0;
+    struct buf page = {0};
+    struct err err = {{0}};
+    int rc = show_page(c, &page, c->kind, NULL, &err);
 
-    if (!iam_call_rows(c, c->kind, &rows, &count)) {
-        return false;
-    }
-    show_rows(c, sts_begin(c->r, c->action->name), c->kind, rows, count);
-    sts_end(c->r, c->action->name);
-    return false; /* replied */
+    return reply_page(c, c->kind, &page, rc, &err);
 }
 
 /* ---- members of groups ---- */
@@ -232,24 +284,20 @@ bool iam_list_all(struct iam_call *c)
 /* A group with its users, or the groups of a user. */
 bool iam_list_members(struct iam_call *c)
 {
-    bool group = c->kind == &iam_groups;
     struct meta_user *rows = NULL;
     size_t count = 0;
+    struct buf page = {0};
     struct err err = {{0}};
-    struct buf *b;
-    int rc = read_members(c, &rows, &count, &err);
+    int rc;
 
-    if (rc != 0) {
-        reply_err(c->r, rc, &err);
-        return false;
+    if (c->kind == &iam_groups) {
+        rc = show_page(c, &page, &iam_users, c->row, &err);
+        return reply_page(c, &iam_users, &page, rc, &err);
     }
-    b = sts_begin(c->r, c->action->name);
-    if (group) {
-        iam_show_found(c, b);
-    }
-    show_rows(c, b, group ? &iam_users : &iam_groups, rows, count);
-    sts_end(c->r, c->action->name);
-    return false;
+    rc = read_members(c, &rows, &count, &err);
+    show_rows(c, &page, &iam_groups, rows, count);
+    iam_call_free_rows(rows, count);
+    return reply_page(c, &iam_groups, &page, rc, &err);
 }
 
 static bool set_member(struct iam_call *c, bool in)

@@ -460,11 +460,12 @@ static void list_own(struct iam_call *c, const struct buf *lines,
     char prefix[META_USER_MAX + 2], arn[ACCESS_ARN_MAX];
 
     iam_call_prefix(c->r, prefix);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && !c->page.more; i++) {
         const char *name = iam_call_name_of(&iam_policies, prefix, &rows[i]);
         struct iam_record record = {.path = ""};
-        if (name != NULL && iam_record_read(rows[i].policy, rows[i].policy_len,
-                                            &record, NULL) == 0) {
+        if (strcmp(name, c->page.marker) > 0 &&
+            iam_record_read(rows[i].policy, rows[i].policy_len, &record,
+                            NULL) == 0) {
             arn_of(c, record.path, name, arn);
             list_one(c, lines, &record, arn, name, rows[i].created_ms);
         }
@@ -477,17 +478,10 @@ bool iam_list_managed(struct iam_call *c)
     const char *scope = iam_call_arg(c, "Scope");
     struct meta_user *rows = NULL;
     size_t count = 0;
-    struct err err = {{0}};
     struct buf *b, lines = {0};
-    int rc;
 
-    if (!all_attached(c, &lines)) {
-        buf_free(&lines);
-        return false;
-    }
-    rc = meta_users(c->r->store->meta, &rows, &count, &err);
-    if (rc != 0) {
-        reply_err(c->r, rc, &err);
+    if (!all_attached(c, &lines) ||
+        !iam_call_rows(c, &iam_policies, &rows, &count)) {
         buf_free(&lines);
         return false;
     }

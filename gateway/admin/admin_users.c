@@ -79,11 +79,13 @@ int admin_users(struct request *r, struct err *err)
     const char *name = request_param(r, "name");
     struct json_writer *w = r->json;
     struct meta_user *users = NULL;
-    char row[META_USER_MAX + 1];
+    char row[META_USER_MAX + 1] = "";
+    const struct meta_span span = {row, "", name != NULL};
     size_t count = 0;
     int rc = name != NULL ? identities_find_user(r, name, row, err) : 0;
 
-    rc = rc == 0 ? meta_users(r->store->meta, &users, &count, err) : rc;
+    rc =
+        rc == 0 ? meta_users_in(r->store->meta, span, &users, &count, err) : rc;
     json_write_array(w, "users");
     for (size_t i = 0; i < count; i++) {
         const struct meta_user *u = &users[i];

@@ -66,7 +66,8 @@ int minio_entities_read(struct minio_call *c, const struct iam_sort *kind,
 {
     struct meta_user *rows = NULL;
     size_t count = 0;
-    int rc = kind->all(c->r->store->meta, &rows, &count, err);
+    int rc = kind->list(c->r->store->meta, (struct meta_span){"/", "", 0},
+                        &rows, &count, err);
 
     out->count = 0;
     out->items = mem_calloc(count + 1, sizeof *out->items);

@@ -45,20 +45,18 @@ int record_rows_read(const struct store *store, const char *prefix,
                      struct record_row **out, size_t *count, struct err *err)
 {
     struct meta_user *users = NULL;
-    size_t user_count = 0, wanted = 0;
-    int rc = meta_users(store->meta, &users, &user_count, err);
+    size_t user_count = 0;
+    int rc = meta_users_in(store->meta, (struct meta_span){prefix, "", 0},
+                           &users, &user_count, err);
 
     if (rc != 0) {
         return rc;
     }
-    for (size_t i = 0; i < user_count; i++) {
-        wanted += text_starts(users[i].name, prefix);
-    }
-    *out = mem_calloc(wanted + 1, sizeof **out);
+    *out = mem_calloc(user_count + 1, sizeof **out);
     *count = 0;
     for (size_t i = 0; i < user_count; i++) {
         struct record_row row = {.stored = users[i]};
-        if (text_starts(row.stored.name, prefix) && parse(&row, NULL) == 0) {
+        if (parse(&row, NULL) == 0) {
             (*out)[(*count)++] = row;
         } else {
             record_row_free(&row);

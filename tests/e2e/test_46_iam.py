@@ -436,6 +436,31 @@ def test_the_life_of_a_group(root):
     assert root.list_groups()["Groups"] == []
 
 
+def test_pages_pass_over_other_kinds_and_paths(root):
+    """Roles stand between the users r0 and s0, and only some users have the path."""
+    root.create_group(GroupName="paged")
+    names = [f"{letter}{i}" for letter in "rs" for i in range(12)]
+    for name in names:
+        root.create_user(UserName=name, Path="/paged/rare/" if name in ("r0", "s9") else "/paged/")
+        root.add_user_to_group(GroupName="paged", UserName=name)
+        root.create_role(RoleName=name, AssumeRolePolicyDocument=json.dumps({"Statement": [
+            {"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": "sts:AssumeRole"}]}))
+
+    def listed(call, size, **more):
+        pages = root.get_paginator(call).paginate(PaginationConfig={"PageSize": size}, **more)
+        return [user["UserName"] for page in pages for user in page["Users"]]
+
+    for size in (1, 5, 24):
+        assert listed("list_users", size, PathPrefix="/paged/") == sorted(names)
+        assert listed("list_users", size, PathPrefix="/paged/rare/") == ["r0", "s9"]
+        assert listed("get_group", size, GroupName="paged") == sorted(names)
+    for name in names:
+        root.remove_user_from_group(GroupName="paged", UserName=name)
+        root.delete_user(UserName=name)
+        root.delete_role(RoleName=name)
+    root.delete_group(GroupName="paged")
+
+
 def test_a_user_is_in_ten_groups_at_most(root):
     root.create_user(UserName="ann")
     for i in range(11):

@@ -6,20 +6,29 @@
 #include "base/err.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/users/span.h"
 
 static void drop(void *row)
 {
     meta_user_free(row);
 }
 
-int meta_groups(struct meta *m, struct meta_user **out, size_t *count,
-                struct err *err)
+int meta_groups_in(struct meta *m, struct meta_span span,
+                   struct meta_user **out, size_t *count, struct err *err)
 {
     struct query q = meta_query(
         m, err,
-        SQL("SELECT name, created, policy FROM user_group ORDER BY name"));
+        SQL("SELECT name, created, policy FROM user_group WHERE" IN_SPAN(
+                "name"),
+            SPAN_VALUES(span)));
 
     return QUERY_ROWS(q, meta_user_row, drop, out, count);
+}
+
+int meta_groups(struct meta *m, struct meta_user **out, size_t *count,
+                struct err *err)
+{
+    return meta_groups_in(m, (struct meta_span){"", "", 0}, out, count, err);
 }
 
 int meta_group_get(struct meta *m, const char *name, struct meta_user *out,
@@ -36,17 +45,25 @@ int meta_group_get(struct meta *m, const char *name, struct meta_user *out,
     return query_close(&q);
 }
 
-int meta_group_members(struct meta *m, const char *group,
-                       struct meta_user **out, size_t *count, struct err *err)
+int meta_group_members_in(struct meta *m, const char *group,
+                          struct meta_span span, struct meta_user **out,
+                          size_t *count, struct err *err)
 {
     struct query q =
         meta_query(m, err,
                    SQL("SELECT u.name, u.created, u.policy FROM group_member m"
-                       " JOIN user u ON u.name = m.user WHERE m.user_group = ?1"
-                       " ORDER BY u.name",
-                       STRING(group)));
+                       " JOIN user u ON u.name = m.user WHERE m.user_group = ?4"
+                       " AND" IN_SPAN("m.user"),
+                       SPAN_VALUES(span), STRING(group)));
 
     return QUERY_ROWS(q, meta_user_row, drop, out, count);
+}
+
+int meta_group_members(struct meta *m, const char *group,
+                       struct meta_user **out, size_t *count, struct err *err)
+{
+    return meta_group_members_in(m, group, (struct meta_span){"", "", 0}, out,
+                                 count, err);
 }
 
 int meta_groups_of(struct meta *m, const char *user, bool local,

@@ -13,7 +13,9 @@
 
 #include "meta/tables/users/meta_user.h"
 
-/* Lists all groups in name order. */
+/* Lists the groups of @span, or all of them, in name order. */
+int meta_groups_in(struct meta *m, struct meta_span span,
+                   struct meta_user **out, size_t *count, struct err *err);
 int meta_groups(struct meta *m, struct meta_user **out, size_t *count,
                 struct err *err);
 /* Gets a group of users by name. Returns ERR_NOT_FOUND if there is no such
@@ -22,6 +24,9 @@ int meta_group_get(struct meta *m, const char *name, struct meta_user *out,
                    struct err *err);
 /* Lists the users who are members of @group. The list is empty if the group
  * does not exist. */
+int meta_group_members_in(struct meta *m, const char *group,
+                          struct meta_span span, struct meta_user **out,
+                          size_t *count, struct err *err);
 int meta_group_members(struct meta *m, const char *group,
                        struct meta_user **out, size_t *count, struct err *err);
 /* Lists the groups that a user belongs to. If @local is set, the function reads

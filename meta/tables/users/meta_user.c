@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/users/span.h"
 
 void meta_user_row(sqlite3_stmt *s, void *row)
 {
@@ -137,13 +138,21 @@ static void user_drop(void *row)
     meta_user_free(row);
 }
 
+int meta_users_in(struct meta *m, struct meta_span span, struct meta_user **out,
+                  size_t *count, struct err *err)
+{
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT name, created, policy FROM user WHERE" IN_SPAN("name"),
+            SPAN_VALUES(span)));
+
+    return QUERY_ROWS(q, meta_user_row, user_drop, out, count);
+}
+
 int meta_users(struct meta *m, struct meta_user **out, size_t *count,
                struct err *err)
 {
-    struct query q = meta_query(
-        m, err, SQL("SELECT name, created, policy FROM user ORDER BY name"));
-
-    return QUERY_ROWS(q, meta_user_row, user_drop, out, count);
+    return meta_users_in(m, (struct meta_span){"", "", 0}, out, count, err);
 }
 
 int meta_keys(struct meta *m, const char *user, struct meta_key **out,

@@ -41,6 +41,16 @@ struct meta_key {
     char service[META_SERVICE_MAX + 1];
 };
 
+/* The part of a list of users or groups that is wanted. */
+struct meta_span {
+    const char *prefix; /* of the names */
+    const char *after;  /* the name that it follows, or "" */
+    uint64_t limit;     /* 0: none */
+};
+
+/* Lists the users of @span in name order. It reads no others. */
+int meta_users_in(struct meta *m, struct meta_span span, struct meta_user **out,
+                  size_t *count, struct err *err);
 /* Lists all users in name order. Free each element, then the array. */
 int meta_users(struct meta *m, struct meta_user **out, size_t *count,
                struct err *err);
