@@ -410,13 +410,18 @@ static int read_document(struct reader *r, struct json_tree **out)
 int json_tree_read(const void *p, size_t len, struct json_tree **out,
                    struct err *err)
 {
-    struct reader r = {
-        .p = p, .len = len, .nodes_max = JSON_TREE_NODES_MAX, .err = err};
-
     if (len > JSON_TREE_BYTES_MAX) {
         return err_set(err, ERR_LIMIT, "JSON: over %d bytes",
                        JSON_TREE_BYTES_MAX);
     }
+    return json_tree_read_large(p, len, JSON_TREE_NODES_MAX, out, err);
+}
+
+int json_tree_read_large(const void *p, size_t len, size_t nodes_max,
+                         struct json_tree **out, struct err *err)
+{
+    struct reader r = {.p = p, .len = len, .nodes_max = nodes_max, .err = err};
+
     if (!text_utf8(p, len)) {
         return err_set(err, ERR_BAD_INPUT, "JSON: not UTF-8");
     }

@@ -53,6 +53,9 @@ struct json_tree;
  * error, and ERR_LIMIT if a limit is exceeded. */
 int json_tree_read(const void *p, size_t len, struct json_tree **out,
                    struct err *err);
+/* The same for a document of any size, with up to @nodes_max values. */
+int json_tree_read_large(const void *p, size_t len, size_t nodes_max,
+                         struct json_tree **out, struct err *err);
 /* Parses what a program stored or answered, of any size and with up to
  * @nodes_max values. Such documents quote file names and truncated messages, so
  * a string may hold any bytes. Of two members with one name the first counts,

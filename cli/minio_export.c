@@ -10,6 +10,11 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 
+/* For each file. A service account with a short policy has about 1 KiB and 30
+ * values, so these are enough for 100,000. */
+#define BYTES_MAX ((size_t)256 << 20)
+#define VALUES_MAX ((size_t)4 << 20)
+
 static const char *const names[MINIO_FILES] = {
     [MINIO_POLICIES] = "policies",
     [MINIO_USERS] = "users",
@@ -31,9 +36,10 @@ static int read_file(const char *folder, const char *name,
 {
     char *path = mem_printf("%s/%s.json", folder, name);
     struct buf text = {0};
-    int rc = text_file_read(path, JSON_TREE_BYTES_MAX, NULL, &text, err);
+    int rc = text_file_read(path, BYTES_MAX, NULL, &text, err);
 
-    if (rc == 0 && json_tree_read(text.data, text.len, out, err) != 0) {
+    if (rc == 0 &&
+        json_tree_read_large(text.data, text.len, VALUES_MAX, out, err) != 0) {
         rc = err_wrap(err, ERR_BAD_INPUT, "%s", path);
     }
     if (rc == 0 && json_tree_root(*out)->kind != JSON_OBJECT) {

@@ -12,6 +12,7 @@
 #include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/minio_export.h"
+#include "cli/name_index.h"
 #include "client/s3_client.h"
 #include "store/identity/minio_policy.h"
 
@@ -19,7 +20,10 @@ struct mover {
     struct minio_export from;
     struct s3_client *to;
     bool check, whole;
-    struct answer groups_here; /* the answer to GET /-/groups */
+    struct name_index named[MINIO_FILES];
+    struct name_index groups_of; /* the export's groups, by member */
+    struct name_index
+        here; /* this store's items of the kind that is being moved */
     /* Of each group and user of the export, in its order: it is here as it is
      * there, or with @check it could be. */
     bool *group_good, *user_good;
@@ -46,24 +50,31 @@ static bool is_enabled(const struct json_node *item)
     return strcmp(status, "enabled") == 0 || strcmp(status, "on") == 0;
 }
 
-static bool has_member(const struct json_node *group, const char *user)
+static void index_export(struct mover *m)
 {
-    const struct json_node *members = json_tree_member(group, "members");
+    size_t position = 0;
 
-    for (const struct json_node *n = members != NULL ? members->first : NULL;
-         n != NULL; n = n->next) {
-        if (strcmp(n->text, user) == 0) {
-            return true;
+    for (int f = 0; f < MINIO_FILES; f++) {
+        m->named[f] = name_index_of(minio_export_file(&m->from, f), NULL);
+    }
+    for (const struct json_node *g = first(m, MINIO_GROUPS); g != NULL;
+         g = g->next, position++) {
+        const struct json_node *members = json_tree_member(g, "members");
+        for (const struct json_node *n = members != NULL ? members->first
+                                                         : NULL;
+             n != NULL; n = n->next) {
+            name_index_add(&m->groups_of,
+                           (struct name_entry){n->text, g, position});
         }
     }
-    return false;
+    name_index_sort(&m->groups_of);
 }
 
 static int policy_of(const struct mover *m, enum minio_file mappings,
                      const char *name, struct buf *out, struct outcome *o)
 {
     const struct json_node *mapping =
-        json_tree_member(minio_export_file(&m->from, mappings), name);
+        name_index_node(&m->named[mappings], name);
 
     return minio_policy_join(minio_export_file(&m->from, MINIO_POLICIES),
                              minio_export_text(mapping, "policy"), out,
@@ -121,8 +132,7 @@ static int move_group(struct mover *m, const struct json_node *group,
                       struct outcome *o)
 {
     const char *const pairs[] = {"name", group->name, NULL};
-    const struct json_node *here =
-        answer_find(m->groups_here.root, "groups", "name", group->name);
+    const struct json_node *here = name_index_node(&m->here, group->name);
     struct buf policy = {0};
     int rc = policy_of(m, MINIO_GROUP_POLICIES, group->name, &policy, o);
 
@@ -144,13 +154,11 @@ static int move_group(struct mover *m, const struct json_node *group,
 static int judge_groups(const struct mover *m, const char *user,
                         struct err *err)
 {
-    const bool *good = m->group_good;
-
-    for (const struct json_node *g = first(m, MINIO_GROUPS); g != NULL;
-         g = g->next, good++) {
-        if (!*good && has_member(g, user)) {
+    for (const struct name_entry *g = name_index_find(&m->groups_of, user);
+         g != NULL; g = name_index_next(&m->groups_of, g)) {
+        if (!m->group_good[g->position]) {
             return err_set(err, ERR_PRECONDITION, "its group %s was not moved",
-                           g->name);
+                           g->node->name);
         }
     }
     return 0;
@@ -169,13 +177,12 @@ static int add_user(struct mover *m, const struct json_node *user,
     if (rc != 0) {
         return rc;
     }
-    for (const struct json_node *g = first(m, MINIO_GROUPS);
-         g != NULL && rc == 0; g = g->next) {
-        const char *const pairs[] = {"name", g->name, "user", user->name, NULL};
-        if (has_member(g, user->name)) {
-            rc = answer_ask(m->to, "POST", "/-/groups/members", pairs, NULL,
-                            err);
-        }
+    for (const struct name_entry *g =
+             name_index_find(&m->groups_of, user->name);
+         g != NULL && rc == 0; g = name_index_next(&m->groups_of, g)) {
+        rc = answer_ask(m->to, "POST", "/-/groups/members",
+                        STRINGS("name", g->node->name, "user", user->name),
+                        NULL, err);
     }
     if (rc == 0) {
         rc = add_key(m, user->name, user, "", "", err);
@@ -237,15 +244,23 @@ static bool has_expired(const struct json_node *item)
 static int judge_parent(const struct mover *m, const char *parent,
                         struct err *err)
 {
-    const bool *good = m->user_good;
+    const struct name_entry *u =
+        name_index_find(&m->named[MINIO_USERS], parent);
 
-    for (const struct json_node *u = first(m, MINIO_USERS); u != NULL;
-         u = u->next, good++) {
-        if (*good && strcmp(u->name, parent) == 0) {
-            return 0;
-        }
-    }
-    return err_set(err, ERR_PRECONDITION, "its user %s was not moved", parent);
+    return u != NULL && m->user_good[u->position]
+               ? 0
+               : err_set(err, ERR_PRECONDITION, "its user %s was not moved",
+                         parent);
+}
+
+/* The server also finds /NAME, in root's account, by the name @user. */
+static bool is_key_here(const struct mover *m, const char *user,
+                        const char *key)
+{
+    const char *owner =
+        json_text_or(name_index_node(&m->here, key), "user", "");
+
+    return owner[0] != '\0' && strcmp(owner + (owner[0] == '/'), user) == 0;
 }
 
 static int move_key(struct mover *m, const struct json_node *key,
@@ -259,10 +274,7 @@ static int move_key(struct mover *m, const struct json_node *key,
     if (rc == 0 && own != NULL && own->kind != JSON_NULL) {
         rc = minio_policy_rewrite(own, &policy, &o->err);
     }
-    if (rc == 0) {
-        rc = has_key(m, parent, key->name, &o->was_here, &o->err);
-        rc = rc == ERR_NOT_FOUND && m->check ? 0 : rc;
-    }
+    o->was_here = is_key_here(m, parent, key->name);
     if (rc == 0 && !o->was_here && !m->check) {
         rc = add_key(m, parent, key, policy.len > 0 ? (char *)policy.data : "",
                      expiry_of(key), &o->err);
@@ -316,6 +328,35 @@ static bool *move_each(struct mover *m, enum minio_file file, const char *kind,
     return good;
 }
 
+static int move_groups_and_users(struct mover *m, struct err *err)
+{
+    struct answer a = {0};
+    int rc = answer_ask(m->to, "GET", "/-/groups", NULL, &a, err);
+
+    if (rc == 0) {
+        m->here = name_index_of(answer_list(a.root, "groups"), "name");
+        m->group_good = move_each(m, MINIO_GROUPS, "group", move_group);
+        name_index_free(&m->here);
+        m->user_good = move_each(m, MINIO_USERS, "user", move_user);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static int move_keys(struct mover *m, struct err *err)
+{
+    struct answer a = {0};
+    int rc = answer_ask(m->to, "GET", "/-/keys", STRINGS("all", ""), &a, err);
+
+    if (rc == 0) {
+        m->here = name_index_of(answer_list(a.root, "keys"), "access_key");
+        free(move_each(m, MINIO_KEYS, "key", move_key));
+        name_index_free(&m->here);
+    }
+    answer_free(&a);
+    return rc;
+}
+
 int move_users(const char *folder, struct s3_client *to, bool check,
                bool *whole, struct err *err)
 {
@@ -323,17 +364,17 @@ int move_users(const char *folder, struct s3_client *to, bool check,
     int rc = minio_export_read(folder, &m.from, err);
 
     if (rc == 0) {
-        rc = answer_ask(to, "GET", "/-/groups", NULL, &m.groups_here, err);
-    }
-    if (rc == 0) {
-        m.group_good = move_each(&m, MINIO_GROUPS, "group", move_group);
-        m.user_good = move_each(&m, MINIO_USERS, "user", move_user);
-        free(move_each(&m, MINIO_KEYS, "key", move_key));
+        index_export(&m);
+        rc = move_groups_and_users(&m, err);
+        rc = rc != 0 ? rc : move_keys(&m, err);
         *whole = *whole && m.whole;
     }
+    for (int f = 0; f < MINIO_FILES; f++) {
+        name_index_free(&m.named[f]);
+    }
+    name_index_free(&m.groups_of);
     free(m.group_good);
     free(m.user_good);
-    answer_free(&m.groups_here);
     minio_export_close(&m.from);
     return rc;
 }

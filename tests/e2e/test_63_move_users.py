@@ -121,6 +121,16 @@ def test_a_service_account_keeps_its_expiry(make_server, export):
     assert expiry["LATER"] == 4102444800000 and not {"EARLIER", "FOREIGN"} & set(expiry)
 
 
+def test_a_file_of_the_export_may_be_large(server, export):
+    folder, change = export
+    own = statement(Effect="Allow", Action="s3:GetObject", Sid="x" * 300)
+    change("svcaccts", **{f"MANY{i:016}": {"parent": "bob", "secretKey": "s" * 40, "status": "on",
+                                           "sessionPolicy": own} for i in range(8000)})
+    assert os.path.getsize(f"{folder}/svcaccts.json") > 2 << 20
+    said = move(server, folder, "--check")
+    assert [said[key] for key in said if key.startswith("MANY")] == ["missing"] * 8000
+
+
 def test_a_second_move_adds_what_is_new_and_changes_nothing(make_server, export):
     folder, change = export
     server = make_server()
