@@ -633,6 +633,12 @@ def bench_readings():
     of_readings.measure(Result("readings", "Sealed readings as Parquet, against rclone copy"))
 
 
+def bench_growth():
+    """Listings and checks with ten times the items."""
+    import of_growth
+    of_growth.measure(Result("growth", "Listings and checks with ten times the items"))
+
+
 BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
@@ -643,7 +649,8 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links,
            "moves": bench_moves, "ceilings": bench_ceilings,
-           "readings": bench_readings, "checksums": bench_checksums}
+           "readings": bench_readings, "growth": bench_growth,
+           "checksums": bench_checksums}
 
 
 def main():
