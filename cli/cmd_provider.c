@@ -13,6 +13,7 @@
 #include "cli/cli.h"
 #include "cli/ready_policy.h"
 #include "cli/table.h"
+#include "store/identity/issuer.h"
 #include "store/identity/provider.h"
 
 #define FILE_MAX 20000 /* a token; the server has lower limits for the rest */
@@ -34,7 +35,9 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
-    TEXT("oidc", oidc, "URL", "add: the issuer of an OpenID Connect provider."),
+    TEXT("oidc", oidc, "URL",
+         "add: the issuer of an OpenID Connect provider, or the URL of its "
+         "discovery document."),
     TEXT("client-id", clients, "LIST",
          "The accepted audiences (aud) of the provider's tokens, separated by "
          "commas. The console uses the first."),
@@ -262,6 +265,9 @@ static int save(const struct options *o, const char *which, bool is_new,
 
     if (o->remote_ca == NULL) {
         common.ca = NULL; /* it is the provider's */
+    }
+    if (o->oidc != NULL && text_ends(o->oidc, ISSUER_DISCOVERY)) {
+        o->oidc[strlen(o->oidc) - strlen(ISSUER_DISCOVERY)] = '\0';
     }
     cli_write_texts(&w, STRINGS(by_url ? "url" : "name",
                                 is_new || o->oidc != NULL ? which : NULL, "url",

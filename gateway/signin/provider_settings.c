@@ -99,6 +99,11 @@ int provider_settings_begin(const struct json_node *body,
     if (!is_directory && issuer_check_url(url, err) != 0) {
         return err_wrap(err, ERR_BAD_INPUT, "url");
     }
+    if (text_ends(url, ISSUER_DISCOVERY)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "url: this is the discovery document; give the issuer, "
+                       "which is the part before " ISSUER_DISCOVERY);
+    }
     record_row_set(out, is_directory ? PROVIDER_LDAP : WEB_URL, url);
     if (is_directory) {
         record_row_set(out, PROVIDER_NAME, name);

@@ -24,7 +24,6 @@
 #define KEYS_MAX 64
 #define REFRESH_MS ((uint64_t)60 * 60 * 1000)
 #define GOOD_MS ((uint64_t)24 * 60 * 60 * 1000)
-#define DISCOVERY "/.well-known/openid-configuration"
 
 struct named_key {
     char *id; /* "" for none */
@@ -275,7 +274,7 @@ static int discover(struct http_client *c, const char *url, const char *path,
 {
     size_t len = strlen(path);
     char *target = mem_printf(
-        "%.*s" DISCOVERY,
+        "%.*s" ISSUER_DISCOVERY,
         (int)(len > 0 && path[len - 1] == '/' ? len - 1 : len), path);
     struct json_tree *tree = NULL;
     int rc = get(c, target, &tree, err);

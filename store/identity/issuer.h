@@ -26,6 +26,9 @@ struct issuers;
 struct jwt;
 struct record_row;
 
+/* What follows an issuer's URL in that of its discovery document. */
+#define ISSUER_DISCOVERY "/.well-known/openid-configuration"
+
 #define ISSUER_PAUSE_MS 10000
 /* The maximum number of threads that may wait for one provider's keys. */
 #define ISSUER_WAITING_MAX 4

@@ -101,3 +101,19 @@ def test_a_private_key_in_the_wrong_place_is_neither_shown_nor_sent(tmp_path):
             assert "private key" in done.stderr and key[16:] not in done.stdout + done.stderr
         with pytest.raises(BlockingIOError):
             listener.accept()
+
+
+def test_a_url_may_end_in_a_slash_or_name_the_discovery_document(server, make_server, tmp_path):
+    far = make_server()
+    (tmp_path / "secret").write_text(far.credentials[1])
+    server.cli("remote", "add", "slash", "--url", far.endpoint + "/", "--access-key",
+               far.credentials[0], "--secret-file", str(tmp_path / "secret"))
+    far.client().create_bucket(Bucket="behind-a-slash")
+    assert b"behind-a-slash" in server.cli("move", "start", "slash").stdout
+    subprocess.run([GODWIT, "ls", "--endpoint", far.endpoint + "/"], check=True, env=environment(
+        AWS_SHARED_CREDENTIALS_FILE=f"{far.data}/credentials"))
+    issuer = far.endpoint + "/realms/corp"
+    server.cli("provider", "add", "corp", "--client-id", "godwit", "--oidc",
+               issuer + "/.well-known/openid-configuration", check=False)
+    listed, = json.loads(server.cli("provider", "ls", "--json").stdout)["providers"]
+    assert listed["url"] == issuer
