@@ -26,7 +26,7 @@ static const char setting_texts[] =
     " data listen admin-listen drive catalogue-mirror ec cluster advertise join"
     " peer zone name roles region domain tls tls-name trusted-proxy log-level ";
 
-static const char metric_labels[] = " op outcome le drive kind ";
+static const char metric_labels[] = " op outcome le drive job kind ";
 
 static bool is_listed(const char *list, const char *word, size_t len)
 {

@@ -38,6 +38,7 @@ def test_the_archive_has_the_state_and_no_canary(make_server, tmp_path):
                     env={"GODWIT_ACCESS_KEY_ID": "CANARYROOT",
                          "GODWIT_SECRET_ACCESS_KEY": "canary-root-secret"})
     plant(s)
+    metrics = {name for name in s.metrics() if "{bucket=" not in name}
     done = s.cli("support", "--json", cwd=tmp_path)
     summary = json.loads(done.stdout)
     assert (summary["servers"], summary["missing"]) == (1, [])
@@ -60,9 +61,7 @@ def test_the_archive_has_the_state_and_no_canary(make_server, tmp_path):
     assert health["state"] == "warning" and health["checks"]
     assert system["kernel"].startswith("Linux") and len(system["file_systems"]) == 7
     assert next(line for line in log if line["message"] == "request")["count"] > 5
-    public = s.raw().request("GET", path="/-/metrics").body.decode().splitlines()
-    assert ({line.split()[0] for line in public if "canary" not in line and "GetObject" in line}
-            <= set(files["server-0/metrics.txt"].split()))
+    assert not metrics - set(files["server-0/metrics.txt"].split()), "is a new label harmless?"
     assert 'godwit_requests_total{op="PutObject",outcome="ok"} 1\n' in files["server-0/metrics.txt"]
 
 
