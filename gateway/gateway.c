@@ -10,7 +10,6 @@
 #include "cluster/topics.h"
 #include "crypto/sigv4.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/trace.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/serve/http.h"
 #include "gateway/signin/signin.h"
@@ -85,7 +84,7 @@ static int start_http(struct gateway *g, struct err *err)
     g->signin = signin_new(g->store);
     admin_register_metrics(g->store);
     admin_serve_support(g->store);
-    trace_open(g);
+    admin_trace_open(g);
     rc = http_start(g, &g->http, err);
     if (rc != 0) {
         return rc;
@@ -106,7 +105,7 @@ static void close_tls(struct gateway *g)
 
 static void gateway_free(struct gateway *g)
 {
-    trace_close(g);
+    admin_trace_close(g);
     sigv4_keys_free(g->keys);
     free(g->endpoint);
     free(g->admin_endpoint);

@@ -89,6 +89,13 @@ bool admin_is_user_name(const char *s);
 /* Writes the members of /-/health. Returns false if a check fails. */
 bool admin_health_json(struct store *store, bool detail, struct json_writer *w);
 
+/* ---- admin_trace.c ---- */
+
+/* Call the first before store_begin, and the second after the last request and
+ * topics_close. */
+void admin_trace_open(struct gateway *g);
+void admin_trace_close(struct gateway *g);
+
 /* ---- admin_support.c ---- */
 
 /* Lets other servers ask for this one's report. Call it before store_begin. */

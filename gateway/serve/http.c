@@ -25,16 +25,16 @@
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
-#include "gateway/admin/trace.h"
-#include "gateway/admin/watches.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/http/strikes.h"
+#include "gateway/http/watches.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/s3_cors.h"
 #include "gateway/s3/s3_upload.h"
 #include "gateway/serve/http_internal.h"
+#include "gateway/serve/trace_line.h"
 #include "store/identity/access.h"
 #include "store/identity/session.h"
 
@@ -779,7 +779,7 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
         }
     }
     if (watches_any(r->gateway->watches)) {
-        trace_request(r, code == MHD_REQUEST_TERMINATED_COMPLETED_OK);
+        trace_line_request(r, code == MHD_REQUEST_TERMINATED_COMPLETED_OK);
     }
     end_request(r);
 }

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "gateway/admin/watches.h"
+#include "gateway/http/watches.h"
 
 static const struct watch_facts get = {"photos", "ann", 404, 1000, false};
 static const struct watch_filter everything;

@@ -1,4 +1,4 @@
-#include "gateway/admin/watches.h"
+#include "gateway/http/watches.h"
 
 #include <stdlib.h>
 #include <string.h>
