@@ -409,9 +409,16 @@ install-%: $(B)/%
 install-godwit: install-completion
 install-godwit-events: events ## install the senders for brokers to PREFIX/lib/godwit
 	install -D -m 755 -t $(DESTDIR)$(PREFIX)/lib/godwit $(SENDERS)
+# Below /usr, Debian's zsh reads vendor-completions instead.
+ZSH_FOLDER ?= site-functions
+BASH_COMPLETION = $(DESTDIR)$(PREFIX)/share/bash-completion/completions/godwit
+ZSH_COMPLETION = $(DESTDIR)$(PREFIX)/share/zsh/$(ZSH_FOLDER)/_godwit
+FISH_COMPLETION = $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/godwit.fish
 install-completion: $(B)/godwit
-	install -d $(DESTDIR)$(PREFIX)/share/bash-completion/completions
-	$< completion > $(DESTDIR)$(PREFIX)/share/bash-completion/completions/godwit
+	install -d $(dir $(BASH_COMPLETION) $(ZSH_COMPLETION) $(FISH_COMPLETION))
+	$< completion bash > $(BASH_COMPLETION)
+	$< completion zsh > $(ZSH_COMPLETION)
+	$< completion fish > $(FISH_COMPLETION)
 
 package: deps-build $(B)/godwit ## .deb packages in build/, for this machine and arm64; the agent's for armhf, too
 	$(Q)packaging/deps.sh package cross

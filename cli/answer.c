@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/json_write.h"
+#include "base/mem.h"
 #include "cli/cli.h"
 #include "cli/result.h"
 #include "client/s3_client.h"
@@ -296,7 +297,10 @@ void answer_print_list(const struct json_node *n, const char *path,
 
 void answer_print_raw(const struct json_node *n)
 {
-    printf("%.*s\n", (int)n->raw_len, n->raw);
+    char *text = mem_strndup(n->raw, n->raw_len);
+
+    result_line(text);
+    free(text);
 }
 
 void answer_warn(const struct answer *a)

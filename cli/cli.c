@@ -147,14 +147,42 @@ static int check_strays(const struct cli_command *c, char **argv, int rest,
     return 0;
 }
 
-/* Appends a copy of @row for each other name that @pairs has for it. */
-static void add_other_names(const struct config_row *row,
-                            const char *const *pairs, struct buf *rows)
+static const char *const awscli_names[] = {"endpoint-url", "endpoint",
+                                           "ca-bundle", "ca", NULL};
+
+static const char *key_of(const char *name, const char *const *other_names)
 {
-    for (; pairs != NULL && pairs[0] != NULL; pairs += 2) {
-        if (strcmp(pairs[1], row->key) == 0) {
+    for (const char *const *p = other_names; p != NULL && *p != NULL; p += 2) {
+        if (strcmp(p[0], name) == 0) {
+            return p[1];
+        }
+    }
+    return name;
+}
+
+const struct config_row *cli_option(const struct cli_command *c,
+                                    const char *name)
+{
+    const char *key = key_of(key_of(name, awscli_names), c->other_names);
+
+    for (const struct config_row *r = c->table; r != NULL && r->key != NULL;
+         r++) {
+        if (strcmp(r->key, key) == 0) {
+            return r;
+        }
+    }
+    return NULL;
+}
+
+/* Appends a row for each of the @names whose option @c has. */
+static void add_other_names(const struct cli_command *c,
+                            const char *const *names, struct buf *rows)
+{
+    for (; names != NULL && *names != NULL; names += 2) {
+        const struct config_row *row = cli_option(c, *names);
+        if (row != NULL) {
             struct config_row copy = *row;
-            copy.key = pairs[0];
+            copy.key = *names;
             buf_append(rows, &copy, sizeof copy);
         }
     }
@@ -163,17 +191,15 @@ static void add_other_names(const struct config_row *row,
 int cli_flags(const struct cli_command *c, void *options, int argc, char **argv,
               int *rest, struct err *err)
 {
-    static const char *const awscli[] = {"endpoint-url", "endpoint",
-                                         "ca-bundle", "ca", NULL};
     const struct config_row *row = c->table;
     struct buf rows = {0};
     int rc;
 
     for (; row->key != NULL; row++) {
         buf_append(&rows, row, sizeof *row);
-        add_other_names(row, awscli, &rows);
-        add_other_names(row, c->other_names, &rows);
     }
+    add_other_names(c, awscli_names, &rows);
+    add_other_names(c, c->other_names, &rows);
     buf_append(&rows, row, sizeof *row);
     rc = config_args((const void *)rows.data, options, argc - 1, argv + 1, rest,
                      err);

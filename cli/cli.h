@@ -70,12 +70,17 @@ int cli_server_options(int argc, char **argv, struct server_options *o,
     X(catalogue) X(bucket) X(clock) X(cluster) X(job) X(identity) X(seal)     \
     X(open_command) X(reseal)                                                 \
     X(verify) X(bench) X(simulate) X(policy) X(remote)                        \
-    X(link) X(site) X(move) X(provider) X(usage_command) X(limit) X(class)
+    X(link) X(site) X(move) X(provider) X(usage_command) X(limit) X(class)  \
+    X(completion)
 /* clang-format on */
 
 #define X(name) extern const struct cli_command cli_##name;
 CLI_COMMANDS(X)
 #undef X
+
+extern const struct cli_command *const cli_commands[]; /* NULL ends it */
+/* Returns NULL if there is no such command. */
+const struct cli_command *cli_find_command(const char *name);
 
 /* ---- options ---- */
 
@@ -147,6 +152,9 @@ bool cli_wants_help(int argc, char **argv);
 /* Takes @flag out of @argv, and returns true if it was there. It is for the
  * commands whose options are the server's. */
 bool cli_take_flag(int *argc, char **argv, const char *flag);
+/* Returns the row of the option that has this @name or other name, or NULL. */
+const struct config_row *cli_option(const struct cli_command *c,
+                                    const char *name);
 /* Calls config_args on argv[1] onwards, and also takes the options' other
  * names. */
 int cli_flags(const struct cli_command *c, void *options, int argc, char **argv,

@@ -12,6 +12,7 @@
 #include "base/typed.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "cli/table.h"
 #include "meta/tables/audit/audit_check.h"
 
@@ -35,8 +36,7 @@ static const struct config_row table[] = {
             "ls: only entries of this user."),
     CLI_ROW(struct options, "follow", BOOL, follow, NULL, 0, 0, NULL,
             "ls: keep printing new entries until interrupted."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "ls, level: print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW(struct options, "key", LIST, key, NULL, 0, 0, "HEX",
             "verify: trust only checkpoints signed by this public key. `godwit "
             "audit level` shows the store's key."),
@@ -270,6 +270,8 @@ static int export(const struct options *o, const char *path, struct err *err)
     fclose(f);
     if (rc != 0) {
         unlink(path);
+    } else {
+        result_texts(o->common.json, STRINGS("file", path));
     }
     return rc;
 }
@@ -325,6 +327,23 @@ static int take_keys(const struct options *o, struct audit_check *c,
     return 0;
 }
 
+static void print_check_json(const struct audit_check *c)
+{
+    char hex[2 * AUDIT_KEY + 1];
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
+
+    json_write_u64(w, "first", c->first);
+    json_write_u64(w, "last", c->last);
+    json_write_u64(w, "checkpoints", c->checkpoints);
+    json_write_u64(w, "lost", c->lost);
+    json_write_array(w, "keys");
+    for (size_t i = 0; i < c->key_count; i++) {
+        json_write_text(w, NULL, text_hex(c->keys[i], AUDIT_KEY, hex));
+    }
+    result_finish(&r, true);
+}
+
 static int verify(const struct options *o, const char *path, struct err *err)
 {
     struct audit_check c = {.lines = 0};
@@ -341,6 +360,10 @@ static int verify(const struct options *o, const char *path, struct err *err)
     }
     if (rc != 0) {
         return rc;
+    }
+    if (o->common.json) {
+        result_only(true);
+        print_check_json(&c);
     }
     printf(
         "entries %llu to %llu are intact; their %llu checkpoints are signed by",
@@ -390,10 +413,10 @@ static int set_level(const struct options *o, const char *level,
                        o->keep, typed_colon(cause), cause);
     }
     cli_size(keep, false, ms);
-    return cli_ask(&o->common, "POST", PATH,
-                   STRINGS("level", level, "keys", o->keys, "keep_ms",
-                           o->keep != NULL ? ms : NULL),
-                   NULL, err);
+    return cli_show(&o->common, "POST", PATH,
+                    STRINGS("level", level, "keys", o->keys, "keep_ms",
+                            o->keep != NULL ? ms : NULL),
+                    NULL, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)

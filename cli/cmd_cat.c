@@ -2,10 +2,14 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/json_write.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/unseal.h"
 #include "client/s3_client.h"
@@ -32,6 +36,9 @@ static const struct config_row table[] = {
             "Read objects whose names are sealed (encrypted). Give the names "
             "in plain text; the command seals them with the first identity "
             "(private key) in FILE to find the objects."),
+    CLI_ROW_JSON_AS(
+        struct options,
+        "Print one line of JSON for each object, with its bytes in base64."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -68,8 +75,8 @@ static int get(const struct options *o, struct s3_client *c, struct s3_get *g,
     if (o->identity == NULL) {
         return s3_client_get_object(c, g, err);
     }
+    g->arg = unseal_new(&o->identities, g->sink, g->arg);
     g->sink = to_unseal;
-    g->arg = unseal_new(&o->identities, to_stdout, NULL);
     rc = s3_client_get_object(c, g, err);
     if (rc == 0) {
         rc = unseal_final(g->arg, err);
@@ -78,10 +85,61 @@ static int get(const struct options *o, struct s3_client *c, struct s3_get *g,
     return rc;
 }
 
+struct encoder {
+    struct buf text; /* not yet written */
+    struct buf held; /* the last bytes, which do not fill a group of three */
+};
+
+/* Writes the text so far, the first @len held bytes, and @end. */
+static int encode(struct encoder *e, size_t len, const char *end,
+                  struct err *err)
+{
+    char *digits = mem_alloc(len / 3 * 4 + 5);
+    int rc;
+
+    buf_str(&e->text, text_base64(e->held.data, len, digits));
+    buf_str(&e->text, end);
+    rc = to_stdout(NULL, e->text.data, e->text.len, err);
+    buf_clear(&e->text);
+    e->held.len -= len;
+    memmove(e->held.data, e->held.data + len, e->held.len);
+    free(digits);
+    return rc;
+}
+
+static int to_base64(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct encoder *e = arg;
+
+    buf_append(&e->held, p, len);
+    return encode(e, e->held.len / 3 * 3, "", err);
+}
+
+/* After a failure the line stays unfinished, so that no parser accepts it. */
+static int get_as_json(const struct options *o, struct s3_client *c,
+                       struct s3_get *g, const char *key, struct err *err)
+{
+    struct encoder e = {{0}, {0}};
+    struct json_writer w = json_write_start(&e.text);
+    int rc;
+
+    cli_write_texts(&w, STRINGS("bucket", g->bucket, "key", key));
+    buf_char(json_write_value(&w, "base64"), '"');
+    buf_reserve(&e.held, 3);
+    g->sink = to_base64;
+    g->arg = &e;
+    rc = get(o, c, g, err);
+    rc = rc == 0 ? encode(&e, e.held.len, "\"}\n", err) : rc;
+    buf_free(&e.text);
+    buf_free(&e.held);
+    return rc;
+}
+
 static int cat(const struct options *o, struct s3_client *c, const char *name,
                struct err *err)
 {
     struct cli_target t;
+    char *sealed = NULL;
     struct s3_get g = {
         .offset = o->offset, .length = o->length, .sink = to_stdout};
     int rc = cli_object(name, false, &t, err);
@@ -89,17 +147,16 @@ static int cat(const struct options *o, struct s3_client *c, const char *name,
     if (rc != 0) {
         return rc;
     }
-    g.bucket = t.bucket;
     if (o->names != NULL) {
-        char *sealed;
         rc = unseal_name(&o->names_key, t.key, &sealed, err);
-        if (rc == 0) {
-            free(t.key);
-            t.key = sealed;
-        }
     }
-    g.key = t.key;
-    rc = rc != 0 ? rc : get(o, c, &g, err);
+    g.bucket = t.bucket;
+    g.key = sealed != NULL ? sealed : t.key;
+    if (rc == 0) {
+        rc = o->common.json ? get_as_json(o, c, &g, t.key, err)
+                            : get(o, c, &g, err);
+    }
+    free(sealed);
     if (rc != 0) {
         err_wrap(err, rc, "%s", name);
     }

@@ -14,6 +14,7 @@
 #include "cli/cli.h"
 #include "cli/follow.h"
 #include "cli/moment.h"
+#include "cli/result.h"
 #include "client/s3_client.h"
 #include "gateway/gateway.h"
 #include "meta/meta_backup.h"
@@ -78,6 +79,7 @@ static const struct config_row table[] = {
             "confirm that you want to proceed."),
     CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
             "restore: only say what the restore would undo."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -192,6 +194,12 @@ static int backup(const struct options *o, struct err *err)
         rc = ask_backup(o, &info, err);
     }
     if (rc == 0) {
+        struct result r;
+        struct json_writer *w = result_start(&r, STRINGS("file", o->output));
+
+        json_write_u64(w, "applied", info.applied);
+        json_write_u64(w, "bytes", info.size_bytes);
+        result_finish(&r, o->common.json);
         printf("%s: backed up the catalogue up to log entry %llu, %llu bytes\n",
                o->output, (unsigned long long)info.applied,
                (unsigned long long)info.size_bytes);
@@ -203,7 +211,7 @@ static int backup(const struct options *o, struct err *err)
 
 static int ask_shrink(const struct options *o, struct err *err)
 {
-    int rc = cli_ask(&o->common, "POST", "/-/catalogue", NULL, NULL, err);
+    int rc = cli_show(&o->common, "POST", "/-/catalogue", NULL, NULL, err);
 
     if (rc == 0) {
         printf("the database is shrinking; godwit status shows its size\n");
@@ -226,6 +234,18 @@ static void print_report(const char *report)
         free(line);
     }
     fflush(stdout);
+}
+
+static void print_rebuild(const struct options *o, const struct meta_rebuild *r)
+{
+    struct result result;
+    struct json_writer *w = result_start(&result, STRINGS("aside", r->aside));
+
+    json_write_u64(w, "applied", r->applied);
+    json_write_u64(w, "made_ms", r->made_ms);
+    json_write_bool(w, "member", r->member);
+    json_write_bool(w, "dry_run", o->dry_run);
+    result_finish(&result, o->common.json);
 }
 
 /* Without a catalogue, only the mirror knows the later erasures and locks. */
@@ -341,10 +361,12 @@ static int restore(const struct options *o, struct err *err)
         }
     }
     if (rc == ERR_CLOSED && o->dry_run) {
+        print_rebuild(o, &r);
         printf("nothing was changed\n");
         return 0;
     }
     if (rc == 0) {
+        print_rebuild(o, &r);
         printf(
             "restored as of %s UTC, log entry %llu; this server is the only "
             "voter\n",
@@ -405,6 +427,7 @@ static int recover(const struct options *o, struct err *err)
         rc = store_catalogue_rebuild(&server, &r, err);
     }
     if (rc == 0) {
+        print_rebuild(o, &r);
         printf(
             "recovered up to log entry %llu, including %llu entries that were "
             "not applied yet; this server is the only voter\n"
@@ -433,6 +456,7 @@ static int rejoin(const struct options *o, struct err *err)
         rc = store_catalogue_rejoin(o->common.data, &aside, err);
     }
     if (rc == 0) {
+        result_texts(o->common.json, STRINGS("aside", aside));
         printf("the previous catalogue was moved to %s; start the server\n",
                aside);
     }
@@ -457,7 +481,7 @@ static int resume(const struct options *o, struct err *err)
     }
     rc = cli_ask(&o->common, "POST", "/-/catalogue/resume",
                  o->force ? force : NULL, &a, err);
-    if (rc == 0) {
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         puts(answer_bool(a.root, "resumed")
                  ? "deletion has resumed; the kept shards are freed once they "
                    "are older than --orphan-age"
@@ -472,6 +496,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     struct options *o = options;
     int rc;
 
+    result_only(o->common.json);
     if ((o->dry_run || o->until != NULL) && strcmp(argv[1], "restore") != 0) {
         rc = err_set(err, ERR_BAD_INPUT, "%s: only restore takes it",
                      o->dry_run ? "--dry-run" : "--until");

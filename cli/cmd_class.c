@@ -43,8 +43,7 @@ static const struct config_row table[] = {
             "BYTES",
             "add: objects larger than this are stored at the remote in pieces "
             "of this size. Default: 128MiB."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "ls: print all details as JSON."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -97,6 +96,9 @@ static int order(const struct options *o, const char *method, const char *path,
         rc = err_set(err, ERR_PRECONDITION, "%s; the server keeps trying",
                      answer_text(a.root, "warning"));
     }
+    if (rc == 0) {
+        answer_show(&o->common, &a, NULL);
+    }
     answer_free(&a);
     return rc;
 }
@@ -129,7 +131,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
             "piece-bytes", o->piece_bytes, NULL};
         if (strcmp(argv[1], changes[i].word) == 0) {
             int rc = order(o, changes[i].method, changes[i].path, pairs, err);
-            if (rc == 0 && changes[i].said != NULL) {
+            if (rc == 0 && changes[i].said != NULL && !o->common.json) {
                 puts(changes[i].said);
             }
             return rc;

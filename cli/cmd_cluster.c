@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 
 #define POLL_MS 500
 #define SAY_MS 5000  /* when there is no terminal */
@@ -22,6 +23,7 @@ static const struct config_row table[] = {
             "rebalance: wait and show progress until all data has moved; "
             "--no-wait returns at once."),
     CLI_ROW_DATA(struct options),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -80,6 +82,12 @@ static int follow(const struct options *o, struct err *err)
         putchar('\n');
     }
     if (rc == 0) {
+        struct result r;
+        struct json_writer *w = result_start(&r, STRINGS("state", "done"));
+
+        json_write_u64(w, "degraded", p.degraded);
+        json_write_u64(w, "homeless", p.homeless);
+        result_finish(&r, o->common.json);
         printf(
             "nothing is left to move; %llu placement groups are missing "
             "shards%s\n",
@@ -96,8 +104,10 @@ static int rebalance(const struct options *o, struct err *err)
     int rc = cli_ask(&o->common, "POST", "/-/rebalance", NULL, NULL, err);
 
     if (rc == 0 && o->wait) {
+        result_only(o->common.json);
         rc = follow(o, err);
-    } else if (rc == 0) {
+    } else if (rc == 0 &&
+               result_texts(o->common.json, STRINGS("state", "started"))) {
         printf("rebalancing has started; godwit status shows its progress\n");
     }
     return rc;

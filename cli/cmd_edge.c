@@ -152,7 +152,7 @@ static int enroll(const struct edge_options *o, const char *name,
     if (rc == 0) {
         edge_recommend_spare(o);
     }
-    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+    if (rc == 0) {
         char *code = NULL;
         rc = edge_code(o, &a, &code, err);
         if (rc == 0 && answer_bool(a.root, "enrolled?")) {
@@ -162,7 +162,7 @@ static int enroll(const struct edge_options *o, const char *name,
                     "revoke %s, and then this command again.\n",
                     name, name);
         }
-        if (rc == 0) {
+        if (rc == 0 && edge_code_show(o, &a, code)) {
             print_next(o, code);
         }
         edge_code_free(code);
@@ -434,7 +434,9 @@ static int tell_policy(const struct edge_options *o, const char *device,
                   STRINGS("name", device, "all", o->all ? "true" : NULL,
                           "group", o->group),
                   policy, &a, err);
-    if (rc == 0 && device != NULL) {
+    if (rc == 0 && common.json) {
+        answer_show(&common, &a, NULL);
+    } else if (rc == 0 && device != NULL) {
         printf("%s: version %llu\n", device, answer_u64(a.root, "version"));
     } else if (rc == 0 && o->all) {
         ANSWER_EACH (d, a.root, "devices") {
@@ -489,15 +491,13 @@ static void print_policies(const struct json_node *page)
 static int show_policy(const struct edge_options *o, const char *device,
                        struct err *err)
 {
-    struct cli_options common = o->common;
     size_t total;
     int rc;
 
     if (o->group != NULL) {
         return edge_group_show_policy(o, err);
     }
-    common.json = false; /* a policy is JSON anyway */
-    rc = show_pages(&common, NULL, device, print_policies, &total, err);
+    rc = show_pages(&o->common, NULL, device, print_policies, &total, err);
     return rc == 0 && total == 0 ? no_devices(err) : rc;
 }
 
@@ -591,8 +591,8 @@ static int act_alone(const struct edge_options *o, const char *verb,
                    : edge_group_code(o, err);
     }
     if (o->group != NULL && strcmp(verb, "rm") == 0) {
-        return cli_ask(&o->common, "DELETE", "/-/devices/groups",
-                       STRINGS("name", o->group), NULL, err);
+        return cli_show(&o->common, "DELETE", "/-/devices/groups",
+                        STRINGS("name", o->group), NULL, err);
     }
     return usage(err);
 }
@@ -604,12 +604,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
     if (unseal_refuse_identities(&o->recipient, err) != 0) {
         return ERR_BAD_INPUT;
-    }
-    if (o->names != NULL && o->common.json && strcmp(verb, "enroll") == 0) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "--names cannot be used with --json: the enrolment code in the "
-            "server's JSON would not include the key for sealing object names");
     }
     if (strcmp(verb, "policy") == 0) {
         return act_policy(o, rest, argv, err);
@@ -624,13 +618,13 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return edge_group_put(o, argv[2], err);
     }
     if (strcmp(verb, "keygen") == 0) {
-        return edge_update_keygen(argv[2], err);
+        return edge_update_keygen(o, argv[2], err);
     }
     if (strcmp(verb, "sign") == 0) {
         return edge_update_sign(o, argv[2], err);
     }
     if (strcmp(verb, "move") == 0) {
-        return cli_ask(
+        return cli_show(
             &o->common, "POST", "/-/devices/move",
             STRINGS("name", argv[2], "group", o->group != NULL ? o->group : ""),
             NULL, err);
@@ -640,12 +634,12 @@ static int act(void *options, int rest, char **argv, struct err *err)
                         STRINGS("name", argv[2]), print_devices, err);
     }
     if (strcmp(verb, "revoke") == 0) {
-        return cli_ask(&o->common, "POST", "/-/devices/revoke",
-                       STRINGS("name", argv[2]), NULL, err);
+        return cli_show(&o->common, "POST", "/-/devices/revoke",
+                        STRINGS("name", argv[2]), NULL, err);
     }
     if (strcmp(verb, "rm") == 0) {
-        return cli_ask(&o->common, "DELETE", "/-/devices",
-                       STRINGS("name", argv[2]), NULL, err);
+        return cli_show(&o->common, "DELETE", "/-/devices",
+                        STRINGS("name", argv[2]), NULL, err);
     }
     return usage(err);
 }

@@ -13,6 +13,7 @@
 #include "base/wire.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "cli/table.h"
 #include "crypto/digest.h"
 #include "crypto/jws.h"
@@ -69,8 +70,7 @@ static const struct config_row receipt_table[] = {
     CLI_ROW(
         struct options, "key", STRING, key, NULL, 0, 0, "KEY",
         "verify: require a signature by this key (see godwit receipt key)."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "verify: print what was signed, as JSON."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -536,8 +536,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
                         err);
     }
     if (strcmp(argv[1], "cancel") == 0 && rest == 2) {
-        return cli_ask(&o->common, "DELETE", PATH, STRINGS("id", argv[2]), NULL,
-                       err);
+        return cli_show(&o->common, "DELETE", PATH, STRINGS("id", argv[2]),
+                        NULL, err);
     }
     if (rest == 1 && cli_is_remote(argv[1])) {
         return erase(o, argv[1], err);
@@ -575,9 +575,12 @@ static int get_receipt(const struct options *o, const char *id, struct err *err)
     int rc =
         cli_ask(&o->common, "GET", PATH "/receipt", STRINGS("id", id), &a, err);
 
-    if (rc == 0 && id != NULL) {
+    if (rc == 0 && id != NULL && o->common.json) {
+        a.text.data[strcspn((char *)a.text.data, "\n")] = '\0';
+        result_texts(true, STRINGS("receipt", (char *)a.text.data));
+    } else if (rc == 0 && id != NULL) {
         fputs((char *)a.text.data, stdout);
-    } else if (rc == 0) {
+    } else if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         answer_print(a.root, "{key}\n");
     }
     answer_free(&a);

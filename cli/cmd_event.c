@@ -44,8 +44,7 @@ static const struct config_row table[] = {
             "target add: the maximum number of events queued for the target. "
             "The limit applies to each partition of the catalogue. Further "
             "events are dropped and counted."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "ls, refused: print all details as JSON."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -106,7 +105,7 @@ static int retry_or_drop(const struct options *o, bool retry, const char *name,
     int rc = cli_ask(&o->common, retry ? "POST" : "DELETE", "/-/events/refused",
                      STRINGS("name", name, "id", id), &a, err);
 
-    if (rc == 0) {
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         printf("events %s: %llu\n", retry ? "queued again" : "dropped",
                answer_u64(a.root, "events"));
     }
@@ -141,9 +140,11 @@ static int add(const struct options *o, const char *name, struct err *err)
         json_write_finish(&w);
         rc = cli_post(&o->common, "/-/events", NULL, &body, &a, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         answer_print_if(a.root, "secret", "secret: {secret}\n");
         printf("ARN for notification rules: arn:aws:sqs:::%s\n", name);
+    }
+    if (rc == 0) {
         misspelt_users(&o->common, o->users);
     }
     answer_free(&a);
@@ -178,7 +179,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
             return add(o, argv[3], err);
         }
         if (strcmp(argv[2], "rm") == 0) {
-            return cli_ask(&o->common, "DELETE", "/-/events", pairs, NULL, err);
+            return cli_show(&o->common, "DELETE", "/-/events", pairs, NULL,
+                            err);
         }
     }
     return err_set(err, ERR_BAD_INPUT,

@@ -37,9 +37,9 @@ static int put(const struct options *o, const char *name, bool update,
     int rc = o->policy != NULL ? ready_policy_read(o->policy, &policy, err) : 0;
 
     if (rc == 0) {
-        rc = cli_post(&o->common, PATH,
-                      STRINGS("name", name, "update", update ? "" : NULL),
-                      &policy, NULL, err);
+        rc = cli_show_post(&o->common, PATH,
+                           STRINGS("name", name, "update", update ? "" : NULL),
+                           &policy, NULL, err);
     }
     buf_free(&policy);
     return rc;
@@ -49,8 +49,8 @@ static int put(const struct options *o, const char *name, bool update,
 static int ask(const struct options *o, const char *method, const char *name,
                const char *user, struct err *err)
 {
-    return cli_ask(&o->common, method, user != NULL ? PATH "/members" : PATH,
-                   STRINGS("name", name, "user", user), NULL, err);
+    return cli_show(&o->common, method, user != NULL ? PATH "/members" : PATH,
+                    STRINGS("name", name, "user", user), NULL, err);
 }
 
 static void print_groups(const struct json_node *json)
@@ -76,7 +76,9 @@ static int show(const struct options *o, const char *name, struct err *err)
     const struct json_node *g =
         rc == 0 ? answer_find(a.root, "groups", "name", name) : NULL;
 
-    if (g != NULL) {
+    if (g != NULL && o->common.json) {
+        answer_print_raw(g);
+    } else if (g != NULL) {
         const char *policy = answer_text(g, "policy");
         answer_print_list(g, "members", "\n");
         printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");

@@ -11,17 +11,21 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "cli/unseal.h"
 #include "crypto/seal_key.h"
 
 struct options {
+    struct cli_options common; /* only json */
     char *output;
 };
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
             "add: write the identity to FILE, which must not exist."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS_END,
 };
 
@@ -71,10 +75,13 @@ static int create(const struct options *o, struct err *err)
                seal_identity_format(&identity, secret));
     if (o->output != NULL) {
         rc = write_new(o->output, &b, err);
-        if (rc == 0) {
+        if (rc == 0 &&
+            result_texts(o->common.json,
+                         STRINGS("recipient", recipient, "file", o->output))) {
             printf("%s\n", recipient);
         }
-    } else {
+    } else if (result_texts(o->common.json, STRINGS("recipient", recipient,
+                                                    "identity", secret))) {
         fwrite(b.data, 1, b.len, stdout);
     }
     buf_wipe(&b);
@@ -83,7 +90,7 @@ static int create(const struct options *o, struct err *err)
     return rc;
 }
 
-static int show(const char *path, struct err *err)
+static int show(const struct options *o, const char *path, struct err *err)
 {
     struct unseal_identities all;
     int rc = unseal_read_identities(path, &all, err);
@@ -95,7 +102,10 @@ static int show(const char *path, struct err *err)
         char recipient[SEAL_RECIPIENT_TEXT];
         struct seal_recipient r;
         seal_identity_recipient(&all.items[i], &r);
-        printf("%s\n", seal_recipient_format(&r, recipient));
+        seal_recipient_format(&r, recipient);
+        if (result_texts(o->common.json, STRINGS("recipient", recipient))) {
+            printf("%s\n", recipient);
+        }
     }
     unseal_identities_free(&all);
     return 0;
@@ -109,7 +119,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(argv[1], "add") == 0 && rest == 1) {
         rc = create(o, err);
     } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
-        rc = show(argv[2], err);
+        rc = show(o, argv[2], err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT, "expected add, or show FILE");
     }

@@ -52,10 +52,10 @@ static int act(void *options, int rest, char **argv, struct err *err)
     }
     if (rest == 2 &&
         (strcmp(argv[1], "pause") == 0 || strcmp(argv[1], "resume") == 0)) {
-        return cli_ask(o, "POST", "/-/jobs",
-                       STRINGS("name", argv[2], "paused",
-                               argv[1][0] == 'p' ? "true" : "false"),
-                       NULL, err);
+        return cli_show(o, "POST", "/-/jobs",
+                        STRINGS("name", argv[2], "paused",
+                                argv[1][0] == 'p' ? "true" : "false"),
+                        NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT, "expected ls, pause JOB or resume JOB");
 }

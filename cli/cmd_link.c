@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "cli/table.h"
 #include "client/s3_client.h"
 #include "store/documents/replica_name.h"
@@ -47,8 +48,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "check: also send what the check would withhold. This can undo "
             "deletions at the remote, but no erasure at a Godwit."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "ls, check: print all details as JSON."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -274,8 +274,8 @@ static int write_rules(const struct options *o, struct s3_client *client,
     return rc;
 }
 
-static int remove_link(struct s3_client *client, const char *bucket,
-                       struct err *err)
+static int remove_link(const struct options *o, struct s3_client *client,
+                       const char *bucket, struct err *err)
 {
     const char *const pairs[] = {"replication", NULL, NULL};
     const struct s3_put p = {.bucket = bucket};
@@ -291,6 +291,10 @@ static int remove_link(struct s3_client *client, const char *bucket,
                 "may still be in place (%s). This store refuses its changes; "
                 "run godwit link rm there too\n",
                 kept);
+    }
+    if (rc == 0) {
+        result_texts(o->common.json,
+                     STRINGS("bucket", bucket, "other_half", kept));
     }
     http_response_free(&response);
     return rc;
@@ -310,11 +314,14 @@ static int set_link(const struct options *o, const char *bucket, const char *to,
     if (to != NULL) {
         rc = write_rules(o, client, bucket, to, &rules, err);
     } else {
-        rc = remove_link(client, bucket, err);
+        rc = remove_link(o, client, bucket, err);
     }
     if (rc == 0 && to != NULL) {
         rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
                                     (const char *)rules.data, err);
+    }
+    if (rc == 0 && to != NULL) {
+        result_texts(o->common.json, STRINGS("bucket", bucket, "to", to));
     }
     buf_free(&rules);
     s3_client_free(client);

@@ -6,7 +6,11 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "cli/answer.h"
+#include "cli/buckets.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "cli/unseal.h"
 #include "client/s3_client.h"
 #include "crypto/seal_name.h"
@@ -35,6 +39,9 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
             "Decrypt sealed object names with the first identity in FILE. A "
             "prefix must end in '/'."),
+    CLI_ROW_JSON_AS(
+        struct options,
+        "Print one line of JSON for each bucket, folder, object or version."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -45,22 +52,33 @@ struct totals {
     uint64_t lines;
 };
 
-static int list_buckets(struct s3_client *c, struct err *err)
+/* Starts a line of JSON, in which @member is the whole @key. */
+static struct json_writer *start_json(const struct options *o,
+                                      const char *member, const char *key,
+                                      struct result *r)
 {
-    struct s3_buckets b;
-    char when[40];
-    int rc = s3_client_list_buckets(c, &b, err);
+    struct buf plain = {0};
+    bool opened =
+        o->names != NULL &&
+        seal_name_open(&o->names_key, key, strlen(key), &plain, NULL) == 0;
+    struct json_writer *w = result_start(
+        r, STRINGS(member, opened && plain.len > 0 ? (char *)plain.data : key));
 
-    if (rc != 0) {
-        return rc;
+    if (o->names != NULL) {
+        json_write_bool(w, "name_opened", opened);
     }
-    for (size_t i = 0; i < b.count; i++) {
-        printf("%s  s3://", cli_time(b.items[i].time_ms, when));
-        cli_print_name(b.items[i].name);
-        putchar('\n');
-    }
-    s3_buckets_free(&b);
-    return 0;
+    buf_free(&plain);
+    return w;
+}
+
+static void put_facts(struct json_writer *w, uint64_t size, uint64_t time_ms,
+                      const char *etag)
+{
+    char when[40];
+
+    json_write_u64(w, "size", size);
+    json_write_text(w, "modified", text_iso8601(time_ms, when));
+    result_etag(w, etag);
 }
 
 /* @key without its first @skip bytes; opened first when names are sealed. What
@@ -88,6 +106,13 @@ static void print_object(const struct options *o, const struct s3_object *obj,
     char when[40];
     char size[24];
 
+    if (o->common.json) {
+        struct result r;
+        put_facts(start_json(o, "key", obj->key, &r), obj->size, obj->time_ms,
+                  obj->etag);
+        result_finish(&r, true);
+        return;
+    }
     printf("%s  %12s  ", cli_time(obj->time_ms, when),
            cli_size(obj->size, o->human, size));
     print_key(o, obj->key, skip);
@@ -105,7 +130,11 @@ static void print_page(const struct options *o, const struct s3_page *p,
                       (i == p->object_count ||
                        strcmp(p->prefixes[j], p->objects[i].key) < 0);
         t->lines++;
-        if (folder) {
+        if (folder && o->common.json) {
+            struct result r;
+            start_json(o, "prefix", p->prefixes[j++], &r);
+            result_finish(&r, true);
+        } else if (folder) {
             printf("%19s  %12s  ", "", "DIR");
             print_key(o, p->prefixes[j], skip);
             j++;
@@ -175,6 +204,16 @@ static void print_version(const struct options *o, const struct s3_version *v)
     char when[40];
     char size[24];
 
+    if (o->common.json) {
+        struct result r;
+        struct json_writer *w = start_json(o, "key", v->key, &r);
+        put_facts(w, v->size, v->time_ms, v->etag);
+        json_write_text(w, "version_id", v->version);
+        json_write_bool(w, "latest", v->is_latest);
+        json_write_bool(w, "delete_marker", v->is_marker);
+        result_finish(&r, true);
+        return;
+    }
     printf("%s  %12s  %c %-16s  ", cli_time(v->time_ms, when),
            v->is_marker ? "DELETED" : cli_size(v->size, o->human, size),
            v->is_latest ? '*' : ' ', v->version);
@@ -213,12 +252,27 @@ static int list_versions(struct s3_client *c, const struct options *o,
     return 0;
 }
 
+static void print_totals(const struct options *o, const struct totals *t)
+{
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
+    char size[24];
+
+    json_write_u64(w, "objects", t->objects);
+    json_write_u64(w, "bytes", t->bytes);
+    result_finish(&r, o->common.json);
+    if (!o->common.json) {
+        printf("%llu object%s, %s%s\n", (unsigned long long)t->objects,
+               t->objects == 1 ? "" : "s", cli_size(t->bytes, o->human, size),
+               o->human ? "" : " bytes");
+    }
+}
+
 static int list(const struct options *o, const char *name, struct err *err)
 {
     struct cli_target target = {0};
     struct totals t = {0};
     struct s3_client *c;
-    char size[24];
     int rc = cli_target(name, false, &target, err);
 
     if (rc != 0) {
@@ -229,7 +283,7 @@ static int list(const struct options *o, const char *name, struct err *err)
         goto err_after_target;
     }
     if (target.bucket[0] == '\0') {
-        rc = list_buckets(c, err);
+        rc = buckets_print(c, o->common.json, err);
     } else {
         rc = o->versions ? list_versions(c, o, &target, &t, err)
                          : list_keys(c, o, &target, &t, err);
@@ -238,9 +292,7 @@ static int list(const struct options *o, const char *name, struct err *err)
         }
     }
     if (rc == 0 && o->summary && target.bucket[0] != '\0') {
-        printf("%llu object%s, %s%s\n", (unsigned long long)t.objects,
-               t.objects == 1 ? "" : "s", cli_size(t.bytes, o->human, size),
-               o->human ? "" : " bytes");
+        print_totals(o, &t);
     }
     if (rc != 0 && *name != '\0') {
         err_wrap(err, rc, "%s", name);

@@ -2,7 +2,10 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "cli/answer.h"
+#include "cli/buckets.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "client/s3_client.h"
 
 struct options {
@@ -13,6 +16,7 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "ignore-existing", BOOL, ignore_existing, NULL, 0,
             0, NULL, "Succeed even if the bucket already exists."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -22,27 +26,23 @@ static int make_bucket(const struct options *o, const char *name,
 {
     struct cli_target t;
     struct s3_client *c;
-    int rc = cli_target(name, false, &t, err);
+    int rc = buckets_name(name, &t, err);
 
     if (rc != 0) {
         return rc;
-    }
-    if (t.bucket[0] == '\0' || t.key[0] != '\0') {
-        rc = err_set(err, ERR_BAD_INPUT, "%s: say s3://BUCKET", name);
-        goto err_after_target;
     }
     rc = cli_open(&o->common, &c, err);
     if (rc != 0) {
         goto err_after_target;
     }
-    /* Who makes a bucket again may be answered 200, and its ACL is gone. */
-    rc = s3_client_head_bucket(c, t.bucket, NULL) == 0
-             ? err_set(err, ERR_BUCKET_EXISTS, "already exists")
-             : s3_client_create_bucket(c, t.bucket, err);
-    if (rc == ERR_BUCKET_EXISTS && o->ignore_existing) {
+    rc = buckets_make(c, t.bucket, err);
+    if (rc == 0 || (rc == ERR_BUCKET_EXISTS && o->ignore_existing)) {
+        struct result r;
+        json_write_bool(result_start(&r, STRINGS("bucket", t.bucket)),
+                        "created", rc == 0);
+        result_finish(&r, o->common.json);
         rc = 0;
-    }
-    if (rc != 0) {
+    } else {
         err_wrap(err, rc, "%s", name);
     }
     s3_client_free(c);

@@ -16,6 +16,7 @@
 #include "cli/move_settings.h"
 #include "cli/move_users.h"
 #include "cli/remote_ca.h"
+#include "cli/result.h"
 #include "cli/whole_file.h"
 #include "client/s3_client.h"
 #include "store/documents/move_state.h"
@@ -59,8 +60,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "key", STRING, key, NULL, 0, 0, "HEX",
             "verify: require a signature by this public key. `godwit audit "
             "level` shows the store's key."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "status: print all details, as a line of JSON for each bucket."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "DIR",
             "Create MinIO's users, groups and access keys here. DIR is the "
             "unzipped output of `mc admin cluster iam export`."),
@@ -160,6 +160,10 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
         rc = request_with(r, bucket, kept[0] != '\0' ? kept : NULL, err);
     }
     if (rc == 0) {
+        result_texts(r->o->common.json,
+                     STRINGS("bucket", bucket, "state",
+                             is_new ? "started" : "looking again", "left_out",
+                             (char *)left_out.data));
         printf("%s: %s\n", bucket, is_new ? "started" : "looking again");
         move_report_left_out((char *)left_out.data);
     }
@@ -213,6 +217,11 @@ static int finish_switch(const struct run *r, const char *bucket,
     rc = move_lifecycle(
         &b, before != NULL && answer_u64(before, "switched_ms") == 0, err);
     move_report_left_out((char *)left_out.data);
+    if (rc == 0) {
+        result_texts(r->o->common.json,
+                     STRINGS("bucket", bucket, "state", "switched", "left_out",
+                             (char *)left_out.data));
+    }
     buf_free(&left_out);
     return rc;
 }
@@ -247,7 +256,7 @@ static int finish_prove(const struct run *r, const char *bucket,
         rc = write_proof(path, &token, err);
     }
     if (rc == 0) {
-        rc = move_report_proof(&token, NULL, err);
+        rc = move_report_proof(&token, NULL, r->o->common.json, err);
         printf("Written to: %s\n", path);
     }
     /* New versions may have come, or another command may have begun a proof. */
@@ -318,6 +327,8 @@ static int finish(const struct run *r, const struct action *a,
     if (rc == 0 && move != NULL) {
         rc = a->finish(r, bucket, move, err);
     } else if (rc == 0 && a->finish == finish_end) {
+        result_texts(r->o->common.json,
+                     STRINGS("bucket", bucket, "state", "ended"));
         printf("%s: ended\n", bucket);
     } else if (rc == 0) {
         rc = err_set(err, ERR_NOT_FOUND, "the bucket's move has already ended");
@@ -440,7 +451,8 @@ static int verify(const struct options *o, const char *path, struct err *err)
     struct buf token = {0};
     int rc = text_file_value(path, PROOF_MAX, &token, err);
 
-    if (rc == 0 && (rc = move_report_proof(&token, o->key, err)) != 0) {
+    if (rc == 0 &&
+        (rc = move_report_proof(&token, o->key, o->common.json, err)) != 0) {
         err_wrap(err, rc, "%s", path);
     }
     if (rc == 0 && o->key == NULL) {
@@ -497,6 +509,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     struct run r = {.o = o, .whole = true};
     int rc;
 
+    result_only(o->common.json && (a == NULL || a->begin != show_status));
     if (o->users == NULL && rest == 2 && strcmp(argv[1], "verify") == 0) {
         return verify(o, argv[2], err);
     }
@@ -508,13 +521,16 @@ static int act(void *options, int rest, char **argv, struct err *err)
     }
     rc = read_start_options(&r, a, err);
     if (rc == 0 && o->remote_ca != NULL) {
-        rc = remote_ca_replace(&o->common, argv[2], o->remote_ca, err);
+        struct cli_options as_text = o->common;
+        as_text.json = false; /* each line of JSON is about a bucket */
+        rc = remote_ca_replace(&as_text, argv[2], o->remote_ca, err);
     }
     if (rc == 0) {
         rc = cli_open_admin(&o->common, &r.client, err);
     }
     if (rc == 0 && a == NULL) {
-        rc = move_users(o->users, r.client, o->check, &r.whole, err);
+        rc = move_users(o->users, r.client, o->check, o->common.json, &r.whole,
+                        err);
     } else if (rc == 0) {
         r.action = a->name;
         r.remote = rest > 1 ? argv[2] : NULL;

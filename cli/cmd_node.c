@@ -21,8 +21,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "accept-loss", BOOL, accept_loss, NULL, 0, 0, NULL,
             "rm --force: proceed even if objects become unreadable. godwit "
             "explain --lost lists them."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "list: print the server's JSON response."),
+    CLI_ROW_JSON(struct options),
     CLI_ROW_DATA(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -95,11 +94,12 @@ static int act(const struct options *o, bool node, const char *action,
     struct answer a = {0};
     int rc = cli_ask(&o->common, "POST", node ? "/-/servers" : "/-/drives",
                      pairs, &a, err);
+    bool as_text = rc == 0 && answer_show(&o->common, &a, NULL);
 
-    if (rc == 0 && strcmp(action, "drain") == 0) {
+    if (as_text && strcmp(action, "drain") == 0) {
         printf("%s %s is being emptied; godwit status shows the progress\n",
                node ? "server" : "drive", which);
-    } else if (rc == 0) {
+    } else if (as_text) {
         printf("%s %s %s\n", node ? "server" : "drive", which,
                strcmp(action, "remove") == 0 ? "was removed"
                                              : "accepts new data again");
@@ -124,6 +124,9 @@ static int set_label(const struct options *o, const char *label, char **ids,
                  STRINGS("drive", (const char *)drives.data, "action", "label",
                          "label", label),
                  &a, err);
+    if (rc == 0) {
+        answer_show(&o->common, &a, NULL);
+    }
     answer_warn(&a);
     buf_free(&drives);
     answer_free(&a);

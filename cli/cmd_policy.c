@@ -8,6 +8,7 @@
 #include "cli/cli.h"
 #include "cli/policy_diff.h"
 #include "cli/policy_template.h"
+#include "cli/result.h"
 #include "policy/store_policy.h"
 
 #define PATH "/-/policy"
@@ -179,7 +180,8 @@ static int remove_it(const struct cli_options *o, const char *name,
     int rc = cli_target(name, false, &t, err);
 
     if (rc == 0) {
-        rc = cli_ask(o, "DELETE", PATH, STRINGS("bucket", t.bucket), NULL, err);
+        rc =
+            cli_show(o, "DELETE", PATH, STRINGS("bucket", t.bucket), NULL, err);
         cli_target_free(&t);
     }
     return rc;
@@ -208,17 +210,17 @@ static int dry_run(const struct cli_options *o, const struct buf *file,
     return rc;
 }
 
-static int apply(const struct cli_options *o, const struct buf *file,
-                 struct err *err)
+static void print_diff_json(const struct buf *lines)
 {
-    struct answer a = {0};
-    int rc = cli_post(o, PATH, NULL, file, &a, err);
+    char *rest = (char *)lines->data, *line;
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
 
-    if (rc == 0) {
-        answer_show(o, &a, NULL);
+    json_write_array(w, "differences");
+    while ((line = strsep(&rest, "\n")) != NULL && *line != '\0') {
+        json_write_text(w, NULL, line);
     }
-    answer_free(&a);
-    return rc;
+    result_finish(&r, true);
 }
 
 static int diff(const struct cli_options *o, const struct buf *file,
@@ -235,6 +237,10 @@ static int diff(const struct cli_options *o, const struct buf *file,
     }
     if (rc == 0) {
         policy_diff(old, json_tree_root(new), &lines);
+    }
+    if (rc == 0 && o->json) {
+        print_diff_json(&lines);
+    } else if (rc == 0) {
         printf("%.*s", (int)lines.len, (const char *)lines.data);
         printf(lines.len > 0 ? "" : "no difference\n");
     }
@@ -256,10 +262,13 @@ static int with_file(const struct cli_options *o, const char *verb,
         rc = store_policy_read(file.data, file.len, &policy, err);
         err_wrap(err, rc, "%s", path);
     }
-    if (rc == 0 && strcmp(verb, "check") != 0) {
+    if (rc == 0 && strcmp(verb, "check") == 0) {
+        result_texts(o->json, STRINGS("file", path, "bucket", policy->bucket));
+    } else if (rc == 0) {
         rc = strcmp(verb, "diff") == 0 ? diff(o, &file, policy->bucket, err)
-             : strcmp(verb, "dry-run") == 0 ? dry_run(o, &file, err)
-                                            : apply(o, &file, err);
+             : strcmp(verb, "dry-run") == 0
+                 ? dry_run(o, &file, err)
+                 : cli_show_post(o, PATH, NULL, &file, NULL, err);
     }
     store_policy_free(policy);
     buf_free(&file);

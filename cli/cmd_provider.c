@@ -96,7 +96,7 @@ static const struct config_row table[] = {
          "or " READY_POLICY_NAMES "."),
     TEXT("token-file", token_file, "FILE", "test: the token."),
     TEXT("password-file", password_file, "FILE", "test: the user's password."),
-    FLAG("json", common.json, "ls, test: print all details as JSON."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -277,8 +277,8 @@ static int save(const struct options *o, const char *which, bool is_new,
     }
     json_write_finish(&w);
     if (rc == 0) {
-        rc = cli_post(&common, "/-/providers", is_new ? NULL : pairs, &body,
-                      NULL, err);
+        rc = cli_show_post(&common, "/-/providers", is_new ? NULL : pairs,
+                           &body, NULL, err);
     }
     buf_wipe(&body);
     return rc;
@@ -310,7 +310,8 @@ static int map(const struct options *o, const char *which, bool removes,
     cli_write_texts(&w, STRINGS("provider", which, "match", match));
     put_list(&w, "policies", o->attach);
     json_write_finish(&w);
-    rc = cli_post(&o->common, "/-/providers/rules", NULL, &body, NULL, err);
+    rc =
+        cli_show_post(&o->common, "/-/providers/rules", NULL, &body, NULL, err);
     free(match);
     buf_free(&body);
     return rc;
@@ -366,7 +367,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return map(o, which, verb[0] == 'u', err);
     }
     if (which != NULL && strcmp(verb, "rm") == 0) {
-        return cli_ask(&o->common, "DELETE", "/-/providers", pairs, NULL, err);
+        return cli_show(&o->common, "DELETE", "/-/providers", pairs, NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, or add, set, map, unmap, test or rm with the "

@@ -64,6 +64,9 @@ static const struct config_row table[] = {
             "their hour."),
     CLI_ROW(struct options, "quiet", BOOL, quiet, NULL, 0, 0, NULL,
             "Show no progress and no summary."),
+    CLI_ROW_JSON_AS(struct options,
+                    "With --output, print one line of JSON after each update. "
+                    "Otherwise the same as --format jsonl."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -94,6 +97,9 @@ static const char *objection(const struct options *o)
     if (!printing && o->format != NULL && !parquet) {
         return "--output writes Parquet files: omit it to print CSV or JSON "
                "Lines";
+    }
+    if (o->common.json && is_format(o, "csv")) {
+        return "--json and --format csv exclude each other";
     }
     if (printing && (parquet || o->every_ms > 0)) {
         return parquet ? "--format parquet needs --output"
@@ -277,6 +283,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
                                .where = o->where,
                                .skip_unreadable = o->skip_unreadable,
                                .quiet = o->quiet,
+                               .json = o->common.json,
                                .csv = is_format(o, "csv")};
     struct cli_target target = {0};
     struct seal_names names;

@@ -51,8 +51,7 @@ static const struct config_row table[] = {
         "add: the object properties that replicas are allowed to lose. Stores "
         "other than Godwit and MinIO cannot preserve all properties. Run add "
         "without this option to see which ones would be lost."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "ls: print all details as JSON."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -76,11 +75,13 @@ static void print_remotes(const struct json_node *json)
 static int show_ca(const struct options *o, const char *name,
                    const struct json_node *json, struct err *err)
 {
-    if (answer_list(json, "ca?")->count > 0) {
+    bool has_ca = answer_list(json, "ca?")->count > 0;
+
+    if (has_ca && !o->common.json) {
         printf("For %s, the servers %s only this CA:\n", name,
                o->remote_ca != NULL ? "trust" : "still trust");
         remote_ca_show(json);
-    } else if (o->remote_ca != NULL) {
+    } else if (!has_ca && o->remote_ca != NULL) {
         return err_set(err, ERR_UNSUPPORTED,
                        "--remote-ca: the server has stored the remote without "
                        "its CA; upgrade the server, and repeat the command");
@@ -112,7 +113,7 @@ static int add(const struct options *o, const char *name, struct err *err)
         rc = cli_post(&o->common, "/-/remotes", NULL, &body, &a, err);
     }
     rc = rc == 0 ? show_ca(o, name, a.root, err) : rc;
-    if (rc == 0) {
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         const char *store = answer_text(a.root, "store");
         if (strcmp(store, "Godwit") == 0 || strcmp(store, "MinIO") == 0) {
             printf(
@@ -123,6 +124,8 @@ static int add(const struct options *o, const char *name, struct err *err)
         printf(
             "In replication rules, use the destination arn:aws:s3:%s::BUCKET\n",
             name);
+    }
+    if (rc == 0) {
         misspelt_users(&o->common, o->users);
     }
     buf_wipe(&secret);
@@ -153,8 +156,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return add(o, argv[2], err);
     }
     if (rest == 2 && strcmp(argv[1], "rm") == 0) {
-        return cli_ask(&o->common, "DELETE", "/-/remotes",
-                       STRINGS("name", argv[2]), NULL, err);
+        return cli_show(&o->common, "DELETE", "/-/remotes",
+                        STRINGS("name", argv[2]), NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, add NAME --url URL --access-key KEY, trust "

@@ -16,10 +16,12 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
 #include "cli/progress.h"
 #include "cli/reseal_stream.h"
 #include "cli/reseal_version.h"
+#include "cli/result.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 
@@ -54,6 +56,9 @@ static const struct config_row table[] = {
         "their retention."),
     ROW("parallel", UINT, parallel, "8", 1, PARALLEL_MAX, "N",
         "How many versions to reseal at once."),
+    CLI_ROW_JSON_AS(struct options,
+                    "Print one line of JSON for each listed version, and one "
+                    "with the totals."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -115,6 +120,13 @@ static void print_version(const struct run *r, const char *verb,
         seal_name_open(&r->names, v->key, strlen(v->key), &plain, NULL) == 0;
 
     buf_char(&plain, '\0');
+    if (!result_texts(r->o->common.json,
+                      STRINGS("state", verb, "bucket", r->how.bucket, "key",
+                              opened ? (char *)plain.data : v->key,
+                              "version_id", v->version, "reason", why))) {
+        buf_free(&plain);
+        return;
+    }
     printf("%s s3://%s/", verb, r->how.bucket);
     cli_print_name(opened ? (const char *)plain.data : v->key);
     if (strcmp(v->version, "null") != 0) {
@@ -257,6 +269,20 @@ static int passes(struct run *r, struct err *err)
 
 /* ---- the summary ---- */
 
+static void print_totals_json(const struct run *r)
+{
+    struct result result;
+    struct json_writer *w = result_start(&result, NULL);
+
+    json_write_u64(w, "resealed", r->count[RESEAL_DONE]);
+    json_write_u64(w, "bytes", r->bytes);
+    json_write_u64(w, "already", r->count[RESEAL_ALREADY]);
+    json_write_u64(w, "not_sealed", r->count[RESEAL_PLAIN]);
+    json_write_u64(w, "left", r->count[RESEAL_LEFT]);
+    json_write_bool(w, "dry_run", r->o->dry_run);
+    result_finish(&result, r->o->common.json);
+}
+
 /* @rc is the result of the passes. Returns 0 only if every sealed version has
  * the new recipients, or with --dry-run would get them. */
 static int conclude(const struct run *r, const char *place, int rc,
@@ -267,6 +293,8 @@ static int conclude(const struct run *r, const char *place, int rc,
     unsigned long long already = r->count[RESEAL_ALREADY];
     char size[24];
 
+    result_only(r->o->common.json);
+    print_totals_json(r);
     printf(
         "Versions: %llu %s (%s), %llu had these recipients, %llu not "
         "sealed, %llu left\n",

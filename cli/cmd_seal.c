@@ -9,7 +9,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "cli/squeeze.h"
 #include "cli/unseal.h"
 #include "cli/whole_file.h"
@@ -21,6 +23,7 @@
 #define SUFFIX_AGE ".age"
 
 struct seal_options {
+    struct cli_options common; /* only json */
     struct config_list recipients;
     char *output;
     char *algorithm;
@@ -41,10 +44,12 @@ static const struct config_row seal_table[] = {
     CLI_ROW(struct seal_options, "compress", BOOL, compress, NULL, 0, 0, NULL,
             "Compress with zstd first; the sealed file's size then reveals "
             "something about the content."),
+    CLI_ROW_JSON(struct seal_options),
     CLI_ROWS_END,
 };
 
 struct open_options {
+    struct cli_options common; /* only json */
     char *identity;
     char *output;
 };
@@ -56,6 +61,7 @@ static const struct config_row open_table[] = {
     CLI_ROW(struct open_options, "output", STRING, output, NULL, 0, 0, "FILE",
             "The file to write. Default: the input file's name without " SUFFIX
             " or " SUFFIX_AGE "."),
+    CLI_ROW_JSON(struct open_options),
     CLI_ROWS_END,
 };
 
@@ -66,6 +72,15 @@ static int open_input(const char *path, int *fd, struct err *err)
     *fd = strcmp(path, "-") == 0 ? STDIN_FILENO
                                  : open(path, O_RDONLY | O_CLOEXEC);
     return *fd < 0 ? err_errno(err, "%s", path) : 0;
+}
+
+static int check_output(bool json, const char *to, struct err *err)
+{
+    return json && strcmp(to, "-") == 0
+               ? err_set(err, ERR_BAD_INPUT,
+                         "--json: the bytes would go to standard output too; "
+                         "give --output FILE")
+               : 0;
 }
 
 /* Up to STEP bytes; 0 at the end. */
@@ -207,9 +222,10 @@ static int seal_file(const struct seal_options *o, const char *path,
                    ? mem_strdup("-")
                    : mem_printf("%s%s", path, o->age ? SUFFIX_AGE : SUFFIX);
     struct whole_file out;
-    int rc = begin(s, o, err);
+    int rc = check_output(o->common.json, to, err);
     int in = -1;
 
+    rc = rc == 0 ? begin(s, o, err) : rc;
     if (rc == 0) {
         rc = open_input(path, &in, err);
     }
@@ -226,6 +242,9 @@ static int seal_file(const struct seal_options *o, const char *path,
             }
         }
         close(in);
+    }
+    if (rc == 0) {
+        result_texts(o->common.json, STRINGS("input", path, "file", to));
     }
     seal_writer_free(s->seal);
     age_writer_free(s->age);
@@ -329,7 +348,7 @@ static int run_open(int argc, char **argv)
                      "%s does not end in " SUFFIX " or " SUFFIX_AGE
                      ": give --output FILE",
                      argv[1]);
-    } else {
+    } else if ((rc = check_output(o.common.json, to, &err)) == 0) {
         rc = unseal_read_identities(o.identity, &identities, &err);
     }
     if (rc == 0) {
@@ -337,6 +356,8 @@ static int run_open(int argc, char **argv)
     }
     if (rc != 0) {
         code = cli_fail(&cli_open_command, rc, &err);
+    } else {
+        result_texts(o.common.json, STRINGS("input", argv[1], "file", to));
     }
     unseal_identities_free(&identities);
     free(to);

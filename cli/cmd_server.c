@@ -12,8 +12,11 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "gateway/gateway.h"
 #include "meta/format.h"
 #include "store/options.h"
@@ -32,7 +35,10 @@ static void usage(FILE *out)
         "Serve S3 from DIR: catalogue, drives and gateway in one "
         "process.\n\n%s"
         "  --config FILE             Read \"key = value\" lines from FILE.\n"
-        "                            Flags override the file.\n\n"
+        "                            Flags override the file.\n"
+        "  --json                    Once the server listens, print its "
+        "addresses as\n"
+        "                            one line of JSON.\n\n"
         "Root credentials come from GODWIT_ACCESS_KEY_ID and "
         "GODWIT_SECRET_ACCESS_KEY,\n"
         "or else from DIR/credentials, which the first start creates. While "
@@ -95,6 +101,20 @@ static void say_how_to_use(const struct gateway *g,
     print_word(" cp - s3://hello/first.txt\n  ", program_invocation_name);
     printf(" ls s3://hello\n\n");
     fflush(stdout);
+}
+
+static void print_addresses(const struct gateway *g,
+                            const struct server_options *o)
+{
+    char *file = mem_printf("%s/credentials", o->data);
+
+    result_texts(true,
+                 STRINGS("endpoint", gateway_endpoint(g), "admin_endpoint",
+                         gateway_admin_endpoint(g), "region", server_region(o),
+                         "ca_file", gateway_ca_file(g), "credentials_file",
+                         getenv("GODWIT_ACCESS_KEY_ID") == NULL ? file : NULL));
+    fflush(stdout);
+    free(file);
 }
 
 /* Sockets, segments and SQLite need more than the usual 1,024. */
@@ -222,6 +242,7 @@ static int run(int argc, char **argv)
     struct server_options o = {0};
     struct gateway *g = NULL;
     struct err err = {{0}};
+    bool json = cli_take_flag(&argc, argv, "--json");
     enum log_level level;
     sigset_t ends;
     int rc;
@@ -256,7 +277,7 @@ static int run(int argc, char **argv)
     }
     log_line(LOG_INFO, "serving", "endpoint", gateway_endpoint(g), "data",
              o.data, "version", format_program(), NULL);
-    say_how_to_use(g, &o);
+    (json ? print_addresses : say_how_to_use)(g, &o);
     rc = serve_until_signal(g, &ends);
     log_line(LOG_INFO, "stopping", "signal", rc == SIGINT ? "INT" : "TERM",
              NULL);

@@ -1,12 +1,16 @@
 /* godwit share: prints a presigned URL for one object. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "client/credentials.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
@@ -27,6 +31,7 @@ static const struct config_row table[] = {
             "Link to this version instead of the current one."),
     CLI_ROW(struct options, "upload", BOOL, upload, NULL, 0, 0, NULL,
             "Make a link that accepts a PUT of this key instead of a GET."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -51,6 +56,8 @@ static void print_link(const struct options *o, const struct cli_target *t,
         .headers = &host,
         .header_count = 1,
     };
+    uint64_t now_ms = clock_real_ms() / 1000 * 1000;
+    char *url, expires[TEXT_TIME_MAX];
 
     buf_char(&path, '/');
     text_uri_encode(&path, t->bucket, strlen(t->bucket), false);
@@ -60,10 +67,16 @@ static void print_link(const struct options *o, const struct cli_target *t,
     add_parameter(&query, "X-Amz-Security-Token", keys->session_token);
     r.path = (const char *)path.data;
     r.query = query.len > 0 ? (const char *)query.data : "";
-    sigv4_presign(&r, keys->access_key, keys->secret_key, keys->region,
-                  clock_real_ms(), o->expires_ms / 1000, &signed_query);
-    printf("%s://%s%s?%s\n", e->tls ? "https" : "http", e->authority, r.path,
-           (const char *)signed_query.data);
+    sigv4_presign(&r, keys->access_key, keys->secret_key, keys->region, now_ms,
+                  o->expires_ms / 1000, &signed_query);
+    url = mem_printf("%s://%s%s?%s", e->tls ? "https" : "http", e->authority,
+                     r.path, (const char *)signed_query.data);
+    text_iso8601(now_ms + o->expires_ms / 1000 * 1000, expires);
+    if (result_texts(o->common.json, STRINGS("url", url, "method", r.method,
+                                             "expires", expires))) {
+        puts(url);
+    }
+    free(url);
     buf_free(&signed_query);
     buf_free(&query);
     buf_free(&path);

@@ -47,8 +47,7 @@ static const struct config_row table[] = {
             "system's."),
     CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
             "leave: proceed even if a site is behind or unreachable."),
-    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
-            "ls: print all details as JSON."),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -96,9 +95,9 @@ static int join(const struct options *o, const char *url, struct err *err)
                         o->access_key, "secret", (const char *)secret.data,
                         "own_url", o->own_url != NULL ? o->own_url : endpoint));
         json_write_finish(&w);
-        rc = cli_post(&o->common, SITE_PATH, NULL, &body, NULL, err);
+        rc = cli_show_post(&o->common, SITE_PATH, NULL, &body, NULL, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && !o->common.json) {
         puts(
             "This cluster has joined. godwit site ls shows when all sites are "
             "synced.");
@@ -122,7 +121,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (strcmp(argv[1], "leave") == 0) {
         const char *const pairs[] = {"id", rest == 2 ? argv[2] : NULL, "force",
                                      o->force ? "true" : NULL, NULL};
-        return cli_ask(&o->common, "DELETE", SITE_PATH, pairs, NULL, err);
+        return cli_show(&o->common, "DELETE", SITE_PATH, pairs, NULL, err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, join URL --access-key KEY, or leave [SITE]");

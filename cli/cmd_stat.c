@@ -1,10 +1,15 @@
 /* godwit stat: what the server says of an object. */
+#include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "client/s3_client.h"
 
 struct options {
@@ -15,6 +20,7 @@ struct options {
 static const struct config_row table[] = {
     CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
             "Show this version instead of the current one."),
+    CLI_ROW_JSON_AS(struct options, "Print one line of JSON for each object."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -73,6 +79,30 @@ static void print_info(const char *name, const struct s3_info *i)
     }
 }
 
+static void print_json(const struct cli_target *t, const struct s3_info *i)
+{
+    char when[TEXT_TIME_MAX];
+    struct result r;
+    struct json_writer *w = result_start(
+        &r, STRINGS("bucket", t->bucket, "key", t->key, "modified",
+                    text_iso8601(i->time_ms, when), "type", i->content_type));
+
+    result_etag(w, i->etag);
+    json_write_u64(w, "size", i->size);
+    json_write_object(w, "headers");
+    for (size_t n = 0; n < i->response.header_count; n++) {
+        char *name = mem_strdup(i->response.headers[n].name);
+        for (char *p = name; *p != '\0'; p++) {
+            *p = (char)tolower((unsigned char)*p);
+        }
+        if (worth_showing(name)) {
+            json_write_text(w, name, i->response.headers[n].value);
+        }
+        free(name);
+    }
+    result_finish(&r, true);
+}
+
 static int stat_object(const struct options *o, const char *name,
                        struct err *err)
 {
@@ -90,7 +120,11 @@ static int stat_object(const struct options *o, const char *name,
     }
     rc = s3_client_head_version(c, t.bucket, t.key, o->version, &info, err);
     if (rc == 0) {
-        print_info(name, &info);
+        if (o->common.json) {
+            print_json(&t, &info);
+        } else {
+            print_info(name, &info);
+        }
         s3_info_free(&info);
     } else {
         err_wrap(err, rc, "%s", name);

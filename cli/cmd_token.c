@@ -25,6 +25,7 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "note", STRING, note, NULL, 0, 0, "TEXT",
             "add: a note, shown by godwit token ls."),
     CLI_ROW_DATA(struct options),
+    CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -74,8 +75,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = cli_show(&o->common, "GET", "/-/tokens", NULL, print_tokens, err);
     } else if ((strcmp(argv[1], "revoke") == 0 || strcmp(argv[1], "rm") == 0) &&
                rest == 2) {
-        rc = cli_ask(&o->common, "DELETE", "/-/tokens", STRINGS("id", argv[2]),
-                     NULL, err);
+        rc = cli_show(&o->common, "DELETE", "/-/tokens", STRINGS("id", argv[2]),
+                      NULL, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
                      "expected ls, add, or revoke followed by an id from ls");

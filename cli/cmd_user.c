@@ -198,6 +198,9 @@ static int set_policy(const struct options *o, const char *name,
     struct answer a = {0};
     int rc = tell(o, USERS, update, "name", name, &a, err);
 
+    if (rc == 0) {
+        answer_show(&o->common, &a, NULL);
+    }
     answer_warn(&a);
     answer_free(&a);
     return rc;
@@ -281,7 +284,9 @@ static int show_user(const struct options *o, const char *name, struct err *err)
     while (u != NULL && !is_called(u, name)) {
         u = u->next;
     }
-    if (u != NULL) {
+    if (u != NULL && o->common.json) {
+        answer_print_raw(u);
+    } else if (u != NULL) {
         const char *policy = answer_text(u, "policy");
         print_names(u);
         printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");
@@ -339,7 +344,7 @@ static int take_away(const struct options *o, const char *path,
 {
     const char *const pairs[] = {what, value, o->own ? "own" : NULL, "", NULL};
 
-    return cli_ask(&o->common, "DELETE", path, pairs, NULL, err);
+    return cli_show(&o->common, "DELETE", path, pairs, NULL, err);
 }
 
 /* ---- the commands ---- */

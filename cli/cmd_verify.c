@@ -5,7 +5,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "gateway/gateway.h"
 #include "store/open/stopped.h"
 #include "store/options.h"
@@ -14,13 +16,16 @@
 
 struct tally {
     uint64_t lines;
+    bool json;
 };
 
 static void on_defect(void *arg, const char *line)
 {
     struct tally *t = arg;
 
-    if (t->lines++ < DEFECTS_SHOWN_MAX) {
+    if (t->json) {
+        result_texts(true, STRINGS("defect", line));
+    } else if (t->lines++ < DEFECTS_SHOWN_MAX) {
         printf("%s\n", line);
     } else if (t->lines == DEFECTS_SHOWN_MAX + 1) {
         printf(
@@ -33,13 +38,16 @@ static void usage(FILE *out)
 {
     fprintf(
         out,
-        "usage: godwit verify --data DIR [--repair] [options of godwit "
+        "usage: godwit verify --data DIR [--repair] [--json] [options of "
+        "godwit "
         "server]\n\n"
         "Check a stopped store: the catalogue's database and references, "
         "and every shard\n"
         "of every object, block by block. Prints one line for each "
         "defect.\n\n"
-        "  --repair    Rebuild damaged shards where possible.\n\n"
+        "  --repair    Rebuild damaged shards where possible.\n"
+        "  --json      Print one line of JSON for each defect, and one with "
+        "the total.\n\n"
         "On a server of a cluster, only its own drives and its copy of the "
         "catalogue are\n"
         "checked. Such a server repairs its drives itself while it runs.\n\n"
@@ -49,27 +57,14 @@ static void usage(FILE *out)
         "not run.\n");
 }
 
-/* Take "--repair" out of @argv. */
-static bool take_repair(int *argc, char **argv)
-{
-    for (int i = 1; i < *argc; i++) {
-        if (strcmp(argv[i], "--repair") == 0) {
-            memmove(&argv[i], &argv[i + 1],
-                    sizeof argv[0] * (size_t)(*argc - i - 1));
-            (*argc)--;
-            return true;
-        }
-    }
-    return false;
-}
-
 static int run(int argc, char **argv)
 {
     struct server_options o = {0};
-    struct tally tally = {0};
+    struct tally tally = {.json = cli_take_flag(&argc, argv, "--json")};
+    struct result r;
     struct err err = {{0}};
     uint64_t defects = 0;
-    bool repair = take_repair(&argc, argv);
+    bool repair = cli_take_flag(&argc, argv, "--repair");
     int rc;
 
     if (cli_wants_help(argc, argv)) {
@@ -85,14 +80,19 @@ static int run(int argc, char **argv)
         fprintf(stderr, "godwit verify: %s\n", err.text);
         return 2;
     }
-    printf("%llu defect%s found%s\n", (unsigned long long)defects,
-           defects == 1 ? "" : "s", repair ? "; repaired where possible" : "");
+    json_write_u64(result_start(&r, NULL), "defects", defects);
+    result_finish(&r, tally.json);
+    if (!tally.json) {
+        printf("%llu defect%s found%s\n", (unsigned long long)defects,
+               defects == 1 ? "" : "s",
+               repair ? "; repaired where possible" : "");
+    }
     return defects > 0 ? 1 : 0;
 }
 
 const struct cli_command cli_verify = {
     "verify",
-    "--data DIR [--repair] [options of godwit server]",
+    "--data DIR [--repair] [--json] [options of godwit server]",
     "check the catalogue and every shard of a stopped store",
     "Check a stopped store: the catalogue's database and references, and "
     "every shard of every object. Prints one line for each defect. With "

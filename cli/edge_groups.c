@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/answer.h"
+#include "cli/result.h"
 #include "cli/table.h"
 #include "cli/unseal.h"
 #include "crypto/pki.h"
@@ -62,6 +63,21 @@ int edge_code(const struct edge_options *o, const struct answer *a, char **out,
         mem_wipe(text, sizeof text);
     }
     return rc;
+}
+
+bool edge_code_show(const struct edge_options *o, const struct answer *a,
+                    const char *code)
+{
+    struct result r;
+    struct json_writer *w = result_start(&r, STRINGS("code", code));
+
+    for (const struct json_node *m = a->root->first; m != NULL; m = m->next) {
+        if (strcmp(m->name, "code") != 0) {
+            json_write_raw(w, m->name, "%.*s", (int)m->raw_len, m->raw);
+        }
+    }
+    result_finish(&r, o->common.json);
+    return !o->common.json;
 }
 
 void edge_code_free(char *code)
@@ -119,9 +135,11 @@ int edge_group_put(const struct edge_options *o, const char *name,
     json_write_text(&w, "name", name);
     edge_put_terms(o, prefix, &w);
     json_write_finish(&w);
-    rc = cli_post(&o->common, GROUPS, NULL, &body, NULL, err);
+    rc = cli_show_post(&o->common, GROUPS, NULL, &body, NULL, err);
     if (rc == 0) {
         edge_recommend_spare(o);
+    }
+    if (rc == 0 && !o->common.json) {
         printf("New devices of %s deliver to s3://%s/%s%sDEVICE/%s\n", name,
                o->bucket, o->prefix != NULL ? o->prefix : name,
                o->prefix != NULL ? "" : "/",
@@ -236,12 +254,13 @@ int edge_group_code(const struct edge_options *o, struct err *err)
     if (rc == 0) {
         rc = cli_ask(&o->common, "POST", GROUPS "/code", pairs, &a, err);
     }
-    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
-        if (limit == 0) {
-            printf("%s now has no valid enrolment code\n", o->group);
-        } else if ((rc = edge_code(o, &a, &code, err)) == 0) {
+    if (rc == 0 && limit > 0) {
+        rc = edge_code(o, &a, &code, err);
+        if (rc == 0 && edge_code_show(o, &a, code)) {
             print_code(o, code);
         }
+    } else if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        printf("%s now has no valid enrolment code\n", o->group);
     }
     edge_code_free(code);
     answer_free(&a);

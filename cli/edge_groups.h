@@ -41,6 +41,10 @@ int edge_group_prefix(const struct edge_options *o, const char *device,
 int edge_code(const struct edge_options *o, const struct answer *a, char **out,
               struct err *err);
 void edge_code_free(char *code);
+/* Like answer_show without a printer, but with @code in place of the server's,
+ * which lacks the key for names. */
+bool edge_code_show(const struct edge_options *o, const struct answer *a,
+                    const char *code);
 /* Warns on standard error if the options name only one recipient. */
 void edge_recommend_spare(const struct edge_options *o);
 

@@ -10,6 +10,7 @@
 #include "base/text_file.h"
 #include "cli/answer.h"
 #include "cli/edge_groups.h"
+#include "cli/result.h"
 #include "cli/table.h"
 #include "fleet/release.h"
 
@@ -33,7 +34,8 @@ static int write_new(const char *path, const struct buf *b, mode_t mode,
     return rc;
 }
 
-int edge_update_keygen(const char *path, struct err *err)
+int edge_update_keygen(const struct edge_options *o, const char *path,
+                       struct err *err)
 {
     struct buf key = {0}, text = {0};
     uint8_t point[PKI_POINT];
@@ -41,8 +43,9 @@ int edge_update_keygen(const char *path, struct err *err)
 
     pki_key_new(&key, point);
     rc = write_new(path, &key, 0600, err);
-    if (rc == 0) {
-        release_key_format(point, &text);
+    release_key_format(point, &text);
+    if (rc == 0 && result_texts(o->common.json, STRINGS("file", path, "key",
+                                                        (char *)text.data))) {
         printf("%s\n", (char *)text.data);
     }
     buf_wipe(&key);
@@ -104,7 +107,9 @@ int edge_update_sign(const struct edge_options *o, const char *program,
         buf_append(&file, bytes.data, bytes.len);
         rc = write_new(o->output, &file, 0644, err);
     }
-    if (rc == 0) {
+    if (rc == 0 &&
+        result_texts(o->common.json, STRINGS("file", o->output, "version",
+                                             r.version, "arch", r.arch))) {
         printf("%s: version %s for %s\n", o->output, r.version, r.arch);
     }
     buf_free(&bytes);

@@ -9,7 +9,8 @@ struct edge_options;
 struct err;
 
 /* Creates a signing key in the new file @path, and prints its public key. */
-int edge_update_keygen(const char *path, struct err *err);
+int edge_update_keygen(const struct edge_options *o, const char *path,
+                       struct err *err);
 /* Writes the release file --output for the agent in the file @program. Neither
  * of these two contacts a server. */
 int edge_update_sign(const struct edge_options *o, const char *program,

@@ -59,7 +59,7 @@ static int start(const struct cli_options *o, const char *place,
     } else {
         const char *const pairs[] = {"remote", remote, "path", slash + 1, NULL};
         *slash = '\0';
-        rc = cli_ask(o, "POST", ROUTE, pairs, NULL, err);
+        rc = cli_show(o, "POST", ROUTE, pairs, NULL, err);
     }
     if (rc == 0) {
         printf(
@@ -83,7 +83,9 @@ int follow_run(const struct cli_options *o, const char *place, bool stop,
                     : start(o, place, err);
     }
     rc = cli_ask(o, stop ? "DELETE" : "GET", ROUTE, NULL, &a, err);
-    if (rc == 0 && stop) {
+    if (rc == 0 && o->json) {
+        answer_show(o, &a, NULL);
+    } else if (rc == 0 && stop) {
         puts("stopped; the copy stays, and later erasures do not reach it");
     } else if (rc == 0 && !follow_print(a.root)) {
         puts("the catalogue is not being followed");

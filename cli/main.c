@@ -1,4 +1,4 @@
-/* main.c: find the command and run it; help, version, man page, completion. */
+/* main.c: find the command and run it; help, version, man page. */
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -10,29 +10,12 @@
 #include "base/err.h"
 #include "base/spelling.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/cli.h"
-#include "cli/completion.h"
+#include "cli/result.h"
 #include "cli/verbs.h"
 #include "gateway/gateway.h"
 #include "meta/format.h"
-
-static const struct cli_command *const commands[] = {
-#define X(name) &cli_##name,
-    CLI_COMMANDS(X)
-#undef X
-};
-
-#define COMMANDS (sizeof commands / sizeof commands[0])
-
-static const struct cli_command *find_command(const char *name)
-{
-    for (size_t i = 0; i < COMMANDS; i++) {
-        if (strcmp(commands[i]->name, name) == 0) {
-            return commands[i];
-        }
-    }
-    return NULL;
-}
 
 static int run(const struct cli_command *c, int argc, char **argv)
 {
@@ -44,16 +27,16 @@ static void print_help(FILE *out)
     fprintf(out,
             "usage: godwit COMMAND [options]\n\n"
             "An object store that speaks S3. Commands:\n\n");
-    for (size_t i = 0; i < COMMANDS; i++) {
-        fprintf(out, "  %-12s%s\n", commands[i]->name, commands[i]->summary);
+    for (size_t i = 0; cli_commands[i] != NULL; i++) {
+        fprintf(out, "  %-12s%s\n", cli_commands[i]->name,
+                cli_commands[i]->summary);
     }
     fprintf(out,
             "  %-12s%s\n  %-12s%s\n  %-12s%s\n\n"
-            "`godwit COMMAND --help` describes a command. `godwit version` "
-            "prints the "
-            "version.\n",
+            "`godwit COMMAND --help` describes a command. Every command takes "
+            "--json.\n",
             "help", "describe a command", "man", "print the manual page (roff)",
-            "completion", "print the completion script for bash");
+            "version", "print the version");
 }
 
 /* Text for roff: no line may begin with a control character, '-' and '\' are
@@ -150,38 +133,55 @@ static const char man_tail[] =
     "godwit bench put \\-\\-size 4KiB \\-\\-duration 5s\n"
     ".fi\n";
 
-static int print_man(void)
+static int print_man(bool json)
 {
     struct buf b = {0};
 
     buf_str(&b, man_head);
-    for (size_t i = 0; i < COMMANDS; i++) {
-        man_command(&b, commands[i]);
+    for (size_t i = 0; cli_commands[i] != NULL; i++) {
+        man_command(&b, cli_commands[i]);
     }
     buf_str(&b, man_tail);
-    fwrite(b.data, 1, b.len, stdout);
+    if (result_texts(json, STRINGS("roff", (char *)b.data))) {
+        fwrite(b.data, 1, b.len, stdout);
+    }
     buf_free(&b);
     return CLI_OK;
 }
 
-static int print_completion(void)
+static int print_version(bool json)
 {
-    struct buf b = {0};
-
-    completion_bash(commands, COMMANDS, &b);
-    fwrite(b.data, 1, b.len, stdout);
-    buf_free(&b);
+    if (result_texts(json, STRINGS("version", format_program(), "commit",
+                                   GODWIT_COMMIT))) {
+        printf("godwit %s (commit %s)\n", format_program(), GODWIT_COMMIT);
+    }
     return CLI_OK;
+}
+
+static void print_command_json(const struct cli_command *c)
+{
+    struct result r;
+    struct json_writer *w =
+        result_start(&r, STRINGS("name", c->name, "summary", c->summary,
+                                 "usage", c->usage, "details", c->details));
+
+    json_write_object(w, "options");
+    for (const struct config_row *o = c->table; o != NULL && o->key != NULL;
+         o++) {
+        json_write_text(w, o->key, o->help);
+    }
+    result_finish(&r, true);
 }
 
 static int unknown_command(const char *name)
 {
     struct spelling near = {.typed = name};
 
-    for (size_t i = 0; i < COMMANDS; i++) {
-        spelling_offer(&near, commands[i]->name);
+    for (size_t i = 0; cli_commands[i] != NULL; i++) {
+        spelling_offer(&near, cli_commands[i]->name);
     }
-    if (verbs_twin(name) != NULL && find_command(verbs_twin(name)) != NULL) {
+    if (verbs_twin(name) != NULL &&
+        cli_find_command(verbs_twin(name)) != NULL) {
         near.meant = verbs_twin(name);
     }
     fprintf(stderr, "godwit: unknown command \"%s\"", name);
@@ -192,11 +192,11 @@ static int unknown_command(const char *name)
     return CLI_USAGE;
 }
 
-/* These commands have no options; the list of commands is their whole help. */
+/* The list of commands is the whole help of these. */
 static bool is_plain(const char *name)
 {
     return strcmp(name, "help") == 0 || strcmp(name, "man") == 0 ||
-           strcmp(name, "completion") == 0;
+           strcmp(name, "version") == 0;
 }
 
 static bool asks_help(const char *word)
@@ -206,19 +206,25 @@ static bool asks_help(const char *word)
 
 static int help(int argc, char **argv)
 {
-    const struct cli_command *c;
-    char *help_args[] = {NULL, (char *)"--help", NULL};
+    bool json = cli_take_flag(&argc, argv, "--json");
+    bool all = argc < 2 || is_plain(argv[1]) || asks_help(argv[1]);
+    const struct cli_command *c = all ? NULL : cli_find_command(argv[1]);
 
-    if (argc < 2 || is_plain(argv[1]) || asks_help(argv[1])) {
-        print_help(stdout);
-        return CLI_OK;
-    }
-    c = find_command(argv[1]);
-    if (c == NULL) {
+    if (!all && c == NULL) {
         return unknown_command(argv[1]);
     }
-    help_args[0] = argv[1];
-    return run(c, 2, help_args);
+    if (json) {
+        for (size_t i = 0; cli_commands[i] != NULL; i++) {
+            if (all || c == cli_commands[i]) {
+                print_command_json(cli_commands[i]);
+            }
+        }
+    } else if (all) {
+        print_help(stdout);
+    } else {
+        return run(c, 2, (char *[]){argv[1], (char *)"--help", NULL});
+    }
+    return CLI_OK;
 }
 
 static int dispatch(int argc, char **argv)
@@ -229,24 +235,20 @@ static int dispatch(int argc, char **argv)
         print_help(stderr);
         return CLI_USAGE;
     }
-    if (strcmp(argv[0], "--version") == 0 || strcmp(argv[0], "-V") == 0 ||
-        strcmp(argv[0], "version") == 0) {
-        printf("godwit %s (commit %s)\n", format_program(), GODWIT_COMMIT);
-        return CLI_OK;
-    }
     if (asks_help(argv[0]) || strcmp(argv[0], "help") == 0) {
         return help(argc, argv);
     }
     if (is_plain(argv[0]) && argc > 1 && asks_help(argv[1])) {
         return help(1, argv);
     }
+    if (strcmp(argv[0], "--version") == 0 || strcmp(argv[0], "-V") == 0 ||
+        strcmp(argv[0], "version") == 0) {
+        return print_version(cli_take_flag(&argc, argv, "--json"));
+    }
     if (strcmp(argv[0], "man") == 0) {
-        return print_man();
+        return print_man(cli_take_flag(&argc, argv, "--json"));
     }
-    if (strcmp(argv[0], "completion") == 0) {
-        return print_completion();
-    }
-    c = find_command(argv[0]);
+    c = cli_find_command(argv[0]);
     return c != NULL ? run(c, argc, argv) : unknown_command(argv[0]);
 }
 

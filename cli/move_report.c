@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/answer.h"
 #include "cli/cli.h"
+#include "cli/result.h"
 #include "cli/table.h"
 #include "crypto/jws.h"
 
@@ -100,7 +101,8 @@ static void print_proof(const struct json_node *json, const char *key)
     printf("Signed by: %s\n", key);
 }
 
-int move_report_proof(const struct buf *token, const char *key, struct err *err)
+int move_report_proof(const struct buf *token, const char *key, bool json,
+                      struct err *err)
 {
     const char *text = (const char *)token->data;
     char hex[2 * JWS_KEY + 1];
@@ -123,6 +125,9 @@ int move_report_proof(const struct buf *token, const char *key, struct err *err)
             "the proof is signed by %s, which is not the key given with --key",
             hex);
     } else {
+        if (json) {
+            result_line((const char *)proof.text.data);
+        }
         print_proof(proof.root, hex);
         if (!answer_bool(proof.root, "complete")) {
             rc = err_set(err, ERR_PRECONDITION, "%s",

@@ -5,6 +5,8 @@
 #ifndef GODWIT_CLI_MOVE_REPORT_H
 #define GODWIT_CLI_MOVE_REPORT_H
 
+#include <stdbool.h>
+
 struct buf;
 struct err;
 struct json_node;
@@ -19,7 +21,7 @@ void move_report_lines(const struct json_node *json, const char *path);
  * not NULL, it is the hex key that must have signed. Returns ERR_MISMATCH for
  * another key or a wrong signature, and ERR_PRECONDITION if the proof says that
  * the move is not complete. */
-int move_report_proof(const struct buf *token, const char *key,
+int move_report_proof(const struct buf *token, const char *key, bool json,
                       struct err *err);
 /* Prints @lines as things that are not copied. It accepts NULL. */
 void move_report_left_out(const char *lines);

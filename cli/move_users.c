@@ -13,10 +13,12 @@
 #include "cli/cli.h"
 #include "cli/minio_export.h"
 #include "cli/name_index.h"
+#include "cli/result.h"
 #include "client/s3_client.h"
 #include "store/identity/minio_policy.h"
 
 struct mover {
+    bool json;
     struct minio_export from;
     struct s3_client *to;
     bool check, whole;
@@ -285,17 +287,31 @@ static int move_key(struct mover *m, const struct json_node *key,
 
 /* ---- all of them ---- */
 
-static void print_outcome(const struct mover *m, int rc,
-                          const struct outcome *o)
+/* @note follows @state after @between, and may be NULL. */
+static void print_item(const struct mover *m, const char *kind,
+                       const char *name, const char *state, const char *between,
+                       const char *note)
+{
+    if (result_texts(m->json, STRINGS("kind", kind, "name", name, "state",
+                                      state, "note", note))) {
+        printf("%-6s", kind);
+        cli_print_name(name);
+        printf(": %s%s", state, note != NULL ? between : "");
+        cli_print_name(note != NULL ? note : "");
+        putchar('\n');
+    }
+}
+
+static void print_outcome(const struct mover *m, const char *kind,
+                          const char *name, int rc, const struct outcome *o)
 {
     if (rc != 0) {
-        fputs("not moved: ", stdout);
-        cli_print_name(o->err.text);
+        print_item(m, kind, name, "not moved", ": ", o->err.text);
     } else if (o->was_here) {
-        fputs("here already", stdout);
+        print_item(m, kind, name, "here already", "", NULL);
     } else {
-        printf("%s%s", m->check ? "missing" : "moved",
-               o->dropped ? ", without its MinIO admin permissions" : "");
+        print_item(m, kind, name, m->check ? "missing" : "moved", ", ",
+                   o->dropped ? "without its MinIO admin permissions" : NULL);
     }
 }
 
@@ -308,21 +324,19 @@ static bool *move_each(struct mover *m, enum minio_file file, const char *kind,
     bool *good = mem_calloc(all->count + 1, sizeof *good), *at = good;
 
     for (const struct json_node *n = all->first; n != NULL; n = n->next, at++) {
-        printf("%-6s", kind);
-        cli_print_name(n->name);
-        fputs(": ", stdout);
         if (has_expired(n)) {
-            fputs("left out, because it has expired", stdout);
+            print_item(m, kind, n->name, "left out", ", ",
+                       "because it has expired");
         } else if (is_enabled(n)) {
             struct outcome o = {.was_here = false};
             int rc = move(m, n, &o);
-            print_outcome(m, rc, &o);
+            print_outcome(m, kind, n->name, rc, &o);
             *at = rc == 0;
             m->whole = m->whole && rc == 0 && (o.was_here || !m->check);
         } else {
-            fputs("left out, because it is disabled", stdout);
+            print_item(m, kind, n->name, "left out", ", ",
+                       "because it is disabled");
         }
-        putchar('\n');
     }
     fflush(stdout);
     return good;
@@ -357,10 +371,10 @@ static int move_keys(struct mover *m, struct err *err)
     return rc;
 }
 
-int move_users(const char *folder, struct s3_client *to, bool check,
+int move_users(const char *folder, struct s3_client *to, bool check, bool json,
                bool *whole, struct err *err)
 {
-    struct mover m = {.to = to, .check = check, .whole = true};
+    struct mover m = {.to = to, .check = check, .json = json, .whole = true};
     int rc = minio_export_read(folder, &m.from, err);
 
     if (rc == 0) {

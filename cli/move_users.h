@@ -17,7 +17,7 @@ struct s3_client;
 /* Moves what the export in @folder has (minio_export.h) to the store @to, and
  * prints a line for each group, user and key. With @check it creates nothing.
  * Clears *@whole if one that is enabled there is not here afterwards. */
-int move_users(const char *folder, struct s3_client *to, bool check,
+int move_users(const char *folder, struct s3_client *to, bool check, bool json,
                bool *whole, struct err *err);
 
 #endif

@@ -15,6 +15,7 @@
 #include "cli/progress.h"
 #include "cli/readings_fetch.h"
 #include "cli/readings_text.h"
+#include "cli/result.h"
 #include "crypto/digest.h"
 #include "crypto/seal_key.h"
 
@@ -453,6 +454,21 @@ static void report(const struct run *run)
     }
 }
 
+static void print_counts(const struct run *run)
+{
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
+
+    json_write_u64(w, "readings", run->readings);
+    json_write_u64(w, "files_written", run->written);
+    json_write_u64(w, "files_unchanged", run->current);
+    json_write_u64(w, "files_removed", run->removed);
+    json_write_u64(w, "hours_failed", run->failed);
+    json_write_u64(w, "objects_skipped", run->skipped);
+    result_finish(&r, true);
+    fflush(stdout);
+}
+
 int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
 {
     struct run run = {.job = job};
@@ -469,6 +485,9 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
     progress_free(run.progress);
     if (rc == 0 && (!was_well || run.written > 0 || run.removed > 0)) {
         report(&run);
+    }
+    if (rc == 0 && job->json && job->folder != NULL) {
+        print_counts(&run);
     }
     if (rc == 0 && run.failed > 0) {
         rc = err_set(err, ERR_IO, "%" PRIu64 " of %zu hours failed", run.failed,

@@ -20,6 +20,7 @@ struct readings_job {
     struct config_list where;
     bool skip_unreadable;
     bool quiet;
+    bool json; /* with a folder: print the counts of each pass */
     struct readings_folder *folder; /* NULL: print to standard output */
     bool csv;                       /* instead of JSON Lines */
     struct readings_table table;

@@ -37,7 +37,7 @@ int remote_ca_replace(const struct cli_options *o, const char *name,
     if (rc == 0) {
         rc = cli_post(o, "/-/remotes/ca", NULL, &body, &a, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && answer_show(o, &a, NULL)) {
         printf("For %s, the servers now trust only %s\n", name,
                file != NULL ? "this CA:" : "the system's CAs.");
         remote_ca_show(a.root);

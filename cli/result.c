@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/text.h"
@@ -25,11 +26,31 @@ void result_only(bool json)
     }
 }
 
+/* JSON has these characters only in strings. None has more than three bytes. */
+static void print_escaped(const char *json)
+{
+    for (const unsigned char *p = (const unsigned char *)json; *p != '\0';) {
+        size_t len = *p >= 0x7f ? text_control_len((const char *)p) : 0;
+        unsigned code = len > 1 ? *p & (0x7fu >> len) : *p;
+
+        for (size_t i = 1; i < len; i++) {
+            code = code << 6 | (p[i] & 0x3fu);
+        }
+        printf(len > 0 ? "\\u%04x" : "%c", code);
+        p += len > 0 ? len : 1;
+    }
+}
+
 /* It goes through stdout, where main looks for failed writes. */
 void result_line(const char *json)
 {
     print_to(output);
-    printf("%s%s", json, text_ends(json, "\n") ? "" : "\n");
+    if (isatty(STDOUT_FILENO)) {
+        print_escaped(json);
+    } else {
+        fputs(json, stdout);
+    }
+    fputs(text_ends(json, "\n") ? "" : "\n", stdout);
     print_to(STDERR_FILENO);
 }
 
@@ -41,6 +62,14 @@ struct json_writer *result_start(struct result *r, const char *const *pairs)
         cli_write_texts(&r->writer, pairs);
     }
     return &r->writer;
+}
+
+void result_etag(struct json_writer *w, const char *etag)
+{
+    if (etag != NULL) {
+        etag += *etag == '"';
+        json_write_textf(w, "etag", "%.*s", (int)strcspn(etag, "\""), etag);
+    }
 }
 
 void result_finish(struct result *r, bool json)

@@ -17,7 +17,8 @@
  * they do as they go. */
 void result_only(bool json);
 
-/* Prints @json, and a newline unless it ends in one. */
+/* Prints @json, and a newline unless it ends in one. On a terminal, characters
+ * that would control it are escaped. */
 void result_line(const char *json);
 
 struct result {
@@ -28,6 +29,8 @@ struct result {
 /* Opens an object, whose first members are the strings in @pairs (see
  * cli_write_texts). @pairs may be NULL. */
 struct json_writer *result_start(struct result *r, const char *const *pairs);
+/* Writes the member "etag" without its quotes, unless @etag is NULL. */
+void result_etag(struct json_writer *w, const char *etag);
 /* Closes the object, prints it if @json is true, and wipes @r. */
 void result_finish(struct result *r, bool json);
 

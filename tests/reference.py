@@ -50,7 +50,7 @@ def output(*argv: str) -> str:
     return subprocess.run(argv, check=True, text=True, capture_output=True).stdout
 
 
-def option_list(text: str) -> str:
+def option_list(text: str, keeps_json: bool = True) -> str:
     lines = []
     for flag, words in OPTION.findall(text.replace("--[no-]", "--")):
         found = re.fullmatch(r"(.*?)(?: From (\S+) to (\S+)\.)?(?: Default: (\S*)\.)?"
@@ -59,14 +59,14 @@ def option_list(text: str) -> str:
         meaning, low, high, default, repeated = found.groups()
         notes = "; ".join(filter(None, [default, low and f"{low}–{high}",
                                         repeated and "repeatable"]))
-        if not flag.startswith("--config "):
+        if not flag.startswith("--config ") and (flag != "--json" or keeps_json):
             lines.append(f"- `{flag}`{f' [{notes}]' if notes else ''}: {meaning}\n")
     return "".join(lines)
 
 
 def server_page(godwit: str) -> str:
     return (f"# Options of `godwit server`\n\n{MADE}\n\n{VALUES}\n\n" +
-            option_list(output(godwit, "server", "--help")))
+            option_list(output(godwit, "server", "--help"), keeps_json=False))  # it is no setting
 
 
 def agent_page(edge: str) -> str:
@@ -81,7 +81,7 @@ def commands_page(godwit: str) -> str:
     """Options that most commands have are listed once."""
     names = re.findall(r"^  (\w+) +(.*)", output(godwit, "help"), re.M)
     helps = {name: output(godwit, name, "--help") for name, _ in names
-             if name not in ("server", "help", "man", "completion")}
+             if name not in ("server", "help", "man", "version")}
     options = [found[0] + "\n" for text in helps.values() for found in OPTION.finditer(text)]
     common = [o for o in dict.fromkeys(options) if options.count(o) > len(helps) * 3 / 4]
     page = f"# Commands of `godwit`\n\n{MADE}\n\n| command | purpose |\n|---|---|\n"

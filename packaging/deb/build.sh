@@ -20,7 +20,7 @@ tree=$root/tree
 mkdir -p "$tree/DEBIAN" "$root/debian" "$out"
 
 make --no-print-directory -C "$top" "install-$package" PREFIX=/usr \
-    DESTDIR="$tree" >/dev/null
+    ZSH_FOLDER=vendor-completions DESTDIR="$tree" >/dev/null
 doc=$tree/usr/share/doc/$package
 
 # The server and the agent are each one program, with a unit and a configuration.

@@ -355,56 +355,6 @@ def test_simulate_tells_what_years_of_failures_do():
         assert wrong.returncode != 0 and word in wrong.stderr, wrong
 
 
-def complete(server, *words):
-    """What bash offers for the last of @words."""
-    quoted = " ".join(f"'{w}'" for w in words)
-    script = f"""
-        PATH={os.path.dirname(GODWIT)}:$PATH
-        godwit() {{ {GODWIT} "$@"; }}
-        source <({GODWIT} completion)
-        COMP_WORDS=({quoted}); COMP_CWORD={len(words) - 1}
-        COMP_LINE='{" ".join(words)}'
-        compopt() {{ :; }}
-        _godwit; printf '%s\n' "${{COMPREPLY[@]}}" """
-    key, secret = server.credentials[:2]
-    done = subprocess.run(["bash", "-c", script], capture_output=True,
-                          timeout=30, env=environment(
-                              GODWIT_ENDPOINT=server.endpoint,
-                              AWS_ACCESS_KEY_ID=key,
-                              AWS_SECRET_ACCESS_KEY=secret))
-    assert done.stderr == b"", done.stderr
-    return done.stdout.decode().split()
-
-
-def test_bash_completes_commands_options_and_buckets(server):
-    assert complete(server, "godwit", "sta") == ["status", "stat"]
-    assert "--zone" in complete(server, "godwit", "server", "--")
-    assert complete(server, "godwit", "status", "--js") == ["--json"]
-    server.cli("mb", "s3://cli-complete")
-    assert complete(server, "godwit", "ls", "s3://cli-comp") == [
-        "s3://cli-complete"]
-    assert complete(server, "godwit", "cp", "/etc/hostn") == ["/etc/hostname"]
-
-
-@pytest.mark.parametrize("typed, offered", [
-    ("user ", "add ls policy rm show"),
-    ("node dr", "drain"),
-    ("event ", "drop ls refused retry target"),
-    ("event target ", "add rm"),
-    ("kms root ", "rotate save"),
-    ("audit level ", "all denied none writes"),
-    ("policy d", "diff dry-run"),
-    ("policy template e", "encrypted expiring"),
-    ("clock ", "set-back"),
-    ("erase c", "cancel"),
-    ("user add --pol", "--policy"),
-    ("policy apply /etc/hostn", "/etc/hostname"),
-    ("seal /etc/hostn", "/etc/hostname")])
-def test_bash_completes_subcommands(server, typed, offered):
-    assert set(complete(server, "godwit", *typed.split(" "))) == set(
-        offered.split())
-
-
 def test_output_that_does_not_arrive(server):
     """A full disk is told; a reader that left is not."""
     reader, writer = os.pipe()

@@ -44,7 +44,8 @@ def test_building_and_installing(docs, system):
         system.sh(docs.take("INSTALL.md", command))
     system.sh("cd; godwit --version; godwit-edge --version")
     for path in ("share/man/man1/godwit.1", "share/man/man1/godwit-edge.1",
-                 "share/bash-completion/completions/godwit", "lib/godwit/godwit-send-kafka"):
+                 "share/bash-completion/completions/godwit", "share/zsh/site-functions/_godwit",
+                 "share/fish/vendor_completions.d/godwit.fish", "lib/godwit/godwit-send-kafka"):
         assert os.path.getsize(f"{system.root}/usr/local/{path}") > 0
 
 

@@ -1,0 +1,22 @@
+/* buckets.h: lists and makes buckets, for ls and mb, and for godwit bucket.
+ *
+ * Threads: the main thread.
+ */
+#ifndef GODWIT_CLI_BUCKETS_H
+#define GODWIT_CLI_BUCKETS_H
+
+#include <stdbool.h>
+
+struct cli_target;
+struct err;
+struct s3_client;
+
+/* Parses "NAME" or "s3://NAME". */
+int buckets_name(const char *text, struct cli_target *out, struct err *err);
+
+int buckets_print(struct s3_client *c, bool json, struct err *err);
+
+/* Returns ERR_BUCKET_EXISTS, and changes nothing, if the bucket is there. */
+int buckets_make(struct s3_client *c, const char *bucket, struct err *err);
+
+#endif
