@@ -1,4 +1,5 @@
-/* buckets.h: lists and makes buckets, for ls and mb, and for godwit bucket.
+/* buckets.h: lists, makes and removes buckets, for ls, mb and rb, and for
+ * godwit bucket.
  *
  * Threads: the main thread.
  */
@@ -18,5 +19,12 @@ int buckets_print(struct s3_client *c, bool json, struct err *err);
 
 /* Returns ERR_BUCKET_EXISTS, and changes nothing, if the bucket is there. */
 int buckets_make(struct s3_client *c, const char *bucket, struct err *err);
+
+/* The options of godwit rb, whose file has this function. */
+struct buckets_removal {
+    bool force, versions, json;
+};
+int buckets_remove(struct s3_client *c, const char *bucket,
+                   const struct buckets_removal *how, struct err *err);
 
 #endif

@@ -371,8 +371,10 @@ int cli_open(const struct cli_options *o, struct s3_client **out,
     return rc;
 }
 
-int cli_open_admin(const struct cli_options *o, struct s3_client **out,
-                   struct err *err)
+/* Without @root, it signs with the control key. */
+static int open_local(const struct cli_options *o,
+                      const struct credentials *root, struct s3_client **out,
+                      struct err *err)
 {
     struct credentials keys = {0};
     struct s3_client_options options = {
@@ -383,9 +385,6 @@ int cli_open_admin(const struct cli_options *o, struct s3_client **out,
     char *path;
     int rc;
 
-    if (o->data == NULL) {
-        return cli_open(o, out, err);
-    }
     path = mem_printf("%s/control", o->data);
     rc = credentials_of_file(path, &keys, err);
     if (rc == ERR_NOT_FOUND) {
@@ -398,12 +397,49 @@ int cli_open_admin(const struct cli_options *o, struct s3_client **out,
         options.direct = o->endpoint == NULL; /* it is on this machine */
         options.ca_file = either(options.ca_file, keys.ca_file);
         options.region = keys.region;
-        options.access_key = keys.access_key;
-        options.secret_key = keys.secret_key;
+        options.access_key = (root != NULL ? root : &keys)->access_key;
+        options.secret_key = (root != NULL ? root : &keys)->secret_key;
         rc = s3_client_new(&options, out, err);
     }
     credentials_free(&keys);
     free(path);
+    return rc;
+}
+
+int cli_open_admin(const struct cli_options *o, struct s3_client **out,
+                   struct err *err)
+{
+    return o->data != NULL ? open_local(o, NULL, out, err)
+                           : cli_open(o, out, err);
+}
+
+int cli_open_root(const struct cli_options *o, struct s3_client **out,
+                  struct err *err)
+{
+    struct credentials root = {0};
+    int rc = 0;
+
+    if (o->data == NULL) {
+        return cli_open(o, out, err);
+    }
+    replace(&root.access_key, variable("GODWIT_ACCESS_KEY_ID"));
+    replace(&root.secret_key, variable("GODWIT_SECRET_ACCESS_KEY"));
+    if (root.access_key == NULL || root.secret_key == NULL) {
+        char *path = mem_printf("%s/credentials", o->data);
+
+        credentials_free(&root);
+        root = (struct credentials){0};
+        rc = credentials_of_file(path, &root, err);
+        free(path);
+    }
+    rc =
+        rc == 0
+            ? open_local(o, &root, out, err)
+            : err_wrap(
+                  err, rc,
+                  "--data: objects need root's keys, from GODWIT_ACCESS_KEY_ID "
+                  "and GODWIT_SECRET_ACCESS_KEY or from a file");
+    credentials_free(&root);
     return rc;
 }
 

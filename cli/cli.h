@@ -189,6 +189,12 @@ int cli_open(const struct cli_options *o, struct s3_client **out,
 int cli_open_admin(const struct cli_options *o, struct s3_client **out,
                    struct err *err);
 
+/* Like cli_open_admin, for a command that also reads or writes objects. With
+ * --data it takes root's keys from where the server does: the environment, or
+ * else DIR/credentials. */
+int cli_open_root(const struct cli_options *o, struct s3_client **out,
+                  struct err *err);
+
 /* Finds the endpoint and the CA that cli_open would use, without any key. */
 int cli_place(const struct cli_options *o, struct credentials *out,
               struct err *err);

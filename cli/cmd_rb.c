@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/buckets.h"
 #include "cli/filter.h"
 #include "cli/objects.h"
 #include "cli/outcome.h"
@@ -201,6 +202,16 @@ static int remove_bucket(const struct options *o, struct s3_client *c,
         outcome_deleted(&outcome, name, "", NULL);
     }
     return rc != 0 ? err_wrap(err, rc, "s3://%s", name) : 0;
+}
+
+int buckets_remove(struct s3_client *c, const char *bucket,
+                   const struct buckets_removal *how, struct err *err)
+{
+    const struct options o = {.common.json = how->json,
+                              .force = how->force,
+                              .versions = how->versions};
+
+    return remove_bucket(&o, c, bucket, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)

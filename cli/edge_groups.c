@@ -69,13 +69,8 @@ bool edge_code_show(const struct edge_options *o, const struct answer *a,
                     const char *code)
 {
     struct result r;
-    struct json_writer *w = result_start(&r, STRINGS("code", code));
 
-    for (const struct json_node *m = a->root->first; m != NULL; m = m->next) {
-        if (strcmp(m->name, "code") != 0) {
-            json_write_raw(w, m->name, "%.*s", (int)m->raw_len, m->raw);
-        }
-    }
+    result_members(result_start(&r, STRINGS("code", code)), a->root, "code");
     result_finish(&r, o->common.json);
     return !o->common.json;
 }

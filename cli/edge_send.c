@@ -401,7 +401,10 @@ int edge_send(const struct edge_options *o, struct err *err)
     struct s3_client *client = NULL;
     int rc = check_options(o, err);
 
-    rc = rc == 0 ? cli_open_admin(&o->common, &client, err) : rc;
+    if (rc == 0) {
+        rc = o->key != NULL ? cli_open_root(&o->common, &client, err)
+                            : cli_open_admin(&o->common, &client, err);
+    }
     if (rc != 0) {
         return rc;
     }

@@ -64,6 +64,18 @@ struct json_writer *result_start(struct result *r, const char *const *pairs)
     return &r->writer;
 }
 
+void result_members(struct json_writer *w, const struct json_node *object,
+                    const char *except)
+{
+    for (const struct json_node *m = object != NULL ? object->first : NULL;
+         m != NULL; m = m->next) {
+        if (m->name != NULL &&
+            (except == NULL || strcmp(m->name, except) != 0)) {
+            json_write_raw(w, m->name, "%.*s", (int)m->raw_len, m->raw);
+        }
+    }
+}
+
 void result_etag(struct json_writer *w, const char *etag)
 {
     if (etag != NULL) {

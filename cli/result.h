@@ -12,6 +12,8 @@
 #include "base/buf.h"
 #include "base/json_write.h"
 
+struct json_node;
+
 /* If @json is true, whatever is printed from now on goes to standard error,
  * except through this file and answer_show. It is for commands that tell what
  * they do as they go. */
@@ -29,6 +31,9 @@ struct result {
 /* Opens an object, whose first members are the strings in @pairs (see
  * cli_write_texts). @pairs may be NULL. */
 struct json_writer *result_start(struct result *r, const char *const *pairs);
+/* Copies the members of @object, but not @except, which may be NULL. */
+void result_members(struct json_writer *w, const struct json_node *object,
+                    const char *except);
 /* Writes the member "etag" without its quotes, unless @etag is NULL. */
 void result_etag(struct json_writer *w, const char *etag);
 /* Closes the object, prints it if @json is true, and wipes @r. */

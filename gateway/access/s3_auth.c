@@ -145,12 +145,39 @@ static const char *secret_of_session(struct request *r, const char *token)
     return r->session->keys.secret_key;
 }
 
-/* The control key works below /-/, and for what `godwit link` sends. */
+static bool is_bucket_setting(const struct request *r)
+{
+    static const char *const names[] = {"acl",         "cors",
+                                        "encryption",  "lifecycle",
+                                        "logging",     "notification",
+                                        "object-lock", "ownershipControls",
+                                        "policy",      "publicAccessBlock",
+                                        "replication", "requestPayment",
+                                        "tagging",     "versioning",
+                                        "website"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (request_param(r, names[i]) != NULL) {
+            return r->param_count == 1;
+        }
+    }
+    return false;
+}
+
+/* The control key works below /-/, and for buckets and their settings. It
+ * neither lists, reads nor writes objects. The request is not routed yet. */
 static bool is_for_control(const struct request *r)
 {
-    return request_is_admin(r) ||
-           (r->key == NULL && r->param_count == 1 && r->bucket[0] != '\0' &&
-            request_param(r, "replication") != NULL);
+    bool gets = strcmp(r->method, "GET") == 0;
+
+    if (request_is_admin(r)) {
+        return true;
+    }
+    if (r->bucket[0] == '\0') {
+        return gets && strcmp(r->path, "/") == 0 && r->param_count == 0;
+    }
+    return r->key == NULL && strcmp(r->method, "POST") != 0 &&
+           (r->param_count == 0 ? !gets : is_bucket_setting(r));
 }
 
 /* Whose key signed: r->user is root, also for the control key, or a

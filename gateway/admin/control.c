@@ -1,7 +1,7 @@
 /* DATA/control: how the command line on this machine asks this server, made at
  * each start and readable by the server's user only. Its keys sign requests
- * below /-/ and nothing else, so that `godwit token add --data DIR` works
- * without root credentials at hand.
+ * below /-/ and about buckets, but none about objects, so that `godwit token
+ * add --data DIR` works without root credentials at hand.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -404,7 +404,7 @@ def test_operate_day_by_day(machines):
     # Encryption.
     assert row(op("godwit kms ls"), "s3")[-1] == "enabled"
     op("godwit kms add payroll")
-    op("aws s3api put-bucket-encryption")
+    op("godwit bucket set pay")
     m.until("godwit cp key1 s3://pay/k && s3 pay/k --head | grep payroll")
     op("godwit kms rotate payroll")
     assert row(m.sh("godwit kms ls"), "payroll")[0] == "2"
@@ -624,9 +624,9 @@ def test_links(machines):
         shown = re.search(r"\n    (\{\"Role.*?\}\]\})\n", f.read(), re.S)
     with open(os.path.join(m.folder, "rules.json"), "w") as f:
         f.write(shown.group(1))
-    for at in "", THERE:
-        m.sh(f"{at} godwit mb photos && {at} s3 photos?versioning= -X PUT -d "
-             "'<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>'")
+    m.sh("godwit mb photos")
+    m.run("LINKS.md", "godwit bucket add", {"--profile dr": "--data there"})
+    m.run("LINKS.md", "godwit bucket set")
     m.sh("echo before > before; godwit cp before s3://photos")
     m.run("LINKS.md", "godwit remote add dr", {
         "https://s3.example.org": "http://127.0.0.1:9300",
@@ -662,6 +662,22 @@ def test_links(machines):
     for user, may in ("bob", True), ("dave", False):
         m.sh(f"AWS_ACCESS_KEY_ID={user} AWS_SECRET_ACCESS_KEY=secret-of-{user} "
              "godwit cat s3://photos/old", ok=may)
+
+
+def test_buckets(machines):
+    ran.add("buckets")
+    m = machines()
+    m.daemon("S3.md", "godwit server --data D --website-domain")
+    ready(m, "--data D")
+    m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
+    for start in "add photos", "set photos", "add records":
+        m.run("BUCKETS.md", f"godwit bucket {start}")
+    assert m.sh("echo open | godwit cp --quiet - s3://photos/a && "
+                "curl -sf http://127.0.0.1:9000/photos/a") == "open\n"
+    assert row(m.run("BUCKETS.md", "godwit bucket show"), "retention") == ["governance:30d"]
+    assert "s3://records" in m.run("BUCKETS.md", "godwit bucket ls")
+    m.run("BUCKETS.md", "godwit bucket rm")
+    assert "s3://records" not in m.sh("godwit ls")
 
 
 def test_websites(machines):

@@ -99,7 +99,7 @@ def test_user_ls_lists_only_users(server):
         {"Version": "2012-10-17", "Statement": [allow]}))
     iam.create_role(RoleName="unlisted", AssumeRolePolicyDocument=json.dumps(
         {"Version": "2012-10-17", "Statement": [trust]}))
-    server.cli("provider", "add", "far", "--ldap", "ldaps://127.0.0.1:1", "--base", "dc=test")
+    server.cli("provider", "add", "far", "--ldap", f"ldaps://127.0.0.1:{server.port}", "--base", "dc=test")
     names = [line.split()[0] for line in server.cli("user", "ls").stdout.decode().splitlines()]
     assert "/listed" in names and not [name for name in names if ":" in name]
     assert {"/listed", "/policy:unlisted", "/role:unlisted"} <= {
