@@ -73,6 +73,10 @@ inside godwit --version >/dev/null || bad "it runs"
 inside getent passwd godwit >/dev/null || bad "it has a user"
 [ -f "$root/usr/share/man/man1/godwit.1.gz" ] ||
     grep -q man "$root/etc/dpkg/dpkg.cfg.d"/* || bad "man page"
+for file in bash-completion/completions/godwit zsh/vendor-completions/_godwit \
+    fish/vendor_completions.d/godwit.fish; do
+    [ -s "$root/usr/share/$file" ] || bad "completion: $file"
+done
 good "installed"
 
 start
