@@ -96,9 +96,22 @@ static int check_kept(const struct sending *s, struct err *err)
                        : o->folder == NULL && p->file_count > 0 ? "--folder"
                                                                 : NULL;
 
-    if (lost && (o->folder == NULL || o->recipient.count == 0)) {
-        fputs("The previous parcel cannot be read, so nothing is kept of it.\n",
+    if (lost && o->recipient.count == 0 &&
+        !answer_is(root, "seal", "cluster")) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--recipient is required, because the previous parcel "
+                       "cannot be read and may have changed the recipients");
+    }
+    if (lost && o->folder == NULL) {
+        fputs("The previous parcel cannot be read, so no file is kept of it.\n",
               stderr);
+    }
+    if (kept != NULL && answer_bool(root, "parcel.restored?")) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%s is required, because the catalogue was restored, and may have "
+            "lost a later parcel that replaced this part",
+            kept);
     }
     if (kept != NULL && !s->trusted) {
         return err_set(err, ERR_DENIED,
@@ -316,6 +329,11 @@ static void print_parcel(const struct json_node *p)
                     "; the others are offered {earlier_serial:n}");
     answer_print(p, "\nobject     s3://{bucket}/{prefix}{sha256}\n");
     answer_print_if(p, "error?", "error      {error}\n");
+    if (answer_bool(p, "restored?")) {
+        puts(
+            "note       the catalogue was restored since, so devices may have "
+            "a later parcel");
+    }
     ANSWER_EACH (r, p, "recipients") {
         answer_print(r, "recipient  {}\n");
     }

@@ -199,6 +199,10 @@ static int store_one(const struct upload_options *o,
         progress_skip(o->progress, f->size);
     } else if (folder != NULL) {
         rc = upload_one(o, folder, f, to->bucket, key, err);
+    } else if (strcmp(from->bucket, to->bucket) == 0 &&
+               strcmp(from->key, to->key) == 0) {
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "its object is missing or cannot be read; give --folder");
     } else {
         char *old = mem_printf("%s%s", from->key, f->sha256);
         rc = s3_client_copy_object(o->client, from->bucket, old, to->bucket,

@@ -1718,7 +1718,7 @@ paths:
                 type: object
                 required: [now_ms, place, seal, devices]
                 properties:
-                  parcel: {type: object, required: [serial, share, sha256, bucket, prefix, recipients, bytes, files, text]}
+                  parcel: {type: object, required: [serial, share, sha256, bucket, prefix, restored, recipients, bytes, files, text]}
                   devices: {type: array, items: {type: object, required: [name, state, reason, serial, files_serial, seen_ms]}}
         "404": {$ref: "#/components/responses/Error"}
     post:

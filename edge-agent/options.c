@@ -177,7 +177,8 @@ const struct config_row agent_table[] = {
      "this is below a minute."},
     {"idle-report", CONFIG_DURATION, AT(idle_report), "6h", EDGE_REPORT_MIN_MS,
      EDGE_REPORT_MAX_MS, "TIME",
-     "Time between reports while the agent is idle. An idle device learns of a "
+     "Time between reports while the agent is idle, but at least that of "
+     "--report. An idle device learns of a "
      "new policy with its next report."},
     {"update-key", CONFIG_LIST, AT(update_key), NULL, 0, 0, "gwu1...",
      "Accept the agent updates and the parcels that the cluster offers, if "

@@ -32,7 +32,7 @@ uint64_t sync_download_allowed(const struct sync *s)
 
 uint64_t sync_download_due(const struct sync *s, bool urgent)
 {
-    return list_empty(&s->waiters) && (urgent || sync_download_allowed(s) > 0)
+    return urgent || (list_empty(&s->waiters) && sync_download_allowed(s) > 0)
                ? s->download.due_ms
                : UINT64_MAX;
 }
@@ -46,7 +46,8 @@ bool sync_download_start(struct flight *f, bool busy,
     uint64_t allowed = p->urgent ? UINT64_MAX : sync_download_allowed(s);
 
     if (allowed == 0 || clock_mono_ms() < sync_download_due(s, p->urgent) ||
-        (busy && s->exchanges + 1 < d->last_exchange + BUSY_TURN)) {
+        (busy && !p->urgent &&
+         s->exchanges + 1 < d->last_exchange + BUSY_TURN)) {
         return false;
     }
     d->max = p->max;

@@ -8,6 +8,8 @@
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "crypto/seal_key.h"
 #include "fleet/release.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/admin_devices.h"
@@ -16,6 +18,9 @@
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/history/meta_timeline.h"
+#include "policy/store_policy.h"
+#include "store/documents/bucket_policy.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -197,6 +202,8 @@ static void put_parcel(struct request *r, struct view *v)
     json_write_text(w, "sha256", o->sha256);
     json_write_text(w, "bucket", o->bucket);
     json_write_text(w, "prefix", o->prefix);
+    json_write_bool(w, "restored",
+                    o->era != meta_point_now(r->store->meta, 0).era);
     if (v->offers.count > 1) {
         json_write_u64(w, "earlier_serial", v->offers.items[1].serial);
     }
@@ -236,6 +243,64 @@ int admin_device_parcels(struct request *r, struct err *err)
 
 /* ---- changing ---- */
 
+/* Returns a rule for keys below @prefix that does not allow @recipient. */
+static const struct store_rule *rule_against(const struct store_policy *p,
+                                             const char *prefix,
+                                             const char *recipient)
+{
+    uint8_t id[SEAL_RECIPIENT_ID];
+    struct seal_recipient key;
+
+    if (p == NULL || seal_recipient_parse(recipient, &key, NULL) != 0) {
+        return NULL;
+    }
+    seal_recipient_id(&key, id);
+    for (const struct store_rule *rule = p->rules; rule < p->rules + p->count;
+         rule++) {
+        bool allows =
+            rule->recipient_count == 0 || !(text_starts(prefix, rule->prefix) ||
+                                            text_starts(rule->prefix, prefix));
+        for (size_t i = 0; i < rule->recipient_count; i++) {
+            allows = allows || memcmp(rule->recipients[i], id, sizeof id) == 0;
+        }
+        if (!allows) {
+            return rule;
+        }
+    }
+    return NULL;
+}
+
+/* A device cannot seal its objects again, so what the bucket's policy refuses
+ * would stay on it. */
+static int check_recipients(struct request *r, const struct view *v,
+                            struct err *err)
+{
+    const struct json_node *terms = json_tree_root(v->offers.defaults);
+    struct store_policy *policy;
+    struct meta_bucket bucket;
+    int rc = meta_bucket_get(r->store->meta, json_text_or(terms, "bucket", ""),
+                             &bucket, err);
+
+    if (rc != 0) {
+        return rc == ERR_NO_BUCKET ? 0 : rc;
+    }
+    policy = policy_of_bucket(&bucket);
+    meta_bucket_free(&bucket);
+    for (size_t i = 0; i < v->parcel.recipient_count && rc == 0; i++) {
+        const struct store_rule *rule = rule_against(
+            policy, json_text_or(terms, "prefix", ""), v->parcel.recipients[i]);
+        if (rule != NULL) {
+            rc = err_set(
+                err, ERR_BAD_INPUT,
+                "the rule \"%s\" of the bucket's policy would refuse objects "
+                "for the recipient %s; add it to the policy first",
+                rule->name, v->parcel.recipients[i]);
+        }
+    }
+    store_policy_free(policy);
+    return rc;
+}
+
 /* Completes @o, which names a new parcel, or refuses it. */
 static int inspect(struct request *r, struct view *v, struct parcel_offer *o,
                    struct err *err)
@@ -249,6 +314,7 @@ static int inspect(struct request *r, struct view *v, struct parcel_offer *o,
     }
     o->serial = p->serial;
     o->size = p->len;
+    o->era = meta_point_now(r->store->meta, 0).era;
     if (strcmp(p->place, v->place) != 0) {
         return err_set(err, ERR_BAD_INPUT,
                        "the parcel is not for the group's bucket and prefix");
@@ -264,7 +330,8 @@ static int inspect(struct request *r, struct view *v, struct parcel_offer *o,
                        "the parcel is not newer than parcel %llu",
                        (unsigned long long)old->serial);
     }
-    return device_parcel_check_files(r->store, o, p, err);
+    rc = p->recipient_count > 0 ? check_recipients(r, v, err) : 0;
+    return rc != 0 ? rc : device_parcel_check_files(r->store, o, p, err);
 }
 
 static int make_offer(struct request *r, struct view *v, struct parcel_offer *o,

@@ -27,6 +27,7 @@ void device_parcels_read(const char *defaults, struct parcel_offers *out)
                                       .serial = json_u64_or(n, "serial", 0),
                                       .share = json_u64_or(n, "share", 0),
                                       .size = json_u64_or(n, "size", 0),
+                                      .era = json_u64_or(n, "era", 0),
                                       .sha256 = json_text_or(n, "sha256", ""),
                                       .bucket = json_text_or(n, "bucket", ""),
                                       .prefix = json_text_or(n, "prefix", "")};
@@ -64,6 +65,7 @@ static void put_offer(const struct parcel_offer *o, struct json_writer *w)
     json_write_u64(w, "serial", o->serial);
     json_write_u64(w, "share", o->share);
     json_write_u64(w, "size", o->size);
+    json_write_u64(w, "era", o->era);
     json_write_text(w, "sha256", o->sha256);
     json_write_text(w, "bucket", o->bucket);
     json_write_text(w, "prefix", o->prefix);

@@ -4,8 +4,8 @@
  * A parcel and its files are ordinary objects, whose keys are a prefix and
  * their SHA-256. The offers are a member of the group's defaults:
  *
- *     "parcels":[{"id":N,"serial":N,"share":PERCENT,"size":N,"sha256":...,
- *                 "bucket":...,"prefix":...}]
+ *     "parcels":[{"id":N,"serial":N,"share":PERCENT,"size":N,"era":N,
+ *                 "sha256":...,"bucket":...,"prefix":...}]
  *
  * The first is the newest parcel. While its share is below 100, the other
  * devices are offered a second: the last parcel that was offered to all.
@@ -35,6 +35,7 @@ struct parcel_offer {
     uint64_t serial, share;
     uint64_t size; /* of the parcel's text */
     const char *sha256, *bucket, *prefix;
+    uint64_t era; /* of the catalogue, when the parcel was first offered */
 };
 
 struct parcel_offers {

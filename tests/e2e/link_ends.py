@@ -12,13 +12,13 @@ from server import Server, run_godwit
 from util import eventually
 
 
-def restore(server, path):
+def restore(server, path, *options):
     server.stop()
     result = run_godwit("catalogue", "restore", "--data", server.data, "--from", str(path),
                         "--force")
     assert result.returncode == 0, result
     server.start()
-    server.cli("catalogue", "resume", "--yes")
+    server.cli("catalogue", "resume", "--yes", *options)
     for folder in glob.glob(os.path.join(server.data, "meta.aside-*")):
         shutil.rmtree(folder)
 

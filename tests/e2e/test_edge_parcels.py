@@ -12,6 +12,7 @@ import pytest
 
 import edge_at_gateway
 import edge_device
+import link_ends
 import util
 from edge_agent import EDGE, Agent, enroll
 from edge_device import AGE, edge
@@ -167,6 +168,36 @@ def test_the_command_and_the_store_refuse_mistakes(store, owner, tmp_path):
     send(store, "g", *to, "--folder", good)
     other = Owner(tmp_path / "none")
     assert "another key" in refusal(store, "g", "--key", other.path, "--recipient", AGE)
+
+
+def test_a_retired_recipient_does_not_come_back_unasked(owner, tmp_path):
+    retired, present = identity(tmp_path / "retired"), identity(tmp_path / "present")
+    files = "--key", owner.path, "--folder", folder_of(tmp_path / "files", {"a": b"1"})
+    with edge_device.tls_server() as s:
+        s3, ca = s.client(), ("--ca", s.tls_ca)
+        for bucket in "sensors", "releases":
+            s3.create_bucket(Bucket=bucket)
+        edge(s, "group", "g", "--bucket", "sensors", "--recipient", retired)
+        send(s, "g", *files, "--store", "s3://releases/", "--recipient", retired)
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"), *ca)
+        send(s, "g", *files, "--recipient", present)
+        link_ends.restore(s, tmp_path / "backup", *ca)
+        assert send(s, "g", "--share", "100")["parcel"]["restored"]
+        assert "--recipient is required, because the catalogue was restored" in refusal(s, "g", *files)
+        send(s, "g", *files, "--recipient", present)
+        parcel = send(s, "g", *files)["parcel"]
+        assert parcel["recipients"] == [present]
+
+        s3.delete_object(Bucket="releases", Key=digest(b"1"))
+        assert "a: its object is missing" in refusal(s, "g", *files[:2], "--recipient", present)
+        s3.delete_object(Bucket="releases", Key=parcel["sha256"])
+        assert "--recipient is required" in refusal(s, "g", *files)
+
+        (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": "sensors", "rules": [
+            {"name": "ours", "privacy": {"sealing": "end-to-end", "recipients": [present]}}]}))
+        s.cli("policy", "apply", str(tmp_path / "policy"), *ca)
+        assert "add it to the policy first" in refusal(s, "g", *files, "--recipient", retired)
+        send(s, "g", *files, "--recipient", present)
 
 
 def test_a_device_refuses_what_the_owner_did_not_send(gateway, make_device, owner, tmp_path):
