@@ -44,7 +44,8 @@ static const struct config_row table[] = {
             "[FIELD=]VALUE",
             "Erase all objects of the bucket whose metadata header "
             "x-amz-meta-FIELD equals VALUE. If you omit FIELD, it is taken "
-            "from the setting \"subject\" in the bucket's policy."),
+            "from the setting \"subject\" in the bucket's policy. A VALUE that "
+            "contains = needs its FIELD."),
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
             "Erase every object that this device delivered to the bucket."),
     CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
@@ -243,14 +244,49 @@ static void print_state(const struct json_node *e)
     }
 }
 
-/* Says what the erasure of a subject has not reached. Keys are quoted, so that
+static void format_replicas(const struct json_node *json, struct buf *b)
+{
+    if (answer_at(json, "replicas?") != NULL &&
+        !answer_is(json, "replicas", "none")) {
+        answer_format(json, "Erasure of replicas: {replicas}\n", b);
+    }
+    ANSWER_EACH (place, json, "replicas_may_remain?") {
+        answer_format(place, "Replicas may remain in: {}\n", b);
+    }
+}
+
+static void format_devices(const struct json_node *json, struct buf *b)
+{
+    const char *join = ": ";
+
+    if (answer_u64(json, "left.devices?") > 0) {
+        answer_format(json,
+                      "{left.devices:n} devices may still deliver data from "
+                      "before the request",
+                      b);
+        ANSWER_EACH (name, json, "left.device_names?") {
+            buf_printf(b, "%s%s", join, answer_text(name, ""));
+            join = ", ";
+        }
+        buf_char(b, '\n');
+    }
+    if (answer_u64(json, "left.revoked_devices?") > 0) {
+        answer_format(
+            json,
+            "{left.revoked_devices:n} revoked devices may hold data from "
+            "before the request, and deliver it if they are enrolled again\n",
+            b);
+    }
+}
+
+/* Says what an erasure has not reached. Keys are quoted, so that
  * they stay text. */
 static void print_left(const struct json_node *json, FILE *to)
 {
     const char *key = answer_text(json, "left.unsorted_key?");
-    const char *join = ": ";
     struct buf b = {0};
 
+    format_replicas(json, &b);
     if (answer_u64(json, "left.later_versions?") > 0) {
         answer_format(json,
                       "Not erased: {left.later_versions:n} versions of this "
@@ -274,17 +310,7 @@ static void print_left(const struct json_node *json, FILE *to)
         buf_str(&b,
                 "The bucket is too large to count all that is not erased\n");
     }
-    if (answer_u64(json, "left.devices?") > 0) {
-        answer_format(json,
-                      "{left.devices:n} devices may still deliver data from "
-                      "before the request",
-                      &b);
-        ANSWER_EACH (name, json, "left.device_names?") {
-            buf_printf(&b, "%s%s", join, answer_text(name, ""));
-            join = ", ";
-        }
-        buf_char(&b, '\n');
-    }
+    format_devices(json, &b);
     if (b.len > 0) {
         fputs((char *)b.data, to);
     }
@@ -349,7 +375,7 @@ static int await(const struct options *o, uint64_t id, struct err *err)
             const char *aside = answer_text(e, "aside");
             uint64_t versions = answer_u64(e, "versions");
             ended = answer_bool(e, "clean");
-            if (versions != shown || ended) {
+            if (versions != shown) {
                 fprintf(stderr, "%llu versions erased\n",
                         (unsigned long long)versions);
                 shown = versions;
@@ -382,7 +408,9 @@ static int ask_left(const struct options *o, uint64_t id, const char *what,
     char text[24];
 
     snprintf(text, sizeof text, "%llu", (unsigned long long)id);
-    return cli_ask(&o->common, "GET", PATH, STRINGS("id", text, "left", what),
+    return cli_ask(&o->common, "GET", PATH,
+                   STRINGS("id", text, "left", what, "replicas",
+                           strcmp(what, "all") == 0 ? "" : NULL),
                    out, err);
 }
 
@@ -423,6 +451,9 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
         rc = err_set(err, ERR_UNSUPPORTED,
                      "--wait-for-devices: upgrade the server first");
     }
+    if (rc == 0 && shown > 0) {
+        fputs("The devices have delivered what they held\n", stderr);
+    }
     *again = rc == 0 && (answer_u64(a.root, "left.later_versions") > 0 ||
                          answer_bool(a.root, "left.scan_cut_short"));
     answer_free(&a);
@@ -447,8 +478,8 @@ static int order(const struct options *o, const struct asked *a, uint64_t *id,
                : rc;
 }
 
-static int erase_subject(const struct options *o, const struct asked *a,
-                         struct err *err)
+static int carry_out(const struct options *o, const struct asked *a,
+                     struct err *err)
 {
     uint64_t id = 0, second;
     bool again = false;
@@ -461,7 +492,7 @@ static int erase_subject(const struct options *o, const struct asked *a,
         rc = order(o, a, &second, err);
     }
     /* The first request is the one that the devices have answered. */
-    if (rc == 0 && id != 0) {
+    if (rc == 0 && id != 0 && (o->subject != NULL || o->wait)) {
         warn_of_left(o, id);
     }
     return rc;
@@ -501,7 +532,6 @@ static int erase(const struct options *o, const char *target, struct err *err)
 {
     struct cli_target t = {NULL, NULL};
     struct asked a = {.count = 0};
-    uint64_t id = 0;
     int rc = cli_target(target, true, &t, err);
 
     if (rc == 0 && t.bucket[0] == '\0') {
@@ -515,8 +545,7 @@ static int erase(const struct options *o, const char *target, struct err *err)
         rc = look_for_key(o, &a, target, err);
     }
     if (rc == 0) {
-        rc = o->subject != NULL ? erase_subject(o, &a, err)
-                                : order(o, &a, &id, err);
+        rc = carry_out(o, &a, err);
     }
     free(a.field);
     cli_target_free(&t);
@@ -532,8 +561,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     }
     if (strcmp(argv[1], "show") == 0 && rest == 2) {
         return cli_show(&o->common, "GET", PATH,
-                        STRINGS("id", argv[2], "left", "all"), print_erasures,
-                        err);
+                        STRINGS("id", argv[2], "left", "all", "replicas", ""),
+                        print_erasures, err);
     }
     if (strcmp(argv[1], "cancel") == 0 && rest == 2) {
         return cli_show(&o->common, "DELETE", PATH, STRINGS("id", argv[2]),
@@ -641,14 +670,8 @@ static int check_list(const struct json_node *json, struct err *err)
                      "the list of erased versions does not match its digest");
 }
 
-static void print_replicas(const struct json_node *json)
+static void print_copies(const struct json_node *json)
 {
-    if (!answer_is(json, "replicas?", "none")) {
-        answer_print_if(json, "replicas?", "Erasure of replicas: {replicas}\n");
-    }
-    ANSWER_EACH (place, json, "replicas_may_remain?") {
-        answer_print(place, "Replicas may remain in: {}\n");
-    }
     ANSWER_EACH (place, json, "catalogue_copies_may_remain?") {
         answer_print(place, "A copy of the catalogue may remain in: {}\n");
     }
@@ -672,8 +695,8 @@ static void print_receipt(const struct json_node *json, const char *key)
             "of the object still uses them: %zu\n",
             shared);
     }
-    print_replicas(json);
     print_left(json, stdout);
+    print_copies(json);
     if (answer_is(json, "old_store?", "not erased")) {
         printf(
             "The bucket was moved here from another store. The objects were "

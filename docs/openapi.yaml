@@ -1383,6 +1383,7 @@ paths:
       parameters:
         - {name: id, in: query, schema: {type: integer}}
         - {name: left, in: query, description: "With the id of a subject's erasure: say what it has not reached. The value all scans the bucket", schema: {enum: [devices, all]}}
+        - {name: replicas, in: query, description: "With the id of a finished erasure: ask the bucket's remotes, as for a receipt", schema: {type: string}}
         - {name: after, in: query, schema: {type: integer}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses:
@@ -1395,11 +1396,14 @@ paths:
                 required: [erasures]
                 properties:
                   erasures: {type: array, items: {$ref: "#/components/schemas/Erasure"}}
+                  replicas: {type: string}
+                  replicas_may_remain: {type: array, items: {type: string}}
                   left:
                     type: object
                     required: [devices, device_names]
                     properties:
                       devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request"}
+                      revoked_devices: {type: integer, description: "The same for revoked devices"}
                       device_names: {type: array, maxItems: 10, items: {type: string}}
                       later_versions: {type: integer, description: "Versions of the subject that arrived after the request"}
                       unsorted_versions: {type: integer, description: "Objects of gathered readings that are not sorted by the field"}

@@ -104,6 +104,9 @@ struct edge_data_budget {
 #define EDGE_LAST "last"
 #define EDGE_INDEX "index"
 #define EDGE_SORTED_BY "sorted-by"
+/* Names the rule's subject on a reading that stays an object of its own, and
+ * may have a value of that field which its metadata lacks. */
+#define EDGE_UNSORTED_BY "unsorted-by"
 
 /* A rule by which a device combines small objects and MQTT messages into one
  * larger object. The rule covers the keys that begin with the device's own

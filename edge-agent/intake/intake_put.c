@@ -407,6 +407,82 @@ static int begin_sealing(struct intake_put *p, struct err *err)
                       : begin_envelope(p, err);
 }
 
+static struct spool_object object_of(struct intake_put *p)
+{
+    struct spool_object o = {
+        .kind = SPOOL_OBJECT,
+        .time_ms = clock_real_ms(),
+        .plain_size = p->size,
+        .class_id = p->class_id,
+        .lane = p->lane,
+        .flags = p->large || p->in->age ? SPOOL_FLAG_ENVELOPE : 0,
+        .key = p->key,
+        .key_len = (uint16_t)p->key_len,
+        .meta = p->meta.data,
+        .meta_len = (uint16_t)p->meta.len,
+    };
+
+    return o;
+}
+
+/* Makes the put's metadata that of @r, with the subject added, or with the
+ * mark that it is unknown. */
+static int add_subject(struct intake_put *p, const struct gather_reading *r,
+                       struct err *err)
+{
+    bool known = r->subject.hidden == NULL;
+    const char *pairs[2 * (INTAKE_META_MAX + 1)] = {
+        known ? r->rule->subject : EDGE_UNSORTED_BY,
+        known ? r->subject.value : r->rule->subject};
+    const struct intake_what what = {
+        .content_type = r->meta.content_type,
+        .meta = pairs,
+        .meta_count = r->meta.count + 1,
+        .headers = (const char *const *)r->meta.headers,
+        .header_count = r->meta.header_count};
+
+    memcpy(pairs + 2, r->meta.pairs, sizeof r->meta.pairs);
+    buf_clear(&p->meta);
+    return put_meta(&p->meta, &what, &p->in->rules, err);
+}
+
+/* Applies the gather rule, if one matches. A reading that stays an object of
+ * its own still gets its subject. @gathered is NULL for a large one. */
+static int offer_reading(struct intake_put *p, intake_done done, void *arg,
+                         bool *gathered, struct err *err)
+{
+    struct intake *in = p->in;
+    const struct spool_object o = object_of(p);
+    struct gather_reading r = {
+        .rule = gather_rule(&in->rules, p->key, p->key_len, p->name_len),
+        .key = p->key,
+        .name_len = p->name_len,
+        .class_id = p->class_id,
+        .mark = p->mark,
+        .text = &p->text};
+    int code = r.rule != NULL ? intake_meta_read(&o, &r.meta, err) : 0;
+
+    if (r.rule == NULL || code != 0) {
+        return code;
+    }
+    if (r.rule->subject[0] != '\0') {
+        r.subject = subject_find(&in->rules, r.rule->subject, &r.meta,
+                                 gathered != NULL ? r.text : NULL);
+    }
+    if (r.subject.hidden != NULL) {
+        tally_add(&in->tallies[INTAKE_UNSORTED], p->key, p->key_len,
+                  r.subject.hidden);
+    }
+    if (gathered != NULL && gather_take(in->gather, &r, done, arg)) {
+        *gathered = true;
+    } else if (r.subject.in_content || r.subject.hidden != NULL) {
+        code = add_subject(p, &r, err);
+    }
+    free(r.subject.value);
+    intake_meta_free(&r.meta);
+    return code;
+}
+
 /* More than a record holds: from here on an envelope, or a file of age, in
  * parts. */
 static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
@@ -415,6 +491,9 @@ static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
     struct intake *in = p->in;
     int code = intake_judge_large(in, err);
 
+    if (code == 0 && p->name_len > 0) {
+        code = offer_reading(p, NULL, NULL, NULL, err);
+    }
     if (code != 0) {
         return code;
     }
@@ -496,24 +575,6 @@ void intake_put_md5(struct intake_put *p, uint8_t out[PRIM_MD5])
 }
 
 /* ---- ending ---- */
-
-static struct spool_object object_of(struct intake_put *p)
-{
-    struct spool_object o = {
-        .kind = SPOOL_OBJECT,
-        .time_ms = clock_real_ms(),
-        .plain_size = p->size,
-        .class_id = p->class_id,
-        .lane = p->lane,
-        .flags = p->large || p->in->age ? SPOOL_FLAG_ENVELOPE : 0,
-        .key = p->key,
-        .key_len = (uint16_t)p->key_len,
-        .meta = p->meta.data,
-        .meta_len = (uint16_t)p->meta.len,
-    };
-
-    return o;
-}
 
 /* What ends the sealed bytes of a large one, or of any file of age. */
 static void end_sealing(struct intake_put *p)
@@ -659,59 +720,6 @@ int intake_redact_text(struct intake *in, const char *name, const char *text,
         note_unredacted(in, r, name, strlen(name));
     }
     redact_stream_free(r);
-    return code;
-}
-
-/* Makes the put's metadata that of @r, with the subject added. */
-static int add_subject(struct intake_put *p, const struct gather_reading *r,
-                       struct err *err)
-{
-    const char *pairs[2 * (INTAKE_META_MAX + 1)] = {r->rule->subject,
-                                                    r->subject.value};
-    const struct intake_what what = {
-        .content_type = r->meta.content_type,
-        .meta = pairs,
-        .meta_count = r->meta.count + 1,
-        .headers = (const char *const *)r->meta.headers,
-        .header_count = r->meta.header_count};
-
-    memcpy(pairs + 2, r->meta.pairs, sizeof r->meta.pairs);
-    buf_clear(&p->meta);
-    return put_meta(&p->meta, &what, &p->in->rules, err);
-}
-
-/* Applies the gather rule, if one matches. A reading that stays an object of
- * its own still gets its subject. */
-static int offer_reading(struct intake_put *p, intake_done done, void *arg,
-                         bool *gathered, struct err *err)
-{
-    struct intake *in = p->in;
-    const struct spool_object o = object_of(p);
-    struct gather_reading r = {
-        .rule = gather_rule(&in->rules, p->key, p->key_len, p->name_len),
-        .key = p->key,
-        .name_len = p->name_len,
-        .class_id = p->class_id,
-        .mark = p->mark,
-        .text = &p->text};
-    int code = r.rule != NULL ? intake_meta_read(&o, &r.meta, err) : 0;
-
-    if (r.rule == NULL || code != 0) {
-        return code;
-    }
-    if (r.rule->subject[0] != '\0') {
-        r.subject = subject_find(&in->rules, r.rule->subject, &r.meta, r.text);
-    }
-    if (r.subject.hidden != NULL) {
-        tally_add(&in->tallies[INTAKE_UNSORTED], p->key, p->key_len,
-                  r.subject.hidden);
-    }
-    *gathered = gather_take(in->gather, &r, done, arg);
-    if (!*gathered && r.subject.in_content) {
-        code = add_subject(p, &r, err);
-    }
-    free(r.subject.value);
-    intake_meta_free(&r.meta);
     return code;
 }
 

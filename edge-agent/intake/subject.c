@@ -1,6 +1,7 @@
 #include "edge-agent/intake/subject.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/buf.h"
 #include "base/json_tree.h"
@@ -28,6 +29,32 @@ static const char *why_hidden(const struct intake_rules *rules,
                : NULL;
 }
 
+/* Returns true if a member at any depth has the name in any case, and a value.
+ */
+static bool has_member(const struct json_node *parent, const char *field)
+{
+    for (const struct json_node *n = parent->first; n != NULL; n = n->next) {
+        if ((n->name != NULL && text_ieq(n->name, field) &&
+             n->kind != JSON_NULL) ||
+            has_member(n, field)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_word(const struct buf *text, const char *word)
+{
+    size_t len = strlen(word);
+
+    for (size_t at = 0; at + len <= text->len; at++) {
+        if (strncasecmp((const char *)text->data + at, word, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct subject subject_find(const struct intake_rules *rules, const char *field,
                             const struct intake_meta *meta,
                             const struct buf *text)
@@ -42,6 +69,9 @@ struct subject subject_find(const struct intake_rules *rules, const char *field,
             return s;
         }
     }
+    if (text == NULL) {
+        return (struct subject){.hidden = "the reading is too large"};
+    }
     if (text->len > 0) {
         (void)json_tree_read(text->data, text->len, &tree, NULL);
     }
@@ -50,6 +80,9 @@ struct subject subject_find(const struct intake_rules *rules, const char *field,
         s.hidden = why_hidden(rules, n);
         s.in_content = s.hidden == NULL;
         s.value = s.in_content ? mem_strdup(n->text) : NULL;
+    } else if (tree != NULL ? has_member(json_tree_root(tree), field)
+                            : has_word(text, field)) {
+        s.hidden = "the field is not a top-level member of one JSON object";
     }
     json_tree_free(tree);
     return s;

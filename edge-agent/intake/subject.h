@@ -19,11 +19,12 @@
 struct subject {
     char *value;     /* NULL if there is none; the caller frees it */
     bool in_content; /* the reading's metadata does not have the value */
-    /* Why a member of that name could not be used, or NULL. */
+    /* Why the reading may have a value that could not be used, or NULL. */
     const char *hidden;
 };
 
-/* Looks for @field in a reading that has been redacted. */
+/* Looks for @field in a reading that has been redacted. @text is NULL if the
+ * reading is too large to be searched. */
 struct subject subject_find(const struct intake_rules *rules, const char *field,
                             const struct intake_meta *meta,
                             const struct buf *text);

@@ -121,6 +121,17 @@ static void erase_json(struct json_writer *w, const struct meta_erase *e,
     buf_free(&waiting);
 }
 
+static void replicas_json(struct json_writer *w,
+                          const struct link_receipt *links)
+{
+    json_write_text(w, "replicas", links->replicas);
+    json_write_array(w, "replicas_may_remain");
+    for (size_t i = 0; i < links->may_remain.count; i++) {
+        json_write_text(w, NULL, links->may_remain.items[i].name);
+    }
+    json_write_end(w);
+}
+
 /* ---- GET ---- */
 
 static int show_error(struct request *r, int rc, struct err *err)
@@ -166,7 +177,21 @@ static int put_left(struct request *r, const struct meta_erase *e, bool scan,
     return rc;
 }
 
-/* ?id alone, with ?left; or up to ?max after ?after. */
+/* Writes what the receipt would say of replicas now. It asks the remotes. */
+static int put_replicas(struct request *r, const struct meta_erase *e,
+                        struct err *err)
+{
+    struct link_receipt links;
+    int rc = link_receipt_of(r->store, e, &links, err);
+
+    if (rc == 0) {
+        replicas_json(r->json, &links);
+    }
+    link_destinations_free(&links.may_remain);
+    return rc;
+}
+
+/* ?id alone, with ?left and ?replicas; or up to ?max after ?after. */
 int admin_erasures(struct request *r, struct err *err)
 {
     struct meta_erase *list = NULL;
@@ -195,6 +220,10 @@ int admin_erasures(struct request *r, struct err *err)
     if (id > 0 && count > 0 && left != NULL) {
         rc =
             put_left(r, list, strcmp(left, "devices") != 0, true, r->json, err);
+    }
+    if (rc == 0 && id > 0 && request_param(r, "replicas") != NULL &&
+        list->state == META_ERASE_DONE) {
+        rc = put_replicas(r, list, err);
     }
     json_write_array(r->json, "erasures");
     for (size_t i = 0; i < count; i++) {
@@ -486,12 +515,7 @@ static void receipt_json(struct json_writer *w, const struct meta_erase *e,
     asked_json(w, e);
     json_write_bool(w, "in_backups", c->root_entry <= e->entry);
     json_write_text(w, "drives", drives[drives_of(e, c)]);
-    json_write_text(w, "replicas", links->replicas);
-    json_write_array(w, "replicas_may_remain");
-    for (size_t i = 0; i < links->may_remain.count; i++) {
-        json_write_text(w, NULL, links->may_remain.items[i].name);
-    }
-    json_write_end(w);
+    replicas_json(w, links);
     json_write_array(w, "catalogue_copies_may_remain");
     cleanness_put_copies(c, e->entry, w);
     json_write_end(w);

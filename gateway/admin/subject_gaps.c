@@ -43,18 +43,21 @@ static bool has(const struct meta_list_entry *e, const char *field)
     return there;
 }
 
+static bool names(const struct meta_list_entry *e, const char *mark,
+                  const char *field)
+{
+    char *value = metadata(e, mark);
+    bool same = value != NULL && text_ieq(value, field);
+
+    free(value);
+    return same;
+}
+
 bool subject_is_unsorted(const struct meta_list_entry *e, const char *field)
 {
-    char *by;
-    bool sorted;
-
-    if (!has(e, EDGE_READINGS) || !has(e, EDGE_FIRST) || has(e, field)) {
-        return false;
-    }
-    by = metadata(e, EDGE_SORTED_BY);
-    sorted = by != NULL && text_ieq(by, field);
-    free(by);
-    return !sorted;
+    return !has(e, field) && (has(e, EDGE_READINGS) && has(e, EDGE_FIRST)
+                                  ? !names(e, EDGE_SORTED_BY, field)
+                                  : names(e, EDGE_UNSORTED_BY, field));
 }
 
 struct scan {
@@ -150,7 +153,7 @@ uint64_t subject_delivered_until(const char *settings, const char *report,
 
 static bool may_hold(const struct meta_device *d, const struct meta_erase *e)
 {
-    return d->state == META_DEVICE_ENROLLED &&
+    return d->state != META_DEVICE_NEW &&
            device_setting_is(d, "bucket", e->bucket) &&
            subject_delivered_until(d->settings, d->report, d->seen_ms) <=
                e->created_ms;
@@ -160,7 +163,7 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
                         bool named, struct json_writer *w, struct err *err)
 {
     char after[META_DEVICE_MAX + 1] = "";
-    uint64_t pending = 0;
+    uint64_t pending = 0, revoked = 0;
     size_t count = PAGE;
     int rc = 0;
 
@@ -171,7 +174,10 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
         struct meta_device *list = NULL;
         rc = meta_devices(store->meta, after, PAGE, &list, &count, err);
         for (size_t i = 0; rc == 0 && i < count; i++) {
-            if (may_hold(&list[i], e) && pending++ < NAMES_MAX && named) {
+            bool holds = may_hold(&list[i], e);
+            if (list[i].state == META_DEVICE_REVOKED) {
+                revoked += holds;
+            } else if (holds && pending++ < NAMES_MAX && named) {
                 json_write_text(w, NULL, list[i].name);
             }
             memcpy(after, list[i].name, sizeof after);
@@ -183,5 +189,6 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
         json_write_end(w);
     }
     json_write_u64(w, "devices", pending);
+    json_write_u64(w, "revoked_devices", revoked);
     return rc;
 }

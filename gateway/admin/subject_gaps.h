@@ -18,7 +18,7 @@ struct meta_erase;
 struct meta_list_entry;
 struct store;
 
-/* Returns true if @e holds gathered readings, and does not say whose they are
+/* Returns true if @e holds readings, and does not say whose they are
  * by the metadata @field. */
 bool subject_is_unsorted(const struct meta_list_entry *e, const char *field);
 

@@ -201,7 +201,9 @@ def test_erasures_get_there_and_removals_if_asked_for(pair, plain):
     pair.wait()
     pair.s3.delete_object(Bucket="photos", Key="bob", VersionId=ids["bob"][0])
     pair.line.down = True
-    pair.here.cli("erase", "s3://photos/ann", "--wait")
+    said = pair.here.cli("erase", "s3://photos/ann", "--wait")
+    assert b"Erasure of replicas: pending" in said.stderr
+    assert b"replicas: pending" in pair.here.cli("erase", "show", said.stdout.split()[-1].decode()).stdout
 
     def replicas():
         number = json.loads(pair.here.cli("erase", "ls", "--json").stdout)["erasures"][0]["id"]

@@ -75,3 +75,28 @@ def test_an_export_takes_two_pages_without_versioning(store, tmp_path):
     out = run(store, "cp", "-r", "--subject", "who=a=b", "s3://pages", tmp_path / "out")
     assert b"exported 1002 versions" in out.stderr
     assert run(store, "cp", "-r", "--subject", "a", "s3://pages", tmp_path / "no").returncode == 2
+
+
+def test_what_may_be_of_the_person_is_reported(store, make_device):
+    def counted():
+        found = run(store, "erase", "s3://sensors", "--subject", "who=17", "--dry-run", "--json")
+        return json.loads(found.stdout).get("unsorted_versions", 0)
+
+    d = make_device("--reveal-subject", "who")
+    give(d, {"gather": [{"subject": "who", "wait": "24h"}]})
+    before = counted()
+    for nobody in '{"who": null, "note": "who knows"}', "21.5", "no JSON":
+        d.give("r", nobody)
+    d.flush()
+    assert counted() == before
+    for number, body in enumerate((
+            '{"who": 17, "t": NaN}', '\ufeff{"who": 17}', '[{"who": 17}]', '{"Who": 17}',
+            '{"who": 18}\n{"who": 17}', '{"at": {"who": 17}}',
+            json.dumps({"who": True, "p": "x" * 5000}), json.dumps({"who": 17, "p": "x" * 70000}))):
+        d.give("r", body.encode())
+        d.flush()
+        assert counted() == before + number + 1, body[:40]
+
+    run(store, "edge", "revoke", d.name)
+    said = run(store, "erase", "s3://sensors", "--subject", "who=17", "--wait").stderr
+    assert b"1 revoked devices may hold data" in said
