@@ -18,7 +18,7 @@
 struct cluster;
 
 /* The numbers are sent to other servers (docs/WIRE.md). */
-enum topic_id { TOPIC_TRACE, TOPIC_SUPPORT, TOPICS };
+enum topic_id { TOPIC_TRACE, TOPIC_SUPPORT, TOPIC_TRAFFIC, TOPICS };
 
 struct topic {
     enum topic_id id;

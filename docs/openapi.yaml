@@ -86,6 +86,8 @@ paths:
       operationId: Status
       tags: [health]
       summary: How this server is, and what it knows of the cluster
+      parameters:
+        - {name: history, in: query, description: "Also ask all servers for the S3 traffic of this period", schema: {enum: [hour, day, week]}}
       responses:
         "200":
           description: Works while the cluster cannot serve, too
@@ -1984,6 +1986,26 @@ components:
             bytes: {$ref: "#/components/schemas/Count"}
             waits: {type: boolean, description: "Whether a write is acknowledged only when the drives have it; otherwise they have it within a second"}
             why: {type: string, description: "The reason for that"}
+        checks:
+          type: array
+          description: Those of /-/health?detail, but with a todo also for a check that is ok
+          items: {type: object, required: [name, state, says, todo]}
+        history:
+          type: object
+          description: Only with ?history. Servers keep it in memory, so a restart loses that server's share
+          required: [begin_ms, step_ms, steps, total, silent]
+          properties:
+            steps:
+              type: array
+              description: The oldest first; null where no server has a record
+              items:
+                type: [object, "null"]
+                required: [watched_ms, servers_missing, received_bytes, sent_bytes, ok, client_errors, server_errors, median_us, p99_us]
+                properties:
+                  watched_ms: {type: integer, description: "How much of the step the longest record covers"}
+                  servers_missing: {type: integer, description: "Servers whose record of the step is absent or incomplete"}
+            total: {type: object, additionalProperties: {$ref: "#/components/schemas/Count"}}
+            silent: {type: array, description: "Servers that gave no history", items: {type: object, required: [name, why]}}
         traffic:
           type: object
           description: What S3 was asked for at this server since its start

@@ -83,6 +83,7 @@ static int start_http(struct gateway *g, struct err *err)
     g->keys = sigv4_keys_new();
     g->signin = signin_new(g->store);
     admin_register_metrics(g->store);
+    admin_history_begin(g->store);
     admin_serve_support(g->store);
     admin_trace_open(g);
     rc = http_start(g, &g->http, err);

@@ -241,7 +241,8 @@ void admin_survey(struct store *store, struct survey *out)
     }
 }
 
-static void redundancy_json(struct json_writer *w, struct store *store)
+/* Writes the two members that need a survey. */
+static void survey_json(struct json_writer *w, struct store *store)
 {
     struct redundancy r;
     struct survey s;
@@ -256,6 +257,7 @@ static void redundancy_json(struct json_writer *w, struct store *store)
     json_write_u64(w, "chunks_queued", s.chunks_queued);
     json_write_u64(w, "chunks_lost", s.chunks_lost);
     json_write_end(w);
+    admin_checks_json(store, &s, w);
 }
 
 void admin_status_json(struct store *store, struct json_writer *w)
@@ -288,7 +290,7 @@ void admin_status_json(struct store *store, struct json_writer *w)
     admin_jobs_json(store, w);
     admin_limits_json(store, w);
     admin_access_json(store, w);
-    redundancy_json(w, store); /* after all that reports slots to move */
+    survey_json(w, store); /* after all that reports slots to move */
     alarms_json(w, store->cluster);
     catalogue_json(w, store->meta);
     admin_follow_json(store, w);
@@ -319,7 +321,8 @@ void admin_status_json(struct store *store, struct json_writer *w)
 
 int admin_status(struct request *r, struct err *err)
 {
-    (void)err;
+    const char *span = request_param(r, "history");
+
     admin_status_json(r->store, r->json);
-    return 0;
+    return span != NULL ? admin_history_json(r->store, span, r->json, err) : 0;
 }

@@ -81,6 +81,14 @@ void admin_metrics_text(struct store *store, struct buf *out);
 const char *admin_unready(struct store *store);
 /* Asks all servers whether shards are missing (cluster/survey.h). Blocks. */
 void admin_survey(struct store *store, struct survey *out);
+/* Writes the checks of /-/health, each with its remedy: admin_health.c. */
+void admin_checks_json(struct store *store, const struct survey *shards,
+                       struct json_writer *w);
+/* admin_traffic.c: begins to record the traffic; and writes the cluster's
+ * history of the span @name, for which it blocks. ERR_BAD_INPUT. */
+void admin_history_begin(struct store *store);
+int admin_history_json(struct store *store, const char *name,
+                       struct json_writer *w, struct err *err);
 /* Of users and groups: admin_users.c. */
 bool admin_is_user_name(const char *s);
 

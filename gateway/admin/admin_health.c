@@ -30,8 +30,8 @@ static void add_drive(struct health_facts *f, const struct shard_store_stats *s)
 }
 
 /* @meta stays for as long as @f. */
-static void gather(struct store *store, struct meta_stats *meta,
-                   struct health_facts *f)
+static void gather(struct store *store, const struct survey *shards,
+                   struct meta_stats *meta, struct health_facts *f)
 {
     struct cluster_progress moves = {0};
     struct shard_store_stats drive;
@@ -60,13 +60,27 @@ static void gather(struct store *store, struct meta_stats *meta,
     f->servers = servers;
     f->servers_silent = silent;
     f->slots_homeless = moves.homeless;
-    admin_survey(store, &f->shards);
+    f->shards = *shards;
     if (atomic_load(&store->ready)) {
         event_sender_look(store->events, &f->targets_failing, &f->events_lost);
     }
 }
 
-static void put_checks(struct json_writer *w, const struct health_check *checks)
+static enum health_state judge(struct store *store, const struct survey *shards,
+                               struct health_check checks[HEALTH_CHECKS])
+{
+    struct health_facts facts;
+    struct meta_stats meta;
+    enum health_state worst;
+
+    gather(store, shards, &meta, &facts);
+    worst = health_judge(&facts, checks);
+    alarms_free(&facts.alarms);
+    return worst;
+}
+
+static void put_checks(struct json_writer *w, const struct health_check *checks,
+                       bool all_remedies)
 {
     json_write_array(w, "checks");
     for (size_t i = 0; i < HEALTH_CHECKS; i++) {
@@ -74,25 +88,33 @@ static void put_checks(struct json_writer *w, const struct health_check *checks)
         json_write_text(w, "name", checks[i].name);
         json_write_text(w, "state", health_state_name(checks[i].state));
         json_write_text(w, "says", checks[i].says);
-        json_write_text(w, "todo", checks[i].todo);
+        json_write_text(w, "todo",
+                        all_remedies ? checks[i].remedy : checks[i].todo);
         json_write_end(w);
     }
     json_write_end(w);
 }
 
+void admin_checks_json(struct store *store, const struct survey *shards,
+                       struct json_writer *w)
+{
+    struct health_check checks[HEALTH_CHECKS];
+
+    judge(store, shards, checks);
+    put_checks(w, checks, true);
+}
+
 bool admin_health_json(struct store *store, bool detail, struct json_writer *w)
 {
     struct health_check checks[HEALTH_CHECKS];
-    struct health_facts facts;
-    struct meta_stats meta;
+    struct survey shards;
     enum health_state worst;
 
-    gather(store, &meta, &facts);
-    worst = health_judge(&facts, checks);
-    alarms_free(&facts.alarms);
+    admin_survey(store, &shards);
+    worst = judge(store, &shards, checks);
     json_write_text(w, "state", health_state_name(worst));
     if (detail) {
-        put_checks(w, checks);
+        put_checks(w, checks, false);
     }
     return worst != HEALTH_FAILING;
 }

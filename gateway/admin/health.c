@@ -36,6 +36,7 @@ static void add(struct judging *j, const char *name, enum health_state state,
     c->name = name;
     c->state = state;
     c->todo = state == HEALTH_OK ? "" : todo;
+    c->remedy = todo;
     va_start(ap, fmt);
     vsnprintf(c->says, sizeof c->says, fmt, ap);
     va_end(ap);

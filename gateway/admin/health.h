@@ -51,6 +51,8 @@ struct health_check {
     enum health_state state;
     char says[HEALTH_SAYS_MAX]; /* how it is */
     const char *todo;           /* what to do; "" when it is well */
+    /* The same even when it is well: it also holds for other servers. */
+    const char *remedy;
 };
 
 /* Judge all; gives the worst state. */

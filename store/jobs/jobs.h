@@ -45,6 +45,7 @@ struct jobs;
     X(move_bytes)  \
     X(move_proof)  \
     X(rates)       \
+    X(traffic)     \
     X(devices)     \
     X(access_log)  \
     X(audit)       \

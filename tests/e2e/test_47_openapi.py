@@ -86,6 +86,7 @@ POLICY = {"version": 1, "bucket": "sensors",
           "rules": [{"name": "month", "retention": {"maximum": "30d"}}]}
 ASKED = [  # in this order; what is made is then shown
     ("GET", "status", "", None),
+    ("GET", "status", "history=week", None),
     ("GET", "explain", "bucket=sensors&key=a", None),
     ("GET", "trace", "watcher=00112233aabbccdd&status=2xx", None),
     ("GET", "support", "", None),
