@@ -1427,6 +1427,7 @@ paths:
         - {name: device, in: query, schema: {type: string}}
         - {name: reason, in: query, schema: {type: string}}
         - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would be", schema: {type: string}}
+        - {name: names, in: query, description: "With dry-run: how many versions to name, if the caller has s3:ListBucketVersions", schema: {type: integer, minimum: 0, maximum: 1000}}
       responses:
         "200":
           description: Its number, or what a dry run found; it counts keys as if no copy had them
@@ -1437,7 +1438,9 @@ paths:
                   - {type: object, required: [id], properties: {id: {type: integer}}}
                   - type: object
                     required: [versions, keys_destroyed, bytes, held, retained, uploads]
-                    properties: {moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}}
+                    properties:
+                      moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}
+                      names: {type: array, items: {type: object, required: [key, bytes, modified_ms, delete_marker, postponed]}}
                     additionalProperties: {type: integer}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}

@@ -13,6 +13,7 @@
 #include "crypto/jws.h"
 #include "crypto/prim.h"
 #include "crypto/sign.h"
+#include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/subject_gaps.h"
 #include "gateway/http/request.h"
@@ -34,6 +35,7 @@
 #include "store/store.h"
 
 #define PAGE 1000
+#define NAMES_MAX 1000 /* of a dry run; its counts cover the rest */
 #define RECEIPT_INFO "godwit receipt key 1"
 
 /* ---- showing ---- */
@@ -316,7 +318,22 @@ struct tally {
     const char *bucket, *field;
     struct store_policy *policy;
     uint64_t clock_ms, versions, keys, bytes, held, retained, uploads, unsorted;
+    struct json_writer *names;
+    uint64_t names_left;
 };
+
+static void name_version(struct tally *t, const struct meta_list_entry *e,
+                         const struct store_verdict *verdict)
+{
+    json_write_object(t->names, NULL);
+    json_write_text(t->names, "key", e->name);
+    json_write_u64(t->names, "bytes", e->size_bytes);
+    json_write_u64(t->names, "modified_ms", e->modified_ms);
+    json_write_bool(t->names, "delete_marker", e->is_marker);
+    json_write_bool(t->names, "postponed", verdict->kept != STORE_KEPT_NOT);
+    json_write_end(t->names);
+    t->names_left--;
+}
 
 static bool goes_on(void *arg)
 {
@@ -343,6 +360,9 @@ static int count_version(void *arg, const struct meta_list_entry *e,
         t->versions++;
         t->keys += how == META_ERASED_KEY;
         t->bytes += e->size_bytes;
+    }
+    if (t->names_left > 0) {
+        name_version(t, e, &verdict);
     }
     return rc;
 }
@@ -380,6 +400,16 @@ static struct meta_erase as_of_now(const struct erase_query *asked)
                                .created_ms = UINT64_MAX};
 }
 
+/* The right to erase does not include the right to learn names. */
+static bool may_see_names(struct request *r, const char *bucket)
+{
+    enum audit_rule rule = r->rule;
+    bool may = s3_may(r, "s3:ListBucketVersions", bucket, NULL);
+
+    r->rule = rule;
+    return may;
+}
+
 static int dry_run(struct request *r, const struct erase_query *asked,
                    struct err *err)
 {
@@ -390,10 +420,20 @@ static int dry_run(struct request *r, const struct erase_query *asked,
     struct json_writer *w = r->json;
     struct meta_stats stats;
     struct move_state move;
-    int rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, err);
+    uint64_t names;
+    int rc;
 
+    if (!request_param_u64(r, "names", 0, 0, NAMES_MAX, &names)) {
+        return ADMIN_REPLIED;
+    }
+    rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, err);
     if (rc != 0) {
         return rc;
+    }
+    if (names > 0 && may_see_names(r, asked->bucket)) {
+        t.names = w;
+        t.names_left = names;
+        json_write_array(w, "names");
     }
     t.policy = policy_of_bucket(&bucket);
     meta_bucket_free(&bucket);
@@ -408,6 +448,9 @@ static int dry_run(struct request *r, const struct erase_query *asked,
                                          .arg = &t},
                     err);
     store_policy_free(t.policy);
+    if (t.names != NULL) {
+        json_write_end(w);
+    }
     json_write_u64(w, "versions", t.versions);
     json_write_u64(w, "keys_destroyed", t.keys);
     json_write_u64(w, "bytes", t.bytes);
@@ -441,7 +484,8 @@ static int take_place(struct request *r, struct erase_query *e, struct err *err)
 }
 
 /* ?bucket and one of ?key (with ?version), ?prefix, ?field with ?value,
- * ?subject, and ?device; ?reason; ?dry-run only says what would be erased. */
+ * ?subject, and ?device; ?reason; ?dry-run only says what would be erased, and
+ * lists up to ?names versions. */
 int admin_erase(struct request *r, struct err *err)
 {
     char field[META_ERASE_FIELD_MAX + 1];

@@ -133,6 +133,7 @@ ASKED = [  # in this order; what is made is then shown
     ("GET", "audit", "state=", None),
     ("GET", "audit", "", None),
     ("POST", "erasures", "bucket=gone&dry-run=&key=a", None),
+    ("POST", "erasures", "bucket=sensors&dry-run=&key=a&names=5", None),
     ("POST", "erasures", "bucket=gone&key=a", None),
     ("GET", "erasures", "", None),
     ("GET", "erasures/receipt", "", None),
