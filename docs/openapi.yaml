@@ -930,6 +930,25 @@ paths:
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/remotes/bucket:
+    post:
+      operationId: AdminRemoteBucket
+      tags: [buckets]
+      summary: Create a bucket at a remote unless it exists, and enable its versioning
+      description: It uses the remote's access key. For a site of a site group only root may.
+      parameters:
+        - {name: name, in: query, required: true, description: "Of the remote", schema: {type: string}}
+        - {$ref: "#/components/parameters/bucket"}
+        - {name: lock, in: query, description: "Give a new bucket Object Lock", schema: {type: boolean}}
+      responses:
+        "200":
+          description: The bucket can be the destination of a link
+          content:
+            application/json:
+              schema: {type: object, required: [created], properties: {created: {type: boolean}}}
+        "400": {$ref: "#/components/responses/Error"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
   /-/links:
     get:
       operationId: AdminLinks

@@ -1,4 +1,4 @@
-/* Other stores below /-/: /-/remotes and /-/remotes/ca. */
+/* Other stores below /-/: /-/remotes and the routes below it. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +11,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_link.h"
+#include "store/documents/s3_names.h"
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
 #include "store/objects/away_put.h"
@@ -223,6 +224,31 @@ int admin_remote_trust(struct request *r, struct err *err)
     rc = rc == 0 ? trust(r, ca, remote, err) : admin_show_error(r, rc, err);
     meta_remote_free(&remote);
     return rc;
+}
+
+/* ---- a bucket there ---- */
+
+/* ?name of the remote, ?bucket, and ?lock for a bucket that is created. */
+int admin_remote_bucket(struct request *r, struct err *err)
+{
+    const char *name = request_param_text(r, "name");
+    const char *bucket = request_param_text(r, "bucket"), *why;
+    struct meta_remote remote = {0};
+    bool created = false;
+    int rc = check_name(r, name, err);
+
+    if (rc == 0 && !s3_bucket_name_valid(bucket, &why)) {
+        rc = err_set(err, ERR_BAD_INPUT, "bucket: %s", why);
+    }
+    rc = rc == 0 ? meta_remote_get(r->store->meta, name, &remote, err) : rc;
+    if (rc == 0 && remote_prepare_bucket(r->store, &remote, bucket,
+                                         admin_param_is_true(r, "lock"),
+                                         &created, err) != 0) {
+        rc = err_wrap(err, ERR_PRECONDITION, "%s/%s", name, bucket);
+    }
+    json_write_bool(r->json, "created", created);
+    meta_remote_free(&remote);
+    return admin_show_error(r, rc, err);
 }
 
 /* ---- removing ---- */

@@ -103,3 +103,30 @@ int remote_try_bucket(struct store *store, const struct meta_remote *r,
     s3_client_free(client);
     return rc;
 }
+
+int remote_prepare_bucket(struct store *store, const struct meta_remote *r,
+                          const char *bucket, bool locked, bool *created,
+                          struct err *err)
+{
+    struct remote_bucket there = {.versioned = false};
+    struct s3_client *client;
+    int rc = remote_client(store, r, TRY_MS, &client, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = remote_ask_bucket(client, bucket, &there, err);
+    *created = rc == ERR_NO_BUCKET;
+    if (*created) {
+        rc = locked ? s3_client_create_locked_bucket(client, bucket, err)
+                    : s3_client_create_bucket(client, bucket, err);
+    }
+    if (rc == 0 && !there.versioned) {
+        rc = s3_client_put_document(client, bucket, NULL, NULL, "versioning",
+                                    "<VersioningConfiguration><Status>Enabled"
+                                    "</Status></VersioningConfiguration>",
+                                    err);
+    }
+    s3_client_free(client);
+    return rc;
+}

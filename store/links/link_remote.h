@@ -44,5 +44,10 @@ int remote_ask_bucket(struct s3_client *client, const char *bucket,
 int remote_try_bucket(struct store *store, const struct meta_remote *r,
                       const char *bucket, struct remote_bucket *out,
                       struct err *err);
+/* Makes @bucket at the remote fit for a link: creates it if it is missing, with
+ * Object Lock if @locked, and enables its versioning. Sets *@created. */
+int remote_prepare_bucket(struct store *store, const struct meta_remote *r,
+                          const char *bucket, bool locked, bool *created,
+                          struct err *err);
 
 #endif

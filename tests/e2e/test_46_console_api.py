@@ -93,3 +93,37 @@ def test_permissions_are_those_of_the_policy(store):
     assert sorted(ask(watcher, "permissions")["operations"]) == ["AdminDevices", "Status"]
     assert ask(add_user(store, "plain"), "permissions")["operations"] == []
     assert {"Status", "AdminUsers"} <= set(ask(store.raw(), "permissions")["operations"])
+
+
+def test_a_history_has_one_of_three_periods(store):
+    reply = store.raw().request("GET", path="/-/status", query={"history": "year"})
+    assert reply.status == 400 and b"history: must be hour, day or week" in reply.body
+
+
+def test_a_dry_run_names_only_as_many_versions_as_it_is_asked_for(store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="erased")
+    for key in "abc":
+        s3.put_object(Bucket="erased", Key=key, Body=b"")
+    found = json.loads(store.raw().request("POST", path="/-/erasures", query={
+        "bucket": "erased", "prefix": "", "dry-run": "", "names": "2"}).body)
+    assert found["versions"] == 3 and [v["key"] for v in found["names"]] == ["a", "b"]
+
+
+def test_a_bucket_at_a_remote_is_made_fit_for_a_link(store):
+    """The store is its own remote."""
+    def prepare(bucket, name="self", **more):
+        return store.raw().request("POST", path="/-/remotes/bucket",
+                                   query={"name": name, "bucket": bucket, **more})
+    s3 = store.client()
+    s3.create_bucket(Bucket="plain")
+    assert store.raw().request("POST", path="/-/remotes", body=json.dumps({
+        "name": "self", "url": store.endpoint, "region": "us-east-1",
+        "access_key": store.credentials[0], "secret": store.credentials[1]}).encode()).status == 200
+    for bucket, created in ("plain", False), ("fresh", True), ("fresh", False):
+        assert json.loads(prepare(bucket, lock="true").body) == {"created": created}
+        assert s3.get_bucket_versioning(Bucket=bucket)["Status"] == "Enabled"
+    locks = [store.raw().request("GET", bucket, query={"object-lock": ""}).status
+             for bucket in ("plain", "fresh")]
+    assert locks == [404, 200]
+    assert prepare("plain", name="nobody").status == 404
