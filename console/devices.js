@@ -4,8 +4,8 @@ import { admin } from "./api.js";
 import { newestObjects, recentReadings } from "./device_data.js";
 import { allGroups, tabs, termFields, termsOf } from "./device_groups.js";
 import { policyCard } from "./device_policy.js";
-import { ask, badge, button, card, changed, choice, command, crumbs, empty, facts, field, h,
-  head, hint, notice, pageOf, sure, table, told } from "./dom.js";
+import { ask, badge, button, card, changed, choice, command, crumbs, Declined, empty, facts,
+  field, h, head, hint, notice, pageOf, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { parcelCard } from "./parcels.js";
 
@@ -25,6 +25,9 @@ function state(d, now) {
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
   if (d.overdue) return ["warn", "silent for longer than usual"];
   if (r.sources_down > 0) return ["warn", `${some(r.sources_down, "source")} down`];
+  if (r.policy_error) return ["warn", "refused its policy"];
+  if (r.set_aside_objects > 0) return ["warn", `set aside ${some(r.set_aside_objects, "object")}`];
+  if (r.settings_ignored > 0) return ["warn", "ignores changed settings"];
   if (r.update === "failed") return ["warn", `update to ${r.update_version} failed`];
   if (r.parcel === "failed") return ["warn", "parcel failed"];
   if (r.data_budget) return ["warn", r.data_budget === "reserve" ? "data budget nearly used up"
@@ -36,11 +39,38 @@ function state(d, now) {
   return ["good", "ok"];
 }
 
+/** @param {any} terms as the form sends them */
+const rights = ({ bucket, prefix, read, seal, recipients }) => [
+  `Can ${read ? "read and write" : "write to"} ${bucket}/${prefix}; encrypts for `,
+  seal === "cluster" ? "the cluster"
+    : recipients.map((/** @type {string} */ key) => h("div", {}, h("code", {}, key)))];
+
+/**
+ * Enrols a device that exists again on new terms, if the user agrees.
+ * @param {string} body
+ */
+async function replace(body) {
+  const terms = JSON.parse(body);
+  const { devices: [d] } = await get(terms.name);
+  return ask({ title: `The device ${d.name} already exists`, verb: "Replace its rights",
+    danger: true, act: () => admin("POST", "devices", {}, { body }), body: [
+      h("p", { class: "warn" }, "If you go on, this device gets the new rights at once, and ",
+        "whoever uses the new code takes its place. To add another device, choose another name."),
+      facts([["Now", rights({ ...d.settings, seal: d.settings.format,
+        read: d.policy.includes("s3:GetObject") })], ["Afterwards", rights(terms)]])] });
+}
+
 async function enroll() {
   const made = await ask({
     title: "Add a device", verb: "Create the code",
-    body: termFields("The device can only write below this prefix."),
-    act: (form) => admin("POST", "devices", {}, { body: termsOf(form) }),
+    body: await termFields("The device can only write below this prefix."),
+    act: (form) => {
+      const body = termsOf(form);
+      return admin("POST", "devices", { new: true }, { body }).catch(async (error) => {
+        if (error.status !== 412 || !error.message.endsWith("already exists")) throw error;
+        return await replace(body) ?? Promise.reject(new Declined());
+      });
+    },
   });
   if (!made) return;
   await ask({ title: `Enrol ${made.name}`, body: [

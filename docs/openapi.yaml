@@ -1550,6 +1550,8 @@ paths:
       operationId: AdminDevicePut
       tags: [devices]
       summary: Let in a device, or enrol one anew
+      parameters:
+        - {name: new, in: query, description: "Refuse a name that exists, with 412", schema: {type: boolean}}
       requestBody:
         required: true
         content:

@@ -189,7 +189,10 @@ static int store_device(struct request *r, const struct asked *a,
     bool exists = rc == 0;
 
     *enrolled = exists && old.state == META_DEVICE_ENROLLED;
-    if (exists || rc == ERR_NOT_FOUND) {
+    if (exists && admin_param_is_true(r, "new")) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "name: the device %s already exists", a->name);
+    } else if (exists || rc == ERR_NOT_FOUND) {
         rc = make_row(r->store, a, group, exists ? old.settings : "{}", &row,
                       err);
     }
