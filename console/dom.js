@@ -79,9 +79,14 @@ export function redraw(parent, nodes) {
   old.slice(nodes.length).forEach((node) => node.remove());
 }
 
-// How it is, in a sentence, and what to do.
-export const notice = ({ level, title, advice }, tag = "h2") =>
-  h("section", { class: `health ${level}` }, h(tag, {}, title), h("p", {}, advice));
+/**
+ * How it is, in a sentence, and what to do. In `todo`, commands stand between backticks.
+ * @param {{ level: string, title: string, advice: unknown, todo?: string }} finding
+ */
+export const notice = ({ level, title, advice, todo }, tag = "h2") =>
+  h("section", { class: `health ${level}` }, h(tag, {}, title), h("p", {}, advice),
+    todo && h("p", {}, h("b", {}, "What to do: "),
+      todo.split("`").map((part, i) => i % 2 ? h("code", {}, part) : part)));
 
 // Look now, and again and again while the page is shown and seen. Who cannot look any more
 // says so above what was seen last, and judges that no longer.

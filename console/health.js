@@ -11,25 +11,30 @@ const names = (list) => new Intl.ListFormat("en").format(list.map((s) => s.name)
 const hasNoQuorum = (s) => s.cluster && !s.catalogue.leader && !s.cluster.starting &&
   !(s.catalogue.leaderless_ms < 5000);
 
-// Each checks one thing. The first finding is the headline.
+// Each checks one thing. The first finding is the headline. A finding gets the `remedy` of a
+// check of /-/health, and stands for that check and those that it `covers`.
 const judges = [
   (s) => s.removed && {
     level: "bad", title: "This server was removed from the cluster.",
     advice: "Stop it, and open the console of another server.",
+    covers: ["ready", "catalogue", "servers", "data"],
   },
   (s) => hasNoQuorum(s) && {
     level: "bad", title: "The cluster has lost its quorum.",
     advice: "It cannot serve requests until a majority of the voting servers is running. " +
       `Start ${names(silent(s)) || "the servers that are down"}.`,
+    remedy: "catalogue", covers: ["ready", "servers", "data"],
   },
   (s) => !s.ready && !hasNoQuorum(s) && {
     level: "warn", title: "This server is starting.",
     advice: "It is waiting for a majority of the servers. This takes seconds if they are running.",
+    remedy: "ready", covers: ["catalogue", "servers", "data"],
   },
   (s) => (s.cluster?.layout?.lost > 0 || s.redundancy?.state === "lost") && {
     level: "bad", title: "Some objects cannot be read.",
     advice: "Too many of their shards are unavailable. Nothing was deleted: bring back the " +
       "missing drives or servers.",
+    remedy: "data",
   },
   (s) => silent(s).length > 0 && !hasNoQuorum(s) && {
     level: "bad",
@@ -38,6 +43,7 @@ const judges = [
     advice: (s.catalogue.leader && !s.cluster.layout.lost
       ? `Reads and writes still work. ${survival(s)} ` : "") +
       `Check that ${silent(s).length === 1 ? "the server is" : "they are"} running and reachable.`,
+    remedy: "servers", covers: ["data"],
   },
   (s) => bad(s).length > 0 && {
     level: "warn",
@@ -45,16 +51,18 @@ const judges = [
     advice: [...new Set(bad(s).map(why))].map((reason) => `Drive ${bad(s)
       .filter((d) => why(d) === reason).map((d) => d.id).join(", ")}: ${reason}.`).join(" ") +
       ` ${survival(s)}`,
+    remedy: bad(s).some((d) => d.state !== "full") ? "drives" : "space", covers: ["data"],
   },
   (s) => s.cluster?.layout?.degraded > 0 && !s.cluster.layout.lost && silent(s).length === 0 && {
     level: "warn", title: "Some shards are missing.",
     advice: "Every object can still be read. " + (s.cluster.layout.eta_s > 0
       ? `Rebuilding takes about ${span(s.cluster.layout.eta_s)}.`
       : "If the server or drive does not come back, its shards are rebuilt on other drives."),
+    remedy: "data",
   },
   (s) => (s.alarms ?? []).map((a) => ({
     level: "warn", title: (a.server ? `Server ${a.server}: ` : "") + a.title,
-    advice: `${a.says} ${a.todo}`,
+    advice: a.says, todo: a.todo, covers: ["alarms"],
   })),
   (s) => s.limit_warnings?.length > 0 && {
     level: "warn", title: "Some buckets or accounts are at or near their limit.",
@@ -102,7 +110,20 @@ export function survival(s) {
     : "If a drive fails now, data can be lost.";
 }
 
-const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+const sentence = (text) => text && `${text[0].toUpperCase()}${text.slice(1)}.`;
+const checkOf = (s, name) => s.checks.find((c) => c.name === name);
+
+const TITLES = { catalogue: "The catalogue is short of disk space.",
+  space: "Disk space is running out.", memory: "This server is short of memory.",
+  data: "The data is not protected as it should be.", clock: "The clocks disagree.",
+  events: "Events are not being delivered." };
+
+// The checks of /-/health that are not ok, and for which no finding stands.
+const otherChecks = (s, found) => s.checks.filter((c) => c.state !== "ok" &&
+  !found.some((x) => x.remedy === c.name || x.covers?.includes(c.name)))
+  .map((c) => ({ level: c.state === "failing" ? "bad" : "warn", remedy: c.name,
+    title: TITLES[c.name] ?? `The check “${c.name}” has found a problem.`,
+    advice: sentence(c.says) }));
 
 // A server or drive that is down has a finding of its own, which says more.
 function judgeShards(s, others) {
@@ -111,13 +132,15 @@ function judgeShards(s, others) {
     (s.ready && ["checking", "repairing"].includes(r.state))) && {
     level: "warn",
     title: r.state === "checking" ? "The store is checking its shards." : "Shards may be missing.",
-    advice: `${sentence(r.says)} ${sentence(r.todo)}`,
+    advice: sentence(checkOf(s, "data").says), remedy: "data",
   };
 }
 
 export function judge(s) {
   const others = judges.flatMap((j) => j(s)).filter(Boolean);
   const found = [...others, judgeShards(s, others)].filter(Boolean);
-  return found.length > 0 ? found
+  const all = [...found, ...otherChecks(s, found)];
+  return all.length > 0
+    ? all.map((x) => x.remedy ? { ...x, todo: sentence(checkOf(s, x.remedy).todo) } : x)
     : [{ level: "good", title: "The store is healthy.", advice: survival(s) }];
 }

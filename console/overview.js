@@ -1,52 +1,10 @@
 // How is it? A sentence, then capacity, traffic, repair, jobs.
 
 import { admin } from "./api.js";
-import { chart } from "./chart.js";
-import { badge, card, facts, h, hint, live, notice, redraw } from "./dom.js";
+import { badge, card, choice, facts, h, hint, live, notice, redraw, told } from "./dom.js";
 import { count, size, some, span } from "./format.js";
 import { drivesOf, judge } from "./health.js";
-
-// ---- rates, from counts that only grow ----
-
-// The time that a share of the requests did not exceed, in microseconds.
-function quantile(before, after, share) {
-  const counts = after.map((b, i) => b.requests - before[i].requests);
-  const all = counts.reduce((a, b) => a + b, 0);
-  let sum = 0;
-  for (let i = 0; i < counts.length && all > 0; i++) {
-    sum += counts[i];
-    if (sum >= share * all) return after[i].up_to_us ?? after[i - 1].up_to_us;
-  }
-  return null;
-}
-
-const latency = (us) => us < 1000 ? `${us} µs`
-  : us < 1e6 ? `${us / 1000} ms` : `${us / 1e6} s`;
-const rate = (n) => n > 0 && n < 10 ? n.toFixed(1) : count(Math.round(n));
-
-const charts = {
-  bytes: chart("Throughput", [["in", "one"], ["out", "two"]],
-    (v) => `${size(v)}/s`),
-  requests: chart("Requests per second", [["successful", "one"], ["failed", "bad"]],
-    rate),
-  times: chart("Response time", [["median", "one"], ["99th percentile", "two"]],
-    latency),
-};
-let last = null; // what was counted, and when
-
-function plot(t, uptime) {
-  const at = performance.now();
-  const seconds = (at - last?.at) / 1000;
-
-  if (last && uptime >= last.uptime && seconds > 0.5) {
-    const per = (name) => (t[name] - last.t[name]) / seconds;
-    charts.bytes.push(per("received_bytes"), per("sent_bytes"));
-    charts.requests.push(per("ok") + per("client_errors"), per("server_errors"));
-    charts.times.push(quantile(last.t.times, t.times, 0.5),
-      quantile(last.t.times, t.times, 0.99));
-  }
-  if (!last || seconds > 0.5 || uptime < last.uptime) last = { t, at, uptime };
-}
+import { traffic } from "./traffic.js";
 
 // ---- parts of the page ----
 
@@ -113,23 +71,25 @@ const parts = (s) => [
   h("div", { class: "tiles" }, capacity(s), contents(s), repair(s)),
 ];
 
+const PERIODS = [["hour", "Last hour"], ["day", "Last day"], ["week", "Last week"]];
+
 export async function show(_, signal) {
   const top = h("div", { class: "stack" });
+  const charts = h("div", { class: "stack tight" });
   const bottom = h("div", { class: "stack" });
+  const period = choice("period", PERIODS, "hour", "Period of the charts");
 
   async function look() {
-    const s = await admin("GET", "status", {}, { signal });
+    const history = period.value;
+    const s = await admin("GET", "status", { history }, { signal });
     redraw(top, parts(s).flat().filter(Boolean));
-    plot(s.traffic, s.uptime_s);
-    redraw(bottom, [hint("The charts show S3 requests to this server while this page is open. " +
-      `It runs Godwit ${s.version} and has been up for ` +
-      `${span(s.uptime_s)}.`), jobs(s)]);
+    if (history === period.value) redraw(charts, traffic(s.history));
+    redraw(bottom, [jobs(s),
+      hint(`This server runs Godwit ${s.version} and has been up for ${span(s.uptime_s)}.`)]);
   }
 
+  period.addEventListener("change", () => look().catch((error) => signal.aborted || told(error)));
   await live(look, signal);
-  return {
-    title: "Overview",
-    content: [top, h("div", { class: "tiles" },
-      Object.values(charts).map((c) => c.node)), bottom],
-  };
+  return { title: "Overview",
+    content: [top, h("div", { class: "head" }, h("h2", {}, "Traffic"), period), charts, bottom] };
 }
