@@ -1,6 +1,7 @@
 // Groups of devices, and the terms on which a device or a group delivers.
 
 import { admin } from "./api.js";
+import { bucketField } from "./bucket_fields.js";
 import { policyCard } from "./device_policy.js";
 import { ask, button, card, changed, check, choice, command, crumbs, empty, facts, field, filtered,
   h, head, pageOf, sure } from "./dom.js";
@@ -16,10 +17,10 @@ export const tabs = (/** @type {string} */ here) =>
 export const allGroups = async () => (await admin("GET", "devices/groups")).groups;
 
 /** @param {string} below what the prefix means */
-export const termFields = (below) => [
+export const termFields = async (below) => [
   field("Name", h("input", { name: "name", required: true }),
     "Use letters, digits, dots, hyphens and underscores."),
-  field("Bucket", h("input", { name: "bucket", required: true })),
+  await bucketField(),
   field("Prefix", h("input", { name: "prefix" }), `${below} Default: NAME/.`),
   field("Who can read the objects", choice("seal", [
     ["end-to-end", "Only the holders of the public keys below"],
@@ -38,8 +39,8 @@ export function termsOf({ name, bucket, prefix, seal, recipients, read }) {
     recipients: recipients.split(/\s+/).filter(Boolean) });
 }
 
-const create = () => ask({ title: "Create a group", verb: "Create",
-  body: termFields("Each device writes below PREFIX/DEVICE/."),
+const create = async () => ask({ title: "Create a group", verb: "Create",
+  body: await termFields("Each device writes below PREFIX/DEVICE/."),
   act: async (form) => {
     if ((await allGroups()).some((g) => g.name === form.name)) {
       throw new Error(`The group ${form.name} already exists.`);

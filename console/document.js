@@ -18,7 +18,8 @@ import { ask, button, changed, Declined, h, hint, panel, say, small, table, told
  * @property {(rules: Rule[]) => string} write returns "" for no rules
  * @property {string[][]} columns
  * @property {(rule: Rule) => unknown[]} cells
- * @property {(rule?: Rule) => unknown[] | null} fields null if the form cannot express the rule
+ * @property {(rule?: Rule) => unknown} fields or a promise of them; null if the form cannot
+ *   express the rule
  * @property {(form: Form, old?: Rule) => Rule | Rule[]} build throws if the form is incomplete
  * @property {(rules: Rule[], before: Rule[], document: string) => Promise<Review> | Review} review
  * @property {(document: string) => Promise<unknown>} save "" removes the document
@@ -51,8 +52,8 @@ export function editor(kind, current) {
     body: [h("textarea", { name: "document", "aria-label": `${title} as ${syntax}`,
       value: kind.write(rules) }), hint("Leave it empty to remove the document.")],
     act: (/** @type {Form} */ form) => commit(form.document.trim()) }).then(report);
-  const edit = (/** @type {Rule | undefined} */ old) => {
-    const body = kind.fields(old);
+  const edit = async (/** @type {Rule | undefined} */ old) => {
+    const body = await kind.fields(old);
     return !body ? raw() : ask({ title: `${old ? "Edit" : "Add a"} ${noun}`, verb: "Review", body,
       act: (/** @type {Form} */ form) => {
         const made = /** @type {Rule[]} */ ([kind.build(form, old)].flat());

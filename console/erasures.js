@@ -1,21 +1,35 @@
 // Erasing for ever, by name, prefix, person or device, and the receipts.
 
 import { admin, send } from "./api.js";
-import { ask, badge, button, changed, choice, empty, facts, field, h, head, live, redraw,
-  say, small, table, told } from "./dom.js";
+import { bucketField } from "./bucket_fields.js";
+import { ask, badge, button, changed, choice, empty, facts, field, h, head, hint, live,
+  redraw, say, small, table, told } from "./dom.js";
 import { count, size, some, time } from "./format.js";
 
+const NAMES_SHOWN = 100;
 const LEVELS = { running: "warn", blocked: "bad", done: "good", cancelled: "off" };
 
 const subject = (e) => e.selector === "subject" ? `${e.field} = ${e.value}`
   : e.selector === "device" ? `all objects of device ${e.value}`
     : e.selector === "prefix" ? `all objects in ${e.key || "the bucket"}` : e.key;
 
+/** @param {any} found the answer of the dry run */
+function named({ names, versions, held, retained }) {
+  if (!names) return hint("The objects are not named, because you may not list their versions.");
+  const left = versions + held + retained - names.length;
+  return names.length === 0 ? h("p", { class: "warn" }, "No stored object matches.")
+    : [h("ul", { class: "names few", tabindex: "0", "aria-label": "Versions to erase" },
+      names.map((v) => h("li", {}, h("b", {}, v.key), h("small", {},
+        ` ${v.delete_marker ? "delete marker" : size(v.bytes)}, ${time(v.modified_ms)}`,
+        v.postponed && ", postponed")))),
+    left > 0 && hint(`These are the first ${names.length}; ${count(left)} more will be erased.`)];
+}
+
 async function begin(bucket) {
   const asked = await ask({
     title: "Erase permanently", verb: "Preview",
     body: [
-      field("Bucket", h("input", { name: "bucket", required: true, value: bucket ?? "" })),
+      await bucketField(bucket),
       field("What to erase", choice("by", [["key", "One object"], ["prefix", "All objects with a prefix"],
         ["device", "All objects of a device"],
         ["subject", "All objects about a person, by metadata"]])),
@@ -29,14 +43,16 @@ async function begin(bucket) {
       const query = by === "subject" && rest.length > 0
         ? { field: name, value: rest.join("=") } : { [by]: value };
       const all = { bucket: b, reason, ...query };
-      return { all, found: await admin("POST", "erasures", { ...all, "dry-run": "" }) };
+      return { all, found: await admin("POST", "erasures",
+        { ...all, "dry-run": "", names: NAMES_SHOWN }) };
     },
   });
   if (!asked) return;
   const { all, found } = asked;
   const gone = await ask({
     title: `Erase ${some(found.versions, "version")}?`, verb: "Erase permanently", danger: true,
-    body: [h("p", {}, "The keys of encrypted objects are destroyed, so that nobody can read them ",
+    body: [h("p", {}, "In the bucket ", h("b", {}, all.bucket), ":"), named(found),
+      h("p", {}, "The keys of encrypted objects are destroyed, so that nobody can read them ",
       "again, wherever their bytes are. Other objects are wiped from the drives. Copies of an object in ",
       "this store must be erased as well. Earlier backups of ",
       "the catalogue are not changed."),

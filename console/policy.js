@@ -1,5 +1,6 @@
 // IAM policies of buckets, users and groups: in words, in a form, and as JSON.
 
+import { bucketsField, namesIn } from "./bucket_fields.js";
 import { difference, editor, onlyIn, parseJson } from "./document.js";
 import { badge, card, choice, field, h, hint, table } from "./dom.js";
 
@@ -116,9 +117,6 @@ export function statements(level, buckets, prefix = "") {
     Condition: { StringLike: { "s3:prefix": `${prefix}*` } } }];
 }
 
-/** @param {string} words */
-export const namesIn = (words) => words.split(/[\s,]+/).filter(Boolean);
-
 /** @param {Form} form @param {Statement} [old] @param {string} [bucket] of a bucket policy */
 function build({ effect, users, level, buckets, prefix }, old, bucket) {
   const names = namesIn(users ?? "");
@@ -155,7 +153,7 @@ function fitsForm(s, bucket) {
 }
 
 /** @param {Statement} [old] @param {string} [bucket] */
-function fields(old, bucket) {
+async function fields(old, bucket) {
   if (old && !fitsForm(old, bucket)) return null;
   const now = formOf(old ?? { Action: LEVELS["List and download objects"] });
   return [
@@ -163,8 +161,7 @@ function fields(old, bucket) {
     bucket && field("Users", h("input", { name: "users", required: true, value: now.users }),
       "User names or ARNs, separated by commas. * means anyone, even without signing in."),
     field("Actions", choice("level", Object.keys(LEVELS), now.level)),
-    !bucket && field("Buckets", h("input", { name: "buckets", required: true,
-      value: now.buckets }), "Separate the names with commas. * means all buckets."),
+    !bucket && await bucketsField(namesIn(now.buckets)),
     field("Prefix", h("input", { name: "prefix", value: now.prefix }),
       "Optional: limits the permission to names that start with it, such as reports/.")];
 }

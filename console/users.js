@@ -1,12 +1,13 @@
 // Users and groups in one list, whether the admin API or the IAM API created them.
 
 import { admin, adminMaybe } from "./api.js";
+import { bucketsField, namesIn } from "./bucket_fields.js";
 import { ask, button, choice, crumbs, empty, field, filtered, h, head, hint, icon,
   pageOf, panel, sure, told } from "./dom.js";
 import { some, time } from "./format.js";
 import * as groups from "./groups.js";
 import { addKey, keyTable, showKey } from "./keys.js";
-import { identityPolicy, isOfAccount, LEVELS, managedPolicies, namesIn, policyOf, statements,
+import { identityPolicy, isOfAccount, LEVELS, managedPolicies, policyOf, statements,
   summary } from "./policy.js";
 
 const OWN = "create buckets and use the buckets that they own";
@@ -27,13 +28,11 @@ export function nameOf(full) {
 }
 
 async function add() {
-  const buckets = field("Buckets", h("input", { name: "buckets" }),
-    "Separate the names with commas. * means all buckets.");
+  const buckets = await bucketsField();
   const may = choice("may", [["", "Create and use their own buckets"], ...Object.keys(LEVELS),
     ...Object.keys(ROLES)]);
   const update = () => {
-    buckets.hidden = !LEVELS[may.value];
-    buckets.querySelector("input").required = !buckets.hidden;
+    buckets.disabled = buckets.hidden = !LEVELS[may.value];
   };
   may.addEventListener("change", update);
   update();

@@ -1,0 +1,64 @@
+// Fields in which buckets are chosen from a list. A bucket that the user may not see is typed.
+
+import { visibleBuckets } from "./buckets.js";
+import { choice, field, h } from "./dom.js";
+
+const OTHER = "/"; // no bucket has this name
+
+/** @param {{ name: string }[]} buckets */
+export const namesOf = (buckets) => buckets.map((b) => b.name);
+/** @param {string} words */
+export const namesIn = (words) => words.split(/[\s,]+/).filter(Boolean);
+const visibleNames = () => visibleBuckets({}).then(namesOf, () => /** @type {string[]} */ ([]));
+
+/**
+ * One of `names`, or another name. Either way, the form has it as `name`.
+ * @param {{ label: string, name: string, names: string[], now?: string, other: string,
+ *   about: string }} what `other` is the last choice, and `about` stands below a typed name
+ */
+export function nameField({ label, name, names, now = "", other, about }) {
+  const input = h("input", { required: true, autocapitalize: "off",
+    value: names.includes(now) ? "" : now });
+  const list = choice(name, [["", "Choose a bucket"], ...names, [OTHER, other]],
+    names.length === 0 || input.value ? OTHER : now);
+  const typed = field(names.length > 0 ? "Name of the bucket" : label, input, about);
+  const update = () => {
+    input.disabled = typed.hidden = list.value !== OTHER;
+    [list.name, input.name] = typed.hidden ? [name, ""] : [`${name}-list`, name];
+  };
+
+  list.required = true;
+  list.addEventListener("change", update);
+  update();
+  return [names.length > 0 && field(label, list), typed];
+}
+
+/** @param {string} [now] @param {string[]} [without] buckets not to offer */
+export const bucketField = async (now, without = []) => nameField({ label: "Bucket",
+  name: "bucket", now, names: (await visibleNames()).filter((name) => !without.includes(name)),
+  other: "Another bucket…", about: "Type the name of a bucket that the console cannot list for you." });
+
+/**
+ * Any number of buckets. The form has them as `buckets`, separated by commas.
+ * @param {string[]} [now]
+ */
+export async function bucketsField(now = []) {
+  const names = ["*", ...await visibleNames()];
+  const boxes = names.map((name) => h("input", { type: "checkbox", value: name,
+    checked: now.includes(name) }));
+  const others = h("input", { name: "others", autocapitalize: "off",
+    value: now.filter((name) => !names.includes(name)).join(", ") });
+  const all = h("input", { type: "hidden", name: "buckets" });
+  const update = () => {
+    all.value = [...boxes.filter((box) => box.checked).map((box) => box.value),
+      ...namesIn(others.value)].join(", ");
+    others.setCustomValidity(all.value ? "" : "Choose a bucket, or type its name.");
+  };
+
+  update();
+  return h("fieldset", { class: "stack tight", oninput: update }, h("legend", {}, "Buckets"),
+    h("div", { class: "few" }, boxes.map((box) => h("label", { class: "check" }, box,
+      h("span", {}, box.value === "*" ? "All buckets, also future ones" : box.value)))),
+    field("Other buckets", others,
+      "Optional: names that are not listed, or patterns such as logs-*, separated by commas."), all);
+}
