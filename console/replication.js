@@ -1,17 +1,19 @@
 // Replication: the other stores, and the backlog of each bucket that is linked to one.
 
-import { admin } from "./api.js";
-import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, small, sure,
-  table } from "./dom.js";
+import { admin, may, pathOf, send } from "./api.js";
+import { namesOf } from "./bucket_fields.js";
+import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, say, small, sure,
+  table, told } from "./dom.js";
 import { ago, count, size, some } from "./format.js";
 import { classes } from "./classes.js";
+import { addLink, startCheck } from "./link.js";
 import { moves } from "./moves.js";
 
 /**
  * @typedef {Record<string, string>} Remote
  * @typedef {{bucket: string, remote: string, target: string, existing: string, trouble: string,
  *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean,
- *   forbidden?: string, disabled?: boolean, check?: Check}} Link
+ *   forbidden?: string, disabled?: boolean, both: boolean, check?: Check}} Link
  * @typedef {{state: string, trouble: string, ended_ms: number, different: number,
  *   withheld: number, pending: number, uncompared: number, hidden: number}} Check
  */
@@ -76,8 +78,23 @@ function checked(c) {
 }
 
 /** @param {Link} l */
-const linkRow = (l) => [[h("b", {}, l.bucket), h("small", {}, ` to ${l.remote}/${l.target}`)],
-  state(l), checked(l.check), count(l.owed), size(l.owed_bytes)];
+async function unlink(l) {
+  const reply = await ask({ title: `Unlink ${l.bucket}?`, verb: "Unlink", danger: true,
+    body: h("p", {}, `Replication ends${l.both ? " in both directions" : ""}, and the changes `,
+      "that are still queued are never sent. No object is deleted."),
+    act: () => send("DELETE", pathOf(l.bucket), { query: { replication: "" } }) });
+  if (!reply) return;
+  const kept = reply.headers.get("x-godwit-way-back");
+  if (kept) say(`The other half of the link may remain (${kept}). Unlink it there, too.`, "bad");
+  changed();
+}
+
+/** @param {Link} l @param {boolean} managed by a site group */
+const linkRow = (l, managed) => [[h("b", {}, l.bucket),
+  h("small", {}, ` to ${l.both ? "and from " : ""}${l.remote}/${l.target}`)],
+state(l), checked(l.check), count(l.owed), size(l.owed_bytes),
+[may("AdminLinkCheck") && small("Check", l.bucket, () => startCheck(l.bucket).then(changed, told)),
+  !managed && small("Unlink", l.bucket, () => unlink(l))]];
 /** @param {Remote} r */
 const remoteRow = (r) => [h("b", {}, r.name), r.url,
   [small("Edit", r.name, () => set(r)), small("Remove", r.name, () => remove(r.name))]];
@@ -95,22 +112,27 @@ const groupState = (site, others) => h("p", {},
 export async function show(_, signal) {
   const body = h("div", { class: "stack" });
 
+  const read = () => Promise.all(
+    ["links", "remotes"].map((path) => admin("GET", path, {}, { signal })));
+  // It reads again, because the button outlives the answers from which it was drawn.
+  const link = () => read().then(([{ links }, { remotes }]) => addLink(namesOf(remotes),
+    links.map((/** @type {Link} */ l) => l.bucket))).catch(told);
+
   async function look() {
-    const [{ links }, { remotes }] = await Promise.all(
-      ["links", "remotes"].map((path) => admin("GET", path, {}, { signal })));
+    const [{ links }, { remotes }] = await read();
     const others = remotes.filter(isSite).length;
     const site = others > 0 && await admin("GET", "site", { alone: "true" }, { signal })
       .catch(() => null); // a policy may allow the links but not this
     redraw(body, remotes.length === 0
       ? [empty("No remotes yet", h("p", {}, "A remote is another S3 store that gets a copy of ",
-        "every change in a bucket."))]
-      : [...await moves(signal), h("h2", {}, "Linked buckets"),
+        "every change in a bucket. Add one, and then link a bucket to it."))]
+      : [...await moves(signal), h("div", { class: "head" }, h("h2", {}, "Linked buckets"),
+        others === 0 && button("Link a bucket", link)),
         links.length > 0 ? table("Linked buckets", [["Bucket", "long"], ["State", "long"],
-          ["Last check", "long"], ["Queued", "number"], ["Size", "number side"]],
-        links.map(linkRow))
+          ["Last check", "long"], ["Queued", "number"], ["Size", "number side"], ["", "do"]],
+        links.map((/** @type {Link} */ l) => linkRow(l, others > 0)))
           : h("p", {}, "No bucket is linked yet."),
-        site ? groupState(site, others) : h("p", {}, "To link a bucket, run ",
-          h("code", {}, `godwit link add BUCKET ${remotes[0].name}`), "."),
+        ...site ? [groupState(site, others)] : [],
         ...await classes(signal), h("h2", {}, "Remotes"),
         table("Remotes", [["Name", "long"], ["URL", "long"], ["", "do"]], remotes.map(remoteRow))]);
   }

@@ -1,0 +1,107 @@
+// Links a bucket to a remote: the versioning on both sides, the rule, and a first check.
+
+import { admin, adminMaybe, may, s3, text, xml, xmlText } from "./api.js";
+import { bucketField, nameField, namesOf } from "./bucket_fields.js";
+import { ask, changed, check, choice, Declined, field, h, say } from "./dom.js";
+
+/** @typedef {Record<string, string>} Form @typedef {[string, () => Promise<unknown>]} Step */
+
+/** @param {string} name @param {unknown} on */
+const status = (name, on = true) => xml(name, xmlText("Status", on ? "Enabled" : "Disabled"));
+
+/**
+ * The rule of `godwit link add`.
+ * @param {Form} form
+ */
+const rule = ({ remote, target, prefix, removals, both }) => xml("ReplicationConfiguration",
+  xml("Role"), xml("Rule", xmlText("ID", "link"), xmlText("Priority", 1),
+    xmlText("Status", "Enabled"), xml("Filter", xmlText("Prefix", prefix)),
+    status("DeleteMarkerReplication"), status("ExistingObjectReplication"),
+    status("DeleteReplication", removals || both),
+    xml("Destination", xmlText("Bucket", `arn:aws:s3:${remote}::${target}`))),
+  both ? xml("Godwit", xmlText("Both", true)) : "");
+
+/** @param {string} bucket */
+export const startCheck = (bucket) => admin("POST", "links/check", { bucket });
+
+/**
+ * What linking takes, in words and deeds. The remote comes first, because it may refuse.
+ * @param {Form} form
+ */
+async function steps(form) {
+  const { bucket, remote, target } = form;
+  const there = `${remote}/${target}`;
+  const put = (/** @type {string} */ what, /** @type {string} */ body) =>
+    s3("PUT", bucket, undefined, { query: { [what]: "" }, body });
+  const versioning = await s3("GET", bucket, undefined, { query: { versioning: "" } });
+  const lock = (await adminMaybe("AdminBucket", "buckets", { bucket }))
+    ?.configured.includes("object-lock");
+
+  return /** @type {Step[]} */ ([
+    may("AdminRemoteBucket") && [`Create ${there}${lock ? " with Object Lock" : ""} unless it ` +
+      "exists, and enable its versioning.",
+    () => admin("POST", "remotes/bucket", { name: remote, bucket: target, lock })],
+    text(versioning, "Status") !== "Enabled" && [`Enable versioning in ${bucket}. Overwritten ` +
+      "and deleted objects then stay as old versions, which take up space.",
+    () => put("versioning", status("VersioningConfiguration"))],
+    [`Replicate the existing and future objects of ${bucket}${
+      form.prefix && ` below ${form.prefix}`} to ${there}${form.both ? " and back" : ""}, ${
+      form.removals || form.both ? "with" : "without"} permanent deletions.`,
+    () => put("replication", rule(form))],
+    may("AdminLinkCheck") && ["Start a check that compares both buckets.",
+      () => startCheck(bucket)],
+  ].filter(Boolean));
+}
+
+/**
+ * After a failure, the button goes on with the step that failed.
+ * @param {Form} form
+ */
+async function review(form) {
+  const left = await steps(form);
+  const lines = left.map(([words]) => h("li", {}, words));
+  return ask({ title: `Link ${form.bucket} to ${form.remote}?`, verb: "Link",
+    body: h("ol", { class: "changes" }, lines),
+    act: async () => {
+      for (; left.length > 0; left.shift()) {
+        await left[0][1]();
+        lines.shift().append(h("b", { class: "right" }, " Done."));
+      }
+    } });
+}
+
+/** @param {string} remote */
+const targetField = async (remote) => nameField({ label: "Bucket at the remote", name: "target",
+  names: await adminMaybe("AdminMoveSource", "moves/source", { remote })
+    .then((answer) => namesOf(answer?.buckets ?? []), () => []),
+  other: "A new bucket…", about: may("AdminRemoteBucket") ? "It is created if it does not exist."
+    : "It must exist and have versioning." });
+
+/** @param {string[]} remotes @param {string[]} linked buckets, whose rules must stay */
+export async function addLink(remotes, linked) {
+  const remote = choice("remote", remotes);
+  const target = h("div", { class: "stack tight" });
+  const fill = async () => {
+    const name = remote.value;
+    target.replaceChildren(field("Bucket at the remote",
+      h("select", { required: true }, h("option", { value: "" }, `Asking ${name}…`))));
+    const fields = await targetField(name);
+    if (name === remote.value) target.replaceChildren(...fields.filter(Boolean));
+  };
+
+  remote.addEventListener("change", fill);
+  fill();
+  const done = await ask({ title: "Link a bucket", verb: "Review", body: [
+    await bucketField("", linked), field("Remote", remote), target,
+    field("Prefix", h("input", { name: "prefix" }), "Optional: only names that start with it."),
+    check("removals", "Also replicate the permanent deletion of versions"),
+    check("both", "Replicate in both directions, with permanent deletions. The remote must be " +
+      "a Godwit that has this store as a remote.")],
+  act: async (/** @type {Form} */ form) => {
+    if (linked.includes(form.bucket)) throw new Error(`${form.bucket} is linked already.`);
+    if (!await review(form)) throw new Declined();
+  } });
+  if (!done) return;
+  say("The bucket is linked.");
+  changed();
+}
