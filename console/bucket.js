@@ -7,12 +7,11 @@ import { ask, badge, button, card, changed, choice, facts, field, h, hint, notic
 import { some, span } from "./format.js";
 import { notifications } from "./notify.js";
 import { bucketPolicy } from "./policy.js";
+import { modeField } from "./retention.js";
 import { cors, lifecycle, tags } from "./rules.js";
 
 const PRINCIPALS_SHOWN = 100; // a fleet can have thousands of devices
 const GIB = 2 ** 30;
-const MODES = [["GOVERNANCE", "Governance: users with a special permission can bypass it"],
-  ["COMPLIANCE", "Compliance: nobody can bypass it, not even root"]];
 const CIPHERS = [["", "None"], ["AES256", "SSE-S3, with the default master key"],
   ["aws:kms", "SSE-KMS, with a master key that you name"]];
 
@@ -71,7 +70,7 @@ async function lock(bucket, isSet) {
     h("div", { class: "pair" },
       field("Period", h("input", { name: "period", type: "number", min: 1, value: now(unit) }),
         "Leave it empty for no default."), field("Unit", choice("unit", ["Days", "Years"], unit))),
-    field("Mode", choice("mode", MODES, now("Mode")))],
+    modeField("mode", now("Mode"))],
   act: (form) => put(bucket, "object-lock", xml("ObjectLockConfiguration",
     xmlText("ObjectLockEnabled", "Enabled"), form.period && xml("Rule", xml("DefaultRetention",
       xmlText("Mode", form.mode), xmlText(form.unit, form.period))))) });

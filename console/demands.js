@@ -7,14 +7,16 @@ import { calendar } from "./calendar.js";
 import { difference, editor, parseJson } from "./document.js";
 import { card, choice, facts, field, h, hint, row, table } from "./dom.js";
 import { count, end, kept, size, some, time } from "./format.js";
+import { modeField } from "./retention.js";
+
+const MODE = "retention.mode"; // has a field of its own, below the others
 
 // The fields of the form: path in a rule, label, example or choices, and how to read the
 // value. Whatever else a rule has stays as it is.
 const FIELDS = [
   ["name", "Name", ""], ["prefix", "Prefix", "All objects"],
   ["retention.minimum", "Keep for at least", "For example 30d or 7y"],
-  ["retention.mode", "Retention mode", [["governance", "Governance"],
-    ["compliance", "Compliance"]]],
+  [MODE],
   ["retention.maximum", "Delete after", "For example 1y"],
   ["retention.at_end", "How to delete", [["delete", "Delete"], ["erase", "Erase with a receipt"]]],
   ["retention.versions", "Old versions to keep", "All", (n) => /^\d+$/.test(n) ? Number(n) : n],
@@ -25,10 +27,11 @@ const FIELDS = [
 ];
 
 const fields = (rule) => [h("div", { class: "pair" }, FIELDS.map(([path, label, example]) => {
+  if (path === MODE) return null;
   const now = String(path.split(".").reduce((o, name) => o?.[name], rule) ?? "");
   return field(label, Array.isArray(example) ? choice(path, [["", "Not set"], ...example], now)
     : h("input", { name: path, value: now, placeholder: example, required: path === "name" }));
-}))];
+})), modeField(MODE, rule?.retention?.mode, true)];
 
 /** @param {Record<string, string>} form @param {object} [old] */
 function build(form, old) {

@@ -7,6 +7,7 @@ import { ask, badge, button, card, changed, choice, command, empty, facts, field
 import { quoted, size, some, span, time } from "./format.js";
 import { path } from "./objects.js";
 import { preview } from "./preview.js";
+import { modeField } from "./retention.js";
 
 // ---- acting ----
 
@@ -95,10 +96,7 @@ function lock(bucket, key, query, { headers }) {
     title: "Retention", body: [
       field("Protected until", h("input", { type: "date", name: "day", required: true,
         value: until.slice(0, 10) })),
-      field("Mode", choice("mode", [
-        ["GOVERNANCE", "Governance: users with the permission to bypass it can shorten it"],
-        ["COMPLIANCE", "Compliance: nobody can shorten it"]],
-      headers.get("x-amz-object-lock-mode")))],
+      modeField("mode", headers.get("x-amz-object-lock-mode"))],
     act: async ({ day, mode }) => {
       await s3("PUT", bucket, key, { query: { retention: "", ...query },
         body: xml("Retention", xmlText("Mode", mode),
