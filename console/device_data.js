@@ -3,47 +3,23 @@
 import { isReachable, pathOf, send } from "./api.js";
 import { card, h, hint, pageOf, svg, table } from "./dom.js";
 import { size, some, time } from "./format.js";
+import { newest, PARTIAL } from "./listing.js";
 
-/** @typedef {{ key: string, size: number, modified: string, meta: any }} Found */
+/** @typedef {import("./listing.js").Found} Found */
 
 const NEWEST = 100;
-const REQUESTS_MAX = 100; // for one age; each examines up to 10,000 objects
-const AGES = ["1h", "1d", "30d", ""];
 const BYTES_MAX = 8 << 20; // read for the plots
 const PLOTS_MAX = 12;
 const READINGS = '(key like "*.jsonl" or key like "*.json" or size <= 4KiB) and size <= 1MiB';
-const PARTIAL = "There are too many objects to search them all, so newer ones may exist.";
 
-/**
- * The catalogue is ordered by name, so this searches ever longer periods until one has enough.
- * @param {any} d the device @param {string} condition @param {AbortSignal} signal
- */
-async function newest(d, condition, signal) {
-  /** @type {Found[]} */
-  let objects = [];
-  let next;
-  for (const age of AGES) {
-    const query = [age && `age < ${age}`, condition, `meta.godwit-device like "${d.name}"`]
-      .filter(Boolean).join(" and ");
-    objects = [];
-    next = undefined;
-    for (let i = 0; i === 0 || (next && i < REQUESTS_MAX); i++) {
-      /** @type {any} */
-      const page = await (await send("GET", pathOf(d.settings.bucket), { signal,
-        query: { query, prefix: d.settings.prefix, "continuation-token": next } })).json();
-      objects = [...page.objects.reverse(), ...objects]
-        .sort((a, b) => Date.parse(b.modified) - Date.parse(a.modified)).slice(0, NEWEST);
-      next = page.next;
-    }
-    if (objects.length === NEWEST || (next && objects.length > 0)) break;
-  }
-  return { objects, partial: Boolean(next) };
-}
+/** @param {any} d the device @param {string} condition @param {AbortSignal} signal */
+const newestOf = ({ name, settings: { bucket, prefix } }, condition, signal) =>
+  newest({ bucket, prefix, signal }, NEWEST, [condition, `meta.godwit-device like "${name}"`]);
 
 /** @param {any} d @param {AbortSignal} signal */
 export async function newestObjects(d, signal) {
   const { bucket, prefix } = d.settings;
-  const { objects, partial } = await newest(d, "", signal);
+  const { objects, partial } = await newestOf(d, "", signal);
   return [partial && h("p", { class: "warn" }, PARTIAL), objects.length === 0
     ? hint(`No object of this device that you may read was found in ${bucket}/${prefix}.`)
     : table("Newest objects", [["Name"], ["Size", "number"], ["Received", "side"]],
@@ -120,7 +96,7 @@ function plot([name, points]) {
 
 /** @param {any} d @param {AbortSignal} signal */
 async function plots(d, signal) {
-  const { objects, partial } = await newest(d, READINGS, signal);
+  const { objects, partial } = await newestOf(d, READINGS, signal);
   let bytes = 0;
   const read = objects.filter((o) => isReachable(o.key) && (bytes += o.size) <= BYTES_MAX);
   const results = await Promise.allSettled(read.map(async (o) => readingsOf(o,

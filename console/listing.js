@@ -4,13 +4,17 @@ import { all, pathOf, s3, send, text } from "./api.js";
 
 /**
  * @typedef {{ key: string, size: number, modified: string }} Entry
- * @typedef {{ folders: string[], objects: Entry[], next?: string }} Page
+ * @typedef {Entry & { meta: any }} Found
+ * @typedef {{ folders: string[], objects: Entry[], next?: string, note?: string }} Page
  * @typedef {{ bucket: string, prefix: string, deleted?: boolean, signal?: AbortSignal }} Place
  */
 
 export const PAGE = 200;
 const SCAN = 1000; // the most that S3 lists at once
 const SCANS_MAX = 20; // pages that a search reads before the user has to ask for more
+const REQUESTS_MAX = 100; // for one age; each examines up to 10,000 objects, and returns SCAN
+const AGES = ["1h", "1d", "30d", ""];
+export const PARTIAL = "There are too many objects to search them all, so newer ones may exist.";
 
 /**
  * One page of the objects, or of the deleted objects, below a prefix.
@@ -67,12 +71,15 @@ async function gather(read, after) {
   return found;
 }
 
+/** @param {Place} place @param {Entry} o @param {string} words */
+const contains = (place, o, words) =>
+  o.key.slice(place.prefix.length).toLowerCase().includes(words.toLowerCase());
+
 /** @type {Record<string, (place: Place, words: string, after?: string) => Promise<Page>>} */
 export const SEARCHES = {
   contains: (place, words, after) => gather(async (next) => {
     const page = await list(place, next, true);
-    return { ...page, objects: page.objects.filter((o) =>
-      o.key.slice(place.prefix.length).toLowerCase().includes(words.toLowerCase())) };
+    return { ...page, objects: page.objects.filter((o) => contains(place, o, words)) };
   }, after),
   prefix: (place, words, after) => list({ ...place, prefix: place.prefix + words }, after),
   // See "Finding objects" in docs/S3.md.
@@ -80,3 +87,44 @@ export const SEARCHES = {
     (await send("GET", pathOf(bucket), { signal, query: {
       query, prefix, "max-keys": PAGE, "continuation-token": next } })).json(), after),
 };
+
+/**
+ * The catalogue is ordered by name, so this searches ever longer periods until one has enough.
+ * @param {Place} place @param {number} most @param {string[]} conditions expressions, or ""
+ * @param {(o: Entry) => boolean} [wanted]
+ */
+export async function newest({ bucket, prefix, signal }, most, conditions, wanted = () => true) {
+  /** @type {Found[]} */
+  let objects = [];
+  let next;
+  for (const age of AGES) {
+    const query = [age && `age < ${age}`, ...conditions].filter(Boolean)
+      .map((part) => `(${part})`).join(" and ") || "size >= 0";
+    objects = [];
+    next = undefined;
+    for (let i = 0; i === 0 || (next && i < REQUESTS_MAX); i++) {
+      /** @type {any} */
+      const page = await (await send("GET", pathOf(bucket), { signal,
+        query: { query, prefix, "continuation-token": next } })).json();
+      objects = [...page.objects.filter(wanted).reverse(), ...objects]
+        .sort((a, b) => Date.parse(b.modified) - Date.parse(a.modified)).slice(0, most);
+      next = page.next;
+    }
+    if (objects.length === most || (next && objects.length > 0)) break;
+  }
+  return { objects, partial: Boolean(next) };
+}
+
+/**
+ * The newest objects below a prefix that a search finds, subfolders included.
+ * @param {Place} place @param {string} kind a key of SEARCHES @param {string} words
+ * @returns {Promise<Page>}
+ */
+export async function newestPage(place, kind, words) {
+  const { objects, partial } = await newest(
+    { ...place, prefix: place.prefix + (kind === "prefix" ? words : "") }, PAGE,
+    [kind === "expression" ? words : ""],
+    (o) => o.key !== place.prefix && (kind !== "contains" || contains(place, o, words)));
+  return { folders: [], objects, note: partial ? PARTIAL : objects.length === PAGE
+    ? `Only the ${PAGE} newest objects of this folder and its subfolders are shown.` : "" };
+}

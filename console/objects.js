@@ -6,7 +6,7 @@ import { tabs } from "./buckets.js";
 import { ask, button, changed, choice, crumbs, empty, field, h, hint, icon, pageOf, say, table,
   told } from "./dom.js";
 import { size, some, time } from "./format.js";
-import { list, pages, SEARCHES } from "./listing.js";
+import { list, newestPage, pages, SEARCHES } from "./listing.js";
 import { dropped, upload } from "./upload.js";
 
 /** @typedef {import("./listing.js").Place} Place @typedef {import("./listing.js").Page} Page */
@@ -175,7 +175,8 @@ function dropZone(place, ...content) {
 }
 
 /** @param {Place} place @param {string} words @param {Page} page */
-const nothing = ({ prefix, deleted }, words, { next }) => next ? empty("Nothing found so far")
+const nothing = ({ prefix, deleted }, words, { next, note }) => next || note
+  ? empty("Nothing found so far")
   : words ? empty("No matches")
     : deleted ? empty("No deleted objects", h("p", {},
       "If the bucket has versioning, deleted objects appear here and can be restored."))
@@ -197,6 +198,8 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     ...deleted ? [] : [["expression", "Expression"]]], "contains", "Kind of search");
   const find = h("input", { type: "search", "aria-label": "Search",
     placeholder: PLACEHOLDERS.contains });
+  const order = choice("order", [["", "By name"], ["newest", "Newest first"]], "", "Order");
+  const note = h("p", { class: "warn", role: "status" });
   const selected = new Set();
   let shown, timer, words = "", asked = new AbortController();
 
@@ -206,8 +209,11 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     const mine = asked = new AbortController();
     const at = { ...place, signal: AbortSignal.any([signal, mine.signal]) };
     if (!after) words = find.value;
-    const page = await (words ? SEARCHES[mode.value](at, words, after) : list(at, after));
+    note.textContent = order.value && "Searching for the newest objects…";
+    const page = await (order.value ? newestPage(at, mode.value, words)
+      : words ? SEARCHES[mode.value](at, words, after) : list(at, after));
     if (mine !== asked) return;
+    note.textContent = page.note ?? "";
     const objects = page.objects.filter((o) => o.key !== prefix); // not the folder itself
     shown = after ? { folders: [...shown.folders, ...page.folders],
       objects: [...shown.objects, ...objects] } : { folders: page.folders, objects };
@@ -220,6 +226,7 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
   }
   const again = (after) => look(after).catch((error) => {
     if (error.name === "AbortError") return;
+    note.textContent = "";
     if (!after) body.replaceChildren();
     more.replaceChildren(h("p", { class: "wrong" }, error.message));
   });
@@ -234,6 +241,7 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     find.placeholder = PLACEHOLDERS[mode.value];
     if (find.value) again();
   });
+  order.addEventListener("change", () => again());
   await look();
   const tools = !deleted && uploadButtons(place);
 
@@ -242,7 +250,7 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     content: [prefix ? [path(bucket, prefix), h("div", { class: "head" },
       h("h1", {}, deleted && "Deleted in ", prefix.split("/").at(-2) || "(no name)"), tools)]
       : tabs(bucket, deleted ? "Deleted" : "Objects", tools),
-    h("div", { class: "search" }, mode, find),
+    h("div", { class: "search wide" }, mode, find, !deleted && order), note,
     deleted ? h("div", {}, body, more) : dropZone(place, body, more)],
   };
 }
