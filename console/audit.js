@@ -1,13 +1,13 @@
 // The audit log: who was let in and who was not, and what that goes by.
 
 import { admin, send } from "./api.js";
+import { action, actor, details } from "./audit_words.js";
 import { Chain, skipped } from "./chain.js";
 import { ask, badge, button, changed, choice, empty, field, h, head, hint, table, told } from
   "./dom.js";
 import { count, some, time } from "./format.js";
 
 const PAGE = 200;
-const DIGEST = /(sha256:[0-9a-f]{8})[0-9a-f]+/g;
 const CHECKED_AT_ONCE = 1000;
 const DAY_MS = 86400000;
 const LEVELS = [["none", "Only permission changes"], ["denied", "Denied requests"],
@@ -52,21 +52,25 @@ async function verify(tell, signal) {
 
 const outcome = (e) => e.kind === "decision"
   ? badge(e.denied ? "bad" : "good", e.denied ? "denied" : "allowed")
-  : badge(e.kind === "lost" ? "warn" : "off", e.kind);
+  : badge(e.kind === "lost" ? "warn" : "off", e.kind === "lost" ? "gap" : "done");
 
-const row = (e) => [time(e.clock_ms || e.time_ms), outcome(e),
-  [e.user || h("span", { class: "hint" }, e.kind === "decision" ? "anonymous" : "system"),
-    e.address && h("small", {}, ` ${e.address}`)],
-  e.operation, [[e.bucket, e.key].filter(Boolean).join("/"),
-    e.detail && h("small", {}, ` ${e.detail.replace(DIGEST, "$1…")}`),
-    e.count > 0 && ` ${count(e.count)}`],
-  e.rule];
+// The log's own names, which `godwit audit ls` shows, are in the tooltips.
+function row(e, root) {
+  const [name, kind] = actor(e, root);
+  return [time(e.clock_ms || e.time_ms),
+    [h("b", { title: e.user }, name),
+      h("small", {}, " ", [kind, e.address].filter(Boolean).join(", "))],
+    h("span", { title: e.operation }, action(e)),
+    [[e.bucket, e.key].filter(Boolean).join("/"),
+      details(e, root) && h("small", {}, ` ${details(e, root)}`)],
+    [outcome(e), e.rule && h("small", {}, ` ${e.rule}`)]];
+}
 
 export async function show(_, signal) {
   const s = await admin("GET", "audit", { state: "" }, { signal });
   const body = h("div", {});
   const verdict = h("p", { role: "status" });
-  const find = h("input", { type: "search", placeholder: "User, bucket, operation…",
+  const find = h("input", { type: "search", placeholder: "User, bucket, action…",
     "aria-label": "Search the loaded entries" });
   const older = button("Show older entries", () => more().catch(told));
   let from = s.number;
@@ -75,10 +79,11 @@ export async function show(_, signal) {
   function draw() {
     const words = find.value.toLowerCase();
     const shown = entries.filter((e) => words === "" || [e.user, e.access_key, e.address,
-      e.bucket, e.key, e.operation, e.detail, e.denied ? "denied" : "allowed"]
+      e.bucket, e.key, e.operation, e.detail, action(e), actor(e, s.root)[0],
+      e.denied ? "denied" : "allowed"]
       .some((t) => t.toLowerCase().includes(words)));
-    body.replaceChildren(shown.length > 0 ? table("Entries", [["Time", "when"], ["Result"], ["User"],
-      ["Operation"], ["Details", "long"], ["Decided by", "side"]], shown.map(row))
+    body.replaceChildren(shown.length > 0 ? table("Entries", [["Time", "when"], ["Who"],
+      ["Action"], ["Details", "long"], ["Result"]], shown.map((e) => row(e, s.root)))
       : empty(entries.length > 0 ? "No matches" : "No entries yet"));
     older.hidden = from <= s.base;
   }

@@ -2525,6 +2525,7 @@ components:
         number: {type: integer, description: "Of the last entry"}
         base: {type: integer, description: "Entries up to this one were cut"}
         key: {type: string, description: "That signs checkpoints, in hex"}
+        root: {type: string, description: "The name under which entries have root"}
     AuditLine:
       type: object
       required: [type]

@@ -19,6 +19,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/tables/audit/meta_audit.h"
+#include "store/identity/access.h"
 #include "store/jobs/audit.h"
 #include "store/store.h"
 
@@ -44,6 +45,7 @@ static int show_state(struct request *r, struct err *err)
     json_write_u64(w, "keep_ms", s.set.keep_ms);
     json_write_u64(w, "number", s.number);
     json_write_u64(w, "base", s.base);
+    json_write_text(w, "root", access_root_name(r->store));
     json_write_u64(w, "checkpoint", s.checkpoint);
     json_write_u64(w, "checkpoint_ms", s.checkpoint_ms);
     json_write_u64(w, "dropped", audit_lost(r->store));
