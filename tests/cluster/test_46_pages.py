@@ -25,7 +25,7 @@ FILLED = {"overview": "1 object", "buckets": "desk", "objects/desk": "a.txt",
           "servers": "voter", "devices": "dev7",
           "devices/dev7": "not enrolled yet", "users": "bob", "users/bob": "Access key",
           "groups/team": "No members", "encryption": "Root key", "events": "hook",
-          "erasures": "gone.txt", "keys": "bob", "audit": "BUCKET_CREATE"}
+          "erasures": "gone.txt", "keys": "bob", "audit": "Created a bucket"}
 
 
 @pytest.fixture(scope="module")
@@ -114,6 +114,13 @@ def test_what_the_cluster_survives_is_told_before_a_step(cluster, page, axe):
 
 def test_a_server_goes_and_all_pages_go_on(cluster, page, axe):
     gone = cluster.members[2]
+    name = cluster.members[0].status()["cluster"]["servers"][2]["name"]
+    own = gone.status()["traffic"]["client_errors"] + 5
+    for _ in range(5):
+        assert gone.raw().request("GET", "desk", "none").status == 404
+    refused = sum(m.status()["traffic"]["client_errors"] for m in cluster.members)
+    page.go("#/overview")
+    page.sees(f"4xx {refused}\n")
     page.go("#/servers")
     gone.kill9()
     page.sees("down", ".zones")  # unasked
@@ -122,8 +129,14 @@ def test_a_server_goes_and_all_pages_go_on(cluster, page, axe):
     page.go("#/overview")
     page.sees(" is down.", "h1")
     page.sees("If a voting server stops now, the cluster loses its quorum.", ".health")
+    page.sees("if a server is permanently lost, remove it with godwit node", ".health")
+    page.sees(f"The charts lack server {name}: it does not answer.")
+    assert page.find(".area.part").get_attribute("d")
+    page.look("server-down", ".chart")
     gone.start()
     page.sees("The store is healthy.")
+    page.until(lambda: "The charts lack" not in page.text())
+    page.sees(f"4xx {refused - own}\n")  # a restart loses its share
 
 
 def test_without_a_majority_pages_say_what_to_do(cluster, browser, axe):

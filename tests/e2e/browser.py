@@ -190,6 +190,14 @@ class Browser:
             .filter((r) => new URL(r.name).origin !== origin)""") == []
         return self.judge_by(axe, rules) if axe else []
 
+    def look(self, name, at="main"):
+        """Pictures of the page as it is, at both sizes. It may not be wider than either."""
+        for size in "phone", "desktop":
+            self.resize(size)
+            self.run("arguments[0].scrollIntoView()", self.find(at))
+            self.picture(f"{size}-{name}")
+            assert self.too_wide() == []
+
     def too_wide(self):
         """The parts of the page that hide some of their content sideways."""
         return self.run("""

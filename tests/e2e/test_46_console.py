@@ -6,11 +6,9 @@ browser complained of, which must be nothing. Pictures go to build/console/.
 """
 import base64
 import gzip
-import io
 import json
 import os
 import re
-import tarfile
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -18,12 +16,12 @@ import zipfile
 from datetime import datetime, timedelta
 
 import boto3
-import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
 import browser as browser_module
 import console_fixtures
+from console_fixtures import put_many
 from edge_device import AGE, Device, tls_server
 from private_stores import Private
 from raw_requests import get
@@ -33,6 +31,7 @@ from util import eventually
 axe = console_fixtures.axe  # a fixture
 store = console_fixtures.store  # a fixture
 browser = console_fixtures.browser  # a fixture
+page = console_fixtures.page  # a fixture
 FILM = (  # WebM: one black frame of 16 by 16 pixels
     "GkXfo59ChoEBQveBAULygQRC84EIQoKEd2VibUKHgQRChYECGFOAZwEAAAAAAAFFEU2bdLlNu4tTq4QVSalm"
     "U6yBbk27i1OrhBZUrmtTrIGTTbuLU6uEH0O2dVOsgdRNu4xTq4QcU7trU6yCATPsrgAAAAAAAAAAAAAAAAAA"
@@ -40,27 +39,6 @@ FILM = (  # WebM: one black frame of 16 by 16 pixels
     "Q2hyb21lFlSua7yuuteBAXPFh+dZKbGJUg+DgQFV7oEBhoVWX1ZQOOCdsIEQuoEQU8CBAVWwkFWxgQFVuYEC"
     "VbqBDVW7gQEfQ7Z1AQAAAAAAAFPngQCgzqGjgQAAABACAJ0BKhAAEAAABwiFhYiZhIgBJBAAYGsA/v+6/0B1"
     "oaampO6BAaWfEAIAnQEqEAAQAAAHCIWFiJmEiAEkEABgawD+/7qDABxTu2uNu4uzgQC3hveBAfGB1A==")
-
-
-@pytest.fixture
-def page(browser, store):
-    """The browser, signed in."""
-    if not browser.run("return sessionStorage.length"):
-        browser.sign_in(*store.credentials)
-        browser.find("nav#menu")
-    browser.complaints()
-    yield browser
-    assert browser.complaints() == []
-
-
-def put_many(s3, bucket, keys):
-    """Store empty objects with one request."""
-    tar = io.BytesIO()
-    with tarfile.open(fileobj=tar, mode="w") as t:
-        for key in keys:
-            t.addfile(tarfile.TarInfo(key))
-    s3.put_object(Bucket=bucket, Key="x.tar", Body=tar.getvalue(),
-                  Metadata={"snowball-auto-extract": "true"})
 
 
 def names_shown(page):
@@ -525,7 +503,8 @@ def test_a_user_of_two_buckets_sees_these_two_and_opens_a_folder_by_name(page, s
     page.press("Create user")
     page.fill(name="ada")
     page.choose(may="List and download objects")
-    page.fill(buckets="ada-1, ada-2")
+    page.press("ada-1", "label")
+    page.press("ada-2", "label")
     page.press("Create")
     page.sees("It is not shown again.")
     access, secret = [c.text for c in
@@ -571,7 +550,7 @@ def test_a_group_gives_its_members_a_policy(page, store):
     page.press("Add member")
     page.sees("eve", "table")
     page.press("Add permission")
-    page.fill(buckets="*")
+    page.press("All buckets, also future ones", "label")
     page.save()
     shown = store.cli("group", "show", "readers").stdout
     assert b"eve" in shown and b"s3:ListBucket" in shown
@@ -715,7 +694,8 @@ def test_a_device_gets_a_code(page, store):
     store.client().create_bucket(Bucket="sensors")
     page.go("#/devices")
     page.press("Add a device")
-    page.fill(name="dev42", bucket="sensors", recipients=AGE)
+    page.fill(name="dev42", recipients=AGE)
+    page.choose(bucket="sensors")
     page.press("Create the code")
     page.sees("godwit-edge enroll --gateway http")
     page.press("Close")
@@ -788,7 +768,7 @@ def test_an_erasure_ends_with_a_receipt(page, store):
 
 def test_the_audit_log_is_verified_here(page):
     page.go("#/audit")
-    page.sees("BUCKET_CREATE")
+    page.sees("Created a bucket")
     page.press("Verify")
     page.sees("The log is complete")
     page.sees("signed by")
@@ -798,15 +778,18 @@ def test_the_audit_log_is_verified_here(page):
 
 def test_it_says_what_is_wrong_and_what_to_do(page):
     """The first sentence, for what a cluster may say of itself."""
+    checks = [{"name": name, "state": "ok", "says": "it has not finished", "todo": "wait"}
+              for name in ("ready", "catalogue", "servers", "drives", "data")]
+
     def judge(**more):
         return page.driver.execute_async_script("""
-            const [more, done] = arguments;
+            const [more, checks, done] = arguments;
             const drive = (id, server) => ({id, server, state: "up"});
             const cluster = {layout: {}, servers: [{id: 1, name: "a", heard: true},
                 {id: 2, name: "b", heard: true}], drives: [drive(1, 1), drive(2, 2)]};
             import("/-/console/health.js").then(({judge}) => done(judge({ready: true,
-                ec: "4+2", catalogue: {leader: 1}, drives: [drive(1, 1)], cluster,
-                ...more}).map((x) => x.title + " " + x.advice)));""", more)
+                ec: "4+2", catalogue: {leader: 1}, drives: [drive(1, 1)], cluster, checks,
+                ...more}).map((x) => x.title + " " + x.advice)));""", more, checks)
 
     silent = {"servers": [{"id": 2, "name": "b", "heard": False}], "drives": [],
               "layout": {}}
@@ -817,9 +800,9 @@ def test_it_says_what_is_wrong_and_what_to_do(page):
     assert judge(ready=False, cluster={**silent, "starting": True},
                  catalogue={"leader": 0, "leaderless_ms": 9000})[0].startswith(
                      "This server is starting.")
-    shards = {"state": "checking", "says": "it has not finished", "todo": "wait"}
+    shards = {"state": "checking"}
     assert judge(redundancy=shards) == [
-        "The store is checking its shards. It has not finished. Wait."]
+        "The store is checking its shards. It has not finished."]
     assert judge(redundancy={**shards, "state": "degraded"})[0].startswith("Shards may be missing.")
     assert "cannot be read" in judge(redundancy={**shards, "state": "lost"})[0]
     assert judge(removed=True)[0].startswith("This server was removed")

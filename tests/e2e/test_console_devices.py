@@ -33,14 +33,6 @@ def page(browser, store):
     assert browser.complaints() == []
 
 
-def look(page, name, at="main"):
-    for size in "phone", "desktop":
-        page.resize(size)
-        page.run("arguments[0].scrollIntoView()", page.find(at))
-        page.picture(f"{size}-{name}")
-        assert page.too_wide() == []
-
-
 def test_a_device_that_never_reported_is_not_ok(page, store, axe):
     Device(store, "mute", "sensors").close()
     assert edge(store, "ls").splitlines()[-1].split()[:2] == ["mute", "unseen"]
@@ -48,6 +40,36 @@ def test_a_device_that_never_reported_is_not_ok(page, store, axe):
     assert page.look_at("devices/mute", "unseen", axe) == []
     page.sees("never seen", ".badge")
     assert "Not delivered yet" not in page.text()
+
+
+@pytest.mark.parametrize("name, report, words", [
+    ("stubborn", {"policy_error": "rate: too low"}, "refused its policy"),
+    ("hoarder", {"set_aside_objects": 2, "set_aside_reason": "denied"}, "set aside 2 objects"),
+    ("deaf", {"settings_ignored": 1, "settings_error": "prefix"}, "ignores changed settings")])
+def test_a_device_in_trouble_is_not_ok(page, store, name, report, words):
+    device = Device(store, name, "sensors")
+    assert device.ask("POST", "report", json.dumps(report))[0] == 204
+    device.close()
+    page.go(f"#/device-search/{name}")
+    assert page.text("table .badge.warn") == words
+
+
+def test_adding_a_device_that_exists_needs_consent(page, store):
+    edge(store, "enroll", "twin", "--bucket", "sensors", "--recipient", AGE)
+    page.go("#/devices")
+    page.press("Add a device")
+    page.fill(name="twin", prefix="wider/", recipients=AGE)
+    page.choose(bucket="sensors")
+    page.press("Create the code")
+    page.sees("Can write to sensors/twin/", "dialog ~ dialog")
+    page.look("twin", "dialog")
+    page.press("Cancel")
+    assert "wider/" not in edge(store, "show", "twin")
+    page.press("Create the code")
+    page.press("Replace its rights")
+    page.sees("--code gwe1.")
+    assert "wider/" in edge(store, "show", "twin")
+    page.heard_refusal(412)
 
 
 def test_a_search_among_ten_thousand(page, store):
@@ -65,7 +87,7 @@ def test_a_search_among_ten_thousand(page, store):
         };""")
     page.go("#/devices")
     page.sees("The first 100 of 10,000 devices")
-    look(page, "devices")
+    page.look("devices")
     page.fill(words="CAM9999")
     page.sees("1 device;")
     page.sees("cam9999", "table")
@@ -74,7 +96,8 @@ def test_a_search_among_ten_thousand(page, store):
 def test_a_group_and_its_policy(page, store, tmp_path):
     page.go("#/device-groups")
     page.press("Create a group")
-    page.fill(name="cams", bucket="sensors", recipients="AGE-SECRET-KEY-1QQ")
+    page.fill(name="cams", recipients="AGE-SECRET-KEY-1QQ")
+    page.choose(bucket="sensors")
     page.press("Create")
     page.sees("it was not sent")
     page.fill(recipients=AGE)
@@ -89,11 +112,11 @@ def test_a_group_and_its_policy(page, store, tmp_path):
     edge(store, "policy", "--group", "cams", "--set", str(tmp_path / "p"))
     page.go("#/device-groups/cams")
     page.sees("classes.3.priority")
-    look(page, "group")
+    page.look("group")
     page.press("Edit policy")
     page.fill(**{"rate": "", "data_budget-day": "2MiB", "gather-0-subject": "person",
                  "gather-0-count": "7"})
-    look(page, "policy")
+    page.look("policy")
     page.save()
     del policy["rate"]
     policy["data_budget"]["day"] = "2MiB"
@@ -107,7 +130,7 @@ def test_a_group_and_its_policy(page, store, tmp_path):
     page.press("Save")
     page.sees("from its group")
     page.go("#/device-groups")
-    look(page, "groups")
+    page.look("groups")
     page.press("cams")
     page.press("Show the devices")
     page.sees("1 device;")
@@ -132,15 +155,15 @@ def test_readings_are_plotted_or_said_to_be_sealed(page, store, tmp_path, seal):
     if seal == "cluster":
         for words in "temp/7: celsius", "-3.5 to 21", "3 readings", "<b>volts":
             page.sees(words)
-        look(page, "plots", ".chart")
+        page.look("plots", ".chart")
     page.press("Newest objects")
     page.sees("a.json", "tbody tr")
     if seal == "cluster":
-        look(page, "newest")
+        page.look("newest")
     page.press("a.json")
     page.sees('"<b>volts": 12' if seal == "cluster" else "This object is sealed.")
     if seal == "end-to-end":
-        look(page, "sealed")
+        page.look("sealed")
     if seal != "cluster":
         files = {"owner.key": d.owner, "opened": str(tmp_path / "opened")}
         words = shlex.split(page.text(".command code"))[1:]
