@@ -117,18 +117,18 @@ static int to_base64(void *arg, const void *p, size_t len, struct err *err)
 
 /* After a failure the line stays unfinished, so that no parser accepts it. */
 static int get_as_json(const struct options *o, struct s3_client *c,
-                       struct s3_get *g, const char *key, struct err *err)
+                       struct s3_get g, const char *key, struct err *err)
 {
     struct encoder e = {{0}, {0}};
     struct json_writer w = json_write_start(&e.text);
     int rc;
 
-    cli_write_texts(&w, STRINGS("bucket", g->bucket, "key", key));
+    cli_write_texts(&w, STRINGS("bucket", g.bucket, "key", key));
     buf_char(json_write_value(&w, "base64"), '"');
     buf_reserve(&e.held, 3);
-    g->sink = to_base64;
-    g->arg = &e;
-    rc = get(o, c, g, err);
+    g.sink = to_base64;
+    g.arg = &e;
+    rc = get(o, c, &g, err);
     rc = rc == 0 ? encode(&e, e.held.len, "\"}\n", err) : rc;
     buf_free(&e.text);
     buf_free(&e.held);
@@ -153,7 +153,7 @@ static int cat(const struct options *o, struct s3_client *c, const char *name,
     g.bucket = t.bucket;
     g.key = sealed != NULL ? sealed : t.key;
     if (rc == 0) {
-        rc = o->common.json ? get_as_json(o, c, &g, t.key, err)
+        rc = o->common.json ? get_as_json(o, c, g, t.key, err)
                             : get(o, c, &g, err);
     }
     free(sealed);
