@@ -244,7 +244,7 @@ def test_private_certificates_and_keys_elsewhere(store, raw, provider, tmp_path)
               *PATIENT)
     rule(store, "sub=ann", "readonly")
     assert "certificate" in refusal(by_token(raw, private.token()))[1]
-    store.cli("provider", "set", "corp", "--ca", ca)
+    store.cli("provider", "set", "corp", "--remote-ca", ca)
     assert session(raw, private).may() == "get"
     private.stop()
     store.cli("provider", "set", "corp", "--jwks", provider.url + "/keys")

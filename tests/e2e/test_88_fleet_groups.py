@@ -263,7 +263,7 @@ def test_a_group_seals_names(store, tmp_path):
     edge(store, "group", "wards", "--bucket", "sensors", "--prefix", "clinic/wards/",
          "--recipient", recipient, "--names", key)
     many = "enroll", "--group", "wards", "--limit", "5"
-    code = edge(store, *many, "--names", key).split()[-1]
+    code = json.loads(edge(store, *many, "--names", key, "--json"))["code"]
     for how in many, ("enroll", "bed9", "--group", "wards"):
         assert "the option --names" in complaint(store, *how)
         assert "another key" in complaint(store, *how, "--names", other)

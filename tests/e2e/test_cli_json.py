@@ -9,7 +9,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 
 import pytest
 
@@ -148,7 +147,7 @@ def test_every_command_prints_json(make_server, tmp_path):
     shutil.copytree(os.path.join(os.path.dirname(__file__), "minio-export"), tmp_path / "export")
     known = {"far": far, "keys": f"--access-key {far.credentials[0]} --secret-key-file secret",
              "bench": f"--duration 10ms --parallel 1 --objects 2 --endpoint {far.endpoint}",
-             "program": sys.executable}
+             "program": shutil.which("true")}
     with edge_device.tls_server(["--cluster", f"127.0.0.1:{free_port()}", "--drives", "8"]) as store:
         tell(STORY, store, tmp_path, known)
         store.stop()

@@ -84,8 +84,20 @@ def test_other_names_of_options(server, tmp_path):
     assert ("remote", "--secret-file", "--secret-key-file") in others
     for name, other, option in others:
         said = run_godwit(name, other).stderr
-        assert "needs a value" in said
+        assert "unknown option" not in said
         assert said.replace(other, option) == run_godwit(name, option).stderr
+
+
+def test_a_flag_counts_after_awscli_s_name_of_an_option(server):
+    def nested():
+        shown = json.loads(server.cli("provider", "ls", "--json").stdout)["providers"]
+        return [p.get("nested", False) for p in shown if p["name"] == "flags"]
+
+    server.cli("provider", "add", "flags", "--ldap", f"ldaps://localhost:{server.port}", "--base",
+               "dc=test", "--nested")
+    assert nested() == [True]
+    server.cli("provider", "set", "flags", "--endpoint-url", server.endpoint, "--no-nested")
+    assert nested() == [False]
 
 
 def test_user_ls_lists_only_users(server):
