@@ -639,6 +639,13 @@ def bench_growth():
     of_growth.measure(Result("growth", "Listings and checks with ten times the items"))
 
 
+def bench_sync():
+    """A repeated sync of unchanged files."""
+    import of_sync
+    of_sync.measure(Result("sync", "A repeated sync of unchanged files, against rclone"),
+                    DEFAULTS, ROUNDS)
+
+
 BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
@@ -650,7 +657,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "links": bench_links,
            "moves": bench_moves, "ceilings": bench_ceilings,
            "readings": bench_readings, "growth": bench_growth,
-           "checksums": bench_checksums}
+           "sync": bench_sync, "checksums": bench_checksums}
 
 
 def main():
