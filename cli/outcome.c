@@ -2,12 +2,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/result.h"
 
 /* Keeps other threads' lines out, and wipes the line of progress.h. */
 static void begin_line(void)
@@ -16,12 +18,6 @@ static void begin_line(void)
     if (isatty(STDOUT_FILENO) == 1 && isatty(STDERR_FILENO) == 1) {
         fputs("\r\033[K", stderr);
     }
-}
-
-static void end_line(void)
-{
-    putchar('\n');
-    funlockfile(stdout);
 }
 
 struct json_writer outcome_json_start(const struct outcome *o,
@@ -47,8 +43,8 @@ void outcome_json_print(struct json_writer *w)
         }
     }
     begin_line();
-    cli_print_name((const char *)line->data);
-    end_line();
+    result_line((const char *)line->data);
+    funlockfile(stdout);
     buf_free(line);
 }
 
@@ -66,7 +62,8 @@ static void print_text(const struct outcome *o, const char *action,
         printf(" %s ", joint);
         cli_print_name(second);
     }
-    end_line();
+    putchar('\n');
+    funlockfile(stdout);
 }
 
 void outcome_copied(struct outcome *o, const char *action, const char *source,
@@ -123,12 +120,19 @@ int outcome_json_error(bool json, int rc, const struct err *err)
 
 int outcome_failed(struct outcome *o, int rc, const struct err *err)
 {
+    struct err shown = *err;
     int code;
 
+    /* The message names keys, which must not move the cursor. */
+    for (char *p = shown.text; *p != '\0'; p++) {
+        if (text_control_len(p) > 0 && isatty(STDERR_FILENO) == 1) {
+            memset(p, '?', text_control_len(p));
+        }
+    }
     o->failed++;
     outcome_json_error(o->json, rc, err);
     flockfile(stdout);
-    code = cli_fail(o->command, rc, err);
+    code = cli_fail(o->command, rc, &shown);
     funlockfile(stdout);
     return code;
 }

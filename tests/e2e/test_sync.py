@@ -9,10 +9,13 @@ import http.server
 import json
 import os
 import pathlib
+import select
+import subprocess
 import threading
 
 import pytest
 
+from server import GODWIT, environment
 from util import MIB, blob
 
 
@@ -231,6 +234,21 @@ def test_single_names_in_text_and_json(t):
                   ["du", "s3://no-such-bucket"]):
         done = t.server.cli(*words, "--json", check=False)
         assert done.returncode == 1 and json.loads(done.stdout)["action"] == "error"
+
+
+def test_names_do_not_control_the_terminal(t):
+    t.write("a\x1b[2J")
+    (t.dir / "b\x1b[2J").symlink_to("nowhere")
+    screen, terminal = os.openpty()
+    subprocess.run([GODWIT, "sync", "--endpoint", t.server.endpoint, t.dir, t.url],
+                   env=environment(AWS_SHARED_CREDENTIALS_FILE=t.server.credentials_path),
+                   stdout=terminal, stderr=terminal, timeout=120)
+    shown = b""
+    while b"1 failed" not in shown and select.select([screen], [], [], 30)[0]:
+        shown += os.read(screen, 4096)
+    os.close(terminal)
+    os.close(screen)
+    assert b"a?[2J" in shown and b"b?[2J: No such file" in shown and b"\x1b[2J" not in shown
 
 
 def test_what_cannot_be_meant_is_refused(t):
