@@ -101,6 +101,21 @@ def test_replication_is_set_up_from_start_to_end(page, store, axe):
         page.press("Unlink photos")
         page.press("Unlink")
         page.sees("No bucket is linked yet")
+
+        far.raw().request("POST", path="/-/remotes", body=json.dumps({
+            "name": "home", "url": store.endpoint, "region": "us-east-1",
+            "access_key": store.credentials[0], "secret": store.credentials[1]}).encode())
+        s3.create_bucket(Bucket="deeds", ObjectLockEnabledForBucket=True)
+        page.press("Link a bucket")
+        page.choose(bucket="deeds", target="A new bucket\u2026")
+        page.fill(target="deeds", prefix="a&b/")
+        page.find("[name=both]").click()
+        page.press("Review")
+        page.press("Link")
+        page.sees("to and from dr/deeds", "table")
+        assert far.raw().request("GET", "deeds", query={"object-lock": ""}).status == 200
+        back = far.client().get_bucket_replication(Bucket="deeds")["ReplicationConfiguration"]
+        assert back["Rules"][0]["Filter"] == {"Prefix": "a&b/"}
     finally:
         far.close()
 
@@ -122,16 +137,17 @@ def test_retention_modes_are_explained_where_they_are_chosen(page, store):
 def test_the_preview_of_an_erasure_names_the_objects(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="people", ObjectLockEnabledForBucket=True)
-    s3.put_object(Bucket="people", Key="ada/<b>.txt", Body=b"x", ObjectLockLegalHoldStatus="ON")
-    console_fixtures.put_many(s3, "people", ["bob/cv", *(f"ada/{i:03}" for i in range(3))])
+    s3.put_object(Bucket="people", Key="ada/#<b>", Body=b"x", ObjectLockLegalHoldStatus="ON")
+    console_fixtures.put_many(s3, "people", ["bob/cv", *(f"ada/{i:03}" for i in range(101))])
     page.go("#/erasures")
     page.press("Erase\u2026")
     page.choose(bucket="people", by="All objects with a prefix")
     page.fill(value="ada/")
     page.press("Preview")
-    page.sees("Erase 3 versions?", "dialog")
-    assert texts(page, ".names b") == ["ada/000", "ada/001", "ada/002", "ada/<b>.txt"]
-    assert texts(page, ".names li")[-1].endswith("postponed")
+    page.sees("Erase 101 versions?", "dialog")
+    assert texts(page, ".names b") == ["ada/#<b>", *(f"ada/{i:03}" for i in range(99))]
+    assert texts(page, ".names li")[0].endswith("postponed")
+    assert "These are the first 100; 2 more will be erased." in page.text("dialog")
     page.look("erasure", "dialog")
     page.press("Cancel")
 
