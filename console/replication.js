@@ -4,7 +4,7 @@ import { admin, may, pathOf, send } from "./api.js";
 import { namesOf } from "./bucket_fields.js";
 import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, say, small, sure,
   table, told } from "./dom.js";
-import { ago, count, size, some } from "./format.js";
+import { ago, count, size, some, time } from "./format.js";
 import { classes } from "./classes.js";
 import { addLink, startCheck } from "./link.js";
 import { moves } from "./moves.js";
@@ -74,7 +74,7 @@ function checked(c) {
   return [left > 0 ? badge("bad", some(left, "difference"))
     : c.hidden > 0 ? badge("warn", `${count(c.hidden)} hidden`)
     : c.pending + c.uncompared > 0 ? badge("warn", "partial") : badge("good", "ok"),
-  h("small", {}, ` ${ago(c.ended_ms, Date.now())}`)];
+  h("small", {}, ` ${time(c.ended_ms)}`)];
 }
 
 /** @param {Link} l */
