@@ -75,11 +75,34 @@ void cli_forms(const struct cli_command *c, const char *first_lead,
     }
 }
 
+/* The forms show one spelling of each verb. This line names the others, which
+ * earlier releases showed in their forms. */
+static void put_twins(const struct cli_command *c, struct buf *out)
+{
+    static const char *const shown[] = {"ls", "add", "rm"};
+    struct buf verbs = {0}, twins = {0};
+
+    for (size_t i = 0; i < sizeof shown / sizeof shown[0]; i++) {
+        if (verbs_has(c->usage, shown[i])) {
+            buf_printf(&twins, "%s%s", twins.len > 0 ? "|" : "",
+                       verbs_twin(shown[i]));
+            buf_printf(&verbs, "%s%s", verbs.len > 0 ? "|" : "", shown[i]);
+        }
+    }
+    if (twins.len > 0) {
+        buf_printf(out, "   or: godwit %s ... %s ...  (the same as %s)\n",
+                   c->name, twins.data, verbs.data);
+    }
+    buf_free(&verbs);
+    buf_free(&twins);
+}
+
 static void print_forms(FILE *out, const struct cli_command *c)
 {
     struct buf b = {0};
 
     cli_forms(c, "usage: ", "   or: ", &b);
+    put_twins(c, &b);
     fwrite(b.data, 1, b.len, out);
     buf_free(&b);
 }
@@ -547,8 +570,16 @@ void cli_target_free(struct cli_target *t)
 
 int cli_fail(const struct cli_command *c, int rc, const struct err *err)
 {
+    struct err shown = *err;
+
+    /* The message may name keys, which must not move the cursor. */
+    for (char *p = shown.text; *p != '\0'; p++) {
+        if (text_control_len(p) > 0 && isatty(STDERR_FILENO) == 1) {
+            memset(p, '?', text_control_len(p));
+        }
+    }
     fflush(stdout);
-    fprintf(stderr, "godwit %s: %s\n", c->name, err->text);
+    fprintf(stderr, "godwit %s: %s\n", c->name, shown.text);
     return rc == ERR_BAD_INPUT ? CLI_USAGE : CLI_FAILED;
 }
 

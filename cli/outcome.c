@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -120,19 +119,12 @@ int outcome_json_error(bool json, int rc, const struct err *err)
 
 int outcome_failed(struct outcome *o, int rc, const struct err *err)
 {
-    struct err shown = *err;
     int code;
 
-    /* The message names keys, which must not move the cursor. */
-    for (char *p = shown.text; *p != '\0'; p++) {
-        if (text_control_len(p) > 0 && isatty(STDERR_FILENO) == 1) {
-            memset(p, '?', text_control_len(p));
-        }
-    }
     o->failed++;
     outcome_json_error(o->json, rc, err);
     flockfile(stdout);
-    code = cli_fail(o->command, rc, &shown);
+    code = cli_fail(o->command, rc, err);
     funlockfile(stdout);
     return code;
 }

@@ -69,6 +69,18 @@ void verbs_after(const char *usage, char *const *before, int count,
     }
 }
 
+bool verbs_has(const char *usage, const char *verb)
+{
+    for (const char *p = usage; *p != '\0'; p += strspn(p, " |")) {
+        size_t len = strcspn(p, " |");
+        if (len == strlen(verb) && memcmp(p, verb, len) == 0) {
+            return true;
+        }
+        p += len;
+    }
+    return false;
+}
+
 const char *verbs_twin(const char *word)
 {
     static const char *const twins[] = {"ls",     "list", "rm",

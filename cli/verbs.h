@@ -28,6 +28,9 @@ struct verbs {
 void verbs_after(const char *usage, char *const *before, int count,
                  struct verbs *out);
 
+/* Returns true if some form of @usage has the word @verb. */
+bool verbs_has(const char *usage, const char *verb);
+
 /* Returns "list" for "ls", "ls" for "list", and likewise for rm and remove, and
  * for add and create. Returns NULL for any other word. */
 const char *verbs_twin(const char *word);

@@ -26,7 +26,7 @@ export const termFields = async (below) => [
     ["end-to-end", "Only the holders of the public keys below"],
     ["cluster", "Users with access to the bucket"]])),
   field("Public keys", h("textarea", { name: "recipients", rows: "2", class: "short" }),
-    "One per line, as “godwit identity create” prints them (age1…). Add a spare key, because a " +
+    "One per line, as “godwit identity add” prints them (age1…). Add a spare key, because a " +
     "lost key loses its data. Leave it empty if users with access to the bucket can read the objects."),
   check("read", "A device may also read the objects below its prefix")];
 

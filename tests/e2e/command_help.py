@@ -16,7 +16,7 @@ def helps():
 def forms(name):
     """Each sequence of subcommands in the usage lines of @name, such as ("target", "add")."""
     found = set()
-    for usage in re.findall(rf"^ *(?:usage|or): godwit {name} (.*)", helps()[name], re.M):
+    for usage in re.findall(rf"^ *(?:usage|or): godwit {name} (?!\.)(.*)", helps()[name], re.M):
         words = itertools.takewhile(lambda word: re.fullmatch(r"(?!options|-)[a-z|-]+", word),
                                     (word.strip("[]") for word in usage.split()))
         found |= set(itertools.product(*(word.split("|") for word in words)))

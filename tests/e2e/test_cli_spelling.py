@@ -18,6 +18,7 @@ TWINS = {"ls": "list", "rm": "remove", "add": "create"}
 def test_the_help_shows_one_spelling():
     shown = {(name, *form) for name in helps() for form in forms(name) if {*form} & {*TWINS.values()}}
     assert shown == {("bench", "list")}  # the S3 operation, like put, get and delete
+    assert "list|create|remove ...  (the same as ls|add|rm)" in run_godwit("user", "--help").stdout
 
 
 def test_every_command_takes_the_other_spelling(tmp_path):
