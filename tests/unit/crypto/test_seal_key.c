@@ -56,8 +56,7 @@ static void an_identity_is_no_recipient_and_the_reverse(void **state)
     seal_recipient_format(&to, text);
     seal_identity_format(&own, secret);
     assert_int_equal(seal_recipient_parse(secret, &to, &err), ERR_BAD_INPUT);
-    assert_string_equal(
-        err.text, "not a recipient (expected age1 followed by 58 characters)");
+    assert_non_null(strstr(err.text, "this is a private key"));
     assert_int_equal(seal_identity_parse(text, &own, &err), ERR_BAD_INPUT);
     assert_string_equal(err.text,
                         "not an identity (expected AGE-SECRET-KEY-1 followed "
