@@ -29,8 +29,8 @@ struct outcome {
             "Print what would be done, and change nothing."), \
         OUTCOME_ROW_JSON(type)
 
-#define OUTCOME_OTHER_NAMES CLI_OTHER_NAMES("dryrun", "dry-run") /* awscli's \
-                                                                  */
+/* The spelling of awscli. */
+#define OUTCOME_OTHER_NAMES CLI_OTHER_NAMES("dryrun", "dry-run")
 
 /* @action is "copy" or "move". @bytes is NULL if the size is not known. */
 void outcome_copied(struct outcome *o, const char *action, const char *source,

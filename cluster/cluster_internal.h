@@ -283,8 +283,9 @@ void cluster_answer_survey(struct cluster *c, struct net_request *r);
 
 /* ---- topics.c ---- */
 
-#define CLUSTER_TOPIC 21 /* NET_CLUSTER, to each server; the reply is a body \
-                          */
+#define CLUSTER_TOPIC                                      \
+    21 /* NET_CLUSTER, to each server; the reply is a body \
+        */
 
 int cluster_answer_topic(struct cluster *c, struct net_request *r,
                          struct buf *answer, struct err *err);

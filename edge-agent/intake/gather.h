@@ -27,8 +27,8 @@
 /* Groups that wait for more readings. Each needs a lane, and half of the lanes
  * are left to pieces that wait for their delivery. */
 #define GATHER_GROUPS_MAX 64
-#define GATHER_BYTES_MAX (4U << 20) /* of all groups; then the largest closes \
-                                     */
+/* Of all groups; then the largest closes. */
+#define GATHER_BYTES_MAX (4U << 20)
 
 struct gather;
 struct json_writer;
