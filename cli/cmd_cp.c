@@ -366,6 +366,10 @@ static int run(const struct cli_command *command, int argc, char **argv)
                                   .dry_run = c->dry_run,
                                   .verbose = c->copy.move && !c->copy.quiet};
     rc = check_words(&o, argv + 1, rest, &err);
+    if (rc == 0 && c->copy.move) {
+        rc = copy_command_check_removal(c, argv + 1, rest, COPY_REMOVES_SOURCES,
+                                        &err);
+    }
     rc = rc != 0 ? rc : copy_command_open(c, argv + 1, rest, &err);
     if (rc != 0) {
         code = outcome_failed(&c->outcome, rc, &err);

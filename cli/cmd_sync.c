@@ -297,7 +297,8 @@ static int check_source(const struct sync *s, struct err *err)
     const char *bucket = from->place->bucket;
     bool would_delete = s->o->delete &&s->target.count > 0;
 
-    if (from->has_files || s->o->allow_empty ||
+    if ((would_delete ? from->count > 0 : from->has_files) ||
+        s->o->allow_empty ||
         (!would_delete && (bucket == NULL || from->root[0] == '\0'))) {
         return 0;
     }
@@ -411,6 +412,10 @@ static int run(int argc, char **argv)
                                   .dry_run = c->dry_run,
                                   .verbose = !c->copy.quiet};
     rc = check(&o, argv + 1, &err);
+    if (rc == 0 && o.delete) {
+        rc = copy_command_check_removal(c, argv + 1, rest, COPY_REMOVES_TARGET,
+                                        &err);
+    }
     rc = rc != 0 ? rc : copy_command_open(c, argv + 1, rest, &err);
     rc = rc != 0 ? rc
                  : copy_command_run(c, argv[1], argv[2], synchronize, &o, &err);

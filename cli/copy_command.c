@@ -1,7 +1,12 @@
 #include "cli/copy_command.h"
 
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 
 /* A store can be named for what is in one. */
 static int check_named(const char *way, const char *what, bool in_store,
@@ -43,6 +48,46 @@ static int open_stores(struct copy_command *o, bool from, bool to,
                             err);
     }
     return rc;
+}
+
+/* Returns true if @file, which may be NULL, is @path or lies below it. */
+static bool is_inside(const char *file, const char *path)
+{
+    char *inner = file != NULL ? realpath(file, NULL) : NULL;
+    char *outer = realpath(path, NULL);
+    bool inside =
+        inner != NULL && outer != NULL && text_starts(inner, outer) &&
+        (outer[1] == '\0' || strchr("/", inner[strlen(outer)]) != NULL);
+
+    free(inner);
+    free(outer);
+    return inside;
+}
+
+int copy_command_check_removal(const struct copy_command *o, char *const *names,
+                               int count, enum copy_removes removed,
+                               struct err *err)
+{
+    for (int i = 0; i < count; i++) {
+        if (cli_is_remote(names[i])) {
+            continue;
+        }
+        if (strncasecmp(names[i], "s3:", 3) == 0) {
+            return err_set(
+                err, ERR_BAD_INPUT,
+                "%s: write s3:// for a bucket, or ./ before a local name",
+                names[i]);
+        }
+        if ((removed == COPY_REMOVES_TARGET) == (i + 1 == count) &&
+            (is_inside(o->identity, names[i]) ||
+             is_inside(o->names, names[i]))) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "%s holds the identity file, which could be "
+                           "removed; keep that file elsewhere",
+                           names[i]);
+        }
+    }
+    return 0;
 }
 
 int copy_command_open(struct copy_command *o, char *const *names, int count,

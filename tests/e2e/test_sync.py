@@ -400,3 +400,16 @@ def test_rb_says_what_versions_and_locks_keep(server, s3, tmp):
     assert t.keys() == ["held"] and t.lines("du", "--versions", t.url)[0]["objects"] == 3
     assert len(t.run("rb", "--force", "--versions", t.url)) == 5
     t.fails(1, "NoSuchBucket", "du", t.url)
+
+
+def test_no_slip_costs_the_key_or_the_objects(t):
+    t.write("a")
+    t.run("sync", t.dir, t.url)
+    key = t.dir / "key"
+    subprocess.run([GODWIT, "identity", "add", "--output", key], check=True, capture_output=True)
+    t.fails(2, "holds the identity file", "sync", "--delete", "--identity", key, t.url, t.dir)
+    t.fails(2, "holds the identity file", "mv", "-r", "--names", key, t.dir, t.url)
+    t.fails(2, "write s3://", "mv", "-r", t.url, "s3:/typo/")
+    (t.dir / "a").unlink()
+    t.fails(1, "--allow-empty", "sync", "--delete", "--exclude", "key", t.dir, t.url)
+    assert key.exists() and t.keys() == ["a"]
