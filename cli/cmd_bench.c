@@ -13,8 +13,10 @@
 #include "cli/load.h"
 #include "cli/server_cost.h"
 #include "client/credentials.h"
+#include "client/http_client.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
+#include "client/tls_socket.h"
 
 #define MIB ((uint64_t)1 << 20)
 #define GIB ((uint64_t)1 << 30)
@@ -32,6 +34,7 @@ struct options {
     uint64_t concurrency;
     uint64_t threads;
     uint64_t duration_ms;
+    uint64_t requests;
     uint64_t objects;
     char *bucket;
     char *payload;
@@ -51,6 +54,9 @@ static const struct config_row table[] = {
             "Connections, with one request in flight on each."),
     CLI_ROW(struct options, "duration", DURATION, duration_ms, "5s", 10,
             86400000, "TIME", "How long to measure."),
+    CLI_ROW(struct options, "requests", UINT, requests, "0", 0, 1000000000, "N",
+            "End after this many requests, if --duration has not passed by "
+            "then. 0 means no limit."),
     CLI_ROW(struct options, "objects", UINT, objects, "0", 0, 1000000000, "N",
             "Number of objects that the test reads, overwrites or deletes. The "
             "default depends on --size. By default, a put test with small "
@@ -100,7 +106,8 @@ struct bench {
     const struct options *o;
     enum load_op op;
     struct http_endpoint endpoint;
-    struct credentials keys;
+    struct tls_dialer *tls; /* NULL: plain HTTP */
+    struct credentials place, keys;
     struct load_options load;
     char *prefix;
     uint64_t rss_most;
@@ -119,11 +126,19 @@ static void watch(void *arg)
     }
 }
 
+static struct http_client_options trust_of(const struct bench *b)
+{
+    return (struct http_client_options){.endpoint = b->place.endpoint,
+                                        .ca_file = b->place.ca_file,
+                                        .insecure = b->o->common.insecure};
+}
+
 /* What the servers have used until now. Whoever is asked by default need not be
  * one that tells. */
 static int look(const struct bench *b, struct server_cost *out, struct err *err)
 {
     const struct options *o = b->o;
+    struct http_client_options trust = trust_of(b);
     int rc;
 
     if (o->pid != 0) {
@@ -131,13 +146,10 @@ static int look(const struct bench *b, struct server_cost *out, struct err *err)
         return rc != 0 ? err_wrap(err, rc, "--pid") : 0;
     }
     if (o->servers == NULL) {
-        char *endpoint = cli_endpoint(&o->common);
-
-        server_cost_ask(endpoint, out, NULL);
-        free(endpoint);
+        server_cost_ask(b->place.endpoint, &trust, out, NULL);
         return 0;
     }
-    rc = server_cost_ask(o->servers, out, err);
+    rc = server_cost_ask(o->servers, &trust, out, err);
     if (rc != 0) {
         return err_wrap(err, rc, "--servers");
     }
@@ -178,7 +190,9 @@ static int make_bucket(struct bench *b, struct err *err)
     struct s3_client_options c = {.endpoint = b->keys.endpoint,
                                   .region = b->keys.region,
                                   .access_key = b->keys.access_key,
-                                  .secret_key = b->keys.secret_key};
+                                  .secret_key = b->keys.secret_key,
+                                  .ca_file = b->place.ca_file,
+                                  .insecure = b->o->common.insecure};
     struct s3_client *client;
     int rc;
 
@@ -234,7 +248,9 @@ static int measure(struct bench *b, struct err *err)
     struct load_options *l = &b->load;
     int rc;
 
-    if (b->op == LOAD_DELETE) {
+    l->requests = b->o->requests;
+    if (b->op == LOAD_DELETE &&
+        (l->requests == 0 || l->requests > l->objects)) {
         l->requests = l->objects; /* each once */
     }
     rc = look(b, &b->before, err);
@@ -442,19 +458,17 @@ static int check_options(const struct options *o, enum load_op op,
 static int open_bench(struct bench *b, struct err *err)
 {
     const struct options *o = b->o;
-    struct credentials place = {0};
-    int rc = cli_place(&o->common, &place, err);
+    int rc = cli_place(&o->common, &b->place, err);
 
     if (rc == 0) {
-        rc = http_endpoint_parse(place.endpoint, &b->endpoint, err);
+        rc = http_endpoint_parse(b->place.endpoint, &b->endpoint, err);
     }
-    credentials_free(&place);
+    if (rc == 0 && b->endpoint.tls) {
+        struct http_client_options trust = trust_of(b);
+        rc = tls_dialer_new(&trust, &b->tls, err);
+    }
     if (rc != 0) {
         return rc;
-    }
-    if (b->endpoint.tls) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "bench supports only http:// endpoints");
     }
     if (!o->unsigned_requests) {
         rc = cli_credentials(&o->common, &b->keys, err);
@@ -474,6 +488,7 @@ static int open_bench(struct bench *b, struct err *err)
                                  (unsigned long long)o->size);
     b->load = (struct load_options){
         .endpoint = &b->endpoint,
+        .tls = b->tls,
         .identity = {.authority = b->endpoint.authority,
                      .access_key = b->keys.access_key,
                      .secret_key = b->keys.secret_key,
@@ -526,6 +541,8 @@ static int bench(const struct options *o, const char *name, struct err *err)
     }
     free(b->prefix);
     credentials_free(&b->keys);
+    credentials_free(&b->place);
+    tls_dialer_free(b->tls);
     http_endpoint_free(&b->endpoint);
     free(b);
     return rc;
@@ -549,7 +566,8 @@ const struct cli_command cli_bench = {
     "come from the server's metrics, so they include its other work.\n\n"
     "Objects that are read, listed or deleted are written before the "
     "measurement begins. mixed sends three GETs for each PUT. The command "
-    "itself uses little processor time. Exits with 1 if more than 1 % of the "
+    "itself uses little processor time, except for the cipher of https. Exits "
+    "with 1 if more than 1 % of the "
     "requests failed.",
     table,
     CLI_ACT(act, struct options, 1, 1),

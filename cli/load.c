@@ -25,6 +25,7 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "client/http_endpoint.h"
+#include "client/tls_socket.h"
 #include "crypto/digest.h"
 
 #define HEAD_MAX 8192                  /* a small object comes in one recv */
@@ -41,6 +42,7 @@ enum kind { PUT, GET, LIST, DELETE, KINDS };
 /* A connection and its request in flight. */
 struct conn {
     int fd;
+    struct tls_socket *tls; /* NULL: plain HTTP */
     unsigned index;
     uint64_t turn; /* requests begun */
     enum kind kind;
@@ -217,12 +219,23 @@ static bool take_turn(struct load *load, const struct conn *c, uint64_t now_us,
 
 /* ---- connections ---- */
 
+static void close_conn(struct conn *c)
+{
+    tls_socket_free(c->tls);
+    c->tls = NULL;
+    if (c->fd >= 0) {
+        close(c->fd);
+        c->fd = -1;
+    }
+}
+
 static int open_conn(struct loader *l, struct conn *c, struct err *err)
 {
     const char *authority = l->load->o->endpoint->authority;
     struct epoll_event e = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET,
                             .data.ptr = c};
-    int one = 1;
+    struct tls_dialer *tls = l->load->o->tls;
+    int one = 1, rc;
 
     c->fd = -1;
     for (struct addrinfo *a = l->load->addresses; a != NULL; a = a->ai_next) {
@@ -240,22 +253,15 @@ static int open_conn(struct loader *l, struct conn *c, struct err *err)
                        strerror(errno));
     }
     setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    rc = tls != NULL ? tls_socket_open(tls, c->fd, &c->tls, err) : 0;
     fcntl(c->fd, F_SETFL, O_NONBLOCK);
-    if (epoll_ctl(l->epoll, EPOLL_CTL_ADD, c->fd, &e) != 0) {
-        int rc = err_errno(err, "epoll");
-        close(c->fd);
-        c->fd = -1;
-        return rc;
+    if (rc == 0 && epoll_ctl(l->epoll, EPOLL_CTL_ADD, c->fd, &e) != 0) {
+        rc = err_errno(err, "epoll");
     }
-    return 0;
-}
-
-static void close_conn(struct conn *c)
-{
-    if (c->fd >= 0) {
-        close(c->fd);
-        c->fd = -1;
+    if (rc != 0) {
+        close_conn(c);
     }
+    return rc;
 }
 
 static bool sending(const struct conn *c)
@@ -263,15 +269,18 @@ static bool sending(const struct conn *c)
     return c->out_len > 0 || c->body_left > 0;
 }
 
-/* Send head and a small body at once; false: the connection is lost. */
+/* Send head and body together; false: the connection is lost. */
 static bool send_joined(struct load *load, struct conn *c)
 {
     while (sending(c)) {
+        uint64_t at = (load->o->size - c->body_left) % load->body_file;
+        uint64_t max = load->body_file - at;
         struct iovec iov[2] = {
             {c->out, c->out_len},
-            {load->body + (load->o->size - c->body_left), c->body_left}};
+            {load->body + at, c->body_left < max ? c->body_left : max}};
         struct msghdr m = {.msg_iov = iov, .msg_iovlen = 2};
-        ssize_t n = sendmsg(c->fd, &m, MSG_NOSIGNAL);
+        ssize_t n = c->tls != NULL ? tls_socket_send(c->tls, iov)
+                                   : sendmsg(c->fd, &m, MSG_NOSIGNAL);
         size_t of_head;
         if (n < 0) {
             return errno == EAGAIN || errno == EINTR;
@@ -280,6 +289,7 @@ static bool send_joined(struct load *load, struct conn *c)
         c->out += of_head;
         c->out_len -= of_head;
         c->body_left -= (size_t)n - of_head;
+        atomic_fetch_add_explicit(&load->progress, 1, memory_order_relaxed);
     }
     return true;
 }
@@ -287,7 +297,7 @@ static bool send_joined(struct load *load, struct conn *c)
 /* Send what is left of the request; false: the connection is lost. */
 static bool send_rest(struct load *load, struct conn *c)
 {
-    if (load->o->size <= JOIN_MAX) {
+    if (load->o->size <= JOIN_MAX || c->tls != NULL) {
         return send_joined(load, c);
     }
     while (c->out_len > 0) {
@@ -418,12 +428,20 @@ static void count(struct loader *l, struct conn *c, uint64_t now_us)
 
 enum got { MORE, WHOLE, LOST };
 
+/* Without @out the bytes are thrown away; in plain HTTP the kernel does that.
+ */
+static ssize_t take(struct conn *c, void *out, size_t max)
+{
+    return c->tls != NULL ? tls_socket_receive(c->tls, out, max)
+                          : recv(c->fd, out, max,
+                                 MSG_DONTWAIT | (out == NULL ? MSG_TRUNC : 0));
+}
+
 static enum got receive_head(struct conn *c)
 {
     size_t body;
     char *end;
-    ssize_t n = recv(c->fd, c->head + c->head_len, HEAD_MAX - 1 - c->head_len,
-                     MSG_DONTWAIT);
+    ssize_t n = take(c, c->head + c->head_len, HEAD_MAX - 1 - c->head_len);
 
     if (n <= 0) {
         return n < 0 && (errno == EAGAIN || errno == EINTR) ? MORE : LOST;
@@ -440,12 +458,11 @@ static enum got receive_head(struct conn *c)
     return c->in_left == 0 ? WHOLE : MORE;
 }
 
-/* The kernel throws a TCP stream's bytes away with MSG_TRUNC. */
 static enum got receive_body(struct load *load, struct conn *c)
 {
     while (c->in_left > 0) {
         size_t max = c->in_left < DISCARD ? (size_t)c->in_left : DISCARD;
-        ssize_t n = recv(c->fd, NULL, max, MSG_TRUNC | MSG_DONTWAIT);
+        ssize_t n = take(c, NULL, max);
         if (n <= 0) {
             return n < 0 && (errno == EAGAIN || errno == EINTR) ? MORE : LOST;
         }

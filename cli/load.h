@@ -3,7 +3,8 @@
  * Each thread has an epoll set of connections with one request in flight on
  * each. Bodies go out by sendfile from one memory file, and what comes in is
  * thrown away by the kernel (MSG_TRUNC), so that generating the load costs the
- * server's cores as little as can be. Plain HTTP only.
+ * server's cores as little as can be. With TLS, every byte has to pass through
+ * the cipher instead.
  *
  * Threads: load_run starts its own and blocks its caller.
  */
@@ -17,6 +18,7 @@
 
 struct err;
 struct http_endpoint;
+struct tls_dialer;
 
 #define LOAD_CONNECTIONS_MAX 10000
 #define LOAD_THREADS_MAX 64
@@ -27,6 +29,7 @@ enum load_op { LOAD_PUT, LOAD_GET, LOAD_LIST, LOAD_DELETE, LOAD_MIXED };
 
 struct load_options {
     const struct http_endpoint *endpoint;
+    struct tls_dialer *tls; /* NULL: plain HTTP */
     struct load_identity identity;
     enum load_op op;
     const char *bucket;

@@ -44,12 +44,16 @@ void server_cost_add(const char *page, struct server_cost *sum)
     sum->sent_bytes += (uint64_t)sent;
 }
 
-static int ask_one(const char *url, struct server_cost *sum, struct err *err)
+static int ask_one(const char *url, const struct http_client_options *trust,
+                   struct server_cost *sum, struct err *err)
 {
-    const struct http_client_options o = {.endpoint = url,
-                                          .direct = true,
-                                          .connect_timeout_ms = ANSWER_MS,
-                                          .stall_timeout_ms = ANSWER_MS};
+    const struct http_client_options o = {
+        .endpoint = url,
+        .ca_file = trust != NULL ? trust->ca_file : NULL,
+        .insecure = trust != NULL && trust->insecure,
+        .direct = true,
+        .connect_timeout_ms = ANSWER_MS,
+        .stall_timeout_ms = ANSWER_MS};
     const struct http_request q = {.method = "GET", .target = "/-/metrics"};
     struct http_response r = {0};
     struct http_client *client;
@@ -67,7 +71,8 @@ static int ask_one(const char *url, struct server_cost *sum, struct err *err)
     return rc != 0 ? err_wrap(err, rc, "metrics of %s", url) : 0;
 }
 
-int server_cost_ask(const char *urls, struct server_cost *out, struct err *err)
+int server_cost_ask(const char *urls, const struct http_client_options *trust,
+                    struct server_cost *out, struct err *err)
 {
     struct server_cost sum = {
         .known = true, .written_known = true, .sent_known = true};
@@ -81,7 +86,7 @@ int server_cost_ask(const char *urls, struct server_cost *out, struct err *err)
         rc = ++count > SERVER_COST_MAX
                  ? err_set(err, ERR_BAD_INPUT,
                            "at most %d servers can be given", SERVER_COST_MAX)
-                 : ask_one(url, &sum, err);
+                 : ask_one(url, trust, &sum, err);
     }
     free(list);
     if (rc == 0) {

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 struct err;
+struct http_client_options;
 
 #define SERVER_COST_MAX 64 /* servers in a list */
 
@@ -24,9 +25,11 @@ struct server_cost {
 };
 
 /* Read /-/metrics of each endpoint in @urls ("http://a:9000,http://b:9000") and
- * add them up. A figure that one of them does not tell is not known.
+ * add them up. A figure that one of them does not tell is not known. Of @trust,
+ * which may be NULL, only ca_file and insecure count.
  * ERR_BAD_INPUT: no endpoint; ERR_UNAVAILABLE and others: no answer. */
-int server_cost_ask(const char *urls, struct server_cost *out, struct err *err);
+int server_cost_ask(const char *urls, const struct http_client_options *trust,
+                    struct server_cost *out, struct err *err);
 
 /* The same of a page of metrics: adds to @sum what the server tells. */
 void server_cost_add(const char *page, struct server_cost *sum);

@@ -145,6 +145,11 @@ static CURLcode use_trust(CURL *easy, void *context, void *arg)
     return CURLE_OK;
 }
 
+void *http_client_trust(const struct http_client *c)
+{
+    return c->trust;
+}
+
 /* What to do about it, when it is about who issued the certificate. */
 static const char *trust_hint(const struct http_client *c, long verdict)
 {

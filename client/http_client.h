@@ -75,6 +75,8 @@ int http_client_new(const struct http_client_options *options,
                     struct http_client **out, struct err *err);
 /* Frees the client. Call it only when no request is running. */
 void http_client_free(struct http_client *c);
+/* Returns the X509_STORE that checks the server, or NULL if nothing does. */
+void *http_client_trust(const struct http_client *c);
 /* Makes running and future requests fail with ERR_CLOSED within a second. Call
  * it from any thread, to shut down without waiting. */
 void http_client_break(struct http_client *c);

@@ -2,6 +2,7 @@
 certificate by openssl; boto3, curl and raw sockets against it. A certificate that
 is renewed is served without a restart."""
 import http.client
+import json
 import os
 import shutil
 import signal
@@ -234,3 +235,18 @@ def test_sighup_ends_no_server(tmp, flags):
         assert s.health("ready") == 200
     finally:
         s.close()
+
+
+@pytest.mark.parametrize("op, size", (("put", 100), ("mixed", 300000)))
+def test_bench_over_https(tls_server, certificates, op, size):
+    said = tls_server.cli("bench", op, "--size", str(size), "--objects", "4", "--parallel", "2",
+                          "--requests", "12", "--duration", "10m", "--ca", certificates[0],
+                          "--json")
+    figures = json.loads(said.stdout)
+    assert (figures["ops"], figures["errors"], figures["bytes"]) == (12, 0, 12 * size)
+    assert "server_cpu_s" in figures
+
+
+def test_bench_checks_the_certificate(tls_server):
+    said = run_godwit("bench", "put", "--unsigned", "--endpoint", tls_server.endpoint)
+    assert said.returncode != 0 and "certificate: unable to get local issuer" in said.stderr

@@ -77,11 +77,11 @@ static void each_server_of_a_list_is_asked(void **state)
     struct server_cost sum = {0};
 
     (void)state;
-    assert_int_equal(server_cost_ask(urls, &sum, NULL), 0);
+    assert_int_equal(server_cost_ask(urls, NULL, &sum, NULL), 0);
     assert_true(sum.known);
     assert_int_equal(sum.rss_bytes, 8192);
     assert_non_null(strstr(canned_request(b, 0), "GET /-/metrics "));
-    assert_int_equal(server_cost_ask(urls, &sum, NULL), 0);
+    assert_int_equal(server_cost_ask(urls, NULL, &sum, NULL), 0);
     assert_false(sum.known);
     canned_stop(a);
     canned_stop(b);
@@ -97,11 +97,12 @@ static void bad_lists_say_what_is_wrong(void **state)
     struct err err = {{0}};
 
     (void)state;
-    assert_int_equal(server_cost_ask("here:9000", &sum, &err), ERR_BAD_INPUT);
+    assert_int_equal(server_cost_ask("here:9000", NULL, &sum, &err),
+                     ERR_BAD_INPUT);
     assert_non_null(strstr(err.text, "here:9000"));
     memset(many, ',', sizeof many - 1);
     many[sizeof many - 1] = '\0';
-    assert_int_equal(server_cost_ask(many, &sum, &err), ERR_BAD_INPUT);
+    assert_int_equal(server_cost_ask(many, NULL, &sum, &err), ERR_BAD_INPUT);
     assert_int_equal(sum.rss_bytes, 7);
 }
 
