@@ -564,9 +564,12 @@ def bench_peers():
     """Godwit beside MinIO, SeaweedFS, Garage and nginx, as far as they are on
     this machine; writes the README's figures too."""
     import of_peers
+    seconds = float(os.environ.get("BENCH_SECONDS", of_peers.SECONDS_MIN))
+    plain = os.environ.get("BENCH_PLAIN")
     of_peers.bench_peers(
-        Result("peers", "Godwit beside other object stores", SHORT), ROUNDS,
-        SHORT, os.path.join(HERE, "../README.md"))
+        Result("peers", "Godwit beside other object stores", seconds), ROUNDS,
+        seconds, os.path.join(HERE, "../README.md"), plain.split(",") if plain else None,
+        int(os.environ.get("BENCH_LARGE_MIB", "1024")) * MIB)
 
 
 def bench_cores():

@@ -1,32 +1,35 @@
 """Godwit beside other object stores: the same load on the same disk, by turns."""
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import shutil
 import statistics
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from peers import (Garage, Godwit, MinIO, Missing, Nginx, Peer, SeaweedFS,
-                   SyncedSeaweedFS)
+import of_peers_costs
+from peers import (Certificate, Garage, Godwit, MinIO, Missing, Nginx, Peer, SeaweedFS,
+                   uncache)
 
-KINDS: list[type[Peer]] = [Godwit, MinIO, SeaweedFS, SyncedSeaweedFS, Garage,
-                           Nginx]
+KINDS: list[type[Peer]] = [Godwit, MinIO, SeaweedFS, Garage, Nginx]
+FROM_DISK = ", from the disk"  # ends the name of such a case
+SECONDS_MIN = 3  # of a round whose figures may go into the README
 # What is measured, and the flags of godwit bench for it. Objects to get are few,
 # so that they are written soon.
 CASES: dict[str, tuple[str, ...]] = {}
 for _size, _connections, _put, _got in (("4 KiB", 32, 0, 250),
-                                        ("64 KiB", 32, 0, 250),
                                         ("1 MiB", 16, 64, 64),
                                         ("64 MiB", 4, 4, 4)):
     for _what, _objects in (("PUT", _put), ("GET", _got)):
         CASES[f"{_what} {_size}"] = (
             _what.lower(), "--size", _size.replace(" ", ""), "--concurrency",
             str(_connections), "--objects", str(_objects))
+    if "MiB" in _size:  # each pass reads every object once
+        CASES[f"GET {_size}{FROM_DISK}"] = (*CASES[f"GET {_size}"], "--requests", str(_got))
 CASES["LIST 1,000 keys"] = ("list", "--concurrency", "8", "--bucket",
                             "bench-list")
 
@@ -35,9 +38,8 @@ SYNCED = ("4 KiB", "1 MiB")  # PUTs whose syncs are counted
 Figures = dict[str, float]
 Got = dict[tuple[str, str], list[Figures | None]]  # by case and peer
 
-# Times the operations of the fastest other store, and of nginx.
+# Times the operations of the fastest other store, and of nginx, without TLS.
 GOALS = {"PUT 4 KiB": (10, 1.0), "GET 4 KiB": (8, 0.6),
-         "PUT 64 KiB": (3, 0.6), "GET 64 KiB": (6, 0.6),
          "PUT 1 MiB": (2.5, 0.7), "GET 1 MiB": (4, 0.7),
          "PUT 64 MiB": (2, 0.6), "GET 64 MiB": (1.5, 0.9)}
 
@@ -45,7 +47,13 @@ README_MARKS = ("<!-- figures of bench/run.sh peers -->", "<!-- end -->")
 
 FAIR = """\
 All are on loopback, over the same disk, and share this machine's cores with the
-load, `godwit bench`, which signs requests but not bodies.
+load, `godwit bench`, which signs requests but not bodies. With TLS, all show the same
+P-256 certificate, and the load's own cipher takes a large share of the cores. Garage
+has no TLS, so nginx stands in front of it; that nginx's processor time is not counted.
+
+A GET finds its object in the page cache, unless it says "from the disk". Such a round
+consists of passes that read each object once. Before each pass, all of the store's files
+of 128 KiB or more are dropped from the page cache.
 
 For Godwit: on one server its catalogue has small objects once, on no second
 folder. Against it: who syncs nothing answers before the bytes are on the disk, who
@@ -53,18 +61,22 @@ keeps one copy writes less and loses it with its folder, Garage stores the equal
 bodies of the load only once, and nginx checks neither signature nor checksum.
 
 Godwit copies a body twice on its way out, to check every block in between; nginx
-hands the file to the socket and copies nothing. On its way in, Godwit computes an
+without TLS hands the file to the socket. On its way in, Godwit computes an
 MD5, two CRCs and the parity, and writes at least 1.5 times the bytes. Where the
 disk is the limit, that bounds the ratio; ceilings.md measures both limits.
 """
 
 
-def start(folder: str) -> tuple[list[Peer], list[str]]:
-    """All that are on this machine, and a sentence on each that is not."""
+def start(folder: str, tls: Certificate | None = None,
+          names: list[str] | None = None) -> tuple[list[Peer], list[str]]:
+    """All that are on this machine, and a sentence on each that is not. Of Godwit's peers,
+    only @names, if given."""
     running, missing = [], []
     for kind in KINDS:
+        if names is not None and kind is not Godwit and kind.name not in names:
+            continue
         try:
-            running.append(kind(os.path.join(folder, kind.name.lower())))
+            running.append(kind(os.path.join(folder, kind.name.lower()), tls))
         except Missing as program:
             missing.append(f"{kind.name} is not measured: there is no "
                            f"`{program}` on PATH ({kind.install}).")
@@ -105,6 +117,24 @@ def count_syncs(peer: Peer, size: str) -> str:
             "written through")
 
 
+def read_from_disk(peer: Peer, case: str, seconds: float) -> Figures:
+    """Passes over the objects that the case before wrote, for @seconds in all."""
+    files, before = peer.large_files(), peer.read_bytes()
+    passes: list[Figures] = []
+
+    def total(name: str) -> float:
+        return sum(one[name] for one in passes)
+    while total("seconds") < seconds:
+        uncache(files)
+        passes.append(peer.bench(*CASES[case], "--duration", "5m", "--reuse"))
+    out = {name: statistics.median(one[name] for one in passes) for name in ("p50_ms", "p99_ms")}
+    out["ops_per_s"] = total("ops") / total("seconds")
+    if peer.is_store:
+        out["server_cpu_us_per_op"] = total("server_cpu_s") * 1e6 / total("ops")
+        out["read_per_byte"] = (peer.read_bytes() - before) / total("bytes")
+    return out
+
+
 def run_case(peer: Peer, case: str, seconds: float, again: bool
              ) -> Figures | None:
     """One measurement; None: the peer failed."""
@@ -112,7 +142,8 @@ def run_case(peer: Peer, case: str, seconds: float, again: bool
     if again and not case.startswith("PUT"):
         flags.append("--reuse")
     try:
-        figures = peer.bench(*flags)
+        figures = (read_from_disk(peer, case, seconds) if case.endswith(FROM_DISK)
+                   else peer.bench(*flags))
     except (RuntimeError, subprocess.TimeoutExpired) as error:
         print(f"  {peer.name} {case}: {error}", flush=True)
         return None
@@ -185,21 +216,21 @@ def judge(result: Any, got: Got, running: list[Peer]) -> None:
                                      (stores, ["nginx"]), goals):
             value = ratio(got, case, *names)
             if value is not None:
-                result.figure(f"{case}, to {whom}", value, goal)
+                result.figure(f"{case} without TLS, to {whom}", value, goal)
 
 
 def about(running: list[Peer], syncs: dict[str, list[str]]) -> list[str]:
     """Who they are, and what each does for an object."""
-    head = ["", "version", "had by", "an object is", "synced before the answer",
+    head = ["", "version", "had by", "an object is", "durable when it answers", "source",
             *[f"by strace, for each PUT of {size}" for size in SYNCED]]
-    rows = [[p.name, p.says_version(), p.install, p.keeps, p.syncs,
+    rows = [[p.name, p.says_version(), p.install, p.keeps, p.syncs, p.source,
              *syncs[p.name]] for p in running]
     return ["| " + " | ".join(head) + " |", "|---" * len(head) + "|",
             *["| " + " | ".join(row) + " |" for row in rows], ""]
 
 
-def page(got: Got, running: list[Peer], syncs: dict[str, list[str]],
-         missing: list[str]) -> list[str]:
+def tables(got: Got, running: list[Peer]) -> list[str]:
+    """All figures of one way to connect."""
     names = [peer.name for peer in running]
     stores = [peer.name for peer in running if peer.is_store]
 
@@ -208,9 +239,9 @@ def page(got: Got, running: list[Peer], syncs: dict[str, list[str]],
             text_of(figure(got.get((case, peer), []), name))
             for name in figures)
     written = table(stores, cells("server_written_per_byte"), "")
+    read = table(stores, cells("read_per_byte"), "")
     return [
         *ratios(got, running[1:]),
-        *missing, *[""] * bool(missing), *about(running, syncs), FAIR,
         "Operations a second:", "", *table(names, cells("ops_per_s"), ""),
         "Time of a request in ms, median / 99th percentile:", "",
         *table(names, cells("p50_ms", "p99_ms"), ""),
@@ -218,10 +249,19 @@ def page(got: Got, running: list[Peer], syncs: dict[str, list[str]],
         *table(stores, cells("server_cpu_us_per_op"), ""),
         "Bytes written to the disk for each byte stored:", "",
         *[line for line in written if not line.startswith(("| GET", "| LIST"))],
+        "Bytes read from the disk for each byte sent:", "",
+        *read[:2], *[line for line in read if FROM_DISK in line], "",
         "Each round's operations a second:", "",
         *table(names, lambda case, peer: ", ".join(
             text_of(r["ops_per_s"] if r else None)
             for r in got.get((case, peer), [])) or "-", "")]
+
+
+def readme_lines(got: Got, running: list[Peer]) -> list[str]:
+    """The ratios, and below them what each has made durable."""
+    durable = f"| durable at the answer (Godwit: {running[0].syncs}) | " + " | ".join(
+        peer.syncs for peer in running[1:]) + " |"
+    return [*ratios(got, running[1:])[:-1], durable, ""]
 
 
 def write_readme(path: str, lines: list[str]) -> None:
@@ -235,22 +275,35 @@ def write_readme(path: str, lines: list[str]) -> None:
             file.write("\n".join([before + mark, *lines, end + after]))
 
 
-def bench_peers(result: Any, rounds: int, seconds: float, readme: str) -> None:
-    folder = tempfile.mkdtemp(prefix="godwit-peers.", dir="/tmp")
-    running: list[Peer] = []
-    try:
-        running, missing = start(folder)
+@contextlib.contextmanager
+def started(https: bool, names: list[str] | None = None
+            ) -> Iterator[tuple[list[Peer], list[str]]]:
+    """What start() gives, in a folder of its own."""
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="godwit-peers.", dir="/tmp"))
+        tls = Certificate(os.path.join(folder, "certificate")) if https else None
+        running, missing = start(folder, tls, names)
+        for peer in running:
+            stack.callback(peer.stop)
+        yield running, missing
+
+
+def bench_peers(result: Any, rounds: int, seconds: float, readme: str,
+                plain_names: list[str] | None, large_bytes: int) -> None:
+    with started(https=True) as (running, missing):
         syncs = {peer.name: [count_syncs(peer, size) for size in SYNCED]
                  for peer in running}
-        time.sleep(1)
+        pair = [peer for peer in running if isinstance(peer, (Godwit, MinIO))]
+        costs = (of_peers_costs.measure(result, pair, rounds, seconds, large_bytes)
+                 if len(pair) == 2 else [])
+        got = measure(running, rounds, seconds)
+        result.text += [*missing, *[""] * bool(missing), *about(running, syncs), FAIR, *costs,
+                        "## With TLS", "", *tables(got, running)]
+        shown = readme_lines(got, running) if running[1:] else None
+    with started(https=False, names=plain_names) as (running, _):
         got = measure(running, rounds, seconds)
         judge(result, got, running)
-        result.text += page(got, running, syncs, missing)
-    finally:
-        for peer in running:
-            peer.stop()
-        shutil.rmtree(folder)
+        result.text += ["## Without TLS", "", *tables(got, running)]
     result.write()
-    shown = [p for p in running[1:] if not isinstance(p, SyncedSeaweedFS)]
-    if shown:
-        write_readme(readme, ratios(got, shown))
+    if shown and seconds >= SECONDS_MIN:
+        write_readme(readme, shown)

@@ -1,7 +1,9 @@
 """Object stores to measure Godwit beside. Each runs on loopback, on free ports,
-over a folder of its own, and ends with its stop()."""
+over a folder of its own, and ends with its stop(). Given a Certificate, it speaks
+only HTTPS."""
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -12,6 +14,7 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
+from authorities import Holder
 from server import GODWIT, Server, environment, free_port
 
 T = TypeVar("T")
@@ -23,20 +26,38 @@ class Missing(Exception):
     """The program is not on this machine."""
 
 
+class Certificate:
+    """A certificate for @host (None: 127.0.0.1) with a P-256 key, and its CA. The
+    @folder has the layout of MinIO's --certs-dir."""
+
+    def __init__(self, folder: str, host: str | None = None) -> None:
+        self.folder = folder
+        self.ca, self.cert, self.key = (os.path.join(folder, name) for name in (
+            "CAs/ca.crt", "public.crt", "private.key"))
+        authority = Holder("bench")
+        server = Holder("server", authority, host)
+        os.makedirs(os.path.dirname(self.ca))
+        for path, text in ((self.ca, authority.pem), (self.cert, server.pem),
+                           (self.key, server.key_bytes())):
+            with open(path, "wb") as file:
+                file.write(text)
+
+
 class Peer:
-    """One server in a process of its own. @syncs says what it has synced when it
-    answers a PUT, @keeps in what form an object is stored, and @install how to
-    have the program."""
+    """One server in a process of its own. @syncs says what is durable when it answers
+    a PUT, @source where that is written, @keeps in what form an object is stored, and
+    @install how to have the program."""
 
     name = ""
     program = ""
     install = ""
     version = ["--version"]
     syncs = ""
+    source = ""
     keeps = ""
     is_store = True  # it speaks S3, and so checks signatures and lists keys
 
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: str, tls: Certificate | None = None) -> None:
         path = os.environ.get("PATH", "") + ":/usr/sbin"
         found = shutil.which(self.program, path=path)
         if found is None:
@@ -44,7 +65,8 @@ class Peer:
         self.path = found
         self.folder = folder
         self.port = free_port()
-        self.endpoint = f"http://127.0.0.1:{self.port}"
+        self.tls = tls
+        self.endpoint = f"http{'s' if tls else ''}://127.0.0.1:{self.port}"
         self.keys = (ACCESS, SECRET)
         os.makedirs(folder)
         self.log = os.path.join(folder, "log")
@@ -98,12 +120,29 @@ class Peer:
     def pid(self) -> int:
         return self.process.pid
 
+    def large_files(self) -> list[str]:
+        """The files that may hold the data of objects of 1 MiB or more."""
+        subprocess.run(["sync", "-f", self.folder], check=False)
+        found = []
+        for folder, _, names in os.walk(self.folder):
+            for path in (os.path.join(folder, name) for name in names):
+                with contextlib.suppress(FileNotFoundError):
+                    if os.path.getsize(path) >= 128 << 10:
+                        found.append(path)
+        return found
+
+    def read_bytes(self) -> int:
+        """What its process has read from the disk."""
+        with open(f"/proc/{self.pid}/io") as file:
+            return int(dict(line.split(": ") for line in file)["read_bytes"])
+
     def flags(self) -> list[str]:
         """Of godwit bench."""
         return ["--pid", str(self.pid)]
 
     def bench(self, *flags: str) -> dict[str, float]:
-        return bench(self.endpoint, self.keys, *flags, *self.flags())
+        trust = ["--ca", self.tls.ca] if self.tls else []
+        return bench(self.endpoint, self.keys, *flags, *self.flags(), *trust)
 
     def ask(self, *command: str) -> str:
         return subprocess.run(
@@ -118,6 +157,13 @@ class Peer:
             match = re.search(r"\tmod\t\S+\t(\S+)",
                               self.ask("go", "version", "-m", self.path))
         return match[1] if match else "unknown"
+
+
+def uncache(paths: list[str]) -> None:
+    """Drops files from the page cache."""
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def ratio(ours: list[float], peers: list[float]) -> float:
@@ -143,14 +189,18 @@ def bench(endpoint: str, keys: tuple[str, str],
 class Godwit(Peer):
     name = "Godwit"
     install = "make"
-    syncs = "object and catalogue"
+    syncs = "data and metadata"
+    source = "promise P1 in docs/ARCHITECTURE.md"
     keeps = "4+2 over six folders; small ones once, in the catalogue"
 
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: str, tls: Certificate | None = None) -> None:
         self.folder = folder
+        self.tls = tls
         os.makedirs(folder)
+        https = ["--tls-cert", tls.cert, "--tls-key", tls.key] if tls else []
         self.server = Server(data=os.path.join(folder, "data"),
-                             flags=["--segment-bytes", "0"])
+                             flags=["--segment-bytes", "0", *https],
+                             tls_ca=tls and tls.ca)
         self.process = self.server.process
         self.port = self.server.port
         self.endpoint = self.server.endpoint
@@ -168,12 +218,14 @@ class MinIO(Peer):
     name = "MinIO"
     program = "minio"
     install = "conda install -c conda-forge minio-server"
-    syncs = "object and its metadata"
+    syncs = "data and metadata, but not the renames that publish them"
+    source = "cmd/xl-storage.go: `RenameData` syncs no folder"
     keeps = "4+2 over six folders"
 
     def command(self) -> list[str]:
         drives = [os.path.join(self.folder, f"drive{i}") for i in range(6)]
-        return [self.path, "server", "--quiet", "--address",
+        https = ["--certs-dir", self.tls.folder] if self.tls else []
+        return [self.path, "server", "--quiet", *https, "--address",
                 f"127.0.0.1:{self.port}", "--console-address",
                 f"127.0.0.1:{free_port()}", *drives]
 
@@ -196,6 +248,7 @@ class SeaweedFS(Peer):
     install = "conda install -c conda-forge seaweedfs"
     version = ["version"]
     syncs = "nothing"
+    source = "`ReplicatedWrite` syncs only if the request has `fsync=true`"
     keeps = "one copy, in one of six folders"
 
     def command(self) -> list[str]:
@@ -213,47 +266,129 @@ class SeaweedFS(Peer):
                "-master.telemetry=false", "-master.volumeSizeLimitMB=1024",
                "-volume.preStopSeconds=0", "-s3", f"-s3.port={self.port}",
                f"-s3.config={config}"]
+        if self.tls:
+            out += [f"-s3.cert.file={self.tls.cert}", f"-s3.key.file={self.tls.key}"]
         # Catalogues on fixed ports, which only some of its versions have.
         known = self.ask(self.path, "server", "-h")
         out += [f"{flag}=0" for flag in ("-s3.port.iceberg", "-s3.port.lance")
                 if flag in known]
         for part in ("filer", "s3"):
             out.append(f"-{part}.localSocket={self.folder}/{part}.sock")
-        self.master, *others = [(part, free_port(), free_port())
-                                for part in ("master", "volume", "filer")]
-        for part, port, grpc in (self.master, *others):
-            out += [f"-{part}.port={port}", f"-{part}.port.grpc={grpc}"]
+        for part in ("master", "volume", "filer"):
+            out += [f"-{part}.port={free_port()}", f"-{part}.port.grpc={free_port()}"]
         return [*out, f"-s3.port.grpc={free_port()}"]
 
 
-class SyncedSeaweedFS(SeaweedFS):
-    """With the rule that has each write synced, as Godwit does."""
+class Nginx(Peer):
+    """A web server with DAV, sendfile and no S3: near what the machine can do."""
 
-    name = "SeaweedFS with fsync"
-    syncs = "object, not its metadata"
+    name = "nginx"
+    program = "nginx"
+    install = "apt install nginx-light libnginx-mod-http-dav-ext"
+    version = ["-v"]
+    syncs = "nothing"
+    source = "ngx_http_dav_module.c only renames the body's file"
+    keeps = "one file"
+    is_store = False
+
+    def flags(self) -> list[str]:
+        return ["--unsigned"]  # and no --pid: it has several processes
+
+    def serves(self) -> tuple[str, str]:
+        """Lines for the block `http`, and for the block `server`."""
+        return "open_file_cache max=10000 inactive=60s;", f"""
+        root {self.folder}/root;
+        # What stands for a bucket: always there.
+        location ~ ^/[^/]+/?$ {{
+            return 200 '';
+        }}
+        location / {{
+            dav_methods PUT DELETE;
+            create_full_put_path on;
+        }}"""
+
+    def command(self) -> list[str]:
+        folder = self.folder
+        in_http, in_server = self.serves()
+        https = (f" ssl; ssl_protocols TLSv1.3; ssl_certificate {self.tls.cert}; "
+                 f"ssl_certificate_key {self.tls.key}; "
+                 "ssl_conf_command Ciphersuites TLS_AES_128_GCM_SHA256") if self.tls else ""
+        for name in ("root", "body"):
+            os.makedirs(os.path.join(folder, name))
+        config = os.path.join(folder, "nginx.conf")
+        user = "user root;" if os.geteuid() == 0 else ""
+        temporary = "\n".join(f"{what}_temp_path {folder}/body;" for what in (
+            "client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        with open(config, "w") as file:
+            file.write(f"""
+{user}
+daemon off;
+worker_processes {os.cpu_count()};
+pid {folder}/nginx.pid;
+error_log {folder}/error.log crit;
+events {{ worker_connections 1024; }}
+http {{
+    access_log off;
+    sendfile on;
+    tcp_nopush on;
+    keepalive_requests 1000000;
+    client_max_body_size 0;
+    {temporary}
+    {in_http}
+    server {{
+        listen 127.0.0.1:{self.port}{https};
+        {in_server}
+    }}
+}}
+""")
+        return [self.path, "-p", folder, "-c", config, "-e",
+                os.path.join(folder, "error.log")]
+
+
+class Proxy(Nginx):
+    """nginx with TLS in front of the port @to, and no buffering."""
+
+    def __init__(self, folder: str, tls: Certificate, to: int) -> None:
+        self.to = to
+        super().__init__(folder, tls)
 
     def wait(self) -> None:
-        super().wait()
-        _, port, grpc = self.master
-        subprocess.run(
-            [self.path, "shell", f"-master=127.0.0.1:{port}.{grpc}"], text=True,
-            input="fs.configure -locationPrefix=/buckets/ -fsync -apply\n",
-            check=True, capture_output=True, timeout=START_S, cwd=self.folder,
-            env=environment(HOME=self.folder))
+        """The store behind it is asked."""
+
+    def serves(self) -> tuple[str, str]:
+        return (f"upstream store {{ server 127.0.0.1:{self.to}; keepalive 64; }}", """
+        location / {
+            proxy_pass http://store;
+            proxy_http_version 1.1;
+            proxy_set_header Host $http_host;
+            proxy_set_header Connection "";
+            proxy_buffering off;
+            proxy_buffer_size 128k;
+            proxy_buffers 4 128k;
+            proxy_request_buffering off;
+            client_body_buffer_size 128k;
+        }""")
 
 
 class Garage(Peer):
-    """One server that keeps one copy, with its settings for fsync on."""
+    """One server that keeps one copy, with its settings for fsync on. It has no TLS of
+    its own, so nginx stands in front, as its manual advises."""
 
     name = "Garage"
     program = "garage"
     install = "conda install -c conda-forge garage"
-    syncs = "object and its metadata"
+    syncs = "data; metadata except the last commit"
+    source = ("its configuration reference: `data_fsync`, and `metadata_fsync`, which "
+              "leaves LMDB with `MDB_NOMETASYNC`; both are on here, and off by default")
+    proxy: Proxy | None = None
     keeps = "one copy, in one of six folders"
     KEYS = ("GK" + "be" * 12, "5e" * 32)  # it takes keys of this form only
 
     def command(self) -> list[str]:
         self.keys = self.KEYS
+        if self.tls:
+            self.proxy = Proxy(os.path.join(self.folder, "proxy"), self.tls, self.port)
+            self.endpoint = self.proxy.endpoint
         self.config = os.path.join(self.folder, "garage.toml")
         drives = ", ".join(
             f'{{ path = "{self.folder}/drive{i}", capacity = "100G" }}'
@@ -277,6 +412,11 @@ api_bind_addr = "127.0.0.1:{self.port}"
     def settings(self) -> dict[str, str]:
         return {"RUST_LOG": "warn"}  # else it logs each request
 
+    def stop(self) -> None:
+        if self.proxy:
+            self.proxy.stop()
+        super().stop()
+
     def order(self, *words: str) -> str:
         """Runs one of its commands, once the server takes it."""
         def attempt() -> str:
@@ -296,59 +436,3 @@ api_bind_addr = "127.0.0.1:{self.port}"
         self.order("key", "import", "--yes", *self.keys)
         self.order("key", "allow", "--create-bucket", self.keys[0])
         super().wait()
-
-
-class Nginx(Peer):
-    """A web server with DAV, sendfile and no S3: near what the machine can do."""
-
-    name = "nginx"
-    program = "nginx"
-    install = "apt install nginx-light libnginx-mod-http-dav-ext"
-    version = ["-v"]
-    syncs = "nothing"
-    keeps = "one file"
-    is_store = False
-
-    def flags(self) -> list[str]:
-        return ["--unsigned"]  # and no --pid: it has several processes
-
-    def command(self) -> list[str]:
-        folder = self.folder
-        for name in ("root", "body"):
-            os.makedirs(os.path.join(folder, name))
-        config = os.path.join(folder, "nginx.conf")
-        user = "user root;" if os.geteuid() == 0 else ""
-        temporary = "\n".join(f"{what}_temp_path {folder}/body;" for what in (
-            "client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-        with open(config, "w") as file:
-            file.write(f"""
-{user}
-daemon off;
-worker_processes {os.cpu_count()};
-pid {folder}/nginx.pid;
-error_log {folder}/error.log crit;
-events {{ worker_connections 1024; }}
-http {{
-    access_log off;
-    sendfile on;
-    tcp_nopush on;
-    keepalive_requests 1000000;
-    client_max_body_size 0;
-    {temporary}
-    open_file_cache max=10000 inactive=60s;
-    server {{
-        listen 127.0.0.1:{self.port};
-        root {folder}/root;
-        # What stands for a bucket: always there.
-        location ~ ^/[^/]+/?$ {{
-            return 200 '';
-        }}
-        location / {{
-            dav_methods PUT DELETE;
-            create_full_put_path on;
-        }}
-    }}
-}}
-""")
-        return [self.path, "-p", folder, "-c", config, "-e",
-                os.path.join(folder, "error.log")]

@@ -11,11 +11,14 @@
 # peers starts minio, weed and garage if they are on PATH, and writes the README's
 # figures, too; peers-cluster needs root, for network namespaces. Each leaves up
 # to 10 GB below /tmp until it ends.
-# BENCH_SECONDS (5; of ceilings, cores, bundles, links, peers and peers-cluster 2) is
+# BENCH_SECONDS (5; of ceilings, cores, bundles, links and peers-cluster 2; of peers 3) is
 # the length of one measurement, BENCH_ROUNDS (3) how often the peers take turns, BENCH_KEYS
 # (1000000) the keys of the large bucket, BENCH_UPLOAD_MIB (128) what each of 64
 # uploads sends for the memory figure. BENCH_RELEASE names a build of release 0.2.0
 # for checksums, which otherwise builds one; it also needs perf.
+# peers measures with TLS and without, and leaves the README alone if its rounds are
+# shorter than 3 s. BENCH_PLAIN (all; for example MinIO,nginx) names the peers that also
+# run without TLS, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets.
 set -eu
 cd "$(dirname "$0")/.."
 : "${GODWIT:=$(pwd)/build/godwit}"

@@ -42,7 +42,10 @@ def test_a_ratio_is_the_median_of_the_rounds_ratios():
     judged = []
     of_peers.judge(SimpleNamespace(figure=lambda *row: judged.append(row)), got,
                    running)
-    assert judged == [(f"{case}, to the fastest other store", 0.5, 10)]
+    assert judged == [(f"{case} without TLS, to the fastest other store", 0.5, 10)]
+    assert of_peers.readme_lines(got, running)[-2] == (
+        "| durable at the answer (Godwit: data and metadata) | "
+        f"{peers.MinIO.syncs} | nothing | nothing |")
 
 
 def test_the_readme_has_the_figures_of_the_last_run(tmp):
@@ -65,12 +68,14 @@ def test_who_is_not_there_is_said_to_be_missing(tmp, monkeypatch):
     assert all("no `" in line for line in missing)
 
 
-def test_peers_are_measured_by_turns(tmp, monkeypatch):
+@pytest.mark.parametrize("https", (False, True))
+def test_peers_are_measured_by_turns(tmp, monkeypatch, https):
     monkeypatch.setattr(of_peers, "KINDS", [peers.Godwit, peers.Nginx])
     monkeypatch.setattr(of_peers, "CASES", {
         c: of_peers.CASES[c] for c in ("PUT 4 KiB", "GET 4 KiB",
                                        "LIST 1,000 keys")})
-    running, missing = of_peers.start(os.path.join(tmp, "peers"))
+    tls = peers.Certificate(os.path.join(tmp, "certificate")) if https else None
+    running, missing = of_peers.start(os.path.join(tmp, "peers"), tls)
     try:
         got = of_peers.measure(running, 2, 0.05)
     finally:
@@ -81,8 +86,7 @@ def test_peers_are_measured_by_turns(tmp, monkeypatch):
         assert len(got[case, "Godwit"]) == 2
         assert all(r["ops_per_s"] >= 0 and "server_cpu_us_per_op" in r
                    for r in got[case, "Godwit"]), got
-    page = "\n".join(of_peers.page(got, running, {p.name: ["not counted"]
-                                                  for p in running}, missing))
+    page = "\n".join(of_peers.tables(got, running))
     assert "| PUT 4 KiB |" in page and "99th percentile" in page
 
 
