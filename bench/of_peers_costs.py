@@ -2,13 +2,11 @@
 from __future__ import annotations
 
 import os
-import socket
-import ssl
 import statistics
 import subprocess
 import time
-import urllib.parse
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import boto3
@@ -18,17 +16,21 @@ from peers import Peer, ratio, uncache
 from server import environment
 
 BUCKET = "costs"
+CONNECTIONS = 200  # of one curl
 NEW, RESUMED = "a new connection with one GET", "a resumed connection with one GET"
+X25519 = ", offering only X25519"
 # The most that Godwit should need, as a share of MinIO's time.
 GOALS = {"PUT of the large object": 0.8, "GET of the large object, cached": 0.65,
-         "GET of the large object, from the disk": 0.7, NEW: 0.5, RESUMED: 0.25}
+         "GET of the large object, from the disk": 0.7, NEW: 0.5, RESUMED: 0.25,
+         NEW + X25519: 0.5, RESUMED + X25519: 0.25}
 
 ABOUT = """\
 ## Processor time over TLS
 
-This is the server's time in ms for each operation, with one client at a time. curl sends
-and gets an object of {mib} MiB. Python's ssl module opens the connections, and gets an object
-of 1 KiB on each.
+This is the server's time in ms for each operation of one curl. The large object has {mib} MiB,
+and the GET on a new or resumed connection is for 1 KiB. curl offers the curves that the system's
+openssl.cnf names, unless a row says otherwise. If that file puts a costly curve first, the two
+rows differ, and Godwit spends a round trip to ask for X25519.
 """
 
 
@@ -45,32 +47,31 @@ class Client:
                                           s3={"addressing_style": "path"}))
         self.s3.create_bucket(Bucket=BUCKET)
         self.s3.put_object(Bucket=BUCKET, Key="small", Body=os.urandom(1024))
-        small = urllib.parse.urlsplit(self.url("get_object", "small"))
-        self.request = (f"GET {small.path}?{small.query} HTTP/1.1\r\nHost: {small.netloc}\r\n"
-                        "Connection: close\r\n\r\n").encode()
-        self.context = ssl.create_default_context(cafile=self.ca)
-        self.session: ssl.SSLSession | None = None
 
     def url(self, operation: str, key: str) -> str:
         return str(self.s3.generate_presigned_url(operation, {"Bucket": BUCKET, "Key": key},
                                                   ExpiresIn=86400))
 
-    def curl(self, operation: str, *flags: str) -> None:
-        subprocess.run(["curl", "-sSf", "--http1.1", "--cacert", self.ca, "-o", os.devnull,
-                        *flags, self.url(operation, "large")],
-                       check=True, timeout=600, env=environment())
+    def curl(self, *words: str) -> str:
+        return subprocess.run(["curl", "-sSf", "--http1.1", "--cacert", self.ca, "-o", os.devnull,
+                               *words], check=True, timeout=600, env=environment(),
+                              capture_output=True, text=True).stderr
 
-    def connect(self, resume: bool) -> None:
-        with socket.create_connection(("127.0.0.1", self.peer.port), 30) as plain:
-            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            with self.context.wrap_socket(plain, server_hostname="127.0.0.1",
-                                          session=self.session if resume else None) as tls:
-                tls.sendall(self.request)
-                answer = b"".join(iter(lambda: tls.recv(65536), b""))
-                if not answer.startswith(b"HTTP/1.1 200") or tls.session_reused != resume:
-                    raise RuntimeError(f"{self.peer.name}: resumed: {tls.session_reused}, "
-                                       f"{answer[:200]!r}")
-                self.session = tls.session
+    def put(self) -> None:
+        self.curl("-T", self.large, self.url("put_object", "large"))
+
+    def get(self, dropped: list[str]) -> None:
+        uncache(dropped)
+        self.curl(self.url("get_object", "large"))
+
+    def connect(self, resume: bool, *flags: str) -> None:
+        """Opens CONNECTIONS in a row. Only the first of resumed ones is new."""
+        said = self.curl("-v", "-H", "Connection: close", *flags,
+                         "--sessionid" if resume else "--no-sessionid",
+                         f"{self.url('get_object', 'small')}#[1-{CONNECTIONS}]")
+        new = said.count("(IN), TLS handshake, Certificate (11)")
+        if new != (1 if resume else CONNECTIONS):
+            raise RuntimeError(f"{self.peer.name}: {new} of {CONNECTIONS} handshakes were full")
 
     def cpu_ms(self, operation: Callable[[], None], seconds: float) -> float:
         """The server's time for each @operation, which is repeated for @seconds."""
@@ -83,16 +84,11 @@ class Client:
 
     def round(self, seconds: float) -> list[float]:
         """A figure for each of GOALS."""
-        put = self.cpu_ms(lambda: self.curl("put_object", "-T", self.large), seconds)
-        files = self.peer.large_files()
-
-        def get(dropped: list[str]) -> None:
-            uncache(dropped)
-            self.curl("get_object")
-        from_disk = self.cpu_ms(lambda: get(files), seconds)
-        return [put, self.cpu_ms(lambda: get([]), seconds), from_disk,
-                self.cpu_ms(lambda: self.connect(False), seconds),
-                self.cpu_ms(lambda: self.connect(True), seconds)]
+        put = self.cpu_ms(self.put, seconds)
+        from_disk = self.cpu_ms(partial(self.get, self.peer.large_files()), seconds)
+        return [put, self.cpu_ms(partial(self.get, []), seconds), from_disk,
+                *[self.cpu_ms(partial(self.connect, resume, *flags), seconds) / CONNECTIONS
+                  for flags in ((), ("--curves", "X25519")) for resume in (False, True)]]
 
 
 def measure(result: Any, pair: list[Peer], rounds: int, seconds: float,
