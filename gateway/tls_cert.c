@@ -14,6 +14,7 @@
 #include "base/latch.h"
 #include "base/mem.h"
 #include "fleet/hello.h"
+#include "gateway/tls_ticket.h"
 
 #define CHAIN_MAX 16
 #define KEY_ID_MAX 64
@@ -145,6 +146,8 @@ int tls_cert_show(enum tls_source source, const struct buf *chain,
     }
     s->older = atomic_load(&current[source]);
     atomic_store(&current[source], s);
+    tls_ticket_forget(); /* afterwards: no new key may meet the old certificate
+                          */
     return 0;
 }
 
@@ -173,22 +176,10 @@ void tls_cert_validity(enum tls_source source, uint64_t *from_ms,
  * we do not have: libmicrohttpd uses the ordinary one. */
 static char by_name, for_device;
 
-static int on_hello(gnutls_session_t session, unsigned type, unsigned when,
-                    unsigned incoming, const gnutls_datum_t *hello)
+void tls_cert_choose(void *session, const uint8_t *hello, size_t len)
 {
-    (void)type;
-    (void)when;
-    (void)incoming;
-    gnutls_db_set_ptr(session, hello_is_agent(hello->data, hello->size)
-                                   ? &for_device
-                                   : &by_name);
-    return 0;
-}
-
-void tls_cert_choose(void *session)
-{
-    gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_CLIENT_HELLO,
-                                       GNUTLS_HOOK_PRE, on_hello);
+    gnutls_db_set_ptr(session,
+                      hello_is_agent(hello, len) ? &for_device : &by_name);
 }
 
 static bool is_asked_for(gnutls_session_t session, const struct shown *s)
@@ -317,6 +308,7 @@ void tls_cert_leave(void)
 
 void tls_cert_close(void)
 {
+    tls_ticket_forget();
     for (size_t i = 0; i < TLS_SOURCES; i++) {
         struct shown *s = atomic_exchange(&current[i], NULL);
         CHECK(!keepers[i].running);

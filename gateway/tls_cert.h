@@ -4,7 +4,7 @@
  * They belong to the process, because GnuTLS hands no argument of ours to the
  * callback that asks for one. Certificates come from tls_auto.h, which makes
  * them, or from tls_files.h, which reads them. A new one is shown to whoever
- * connects next; connections stay.
+ * connects next; connections stay, but no earlier session is resumed.
  *
  * With both, a client gets the operator's certificate if it asks for one of its
  * names and is not a device (fleet/hello.h). All others get the cluster's.
@@ -15,6 +15,7 @@
 #define GODWIT_GATEWAY_TLS_CERT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct buf;
@@ -34,9 +35,9 @@ void tls_cert_validity(enum tls_source source, uint64_t *from_ms,
                        uint64_t *until_ms);
 /* For MHD_OPTION_HTTPS_CERT_CALLBACK. */
 void *tls_cert_callback(void);
-/* Lets a new gnutls_session_t choose between both sources. Without this call it
- * gets the only certificate that there is. */
-void tls_cert_choose(void *session);
+/* Lets a gnutls_session_t choose between both sources, by the body of its
+ * ClientHello. Without this call it gets the only certificate that there is. */
+void tls_cert_choose(void *session, const uint8_t *hello, size_t len);
 
 /* Let a thread call @look at once, and again each time that the milliseconds
  * which it returned have passed or somebody asked for it. @asked tells which.

@@ -59,7 +59,8 @@ static struct edge_peer *look(const struct request *r)
     struct edge_peer *p;
     unsigned count = 0;
 
-    if (session == NULL ||
+    /* Only a full handshake proves a certificate: serve/http_handshake.c. */
+    if (session == NULL || gnutls_session_is_resumed(session) ||
         gnutls_certificate_type_get2(session, GNUTLS_CTYPE_CLIENT) !=
             GNUTLS_CRT_X509) {
         return NULL;

@@ -27,6 +27,7 @@ struct request;
 
 /* One TCP connection, from accept to close. */
 struct http_connection {
+    struct http_loop *loop;
     struct MHD_Connection *connection;
     int fd;
     char address[46];        /* that it came from; "": unknown */
@@ -36,9 +37,19 @@ struct http_connection {
     struct list_node node;
     bool asked;             /* a request has begun to come */
     bool unread;            /* the last one was answered before all had come */
-    struct buf rest;        /* of what was sent: the socket took no more */
+    struct buf rest;        /* was sent, but is not yet in the socket */
     bool looked;            /* for a certificate that was shown: */
     struct edge_peer *peer; /* NULL: none was */
+
+    /* With TLS: see serve/http_wire.c. */
+    uint64_t
+        promised; /* at most the bytes of a body that MHD has yet to send */
+    bool head_is_next; /* the answer's headers come before those */
+    bool rest_is_batch;
+    struct buf ahead; /* a batch that was read, or empty */
+    size_t ahead_at;
+    bool greeted;           /* the client's part of the handshake has come */
+    struct loop_fd waiting; /* for that part, if it has a function */
 };
 
 struct http_loop {
@@ -51,6 +62,8 @@ struct http_loop {
     struct list_node requests;
     struct list_node connections;
     struct list_node small; /* uploads: s3_upload_end_small */
+    unsigned batches_lent;
+    struct buf spare_batch;
     struct loop_timer tick;
     uint64_t tick_ms;
     uint64_t next_id; /* of a request */

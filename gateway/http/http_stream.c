@@ -229,6 +229,7 @@ static ssize_t on_read(void *cls, uint64_t pos, char *out, size_t max)
         return MHD_CONTENT_READER_END_WITH_ERROR;
     }
     r->bytes_out += n;
+    r->conn->promised = n;
     return (ssize_t)n;
 }
 

@@ -322,6 +322,9 @@ static enum MHD_Result send_reply(struct request *r)
         CHECK(response != NULL);
     }
     r->response = NULL;
+    /* Only a body that is all in memory has been counted by now. */
+    r->conn->promised = r->status != 204 && !is_bodyless(r) ? r->bytes_out : 0;
+    r->conn->head_is_next = true;
     request_move(r, REQUEST_SENDING);
     add_headers(r, to_response, response);
     rc = MHD_queue_response(r->connection, (unsigned)r->status, response);
@@ -757,6 +760,7 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
     }
     CHECK_OBJ(r, REQUEST_MAGIC);
     *con_cls = NULL;
+    r->conn->promised = 0;
     r->conn->since_us = clock_mono_us();
     r->conn->unread = request_is_read(r);
     if (r->status != 0) {

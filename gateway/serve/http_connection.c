@@ -6,7 +6,6 @@
  * descriptor keeps the connection open and base/linger.h ends it.
  */
 #include <arpa/inet.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <gnutls/gnutls.h>
 #include <linux/tcp.h>
@@ -17,7 +16,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -29,7 +27,6 @@
 #include "gateway/http/request.h"
 #include "gateway/serve/gate.h"
 #include "gateway/serve/http_internal.h"
-#include "gateway/tls_cert.h"
 
 /* Operators get in when S3 has all connections that there may be. */
 #define ADMIN_BEYOND 16
@@ -155,91 +152,15 @@ void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full)
     }
 }
 
-/* ---- writing ---- */
+/* ---- life ---- */
 
-/* May what the socket does not take now be kept for linger()? MHD waits for the
- * socket only while it answers; what TLS says after that, such as its end,
- * would be lost. */
-static bool may_keep(const struct http_connection *conn)
-{
-    return conn->request != NULL ? conn->request->at == REQUEST_ENDING
-                                 : conn->asked;
-}
-
-/* True when nothing is left of what was kept. */
-static bool send_rest(struct http_connection *conn)
-{
-    ssize_t n = conn->rest.len == 0
-                    ? 0
-                    : send(conn->fd, conn->rest.data, conn->rest.len,
-                           MSG_NOSIGNAL | MSG_DONTWAIT);
-
-    if (n > 0) {
-        conn->rest.len -= (size_t)n;
-        memmove(conn->rest.data, conn->rest.data + n, conn->rest.len);
-    }
-    return conn->rest.len == 0;
-}
-
-/* As writev, but that a connection that ends takes all. */
-static ssize_t push(void *arg, const struct iovec *parts, int count)
-{
-    struct http_connection *conn = arg;
-    struct msghdr m = {.msg_iov = (struct iovec *)parts,
-                       .msg_iovlen = (size_t)count};
-    ssize_t sent = 0, all = 0;
-
-    if (send_rest(conn)) {
-        sent = sendmsg(conn->fd, &m, MSG_NOSIGNAL | MSG_DONTWAIT);
-        if (sent < 0 && errno != EAGAIN) {
-            return -1;
-        }
-        sent = sent > 0 ? sent : 0;
-    }
-    if (may_keep(conn)) {
-        for (int i = 0; i < count; i++) {
-            size_t skip = sent <= all ? 0 : (size_t)(sent - all);
-            if (skip < parts[i].iov_len) {
-                buf_append(&conn->rest, (char *)parts[i].iov_base + skip,
-                           parts[i].iov_len - skip);
-            }
-            all += (ssize_t)parts[i].iov_len;
-        }
-        return all;
-    }
-    errno = EAGAIN;
-    return sent > 0 ? sent : -1;
-}
-
-/* NULL: plain HTTP. */
-static gnutls_session_t session_of(const struct http_connection *conn)
+void *http_session(const struct http_connection *conn)
 {
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(
         conn->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
 
-    return info != NULL ? (gnutls_session_t)info->tls_session : NULL;
+    return info != NULL ? info->tls_session : NULL;
 }
-
-void http_say_last(struct http_connection *conn, const void *p, size_t len)
-{
-    gnutls_session_t session = session_of(conn);
-    struct iovec all = {(void *)p, len};
-    ssize_t n = 1;
-
-    if (session == NULL) {
-        push(conn, &all, 1);
-    } else {
-        for (size_t at = 0; at < len && n > 0; at += n > 0 ? (size_t)n : 0) {
-            n = gnutls_record_send(session, (const char *)p + at, len - at);
-        }
-        gnutls_bye(session, GNUTLS_SHUT_WR);
-    }
-    if (conn->rest.len == 0) {
-        shutdown(conn->fd, SHUT_WR);
-    }
-}
-
-/* ---- life ---- */
 
 static void note_peer(struct http_connection *conn, bool https)
 {
@@ -268,24 +189,18 @@ static void begin(struct http_loop *l, struct MHD_Connection *c,
                   void **socket_context)
 {
     struct http_connection *conn = mem_alloc(sizeof *conn);
-    gnutls_session_t session;
 
     l->taken = true;
+    conn->loop = l;
     conn->connection = c;
     conn->fd = MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD)
                    ->connect_fd;
     conn->since_us = clock_mono_us();
     note_peer(conn, gateway_is_https(l->http->gateway));
     list_push(&l->connections, &conn->node);
-    session = session_of(conn);
-    if (session != NULL) {
-        gnutls_transport_set_ptr2(
-            session, (gnutls_transport_ptr_t)(intptr_t)conn->fd, conn);
-        gnutls_transport_set_vec_push_function(session, push);
-        if (l->http->gateway->tls != NULL &&
-            l->http->gateway->tls_files != NULL) {
-            tls_cert_choose(session);
-        }
+    if (http_session(conn) != NULL) {
+        http_wire_begin(conn);
+        http_handshake_begin(conn);
     }
     *socket_context = conn;
 }
@@ -297,7 +212,7 @@ static bool is_unanswered(const struct http_connection *conn)
     struct tcp_info info = {0};
     socklen_t len = sizeof info;
 
-    return !conn->asked && session_of(conn) == NULL &&
+    return !conn->asked && http_session(conn) == NULL &&
            getsockopt(conn->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
            info.tcpi_data_segs_in > 0 && info.tcpi_data_segs_out == 0;
 }
@@ -307,7 +222,7 @@ static bool is_to_linger(const struct http_connection *conn)
 {
     int waiting = 0;
 
-    return conn->unread || conn->rest.len > 0 ||
+    return conn->unread || conn->rest.len > 0 || conn->ahead.len > 0 ||
            (ioctl(conn->fd, FIONREAD, &waiting) == 0 && waiting > 0);
 }
 
@@ -340,7 +255,7 @@ void http_on_connection(void *cls, struct MHD_Connection *c,
                    ->client_addr);
     list_remove(&conn->node);
     edge_peer_free(conn->peer);
-    buf_free(&conn->rest);
+    http_wire_end(conn);
     free(conn);
     *socket_context = NULL;
 }
@@ -355,6 +270,7 @@ static bool is_gone(const struct http_connection *conn)
     char byte;
 
     return (conn->request == NULL || request_is_read(conn->request)) &&
+           conn->ahead.len == 0 &&
            recv(conn->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
 }
 
@@ -427,7 +343,7 @@ static bool is_overdue(const struct http_connection *conn, uint64_t now_us,
 /* MHD notices, and closes. */
 static void cut(struct http_connection *conn)
 {
-    gnutls_session_t session = session_of(conn);
+    gnutls_session_t session = http_session(conn);
 
     if (session != NULL && conn->asked && conn->request == NULL) {
         gnutls_bye(session, GNUTLS_SHUT_WR); /* it ends between answers */

@@ -31,11 +31,29 @@ void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full);
 void http_on_connection(void *cls, struct MHD_Connection *c,
                         void **socket_context,
                         enum MHD_ConnectionNotificationCode code);
+/* Returns the gnutls_session_t of @conn, or NULL for plain HTTP. */
+void *http_session(const struct http_connection *conn);
+/* Ends connections that are over their deadlines. */
+void http_on_tick(struct loop_timer *t);
+
+/* ---- http_wire.c ---- */
+
+/* Makes GnuTLS read and write through the batches of @conn. */
+void http_wire_begin(struct http_connection *conn);
+/* Frees what is left in them. */
+void http_wire_end(struct http_connection *conn);
+/* Resumes @conn if it is suspended in its handshake. */
+void http_wire_wake(struct http_connection *conn);
 /* Write the last answer of a connection past MHD, and that no more comes. MHD
  * is to close it: when the client sends more, or has closed it. */
 void http_say_last(struct http_connection *conn, const void *p, size_t len);
-/* Ends connections that are over their deadlines. */
-void http_on_tick(struct loop_timer *t);
+
+/* ---- http_handshake.c ---- */
+
+/* For MHD_OPTION_HTTPS_PRIORITIES. */
+const char *http_handshake_priorities(void);
+/* Call it after http_wire_begin. */
+void http_handshake_begin(struct http_connection *conn);
 
 /* ---- forwarded.c ---- */
 

@@ -42,7 +42,6 @@ _Static_assert(REQUEST_HEADER_BYTES_MAX + 64 * REQUEST_HEADERS_MAX +
 #define TICK_MS 1000
 #define BACKLOG 1024
 #define FINISH_MS 500 /* of a stop, for connections without a request */
-#define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"
 #define OPTIONS_TLS 4
 
 static void on_mhd(struct loop_fd *f, uint32_t events)
@@ -105,7 +104,7 @@ static void tls_options(const struct http *h, struct MHD_OptionItem *out)
         *out++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_CERT_CALLBACK, 0,
                                          tls_cert_callback()};
         *out++ = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0,
-                                         TLS_PRIORITIES};
+                                         (void *)http_handshake_priorities()};
     }
     if (g->tls != NULL) {
         /* Asks who connects for a certificate, which need not come. */
@@ -207,7 +206,11 @@ static void loop_close(struct http_loop *l)
 {
     l->over = true;
     acceptor_stop(&l->acceptor);
+    LIST_EACH (node, &l->connections) { /* MHD cannot close a suspended one */
+        http_wire_wake(LIST_OF(node, struct http_connection, node));
+    }
     MHD_stop_daemon(l->daemon);
+    buf_free(&l->spare_batch);
     lingers_close(&l->lingers);
     CHECK(list_empty(&l->requests));
     loop_free(l->loop);

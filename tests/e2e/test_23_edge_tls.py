@@ -3,6 +3,7 @@ stays the same; devices enrol there and do with their certificates what they
 may and no more, each delivery once. Method: real servers; curl, boto3 and
 Python's ssl; keys, requests and wrong CAs by openssl's and Python's libraries.
 """
+import contextlib
 import datetime
 import http.client
 import json
@@ -350,6 +351,39 @@ def test_a_revoked_device_is_refused_on_the_connection_that_stays(server,
     reply = d.post("renew", request=request_of(d.key))
     assert reply.status == 403 and "revoked" in error(reply)
     assert d.enroll(code_of(server, "gone"), new_key()).status == 200
+
+
+def visit(d, context, key, session=None):
+    """The status of a PUT on a new connection, whether that was resumed, and its session."""
+    c = d.connect()
+    c.sock = tls = context.wrap_socket(socket.create_connection(("127.0.0.1", d.server.port), 60),
+                                       server_hostname="127.0.0.1", session=session)
+    with contextlib.closing(c):
+        return d.put(key, b"1", connection=c).status, tls.session_reused, tls.session
+
+
+@pytest.mark.parametrize("version", (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3))
+def test_a_device_shows_its_certificate_on_every_connection(server, tmp_path, version):
+    """It gets no ticket, so no check of the certificate is ever skipped."""
+    name = f"again{version.value}"
+    d = enrolled(server, tmp_path, name)
+    context = ssl.create_default_context(cafile=server.tls_ca)
+    context.minimum_version = context.maximum_version = version
+    context.load_cert_chain(d.certificate_path, d.key_path)
+    status, _, session = visit(d, context, f"{name}/a")
+    assert status == 200 and not session.has_ticket
+    assert visit(d, context, f"{name}/b", session)[:2] == (200, False)
+    edge(server, "revoke", name)
+    assert visit(d, context, f"{name}/c", session)[:2] == (403, False)
+
+
+def test_a_resumed_session_is_no_device(server, tmp_path):
+    d = enrolled(server, tmp_path, "resumer")
+    context = ssl.create_default_context(cafile=server.tls_ca)
+    _, _, session = visit(d, context, "resumer/a")
+    context.load_cert_chain(d.certificate_path, d.key_path)
+    assert visit(d, context, "resumer/a", session)[:2] == (403, True)
+    assert visit(d, context, "resumer/a")[:2] == (200, False)
 
 
 def forge(issuer_key, issuer_name, key, cluster, number):
