@@ -19,6 +19,7 @@
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <linux/virtio_net.h>
+#include <malloc.h>
 #include <net/if.h>
 #include <poll.h>
 #include <sched.h>
@@ -95,9 +96,8 @@ static void carry(unsigned from, unsigned to, const uint8_t *bytes, size_t len)
     if (waiting + len > WAITING_MAX) {
         return;
     }
-    f = mem_alloc(sizeof *f + len);
-    f->due_ns = now_ns() + l->delay_ns;
-    f->len = len;
+    f = mem_realloc(NULL, sizeof *f + len);
+    *f = (struct frame){.due_ns = now_ns() + l->delay_ns, .len = len};
     memcpy(f->bytes, bytes, len);
     waiting += len;
     list_push(&l->frames, &f->node);
@@ -260,6 +260,8 @@ int main(void)
     for (unsigned i = 0; i < PORTS * PORTS; i++) {
         list_init(&links[i / PORTS][i % PORTS].frames);
     }
+    /* Or every burst of frames would cost page faults. */
+    mallopt(M_TRIM_THRESHOLD, (int)WAITING_MAX);
     prctl(PR_SET_TIMERSLACK, 1);       /* ns */
     setpriority(PRIO_PROCESS, 0, -20); /* a wire does not wait for programs */
     for (;;) {
