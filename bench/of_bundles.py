@@ -12,7 +12,7 @@ from server import Server
 
 LIMITS = {"without": "0", "with": "128KiB"}
 ONE = (("16 KiB", 32), ("16 KiB", 256), ("64 KiB", 32), ("64 KiB", 256))
-THREE = (("4 KiB", 256), ("64 KiB", 256))
+THREE = (("4 KiB", 32), ("4 KiB", 256), ("64 KiB", 256))
 
 
 @contextlib.contextmanager

@@ -35,6 +35,7 @@ struct gateway {
     struct tls_files *tls_files; /* NULL: no --tls-cert */
     atomic_uint streams;         /* replies from drives: sets window sizes */
     atomic_uint uploads; /* OBJECT bodies being received: sets chunk sizes */
+    atomic_uint_least64_t small_bytes; /* of those that fit into rows */
 };
 
 /* Is S3 served by TLS? */

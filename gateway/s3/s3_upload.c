@@ -160,6 +160,8 @@ bool s3_upload_new(struct request *r)
         return false;
     }
     choose_inline(u);
+    u->small_bytes = u->inline_bytes != NULL ? u->declared : 0;
+    atomic_fetch_add(&r->gateway->small_bytes, u->small_bytes);
     return true;
 }
 
@@ -803,6 +805,7 @@ void s3_upload_free(struct s3_upload *u)
     buf_free(&u->envelope);
     free(u->inline_bytes);
     atomic_fetch_sub(&u->request->gateway->uploads, 1);
+    atomic_fetch_sub(&u->request->gateway->small_bytes, u->small_bytes);
     u->magic = 0;
     free(u);
 }

@@ -46,6 +46,7 @@ struct s3_upload {
 
     struct s3_claims claims;
     uint8_t *inline_bytes;  /* of small objects, instead of chunks */
+    uint64_t small_bytes;   /* its part of gateway.small_bytes */
     struct list_node small; /* of those, in http_loop.small */
     struct chunk fill, next, job;
     bool busy;  /* a worker has job */

@@ -30,7 +30,7 @@ static bool share_inline(struct s3_upload *u)
 
     if (how.key == NULL || !bundle_wanted(u->store, u->received) ||
         !bundle_pays(u->store->cluster != NULL,
-                     atomic_load(&u->request->gateway->uploads))) {
+                     atomic_load(&u->request->gateway->small_bytes))) {
         return false;
     }
     u->put = store_put_open(u->store, &how);

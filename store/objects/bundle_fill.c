@@ -29,7 +29,7 @@ bool bundle_starts(unsigned writing, uint64_t waiting_bytes)
     return writing < 2 || waiting_bytes >= BUNDLE_BYTES_MAX;
 }
 
-bool bundle_pays(bool cluster, unsigned puts)
+bool bundle_pays(bool cluster, uint64_t small_bytes)
 {
-    return cluster && puts >= BUNDLE_ROWS_MAX;
+    return cluster && small_bytes >= BUNDLE_PAYS_BYTES;
 }

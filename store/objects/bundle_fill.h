@@ -56,10 +56,12 @@ bool bundle_fill_add(struct bundle_fill *f, const struct bundle_kind *kind,
 #define BUNDLE_STALL_MS 200
 bool bundle_starts(unsigned writing, uint64_t waiting_bytes);
 
-/* Is a chunk for bodies that could stand in rows less work than their rows,
- * when so many are being put? Every server of a cluster writes the rows.
+/* Returns true if bodies that could stand in rows cost less in a shared chunk,
+ * while @small_bytes of such bodies are being put. Every server of a cluster
+ * writes a row four times: to its log, WAL, database and mirror. But a chunk
+ * costs a round of syncs and a page of each shard, so it must not be too small.
  * Measured: bench/results/bundles.md. */
-#define BUNDLE_ROWS_MAX 128u
-bool bundle_pays(bool cluster, unsigned puts);
+#define BUNDLE_PAYS_BYTES ((uint64_t)64 << 10)
+bool bundle_pays(bool cluster, uint64_t small_bytes);
 
 #endif

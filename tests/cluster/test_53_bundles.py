@@ -119,21 +119,30 @@ def test_who_empties_chunks_dies():
 
 
 def test_small_bodies_leave_the_catalogue_when_many_come():
-    """130 uploads are under way: bodies that would stand in rows share chunks."""
+    """Bodies that would stand in rows share chunks while 64 KiB of such bodies are under
+    way, and only then. Large uploads do not count."""
     with Cluster(3, flags=FLAGS) as c:
         raw, keys = c.raw(0), [f"small{i}" for i in range(40)]
         assert raw.request("PUT", "bucket").status == 200
 
-        def in_chunks():
-            assert put_some(raw, keys) == keys
+        def in_chunk():
+            assert raw.put("bucket", "small0", body_of("small0")).status == 200
             result = c.members[0].cli("explain", "s3://bucket/small0", "--json")
             return any("slice_bytes" in chunk
                        for chunk in json.loads(result.stdout)["chunks"])
 
         with contextlib.ExitStack() as held:
-            for i in range(130):
-                sock = held.enter_context(
-                    socket.create_connection(c.members[0].address))
-                sock.sendall(put_head(raw, "bucket", f"half{i}", 600) + b"x")
-            await_true(in_chunks, "they share chunks")
+            def begin(count, size):
+                for i in range(count):
+                    sock = held.enter_context(
+                        socket.create_connection(c.members[0].address))
+                    sock.sendall(put_head(raw, "bucket", f"half{i}", size) + b"x")
+
+            begin(20, 5000)
+            begin(14, 4096)
+            assert not in_chunk()
+            begin(2, 4096)
+            await_true(in_chunk, "they share chunks")
+            assert put_some(raw, keys) == keys
         check_everywhere(c, keys, [])
+        await_true(lambda: not in_chunk(), "they stand in rows again")

@@ -73,10 +73,11 @@ static void a_chunk_takes_all_that_may_go_together(void **unused)
 static void few_small_bodies_stay_in_rows(void **unused)
 {
     (void)unused;
-    for (unsigned puts = 0; puts < 300; puts++) {
-        assert_false(bundle_pays(false, puts));
-        assert_int_equal(bundle_pays(true, puts), puts >= BUNDLE_ROWS_MAX);
-    }
+    assert_false(bundle_pays(true, 15 * 4096));
+    assert_true(bundle_pays(true, 16 * 4096));
+    assert_false(bundle_pays(true, 127 * BUNDLE_BODY_MIN));
+    assert_true(bundle_pays(true, 128 * BUNDLE_BODY_MIN));
+    assert_false(bundle_pays(false, UINT32_MAX));
 }
 
 /* What moves out of hollow chunks is less than what is freed, so this ends. */
