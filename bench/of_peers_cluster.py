@@ -1,5 +1,6 @@
-"""Three servers on wires with a delay: operations, processor time by thread, and
-bytes on the network for each byte stored; MinIO beside Godwit where it is."""
+"""Three servers on wires with a delay, with TLS to clients and between them: operations,
+processor time and disk writes by thread, and bytes on the network for each byte stored;
+MinIO beside Godwit where it is."""
 from __future__ import annotations
 
 import os
@@ -9,18 +10,18 @@ import subprocess
 import tempfile
 import time
 import urllib.parse
-import urllib.request
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import netlab
+from authorities import Holder
 from cluster import ACCESS, SECRET, Cluster
 from of_peers import text_of
-from peers import START_S, MinIO, bench
+from peers import START_S, Certificate, MinIO, bench, ratio
 from s3http import S3
 from server import GODWIT, environment
-from threads import Kinds, Watch, total
+from threads import Watch, total, written
 
 ROUND_TRIPS_MS = (0.2, 5.0)
 SERVERS = 3
@@ -32,12 +33,13 @@ CASES = {f"{what} {size}": (what.lower(), "--size", size.replace(" ", ""),
              ("4 KiB", "11", "0", "1000"), ("64 KiB", "11", "0", "1000"),
              ("1 MiB", "5", "32", "32"), ("64 MiB", "1", "2", "2"))
          for what in ("PUT", "GET")}
+# So many that small objects share chunks.
+CASES["PUT 4 KiB, busy"] = ("put", "--size", "4KiB", "--concurrency", "32")
 CASES["LIST 1,000 keys"] = ("list", "--concurrency", "3", "--bucket",
                             "bench-list")
 WIRE = os.path.join(os.path.dirname(GODWIT), "bench", "bench_wire")
-OF_SERVER = {"sent": "godwit_peers_sent_bytes_total",
-             "written": "godwit_written_bytes_total"}
-SHOWN = 0.01  # of the time: threads with less are left out
+PUTS = [case for case in CASES if case.startswith("PUT")]
+SHOWN = 0.01  # of the time or the bytes: threads with less are left out
 # Servers are quiet when they have used less than this part of a core for so
 # long. A case waits for that at most SETTLE_S.
 QUIET_SHARE, QUIET_S, SETTLE_S = 0.15, 0.3, 20.0
@@ -53,35 +55,57 @@ class Servers:
     keys = (ACCESS, SECRET)
     endpoints: list[str]
     pids: list[int]
+    ca: str
 
-    def counted(self) -> dict[str, float]:
-        """Bytes so far, of all; nothing where they are not told."""
-        return {}
+    def __init__(self) -> None:
+        self.folder = tempfile.mkdtemp(prefix="godwit-peers.")
+        self.authority = Holder("bench")
+
+    def certify(self, host: netlab.Host) -> Certificate:
+        tls = Certificate(os.path.join(self.folder, f"tls-{host.number}"), host.address,
+                          self.authority)
+        self.ca = tls.ca
+        return tls
+
+    def bench(self, endpoint: str, *flags: str) -> dict[str, float]:
+        return bench(endpoint, self.keys, *flags, "--ca", self.ca)
+
+    def sent(self) -> float | None:
+        """Bytes between the servers so far, if they tell that."""
+        return None
 
     def stop(self) -> None:
-        raise NotImplementedError
+        shutil.rmtree(self.folder)
 
 
 class GodwitServers(Servers):
     name = "Godwit"
 
     def __init__(self, lab: netlab.Lab) -> None:
-        self.cluster = Cluster(SERVERS, lab=lab, flags=[
-            "--segment-bytes", "0"])
+        super().__init__()
+        self.cluster = Cluster(SERVERS, lab=lab, flags=["--segment-bytes", "0"], start=False)
+        for member in self.cluster.members:
+            tls = self.certify(member.host)
+            member.more, member.ca = ["--tls-cert", tls.cert, "--tls-key", tls.key], tls.ca
+        try:
+            self.cluster.start()
+        except BaseException:
+            self.stop()
+            raise
         self.endpoints = [m.endpoint for m in self.cluster.members]
         self.pids = [m.process.pid for m in self.cluster.members]
 
-    def counted(self) -> dict[str, float]:
-        out = dict.fromkeys(OF_SERVER, 0.0)
-        for endpoint in self.endpoints:
-            with urllib.request.urlopen(f"{endpoint}/-/metrics") as reply:
+    def sent(self) -> float:
+        out = 0.0
+        for member in self.cluster.members:
+            with member.open("/-/metrics", START_S) as reply:
                 lines = dict(line.rsplit(" ", 1) for line in
                              reply.read().decode().splitlines())
-            for name, metric in OF_SERVER.items():
-                out[name] += float(lines[metric])
+            out += float(lines["godwit_peers_sent_bytes_total"])
         return out
 
     def stop(self) -> None:
+        super().stop()
         self.cluster.close()
 
 
@@ -93,23 +117,23 @@ class MinIOServers(Servers):
     def __init__(self, lab: netlab.Lab) -> None:
         program = shutil.which("minio")
         assert program
-        self.folder = tempfile.mkdtemp(prefix="godwit-minio.", dir="/tmp")
+        super().__init__()
         hosts = [lab.host() for _ in range(SERVERS)]
-        drives = [f"http://{host.address}:9000{self.folder}/{host.number}-{i}"
+        drives = [f"https://{host.address}:9000{self.folder}/{host.number}-{i}"
                   for host in hosts for i in (1, 2)]
         self.processes = [host.spawn(
-            [program, "server", "--quiet", "--address",
-             f"{host.address}:9000", *drives],
+            [program, "server", "--quiet", "--certs-dir", self.certify(host).folder,
+             "--address", f"{host.address}:9000", *drives],
             os.path.join(self.folder, f"log-{host.number}"),
             environment(HOME=self.folder, **MinIO.settings_of(ACCESS, SECRET)))
             for host in hosts]
-        self.endpoints = [f"http://{host.address}:9000" for host in hosts]
+        self.endpoints = [f"https://{host.address}:9000" for host in hosts]
         self.pids = [process.pid for process in self.processes]
         end = time.monotonic() + START_S
         for endpoint in self.endpoints:
             while True:
                 try:
-                    bench(endpoint, self.keys, "put", "--duration", "10ms")
+                    self.bench(endpoint, "put", "--duration", "10ms")
                     break
                 except RuntimeError:
                     if time.monotonic() > end:
@@ -120,15 +144,14 @@ class MinIOServers(Servers):
     def stop(self) -> None:
         for process in self.processes:
             process.term()
-        shutil.rmtree(self.folder)
+        super().stop()
 
 
 def prepare(servers: Servers) -> None:
     """One writes what all read."""
     for what, *flags in CASES.values():
         if what != "put":
-            bench(servers.endpoints[0], servers.keys, what, *flags,
-                  "--duration", "10ms")
+            servers.bench(servers.endpoints[0], what, *flags, "--duration", "10ms")
 
 
 def settle(running: list[Servers]) -> None:
@@ -148,21 +171,24 @@ def run(servers: Servers, case: str, seconds: float) -> Figures | None:
     what, *flags = CASES[case]
     if what != "put":
         flags.append("--reuse")
-    watch, before = Watch(servers.pids), servers.counted()
+    before, watch, disks = servers.sent(), Watch(servers.pids), Watch(servers.pids, written)
     try:
         with ThreadPoolExecutor(SERVERS) as pool:
-            done = list(pool.map(lambda endpoint: bench(
-                endpoint, servers.keys, what, *flags, "--duration",
+            done = list(pool.map(lambda endpoint: servers.bench(
+                endpoint, what, *flags, "--duration",
                 f"{seconds * 1000:.0f}ms"), servers.endpoints))
     except (RuntimeError, subprocess.TimeoutExpired) as error:
         print(f"  {servers.name} {case}: {error}", flush=True)
         return None
-    after, kinds = servers.counted(), watch.used()
+    kinds, writes, after = watch.used(), disks.used(), servers.sent()
     ops, moved = (sum(d[name] for d in done) for name in ("ops", "bytes"))
     return {"ops_per_s": sum(d["ops_per_s"] for d in done),
             "p99_ms": max(d["p99_ms"] for d in done),
-            "cpu_us": total(kinds) * 1e6 / ops, "kinds": kinds, "ops": ops,
-            **{name: (after[name] - before[name]) / moved for name in after}}
+            "cpu_us": total(kinds) * 1e6 / ops,
+            "cpu_by_thread": {name: sum(each) * 1e6 / ops for name, each in kinds.items()},
+            "written": total(writes) / moved,
+            "written_by_thread": {name: sum(each) / moved for name, each in writes.items()},
+            "sent": None if after is None or before is None else (after - before) / moved}
 
 
 def read_after_write(servers: Servers) -> list[float]:
@@ -171,7 +197,7 @@ def read_after_write(servers: Servers) -> list[float]:
     medians = []
     for endpoint in servers.endpoints:
         url = urllib.parse.urlsplit(endpoint)
-        s3, times = S3(url.hostname, url.port, *servers.keys), []
+        s3, times = S3(url.hostname, url.port, *servers.keys, ca=servers.ca), []
         for pair in range(PAIRS):
             body = str(pair).encode()
             s3.put("godwit-bench", "read-after-write", body)
@@ -193,24 +219,21 @@ def middle(rounds: list[Figures | None],
     return statistics.median(known) if known else None
 
 
-def by_thread(got: Got, trip: float) -> list[str]:
-    """Microseconds of each kind of thread for each operation."""
+def by_thread(got: Got, trip: float, key: str, cases: list[str]) -> list[str]:
+    """A table of Godwit's figure @key for each kind of thread."""
     def spent(name: str, case: str) -> float:
-        def of(r: Figures) -> float:
-            kinds: Kinds = r["kinds"]
-            return sum(kinds.get(name, [])) * 1e6 / float(r["ops"])
-        return middle(got[trip, case, "Godwit"], of) or 0.0
+        return middle(got[trip, case, "Godwit"], lambda r: r[key].get(name, 0.0)) or 0.0
 
-    names = {n for case in CASES for r in got[trip, case, "Godwit"] if r
-             for n in r["kinds"]}
-    cost = {(n, case): spent(n, case) for n in names for case in CASES}
-    sums = {case: sum(cost[n, case] for n in names) or 1.0 for case in CASES}
-    share = {n: max(cost[n, case] / sums[case] for case in CASES)
+    names = {n for case in cases for r in got[trip, case, "Godwit"] if r
+             for n in r[key]}
+    cost = {(n, case): spent(n, case) for n in names for case in cases}
+    sums = {case: sum(cost[n, case] for n in names) or 1.0 for case in cases}
+    share = {n: max(cost[n, case] / sums[case] for case in cases)
              for n in names}
-    return ["| thread | " + " | ".join(CASES) + " |",
-            "|---" * (len(CASES) + 1) + "|",
+    return ["| thread | " + " | ".join(cases) + " |",
+            "|---" * (len(cases) + 1) + "|",
             *["| " + " | ".join([n, *(text_of(cost[n, case])
-                                      for case in CASES)]) + " |"
+                                      for case in cases)]) + " |"
               for n in sorted(names, key=lambda n: -share[n])
               if share[n] >= SHOWN], ""]
 
@@ -220,10 +243,10 @@ def page(got: Got, pairs: Pairs, names: list[str]) -> list[str]:
     for trip in ROUND_TRIPS_MS:
         columns = [(f"{name}, {title}", name, key) for key, title in (
             ("ops_per_s", "operations a second"), ("p99_ms", "p99 in ms"),
-            ("cpu_us", "µs of processor for each"))
+            ("cpu_us", "µs of processor for each"),
+            ("written", "bytes written to disks for each byte"))
             for name in names] + [
-            ("Godwit, bytes between servers for each byte", "Godwit", "sent"),
-            ("written to disks for each byte", "Godwit", "written")]
+            ("Godwit, bytes between servers for each byte", "Godwit", "sent")]
         out += [f"## A round trip of {trip:g} ms between servers", "",
                 "| | " + " | ".join(title for title, _, _ in columns) + " |",
                 "|---" * (len(columns) + 1) + "|"]
@@ -236,8 +259,25 @@ def page(got: Got, pairs: Pairs, names: list[str]) -> list[str]:
                 *[f"- {name}: " + ", ".join(map(text_of, pairs[trip, name]))
                   for name in names]]
         out += ["", "Godwit's processor time for each operation by thread, in "
-                "µs, all servers together:", "", *by_thread(got, trip)]
+                "µs, all servers together:", "",
+                *by_thread(got, trip, "cpu_by_thread", list(CASES)),
+                "The bytes that Godwit writes to disks for each byte, by thread:", "",
+                *by_thread(got, trip, "written_by_thread", PUTS)]
     return out
+
+
+def goals(result: Any, got: Got) -> None:
+    for trip in ROUND_TRIPS_MS:
+        both = [(ours["ops_per_s"], theirs["ops_per_s"]) for ours, theirs in zip(
+            got[trip, "GET 64 MiB", "Godwit"], got.get((trip, "GET 64 MiB", "MinIO"), []))
+            if ours and theirs]
+        if both:
+            result.figure(f"GET 64 MiB at {trip:g} ms, operations a second over MinIO's",
+                          ratio(*map(list, zip(*both))), 1.3)
+        for case in ("PUT 4 KiB", "PUT 4 KiB, busy"):
+            if small := middle(got[trip, case, "Godwit"], lambda r: r["written"]):
+                result.figure(f"{case}, at {trip:g} ms, bytes written for each byte", small,
+                              9.5, at_least=False)
 
 
 def measure(result: Any, rounds: int, seconds: float) -> None:
@@ -276,14 +316,17 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
         finally:
             for servers in running:
                 servers.stop()
+    goals(result, got)
     result.text += [
         "Each server is loaded by a process of its own; all of them, the load "
         "and the wires share this machine's cores. Bytes between servers are "
         "counted before TLS. Each case begins when all servers are quiet, so "
         "reclaiming the space of replaced objects is mostly not counted.", "",
-        "Godwit always encrypts between servers, by TLS 1.3. MinIO runs "
-        "without TLS here, since it has one port for clients and servers, and "
-        "the clients of both use plain HTTP. So Godwit's figures include "
-        "encrypting and decrypting each byte between servers, and MinIO's do "
-        "not.", "", *page(got, pairs, [s.name for s in running])]
+        "Each server has 11 connections for objects of up to 64 KiB, and 32 when it is busy. "
+        "The objects of 4 KiB that are read were written by a busy server, so most are in "
+        "shared chunks.", "",
+        "Both stores use TLS 1.3, to their clients and between their servers.", "",
+        "Of Godwit's threads, raft-log writes the catalogue's log, meta-apply its WAL, "
+        "meta-keeper its database, mirror-fast its mirror on the drives, drive-writer the "
+        "shards, and drive-supply the zeros of new segments.", "", *page(got, pairs, [s.name for s in running])]
     result.write()

@@ -30,11 +30,12 @@ class Certificate:
     """A certificate for @host (None: 127.0.0.1) with a P-256 key, and its CA. The
     @folder has the layout of MinIO's --certs-dir."""
 
-    def __init__(self, folder: str, host: str | None = None) -> None:
+    def __init__(self, folder: str, host: str | None = None,
+                 authority: Holder | None = None) -> None:
         self.folder = folder
         self.ca, self.cert, self.key = (os.path.join(folder, name) for name in (
             "CAs/ca.crt", "public.crt", "private.key"))
-        authority = Holder("bench")
+        authority = authority or Holder("bench")
         server = Holder("server", authority, host)
         os.makedirs(os.path.dirname(self.ca))
         for path, text in ((self.ca, authority.pem), (self.cert, server.pem),

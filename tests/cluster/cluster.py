@@ -14,6 +14,7 @@ import http.client
 import json
 import os
 import shutil
+import ssl
 import subprocess
 import tempfile
 import time
@@ -57,6 +58,7 @@ class Member:
         self.clock = clock
         self.listen = None  # --cluster, if it is not peer_address
         self.more = []  # flags of its own
+        self.ca = None  # if those make it serve HTTPS: the file to trust
         self.keys = {"GODWIT_ACCESS_KEY_ID": ACCESS,
                      "GODWIT_SECRET_ACCESS_KEY": SECRET}
         self.program = server_module.GODWIT
@@ -80,7 +82,7 @@ class Member:
 
     @property
     def endpoint(self):
-        return f"http://{self.host.address}:{self.port}"
+        return f"http{'s' if self.ca else ''}://{self.host.address}:{self.port}"
 
     # Life.
     def command(self, join=None, token=None):
@@ -119,11 +121,18 @@ class Member:
             time.sleep(0.02)
         return self
 
+    def open(self, path, timeout):
+        """An unsigned GET."""
+        opener = _no_proxy if not self.ca else urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(
+                context=ssl.create_default_context(cafile=self.ca)))
+        return opener.open(self.endpoint + path, timeout=timeout)
+
     def health(self, what):
         """The status of /-/health/ready or live; 0 when nothing answers."""
         for path in (f"/-/health/{what}", f"/-/{what}"):
             try:
-                with _no_proxy.open(self.endpoint + path, timeout=2) as reply:
+                with self.open(path, timeout=2) as reply:
                     return reply.status
             except urllib.error.HTTPError as error:
                 if error.code != 404:
@@ -168,12 +177,16 @@ class Member:
 
     # What it says.
     def raw(self):
-        return S3(self.host.address, self.port, ACCESS, SECRET)
+        return S3(self.host.address, self.port, ACCESS, SECRET, ca=self.ca)
+
+    def trust(self):
+        """For the environment of a command."""
+        return {"GODWIT_CA_BUNDLE": self.ca} if self.ca else {}
 
     def cli(self, *arguments, timeout=60):
         return server_module.run_godwit(*arguments, timeout=timeout, env={
             "GODWIT_ENDPOINT": self.endpoint, "AWS_ACCESS_KEY_ID": ACCESS,
-            "AWS_SECRET_ACCESS_KEY": SECRET})
+            "AWS_SECRET_ACCESS_KEY": SECRET, **self.trust()})
 
     def status(self):
         """What `godwit status --json` prints. Tests poll this, and a request costs a tenth
@@ -189,7 +202,7 @@ class Member:
     def token(self, *more):
         """A join token made on this server."""
         result = server_module.run_godwit("token", "create", "--data",
-                                          self.data, *more)
+                                          self.data, *more, env=self.trust())
         assert result.returncode == 0, result.stdout + result.stderr
         return result.stdout.split()[-1]
 

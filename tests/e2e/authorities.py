@@ -17,6 +17,13 @@ def day(offset):
     return datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=offset)
 
 
+def name_of(host):
+    try:
+        return x509.IPAddress(ipaddress.ip_address(host))
+    except ValueError:
+        return x509.DNSName(host)
+
+
 class Holder:
     """A key and its certificate."""
 
@@ -37,8 +44,7 @@ class Holder:
             .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(
                 issuer.key.public_key()), False)
             .add_extension(x509.SubjectAlternativeName(
-                [x509.DNSName(host) if host
-                 else x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]), False)
+                [name_of(host or "127.0.0.1")]), False)
             .sign(issuer.key, hashes.SHA256()).public_bytes(PEM))
 
     def key_bytes(self, encoding=PEM):
