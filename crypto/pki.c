@@ -604,6 +604,18 @@ static bool digest_key(EVP_PKEY *key, uint8_t out[PKI_FINGERPRINT])
     return ok;
 }
 
+/* Like digest_key, but spares OpenSSL's slow search for an encoder. */
+static bool digest_key_of(const X509 *x, uint8_t out[PKI_FINGERPRINT])
+{
+    unsigned char *der = NULL;
+    int len = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(x), &der);
+    bool ok = len > 0 &&
+              EVP_Digest(der, (size_t)len, out, NULL, EVP_sha256(), NULL) == 1;
+
+    OPENSSL_free(der);
+    return ok;
+}
+
 static int read_all(X509 *x, struct pki_cert *out, struct err *err)
 {
     unsigned n = sizeof out->fingerprint;
@@ -620,7 +632,7 @@ static int read_all(X509 *x, struct pki_cert *out, struct err *err)
     } else if (!read_time(X509_get0_notBefore(x), &out->not_before_s) ||
                !read_time(X509_get0_notAfter(x), &out->not_after_s) ||
                X509_digest(x, EVP_sha256(), out->fingerprint, &n) != 1 ||
-               !digest_key(X509_get0_pubkey(x), out->key)) {
+               !digest_key_of(x, out->key)) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "certificate: its validity period cannot be read");
     }
@@ -703,12 +715,37 @@ bool pki_renewal_due(uint64_t not_before_s, uint64_t not_after_s,
            not_after_s - set_clock(now_s) < PKI_CERT_DAYS * DAY_S / 3;
 }
 
+/* Like read_cert, but remembers the last one, as read_ca_key does. */
+static X509 *read_ca_cert(const struct buf *pem, struct err *err)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    static uint8_t last_sum[PKI_FINGERPRINT];
+    static X509 *last;
+    uint8_t sum[DIGEST_MAX];
+    X509 *x;
+
+    digest_of(DIGEST_SHA256, pem->data, pem->len, sum);
+    pthread_mutex_lock(&mutex);
+    if (last == NULL || memcmp(sum, last_sum, sizeof last_sum) != 0) {
+        X509_free(last);
+        last = read_cert(pem->data, pem->len, err);
+        memcpy(last_sum, sum, sizeof last_sum);
+        if (last != NULL) { /* parses the extensions before it is shared */
+            (void)X509_check_purpose(last, -1, 0);
+        }
+    }
+    x = last;
+    CHECK(x == NULL || X509_up_ref(x) == 1);
+    pthread_mutex_unlock(&mutex);
+    return x;
+}
+
 int pki_device_verify(const struct buf *ca_cert, const void *der, size_t len,
                       uint64_t now_s, struct pki_cert *out, struct err *err)
 {
     const unsigned char *at = der;
     X509 *x = len <= PKI_PEM_MAX ? d2i_X509(NULL, &at, (long)len) : NULL;
-    X509 *ca = read_cert(ca_cert->data, ca_cert->len, err);
+    X509 *ca = read_ca_cert(ca_cert, err);
     struct pki_cert info, by;
     int rc = ERR_DENIED;
 
