@@ -593,6 +593,14 @@ def bench_peers_cluster():
         ROUNDS, SHORT)
 
 
+def bench_fleet():
+    """Thousands of devices against three servers."""
+    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
+    import of_fleet
+    of_fleet.measure(Result("fleet", "A fleet of devices on three servers"),
+                     ROUNDS, SECONDS)
+
+
 def bench_ceilings():
     """What limits large objects on this machine."""
     import of_ceilings
@@ -657,7 +665,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "audit": bench_audit, "peers": bench_peers,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "erasure": bench_erasure,
-           "links": bench_links,
+           "links": bench_links, "fleet": bench_fleet,
            "moves": bench_moves, "ceilings": bench_ceilings,
            "readings": bench_readings, "growth": bench_growth,
            "sync": bench_sync, "checksums": bench_checksums}

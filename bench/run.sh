@@ -4,10 +4,10 @@
 #
 # NAME: codec small large memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves peers peers-cluster
-# ceilings growth readings sync checksums;
+# ceilings growth readings sync checksums fleet;
 # none: all of them.
 # Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
-# bench_files, bench_load, bench_send, bench_wire) are built by `make bench`.
+# bench_files, bench_load and others) are built by `make bench`.
 # peers starts minio, weed and garage if they are on PATH, and writes the README's
 # figures, too; peers-cluster needs root, for network namespaces. Each leaves up
 # to 10 GB below /tmp until it ends.
@@ -19,6 +19,8 @@
 # peers measures with TLS and without, and leaves the README alone if its rounds are
 # shorter than 3 s. BENCH_PLAIN (all; for example MinIO,nginx) names the peers that also
 # run without TLS, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets.
+# fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
+# the sizes of its fleets.
 set -eu
 cd "$(dirname "$0")/.."
 : "${GODWIT:=$(pwd)/build/godwit}"

@@ -49,18 +49,24 @@ def post(connection: http.client.HTTPSConnection, path: str, body: str) -> bytes
     return answer
 
 
-def join(store: Server, code: str, number: int) -> None:
+def enrol(store: Server, code: str) -> tuple[str, bytes]:
+    """Enrols a device. Returns its prefix, and its certificate and key as PEM."""
     key = ec.generate_private_key(ec.SECP256R1())
     request = x509.CertificateSigningRequestBuilder(x509.Name([])).sign(
         key, hashes.SHA256()).public_bytes(PEM).decode()
     own.connection = getattr(own, "connection", None) or connect(store, None)
     answer = json.loads(post(own.connection, "enroll", json.dumps(
         {"code": code.split(".")[2], "request": request})))
+    return answer["settings"]["prefix"], answer["certificate"].encode() + (
+        key.private_bytes(PEM, serialization.PrivateFormat.TraditionalOpenSSL,
+                          serialization.NoEncryption()))
+
+
+def join(store: Server, code: str, number: int) -> None:
+    _, identity = enrol(store, code)
     if number % REPORT_EVERY == 0:
         with tempfile.NamedTemporaryFile() as file:
-            file.write(answer["certificate"].encode() + key.private_bytes(
-                PEM, serialization.PrivateFormat.PKCS8,
-                serialization.NoEncryption()))
+            file.write(identity)
             file.flush()
             connection = connect(store, file.name)
         post(connection, "report", REPORT)

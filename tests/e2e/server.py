@@ -44,6 +44,8 @@ def environment(**more):
 
 
 class Server:
+    own_session = True
+
     def __init__(self, data=None, flags=(), env=None, port=None, tls_ca=None,
                  start=True):
         self.own_data = data is None
@@ -79,7 +81,7 @@ class Server:
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, env=environment(**self.env),
-                start_new_session=True)
+                start_new_session=self.own_session)
         if wait:
             self.wait_ready(timeout)
         return self

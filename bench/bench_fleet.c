@@ -1,0 +1,502 @@
+/* bench_fleet.c: simulated devices, each with its own key and connection.
+ *
+ * usage: bench_fleet IDENTITIES RECIPIENT LEDGER PORT...
+ *
+ * IDENTITIES has, for each device, a line with its prefix, then its certificate
+ * and its key as PEM. The servers listen on the loopback. Each line of input is
+ * an order for all devices at once, and is answered with a line of JSON:
+ *
+ *     spool N   seal N readings, and add each one's key and ETag to LEDGER
+ *     deliver   send them as a batch; report after a backlog, or if there is
+ * none leave     close the connections
+ *
+ * A device does what the agent does on the wire: the same TLS version, cipher
+ * suites and deadlines, the next server after a failure, and growing pauses
+ * when all have failed. To save time it does not check the server's chain.
+ *
+ * Threads: one.
+ */
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "crypto/digest.h"
+#include "crypto/seal.h"
+#include "edge-agent/link/uplink.h"
+#include "edge-agent/sync/report_plan.h"
+#include "edge-agent/sync/sync_plan.h"
+#include "fleet/batch.h"
+#include "fleet/hello.h"
+
+#define READING_BYTES 200
+#define SWEEP_MS 100  /* how exact deadlines are */
+#define EVENTS_MAX 64 /* of one wait */
+
+enum phase { IDLE, PAUSED, HANDSHAKE, WRITING, READING };
+
+struct device {
+    char prefix[128];
+    X509 *cert;
+    EVP_PKEY *key;
+    SSL *ssl; /* NULL: not connected */
+    enum phase phase;
+    uint64_t due_ms; /* the end of a pause, or a deadline */
+    unsigned server, servers_down, failures;
+    uint64_t sequence; /* the last one used */
+    struct buf batch;  /* empty: all is delivered */
+    bool report_due;
+    struct buf out, in;
+};
+
+static struct {
+    SSL_CTX *tls;
+    int epoll;
+    char **ports;
+    unsigned port_count;
+    struct seal_recipient recipient;
+    FILE *ledger;
+    struct device *devices;
+    size_t count, busy;
+    struct {
+        unsigned long handshakes, stored, repeated, refusals, failures;
+        uint64_t delivered_us; /* when the last batch was answered */
+    } seen;
+} fleet;
+
+/* ---- readings ---- */
+
+static void add_reading(struct device *d, struct seal_segment *segment,
+                        struct batch_writer *w)
+{
+    uint8_t sealed[SEAL_OPENING_MAX + 2 * READING_BYTES], md5[DIGEST_MAX];
+    char text[READING_BYTES + 1], name[200], etag[2 * DIGEST_MAX + 1];
+    struct batch_object o = {.sequence = ++d->sequence,
+                             .time_ms = clock_real_ms(),
+                             .flags = BATCH_SEALED,
+                             .key = name,
+                             .content_type = "application/json",
+                             .data = sealed};
+    size_t header_len;
+    const uint8_t *header = seal_segment_header(segment, &header_len);
+    struct seal_key key;
+
+    snprintf(name, sizeof name, "%sreadings/%08llu.json", d->prefix,
+             (unsigned long long)o.sequence);
+    snprintf(text, sizeof text, "%-*s", READING_BYTES, "{\"t\":21.5}");
+    CHECK(seal_segment_next(segment, &key, NULL) == 0);
+    o.len = seal_head_write(0, key.link, header, header_len, sealed);
+    seal_body(&key, 0, text, READING_BYTES, sealed + o.len);
+    o.len += (size_t)seal_body_size(READING_BYTES);
+    CHECK(batch_add(w, &o, NULL) == 0);
+    text_hex(md5, digest_of(DIGEST_MD5, sealed, o.len, md5), etag);
+    fprintf(fleet.ledger, "%s %s\n", name, etag);
+}
+
+static void spool(struct device *d, unsigned readings)
+{
+    struct batch_writer *w = batch_writer_new();
+    struct seal_segment *segment;
+    uint64_t floor = d->sequence + 1;
+
+    CHECK(d->batch.len == 0);
+    CHECK(seal_segment_new(&fleet.recipient, 1, PRIM_CHACHA20_POLY1305,
+                           &segment, NULL) == 0);
+    for (unsigned i = 0; i < readings; i++) {
+        add_reading(d, segment, w);
+    }
+    batch_finish(w, floor, clock_real_ms(), &d->batch);
+    d->report_due = 2 * readings > REPORT_TRICKLE_EVENTS; /* in, and out */
+    seal_segment_free(segment);
+    batch_writer_free(w);
+}
+
+/* ---- a device's connection ---- */
+
+static void enter(struct device *d, enum phase phase, uint64_t for_ms)
+{
+    d->phase = phase;
+    d->due_ms = clock_mono_ms() + for_ms;
+}
+
+static void hang_up(struct device *d)
+{
+    if (d->ssl != NULL) {
+        close(SSL_get_fd(d->ssl));
+        SSL_free(d->ssl);
+        d->ssl = NULL;
+    }
+}
+
+static void dial(struct device *d)
+{
+    struct sockaddr_in to = {
+        .sin_family = AF_INET,
+        .sin_port = htons((uint16_t)atoi(fleet.ports[d->server])),
+        .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct epoll_event e = {.events = EPOLLIN | EPOLLOUT | EPOLLET,
+                            .data.ptr = d};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), on = 1;
+
+    CHECK(fd >= 0);
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    (void)connect(fd, (struct sockaddr *)&to, sizeof to); /* TLS will tell */
+    CHECK(epoll_ctl(fleet.epoll, EPOLL_CTL_ADD, fd, &e) == 0);
+    d->ssl = SSL_new(fleet.tls);
+    CHECK(d->ssl != NULL && SSL_set_fd(d->ssl, fd) == 1 &&
+          SSL_use_cert_and_key(d->ssl, d->cert, d->key, NULL, 1) == 1);
+    enter(d, HANDSHAKE, UPLINK_CONNECT_MS);
+}
+
+static void pause_after_failure(struct device *d)
+{
+    enter(
+        d, PAUSED,
+        rng_pause_ms(d->failures++, SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS));
+}
+
+/* As edge-agent/sync/sync_gateway.c. */
+static void try_next_server(struct device *d)
+{
+    hang_up(d);
+    d->server = (d->server + 1) % fleet.port_count;
+    d->servers_down = (d->servers_down + 1) % fleet.port_count;
+    if (d->servers_down > 0) {
+        enter(d, PAUSED, 0);
+    } else {
+        pause_after_failure(d);
+    }
+}
+
+/* ---- requests ---- */
+
+static void put_request(struct buf *out, const char *what,
+                        const struct buf *body)
+{
+    buf_printf(out,
+               "POST /-/edge/v1/%s HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+               "User-Agent: godwit-edge/" GODWIT_VERSION
+               "\r\nContent-Length: %zu\r\n\r\n",
+               what, body->len);
+    buf_append(out, body->data, body->len);
+}
+
+static void put_report(struct device *d)
+{
+    struct buf body = {0};
+
+    buf_printf(&body,
+               "{\"version\":\"" GODWIT_VERSION
+               "\",\"backlog_objects\":0,\"backlog_bytes\":0,\"oldest_ms\":0,"
+               "\"delivered\":%llu,\"repeated\":0,\"refused\":0,\"shed\":0,"
+               "\"damaged\":0,\"flash_bytes\":1048576,\"rejected\":0,"
+               "\"unredacted\":0,\"skew_ms\":12,\"time_ms\":%llu,"
+               "\"set_aside_objects\":0,\"data_month\":1048576}",
+               (unsigned long long)d->sequence,
+               (unsigned long long)clock_real_ms());
+    put_request(&d->out, "report", &body);
+    buf_free(&body);
+}
+
+/* Begins whatever the device has to do next. */
+static void begin(struct device *d)
+{
+    buf_free(&d->out);
+    buf_free(&d->in);
+    if (d->batch.len == 0 && !d->report_due) {
+        d->phase = IDLE;
+        fleet.busy--;
+        return;
+    }
+    if (d->batch.len > 0) {
+        put_request(&d->out, "batch", &d->batch);
+    } else {
+        put_report(d);
+    }
+    if (d->ssl == NULL) {
+        dial(d);
+    } else {
+        enter(d, WRITING, UPLINK_STALL_MS);
+    }
+}
+
+/* Returns false if some readings must be sent again. */
+static bool settle(struct device *d, const void *body, size_t len)
+{
+    struct batch_answer answer;
+    bool all = true;
+
+    CHECK(batch_answer_open(&answer, body, len, NULL) == 0);
+    for (size_t i = 0; i < answer.count; i++) {
+        enum batch_status status;
+        uint64_t sequence;
+        batch_answer_row(&answer, i, &sequence, &status);
+        CHECK(status != BATCH_DENIED && status != BATCH_BAD);
+        fleet.seen.stored += status == BATCH_STORED;
+        fleet.seen.repeated += status == BATCH_REPEATED;
+        all = all && status != BATCH_RETRY;
+    }
+    if (all) {
+        buf_free(&d->batch);
+        fleet.seen.delivered_us = clock_mono_us();
+    }
+    return all;
+}
+
+/* Acts on the answer, if all of it has come. */
+static void take_answer(struct device *d)
+{
+    char *head = (char *)d->in.data, *end = strstr(head, "\r\n\r\n");
+    const char *length = strcasestr(head, "\r\nContent-Length:");
+    size_t len =
+        length != NULL ? strtoul(strchr(length, ':') + 1, NULL, 10) : 0;
+    int status;
+
+    if (end == NULL || (size_t)(end + 4 - head) + len > d->in.len) {
+        return;
+    }
+    *end = '\0';
+    status = atoi(head + strlen("HTTP/1.1"));
+    if (strcasestr(head, "\r\nConnection: close") != NULL) {
+        hang_up(d);
+    }
+    if (status >= 500) {
+        fleet.seen.refusals++;
+        try_next_server(d);
+        return;
+    }
+    CHECK(status == (d->batch.len > 0 ? 200 : 204));
+    d->servers_down = 0;
+    if (status == 200 && !settle(d, end + 4, len)) {
+        fleet.seen.refusals++;
+        pause_after_failure(d);
+        return;
+    }
+    d->failures = 0;
+    d->report_due = d->report_due && status != 204;
+    begin(d);
+}
+
+/* Makes one call of TLS, and returns its result. */
+static int step(struct device *d)
+{
+    char bytes[4096];
+    int rc;
+
+    if (d->phase == HANDSHAKE) {
+        if ((rc = SSL_connect(d->ssl)) > 0) {
+            fleet.seen.handshakes++;
+            enter(d, WRITING, UPLINK_STALL_MS);
+        }
+    } else if (d->phase == WRITING) {
+        if ((rc = SSL_write(d->ssl, d->out.data, (int)d->out.len)) > 0) {
+            enter(d, READING, UPLINK_ANSWER_MS);
+        }
+    } else if ((rc = SSL_read(d->ssl, bytes, sizeof bytes)) > 0) {
+        CHECK(d->phase == READING);
+        buf_append(&d->in, bytes, (size_t)rc);
+        buf_char(&d->in, '\0');
+        d->in.len--;
+        take_answer(d);
+    }
+    return rc;
+}
+
+static void fail(struct device *d)
+{
+    if (d->phase == IDLE || d->phase == PAUSED) {
+        hang_up(d);
+    } else {
+        fleet.seen.failures++;
+        try_next_server(d);
+    }
+}
+
+/* Goes on until the connection would block. */
+static void advance(struct device *d)
+{
+    while (d->ssl != NULL) {
+        int rc = step(d);
+        if (rc <= 0) {
+            rc = SSL_get_error(d->ssl, rc);
+            ERR_clear_error();
+            if (rc != SSL_ERROR_WANT_READ && rc != SSL_ERROR_WANT_WRITE) {
+                fail(d);
+            }
+            return;
+        }
+    }
+}
+
+/* ---- all devices ---- */
+
+static void take_events(int timeout_ms)
+{
+    struct epoll_event events[EVENTS_MAX];
+    int count;
+
+    do {
+        count = epoll_wait(fleet.epoll, events, EVENTS_MAX, timeout_ms);
+        for (int i = 0; i < count; i++) {
+            advance(events[i].data.ptr);
+        }
+        timeout_ms = 0;
+    } while (count == EVENTS_MAX);
+}
+
+/* Ends pauses, and exchanges that are over their deadlines. */
+static void sweep(void)
+{
+    uint64_t now = clock_mono_ms();
+
+    for (size_t i = 0; i < fleet.count; i++) {
+        struct device *d = &fleet.devices[i];
+        if (d->phase == PAUSED && d->due_ms <= now) {
+            begin(d);
+            advance(d);
+        } else if (d->phase != IDLE && d->due_ms <= now) {
+            fail(d);
+        }
+    }
+}
+
+static void deliver(void)
+{
+    uint64_t begun_us, sweep_ms = 0;
+
+    take_events(0); /* of connections that a server has closed */
+    memset(&fleet.seen, 0, sizeof fleet.seen);
+    begun_us = fleet.seen.delivered_us = clock_mono_us();
+    for (size_t i = 0; i < fleet.count; i++) {
+        struct device *d = &fleet.devices[i];
+        d->report_due = d->report_due || d->batch.len == 0;
+        enter(d, PAUSED, 0);
+    }
+    for (fleet.busy = fleet.count; fleet.busy > 0; take_events(SWEEP_MS)) {
+        if (clock_mono_ms() >= sweep_ms) {
+            sweep();
+            sweep_ms = clock_mono_ms() + SWEEP_MS;
+        }
+    }
+    printf(
+        "{\"seconds\":%.3f,\"handshakes\":%lu,\"stored\":%lu,\"repeated\":%lu,"
+        "\"refusals\":%lu,\"failures\":%lu}\n",
+        (double)(fleet.seen.delivered_us - begun_us) / 1e6,
+        fleet.seen.handshakes, fleet.seen.stored, fleet.seen.repeated,
+        fleet.seen.refusals, fleet.seen.failures);
+}
+
+static void obey(const char *order)
+{
+    if (text_starts(order, "deliver")) {
+        deliver();
+        return;
+    }
+    CHECK(text_starts(order, "spool ") || text_starts(order, "leave"));
+    for (size_t i = 0; i < fleet.count; i++) {
+        if (text_starts(order, "leave")) {
+            hang_up(&fleet.devices[i]);
+        } else {
+            spool(&fleet.devices[i], (unsigned)atoi(order + strlen("spool ")));
+        }
+    }
+    CHECK(fflush(fleet.ledger) == 0);
+    printf("{}\n");
+}
+
+/* ---- the start ---- */
+
+/* Reading the PEM by hand spares OpenSSL's slow search for a decoder. */
+static EVP_PKEY *read_key(FILE *file)
+{
+    char *name, *header;
+    unsigned char *der;
+    const unsigned char *at;
+    long len;
+    EVP_PKEY *key;
+
+    CHECK(PEM_read(file, &name, &header, &der, &len) == 1);
+    at = der;
+    key = d2i_PrivateKey(EVP_PKEY_EC, NULL, &at, len);
+    OPENSSL_free(name);
+    OPENSSL_free(header);
+    OPENSSL_free(der);
+    return key;
+}
+
+static void read_devices(const char *path)
+{
+    FILE *file = fopen(path, "r");
+    struct device d = {.phase = IDLE};
+    struct buf all = {0};
+
+    CHECK(file != NULL);
+    while (fscanf(file, "%127s\n", d.prefix) == 1) {
+        d.cert = PEM_read_X509(file, NULL, NULL, NULL);
+        d.key = read_key(file);
+        CHECK(d.cert != NULL && d.key != NULL);
+        d.server = (unsigned)(fleet.count++ % fleet.port_count);
+        buf_append(&all, &d, sizeof d);
+    }
+    fclose(file);
+    fleet.devices = (void *)all.data;
+}
+
+static SSL_CTX *agent_tls(void)
+{
+    static const uint16_t suites[] = {HELLO_AGENT_SUITES};
+    SSL_CTX *tls = SSL_CTX_new(TLS_client_method());
+    SSL *any = SSL_new(tls);
+    struct buf names = {0};
+
+    CHECK(any != NULL);
+    for (size_t i = 0; i < sizeof suites / sizeof suites[0]; i++) {
+        uint16_t id = htons(suites[i]);
+        buf_printf(&names, "%s:",
+                   SSL_CIPHER_get_name(SSL_CIPHER_find(any, (uint8_t *)&id)));
+    }
+    CHECK(SSL_CTX_set_cipher_list(tls, (char *)names.data) == 1);
+    SSL_CTX_set_max_proto_version(tls, TLS1_2_VERSION);
+    SSL_CTX_set_options(tls, SSL_OP_NO_TICKET);
+    SSL_CTX_set_mode(tls, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_read_ahead(tls, 1);
+    SSL_free(any);
+    buf_free(&names);
+    return tls;
+}
+
+int main(int argc, char **argv)
+{
+    char order[64];
+
+    if (argc < 5 ||
+        seal_recipient_parse(argv[2], &fleet.recipient, NULL) != 0 ||
+        (fleet.ledger = fopen(argv[3], "w")) == NULL) {
+        fprintf(stderr,
+                "usage: bench_fleet IDENTITIES RECIPIENT LEDGER PORT...\n");
+        return 2;
+    }
+    signal(SIGPIPE, SIG_IGN);
+    fleet.ports = argv + 4;
+    fleet.port_count = (unsigned)argc - 4;
+    fleet.tls = agent_tls();
+    fleet.epoll = epoll_create1(0);
+    read_devices(argv[1]);
+    while (fgets(order, sizeof order, stdin) != NULL) {
+        obey(order);
+        fflush(stdout);
+    }
+    return 0;
+}
