@@ -145,8 +145,9 @@ const struct config_row server_table[] = {
         "Number of I/O loops; 0 means one per core."),
     ROW("workers", UINT, workers, "32", 2, 1024, "N",
         "Threads for requests that wait for drives."),
-    ROW("connections", UINT, connections, "10000", 1, 1000000, "N",
-        "Maximum number of open connections."),
+    ROW("connections", UINT, connections, "0", 0, 1000000, "N",
+        "Maximum number of open connections; 0 means 30000, if the limit on "
+        "open files allows that. Devices get at most three quarters."),
     ROW("connections-per-ip", UINT, connections_per_ip, "0", 0, 1000000, "N",
         "Maximum connections from one address; 0 means unlimited."),
     ROW("segment-bytes", SIZE, segment_bytes, "0", 0, 4 * GIB, "BYTES",

@@ -24,6 +24,7 @@ struct edge_peer;
 struct gate;
 struct gateway;
 struct request;
+struct workers;
 
 /* One TCP connection, from accept to close. */
 struct http_connection {
@@ -61,7 +62,8 @@ struct http_loop {
     struct lingers lingers; /* connections that end */
     struct list_node requests;
     struct list_node connections;
-    struct list_node small; /* uploads: s3_upload_end_small */
+    struct list_node arrivals; /* before their handshake: http_arrival.c */
+    struct list_node small;    /* uploads: s3_upload_end_small */
     unsigned batches_lent;
     struct buf spare_batch;
     struct loop_timer tick;
@@ -74,12 +76,15 @@ struct http_loop {
     struct loop_call stop_call;
     struct loop_timer quiesce;
     uint64_t stop_from_ms, stop_at_ms;
-    bool is_admin; /* --admin-listen: all below /-/ is served here */
+    bool is_admin;   /* --admin-listen: all below /-/ is served here */
+    bool is_devices; /* it serves agents, and does not listen */
 };
 
 struct http {
     struct gateway *gateway;
-    struct http_loop *loops[LOOPS_MAX + 1]; /* the last may be for /-/ alone */
+    /* With --tls auto, the ordinary loops are followed by as many for devices.
+     * The last may be for /-/ alone. */
+    struct http_loop *loops[2 * LOOPS_MAX + 1];
     unsigned count;
     char *address, *admin_address;
     unsigned started;
@@ -89,7 +94,9 @@ struct http {
     atomic_ullong told_ms; /* when refused connections were last logged */
     /* The first @takers loops take new connections in turn; 0 during a stop. */
     pthread_mutex_t turn_mutex;
-    unsigned takers, turn;
+    unsigned takers, turn, device_turn;
+    struct workers *device_workers; /* NULL without --tls auto */
+    atomic_ullong batch_bytes;      /* of the batches that were admitted */
 };
 
 #endif

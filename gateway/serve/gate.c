@@ -15,6 +15,8 @@
 #define ADDRESS_BYTES 16
 /* Of all descriptors, one in so many is not for connections. */
 #define FILES_PARTS 4
+/* Of all connections, one in so many is not for devices. */
+#define CLIENTS_PARTS 4
 
 struct visitor {
     uint8_t address[ADDRESS_BYTES];
@@ -25,7 +27,7 @@ struct visitor {
 struct gate {
     unsigned max, per_address;
     pthread_mutex_t mutex; /* guards all below */
-    unsigned count;
+    unsigned count, devices;
     struct visitor *visitors[SLOTS]; /* when addresses have a bound */
     struct metric *open, *refused;
 };
@@ -47,6 +49,7 @@ void gate_free(struct gate *g)
 {
     if (g != NULL) {
         CHECK(g->count == 0);
+        CHECK(g->devices == 0);
         pthread_mutex_destroy(&g->mutex);
         free(g);
     }
@@ -142,6 +145,26 @@ void gate_leave(struct gate *g, const struct sockaddr *peer)
     if (g->per_address > 0) {
         forget_visitor(g, peer);
     }
+    pthread_mutex_unlock(&g->mutex);
+}
+
+bool gate_enter_device(struct gate *g)
+{
+    bool enters;
+
+    pthread_mutex_lock(&g->mutex);
+    enters = g->devices < g->max - g->max / CLIENTS_PARTS;
+    g->devices += enters;
+    metric_add(g->refused, !enters);
+    pthread_mutex_unlock(&g->mutex);
+    return enters;
+}
+
+void gate_leave_device(struct gate *g)
+{
+    pthread_mutex_lock(&g->mutex);
+    CHECK(g->devices > 0);
+    g->devices--;
     pthread_mutex_unlock(&g->mutex);
 }
 

@@ -22,6 +22,10 @@ void gate_free(struct gate *g); /* NULL is nothing */
 const char *gate_enter(struct gate *g, const struct sockaddr *peer,
                        unsigned beyond);
 void gate_leave(struct gate *g, const struct sockaddr *peer);
+/* Counts a connection that has entered as a device's. Returns false if devices
+ * have three quarters of all places; otherwise gate_leave_device follows. */
+bool gate_enter_device(struct gate *g);
+void gate_leave_device(struct gate *g);
 unsigned gate_count(struct gate *g);
 /* Returns true if more than half of the connections are in use. */
 bool gate_is_crowded(struct gate *g);

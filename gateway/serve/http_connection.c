@@ -36,7 +36,7 @@
 
 /* ---- accepting ---- */
 
-static void log_refusal(struct http *h, const char *why)
+void http_log_refusal(struct http *h, const char *why)
 {
     unsigned long long now = clock_mono_ms();
     unsigned long long told = atomic_load(&h->told_ms);
@@ -65,58 +65,6 @@ static void put_refusal(struct buf *out, const char *status, const char *code,
     buf_free(&body);
 }
 
-static void add_connection(struct http_loop *l, const struct accepted *c)
-{
-    const struct sockaddr *peer = (const struct sockaddr *)&c->peer;
-
-    l->taken = false;
-    /* MHD 1.0 begins it at its next run, 0.9 now. */
-    if (MHD_add_connection(l->daemon, c->fd, peer, c->peer_len) == MHD_NO &&
-        !l->taken) {
-        gate_leave(l->http->gate, peer);
-    }
-    l->run_owed = true;
-}
-
-/* A connection on its way to the loop that will serve it. */
-struct handover {
-    struct loop_call call;
-    struct http_loop *to;
-    struct accepted accepted;
-};
-
-static void on_handover(struct loop_call *call)
-{
-    struct handover *h = LIST_OF(call, struct handover, call);
-
-    add_connection(h->to, &h->accepted);
-    free(h);
-}
-
-/* The system spreads connections by a hash, which leaves six of sixteen loops
- * idle under sixteen connections. So the loops take them in turn. Returns false
- * if @l is to serve @c itself. */
-static bool hand_over(struct http_loop *l, const struct accepted *c)
-{
-    struct http *http = l->http;
-    struct http_loop *to = l;
-
-    /* Posting under the lock makes the call arrive before the loop's stop. */
-    pthread_mutex_lock(&http->turn_mutex);
-    if (!l->is_admin && http->takers > 0) {
-        to = http->loops[http->turn++ % http->takers];
-    }
-    if (to != l) {
-        struct handover *h = mem_alloc(sizeof *h);
-        h->call.fn = on_handover;
-        h->to = to;
-        h->accepted = *c;
-        loop_post(to->loop, &h->call);
-    }
-    pthread_mutex_unlock(&http->turn_mutex);
-    return to != l;
-}
-
 void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full)
 {
     struct http_loop *l = LIST_OF(a, struct http_loop, acceptor);
@@ -134,7 +82,7 @@ void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full)
               ? "the process has reached its limit of open files"
               : gate_enter(l->http->gate, peer, l->is_admin ? ADMIN_BEYOND : 0);
     if (why != NULL) {
-        log_refusal(l->http, why);
+        http_log_refusal(l->http, why);
         /* Who speaks TLS can be told nothing before a handshake. */
         if (!gateway_is_https(l->http->gateway)) {
             put_refusal(&text, "503 Service Unavailable", "SlowDown", why);
@@ -147,9 +95,7 @@ void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full)
         buf_free(&text);
         return;
     }
-    if (!hand_over(l, c)) {
-        add_connection(l, c);
-    }
+    http_arrive(l, c);
 }
 
 /* ---- life ---- */
@@ -250,9 +196,8 @@ void http_on_connection(void *cls, struct MHD_Connection *c,
         (copy = fcntl(conn->fd, F_DUPFD_CLOEXEC, 0)) >= 0) {
         linger(&l->lingers, copy, conn->rest.data, conn->rest.len);
     }
-    gate_leave(l->http->gate,
-               MHD_get_connection_info(c, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
-                   ->client_addr);
+    http_leave(l, MHD_get_connection_info(c, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+                      ->client_addr);
     list_remove(&conn->node);
     edge_peer_free(conn->peer);
     http_wire_end(conn);
@@ -363,5 +308,6 @@ void http_on_tick(struct loop_timer *t)
             cut(conn);
         }
     }
+    http_expire_arrivals(l);
     loop_timer_set(l->loop, t, l->tick_ms);
 }

@@ -23,8 +23,23 @@ void http_register_metrics(void);
  * as completed: it goes with its connection, or with the next request. */
 void http_forget_request(struct http_connection *conn);
 
+/* ---- http_arrival.c ---- */
+
+/* Takes a connection that the gate has let in, and finds it a loop. */
+void http_arrive(struct http_loop *l, const struct accepted *c);
+/* Tells the gate that a connection of @l has ended. */
+void http_leave(struct http_loop *l, const struct sockaddr *peer);
+/* Begins a few handshakes on a loop for devices. Returns true if more wait. */
+bool http_admit_devices(struct http_loop *l);
+/* Closes the connections that have waited too long for their handshake. */
+void http_expire_arrivals(struct http_loop *l);
+/* At a stop, leaves no connection waiting. */
+void http_end_arrivals(struct http_loop *l);
+
 /* ---- http_connection.c ---- */
 
+/* Logs that a connection was refused, at most once a minute. */
+void http_log_refusal(struct http *h, const char *why);
 /* Somebody connects. */
 void http_on_accepted(struct acceptor *a, const struct accepted *c, bool full);
 /* libmicrohttpd has a connection, or gives it up. */

@@ -21,6 +21,7 @@
 #include "base/lane.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/nice.h"
 #include "cluster/ca_cert.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
@@ -39,8 +40,15 @@ _Static_assert(REQUEST_HEADER_BYTES_MAX + 64 * REQUEST_HEADERS_MAX +
                        META_ATTRS_MAX + 2048 <=
                    CONNECTION_MEMORY,
                "the longest headers fit");
+/* An idle connection keeps that memory. An agent's headers are either those of
+ * an upload, or few and answered by an object's, so it needs less. */
+#define DEVICE_MEMORY ((size_t)28 << 10)
 #define TICK_MS 1000
 #define BACKLOG 1024
+/* Without --connections: room for 10,000 agents with two each, beside others;
+ * and the number below which a low limit on open files is worth a warning. */
+#define CONNECTIONS_MOST 30000
+#define CONNECTIONS_FEW 10000
 #define FINISH_MS 500 /* of a stop, for connections without a request */
 #define OPTIONS_TLS 4
 
@@ -61,6 +69,9 @@ static void before_wait(void *arg, int *timeout_ms)
     struct http_loop *l = arg;
     MHD_UNSIGNED_LONG_LONG wait;
 
+    if (l->is_devices && http_admit_devices(l)) {
+        *timeout_ms = 0;
+    }
     while (l->run_owed && !l->over) {
         l->run_owed = false;
         MHD_run(l->daemon);
@@ -78,6 +89,9 @@ static void *loop_main(void *arg)
     struct http_loop *l = arg;
 
     lane_take();
+    if (l->is_devices) {
+        nice_thread();
+    }
     loop_timer_set(l->loop, &l->tick, l->tick_ms);
     loop_run(l->loop, before_wait, l);
     return NULL;
@@ -149,13 +163,14 @@ static struct MHD_Daemon *start_daemon(struct http_loop *l)
     unsigned flags = MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET |
                      MHD_USE_ERROR_LOG | MHD_ALLOW_SUSPEND_RESUME |
                      (https ? MHD_USE_TLS : MHD_USE_TURBO);
+    size_t memory = l->is_devices ? DEVICE_MEMORY : CONNECTION_MEMORY;
     struct MHD_OptionItem tls[OPTIONS_TLS];
 
     tls_options(l->http, tls);
     return MHD_start_daemon(
         flags, 0, NULL, NULL, http_on_request, l, MHD_OPTION_EXTERNAL_LOGGER,
-        on_mhd_log, NULL, MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY,
-        MHD_OPTION_CONNECTION_MEMORY_INCREMENT, CONNECTION_MEMORY / 2,
+        on_mhd_log, NULL, MHD_OPTION_CONNECTION_MEMORY_LIMIT, memory,
+        MHD_OPTION_CONNECTION_MEMORY_INCREMENT, memory / 2,
         MHD_OPTION_CONNECTION_LIMIT, (unsigned)INT_MAX,
         MHD_OPTION_STRICT_FOR_CLIENT, 1, MHD_OPTION_URI_LOG_CALLBACK,
         http_on_uri, l, MHD_OPTION_NOTIFY_COMPLETED, http_on_completed, l,
@@ -163,20 +178,22 @@ static struct MHD_Daemon *start_daemon(struct http_loop *l)
         tls, MHD_OPTION_END);
 }
 
+/* A loop without an @address is for devices. */
 static int loop_start(struct http *h, const struct sockaddr_storage *address,
                       socklen_t len, struct http_loop **out, struct err *err)
 {
     const struct server_options *o = h->gateway->store->options;
     struct http_loop *l = mem_alloc(sizeof *l);
-    int fd;
+    int fd = -1;
 
     l->http = h;
+    l->is_devices = address == NULL;
     l->daemon = start_daemon(l);
     if (l->daemon == NULL) {
         free(l);
         return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
     }
-    if (listen_at(address, len, &fd) != 0) {
+    if (address != NULL && listen_at(address, len, &fd) != 0) {
         int rc = err_errno(err, "listen on %s", o->listen);
         MHD_stop_daemon(l->daemon);
         free(l);
@@ -184,6 +201,7 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
     }
     list_init(&l->requests);
     list_init(&l->connections);
+    list_init(&l->arrivals);
     list_init(&l->small);
     l->tick_ms = o->header_timeout_ms / 4 < TICK_MS
                      ? o->header_timeout_ms / 4 + 10
@@ -191,12 +209,15 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
     loop_timer_init(&l->tick, http_on_tick);
     l->loop = loop_new();
     lingers_init(&l->lingers, l->loop);
-    l->lingers.max = gate_endings(h->count, h->files);
+    l->lingers.max = gate_endings(
+        h->gateway->tls != NULL ? 2 * h->count : h->count, h->files);
     l->mhd_fd.fd =
         MHD_get_daemon_info(l->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
     l->mhd_fd.fn = on_mhd;
     loop_add_fd(l->loop, &l->mhd_fd, EPOLLIN);
-    acceptor_start(&l->acceptor, l->loop, fd, http_on_accepted);
+    if (address != NULL) {
+        acceptor_start(&l->acceptor, l->loop, fd, http_on_accepted);
+    }
     *out = l;
     return 0;
 }
@@ -329,8 +350,24 @@ static int start_admin(struct http *h, struct err *err)
     return 0;
 }
 
+/* Devices have their own loops and workers, so nobody queues behind them. */
+static int start_for_devices(struct http *h, struct err *err)
+{
+    unsigned workers = (unsigned)h->gateway->store->options->workers;
+    int rc = 0;
+
+    while (rc == 0 && h->started < 2 * h->count) {
+        rc = loop_start(h, NULL, 0, &h->loops[h->started], err);
+        h->started += rc == 0;
+    }
+    /* The gate bounds the queue: a connection has one request at a time. */
+    h->device_workers = workers_new("device", workers, SIZE_MAX);
+    return rc;
+}
+
 static void http_free(struct http *h)
 {
+    workers_free(h->device_workers);
     for (unsigned i = 0; i < h->started; i++) {
         loop_close(h->loops[i]);
     }
@@ -351,9 +388,10 @@ static unsigned long files_max(void)
 static struct gate *new_gate(const struct server_options *o,
                              unsigned long files)
 {
-    unsigned want = (unsigned)o->connections, room = gate_room(want, files);
+    unsigned want = (unsigned)o->connections;
+    unsigned room = gate_room(want > 0 ? want : CONNECTIONS_MOST, files);
 
-    if (room < want) {
+    if (room < (want > 0 ? want : CONNECTIONS_FEW)) {
         log_errf(LOG_WARN,
                  "the limit on open files allows fewer connections than "
                  "--connections",
@@ -387,6 +425,9 @@ int http_start(struct gateway *g, struct http **out, struct err *err)
             h->address = learn_address(h->loops[0], &address);
         }
     }
+    if (rc == 0 && g->tls != NULL) {
+        rc = start_for_devices(h, err);
+    }
     if (rc == 0 && o->admin_listen != NULL) {
         rc = start_admin(h, err);
     }
@@ -399,7 +440,7 @@ int http_start(struct gateway *g, struct http **out, struct err *err)
     for (unsigned i = 0; i < h->count; i++) {
         struct http_loop *l = h->loops[i];
         CHECK(pthread_create(&l->thread, NULL, loop_main, l) == 0);
-        pthread_setname_np(l->thread, "http");
+        pthread_setname_np(l->thread, l->is_devices ? "device-http" : "http");
     }
     *out = h;
     return 0;
@@ -456,6 +497,7 @@ static void on_stop(struct loop_call *call)
     struct http_loop *l = LIST_OF(call, struct http_loop, stop_call);
 
     acceptor_stop(&l->acceptor);
+    http_end_arrivals(l);
     MHD_run(l->daemon); /* MHD 1.0 begins the last connections only here */
     l->stop_from_ms = clock_mono_ms();
     loop_timer_init(&l->quiesce, on_quiesce);

@@ -19,7 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 
 #include "base/buf.h"
 #include "base/check.h"
@@ -29,6 +28,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "base/nice.h"
 #include "base/workers.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
@@ -57,8 +57,6 @@
 #define GATHER_MS 25       /* between rounds while changes keep coming */
 #define GATHER_LONG_MS 250 /* the same while no transfer can start */
 #define STALL_MS 60000     /* that nothing may move */
-#define NICER \
-    10 /* than the server: a transfer gets a tenth of a client's share */
 #define RATE_A_TRANSFER (256 << 10) /* a slow link has fewer transfers */
 #define WALK_OWED_MAX 2000          /* a walk waits until less is owed */
 
@@ -223,17 +221,6 @@ static void note_result(struct lane *l, unsigned slot, int rc)
     pthread_mutex_unlock(&l->sender->base.mutex);
 }
 
-/* Linux keeps a priority for each thread. A failure does no harm. */
-static void yield_to_clients(void)
-{
-    static _Thread_local bool done;
-
-    if (!done) {
-        setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + NICER);
-        done = true;
-    }
-}
-
 static void run_lane(struct work *w)
 {
     struct lane_work *work = LIST_OF(w, struct lane_work, work);
@@ -244,7 +231,7 @@ static void run_lane(struct work *w)
     bool tried;
 
     free(work);
-    yield_to_clients();
+    nice_thread();
     while (take_row(l, job_goes_on(s->base.job), &slot, &row, &tried)) {
         struct err err = {{0}};
         int rc = send_one(l, &row, tried, &err);
