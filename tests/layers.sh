@@ -32,12 +32,13 @@ judge() {
             }
         }
         # header pattern -> folders; tests may use cmocka and, as a second
-        # opinion on digests, openssl; benchmarks measure isa-l bare
+        # opinion on digests, openssl; benchmarks measure isa-l bare, and play
+        # devices with openssl
         house("^sqlite3\\.h$", "meta")
         house("^microhttpd\\.h$", "gateway")
         house("^gnutls/", "gateway")
         house("^expat(_external)?\\.h$", "client")
-        house("^openssl/", "crypto client events test")
+        house("^openssl/", "crypto client events test bench")
         house("^isa-l(\\.h$|/)|^(erasure_code|crc|crc64|raid|igzip_lib|gf_vect_mul|mem_routines)\\.h$",
               "erasure crypto bench")
         house("^(mbedtls|psa)/", "crypto edge-agent")
@@ -112,7 +113,7 @@ includes() {
             ;;
         tests/sim/*) folder=meta ;;
         tests/fuzz/fuzz_edge_* | tests/lib/spool_*) folder=edge-agent ;;
-        bench/edge/*) folder=edge-agent ;;
+        bench/edge/* | bench/bench_fleet.c) folder=edge-agent ;;
         tests/* | bench/*) folder=cli ;;
         esac
         sed -n "s|^\([[:space:]]*#[[:space:]]*include[[:space:]]*[\"<].*\)|$file	$folder	\1|p" "$file"
