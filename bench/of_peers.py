@@ -29,7 +29,9 @@ for _size, _connections, _put, _got in (("4 KiB", 32, 0, 250),
             _what.lower(), "--size", _size.replace(" ", ""), "--concurrency",
             str(_connections), "--objects", str(_objects))
     if "MiB" in _size:  # each pass reads every object once
-        CASES[f"GET {_size}{FROM_DISK}"] = (*CASES[f"GET {_size}"], "--requests", str(_got))
+        CASES[f"GET {_size}{FROM_DISK}"] = (
+            "get", "--size", _size.replace(" ", ""), "--concurrency", "4", "--objects", str(_got),
+            "--requests", str(_got))
 CASES["LIST 1,000 keys"] = ("list", "--concurrency", "8", "--bucket",
                             "bench-list")
 
@@ -52,8 +54,9 @@ P-256 certificate, and the load's own cipher takes a large share of the cores. G
 has no TLS, so nginx stands in front of it; that nginx's processor time is not counted.
 
 A GET finds its object in the page cache, unless it says "from the disk". Such a round
-consists of passes that read each object once. Before each pass, all of the store's files
-of 128 KiB or more are dropped from the page cache.
+consists of passes that read each object once, on four connections. Before each pass, all of
+the store's files of 128 KiB or more are dropped from the page cache. The clock starts after
+the handshakes, but the server's processor time includes them.
 
 For Godwit: on one server its catalogue has small objects once, on no second
 folder. Against it: who syncs nothing answers before the bytes are on the disk, who

@@ -91,7 +91,7 @@ class Peer:
     def wait(self) -> None:
         """Until it takes an object."""
         self.once_it_serves(lambda: self.bench(
-            "put", "--size", "1", "--duration", "10ms", "--concurrency", "1"))
+            "put", "--size", "1", "--requests", "1", "--concurrency", "1"))
 
     def once_it_serves(self, attempt: Callable[[], T]) -> T:
         """Repeats @attempt while the server starts."""

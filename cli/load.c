@@ -68,11 +68,11 @@ struct load {
     uint8_t *body;                 /* mapped */
     uint64_t body_file;            /* its size */
     char payload[72];              /* x-amz-content-sha256 of a PUT */
-    uint64_t stop_us;              /* 0: never */
     atomic_uint_fast64_t taken;    /* requests begun */
     atomic_uint_fast64_t progress; /* bytes or answers; for stalls */
     atomic_int failures;           /* connections lost since the last answer */
     atomic_uint running;           /* threads */
+    pthread_barrier_t connected;   /* the clock starts when all are */
 };
 
 struct loader {
@@ -81,6 +81,7 @@ struct loader {
     int epoll;
     struct conn *conns;
     unsigned busy;
+    uint64_t start_us;
     uint64_t end_us; /* when the last answer came */
     uint64_t second; /* that the templates are for */
     struct load_request templates[KINDS];
@@ -198,13 +199,14 @@ static enum kind kind_of(const struct load_options *o, uint64_t turn)
 /* Begin another request? *@number is its key's: with a bound on requests each
  * number once, in order; else no two connections have the same at a time while
  * there are at least as many objects as connections. */
-static bool take_turn(struct load *load, const struct conn *c, uint64_t now_us,
+static bool take_turn(struct loader *l, const struct conn *c, uint64_t now_us,
                       uint64_t *number)
 {
+    struct load *load = l->load;
     const struct load_options *o = load->o;
     uint64_t n = c->turn * o->connections + c->index;
 
-    if (load->stop_us != 0 && now_us >= load->stop_us) {
+    if (o->duration_ms != 0 && now_us - l->start_us >= o->duration_ms * 1000) {
         return false;
     }
     if (o->requests != 0) {
@@ -332,7 +334,7 @@ static bool begin(struct loader *l, struct conn *c, uint64_t now_us)
     struct load_request *t;
     uint64_t number;
 
-    if (!take_turn(l->load, c, now_us, &number)) {
+    if (!take_turn(l, c, now_us, &number)) {
         c->busy = false;
         return true;
     }
@@ -596,6 +598,8 @@ static void *run_loader(void *arg)
     for (unsigned i = 0; i < l->count && l->rc == 0; i++) {
         l->rc = open_conn(l, &l->conns[i], &l->err);
     }
+    pthread_barrier_wait(&l->load->connected);
+    l->start_us = clock_mono_us();
     for (unsigned i = 0; i < l->count && l->rc == 0; i++) {
         next_request(l, &l->conns[i], clock_mono_us());
     }
@@ -711,11 +715,10 @@ static int run_threads(struct load *load, struct load_result *out,
     const struct load_options *o = load->o;
     struct loader *loaders = mem_calloc(o->threads, sizeof *loaders);
     pthread_t threads[LOAD_THREADS_MAX];
-    uint64_t start_us = clock_mono_us();
-    uint64_t end_us = start_us;
+    uint64_t start_us = UINT64_MAX, end_us = 0;
     int rc = 0;
 
-    load->stop_us = o->duration_ms != 0 ? start_us + o->duration_ms * 1000 : 0;
+    CHECK(pthread_barrier_init(&load->connected, NULL, o->threads) == 0);
     start_loaders(load, loaders, threads);
     while (o->tick != NULL && atomic_load(&load->running) > 0) {
         o->tick(o->tick_arg);
@@ -725,12 +728,15 @@ static int run_threads(struct load *load, struct load_result *out,
     for (unsigned i = 0; i < o->threads; i++) {
         pthread_join(threads[i], NULL);
         merge(out, &loaders[i].result);
+        start_us =
+            loaders[i].start_us < start_us ? loaders[i].start_us : start_us;
         end_us = loaders[i].end_us > end_us ? loaders[i].end_us : end_us;
         if (loaders[i].rc != 0 && rc == 0) {
             rc = err_set(err, loaders[i].rc, "%s", loaders[i].err.text);
         }
     }
     out->elapsed_us = end_us - start_us;
+    pthread_barrier_destroy(&load->connected);
     free(loaders);
     return rc;
 }
