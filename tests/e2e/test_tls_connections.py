@@ -141,6 +141,15 @@ def test_clients_that_do_not_read_hold_up_nobody(site):
                 assert answer(file) == (200, blob(size))
 
 
+def test_transfers_that_a_limit_interrupts_come_to_their_end(site):
+    site.s3.request("PUT", "paced")
+    site.server.cli("limit", "set", "s3://paced", "--upload", "1MiB/s", "--download", "1MiB/s",
+                    "--ca", site.ca)
+    body = blob(MIB * 3 // 2)  # a second's worth is free
+    assert site.s3.put("paced", "k", body).status == 200
+    assert site.s3.get("paced", "k").body == body
+
+
 def test_a_request_that_comes_with_a_key_update_is_answered(site):
     port = site.server.port
 
