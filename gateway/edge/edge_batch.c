@@ -18,6 +18,7 @@
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/edge/backlog_pace.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/edge_open.h"
@@ -351,7 +352,7 @@ static void end_item(struct item *item)
 
 /* ---- the request ---- */
 
-/* Finds the bucket of objects that name none. */
+/* Finds the bucket of objects that name none, and whether to open them. */
 static int find_device(struct batch *b, struct err *err)
 {
     struct meta_device d = {.policy = NULL};
@@ -359,6 +360,9 @@ static int find_device(struct batch *b, struct err *err)
 
     if (rc == 0) {
         b->bucket = device_setting(&d, "bucket");
+        if (device_setting_is(&d, "format", EDGE_FORMAT_CLUSTER)) {
+            b->opener = edge_opener_new(b->r->store);
+        }
     }
     meta_device_free(&d);
     return rc;
@@ -442,14 +446,15 @@ void edge_batch(struct request *r)
         latch_init(&b.latch);
         b.floor =
             meta_device_floor(r->store->meta, r->user->device, b.reader.floor);
-        b.opener = edge_open_asked(r) ? edge_opener_new(r->store) : NULL;
         b.items = mem_calloc(b.count, sizeof *b.items);
         for (size_t i = 0; i < b.count && !b.replied; i++) {
             b.items[i].sequence = objects[i].sequence;
             prepare(&b, &objects[i], &b.items[i]);
         }
         if (!b.replied) {
+            backlog_enter(b.count);
             propose_all(&b);
+            backlog_leave(b.count);
             retry_over_limit(&b);
             answer(&b);
         }

@@ -63,6 +63,7 @@ struct http_loop {
     struct list_node requests;
     struct list_node connections;
     struct list_node arrivals; /* before their handshake: http_arrival.c */
+    uint64_t admitted_ms;      /* when the last of them was served */
     struct list_node small;    /* uploads: s3_upload_end_small */
     unsigned batches_lent;
     struct buf spare_batch;

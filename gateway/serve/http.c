@@ -26,6 +26,7 @@
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
+#include "gateway/edge/backlog_pace.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
@@ -821,6 +822,9 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
         if (is_of_s3((int)r->op)) {
             atomic_fetch_add(&s3_bytes_in, r->bytes_in);
             atomic_fetch_add(&s3_bytes_out, r->bytes_out);
+        }
+        if (is_of_s3((int)r->op) && r->status < 400 && !r->http->is_devices) {
+            backlog_note_client(r->conn->since_us);
         }
         log_request(r);
         access_line_request(r);

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/workers.h"
 #include "fleet/hello.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/serve/gate.h"
@@ -23,6 +24,11 @@
 /* Handshakes begun in one turn of a loop. So few, that those under way end
  * before their devices give up. */
 #define HANDSHAKES_A_TURN 4
+/* While so many requests of devices wait for a worker, a loop begins only one
+ * handshake every BUSY_HANDSHAKE_MS. */
+#define BUSY_REQUESTS 128
+#define BUSY_HANDSHAKE_MS 200
+#define BUSY_LOOK_MS 20
 
 struct arrival {
     struct accepted accepted;
@@ -163,17 +169,40 @@ static bool has_given_up(const struct arrival *a)
 
 /* The newest go first. If the oldest did, then under overload each would be
  * served just as it gives up. */
-bool http_admit_devices(struct http_loop *l)
+static void admit(struct http_loop *l, int count)
 {
-    for (int i = 0; i < HANDSHAKES_A_TURN && !list_empty(&l->arrivals); i++) {
+    while (count > 0 && !list_empty(&l->arrivals)) {
         struct arrival *a = unlist(l->arrivals.prev);
         if (has_given_up(a)) {
             drop(a);
         } else {
             serve(a);
+            count--;
         }
     }
-    return !list_empty(&l->arrivals);
+    l->admitted_ms = clock_mono_ms();
+}
+
+/* A device that waits here costs nothing, even if it gives up and comes again.
+ * One that is refused later has wasted a handshake. */
+void http_admit_devices(struct http_loop *l, int *timeout_ms)
+{
+    int wait_ms = 0;
+
+    if (list_empty(&l->arrivals)) {
+        return;
+    }
+    if (workers_waiting(l->http->device_workers) < BUSY_REQUESTS) {
+        admit(l, HANDSHAKES_A_TURN);
+    } else {
+        wait_ms = BUSY_LOOK_MS;
+        if (clock_mono_ms() - l->admitted_ms >= BUSY_HANDSHAKE_MS) {
+            admit(l, 1);
+        }
+    }
+    if (*timeout_ms < 0 || *timeout_ms > wait_ms) {
+        *timeout_ms = wait_ms;
+    }
 }
 
 void http_expire_arrivals(struct http_loop *l)

@@ -29,8 +29,9 @@ void http_forget_request(struct http_connection *conn);
 void http_arrive(struct http_loop *l, const struct accepted *c);
 /* Tells the gate that a connection of @l has ended. */
 void http_leave(struct http_loop *l, const struct sockaddr *peer);
-/* Begins a few handshakes on a loop for devices. Returns true if more wait. */
-bool http_admit_devices(struct http_loop *l);
+/* Begins a few handshakes on a loop for devices. If more wait, it lowers the
+ * loop's *@timeout_ms. */
+void http_admit_devices(struct http_loop *l, int *timeout_ms);
 /* Closes the connections that have waited too long for their handshake. */
 void http_expire_arrivals(struct http_loop *l);
 /* At a stop, leaves no connection waiting. */

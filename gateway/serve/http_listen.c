@@ -69,8 +69,8 @@ static void before_wait(void *arg, int *timeout_ms)
     struct http_loop *l = arg;
     MHD_UNSIGNED_LONG_LONG wait;
 
-    if (l->is_devices && http_admit_devices(l)) {
-        *timeout_ms = 0;
+    if (l->is_devices) {
+        http_admit_devices(l, timeout_ms);
     }
     while (l->run_owed && !l->over) {
         l->run_owed = false;
