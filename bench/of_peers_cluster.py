@@ -182,6 +182,9 @@ def run(servers: Servers, case: str, seconds: float) -> Figures | None:
         return None
     kinds, writes, after = watch.used(), disks.used(), servers.sent()
     ops, moved = (sum(d[name] for d in done) for name in ("ops", "bytes"))
+    if ops == 0:
+        print(f"  {servers.name} {case}: no operation ended in time", flush=True)
+        return None
     return {"ops_per_s": sum(d["ops_per_s"] for d in done),
             "p99_ms": max(d["p99_ms"] for d in done),
             "cpu_us": total(kinds) * 1e6 / ops,

@@ -22,6 +22,8 @@
 #define TASK_MAGIC 0x4b534154u
 /* Buffers of gets come in powers of two, so that the pool has few classes. */
 #define BUFFER_BYTES_MIN ((size_t)65536)
+/* Up to so much of the page cache is read by the thread that encrypts it. */
+#define NOW_BYTES_MAX ((uint32_t)1 << 20)
 #define COUNTERS 256 /* drives with the same rest share one */
 
 struct shard_server {
@@ -245,7 +247,12 @@ static int begin_get(struct task *t, struct err *err)
                                 .length = t->ask.length,
                                 .out = t->bytes,
                                 .done = on_got};
-    shard_store_get(t->store, &t->get);
+    if (t->ask.length <= NOW_BYTES_MAX &&
+        shard_store_get_now(t->store, &t->get)) {
+        on_got(&t->get, 0, NULL);
+    } else {
+        shard_store_get(t->store, &t->get);
+    }
     return 0;
 }
 

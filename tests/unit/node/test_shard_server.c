@@ -233,6 +233,26 @@ static void a_damaged_shard_is_corrupt_by_get_and_verify(void **state)
     assert_non_null(strstr(err.text, "wrong checksums"));
 }
 
+static void cached_bytes_are_checked_and_need_no_reader_thread(void **state)
+{
+    struct shard_key key = {8, 2, 2};
+    struct err err;
+    int rc;
+
+    (void)state;
+    far.ops[0].read_now = fake_disk_read_now;
+    assert_int_equal(put(20, key, 3, bytes, 65536, &err), 0);
+    assert_int_equal(get(20, key, 0, 1, &err), 0); /* opens the segment */
+    pthread_mutex_lock(&reads);
+    rc = get(20, key, 100, 4096, &err);
+    pthread_mutex_unlock(&reads);
+    assert_int_equal(rc, 0);
+    assert_memory_equal(back, bytes + 100, 4096);
+    assert_int_equal(get(20, key, 65000, 4096, &err), ERR_RANGE);
+    assert_true(fake_disk_flip(far.disks[0], "00000000.seg", 4096 * 3 + 9));
+    assert_int_equal(get(20, key, 100, 4096, &err), ERR_CORRUPT);
+}
+
 static void lists_come_in_pages_and_by_group(void **state)
 {
     struct shard_info infos[SHARD_LIST_MAX];
@@ -515,6 +535,9 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             a_damaged_shard_is_corrupt_by_get_and_verify, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            cached_bytes_are_checked_and_need_no_reader_thread, set_up,
+            tear_down),
         cmocka_unit_test_setup_teardown(lists_come_in_pages_and_by_group,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(
