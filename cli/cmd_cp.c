@@ -389,6 +389,9 @@ static int run(const struct cli_command *command, int argc, char **argv)
                 "versions, retention, legal holds or ACLs\n",
                 command->name);
     }
+    if (code == CLI_OK) {
+        filter_warn_of_unused(&c->filter, &c->outcome);
+    }
     copy_command_close(c, command);
     return code;
 }

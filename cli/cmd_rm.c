@@ -223,6 +223,9 @@ static int run(int argc, char **argv)
         }
         s3_client_free(c);
     }
+    if (code == CLI_OK) {
+        filter_warn_of_unused(&o.filter, &o.outcome);
+    }
     filter_free(&o.filter);
     config_free(table, &o);
     return code;

@@ -422,6 +422,9 @@ static int run(int argc, char **argv)
     if (rc != 0) {
         code = outcome_failed(&c->outcome, rc, &err);
     }
+    if (code == CLI_OK) {
+        filter_warn_of_unused(&c->filter, &c->outcome);
+    }
     copy_command_close(c, &cli_sync);
     return code;
 }

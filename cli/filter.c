@@ -3,10 +3,14 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/array.h"
 #include "base/err.h"
 #include "base/text.h"
+#include "cli/outcome.h"
+
+#define WILDCARDS "*?["
 
 /* Returns the value that @word and the @next word give to @flag, or NULL. */
 static const char *value_of(const char *flag, const char *word,
@@ -18,6 +22,23 @@ static const char *value_of(const char *flag, const char *word,
         return NULL;
     }
     return word[len] == '=' ? word + len + 1 : word[len] == '\0' ? next : NULL;
+}
+
+static struct filter_rule rule_of(const char *pattern, bool include)
+{
+    const char *slash = strrchr(pattern, '/');
+    const char *last = slash != NULL ? slash + 1 : pattern;
+    struct filter_rule r = {.pattern = mem_strdup(pattern), .include = include};
+
+    if (strpbrk(last, WILDCARDS) == NULL) {
+        r.below = mem_printf("%s%s*", pattern, *last != '\0' ? "/" : "");
+    }
+    return r;
+}
+
+static const char *option_of(const struct filter_rule *r)
+{
+    return r->include ? "--include" : "--exclude";
 }
 
 bool filter_args(const struct cli_command *c, void *options, struct filter *f,
@@ -35,9 +56,7 @@ bool filter_args(const struct cli_command *c, void *options, struct filter *f,
         if (pattern != NULL) {
             found.rules =
                 array_grow(found.rules, found.count, sizeof *found.rules);
-            found.rules[found.count++] = (struct filter_rule){
-                mem_printf("%s%s", pattern, text_ends(pattern, "/") ? "*" : ""),
-                include != NULL};
+            found.rules[found.count++] = rule_of(pattern, include != NULL);
         }
     }
     if (!cli_args(c, options, argc, argv, rest_min, rest_max, rest, code)) {
@@ -54,6 +73,7 @@ void filter_free(struct filter *f)
 {
     for (size_t i = 0; i < f->count; i++) {
         free(f->rules[i].pattern);
+        free(f->rules[i].below);
     }
     free(f->rules);
     if (f->utf8 != 0) {
@@ -61,16 +81,42 @@ void filter_free(struct filter *f)
     }
 }
 
+/* Returns why @pattern cannot mean what it seems to, or NULL. Other programs
+ * give a meaning to braces and to two stars. */
+static const char *flaw_of(const char *pattern)
+{
+    if (pattern[0] == '\0' || pattern[0] == '/' || text_starts(pattern, "./") ||
+        cli_is_remote(pattern)) {
+        return "give a name below the folder or prefix, such as 'cache/*'";
+    }
+    if (strstr(pattern, "**/") != NULL) {
+        return "** is not supported, but * also matches '/'; for a name at any "
+               "depth, give both NAME and '*/NAME'";
+    }
+    for (const char *p = pattern; *p != '\0'; p++) {
+        if (*p == '{' && p[strcspn(p, ",}")] == ',' && strchr(p, '}') != NULL) {
+            return "{a,b} is not supported; give a pattern for each, or write "
+                   "[{] for a brace";
+        }
+        if (*p == '[') {
+            p += p[1] == '!' || p[1] == '^' ? 2 : 1;
+            p = *p != '\0' ? strchr(p + 1, ']') : NULL;
+        }
+        if (p == NULL) {
+            return "[ has no ]; write [[] for a bracket";
+        }
+    }
+    return NULL;
+}
+
 int filter_check(const struct filter *f, bool deletes, struct err *err)
 {
     for (size_t i = 0; i < f->count; i++) {
-        const char *p = f->rules[i].pattern;
-        if (p[0] == '\0' || p[0] == '/' || text_starts(p, "./") ||
-            cli_is_remote(p)) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "--%s \"%s\": give a name below the folder or "
-                           "prefix, such as 'cache/*'",
-                           f->rules[i].include ? "include" : "exclude", p);
+        const struct filter_rule *r = &f->rules[i];
+        const char *flaw = flaw_of(r->pattern);
+        if (flaw != NULL) {
+            return err_set(err, ERR_BAD_INPUT, "%s \"%s\": %s", option_of(r),
+                           r->pattern, flaw);
         }
     }
     if (deletes && f->count > 0 && f->rules[0].include) {
@@ -91,14 +137,25 @@ static bool matches(const struct filter *f, const char *pattern,
     return match;
 }
 
+static bool matches_below(const struct filter *f, const struct filter_rule *r,
+                          const char *name)
+{
+    return r->below != NULL && matches(f, r->below, name);
+}
+
 bool filter_selects(const struct filter *f, const char *name)
 {
-    for (size_t i = f->count; i-- > 0;) {
-        if (matches(f, f->rules[i].pattern, name)) {
-            return f->rules[i].include;
+    bool selected = true;
+
+    for (size_t i = 0; i < f->count; i++) {
+        struct filter_rule *r = &f->rules[i];
+        if (r->include != selected &&
+            (matches(f, r->pattern, name) || matches_below(f, r, name))) {
+            selected = r->include;
+            r->used = true;
         }
     }
-    return true;
+    return selected;
 }
 
 bool filter_skips_folder(const struct filter *f, const char *folder)
@@ -106,15 +163,36 @@ bool filter_skips_folder(const struct filter *f, const char *folder)
     size_t len = strlen(folder);
 
     for (size_t i = f->count; i-- > 0;) {
-        const char *p = f->rules[i].pattern;
-        size_t literal = strcspn(p, "*?[");
-        if (f->rules[i].include) {
-            if (strncmp(p, folder, literal < len ? literal : len) == 0) {
+        struct filter_rule *r = &f->rules[i];
+        size_t literal = strcspn(r->pattern, WILDCARDS);
+        if (r->include) {
+            if (strncmp(r->pattern, folder, literal < len ? literal : len) ==
+                0) {
                 return false;
             }
-        } else if (text_ends(p, "*") && matches(f, p, folder)) {
+        } else if ((text_ends(r->pattern, "*") &&
+                    matches(f, r->pattern, folder)) ||
+                   matches_below(f, r, folder)) {
+            r->used = true;
             return true;
         }
     }
     return false;
+}
+
+void filter_warn_of_unused(const struct filter *f, const struct outcome *o)
+{
+    /* A job that runs every night may well exclude what is not there. */
+    if (!o->dry_run && isatty(STDERR_FILENO) != 1) {
+        return;
+    }
+    for (size_t i = 0; i < f->count; i++) {
+        const struct filter_rule *r = &f->rules[i];
+        if (!r->used) {
+            outcome_warn(
+                o, "%s \"%s\" had no effect: it matches no name that was %s",
+                option_of(r), r->pattern,
+                r->include ? "excluded before it" : "still selected");
+        }
+    }
 }

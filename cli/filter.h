@@ -3,7 +3,7 @@
  * Everything is selected at first, and the last pattern that matches a name
  * decides. A pattern is matched against the whole name below the folder or
  * prefix. It may contain '*', which also matches '/', '?' and [a-z]. A pattern
- * that ends in '/' matches everything in that folder.
+ * that ends in '/' or in a plain name matches everything in that folder too.
  *
  * Threads: any, between filter_args and filter_free.
  */
@@ -16,9 +16,13 @@
 
 #include "cli/cli.h"
 
+struct outcome;
+
 struct filter_rule {
     char *pattern;
+    char *below; /* matches what is in the folders of @pattern; may be NULL */
     bool include;
+    _Atomic bool used; /* it has changed the selection of a name */
 };
 
 struct filter {
@@ -50,5 +54,8 @@ int filter_check(const struct filter *f, bool deletes, struct err *err);
 bool filter_selects(const struct filter *f, const char *name);
 /* Returns true if no name below @folder, which ends in '/', is selected. */
 bool filter_skips_folder(const struct filter *f, const char *folder);
+
+/* In a dry run or on a terminal, names the patterns that have had no effect. */
+void filter_warn_of_unused(const struct filter *f, const struct outcome *o);
 
 #endif

@@ -63,11 +63,13 @@ static int visit(struct folder_walk *w, int dir, const char *entry,
                  struct err *err)
 {
     const char *name = path + root_len;
-    bool selected = filter_selects(w->filter, name);
     struct folder_file f;
     enum kind kind = examine(dir, entry, &f);
+    int why = errno;
+    bool selected = kind != FOLDER && filter_selects(w->filter, name);
     int rc = 0;
 
+    errno = why;
     if (kind == FOLDER) {
         char *below = mem_printf("%s/", path);
         if (!filter_skips_folder(w->filter, below + root_len)) {

@@ -1,5 +1,6 @@
 #include "cli/outcome.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -127,4 +128,17 @@ int outcome_failed(struct outcome *o, int rc, const struct err *err)
     code = cli_fail(o->command, rc, err);
     funlockfile(stdout);
     return code;
+}
+
+void outcome_warn(const struct outcome *o, const char *format, ...)
+{
+    struct err says;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(says.text, sizeof says.text, format, args);
+    va_end(args);
+    begin_line();
+    cli_fail(o->command, err_wrap(&says, ERR_IO, "warning"), &says);
+    funlockfile(stdout);
 }

@@ -42,6 +42,10 @@ void outcome_deleted(struct outcome *o, const char *bucket, const char *name,
 /* Returns the exit code, as cli_fail does. */
 int outcome_failed(struct outcome *o, int rc, const struct err *err);
 
+/* Prints a line on standard error that does not change the exit code. */
+void outcome_warn(const struct outcome *o, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
 /* For a command of CLI_ACT, whose error cli_do prints: if @json, it prints the
  * line of an error. Returns @rc. */
 int outcome_json_error(bool json, int rc, const struct err *err);

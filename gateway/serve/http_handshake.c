@@ -20,8 +20,10 @@
 
 /* Our order counts. AES-128 comes first: it is faster than AES-256, comes with
  * SHA-256 in place of SHA-384, and is as strong as the key exchange. X25519
- * comes first because most clients send a share for it unasked. One that sends P-384 instead is asked again, which costs a round trip but far less processor time. TLS 1.2 gets no
- * tickets, because they would hold the keys of past traffic. */
+ * comes first because most clients send a share for it unasked. One that sends
+ * P-384 instead is asked again, which costs a round trip but far less processor
+ * time. TLS 1.2 gets no tickets, because they would hold the keys of past
+ * traffic. */
 #define PRIORITIES                                                          \
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:%SERVER_PRECEDENCE:"        \
     "-CIPHER-ALL:+AES-128-GCM:+CIPHER-ALL:-GROUP-ALL:+GROUP-X25519:+GROUP-" \

@@ -9,6 +9,7 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import select
 import subprocess
 import threading
@@ -201,6 +202,8 @@ def test_a_large_file_that_changes_is_not_published(t, proxy):
     (["--exclude", "*", "--include", "*.jpg", "--exclude", "d/"], ["a.jpg"]),
     (["--exclude", "d/*", "--include", "d/e/*", "--exclude", "?", "--exclude", "[a-b].*"],
      ["d/e/f.tmp"]),
+    (["--exclude", "d"], ["a.jpg", "b.tmp", "é"]),
+    (["--exclude", "*", "--include", "*/e", "--include", "a"], ["d/e/f.tmp"]),
 ])
 def test_the_last_pattern_decides_and_a_dry_run_changes_nothing(t, filters, selected):
     names = ["a.jpg", "b.tmp", "d/c.jpg", "d/e/f.tmp", "é"]
@@ -216,6 +219,18 @@ def test_the_last_pattern_decides_and_a_dry_run_changes_nothing(t, filters, sele
     assert t.files() == names and len(t.keys()) == 5 and not (t.dir / "q").exists()
     assert t.run("rm", "-r", *filters, f"{t.url}/p") == removed
     assert t.keys() == [f"p/{name}" for name in names if name not in selected]
+
+
+def test_a_dry_run_names_the_patterns_without_effect(t):
+    t.write("a.log", "cache/x", "conf.d/y", "{a,b}[")
+    t.run("sync", t.dir, t.url)
+    filters = ["--exclude", "cache", "--exclude", "*.d", "--include", "*.log",
+               "--exclude", "[{]a,b}[[]"]
+    for words in (["sync", t.dir, f"{t.url}/q"], ["mv", "-r", t.url, t.tmp], ["rm", "-r", t.url]):
+        told = t.fails(0, "warning", *words, "--dry-run", *filters)
+        assert re.findall(r'(--\w+ ".*") had no effect', told) == [
+            '--exclude "*.d"', '--include "*.log"']
+    assert t.fails(0, "", "sync", t.dir, t.url, *filters) == ""
 
 
 def test_single_names_in_text_and_json(t):
@@ -256,6 +271,9 @@ def test_what_cannot_be_meant_is_refused(t):
     for message, *words in (
             ("put --exclude '*' before it", "rm", "-r", "--include", "*.tmp", t.url),
             ("give a name below", "sync", "--delete", "--exclude", "./k", t.dir, t.url),
+            ("a pattern for each", "rm", "-r", "--exclude", "*.{log,txt}", t.url),
+            ("[ has no ]", "rm", "-r", "--exclude", "[!]", t.url),
+            ("** is not supported", "rm", "-r", "--exclude", "**/logs/**", t.url),
             ("cannot be combined", "rm", "-r", "--bucket", "--exclude", "k", t.url),
             ("TARGET is empty", "sync", "--dry-run", "--delete", t.url, ""),
             ("neither", "sync", t.dir, t.tmp),
