@@ -1,6 +1,8 @@
 #include "cli/buckets.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/text.h"
@@ -49,4 +51,42 @@ int buckets_make(struct s3_client *c, const char *bucket, struct err *err)
     return s3_client_head_bucket(c, bucket, NULL) == 0
                ? err_set(err, ERR_BUCKET_EXISTS, "already exists")
                : s3_client_create_bucket(c, bucket, err);
+}
+
+/* Sets *@found if the bucket's document @sub contains @text. */
+static int has_setting(struct s3_client *c, const char *bucket, const char *sub,
+                       const char *text, bool *found, struct err *err)
+{
+    char *document = NULL;
+    int rc = s3_client_get_document(c, bucket, sub, &document, err);
+
+    *found = rc == 0 && strstr(document, text) != NULL;
+    free(document);
+    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+}
+
+int buckets_is_versioned(struct s3_client *c, const char *bucket, bool *found,
+                         struct err *err)
+{
+    return has_setting(c, bucket, "versioning", "<Status>", found, err);
+}
+
+int buckets_is_locked(struct s3_client *c, const char *bucket, bool *found,
+                      struct err *err)
+{
+    return has_setting(c, bucket, "object-lock", ">Enabled<", found, err);
+}
+
+int buckets_check_empty(struct s3_client *c, const char *bucket,
+                        struct err *err)
+{
+    struct s3_list_versions l = {.bucket = bucket};
+    struct s3_versions v = {0};
+    int rc = s3_client_list_versions(c, &l, &v, err);
+
+    if (rc == 0 && v.count > 0) {
+        rc = err_set(err, ERR_BUCKET_NOT_EMPTY, "the bucket is not empty");
+    }
+    s3_versions_free(&v);
+    return rc;
 }

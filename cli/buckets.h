@@ -20,6 +20,15 @@ int buckets_print(struct s3_client *c, bool json, struct err *err);
 /* Returns ERR_BUCKET_EXISTS, and changes nothing, if the bucket is there. */
 int buckets_make(struct s3_client *c, const char *bucket, struct err *err);
 
+/* These set *@found if versioning has ever been enabled, or Object Lock. */
+int buckets_is_versioned(struct s3_client *c, const char *bucket, bool *found,
+                         struct err *err);
+int buckets_is_locked(struct s3_client *c, const char *bucket, bool *found,
+                      struct err *err);
+/* Returns ERR_BUCKET_NOT_EMPTY if it has a version or a delete marker. */
+int buckets_check_empty(struct s3_client *c, const char *bucket,
+                        struct err *err);
+
 /* The options of godwit rb, whose file has this function. */
 struct buckets_removal {
     bool force, versions, json;

@@ -6,18 +6,21 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/answer.h"
 #include "cli/buckets.h"
 #include "cli/filter.h"
 #include "cli/objects.h"
 #include "cli/outcome.h"
 #include "cli/parallel.h"
+#include "cli/replication.h"
+#include "policy/store_policy.h"
 
 #define THREADS 16     /* each version takes a request of its own */
 #define LOCKS_SHOWN 10 /* enough to see why; the rest are counted */
 
 struct options {
     struct cli_options common;
-    bool force, versions;
+    bool force, versions, dry_run;
 };
 
 static const struct config_row table[] = {
@@ -26,13 +29,14 @@ static const struct config_row table[] = {
     CLI_ROW(struct options, "versions", BOOL, versions, NULL, 0, 0, NULL,
             "With --force: permanently remove every version in a bucket that "
             "has versioning."),
-    OUTCOME_ROW_JSON(struct options),
+    OUTCOME_ROWS(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
 struct bucket {
     struct objects b;
+    struct store_policy *policy; /* NULL: none that the caller may read */
     const struct s3_versions *page;
     _Atomic uint64_t kept;
 };
@@ -53,6 +57,27 @@ static void keep(struct bucket *k, const struct s3_version *v, struct err *why)
     }
 }
 
+/* A rule's hold, and its minimum for older objects, show in no header. */
+static bool is_kept_by_rule(const struct bucket *k, const struct s3_version *v,
+                            struct err *why)
+{
+    const struct store_version facts = {.key = v->key,
+                                        .modified_ms = v->time_ms};
+    struct store_verdict verdict;
+    char until[40];
+
+    store_policy_judge(k->policy, &facts, clock_real_ms(), &verdict);
+    if (verdict.kept == STORE_KEPT_HOLD) {
+        err_set(why, ERR_RETAINED, "is held by the policy's rule %s",
+                verdict.kept_by->name);
+    } else if (verdict.kept == STORE_KEPT_RETENTION) {
+        err_set(why, ERR_RETAINED,
+                "is retained by the policy's rule %s until %s UTC",
+                verdict.kept_by->name, cli_time(verdict.until_ms, until));
+    }
+    return verdict.kept != STORE_KEPT_NOT;
+}
+
 /* If a version cannot be examined, the store still refuses to delete it. */
 static void check_lock(void *arg, size_t index)
 {
@@ -63,6 +88,10 @@ static void check_lock(void *arg, size_t index)
     uint64_t until_ms = 0;
     char until[40];
 
+    if (!v->is_marker && is_kept_by_rule(k, v, &why)) {
+        keep(k, v, &why);
+        return;
+    }
     if (v->is_marker || s3_client_head_version(k->b.client, k->b.bucket, v->key,
                                                v->version, &info, NULL) != 0) {
         return;
@@ -91,13 +120,46 @@ static int check_locks(void *arg, const struct s3_versions *v, struct err *err)
     return 0;
 }
 
+/* Other stores have no such policy, and refuse the request in many ways. */
+static void read_policy(struct bucket *k)
+{
+    struct answer a = {0};
+    const struct json_node *policy = NULL;
+
+    if (answer_ask(k->b.client, "GET", "/-/policy",
+                   STRINGS("bucket", k->b.bucket), &a, NULL) == 0 &&
+        a.root != NULL) {
+        policy = answer_at(a.root, "policy?");
+    }
+    if (policy != NULL) {
+        (void)store_policy_read(policy->raw, policy->raw_len, &k->policy, NULL);
+    }
+    answer_free(&a);
+}
+
+/* The bucket's end would also discard the backlog, and so leave its replica
+ * half emptied. The sites of a group share the bucket itself. */
+static int check_link(const struct objects *b, struct err *err)
+{
+    struct replication r;
+    int rc = replication_read(b->client, b->bucket, NULL, &r, err);
+
+    return rc != 0 || !r.removals || r.of_site_group
+               ? rc
+               : err_set(err, ERR_DENIED,
+                         "nothing was removed, because its replica would lose "
+                         "its versions too; first run godwit link rm %s",
+                         b->bucket);
+}
+
 static void remove_version(void *arg, size_t index)
 {
     struct bucket *k = arg;
     const struct s3_version *v = &k->page->items[index];
     struct err why = {{0}};
 
-    if (s3_client_delete_version(k->b.client, k->b.bucket, v->key, v->version,
+    if (k->b.outcome->dry_run ||
+        s3_client_delete_version(k->b.client, k->b.bucket, v->key, v->version,
                                  &why) == 0) {
         outcome_deleted(k->b.outcome, k->b.bucket, v->key, v->version);
     } else {
@@ -111,24 +173,13 @@ static int remove_versions(void *arg, const struct s3_versions *v,
     struct bucket *k = arg;
 
     k->page = v;
-    parallel_each(v->count, THREADS, remove_version, k);
+    parallel_each(v->count, k->b.outcome->dry_run ? 1 : THREADS, remove_version,
+                  k);
     return k->kept == 0
                ? 0
                : err_set(err, ERR_DENIED,
                          "stopped, because %llu versions could not be removed",
                          (unsigned long long)k->kept);
-}
-
-/* Sets *@found if the bucket's document @sub contains @text. */
-static int has_setting(const struct objects *b, const char *sub,
-                       const char *text, bool *found, struct err *err)
-{
-    char *document = NULL;
-    int rc = s3_client_get_document(b->client, b->bucket, sub, &document, err);
-
-    *found = rc == 0 && strstr(document, text) != NULL;
-    free(document);
-    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
 }
 
 /* Removes nothing unless the whole bucket can go, as far as that can be told.
@@ -138,12 +189,16 @@ static int empty_bucket(const struct options *o, struct bucket *k,
 {
     const struct filter all = {.count = 0};
     bool versioned, locked = false;
-    int rc = has_setting(&k->b, "versioning", "<Status>", &versioned, err);
+    int rc = buckets_is_versioned(k->b.client, k->b.bucket, &versioned, err);
 
     if (rc == 0 && versioned) {
-        rc = has_setting(&k->b, "object-lock", ">Enabled<", &locked, err);
+        rc = buckets_is_locked(k->b.client, k->b.bucket, &locked, err);
+    }
+    if (rc == 0 && versioned && o->versions) {
+        rc = check_link(&k->b, err);
     }
     if (rc == 0 && locked && o->force) {
+        read_policy(k);
         rc = objects_each_version_page(&k->b, NULL, check_locks, k, err);
     }
     if (rc != 0) {
@@ -177,26 +232,23 @@ static int empty_bucket(const struct options *o, struct bucket *k,
 /* A site group refuses an empty bucket while deletions are being replicated. */
 static bool is_empty(const struct objects *b)
 {
-    struct s3_list_versions l = {.bucket = b->bucket};
-    struct s3_versions v = {0};
-    bool empty =
-        s3_client_list_versions(b->client, &l, &v, NULL) == 0 && v.count == 0;
-
-    s3_versions_free(&v);
-    return empty;
+    return buckets_check_empty(b->client, b->bucket, NULL) == 0;
 }
 
 static int remove_bucket(const struct options *o, struct s3_client *c,
                          const char *name, struct err *err)
 {
-    struct outcome outcome = {.command = &cli_rb, .json = o->common.json};
+    struct outcome outcome = {
+        .command = &cli_rb, .json = o->common.json, .dry_run = o->dry_run};
     struct bucket k = {.b = {.client = c, .bucket = name, .outcome = &outcome}};
     /* This also shows, before anything is lost, whether it is allowed. */
-    int rc = s3_client_delete_bucket(c, name, err);
+    int rc = o->dry_run ? buckets_check_empty(c, name, err)
+                        : s3_client_delete_bucket(c, name, err);
 
     if (rc == ERR_BUCKET_NOT_EMPTY && !is_empty(&k.b)) {
         rc = empty_bucket(o, &k, err);
-        rc = rc != 0 ? rc : s3_client_delete_bucket(c, name, err);
+        rc = rc != 0 || o->dry_run ? rc : s3_client_delete_bucket(c, name, err);
+        store_policy_free(k.policy);
     }
     if (rc == 0) {
         outcome_deleted(&outcome, name, "", NULL);
@@ -252,7 +304,9 @@ const struct cli_command cli_rb = {
     "--force "
     "removes the objects too. If the bucket has versioning, that also needs "
     "--versions. If Object Lock keeps a version, nothing is removed, and the "
-    "version is named with its retention or legal hold.",
+    "version is named with its retention or hold. A bucket that replicates "
+    "the removal of versions is refused.",
     table,
+    OUTCOME_OTHER_NAMES,
     CLI_ACT(act, struct options, 1, 1000000),
 };

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/buckets.h"
 #include "cli/filter.h"
 #include "cli/objects.h"
 #include "cli/outcome.h"
@@ -137,6 +138,19 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     return 0;
 }
 
+/* What a dry run does instead of deleting the bucket. */
+static int foresee(const struct options *o, const struct objects *b,
+                   struct err *err)
+{
+    bool stays = true; /* what is in the bucket now */
+    int rc = o->recursive
+                 ? buckets_is_versioned(b->client, b->bucket, &stays, err)
+                 : 0;
+
+    return rc == 0 && stays ? buckets_check_empty(b->client, b->bucket, err)
+                            : rc;
+}
+
 static int remove_target(struct options *o, struct s3_client *c,
                          const struct cli_target *t, const char *name,
                          struct err *err)
@@ -157,7 +171,7 @@ static int remove_target(struct options *o, struct s3_client *c,
         rc = remove_one(o, &b, t->key, !o->force && o->version == NULL, err);
     }
     if (rc == 0 && o->bucket) {
-        rc = o->dry_run ? s3_client_head_bucket(c, t->bucket, err)
+        rc = o->dry_run ? foresee(o, &b, err)
                         : s3_client_delete_bucket(c, t->bucket, err);
         if (rc == 0) {
             outcome_deleted(&o->outcome, t->bucket, "", NULL);
@@ -165,8 +179,8 @@ static int remove_target(struct options *o, struct s3_client *c,
         if (rc == ERR_BUCKET_NOT_EMPTY && o->recursive) {
             err_set(err, rc,
                     "the bucket still has old versions; list them with `godwit "
-                    "ls --versions`, or remove them with `godwit erase s3://%s "
-                    "--recursive`",
+                    "ls --versions`, or remove them with `godwit rb --force "
+                    "--versions s3://%s`",
                     t->bucket);
         }
     }

@@ -27,8 +27,7 @@ static bool between_stores(const struct copy *c)
     return c->direction == COPY_ACROSS && c->from.store != c->to.store;
 }
 
-/* Whatever the stores are called. */
-static bool within_bucket(const struct copy *c)
+bool copy_within_bucket(const struct copy *c)
 {
     return c->direction == COPY_ACROSS &&
            strcmp(c->from.store->endpoint, c->to.store->endpoint) == 0 &&
@@ -42,74 +41,6 @@ struct objects copy_objects(const struct copy *c,
                             .bucket = place->bucket,
                             .names = c->o->names,
                             .outcome = c->outcome};
-}
-
-static bool begin_alike(const struct s3_page *a, const struct s3_page *b)
-{
-    const struct s3_object *x = a->objects, *y = b->objects;
-
-    if (a->object_count == 0 || b->object_count == 0) {
-        return a->object_count == b->object_count;
-    }
-    return strcmp(x->key, y->key) == 0 && x->time_ms == y->time_ms &&
-           (x->etag == NULL || y->etag == NULL ||
-            strcmp(x->etag, y->etag) == 0);
-}
-
-/* Sets *@same if both stores list the same first object, written at the same
- * moment. They are then one store, or replicas that pass deletions on. */
-static int list_alike(const struct copy *c, const char *prefix, bool *same,
-                      struct err *err)
-{
-    struct s3_list l = {
-        .bucket = c->from.bucket, .prefix = prefix, .max_keys = 1};
-    struct s3_page before = {0}, there = {0}, after = {0};
-    int rc = s3_client_list_objects(c->from.store->client, &l, &before, err);
-
-    rc = rc != 0 ? rc
-                 : s3_client_list_objects(c->to.store->client, &l, &there, err);
-    rc = rc != 0
-             ? rc
-             : s3_client_list_objects(c->from.store->client, &l, &after, err);
-    if (rc == 0 && !begin_alike(&before, &after)) {
-        rc =
-            err_set(err, ERR_BUSY,
-                    "changed while it was compared with the target; try again");
-    }
-    *same = before.object_count > 0 && begin_alike(&before, &there);
-    s3_page_free(&before);
-    s3_page_free(&there);
-    s3_page_free(&after);
-    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", l.bucket, prefix) : 0;
-}
-
-int copy_check_apart(const struct copy *c, const char *from, const char *to,
-                     bool prefixes, struct err *err)
-{
-    bool equal = strcmp(from, to) == 0;
-    bool same = within_bucket(c);
-    int rc = 0;
-
-    if (c->direction != COPY_ACROSS ||
-        strcmp(c->from.bucket, c->to.bucket) != 0 ||
-        !(equal ||
-          (prefixes && (text_starts(from, to) || text_starts(to, from))))) {
-        return 0;
-    }
-    /* To sync a prefix with itself or with its replica does no harm. */
-    if (!same && (c->o->move || !equal)) {
-        rc = list_alike(c, from, &same, err);
-    }
-    if (rc == 0 && same) {
-        rc =
-            err_set(err, ERR_BAD_INPUT, "s3://%s/%s and s3://%s/%s %s%s",
-                    c->from.bucket, from, c->to.bucket, to,
-                    equal ? "are the same" : "overlap",
-                    within_bucket(c)
-                        ? ""
-                        : ": both addresses lead to one store, or to replicas");
-    }
-    return rc;
 }
 
 /* ---- one ---- */
@@ -503,7 +434,7 @@ static const char *add_object(const struct tree *t, const struct s3_object *o,
     i.to = mem_printf("%s%s", t->to, path != NULL ? path : name);
     free(path);
     /* What is copied later would be the copy. */
-    if (within_bucket(c) && text_starts(i.to, t->from)) {
+    if (copy_within_bucket(c) && text_starts(i.to, t->from)) {
         why = "the copy would overwrite another source object";
     }
     if (why != NULL) {
@@ -591,7 +522,7 @@ int copy_recursive(struct copy *c, const char *from, const char *to,
     int rc = c->o->move ? copy_check_apart(c, source, target, true, err) : 0;
 
     c->root_len = strlen(c->direction == COPY_UP ? source : target);
-    if (rc == 0 && within_bucket(c) && text_starts(target, source)) {
+    if (rc == 0 && copy_within_bucket(c) && text_starts(target, source)) {
         /* Copies would be listed and copied again, for ever. */
         rc = err_set(err, ERR_BAD_INPUT,
                      "s3://%s/%s: would be copied into itself", c->from.bucket,

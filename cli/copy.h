@@ -85,9 +85,12 @@ void copy_close(struct copy *c);
 struct objects copy_objects(const struct copy *c,
                             const struct copy_place *place);
 
+/* Returns true if both places are one bucket at one endpoint. */
+bool copy_within_bucket(const struct copy *c);
+
 /* Returns ERR_BAD_INPUT if the source @from and the target @to are the same
  * key, or if they are @prefixes and one contains the other. It also notices a
- * bucket that is reached by two addresses. */
+ * bucket that is reached by two addresses, and a move to a replica. */
 int copy_check_apart(const struct copy *c, const char *from, const char *to,
                      bool prefixes, struct err *err);
 

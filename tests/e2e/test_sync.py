@@ -4,6 +4,7 @@ Method: the commands run against a real server. Where something must fail or cha
 the middle of a command, a proxy calls the test before it passes a request on.
 """
 import datetime
+import functools
 import http.client
 import http.server
 import json
@@ -16,6 +17,7 @@ import threading
 
 import pytest
 
+from linked import Linked, versioned
 from server import GODWIT, environment
 from util import MIB, blob
 
@@ -395,8 +397,10 @@ def test_du_and_rb(t):
     t.put("log", "log/1", "logo")
     assert t.server.cli("du", f"{t.url}/log").stdout.decode() == f"8\t2 objects\t{t.url}/log\n"
     assert {"target": t.url, "objects": 3, "bytes": 12} in t.lines("du")
-    t.fails(1, "not empty; --force", "rb", t.url)
-    assert t.run("rb", "--force", t.url) == [
+    for dry in [], ["--dry-run"]:
+        t.fails(1, "not empty; --force", "rb", *dry, t.url)
+        t.fails(1, "not empty", "rm", "--bucket", *dry, t.url)
+    assert t.run("rb", "--force", "--dry-run", t.url) == t.run("rb", "--force", t.url) == [
         "delete log", "delete log/1", "delete logo", f"delete {t.url}"]
     t.fails(1, "NoSuchBucket", "rb", t.url)
 
@@ -416,8 +420,46 @@ def test_rb_says_what_versions_and_locks_keep(server, s3, tmp):
     s3.delete_object(Bucket=t.bucket, Key="kept", VersionId=kept, BypassGovernanceRetention=True)
     t.fails(1, "it keeps versions", "rb", "--force", t.url)
     assert t.keys() == ["held"] and t.lines("du", "--versions", t.url)[0]["objects"] == 3
+    t.fails(1, "rb --force --versions", "rm", "-r", "--bucket", "--dry-run", t.url)
+    assert len(t.run("rb", "--force", "--versions", "--dry-run", t.url)) == 5
     assert len(t.run("rb", "--force", "--versions", t.url)) == 5
     t.fails(1, "NoSuchBucket", "du", t.url)
+
+
+@pytest.mark.parametrize("retention,told", [
+    ({"hold": True}, "is held by the policy's rule case"),
+    ({"minimum": "1y", "mode": "governance"}, "is retained by the policy's rule case until")])
+def test_rb_removes_nothing_if_a_policy_keeps_a_version(t, retention, told):
+    t.put("free", "gate/1")
+    (t.tmp / "rules").write_text(json.dumps({"version": 1, "bucket": t.bucket, "rules": [
+        {"name": "case", "prefix": "gate/", "retention": retention}]}))
+    t.server.cli("policy", "apply", str(t.tmp / "rules"))
+    t.fails(1, told, "rb", "--force", "--versions", t.url)
+    assert t.keys() == ["free", "gate/1"]
+
+
+def test_a_replica_is_not_emptied_by_accident(tmp):
+    with Linked() as pair:
+        profiles = pathlib.Path(tmp, "profiles")
+        pair.here.cli = functools.partial(pair.here.cli, env={
+            "AWS_SHARED_CREDENTIALS_FILE": str(profiles)})
+        versioned(pair.root, "main")
+        versioned(pair.far, "spare", "other")
+        pair.here.cli("link", "add", "main", "dr/spare", "--removals")
+        t = Site(pair.here, "main", tmp)
+        t.put("p/a", "p/b", "p/c")
+        profiles.write_text("[dr]\nendpoint_url={}\naws_access_key_id={}\naws_secret_access_key={}\n"
+                            .format(pair.there.endpoint, *pair.there.credentials))
+        for words in (["s3://main/p/a", "s3://spare/p/"], ["-r", "s3://main/p", "s3://spare"]):
+            t.fails(2, "replicates its deletions", "mv", "--to-profile", "dr", *words)
+        t.fails(1, "first run godwit link rm main", "rb", "--force", "--versions", t.url)
+        assert t.keys() == ["p/a", "p/b", "p/c"]
+        t.run("mv", "--to-profile", "dr", "s3://main/p/a", "s3://spare/q/")
+        t.run("mv", "--to-profile", "dr", "s3://main/p/b", "s3://other/p/")
+        pair.drain("main")
+        pair.here.cli("link", "rm", "main")
+        t.run("rb", "--force", "--versions", t.url)
+        assert sorted(pair.there.raw().list_keys("spare")) == ["p/c", "q/a"]
 
 
 def test_no_slip_costs_the_key_or_the_objects(t):

@@ -1,0 +1,98 @@
+/* Refuses a move or a sync whose source and target are the same objects. */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text.h"
+#include "cli/copy.h"
+#include "cli/replication.h"
+#include "cli/stores.h"
+
+static bool begin_alike(const struct s3_page *a, const struct s3_page *b)
+{
+    const struct s3_object *x = a->objects, *y = b->objects;
+
+    if (a->object_count == 0 || b->object_count == 0) {
+        return a->object_count == b->object_count;
+    }
+    return strcmp(x->key, y->key) == 0 && x->time_ms == y->time_ms &&
+           (x->etag == NULL || y->etag == NULL ||
+            strcmp(x->etag, y->etag) == 0);
+}
+
+/* Sets *@same if both stores list the same first object, written at the same
+ * moment. They are then one store, or replicas that pass deletions on. */
+static int list_alike(const struct copy *c, const char *prefix, bool *same,
+                      struct err *err)
+{
+    struct s3_list l = {
+        .bucket = c->from.bucket, .prefix = prefix, .max_keys = 1};
+    struct s3_page before = {0}, there = {0}, after = {0};
+    int rc = s3_client_list_objects(c->from.store->client, &l, &before, err);
+
+    rc = rc != 0 ? rc
+                 : s3_client_list_objects(c->to.store->client, &l, &there, err);
+    rc = rc != 0
+             ? rc
+             : s3_client_list_objects(c->from.store->client, &l, &after, err);
+    if (rc == 0 && !begin_alike(&before, &after)) {
+        rc =
+            err_set(err, ERR_BUSY,
+                    "changed while it was compared with the target; try again");
+    }
+    *same = before.object_count > 0 && begin_alike(&before, &there);
+    s3_page_free(&before);
+    s3_page_free(&there);
+    s3_page_free(&after);
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", l.bucket, prefix) : 0;
+}
+
+/* The delete marker that a move leaves would hide the copy. No version would be
+ * lost, so rules that may not be read do not stop the move. */
+static int check_not_replica(const struct copy *c, struct err *err)
+{
+    struct replication r;
+
+    (void)replication_read(c->from.store->client, c->from.bucket, c->to.bucket,
+                           &r, NULL);
+    return !r.markers
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "s3://%s replicates its deletions to a bucket %s, so "
+                         "the copies would be deleted too; remove that link "
+                         "first, or move to another prefix",
+                         c->from.bucket, c->to.bucket);
+}
+
+int copy_check_apart(const struct copy *c, const char *from, const char *to,
+                     bool prefixes, struct err *err)
+{
+    bool equal = strcmp(from, to) == 0;
+    bool same = copy_within_bucket(c);
+    int rc = 0;
+
+    if (c->direction != COPY_ACROSS ||
+        !(equal ||
+          (prefixes && (text_starts(from, to) || text_starts(to, from))))) {
+        return 0;
+    }
+    if (c->o->move && !same && (rc = check_not_replica(c, err)) != 0) {
+        return rc;
+    }
+    if (strcmp(c->from.bucket, c->to.bucket) != 0) {
+        return 0;
+    }
+    /* To sync a prefix with itself or with its replica does no harm. */
+    if (!same && (c->o->move || !equal)) {
+        rc = list_alike(c, from, &same, err);
+    }
+    if (rc == 0 && same) {
+        rc =
+            err_set(err, ERR_BAD_INPUT, "s3://%s/%s and s3://%s/%s %s%s",
+                    c->from.bucket, from, c->to.bucket, to,
+                    equal ? "are the same" : "overlap",
+                    copy_within_bucket(c)
+                        ? ""
+                        : ": both addresses lead to one store, or to replicas");
+    }
+    return rc;
+}
