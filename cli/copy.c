@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/buckets.h"
 #include "cli/cli.h"
 #include "cli/download.h"
 #include "cli/export.h"
@@ -116,18 +117,41 @@ static int copy_down(const struct copy *c, const struct copy_pair *i,
                    : download_file(&o, c->from.bucket, i->from, i->to, err);
 }
 
-static int transfer(const struct copy *c, const struct copy_pair *i,
+/* The other store may lack encryption, or its policy may demand another kind.
+ */
+static int transfer(struct copy *c, const struct copy_pair *i,
                     unsigned parallel, struct err *err)
 {
     struct upload_options o = upload_options(c, parallel);
-    const struct transfer_source from = {.client = c->from.store->client,
-                                         .bucket = c->from.bucket,
-                                         .key = i->from};
+    bool asked = false;
+    struct transfer_source from = {
+        .client = c->from.store->client,
+        .bucket = c->from.bucket,
+        .key = i->from,
+        .encrypted = c->asks_encryption ? &asked : NULL};
+    int refusal = transfer_object(&o, &from, c->to.bucket, i->to, err);
+    struct err why = *err;
+    int rc;
 
-    return transfer_object(&o, &from, c->to.bucket, i->to, err);
+    if (!asked || (refusal != ERR_UNSUPPORTED && refusal != ERR_DENIED &&
+                   refusal != ERR_BAD_INPUT)) {
+        return refusal;
+    }
+    from.encrypted = NULL;
+    rc = transfer_object(&o, &from, c->to.bucket, i->to, err);
+    if (rc == 0 && refusal == ERR_UNSUPPORTED) {
+        c->asks_encryption = false;
+    }
+    if (rc == 0 && !atomic_exchange(&c->told_refusal, true)) {
+        outcome_warn(c->outcome,
+                     "s3://%s refuses SSE-S3, so copies of encrypted objects "
+                     "may be stored in the clear: %s",
+                     c->to.bucket, why.text);
+    }
+    return rc;
 }
 
-static int copy_one(const struct copy *c, const struct copy_pair *i,
+static int copy_one(struct copy *c, const struct copy_pair *i,
                     unsigned parallel, struct err *err)
 {
     int rc = c->direction == COPY_UP     ? copy_up(c, i, parallel, err)
@@ -156,7 +180,7 @@ static int pretend(const struct copy *c, const struct copy_pair *i,
 }
 
 /* ERR_EXISTS: it is there, and is not to be replaced. */
-static int make_copy(const struct copy *c, const struct copy_pair *i,
+static int make_copy(struct copy *c, const struct copy_pair *i,
                      unsigned parallel, struct err *err)
 {
     int rc = c->outcome->dry_run ? pretend(c, i, err)
@@ -198,8 +222,8 @@ static int remove_object(const struct copy *c, const struct copy_pair *i,
     return rc != 0 ? err_wrap(err, rc, "%s", shown) : 0;
 }
 
-int copy_pair(const struct copy *c, const struct copy_pair *i,
-              unsigned parallel, struct err *err)
+int copy_pair(struct copy *c, const struct copy_pair *i, unsigned parallel,
+              struct err *err)
 {
     bool real = !c->outcome->dry_run, up = c->direction == COPY_UP;
     char *from = shown_name(c, &c->from, i->from);
@@ -549,7 +573,14 @@ int copy_recursive(struct copy *c, const char *from, const char *to,
 
 void copy_init(struct copy *c)
 {
+    bool by_default;
+
     pthread_mutex_init(&c->mutex, NULL);
+    if (between_stores(c)) {
+        (void)buckets_is_encrypted(c->to.store->client, c->to.bucket,
+                                   &by_default, NULL);
+        c->asks_encryption = !by_default;
+    }
 }
 
 void copy_close(struct copy *c)

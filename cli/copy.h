@@ -67,6 +67,8 @@ struct copy {
     struct progress *progress;
     enum copy_direction direction;
     struct outcome *outcome;
+    /* Between stores: encryption must be asked for; a refusal was told. */
+    _Atomic bool asks_encryption, told_refusal;
     /* An optional step after each copy. */
     void (*copied)(const struct copy_pair *i);
     /* of a recursive copy */
@@ -96,8 +98,8 @@ int copy_check_apart(const struct copy *c, const char *from, const char *to,
 
 /* Copies or moves one file or object, and tells the outcome if that succeeds.
  * ERR_EXISTS: it is there, and is not to be replaced. */
-int copy_pair(const struct copy *c, const struct copy_pair *i,
-              unsigned parallel, struct err *err);
+int copy_pair(struct copy *c, const struct copy_pair *i, unsigned parallel,
+              struct err *err);
 
 /* copy_add takes the strings of @i. copy_all copies what was added, tells the
  * outcome of each, and empties the list. */

@@ -13,6 +13,7 @@
 #include "client/s3_about.h"
 #include "policy/metadata.h"
 
+#define ENCRYPTION "x-amz-server-side-encryption"
 #define ERR_LARGE 1001 /* not an error: it is read in parts */
 
 /* The object that is copied. */
@@ -56,6 +57,11 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
         char *name = (char *)s->about.headers[i].name;
         s->about.headers[i].name = metadata_escape(name);
         free(name);
+    }
+    if (s->of.encrypted != NULL &&
+        http_response_header(r, ENCRYPTION) != NULL) {
+        s3_about_add(&s->about, ENCRYPTION, mem_strdup("AES256"));
+        *s->of.encrypted = true;
     }
     if (s->size >= s->whole_max) {
         return ERR_LARGE;

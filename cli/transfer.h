@@ -23,6 +23,9 @@ struct transfer_source {
     const char *bucket;
     const char *key;
     const char *version; /* NULL: the current one */
+    /* If not NULL, the copy of an encrypted object asks for SSE-S3, and this is
+     * set. The source's master keys mean nothing to the other store. */
+    bool *encrypted;
 };
 
 /* Copy it to the store of @o. An error of the other store that says that the

@@ -11,7 +11,7 @@
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
 
-static void add(struct s3_about *a, const char *name, char *value)
+void s3_about_add(struct s3_about *a, const char *name, char *value)
 {
     char *lower = mem_strdup(name);
 
@@ -42,7 +42,8 @@ void s3_about_take(const struct http_response *r, struct s3_about *out)
 {
     for (size_t i = 0; i < r->header_count; i++) {
         if (s3_about_is_header(r->headers[i].name)) {
-            add(out, r->headers[i].name, mem_strdup(r->headers[i].value));
+            s3_about_add(out, r->headers[i].name,
+                         mem_strdup(r->headers[i].value));
         }
     }
 }
@@ -97,7 +98,7 @@ int s3_client_take_tags(struct s3_client *c, const char *bucket,
         http_response_free(&r);
     }
     if (rc == 0 && tags.len > 0) {
-        add(out, "x-amz-tagging", (char *)buf_take(&tags, &len));
+        s3_about_add(out, "x-amz-tagging", (char *)buf_take(&tags, &len));
     }
     buf_free(&tags);
     return rc;

@@ -24,6 +24,9 @@ void s3_about_take(const struct http_response *r, struct s3_about *out);
 /* Returns true if @name is one of the metadata headers that s3_about_take
  * collects for copying an object. */
 bool s3_about_is_header(const char *name);
+/* Adds a header, and takes @value. Each needs one of the response's that was
+ * not collected, to have room. */
+void s3_about_add(struct s3_about *a, const char *name, char *value);
 void s3_about_free(struct s3_about *a);
 
 /* Fetches an object's tags, and adds them to @out as the header x-amz-tagging.

@@ -158,6 +158,36 @@ def test_sync_between_stores_compares_objects_of_other_parts(t, make_server):
     assert t.keys() == []
 
 
+def test_a_copy_is_encrypted_if_its_source_is(t, s3, proxy):
+    def encryption(bucket, key):
+        head = s3.head_object(Bucket=bucket, Key=key)
+        return head.get("SSEKMSKeyId", head.get("ServerSideEncryption", "none")).split("/")[-1]
+
+    def copied(bucket, *words):
+        told = t.fails(0, "", *words, f"{t.url}/p", f"s3://{bucket}/q")
+        found = [encryption(bucket, f"q/{name}") for name in ("clear", "s3", "kms")]
+        t.run("rm", "-r", f"s3://{bucket}/q")
+        return found + ["warning"] * told.count("refuses SSE-S3")
+
+    for name in "mine", "theirs":
+        t.server.cli("kms", "add", name)
+    t.put("p/clear")
+    s3.put_object(Bucket=t.bucket, Key="p/s3", Body=blob(6 * MIB), ServerSideEncryption="AES256")
+    s3.put_object(Bucket=t.bucket, Key="p/kms", ServerSideEncryption="aws:kms", SSEKMSKeyId="mine")
+    s3.create_bucket(Bucket="with-default")
+    s3.put_bucket_encryption(Bucket="with-default", ServerSideEncryptionConfiguration={"Rules": [{
+        "ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": "theirs"}}]})
+    far = ["--multipart-min", "5MiB", "--part-size", "5MiB", "--to-endpoint", proxy()]
+    assert copied(t.bucket, "sync") == ["none", "AES256", "mine"]
+    assert copied(t.bucket, "sync", *far) == ["none", "AES256", "AES256"]
+    assert copied("with-default", "cp", "-r", *far) == ["theirs", "theirs", "theirs"]
+    s3.put_bucket_policy(Bucket=t.bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [{
+        "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject",
+        "Resource": f"arn:aws:s3:::{t.bucket}/*",
+        "Condition": {"Null": {"s3:x-amz-server-side-encryption": "false"}}}]}))
+    assert copied(t.bucket, "sync", *far) == ["none", "none", "none", "warning"]
+
+
 def test_sync_opens_sealed_objects_and_names(t):
     key = t.tmp / "key"
     recipient = t.server.cli("identity", "create", "--output", str(key)).stdout.decode().strip()
