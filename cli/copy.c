@@ -179,12 +179,28 @@ static int pretend(const struct copy *c, const struct copy_pair *i,
     return upload_refuse_clobber(&o, c->to.bucket, i->to, err);
 }
 
+static bool is_secret(const struct copy *c, const char *path)
+{
+    struct stat a, b;
+
+    return c->o->secret_file != NULL && stat(c->o->secret_file, &a) == 0 &&
+           stat(path, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
 /* ERR_EXISTS: it is there, and is not to be replaced. */
 static int make_copy(struct copy *c, const struct copy_pair *i,
                      unsigned parallel, struct err *err)
 {
-    int rc = c->outcome->dry_run ? pretend(c, i, err)
-                                 : copy_one(c, i, parallel, err);
+    int rc;
+
+    if (c->direction == COPY_UP && is_secret(c, i->from)) {
+        return err_set(err, ERR_DENIED,
+                       "%s: not uploaded: it is the identity file that seals "
+                       "the names; leave it out with --exclude",
+                       i->from);
+    }
+    rc = c->outcome->dry_run ? pretend(c, i, err)
+                             : copy_one(c, i, parallel, err);
 
     if (c->direction == COPY_DOWN) {
         return rc; /* a condition of a GET speaks of the source */
@@ -420,7 +436,7 @@ static int copy_folder(struct tree *t, struct err *err)
     struct copy *c = t->c;
     struct folder_walk w = {.filter = c->o->filter,
                             .outcome = c->outcome,
-                            .broken_links_fail = true,
+                            .is_source = true,
                             .found = add_file,
                             .arg = t};
     int rc = folder_walk(&w, t->from, err);

@@ -35,6 +35,7 @@ struct copy_options {
     char *content_type; /* NULL: that of the source, or by the key's ending */
     const struct unseal_identities *identities; /* NULL: as stored */
     const struct seal_names *names;             /* NULL: keys are not sealed */
+    const char *secret_file; /* is not uploaded, under any name; or NULL */
     /* These select what a recursive copy takes from a store; or NULL. */
     char *where, *subject;
     bool skip_unsorted; /* for export.h */

@@ -68,6 +68,15 @@ char *download_part_path(const char *endpoint, const char *bucket,
     return mem_printf("%s.%s" DOWNLOAD_SUFFIX, path, hex);
 }
 
+bool download_is_part(const char *name)
+{
+    size_t len = strlen(name), tail = 17 + strlen(DOWNLOAD_SUFFIX);
+
+    return len > tail && text_ends(name, DOWNLOAD_SUFFIX) &&
+           name[len - tail] == '.' &&
+           strspn(name + len - tail + 1, "0123456789abcdef") == 16;
+}
+
 /* Open the part file for this process alone: two that write one would spoil
  * it. */
 static int open_part(struct job *j, struct err *err)
@@ -124,6 +133,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     if (rc != 0) {
         return rc;
     }
+    whole_file_inherit(j->fd, j->path, S_IRUSR | S_IWUSR); /* for a next run */
     /* Without an ETag nothing says that the object is still the same. */
     if (fstat(j->fd, &st) == 0 && st.st_size > 0 && info->etag[0] != '\0' &&
         (uint64_t)st.st_size <= info->size) {
@@ -322,10 +332,16 @@ int download_file(const struct download_options *o, const char *bucket,
                    ? err_set(err, ERR_BAD_INPUT, "%s: is a folder", path)
                    : err_set(err, ERR_EXISTS, "%s: already exists", path);
     }
+    if (lstat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
+        return err_set(err, ERR_IO, "%s: is a folder", path);
+    }
     if (o->identities != NULL) {
         return download_opened(o, bucket, key, path, err);
     }
     rc = fetch(&j, err);
+    if (rc == 0) {
+        whole_file_inherit(j.fd, path, 0);
+    }
     /* The disk may refuse only now what was written; then it cannot be told
      * which bytes a next run would find. */
     if (rc == 0 && fdatasync(j.fd) != 0) {

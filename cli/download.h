@@ -45,6 +45,8 @@ char *download_part_path(const char *endpoint, const char *bucket,
                          const char *key, const char *etag, uint64_t size,
                          const char *path);
 
+bool download_is_part(const char *name);
+
 /* Returns the CRC64NVME of the whole object in base64, or NULL. */
 const char *download_crc_of(const struct s3_info *info);
 /* Returns ERR_MISMATCH unless the file @fd has that checksum, or @expected is

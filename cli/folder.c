@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "cli/download.h"
 #include "cli/filter.h"
 #include "cli/outcome.h"
 
@@ -79,10 +80,16 @@ static int visit(struct folder_walk *w, int dir, const char *entry,
     } else if (kind == UNREADABLE) {
         /* It may be a folder, unless it has vanished. */
         rc = selected || errno != ENOENT ? err_errno(err, "%s", path) : 0;
-    } else if (kind == BROKEN_LINK && selected && w->broken_links_fail) {
+    } else if (kind == BROKEN_LINK && selected && w->is_source) {
         rc = err_errno(err, "%s", path);
+    } else if (kind == OTHER && w->is_source && download_is_part(entry)) {
+        return 0;
     } else if (selected || kind != OTHER) {
         w->found(w->arg, name, &f);
+    }
+    if (kind == FOLDER_LINK && selected && w->is_source) {
+        outcome_warn(w->outcome,
+                     "%s: is a link to a folder, and is not followed", path);
     }
     w->has_files = w->has_files || f.regular;
     return rc;

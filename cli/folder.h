@@ -29,7 +29,9 @@ int folder_stat(const char *path, struct folder_file *out, struct err *err);
 struct folder_walk {
     const struct filter *filter;
     struct outcome *outcome; /* hears of what cannot be read */
-    bool broken_links_fail;  /* otherwise they are found, as not regular */
+    /* In a source, a broken link is an error, a link to a folder gets a
+     * warning, and the part files of downloads are not found. */
+    bool is_source;
     /* Gets each selected entry that is not a folder, by its name below the
      * root. Links to folders are not followed. They are always passed, as not
      * regular, since the filter may select names below them. */

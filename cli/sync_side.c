@@ -37,7 +37,7 @@ static int list_folder(struct sync_side *s)
 {
     struct folder_walk w = {.filter = s->c->o->filter,
                             .outcome = s->c->outcome,
-                            .broken_links_fail = is_source(s),
+                            .is_source = is_source(s),
                             .found = add_file,
                             .arg = s};
     int rc;

@@ -5,12 +5,30 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "cli/download.h"
+
+void whole_file_inherit(int fd, const char *path, unsigned more)
+{
+    struct stat old;
+    mode_t mode;
+
+    if (lstat(path, &old) != 0 || !S_ISREG(old.st_mode)) {
+        return;
+    }
+    mode = (old.st_mode & 0777) | more;
+    /* Another group gets no more than everybody had. */
+    if (fchown(fd, old.st_uid, old.st_gid) != 0 &&
+        fchown(fd, (uid_t)-1, old.st_gid) != 0) {
+        mode &= ~(mode_t)S_IRWXG | (mode & S_IRWXO) << 3;
+    }
+    (void)fchmod(fd, mode); /* some file systems have no modes */
+}
 
 int whole_file_open(const char *path, struct whole_file *out, struct err *err)
 {
@@ -25,6 +43,7 @@ int whole_file_open(const char *path, struct whole_file *out, struct err *err)
             free(f.part);
             return rc;
         }
+        whole_file_inherit(f.fd, path, 0);
     }
     f.path = mem_strdup(path);
     *out = f;

@@ -141,6 +141,31 @@ def test_sync_down_notices_a_change_on_either_side(t):
     assert t.run("sync", "--checksum", t.url, t.dir) == ["copy b"]
 
 
+def test_a_download_keeps_the_permissions_of_the_file_that_it_replaces(t):
+    key = t.tmp / "key"
+    recipient = subprocess.run([GODWIT, "identity", "add", "--output", key], check=True,
+                               capture_output=True, text=True).stdout.split()[-1]
+    t.write("private", "fixed")
+    subprocess.run([GODWIT, "seal", "-r", recipient, "--output", t.tmp / "sealed", t.dir / "fixed"],
+                   check=True)
+    t.put("p/private", "p/fixed")
+    t.run("cp", t.tmp / "sealed", f"{t.url}/sealed")
+    (t.dir / "private").chmod(0o600)
+    (t.dir / "fixed").chmod(0o550)
+    assert t.run("sync", f"{t.url}/p", t.dir) == ["copy fixed", "copy private"]
+    t.run("cp", "--identity", key, f"{t.url}/sealed", t.dir / "private")
+    assert {p.name: (p.read_text(), p.stat().st_mode & 0o777) for p in t.dir.iterdir()} == {
+        "private": ("fixed", 0o600), "fixed": ("p/fixed", 0o550)}
+
+
+def test_part_files_are_neither_left_in_vain_nor_uploaded(t):
+    t.write("g/h", "mine.godwit-part", "big.0123456789abcdef.godwit-part")
+    t.put("p/g")
+    t.fails(1, "is a folder", "mv", "-r", f"{t.url}/p", t.dir)
+    assert len(t.files()) == 3
+    assert t.run("sync", t.dir, f"{t.url}/q") == ["copy q/g/h", "copy q/mine.godwit-part"]
+
+
 def test_sync_between_stores_compares_objects_of_other_parts(t, make_server):
     other = make_server(env=dict(zip(("GODWIT_ACCESS_KEY_ID", "GODWIT_SECRET_ACCESS_KEY"),
                                      t.server.credentials)))
@@ -324,6 +349,7 @@ def test_delete_spares_what_is_excluded_linked_or_beside(t):
     t.put("p/old", "p/keep.tmp", "p/linked/x", "p2/other", "p")
     up = ("sync", "--delete", "--exclude", "*.tmp", t.dir, f"{t.url}/p")
     assert t.run(*up, "--dry-run") == t.run(*up) == ["copy p/a", "delete p/old"]
+    t.fails(0, "linked: is a link to a folder, and is not followed", *up)
     assert t.keys() == ["p", "p/a", "p/keep.tmp", "p/linked/x", "p2/other"]
     t.write("gone/deep/x", "mine.tmp")
     down = ("sync", "--delete", "--exclude", "*.tmp", f"{t.url}/p2", t.dir)
@@ -503,3 +529,8 @@ def test_no_slip_costs_the_key_or_the_objects(t):
     (t.dir / "a").unlink()
     t.fails(1, "--allow-empty", "sync", "--delete", "--exclude", "key", t.dir, t.url)
     assert key.exists() and t.keys() == ["a"]
+    (t.tmp / "linked").mkdir()
+    (t.tmp / "linked/k").symlink_to(key)
+    for command in ["mv", "-r"], ["sync"]:
+        t.fails(1, "it is the identity file", *command, "--names", key, t.tmp / "linked", t.url)
+    assert t.keys() == ["a"]
