@@ -403,15 +403,15 @@ static int await(const struct options *o, uint64_t id, struct err *err)
 }
 
 static int ask_left(const struct options *o, uint64_t id, const char *what,
-                    struct answer *out, struct err *err)
+                    bool replicas, struct answer *out, struct err *err)
 {
     char text[24];
 
     snprintf(text, sizeof text, "%llu", (unsigned long long)id);
-    return cli_ask(&o->common, "GET", PATH,
-                   STRINGS("id", text, "left", what, "replicas",
-                           strcmp(what, "all") == 0 ? "" : NULL),
-                   out, err);
+    return cli_ask(
+        &o->common, "GET", PATH,
+        STRINGS("id", text, "left", what, "replicas", replicas ? "" : NULL),
+        out, err);
 }
 
 /* The erasure stands whatever happens here. */
@@ -420,7 +420,7 @@ static void warn_of_left(const struct options *o, uint64_t id)
     struct answer a = {0};
     struct err err = {{0}};
 
-    if (ask_left(o, id, "all", &a, &err) == 0) {
+    if (ask_left(o, id, "all", true, &a, &err) == 0) {
         print_left(a.root, stderr);
     } else {
         fprintf(stderr, "could not check what is not erased: %s\n", err.text);
@@ -436,7 +436,7 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
     struct answer a = {0};
     int rc;
 
-    while ((rc = ask_left(o, id, "devices", &a, err)) == 0 &&
+    while ((rc = ask_left(o, id, "devices", false, &a, err)) == 0 &&
            answer_u64(a.root, "left.devices?") > 0) {
         uint64_t pause_ms = LOOK_MS + (clock_mono_ms() - began_ms) / 10;
         if (answer_u64(a.root, "left.devices") != shown) {
@@ -446,13 +446,16 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
         clock_sleep_ms(pause_ms < DEVICES_LOOK_MAX_MS ? pause_ms
                                                       : DEVICES_LOOK_MAX_MS);
     }
-    rc = rc == 0 ? ask_left(o, id, "all", &a, err) : rc;
+    rc = rc == 0 ? ask_left(o, id, "all", false, &a, err) : rc;
     if (rc == 0 && answer_at(a.root, "left?") == NULL) {
         rc = err_set(err, ERR_UNSUPPORTED,
                      "--wait-for-devices: upgrade the server first");
     }
     if (rc == 0 && shown > 0) {
-        fputs("The devices have delivered what they held\n", stderr);
+        fputs(
+            "Each of those devices has delivered what it held, or was revoked "
+            "or removed\n",
+            stderr);
     }
     *again = rc == 0 && (answer_u64(a.root, "left.later_versions") > 0 ||
                          answer_bool(a.root, "left.scan_cut_short"));
