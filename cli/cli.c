@@ -153,6 +153,10 @@ bool cli_take_flag(int *argc, char **argv, const char *flag)
 static int check_strays(const struct cli_command *c, char **argv, int rest,
                         struct err *err)
 {
+    /* They are only suggested, because programs disagree on what they mean. */
+    static const char *const habits[][2] = {
+        {"-n", "dry-run"}, {"-f", "force"}, {"-q", "quiet"}};
+
     for (int i = 1; i <= rest; i++) {
         struct spelling near = {.typed = argv[i] + 1};
         if (argv[i][0] != '-' || argv[i][1] == '\0') {
@@ -160,6 +164,12 @@ static int check_strays(const struct cli_command *c, char **argv, int rest,
         }
         for (const struct config_row *r = c->table; r->key != NULL; r++) {
             spelling_offer(&near, r->key);
+        }
+        for (size_t j = 0; j < sizeof habits / sizeof habits[0]; j++) {
+            if (strcmp(argv[i], habits[j][0]) == 0 &&
+                cli_option(c, habits[j][1]) != NULL) {
+                near.meant = habits[j][1];
+            }
         }
         return near.meant != NULL
                    ? err_set(err, ERR_BAD_INPUT,

@@ -19,7 +19,7 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "human", BOOL, human, NULL, 0, 0, NULL,
-            "Sizes as 1.5 GiB."),
+            "Sizes as 1.5 GiB; -h for short."),
     CLI_ROW(struct options, "versions", BOOL, versions, NULL, 0, 0, NULL,
             "Count older versions too."),
     CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
@@ -151,6 +151,15 @@ static int act(void *options, int rest, char **argv, struct err *err)
     return outcome_json_error(o->common.json, rc, err);
 }
 
+/* Beside a name, -h means what it does to du(1). */
+static int run(int argc, char **argv)
+{
+    for (int i = 1; argc > 2 && i < argc && strcmp(argv[i], "--") != 0; i++) {
+        argv[i] = strcmp(argv[i], "-h") == 0 ? (char *)"--human" : argv[i];
+    }
+    return cli_do(&cli_du, argc, argv);
+}
+
 const struct cli_command cli_du = {
     "du",
     "[options] [s3://BUCKET[/PREFIX] ...]",
@@ -160,5 +169,6 @@ const struct cli_command cli_du = {
     "and everything below PREFIX/. The sizes are those that godwit ls shows, "
     "not the space on the drives.",
     table,
+    .run = run,
     CLI_ACT(act, struct options, 0, 1000000),
 };

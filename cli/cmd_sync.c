@@ -446,5 +446,5 @@ const struct cli_command cli_sync = {
     "SOURCE is empty. It never deletes what a filter excludes.",
     table,
     .run = run,
-    OUTCOME_OTHER_NAMES,
+    CLI_OTHER_NAMES("dryrun", "dry-run", "remove", "delete"),
 };

@@ -281,6 +281,25 @@ static int ask(struct trace *t, struct answer *out, struct err *err)
     return rc;
 }
 
+/* The bucket may yet be made. A HEAD of it would show in the trace. */
+static void warn_of_bucket(const struct trace *t)
+{
+    struct s3_buckets all;
+    bool found = false;
+
+    if (t->o->bucket == NULL || t->o->common.json ||
+        s3_client_list_buckets(t->client, &all, NULL) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < all.count; i++) {
+        found = found || strcmp(all.items[i].name, t->o->bucket) == 0;
+    }
+    if (!found) {
+        notice(t, "", NULL, 0, "--bucket: you have no bucket of this name");
+    }
+    s3_buckets_free(&all);
+}
+
 /* A trace that has begun outlasts its server's restart, but not its right. */
 static int one_round(struct trace *t, struct err *err)
 {
@@ -302,6 +321,7 @@ static int one_round(struct trace *t, struct err *err)
         show_round(t, a.root);
     }
     if (!t->began) {
+        warn_of_bucket(t);
         notice(t, "began", NULL, 0, "waiting for requests; times are in UTC");
     }
     t->began = true;
@@ -388,5 +408,6 @@ const struct cli_command cli_trace = {
     "Users other than root need the right godwit:AdminTrace, which shows the "
     "requests of all accounts.",
     table,
+    CLI_OTHER_NAMES("duration", "for"),
     CLI_ACT(act, struct options, 0, 0),
 };

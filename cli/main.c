@@ -184,6 +184,9 @@ static int unknown_command(const char *name)
         cli_find_command(verbs_twin(name)) != NULL) {
         near.meant = verbs_twin(name);
     }
+    if (strcmp(name, "mirror") == 0) { /* as mc calls it */
+        near.meant = cli_sync.name;
+    }
     fprintf(stderr, "godwit: unknown command \"%s\"", name);
     if (near.meant != NULL) {
         fprintf(stderr, ": did you mean %s?", near.meant);

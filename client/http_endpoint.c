@@ -64,6 +64,10 @@ int http_endpoint_parse(const char *url, struct http_endpoint *out,
     uint64_t port;
     size_t len;
 
+    if (strchr(url, '@') != NULL) { /* what is before it may be a password */
+        return bad_endpoint(err, strrchr(url, '@'),
+                            "has a user or password; give only host and port");
+    }
     if (strncasecmp(p, "https://", 8) == 0) {
         e.tls = true;
         p += 8;

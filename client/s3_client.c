@@ -205,6 +205,10 @@ static int read_answer(const struct s3_client *c, struct s3_call *k,
                        err_text(rc));
     }
     xml_walk(r->body.data, r->body.len, take_message, message, NULL);
+    if (strcmp(o.code, "InvalidAccessKeyId") == 0) {
+        return err_set(err, rc, "%s: %s (at %s)", o.code, message,
+                       http_client_endpoint(c->http)->authority);
+    }
     return err_set(err, rc, "%s: %s%s", o.code, message,
                    hint(o.code, c->secret_key));
 }

@@ -68,10 +68,25 @@ def test_no_other_verb_stands_in(server, line):
     ("user lsit", "ls"), ("user remvoe ann", "rm"), ("user delete ann", "rm"), ("kms craete k", "add"),
     ("kms root rotat", "rotate"), ("event targte add x", "target"), ("event target ad x", "add"),
     ("erase shwo 1", "show"), ("policy aply", "apply"), ("list", "ls"), ("user ls --jsno", "--json"),
-    ("user ls -json", "--json"), ("remote add x --secret-keyfile f", "--secret-key-file")])
+    ("user ls -json", "--json"), ("sync -n a b", "--dry-run"), ("mirror a b", "sync"),
+    ("remote add x --secret-keyfile f", "--secret-key-file")])
 def test_did_you_mean(server, line, meant):
     done = server.cli(*line.split(), check=False)
     assert done.returncode == 2 and f"did you mean {meant}?" in done.stderr.decode(), done
+
+
+def test_du_takes_h_beside_a_name(server, bucket):
+    server.raw().put(bucket, "k", bytes(1536))
+    assert server.cli("du", "-h", f"s3://{bucket}").stdout.startswith(b"1.5 KiB")
+    assert server.cli("du", "-h").stdout.startswith(b"usage:")
+
+
+def test_errors_name_the_endpoint_but_not_its_password(server):
+    place = server.endpoint.removeprefix("http://")
+    told = server.cli("ls", "--endpoint", f"http://ann:hunter2@{place}", check=False).stderr
+    assert b"has a user or password" in told and b"hunter2" not in told
+    told = server.cli("ls", env={"AWS_ACCESS_KEY_ID": "OFANOTHERSTORE"}, check=False).stderr
+    assert b"InvalidAccessKeyId" in told and f"(at {place})".encode() in told
 
 
 def test_other_names_of_options(server, tmp_path):

@@ -176,6 +176,13 @@ def test_a_bad_filter_is_refused(store, flag, value, says):
     assert done.returncode == 2 and says in done.stderr.decode()
 
 
+def test_a_mistyped_bucket_gets_a_warning(store):
+    store.cli("mb", "s3://watched")
+    for name, warned in ("watched", False), ("wathced", True):
+        told = store.cli("trace", "--bucket", name, "--duration", "1ms").stderr
+        assert (b"no bucket of this name" in told) == warned
+
+
 def test_every_request_is_shown_or_reported_as_missed(make_server):
     """A stopped watcher's queue overflows. On a slow machine, its watch lapses instead."""
     s = make_server()
