@@ -1,7 +1,6 @@
 #include "gateway/edge/backlog_pace.h"
 
 #include <pthread.h>
-#include <stdatomic.h>
 
 #include "base/clock.h"
 #include "base/latch.h"
@@ -41,6 +40,14 @@ void backlog_end(struct backlog_rounds *b, size_t count, uint64_t now_us)
         (rest_us < BACKLOG_REST_MAX_US ? rest_us : BACKLOG_REST_MAX_US);
 }
 
+const char *backlog_refusal(uint64_t waited_us, bool stopping)
+{
+    return stopping ? "the server is stopping"
+           : waited_us > BACKLOG_WAIT_MAX_US
+               ? "the server is busy with other batches"
+               : NULL;
+}
+
 /* ---- the process's own rounds ---- */
 
 static atomic_ullong shared_until_us;
@@ -63,7 +70,7 @@ void backlog_note_client(uint64_t now_us)
     }
 }
 
-void backlog_enter(size_t count)
+void backlog_enter(size_t count, const atomic_bool *stopping)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
@@ -75,8 +82,9 @@ void backlog_enter(size_t count)
     pthread_mutex_lock(&mutex);
     for (;;) {
         uint64_t now_us = clock_mono_us();
-        uint64_t us = backlog_wait_us(
-            &rounds, count, now_us < atomic_load(&shared_until_us), now_us);
+        bool shared =
+            now_us < atomic_load(&shared_until_us) && !atomic_load(stopping);
+        uint64_t us = backlog_wait_us(&rounds, count, shared, now_us);
         if (us == 0) {
             backlog_begin(&rounds, count, now_us);
             break;

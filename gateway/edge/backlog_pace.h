@@ -11,6 +11,7 @@
 #ifndef GODWIT_GATEWAY_BACKLOG_PACE_H
 #define GODWIT_GATEWAY_BACKLOG_PACE_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -19,14 +20,14 @@
 /* Enough to keep the log busy, and far from filling its queue. */
 #define BACKLOG_WINDOW 2048
 #define BACKLOG_ROUND 256 /* commands after which a round takes no more */
-#define BACKLOG_REST_TIMES                            \
-    5 /* a rest is so many times as long as its round \
-       */
+/* A rest is so many times as long as its round. */
+#define BACKLOG_REST_TIMES 5
 /* A round that waits for slow disks or links leaves the processors free. */
 #define BACKLOG_REST_MAX_US 200000
-#define BACKLOG_CLIENTS_US                             \
-    1000000 /* for so long a request counts as present \
-             */
+/* For so long after its request, a client counts as present. */
+#define BACKLOG_CLIENTS_US 1000000
+/* An agent gives up after a minute, and sends its batch again. */
+#define BACKLOG_WAIT_MAX_US 40000000
 
 /* ---- the decisions; begin with zeros ---- */
 
@@ -42,14 +43,17 @@ uint64_t backlog_wait_us(const struct backlog_rounds *b, size_t count,
                          bool shared, uint64_t now_us);
 void backlog_begin(struct backlog_rounds *b, size_t count, uint64_t now_us);
 void backlog_end(struct backlog_rounds *b, size_t count, uint64_t now_us);
+/* Returns why a batch that has waited for a worker is not begun, or NULL. */
+const char *backlog_refusal(uint64_t waited_us, bool stopping);
 
 /* ---- the process's own rounds ---- */
 
 /* Notes a request of a client that is not a device. */
 void backlog_note_client(uint64_t now_us);
-/* Blocks until the @count commands of a batch may be proposed. Call
- * backlog_leave when all have been answered. */
-void backlog_enter(size_t count);
+/* Blocks until the @count commands of a batch may be proposed. There are no
+ * rests once *@stopping is set. Call backlog_leave when all have been answered.
+ */
+void backlog_enter(size_t count, const atomic_bool *stopping);
 void backlog_leave(size_t count);
 
 #endif

@@ -452,7 +452,7 @@ void edge_batch(struct request *r)
             prepare(&b, &objects[i], &b.items[i]);
         }
         if (!b.replied) {
-            backlog_enter(b.count);
+            backlog_enter(b.count, &r->store->leaving);
             propose_all(&b);
             backlog_leave(b.count);
             retry_over_limit(&b);

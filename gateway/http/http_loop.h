@@ -81,6 +81,10 @@ struct http_loop {
     bool is_devices; /* it serves agents, and does not listen */
 };
 
+/* Devices share them. It is prime, because their numbers have equal low bits.
+ */
+#define HTTP_DEVICE_SLOTS 251
+
 struct http {
     struct gateway *gateway;
     /* With --tls auto, the ordinary loops are followed by as many for devices.
@@ -96,8 +100,10 @@ struct http {
     /* The first @takers loops take new connections in turn; 0 during a stop. */
     pthread_mutex_t turn_mutex;
     unsigned takers, turn, device_turn;
-    struct workers *device_workers; /* NULL without --tls auto */
-    atomic_ullong batch_bytes;      /* of the batches that were admitted */
+    /* Both are NULL without --tls auto. */
+    struct workers *device_workers, *backlog_workers;
+    /* The bytes of the admitted batches: in all, and by the device's number. */
+    atomic_ullong batch_bytes, device_bytes[HTTP_DEVICE_SLOTS];
 };
 
 #endif

@@ -132,6 +132,7 @@ struct request {
     uint64_t time_ms; /* when it came; the time that commands carry */
     uint64_t date_ms; /* the same of what it makes: store_date_ms */
     uint64_t start_us;
+    uint64_t queued_us; /* of a backlog: when it began to wait for a worker */
     uint64_t answer_us; /* when the answer went out; 0: not yet */
     char *uri;          /* raw, as sent */
     const char *method;

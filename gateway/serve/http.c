@@ -19,7 +19,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
-#include "base/nice.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
@@ -42,8 +41,6 @@
 
 #define DRAIN_MAX ((uint64_t)64 << 10) /* of a body that was refused */
 #define SEND_NOTHING 1
-/* Such a batch is always admitted: it takes less than its connection does. */
-#define SMALL_BATCH_BYTES 4096
 
 /* ---- metrics ---- */
 
@@ -51,7 +48,7 @@ static struct metric *requests_ok[S3_OPS_COUNT];
 static struct metric *requests_client[S3_OPS_COUNT];
 static struct metric *requests_server[S3_OPS_COUNT];
 static struct metric_histogram *seconds[S3_OPS_COUNT];
-static struct metric *bytes_in, *bytes_out, *batches_refused;
+static struct metric *bytes_in, *bytes_out;
 static atomic_ullong s3_bytes_in, s3_bytes_out; /* of them */
 
 void http_register_metrics(void)
@@ -77,9 +74,7 @@ void http_register_metrics(void)
                               "Bytes of bodies received.");
     bytes_out = metric_counter("godwit_sent_bytes_total", NULL,
                                "Bytes of bodies sent.");
-    batches_refused = metric_counter(
-        "godwit_batches_refused_total", NULL,
-        "Batches that devices must send again because memory was short.");
+    http_devices_register_metrics();
 }
 
 static bool is_of_s3(int op)
@@ -488,7 +483,7 @@ void request_done(struct request *r)
     }
 }
 
-static void handle_in_worker(struct request *r)
+void http_handle_in_worker(struct request *r)
 {
     enum s3_body body = s3_operation(r->op)->body;
     struct err err = {{0}};
@@ -559,14 +554,8 @@ static void start_fast(struct request *r)
     } else if (runs_after_barrier(r)) {
         meta_barrier_then(r->store->meta, on_barrier, r);
     } else {
-        request_in_worker(r, handle_in_worker);
+        request_in_worker(r, http_handle_in_worker);
     }
-}
-
-static void handle_for_device(struct request *r)
-{
-    nice_thread();
-    handle_in_worker(r);
 }
 
 /* All has come: run the operation, on the spot or on a worker. */
@@ -582,10 +571,9 @@ static void start_operation(struct request *r)
             break;
         default:
             if (s3_op_has(r->op, ROUTE_DEVICE)) {
-                request_in_workers(r, r->http->http->device_workers,
-                                   handle_for_device);
+                http_start_for_device(r);
             } else {
-                request_in_worker(r, handle_in_worker);
+                request_in_worker(r, http_handle_in_worker);
             }
     }
     if (r->at == REQUEST_HANDLING) {
@@ -640,40 +628,11 @@ static enum MHD_Result take_body(struct request *r, const char *data,
                                                          : MHD_YES;
 }
 
-static void release_batch(void *request)
-{
-    struct request *r = request;
-
-    atomic_fetch_sub(&r->http->http->batch_bytes, r->content_length);
-}
-
-/* A batch waits for a worker in memory, so all together may have only half of
- * --memory. Returns false if an error reply was made. */
-static bool admit_batch(struct request *r)
-{
-    atomic_ullong *held = &r->http->http->batch_bytes;
-
-    if (r->op != S3_OP_EdgeBatch || r->content_length <= SMALL_BATCH_BYTES) {
-        return true;
-    }
-    if (atomic_fetch_add(held, r->content_length) + r->content_length >
-        r->store->options->memory_bytes / 2) {
-        release_batch(r);
-        metric_add(batches_refused, 1);
-        r->pace.refused = true; /* no fault of the server, and not logged */
-        edge_error(r, 503, "the server is busy with other devices' batches");
-        return false;
-    }
-    r->state = r;
-    r->state_free = release_batch;
-    return true;
-}
-
 static enum MHD_Result first_call(struct request *r)
 {
     const char *expect;
 
-    if (http_judge_headers(r) && admit_batch(r)) {
+    if (http_judge_headers(r) && http_admit_batch(r)) {
         request_move(r, REQUEST_RECEIVING);
         return MHD_YES;
     }

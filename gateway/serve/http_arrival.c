@@ -192,7 +192,9 @@ void http_admit_devices(struct http_loop *l, int *timeout_ms)
     if (list_empty(&l->arrivals)) {
         return;
     }
-    if (workers_waiting(l->http->device_workers) < BUSY_REQUESTS) {
+    if (workers_waiting(l->http->device_workers) +
+            workers_waiting(l->http->backlog_workers) <
+        BUSY_REQUESTS) {
         admit(l, HANDSHAKES_A_TURN);
     } else {
         wait_ms = BUSY_LOOK_MS;

@@ -19,6 +19,8 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
                        enum MHD_RequestTerminationCode code);
 
 void http_register_metrics(void);
+/* Runs the operation of @r. Call it on a worker. */
+void http_handle_in_worker(struct request *r);
 /* A request line whose headers never came, or could not be parsed, is not told
  * as completed: it goes with its connection, or with the next request. */
 void http_forget_request(struct http_connection *conn);
@@ -51,6 +53,15 @@ void http_on_connection(void *cls, struct MHD_Connection *c,
 void *http_session(const struct http_connection *conn);
 /* Ends connections that are over their deadlines. */
 void http_on_tick(struct loop_timer *t);
+
+/* ---- http_devices.c ---- */
+
+void http_devices_register_metrics(void);
+/* Finds memory for @r if it is a batch. Returns false if an error reply was
+ * made. */
+bool http_admit_batch(struct request *r);
+/* Hands a device's request, whose body has come, to a worker. */
+void http_start_for_device(struct request *r);
 
 /* ---- http_wire.c ---- */
 

@@ -362,12 +362,14 @@ static int start_for_devices(struct http *h, struct err *err)
     }
     /* The gate bounds the queue: a connection has one request at a time. */
     h->device_workers = workers_new("device", workers, SIZE_MAX);
+    h->backlog_workers = workers_new("backlog", workers, SIZE_MAX);
     return rc;
 }
 
 static void http_free(struct http *h)
 {
     workers_free(h->device_workers);
+    workers_free(h->backlog_workers);
     for (unsigned i = 0; i < h->started; i++) {
         loop_close(h->loops[i]);
     }

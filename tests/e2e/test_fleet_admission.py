@@ -2,6 +2,7 @@
 bounded; and whoever was refused gets in when there is room again. Method: connections
 that greet a server as agents do, and batches whose bodies are held back."""
 import http.client
+import signal
 import socket
 import ssl
 
@@ -87,12 +88,17 @@ def test_batches_take_at_most_half_of_the_memory():
         s.client().create_bucket(Bucket="sensors")
         d = edge_device.Device(s, "a", "sensors")
         large = [Item(n, f"a/{n}", bytes(3000)) for n in (2, 3)]
-        held = [announce(d, MIB) for _ in range(16)]
+        held = []
+        for n in range(8):  # each may have an eighth
+            other = edge_device.Device(s, f"b{n}", "sensors")
+            held += [announce(other, MIB) for _ in range(2)]
+            assert announce(other, MIB)[1] == 503
+            other.close()
         assert [status for _, status in held] == [100] * 16
 
         status, body = d.ask("POST", "batch", edge_device.encode(large, 1))
         assert status == 503 and b"busy" in body
-        assert s.metrics()["godwit_batches_refused_total"] == 1
+        assert s.metrics()["godwit_batches_refused_total"] == 9
         assert d.batch([Item(1, "a/1", b"small")]) == {1: STORED}
         assert list(s.raw().list_keys("sensors")) == ["a/1"]
 
@@ -103,3 +109,19 @@ def test_batches_take_at_most_half_of_the_memory():
         for connection, _ in held:
             connection.close()
         d.close()
+
+
+def test_a_server_that_stops_begins_no_backlog():
+    with edge_device.tls_server(["--stop-delay", "5m"]) as s:
+        s.client().create_bucket(Bucket="sensors")
+        d = edge_device.Device(s, "a", "sensors")
+        backlog = [Item(n, f"a/{n}", b"x") for n in range(1, 33)]
+        assert set(d.batch(backlog[:16]).values()) == {STORED}
+        s.process.send_signal(signal.SIGTERM)
+        eventually(lambda: s.raw().request("GET", path="/-/ready").status == 503)
+        status, body = d.ask("POST", "batch", edge_device.encode(backlog[16:], 17))
+        assert status == 503 and b"stopping" in body
+        d.disconnect()
+        assert d.batch(backlog[16:17]) == {17: STORED}
+        d.close()
+        s.kill()

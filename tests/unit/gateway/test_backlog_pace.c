@@ -56,10 +56,19 @@ static void a_slow_round_earns_no_long_rest(void **state)
                      BACKLOG_REST_MAX_US);
 }
 
+static void a_batch_is_refused_before_its_agent_gives_up(void **state)
+{
+    (void)state;
+    assert_null(backlog_refusal(BACKLOG_WAIT_MAX_US, false));
+    assert_non_null(backlog_refusal(BACKLOG_WAIT_MAX_US + 1, false));
+    assert_non_null(backlog_refusal(0, true));
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(alone_only_the_window_limits),
+        cmocka_unit_test(a_batch_is_refused_before_its_agent_gives_up),
         cmocka_unit_test(beside_clients_a_rest_follows_each_round),
         cmocka_unit_test(a_slow_round_earns_no_long_rest),
     };
