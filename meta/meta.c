@@ -30,6 +30,7 @@
 
 #define SNAPSHOT_ENTRIES 8192
 #define TRAILING_ENTRIES 4096
+#define TRAILING_BYTES (64u << 20)  /* they are in memory */
 #define QUEUE_MAX 16384             /* proposals waiting for the log */
 #define QUEUE_BYTES_MAX (64u << 20) /* of their commands */
 #define KEEPER_QUEUE 64
@@ -106,6 +107,8 @@ static struct meta *meta_new(const struct meta_options *options,
     m->trailing_entries = options->trailing_entries != 0
                               ? options->trailing_entries
                               : TRAILING_ENTRIES;
+    m->trailing_bytes =
+        options->trailing_bytes != 0 ? options->trailing_bytes : TRAILING_BYTES;
     m->snapshot_entries = options->snapshot_entries != 0
                               ? options->snapshot_entries
                               : SNAPSHOT_ENTRIES;

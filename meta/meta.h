@@ -50,9 +50,9 @@ struct meta_options {
     uint64_t log_segment_bytes; /* 0: 16 MiB */
     /* The number of log entries between two snapshots. 0 means 8192. */
     uint32_t snapshot_entries;
-    /* The number of log entries that are kept after a snapshot, so that lagging
-     * members can catch up. 0 means 4096. */
-    uint32_t trailing_entries;
+    /* The most log entries, and bytes of them, that are kept after a snapshot,
+     * so that lagging members can catch up. 0 means 4096, and 64 MiB. */
+    uint32_t trailing_entries, trailing_bytes;
     /* The cluster's network, or NULL if this server is the only voter. The
      * network must be open but not yet started. The caller must keep it valid,
      * and must stop it before calling meta_close. The fields @server, @address

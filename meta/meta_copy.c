@@ -283,7 +283,7 @@ void meta_copy_tick(struct meta_copy *c)
     if (index > c->taker_at) {
         c->taker_at = index;
         c->taker_heard_ms = clock_mono_ms();
-        if (meta_raft(c->m).last - index <= c->m->trailing_entries / 2) {
+        if (index >= meta_trailing_after(c->m, meta_raft(c->m).last, 2)) {
             c->taker = 0;
         }
     }

@@ -96,7 +96,7 @@ struct meta {
     struct db_watch *damage;
     uint64_t reserve_bytes; /* to stay free */
     uint64_t keep_bytes;    /* to be in meta_reserve.h */
-    uint32_t snapshot_entries, trailing_entries;
+    uint32_t snapshot_entries, trailing_entries, trailing_bytes;
     struct meta_readers *readers;
     struct workers *keeper;
     struct metric_histogram *commit_seconds;
@@ -247,6 +247,10 @@ void meta_propose_up_to(struct meta *m, struct meta_proposal *p,
 
 /* ---- meta_lead.c ---- */
 
+/* Returns the index after which a snapshot at @last keeps the log, if it may
+ * keep only one @share-th of what it does. */
+uint64_t meta_trailing_after(const struct meta *m, uint64_t last,
+                             unsigned share);
 /* Take a snapshot of all that is committed, unless one is being taken. */
 void meta_take_snapshot(struct meta *m);
 

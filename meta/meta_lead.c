@@ -443,16 +443,33 @@ static const struct raft_io io = {.now_ms = io_now,
 
 /* ---- snapshots ---- */
 
+uint64_t meta_trailing_after(const struct meta *m, uint64_t last,
+                             unsigned share)
+{
+    const struct raft_core *core = raft_driver_core(m->driver);
+    uint64_t index = last, bytes = 0;
+
+    for (; index > 0 && last - index < m->trailing_entries / share; index--) {
+        const struct raft_entry *e = raft_core_entry(core, index);
+        bytes += e != NULL ? e->len : 0;
+        if (bytes > m->trailing_bytes / share) {
+            break;
+        }
+    }
+    return index;
+}
+
 void meta_take_snapshot(struct meta *m)
 {
-    uint64_t keep = m->net != NULL && !m->erasing ? m->trailing_entries : 0;
+    uint64_t cut = m->net != NULL && !m->erasing
+                       ? meta_trailing_after(m, m->given, 1)
+                       : m->given;
     uint8_t data[RAFT_BASE_DATA];
 
     store_u64(data, DB_FORMAT);
     store_u64(data + 8, m->given);
     if (!meta_repair_needs_log(m) &&
-        raft_driver_snapshot(m->driver, m->given,
-                             m->given > keep ? m->given - keep : 0, data)) {
+        raft_driver_snapshot(m->driver, m->given, cut, data)) {
         struct meta_entry *e = mem_alloc(sizeof *e);
         e->index = m->given;
         meta_hand_over(m, e);

@@ -43,7 +43,7 @@ struct member {
 struct world {
     struct net_world w;
     char *dir;
-    uint32_t snapshot_entries, trailing_entries;
+    uint32_t snapshot_entries, trailing_entries, trailing_bytes;
     struct member members[MEMBERS + 1]; /* from 1 */
 };
 
@@ -55,7 +55,8 @@ static void start(struct world *w, uint32_t id)
                              .join = id != 1 || mb->joins,
                              .log_segment_bytes = 1 << 20,
                              .snapshot_entries = w->snapshot_entries,
-                             .trailing_entries = w->trailing_entries};
+                             .trailing_entries = w->trailing_entries,
+                             .trailing_bytes = w->trailing_bytes};
     struct err err = {{0}};
 
     mb->net = net_world_net(&w->w, id,
@@ -163,12 +164,13 @@ static void change(struct world *w, uint32_t server, enum meta_role role)
 }
 
 static int make_world(void **state, uint32_t snapshot_entries,
-                      uint32_t trailing_entries)
+                      uint32_t trailing_entries, uint32_t trailing_bytes)
 {
     struct world *w = mem_alloc(sizeof *w);
 
     w->snapshot_entries = snapshot_entries;
     w->trailing_entries = trailing_entries;
+    w->trailing_bytes = trailing_bytes;
     log_capture(quiet, NULL);
     net_world_make(&w->w, 3);
     w->dir = temp_dir_new();
@@ -186,13 +188,18 @@ static int make_world(void **state, uint32_t snapshot_entries,
 
 static int setup(void **state)
 {
-    return make_world(state, 0, 0);
+    return make_world(state, 0, 0, 0);
 }
 
 /* Whose logs keep next to nothing. */
 static int setup_short(void **state)
 {
-    return make_world(state, 10, 3);
+    return make_world(state, 10, 3, 0);
+}
+
+static int setup_few_bytes(void **state)
+{
+    return make_world(state, 10, 0, 2 * MIB);
 }
 
 static int teardown(void **state)
@@ -747,6 +754,24 @@ static void a_copy_that_broke_off_goes_on_where_it_was(void **state)
     link_proxy_free(wire);
 }
 
+static void the_log_keeps_a_bounded_size_of_large_entries(void **state)
+{
+    struct world *w = *state;
+    uint32_t l = await_leader(w), away = l % MEMBERS + 1;
+    uint64_t end_ms = clock_mono_ms() + 300000;
+    struct meta_stats s;
+
+    stop(w, away);
+    fill(w, l, 16);
+    do {
+        assert_true(clock_mono_ms() < end_ms);
+        clock_sleep_ms(10);
+        meta_stats(w->members[l].meta, &s);
+    } while (s.log_bytes > 12 * MIB);
+    start(w, away);
+    must_see(w, away, "large-15");
+}
+
 static bool has_forgotten(struct world *w, uint32_t id)
 {
     struct meta_stats s = {0};
@@ -884,6 +909,9 @@ int main(void)
             a_member_that_lags_catches_up_under_load, setup_short, teardown),
         cmocka_unit_test_setup_teardown(
             a_copy_that_broke_off_goes_on_where_it_was, setup_short, teardown),
+        cmocka_unit_test_setup_teardown(
+            the_log_keeps_a_bounded_size_of_large_entries, setup_few_bytes,
+            teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
