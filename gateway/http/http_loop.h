@@ -64,7 +64,8 @@ struct http_loop {
     struct list_node connections;
     struct list_node arrivals; /* before their handshake: http_arrival.c */
     uint64_t admitted_ms;      /* when the last of them was served */
-    struct list_node small;    /* uploads: s3_upload_end_small */
+    unsigned unasked;       /* connections on which no request has begun yet */
+    struct list_node small; /* uploads: s3_upload_end_small */
     unsigned batches_lent;
     struct buf spare_batch;
     struct loop_timer tick;

@@ -723,6 +723,7 @@ void *http_on_uri(void *cls, const char *uri, struct MHD_Connection *c)
 
     http_forget_request(conn);
     conn->request = r;
+    conn->loop->unasked -= !conn->asked;
     conn->asked = true;
     r->conn = conn;
     r->is_private = conn->is_private;

@@ -24,9 +24,11 @@
 /* Handshakes begun in one turn of a loop. So few, that those under way end
  * before their devices give up. */
 #define HANDSHAKES_A_TURN 4
-/* While so many requests of devices wait for a worker, a loop begins only one
- * handshake every BUSY_HANDSHAKE_MS. */
+/* While so many requests of devices wait for a worker, or so many of a loop's
+ * handshakes have yet to bring theirs, it begins only one handshake every
+ * BUSY_HANDSHAKE_MS. */
 #define BUSY_REQUESTS 128
+#define BUSY_HANDSHAKES 256
 #define BUSY_HANDSHAKE_MS 200
 #define BUSY_LOOK_MS 20
 
@@ -192,9 +194,10 @@ void http_admit_devices(struct http_loop *l, int *timeout_ms)
     if (list_empty(&l->arrivals)) {
         return;
     }
-    if (workers_waiting(l->http->device_workers) +
-            workers_waiting(l->http->backlog_workers) <
-        BUSY_REQUESTS) {
+    if (l->unasked < BUSY_HANDSHAKES &&
+        workers_waiting(l->http->device_workers) +
+                workers_waiting(l->http->backlog_workers) <
+            BUSY_REQUESTS) {
         admit(l, HANDSHAKES_A_TURN);
     } else {
         wait_ms = BUSY_LOOK_MS;

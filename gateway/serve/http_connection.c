@@ -144,6 +144,7 @@ static void begin(struct http_loop *l, struct MHD_Connection *c,
     conn->since_us = clock_mono_us();
     note_peer(conn, gateway_is_https(l->http->gateway));
     list_push(&l->connections, &conn->node);
+    l->unasked++;
     if (http_session(conn) != NULL) {
         http_wire_begin(conn);
         http_handshake_begin(conn);
@@ -199,6 +200,7 @@ void http_on_connection(void *cls, struct MHD_Connection *c,
     http_leave(l, MHD_get_connection_info(c, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
                       ->client_addr);
     list_remove(&conn->node);
+    l->unasked -= !conn->asked;
     edge_peer_free(conn->peer);
     http_wire_end(conn);
     free(conn);

@@ -124,4 +124,4 @@ def test_a_server_that_stops_begins_no_backlog():
         d.disconnect()
         assert d.batch(backlog[16:17]) == {17: STORED}
         d.close()
-        s.kill()
+        s.kill9()
