@@ -288,7 +288,7 @@ UNIT_B = $(if $(filter-out $(SAN),$(UNIT_SAN)),build-$(subst $(comma),-,$(UNIT_S
 UNIT_TESTS = $(UNIT_BIN:$(B)/%=$(UNIT_B)/%)
 units: all
 	$(Q)$(MAKE) --no-print-directory SAN=$(UNIT_SAN) B=$(UNIT_B) \
-	    $(if $(UNIT_SAN),CFLAGS="-O1 -g" WERROR=) unit-built
+	    $(if $(UNIT_SAN),CFLAGS="-Og -g1" WERROR=) unit-built
 tools: all $(SENDERS) $(B)/sim $(B)/tests/godwit-next
 
 quick-built: units
@@ -384,11 +384,14 @@ bench: deps duckdb all $(BENCH_BIN) ## measure the figures; writes bench/results
 C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch])) \
     $(wildcard meta/tables/*/*.[ch])
 # Warnings come when a file is compiled, so this has a folder of its own. Where
-# nothing was built yet, LINT_BUILD=build saves compiling all of it twice.
+# nothing was built yet, LINT_BUILD=build saves compiling all of it twice. The
+# unit tests are not optimized, which would take three times as long.
 LINT_BUILD ?= build-lint
 lint: deps ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.sh
 	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror B=$(LINT_BUILD) \
-	    $(patsubst %.c,$(LINT_BUILD)/%.o,$(filter-out bench/edge/%,$(filter %.c,$(C_FILES))))
+	    $(patsubst %.c,$(LINT_BUILD)/%.o,$(filter-out bench/edge/% tests/unit/%,$(filter %.c,$(C_FILES))))
+	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror B=build-lint-unit CFLAGS=-O0 \
+	    $(patsubst %.c,build-lint-unit/%.o,$(filter tests/unit/%.c,$(C_FILES)))
 	$(Q)tests/lint.sh
 	$(Q)clang-format --dry-run -Werror $(C_FILES)
 	$(Q)tests/layers.sh
