@@ -316,7 +316,7 @@ static int check_words(const struct options *o, char *const *names, int count,
                        struct err *err)
 {
     const char *target = names[count - 1];
-    int rc = filter_check(&o->c.filter, o->c.copy.move, err);
+    int rc = filter_check(&o->c.filter, err);
 
     for (int i = 0; rc == 0 && o->c.copy.move && i < count; i++) {
         char *last = last_name(names[i]);

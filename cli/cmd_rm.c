@@ -200,6 +200,7 @@ static int remove_name(struct options *o, struct s3_client *c, const char *name,
         return rc;
     }
     rc = check_asked(o, &t, name, err);
+    rc = rc != 0 ? rc : filter_check_below(&o->filter, name, err);
     if (rc == 0 && !may_remove(o, name)) {
         rc = err_set(err, ERR_DENIED, "%s: not removed", name);
     } else if (rc == 0) {
@@ -224,7 +225,7 @@ static int run(int argc, char **argv)
     }
     o.outcome = (struct outcome){
         .command = &cli_rm, .json = o.common.json, .dry_run = o.dry_run};
-    rc = filter_check(&o.filter, true, &err);
+    rc = filter_check(&o.filter, &err);
     rc = rc != 0 ? rc : cli_open(&o.common, &c, &err);
     if (rc != 0) {
         code = outcome_failed(&o.outcome, rc, &err);

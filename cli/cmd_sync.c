@@ -391,7 +391,7 @@ static int check(const struct options *o, char *const *names, struct err *err)
                        "sealed object differs from its file",
                        o->checksum ? "checksum" : "size-only");
     }
-    return filter_check(&o->c.filter, o->delete, err);
+    return filter_check(&o->c.filter, err);
 }
 
 static int run(int argc, char **argv)

@@ -69,6 +69,9 @@ int copy_command_check_removal(const struct copy_command *o, char *const *names,
                                struct err *err)
 {
     for (int i = 0; i < count; i++) {
+        if (filter_check_below(&o->filter, names[i], err) != 0) {
+            return ERR_BAD_INPUT;
+        }
         if (cli_is_remote(names[i])) {
             continue;
         }

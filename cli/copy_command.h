@@ -85,8 +85,8 @@ int copy_command_run(struct copy_command *o, const char *from, const char *to,
 
 enum copy_removes { COPY_REMOVES_SOURCES, COPY_REMOVES_TARGET };
 
-/* For a command that removes files or objects. Refuses a mistyped s3://, and an
- * identity file among what could be removed. */
+/* For a command that removes files or objects. Refuses a mistyped s3:// or
+ * --exclude, and an identity file among what could be removed. */
 int copy_command_check_removal(const struct copy_command *o, char *const *names,
                                int count, enum copy_removes removed,
                                struct err *err);

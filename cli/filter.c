@@ -93,6 +93,10 @@ static const char *flaw_of(const char *pattern)
         return "** is not supported, but * also matches '/'; for a name at any "
                "depth, give both NAME and '*/NAME'";
     }
+    if (strcmp(pattern, "*/") == 0) {
+        return "it would match every file in every folder, and folders "
+               "themselves need no pattern; write '*/*' if you mean that";
+    }
     for (const char *p = pattern; *p != '\0'; p++) {
         if (*p == '{' && p[strcspn(p, ",}")] == ',' && strchr(p, '}') != NULL) {
             return "{a,b} is not supported; give a pattern for each, or write "
@@ -109,7 +113,7 @@ static const char *flaw_of(const char *pattern)
     return NULL;
 }
 
-int filter_check(const struct filter *f, bool deletes, struct err *err)
+int filter_check(const struct filter *f, struct err *err)
 {
     for (size_t i = 0; i < f->count; i++) {
         const struct filter_rule *r = &f->rules[i];
@@ -119,10 +123,39 @@ int filter_check(const struct filter *f, bool deletes, struct err *err)
                            r->pattern, flaw);
         }
     }
-    if (deletes && f->count > 0 && f->rules[0].include) {
+    if (f->count > 0 && f->rules[0].include) {
         return err_set(err, ERR_BAD_INPUT,
                        "--include: everything is included already; to select "
                        "only these names, put --exclude '*' before it");
+    }
+    return 0;
+}
+
+/* Returns true if @pattern begins with the last names of @root, and a slash. */
+static bool repeats(const char *pattern, const char *root)
+{
+    size_t len = strlen(root) - text_ends(root, "/");
+
+    for (size_t at = 0; at < len; at += strcspn(root + at, "/") + 1) {
+        if (strncmp(pattern, root + at, len - at) == 0 &&
+            pattern[len - at] == '/') {
+            return true;
+        }
+    }
+    return false;
+}
+
+int filter_check_below(const struct filter *f, const char *root,
+                       struct err *err)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        const char *p = f->rules[i].pattern;
+        if (!f->rules[i].include && repeats(p, root)) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "--exclude \"%s\": patterns begin below %s; if the "
+                           "name really occurs twice, write [%.1s]%s",
+                           p, root, p, p + 1);
+        }
     }
     return 0;
 }
@@ -143,6 +176,23 @@ static bool matches_below(const struct filter *f, const struct filter_rule *r,
     return r->below != NULL && matches(f, r->below, name);
 }
 
+/* To rsync and rclone, a plain name matches at any depth. */
+static bool names_deeper(const struct filter_rule *r, const char *name)
+{
+    size_t len = strcspn(r->pattern, "/");
+
+    if (r->below == NULL || r->pattern[len + (r->pattern[len] == '/')] != '\0') {
+        return false;
+    }
+    for (const char *at = name; (at = strchr(at, '/')) != NULL;) {
+        at++;
+        if (strncmp(at, r->pattern, len) == 0 && strchr("/", at[len]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool filter_selects(const struct filter *f, const char *name)
 {
     bool selected = true;
@@ -153,6 +203,11 @@ bool filter_selects(const struct filter *f, const char *name)
             (matches(f, r->pattern, name) || matches_below(f, r, name))) {
             selected = r->include;
             r->used = true;
+        }
+    }
+    for (size_t i = 0; selected && i < f->count; i++) {
+        if (!f->rules[i].include && names_deeper(&f->rules[i], name)) {
+            f->rules[i].missed_deeper = true;
         }
     }
     return selected;
@@ -188,7 +243,10 @@ void filter_warn_of_unused(const struct filter *f, const struct outcome *o)
     }
     for (size_t i = 0; i < f->count; i++) {
         const struct filter_rule *r = &f->rules[i];
-        if (!r->used) {
+        if (r->missed_deeper) {
+            outcome_warn(o, "--exclude \"%s\" matches only at the top; for the deeper ones, add --exclude \"*/%s\"",
+                         r->pattern, r->pattern);
+        } else if (!r->used) {
             outcome_warn(
                 o, "%s \"%s\" had no effect: it matches no name that was %s",
                 option_of(r), r->pattern,

@@ -23,6 +23,7 @@ struct filter_rule {
     char *below; /* matches what is in the folders of @pattern; may be NULL */
     bool include;
     _Atomic bool used; /* it has changed the selection of a name */
+    _Atomic bool missed_deeper; /* a selected name has it below the top */
 };
 
 struct filter {
@@ -47,9 +48,13 @@ bool filter_args(const struct cli_command *c, void *options, struct filter *f,
                  int *code);
 void filter_free(struct filter *f);
 
-/* Returns ERR_BAD_INPUT for a pattern that cannot mean what it seems to. A
- * command that @deletes also refuses to begin with --include. */
-int filter_check(const struct filter *f, bool deletes, struct err *err);
+/* Returns ERR_BAD_INPUT for a pattern that cannot mean what it seems to, and if
+ * the first is an --include. */
+int filter_check(const struct filter *f, struct err *err);
+/* For a command that deletes. Returns ERR_BAD_INPUT for an --exclude that seems
+ * to begin above the folder or prefix @root, and so would protect nothing. */
+int filter_check_below(const struct filter *f, const char *root,
+                       struct err *err);
 
 bool filter_selects(const struct filter *f, const char *name);
 /* Returns true if no name below @folder, which ends in '/', is selected. */

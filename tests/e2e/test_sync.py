@@ -288,6 +288,10 @@ def test_a_dry_run_names_the_patterns_without_effect(t):
         assert re.findall(r'(--\w+ ".*") had no effect', told) == [
             '--exclude "*.d"', '--include "*.log"']
     assert t.fails(0, "", "sync", t.dir, t.url, *filters) == ""
+    t.write("deep/cache/x")
+    up = ("sync", "--dry-run", t.dir, t.url, "--exclude", "cache")
+    t.fails(0, 'matches only at the top; for the deeper ones, add --exclude "*/cache"', *up)
+    assert t.fails(0, "", *up, "--exclude", "*/cache") == ""
 
 
 def test_single_names_in_text_and_json(t):
@@ -328,6 +332,11 @@ def test_what_cannot_be_meant_is_refused(t):
     for message, *words in (
             ("put --exclude '*' before it", "rm", "-r", "--include", "*.tmp", t.url),
             ("give a name below", "sync", "--delete", "--exclude", "./k", t.dir, t.url),
+            ("put --exclude '*' before it", "sync", "--include", "*.jpg", t.dir, t.url),
+            ("every file in every folder", "sync", "--exclude", "*", "--include", "*/", t.dir, t.url),
+            ("write [v]/cache", "rm", "-r", "--exclude", "v/cache", f"{t.url}/u/v/"),
+            ("patterns begin below", "mv", "-r", "--exclude", "u/v/*", f"{t.url}/u/v", t.dir),
+            ("patterns begin below", "sync", "--delete", "--exclude", "dir/mine", t.url, t.dir),
             ("a pattern for each", "rm", "-r", "--exclude", "*.{log,txt}", t.url),
             ("[ has no ]", "rm", "-r", "--exclude", "[!]", t.url),
             ("** is not supported", "rm", "-r", "--exclude", "**/logs/**", t.url),
