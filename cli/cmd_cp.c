@@ -361,7 +361,6 @@ static int run(const struct cli_command *command, int argc, char **argv)
         return code;
     }
     o.among = rest > 2;
-    c->copy.secret_file = c->copy.move ? c->names : NULL;
     c->outcome = (struct outcome){.command = command,
                                   .json = c->common.json,
                                   .dry_run = c->dry_run,

@@ -138,7 +138,8 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     return 0;
 }
 
-/* What a dry run does instead of deleting the bucket. */
+/* Returns ERR_BUCKET_NOT_EMPTY if the bucket could not be deleted afterwards.
+ */
 static int foresee(const struct options *o, const struct objects *b,
                    struct err *err)
 {
@@ -160,7 +161,10 @@ static int remove_target(struct options *o, struct s3_client *c,
     uint64_t before = o->outcome.deleted;
     int rc = 0;
 
-    if (o->recursive) {
+    if (o->recursive && o->bucket &&
+        foresee(o, &b, NULL) == ERR_BUCKET_NOT_EMPTY) {
+        rc = ERR_BUCKET_NOT_EMPTY; /* before delete markers hide everything */
+    } else if (o->recursive) {
         rc = remove_all(o, &b, t->key, err);
         if (rc == 0 && o->outcome.deleted == before && !o->force &&
             !o->bucket) {
@@ -176,13 +180,13 @@ static int remove_target(struct options *o, struct s3_client *c,
         if (rc == 0) {
             outcome_deleted(&o->outcome, t->bucket, "", NULL);
         }
-        if (rc == ERR_BUCKET_NOT_EMPTY && o->recursive) {
-            err_set(err, rc,
-                    "the bucket still has old versions; list them with `godwit "
-                    "ls --versions`, or remove them with `godwit rb --force "
-                    "--versions s3://%s`",
-                    t->bucket);
-        }
+    }
+    if (rc == ERR_BUCKET_NOT_EMPTY && o->recursive) {
+        err_set(err, rc,
+                "the bucket still has old versions; list them with `godwit "
+                "ls --versions`, or remove them with `godwit rb --force "
+                "--versions s3://%s`",
+                t->bucket);
     }
     if (rc == ERR_NO_BUCKET && o->force) {
         rc = 0;

@@ -116,6 +116,7 @@ int copy_command_open(struct copy_command *o, char *const *names, int count,
     if (rc == 0 && o->names != NULL) {
         rc = unseal_read_names(o->names, &o->names_key, err);
         o->copy.names = &o->names_key;
+        o->copy.secret_file = o->names;
     }
     return rc != 0 ? rc
                    : open_stores(o, from_store, cli_is_remote(names[count - 1]),

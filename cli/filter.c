@@ -181,7 +181,8 @@ static bool names_deeper(const struct filter_rule *r, const char *name)
 {
     size_t len = strcspn(r->pattern, "/");
 
-    if (r->below == NULL || r->pattern[len + (r->pattern[len] == '/')] != '\0') {
+    if (r->below == NULL ||
+        r->pattern[len + (r->pattern[len] == '/')] != '\0') {
         return false;
     }
     for (const char *at = name; (at = strchr(at, '/')) != NULL;) {
@@ -244,7 +245,9 @@ void filter_warn_of_unused(const struct filter *f, const struct outcome *o)
     for (size_t i = 0; i < f->count; i++) {
         const struct filter_rule *r = &f->rules[i];
         if (r->missed_deeper) {
-            outcome_warn(o, "--exclude \"%s\" matches only at the top; for the deeper ones, add --exclude \"*/%s\"",
+            outcome_warn(o,
+                         "--exclude \"%s\" matches only at the top; for the "
+                         "deeper ones, add --exclude \"*/%s\"",
                          r->pattern, r->pattern);
         } else if (!r->used) {
             outcome_warn(

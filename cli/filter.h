@@ -22,7 +22,7 @@ struct filter_rule {
     char *pattern;
     char *below; /* matches what is in the folders of @pattern; may be NULL */
     bool include;
-    _Atomic bool used; /* it has changed the selection of a name */
+    _Atomic bool used;          /* it has changed the selection of a name */
     _Atomic bool missed_deeper; /* a selected name has it below the top */
 };
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -13,18 +14,37 @@
 #include "base/rng.h"
 #include "cli/download.h"
 
+#define ACL "system.posix_acl_access"
+#define ACL_BYTES_MAX 65536 /* of any extended attribute */
+
+/* Returns false if @path has an ACL that @fd did not get. */
+static bool inherit_acl(int fd, const char *path)
+{
+    char *acl = mem_realloc(NULL, ACL_BYTES_MAX);
+    ssize_t len = getxattr(path, ACL, acl, ACL_BYTES_MAX);
+    bool done = len > 0 ? fsetxattr(fd, ACL, acl, (size_t)len, 0) == 0 : true;
+
+    if (len <= 0) {
+        (void)fremovexattr(fd, ACL); /* which its folder may have given it */
+    }
+    free(acl);
+    return done;
+}
+
 void whole_file_inherit(int fd, const char *path, unsigned more)
 {
     struct stat old;
     mode_t mode;
 
-    if (lstat(path, &old) != 0 || !S_ISREG(old.st_mode)) {
+    if (stat(path, &old) != 0 || !S_ISREG(old.st_mode)) {
         return;
     }
     mode = (old.st_mode & 0777) | more;
-    /* Another group gets no more than everybody had. */
-    if (fchown(fd, old.st_uid, old.st_gid) != 0 &&
-        fchown(fd, (uid_t)-1, old.st_gid) != 0) {
+    /* Another group gets no more than everybody had. With an ACL, the group's
+     * bits are only its mask. */
+    if ((fchown(fd, old.st_uid, old.st_gid) != 0 &&
+         fchown(fd, (uid_t)-1, old.st_gid) != 0) ||
+        !inherit_acl(fd, path)) {
         mode &= ~(mode_t)S_IRWXG | (mode & S_IRWXO) << 3;
     }
     (void)fchmod(fd, mode); /* some file systems have no modes */

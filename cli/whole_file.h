@@ -21,8 +21,8 @@ struct whole_file {
 int whole_file_open(const char *path, struct whole_file *out, struct err *err);
 /* A sink: @file is a struct whole_file. */
 int whole_file_write(void *file, const void *p, size_t len, struct err *err);
-/* Gives the new file @fd the owner and permissions of the file @path that it is
- * to replace, if there is one, and also the permissions @more. */
+/* Gives the new file @fd the owner, permissions and ACL of the file @path that
+ * it is to replace, if there is one, and also the permissions @more. */
 void whole_file_inherit(int fd, const char *path, unsigned more);
 /* Either of both ends it; a commit that fails aborts. */
 int whole_file_commit(struct whole_file *f, struct err *err);

@@ -12,6 +12,7 @@ import os
 import pathlib
 import re
 import select
+import struct
 import subprocess
 import threading
 
@@ -156,6 +157,24 @@ def test_a_download_keeps_the_permissions_of_the_file_that_it_replaces(t):
     t.run("cp", "--identity", key, f"{t.url}/sealed", t.dir / "private")
     assert {p.name: (p.read_text(), p.stat().st_mode & 0o777) for p in t.dir.iterdir()} == {
         "private": ("fixed", 0o600), "fixed": ("p/fixed", 0o550)}
+
+
+def test_a_download_keeps_an_acl_and_the_mode_behind_a_link(t):
+    nobody = 0xffffffff
+    acl = struct.pack("<I" + "HHI" * 5, 2, 1, 6, nobody, 2, 6, 1234, 4, 0, nobody, 16, 6, nobody,
+                      32, 0, nobody)  # the owner and one user, but not the group
+    t.write("shared", "private")
+    try:
+        os.setxattr(t.dir / "shared", "system.posix_acl_access", acl)
+    except OSError as error:
+        pytest.skip(f"no ACLs here: {error}")
+    (t.dir / "private").chmod(0o600)
+    (t.dir / "link").symlink_to("private")
+    t.put("k")
+    for name in "shared", "link":
+        t.run("cp", f"{t.url}/k", t.dir / name)
+    assert os.getxattr(t.dir / "shared", "system.posix_acl_access") == acl
+    assert (t.dir / "link").lstat().st_mode & 0o777 == 0o600
 
 
 def test_part_files_are_neither_left_in_vain_nor_uploaded(t):
@@ -485,7 +504,8 @@ def test_rb_says_what_versions_and_locks_keep(server, s3, tmp):
     s3.delete_object(Bucket=t.bucket, Key="kept", VersionId=kept, BypassGovernanceRetention=True)
     t.fails(1, "it keeps versions", "rb", "--force", t.url)
     assert t.keys() == ["held"] and t.lines("du", "--versions", t.url)[0]["objects"] == 3
-    t.fails(1, "rb --force --versions", "rm", "-r", "--bucket", "--dry-run", t.url)
+    for dry in ["--dry-run"], []:
+        t.fails(1, "rb --force --versions", "rm", "-r", "--bucket", *dry, t.url)
     assert len(t.run("rb", "--force", "--versions", "--dry-run", t.url)) == 5
     assert len(t.run("rb", "--force", "--versions", t.url)) == 5
     t.fails(1, "NoSuchBucket", "du", t.url)
@@ -540,6 +560,6 @@ def test_no_slip_costs_the_key_or_the_objects(t):
     assert key.exists() and t.keys() == ["a"]
     (t.tmp / "linked").mkdir()
     (t.tmp / "linked/k").symlink_to(key)
-    for command in ["mv", "-r"], ["sync"]:
+    for command in ["mv", "-r"], ["sync"], ["cp", "-r"]:
         t.fails(1, "it is the identity file", *command, "--names", key, t.tmp / "linked", t.url)
     assert t.keys() == ["a"]
