@@ -65,12 +65,6 @@ static int has_setting(struct s3_client *c, const char *bucket, const char *sub,
     return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
 }
 
-int buckets_is_encrypted(struct s3_client *c, const char *bucket, bool *found,
-                         struct err *err)
-{
-    return has_setting(c, bucket, "encryption", "<SSEAlgorithm>", found, err);
-}
-
 int buckets_is_versioned(struct s3_client *c, const char *bucket, bool *found,
                          struct err *err)
 {

@@ -20,10 +20,8 @@ int buckets_print(struct s3_client *c, bool json, struct err *err);
 /* Returns ERR_BUCKET_EXISTS, and changes nothing, if the bucket is there. */
 int buckets_make(struct s3_client *c, const char *bucket, struct err *err);
 
-/* These set *@found if the bucket has default encryption, has ever had
- * versioning, or has Object Lock. */
-int buckets_is_encrypted(struct s3_client *c, const char *bucket, bool *found,
-                         struct err *err);
+/* These set *@found if the bucket has ever had versioning, or has Object Lock.
+ */
 int buckets_is_versioned(struct s3_client *c, const char *bucket, bool *found,
                          struct err *err);
 int buckets_is_locked(struct s3_client *c, const char *bucket, bool *found,

@@ -43,6 +43,7 @@ static bool worth_showing(const char *name)
     if (text_starts(name, "x-amz-meta-") || text_starts(name, "X-Amz-Meta-") ||
         strncasecmp(name, "x-amz-checksum-", 15) == 0 ||
         strncasecmp(name, "x-amz-object-lock-", 18) == 0 ||
+        strncasecmp(name, "x-amz-server-side-encryption", 28) == 0 ||
         text_ieq(name, "x-amz-version-id") ||
         text_ieq(name, "x-amz-tagging-count") ||
         text_ieq(name, "x-amz-storage-class")) {

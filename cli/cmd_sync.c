@@ -213,12 +213,35 @@ static void copy_changed(struct sync *s)
     copy_all(c);
 }
 
+/* MinIO does not list "a/b" while there is an "a". */
+static bool is_unlisted(const struct sync *s, const char *name)
+{
+    const struct copy_place *from = s->source.place;
+    char *plain, *key = NULL;
+    struct s3_info info = {.size = 0};
+    int rc;
+
+    if (from->bucket == NULL || !sync_side_has_above(&s->source, name, true)) {
+        return false;
+    }
+    plain = mem_printf("%s%s", s->source.root, name);
+    rc = objects_stored_key(s->c->o->names, plain, &key, NULL);
+    rc = rc != 0 ? rc
+                 : s3_client_head_object(from->store->client, from->bucket, key,
+                                         &info, NULL);
+    s3_info_free(&info);
+    free(plain);
+    free(key);
+    return rc != ERR_NO_KEY;
+}
+
 /* Links and special files stay: no store could bring them back. */
 static bool is_extra(const struct sync *s, const struct sync_entry *e)
 {
     return e->file.regular && !e->file.is_link &&
            sync_side_find(&s->source, e->name) == NULL &&
-           !sync_side_hides(&s->source, e->name);
+           !sync_side_has_above(&s->source, e->name, false) &&
+           !is_unlisted(s, e->name);
 }
 
 static void delete_file(const struct sync *s, const struct sync_entry *e)
@@ -250,9 +273,12 @@ static int delete_extras(const struct sync *s, struct err *err)
 
     for (size_t i = 0; i < s->target.count; i++) {
         const struct sync_entry *e = &s->target.entries[i];
-        if (is_extra(s, e) && e->key != NULL) {
+        if (!is_extra(s, e)) {
+            continue;
+        }
+        if (e->key != NULL) {
             keys[count++] = e->key;
-        } else if (is_extra(s, e)) {
+        } else {
             delete_file(s, e);
         }
     }
@@ -396,7 +422,7 @@ static int check(const struct options *o, char *const *names, struct err *err)
 
 static int run(int argc, char **argv)
 {
-    struct options o = {.c.copy.clobber = true};
+    struct options o = {.c.copy = {.clobber = true, .exact_keys = true}};
     struct copy_command *c = &o.c;
     struct err err = {{0}};
     int code = CLI_OK;

@@ -10,7 +10,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/buckets.h"
 #include "cli/cli.h"
 #include "cli/download.h"
 #include "cli/export.h"
@@ -68,25 +67,30 @@ static struct download_options download_options(const struct copy *c)
                                      .identities = c->o->identities};
 }
 
-static int copy_across(const struct copy *c, const struct copy_pair *i,
-                       struct err *err)
+/* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
+static int copy_within(const struct copy *c, const struct copy_pair *i,
+                       bool *asked, struct err *err)
 {
-    struct s3_client *client = c->to.store->client;
-    struct s3_info info;
-    int rc = 0;
+    struct upload_options o = upload_options(c, 1);
+    struct http_header headers[TARGET_HEADERS_MAX];
+    struct s3_put to = {.bucket = c->to.bucket,
+                        .key = i->to,
+                        .headers = headers,
+                        .if_none_match = c->o->clobber ? NULL : "*"};
+    struct s3_info source = {.size = 0};
+    int rc = upload_refuse_clobber(&o, to.bucket, to.key, err);
 
-    if (!c->o->clobber) {
-        rc = s3_client_head_object(client, c->to.bucket, i->to, &info, err);
-        if (rc == 0) {
-            s3_info_free(&info);
-            return ERR_PRECONDITION;
-        }
-        rc = rc == ERR_NO_KEY ? 0 : rc;
+    if (rc == 0 && asked != NULL &&
+        (rc = s3_client_head_object(o.client, c->from.bucket, i->from, &source,
+                                    err)) == 0) {
+        to.header_count =
+            target_encryption(&c->target, &source.response, headers);
+        *asked = to.header_count > 0;
     }
-    if (rc == 0) {
-        rc = s3_client_copy_object(client, c->from.bucket, i->from,
-                                   c->to.bucket, i->to, !c->o->clobber, err);
-    }
+    rc = rc != 0 ? rc
+                 : s3_client_copy_object(o.client, c->from.bucket, i->from, &to,
+                                         err);
+    s3_info_free(&source);
     if (rc == 0 && c->progress != NULL) {
         progress_add(c->progress, (int64_t)i->size);
     }
@@ -117,19 +121,29 @@ static int copy_down(const struct copy *c, const struct copy_pair *i,
                    : download_file(&o, c->from.bucket, i->from, i->to, err);
 }
 
-/* The other store may lack encryption, or its policy may demand another kind.
- */
-static int transfer(struct copy *c, const struct copy_pair *i,
-                    unsigned parallel, struct err *err)
+static int try_across(const struct copy *c, const struct copy_pair *i,
+                      unsigned parallel, bool *asked, struct err *err)
 {
     struct upload_options o = upload_options(c, parallel);
-    bool asked = false;
-    struct transfer_source from = {
+    const struct transfer_source from = {
         .client = c->from.store->client,
         .bucket = c->from.bucket,
         .key = i->from,
-        .encrypted = c->asks_encryption ? &asked : NULL};
-    int refusal = transfer_object(&o, &from, c->to.bucket, i->to, err);
+        .encryption = asked != NULL ? &c->target : NULL,
+        .asked = asked};
+
+    return between_stores(c)
+               ? transfer_object(&o, &from, c->to.bucket, i->to, err)
+               : copy_within(c, i, asked, err);
+}
+
+/* A target may lack encryption, or its policy may demand another kind. */
+static int copy_across(struct copy *c, const struct copy_pair *i,
+                       unsigned parallel, struct err *err)
+{
+    bool asked = false;
+    int refusal =
+        try_across(c, i, parallel, c->asks_encryption ? &asked : NULL, err);
     struct err why = *err;
     int rc;
 
@@ -137,15 +151,14 @@ static int transfer(struct copy *c, const struct copy_pair *i,
                    refusal != ERR_BAD_INPUT)) {
         return refusal;
     }
-    from.encrypted = NULL;
-    rc = transfer_object(&o, &from, c->to.bucket, i->to, err);
+    rc = try_across(c, i, parallel, NULL, err);
     if (rc == 0 && refusal == ERR_UNSUPPORTED) {
         c->asks_encryption = false;
     }
     if (rc == 0 && !atomic_exchange(&c->told_refusal, true)) {
         outcome_warn(c->outcome,
-                     "s3://%s refuses SSE-S3, so copies of encrypted objects "
-                     "may be stored in the clear: %s",
+                     "s3://%s refuses the sources' encryption, so copies may "
+                     "be stored in the clear, or under another key: %s",
                      c->to.bucket, why.text);
     }
     return rc;
@@ -156,8 +169,7 @@ static int copy_one(struct copy *c, const struct copy_pair *i,
 {
     int rc = c->direction == COPY_UP     ? copy_up(c, i, parallel, err)
              : c->direction == COPY_DOWN ? copy_down(c, i, err)
-             : between_stores(c)         ? transfer(c, i, parallel, err)
-                                         : copy_across(c, i, err);
+                                         : copy_across(c, i, parallel, err);
 
     return rc != 0 && c->direction != COPY_UP
                ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
@@ -199,6 +211,10 @@ static int make_copy(struct copy *c, const struct copy_pair *i,
                        "the names; leave it out with --exclude",
                        i->from);
     }
+    if (c->o->exact_keys && c->direction != COPY_DOWN &&
+        (rc = target_check_key(&c->target, i->to, err)) != 0) {
+        return rc;
+    }
     rc = c->outcome->dry_run ? pretend(c, i, err)
                              : copy_one(c, i, parallel, err);
 
@@ -232,9 +248,12 @@ static int remove_object(const struct copy *c, const struct copy_pair *i,
     struct objects b = copy_objects(c, &c->from);
     struct s3_object seen = {
         .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
-    int rc = c->direction == COPY_DOWN ? folder_sync(i->to, err) : 0;
+    int rc = c->direction == COPY_DOWN
+                 ? folder_sync(i->to, err)
+                 : target_check_listed(&c->target, i->to, err);
 
-    rc = rc != 0 ? rc : objects_remove_unchanged(&b, &seen, err);
+    rc = rc != 0 ? rc
+                 : objects_remove_unchanged(&b, &seen, c->link_unknown, err);
     return rc != 0 ? err_wrap(err, rc, "%s", shown) : 0;
 }
 
@@ -364,10 +383,18 @@ static void copy_item(struct copy *c, const struct copy_pair *i,
     }
 }
 
-/* A link is moved before the file that it may point to. */
-static bool goes_first(const struct copy *c, const struct copy_pair *i)
+/* Lets "a" go before "a/b", so that a target that then does not list "a/b"
+ * shows it before that source is removed. Listed items are in the order of
+ * their keys. */
+static void order_move(struct copy *c)
 {
-    return c->o->move && i->is_link;
+    for (size_t i = 0; i < c->count; i++) {
+        const char *key = c->items[i].to;
+        for (size_t j = i + 1; j < c->count && text_starts(c->items[j].to, key);
+             j++) {
+            c->items[i].goes_first |= c->items[j].to[strlen(key)] == '/';
+        }
+    }
 }
 
 static void copy_if_small(void *arg, size_t index)
@@ -375,7 +402,7 @@ static void copy_if_small(void *arg, size_t index)
     struct copy *c = arg;
     const struct copy_pair *i = &c->items[index];
 
-    if (!goes_first(c, i) && !is_large(c, i)) {
+    if (!i->goes_first && !is_large(c, i)) {
         copy_item(c, i, 1);
     }
 }
@@ -384,8 +411,11 @@ void copy_all(struct copy *c)
 {
     unsigned parallel = (unsigned)c->o->parallel;
 
+    if (c->o->move && c->direction == COPY_ACROSS && !c->target.keeps_keys) {
+        order_move(c);
+    }
     for (size_t i = 0; i < c->count; i++) {
-        if (goes_first(c, &c->items[i])) {
+        if (c->items[i].goes_first) {
             copy_item(c, &c->items[i], parallel);
         }
     }
@@ -393,7 +423,7 @@ void copy_all(struct copy *c)
     parallel_each(c->count, c->outcome->dry_run ? 1 : parallel, copy_if_small,
                   c);
     for (size_t i = 0; i < c->count; i++) {
-        if (!goes_first(c, &c->items[i]) && is_large(c, &c->items[i])) {
+        if (!c->items[i].goes_first && is_large(c, &c->items[i])) {
             copy_item(c, &c->items[i], parallel);
         }
     }
@@ -410,7 +440,9 @@ struct tree {
 static void add_file(void *arg, const char *name, const struct folder_file *f)
 {
     struct tree *t = arg;
-    struct copy_pair i = {.size = f->size, .is_link = f->is_link};
+    /* A link is moved before the file that it may point to. */
+    struct copy_pair i = {.size = f->size,
+                          .goes_first = f->is_link && t->c->o->move};
     struct err err = {{0}};
     char *key;
     int rc;
@@ -587,16 +619,21 @@ int copy_recursive(struct copy *c, const char *from, const char *to,
     return rc;
 }
 
-void copy_init(struct copy *c)
+int copy_init(struct copy *c, struct err *err)
 {
-    bool by_default;
+    int rc = 0;
 
     pthread_mutex_init(&c->mutex, NULL);
-    if (between_stores(c)) {
-        (void)buckets_is_encrypted(c->to.store->client, c->to.bucket,
-                                   &by_default, NULL);
-        c->asks_encryption = !by_default;
+    if (c->direction == COPY_ACROSS ||
+        (c->direction == COPY_UP &&
+         (c->o->exact_keys || c->outcome->dry_run))) {
+        c->target = (struct target){.client = c->to.store->client,
+                                    .bucket = c->to.bucket,
+                                    .same_store = !between_stores(c)};
+        rc = target_examine(&c->target, err);
+        c->asks_encryption = target_needs_asking(&c->target);
     }
+    return c->outcome->dry_run ? rc : 0; /* a real copy will tell */
 }
 
 void copy_close(struct copy *c)

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "cli/objects.h"
+#include "cli/target.h"
 
 struct cli_store;
 struct err;
@@ -28,6 +29,7 @@ struct copy_options {
     bool clobber; /* replace what is there */
     bool quiet;
     bool move;
+    bool exact_keys; /* refuse a key that the target might change */
     const struct filter *filter;
     uint64_t parallel;
     uint64_t part_bytes;
@@ -49,7 +51,7 @@ struct copy_pair {
     char *to;   /* key or path */
     uint64_t size;
     bool size_unknown;
-    bool is_link;
+    bool goes_first; /* in a move, before all that do not */
     char *plain; /* a file's name is that of this key, too; NULL: of no other */
     /* Of a source that is an object; @etag is NULL if it was not looked at. */
     char *etag;
@@ -68,7 +70,9 @@ struct copy {
     struct progress *progress;
     enum copy_direction direction;
     struct outcome *outcome;
-    /* Between stores: encryption must be asked for; a refusal was told. */
+    struct target target; /* examined unless a plain cp uploads or downloads */
+    bool link_unknown;    /* the source's replication rules could not be read */
+    /* Encryption must be asked for; a refusal of it was told. */
     _Atomic bool asks_encryption, told_refusal;
     /* An optional step after each copy. */
     void (*copied)(const struct copy_pair *i);
@@ -80,8 +84,9 @@ struct copy {
     void *files; /* under mutex; names that are those of other keys, too */
 };
 
-/* Before the first copy, when options, places and direction are set. */
-void copy_init(struct copy *c);
+/* Before the first copy, when options, places and direction are set. Call
+ * copy_close even after a failure. */
+int copy_init(struct copy *c, struct err *err);
 void copy_close(struct copy *c);
 
 /* Returns the objects at @place, which is @c->from or @c->to. */
@@ -94,7 +99,7 @@ bool copy_within_bucket(const struct copy *c);
 /* Returns ERR_BAD_INPUT if the source @from and the target @to are the same
  * key, or if they are @prefixes and one contains the other. It also notices a
  * bucket that is reached by two addresses, and a move to a replica. */
-int copy_check_apart(const struct copy *c, const char *from, const char *to,
+int copy_check_apart(struct copy *c, const char *from, const char *to,
                      bool prefixes, struct err *err);
 
 /* Copies or moves one file or object, and tells the outcome if that succeeds.

@@ -192,8 +192,8 @@ int copy_command_run(struct copy_command *o, const char *from, const char *to,
     c.to.bucket = target.bucket;
     rc = rc != 0 ? rc : check(o, &c, err);
     if (rc == 0) {
-        copy_init(&c);
-        rc = fn(arg, &c, from_name, to_name, err);
+        rc = copy_init(&c, err);
+        rc = rc != 0 ? rc : fn(arg, &c, from_name, to_name, err);
         copy_close(&c);
     }
     cli_target_free(&source);

@@ -46,14 +46,13 @@ static int list_alike(const struct copy *c, const char *prefix, bool *same,
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", l.bucket, prefix) : 0;
 }
 
-/* The delete marker that a move leaves would hide the copy. No version would be
- * lost, so rules that may not be read do not stop the move. */
-static int check_not_replica(const struct copy *c, struct err *err)
+/* The delete marker that a move leaves would hide the copy. */
+static int check_not_replica(struct copy *c, struct err *err)
 {
     struct replication r;
 
-    (void)replication_read(c->from.store->client, c->from.bucket, c->to.bucket,
-                           &r, NULL);
+    c->link_unknown = replication_read(c->from.store->client, c->from.bucket,
+                                       c->to.bucket, &r, NULL) != 0;
     return !r.markers
                ? 0
                : err_set(err, ERR_BAD_INPUT,
@@ -63,7 +62,7 @@ static int check_not_replica(const struct copy *c, struct err *err)
                          c->from.bucket, c->to.bucket);
 }
 
-int copy_check_apart(const struct copy *c, const char *from, const char *to,
+int copy_check_apart(struct copy *c, const char *from, const char *to,
                      bool prefixes, struct err *err)
 {
     bool equal = strcmp(from, to) == 0;

@@ -251,7 +251,8 @@ int objects_remove_below(const struct objects *b, const char *prefix,
 }
 
 int objects_remove_unchanged(const struct objects *b,
-                             const struct s3_object *seen, struct err *err)
+                             const struct s3_object *seen, bool keep_replicated,
+                             struct err *err)
 {
     struct s3_info now;
     /* Some stores ignore If-Match on a DELETE, and an ETag does not cover the
@@ -266,6 +267,13 @@ int objects_remove_unchanged(const struct objects *b,
     } else if (strcmp(now.etag, seen->etag) != 0 ||
                now.time_ms / 1000 != seen->time_ms / 1000) {
         rc = ERR_PRECONDITION;
+    } else if (keep_replicated &&
+               http_response_header(&now.response,
+                                    "x-amz-replication-status") != NULL) {
+        rc = err_set(
+            err, ERR_DENIED,
+            "its bucket is replicated, and its rules could not be read to "
+            "tell whether the deletion would reach the copy");
     } else {
         rc = s3_client_delete_matching(b->client, b->bucket, seen->key,
                                        seen->etag, err);

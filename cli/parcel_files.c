@@ -205,8 +205,9 @@ static int store_one(const struct upload_options *o,
                      "its object is missing or cannot be read; give --folder");
     } else {
         char *old = mem_printf("%s%s", from->key, f->sha256);
-        rc = s3_client_copy_object(o->client, from->bucket, old, to->bucket,
-                                   key, false, err);
+        rc = s3_client_copy_object(
+            o->client, from->bucket, old,
+            &(struct s3_put){.bucket = to->bucket, .key = key}, err);
         if (rc != 0) {
             err_wrap(err, rc, "it cannot be kept; give --folder");
         }

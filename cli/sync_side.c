@@ -183,18 +183,19 @@ const struct sync_entry *sync_side_find(const struct sync_side *s,
                : NULL;
 }
 
-bool sync_side_hides(const struct sync_side *s, const char *name)
+bool sync_side_has_above(const struct sync_side *s, const char *name,
+                         bool regular)
 {
     char *above = mem_strdup(name);
     char *end = above + strlen(above);
-    bool hidden = false;
+    bool found = false;
 
-    for (; end != NULL && !hidden; end = strrchr(above, '/')) {
+    for (; end != NULL && !found; end = strrchr(above, '/')) {
         const struct sync_entry *e;
         *end = '\0';
         e = sync_side_find(s, above);
-        hidden = e != NULL && !e->file.regular;
+        found = e != NULL && e->file.regular == regular;
     }
     free(above);
-    return hidden;
+    return found;
 }

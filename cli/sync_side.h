@@ -29,8 +29,10 @@ void sync_side_free(struct sync_side *s);
 /* Returns the entry called @name, or NULL. */
 const struct sync_entry *sync_side_find(const struct sync_side *s,
                                         const char *name);
-/* Returns true if @name, or a folder above it, is something that the listing
- * did not enter or copy, such as a link to a folder. */
-bool sync_side_hides(const struct sync_side *s, const char *name);
+/* Returns true if @name, or a folder in it, is itself an entry that is
+ * @regular, or is not. Nothing is listed below one that is not, such as a link.
+ */
+bool sync_side_has_above(const struct sync_side *s, const char *name,
+                         bool regular);
 
 #endif

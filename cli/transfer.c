@@ -9,11 +9,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/download.h"
+#include "cli/target.h"
 #include "cli/upload.h"
 #include "client/s3_about.h"
 #include "policy/metadata.h"
 
-#define ENCRYPTION "x-amz-server-side-encryption"
 #define ERR_LARGE 1001 /* not an error: it is read in parts */
 
 /* The object that is copied. */
@@ -38,6 +38,17 @@ static char *copy_header(const struct http_response *r, const char *name)
     return value != NULL ? mem_strdup(value) : NULL;
 }
 
+static void take_encryption(struct source *s, const struct http_response *r)
+{
+    struct http_header headers[TARGET_HEADERS_MAX];
+    size_t count = target_encryption(s->of.encryption, r, headers);
+
+    for (size_t i = 0; i < count; i++) {
+        s3_about_add(&s->about, headers[i].name, mem_strdup(headers[i].value));
+    }
+    *s->of.asked = count > 0;
+}
+
 static int on_begin(void *arg, const struct s3_info *info, struct err *err)
 {
     struct source *s = arg;
@@ -58,10 +69,8 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
         s->about.headers[i].name = metadata_escape(name);
         free(name);
     }
-    if (s->of.encrypted != NULL &&
-        http_response_header(r, ENCRYPTION) != NULL) {
-        s3_about_add(&s->about, ENCRYPTION, mem_strdup("AES256"));
-        *s->of.encrypted = true;
+    if (s->of.encryption != NULL) {
+        take_encryption(s, r);
     }
     if (s->size >= s->whole_max) {
         return ERR_LARGE;

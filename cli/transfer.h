@@ -15,6 +15,7 @@
 
 struct err;
 struct s3_client;
+struct target;
 struct upload_options;
 
 /* What is copied. */
@@ -23,9 +24,10 @@ struct transfer_source {
     const char *bucket;
     const char *key;
     const char *version; /* NULL: the current one */
-    /* If not NULL, the copy of an encrypted object asks for SSE-S3, and this is
-     * set. The source's master keys mean nothing to the other store. */
-    bool *encrypted;
+    /* If not NULL, the copy asks this target for the source's encryption, and
+     * *@asked says whether there was any. */
+    const struct target *encryption;
+    bool *asked;
 };
 
 /* Copy it to the store of @o. An error of the other store that says that the

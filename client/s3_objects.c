@@ -513,12 +513,12 @@ int s3_client_delete_objects(struct s3_client *c, const char *bucket,
 }
 
 int s3_client_copy_object(struct s3_client *c, const char *from_bucket,
-                          const char *from_key, const char *bucket,
-                          const char *key, bool no_clobber, struct err *err)
+                          const char *from_key, const struct s3_put *to,
+                          struct err *err)
 {
     struct s3_call k = {.method = "PUT",
-                        .bucket = bucket,
-                        .key = key,
+                        .bucket = to->bucket,
+                        .key = to->key,
                         .expected.result = "CopyObjectResult"};
     struct buf source = {0};
     int rc;
@@ -528,8 +528,9 @@ int s3_client_copy_object(struct s3_client *c, const char *from_bucket,
     buf_char(&source, '/');
     text_uri_encode(&source, from_key, strlen(from_key), true);
     s3_call_header(&k, "x-amz-copy-source", (char *)source.data);
-    if (no_clobber) {
-        s3_call_header(&k, "if-none-match", "*");
+    s3_call_about(&k, to);
+    if (to->if_none_match != NULL) {
+        s3_call_header(&k, "if-none-match", to->if_none_match);
         k.conditional = true;
     }
     rc = s3_call_plain(c, &k, err);

@@ -37,10 +37,11 @@ class Forward(http.server.BaseHTTPRequestHandler):
         answer = store.getresponse()
         self.send_response_only(answer.status)
         for name, value in answer.getheaders():
-            if name.lower() not in ("connection", "transfer-encoding"):
+            if name.lower() not in ("connection", "transfer-encoding", "server"):
                 self.send_header(name, value)
+        self.send_header("Server", self.server.name)
         self.end_headers()
-        self.wfile.write(answer.read())
+        self.wfile.write(self.server.edits(answer.read()))
         store.close()
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
@@ -48,14 +49,14 @@ class Forward(http.server.BaseHTTPRequestHandler):
 
 @pytest.fixture
 def proxy(server):
-    """proxy(refuses) returns a second address of the server. It answers 403 if
-    refuses(method, target) is true."""
+    """proxy(refuses) returns a second address of the server, which does not look like Godwit.
+    It answers 403 if refuses(method, target) is true. @edits keeps a body's length."""
     made = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Forward)
     made.store = server.endpoint.removeprefix("http://")
     threading.Thread(target=made.serve_forever, args=(0.01,), daemon=True).start()
 
-    def address(refuses=lambda method, target: False):
-        made.refuses = refuses
+    def address(refuses=lambda method, target: False, edits=lambda body: body, name="Other"):
+        made.refuses, made.edits, made.name = refuses, edits, name
         return f"http://127.0.0.1:{made.server_port}"
     yield address
     made.shutdown()
@@ -211,7 +212,7 @@ def test_a_copy_is_encrypted_if_its_source_is(t, s3, proxy):
         told = t.fails(0, "", *words, f"{t.url}/p", f"s3://{bucket}/q")
         found = [encryption(bucket, f"q/{name}") for name in ("clear", "s3", "kms")]
         t.run("rm", "-r", f"s3://{bucket}/q")
-        return found + ["warning"] * told.count("refuses SSE-S3")
+        return found + ["warning"] * told.count("refuses the sources' encryption")
 
     for name in "mine", "theirs":
         t.server.cli("kms", "add", name)
@@ -224,7 +225,10 @@ def test_a_copy_is_encrypted_if_its_source_is(t, s3, proxy):
     far = ["--multipart-min", "5MiB", "--part-size", "5MiB", "--to-endpoint", proxy()]
     assert copied(t.bucket, "sync") == ["none", "AES256", "mine"]
     assert copied(t.bucket, "sync", *far) == ["none", "AES256", "AES256"]
-    assert copied("with-default", "cp", "-r", *far) == ["theirs", "theirs", "theirs"]
+    t.server.cli("bucket", "add", "with-sse-s3", "--encryption", "on")
+    assert copied("with-sse-s3", "cp", "-r") == ["AES256", "AES256", "mine"]
+    assert b"kms-key-id: mine" in t.server.cli("stat", f"{t.url}/p/kms").stdout
+    assert copied("with-default", "cp", "-r") == copied("with-default", "cp", "-r", *far) == ["theirs", "theirs", "theirs"]
     s3.put_bucket_policy(Bucket=t.bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [{
         "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject",
         "Resource": f"arn:aws:s3:::{t.bucket}/*",
@@ -326,7 +330,8 @@ def test_single_names_in_text_and_json(t):
     assert t.lines("cp", f"{t.url}/k", t.dir) == [
         {"action": "copy", "source": f"{t.url}/k", "target": f"{t.dir}/k", "bytes": 1}]
     for words in (["cp", "--dry-run", f"{t.url}/none", str(t.dir)], ["rb", t.url],
-                  ["du", "s3://no-such-bucket"]):
+                  ["du", "s3://no-such-bucket"],
+                  ["cp", "--dry-run", str(t.dir / "a"), "s3://no-such-bucket"]):
         done = t.server.cli(*words, "--json", check=False)
         assert done.returncode == 1 and json.loads(done.stdout)["action"] == "error"
 
@@ -454,13 +459,32 @@ def test_mv_keeps_a_source_that_failed_or_changed(t, proxy):
     t.write("f", "newer")
     t.fails(1, "403", "mv", t.dir / "f", t.url, "--endpoint", proxy(lambda *_: True))
     t.fails(1, "copied, but not removed", "mv", t.dir / "f", t.url, "--endpoint",
-            proxy(lambda *_: os.replace(t.dir / "newer", t.dir / "f")))
+            proxy(lambda method, _: method == "PUT" and os.replace(t.dir / "newer", t.dir / "f")))
     assert (t.dir / "f").read_text() == "newer"
     for target in t.dir, f"{t.url}/g":
         t.put("f")
         t.fails(1, "has changed meanwhile", "mv", f"{t.url}/f", target, "--endpoint",
                 proxy(lambda method, _: method == "DELETE" and t.put("f", text="F")))
         assert t.read("f") == b"F"
+
+
+@pytest.mark.parametrize("name", ["MinIO", "Other"])
+def test_a_store_that_treats_keys_as_paths_costs_no_object(t, proxy, s3, name):
+    def without_g_h(body):
+        def blank(entry):
+            return b" " * len(entry[0]) if re.search(b"<Key>g(/|%2F)h<", entry[0]) else entry[0]
+        return re.sub(b"<Contents>.*?</Contents>", blank, body)
+
+    store, paths = proxy(edits=without_g_h, name=name), f"paths-{name.lower()}"
+    s3.create_bucket(Bucket=paths)
+    for key in "/lead", "lead", "g", "g/h":
+        s3.put_object(Bucket=t.bucket, Key=key)
+    told = t.fails(1, "2 not moved", "mv", "-r", t.url, f"s3://{paths}", "--to-endpoint", store)
+    assert "/lead: not copied" in told and f"s3://{paths} does not list g/h" in told
+    assert t.keys() == ["/lead", "g/h"]
+    t.put("g/old")
+    assert t.run("sync", "--delete", f"s3://{paths}", t.url, "--from-endpoint", store) == [
+        "copy g", "copy lead", "delete /lead", "delete g/old"]
 
 
 @pytest.mark.parametrize("second_address", [False, True])
@@ -538,6 +562,13 @@ def test_a_replica_is_not_emptied_by_accident(tmp):
         for words in (["s3://main/p/a", "s3://spare/p/"], ["-r", "s3://main/p", "s3://spare"]):
             t.fails(2, "replicates its deletions", "mv", "--to-profile", "dr", *words)
         t.fails(1, "first run godwit link rm main", "rb", "--force", "--versions", t.url)
+        pair.root.s3.put_bucket_policy(Bucket="main", Policy=json.dumps({
+            "Version": "2012-10-17", "Statement": [{
+                "Effect": "Deny", "Principal": "*", "Action": "s3:GetReplicationConfiguration",
+                "Resource": "arn:aws:s3:::main"}]}))
+        t.fails(1, "its rules could not be read", "mv", "--to-profile", "dr", "s3://main/p/c",
+                "s3://spare/p/")
+        pair.root.s3.delete_bucket_policy(Bucket="main")
         assert t.keys() == ["p/a", "p/b", "p/c"]
         t.run("mv", "--to-profile", "dr", "s3://main/p/a", "s3://spare/q/")
         t.run("mv", "--to-profile", "dr", "s3://main/p/b", "s3://other/p/")

@@ -209,9 +209,11 @@ static void any_range_reads_back(void **state)
     a.has_md5 = false;
     name("slice", &a, NULL);
     assert_true(reads("slice", 10, 4990, data + 1010));
-    assert_int_equal(s3_client_copy_object(client, "new", "slice", "new",
-                                           "copy", false, NULL),
-                     0);
+    assert_int_equal(
+        s3_client_copy_object(client, "new", "slice",
+                              &(struct s3_put){.bucket = "new", .key = "copy"},
+                              NULL),
+        0);
     assert_true(reads("copy", 0, 5000, data + 1000));
     assert_int_equal(bytes_away("move/range"), SIZE + 5000);
 }

@@ -1,0 +1,132 @@
+#include "cli/target.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/download.h"
+
+#define KIND "x-amz-server-side-encryption"
+#define KEY KIND "-aws-kms-key-id"
+
+int target_examine(struct target *t, struct err *err)
+{
+    const struct s3_put bucket = {.bucket = t->bucket};
+    struct http_response r = {0};
+    char *rules = NULL;
+    int rc = s3_client_call(t->client, "HEAD", &bucket, NULL, &r, NULL);
+
+    if (rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET) {
+        return err_set(err, ERR_NO_BUCKET,
+                       "s3://%s: NoSuchBucket: there is no such bucket",
+                       t->bucket);
+    }
+    if (rc == 0) {
+        const char *server = http_response_header(&r, "server");
+        t->is_godwit = server != NULL && text_starts(server, "Godwit");
+        t->is_minio = server != NULL && text_starts(server, "MinIO");
+        t->keeps_keys =
+            t->is_godwit || (server != NULL && text_starts(server, "AmazonS3"));
+        http_response_free(&r);
+    }
+    if (s3_client_get_document(t->client, t->bucket, "encryption", &rules,
+                               NULL) == 0) {
+        t->encryption = strstr(rules, ">aws:kms") != NULL   ? TARGET_SSE_KMS
+                        : strstr(rules, ">AES256<") != NULL ? TARGET_SSE_S3
+                                                            : TARGET_CLEAR;
+    }
+    free(rules);
+    return 0;
+}
+
+/* Godwit's CopyObject keeps the encryption unless the bucket has a default. */
+bool target_needs_asking(const struct target *t)
+{
+    return t->encryption == TARGET_CLEAR
+               ? !(t->same_store && t->is_godwit)
+               : t->encryption == TARGET_SSE_S3 && t->same_store;
+}
+
+size_t target_encryption(const struct target *t,
+                         const struct http_response *source,
+                         struct http_header out[TARGET_HEADERS_MAX])
+{
+    const char *kind = http_response_header(source, KIND);
+    const char *key = http_response_header(source, KEY);
+
+    if (kind != NULL && key != NULL && t->same_store) {
+        out[0] = (struct http_header){KIND, kind};
+        out[1] = (struct http_header){KEY, key};
+        return 2;
+    }
+    out[0] = (struct http_header){KIND, "AES256"};
+    return kind != NULL;
+}
+
+int target_check_key(const struct target *t, const char *key, struct err *err)
+{
+    char *name, *path = NULL;
+    bool is_path;
+
+    if (t->keeps_keys) {
+        return 0;
+    }
+    name = mem_strndup(key, strlen(key) - text_ends(key, "/"));
+    is_path = download_name(name, &path) == NULL && strcmp(path, name) == 0;
+    free(path);
+    free(name);
+    return is_path
+               ? 0
+               : err_set(err, ERR_DENIED,
+                         "%s: not copied: that store may take this key for "
+                         "another, and replace its object; godwit cp copies it "
+                         "nevertheless",
+                         key);
+}
+
+/* MinIO does list "a/b" if that is the prefix, so only "a" itself can tell. */
+static int check_above(const struct target *t, const char *key, struct err *err)
+{
+    char *above = mem_strdup(key), *slash;
+    struct s3_info info;
+    int rc = ERR_NO_KEY;
+
+    while (rc == ERR_NO_KEY && (slash = strrchr(above, '/')) != NULL) {
+        *slash = '\0';
+        rc = s3_client_head_object(t->client, t->bucket, above, &info, err);
+    }
+    if (rc == 0) {
+        s3_info_free(&info);
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "s3://%s does not list %s while it has %s", t->bucket, key,
+                     above);
+    }
+    free(above);
+    return rc == ERR_NO_KEY || rc == ERR_DENIED ? 0 : rc;
+}
+
+int target_check_listed(const struct target *t, const char *key,
+                        struct err *err)
+{
+    const struct s3_list l = {
+        .bucket = t->bucket, .prefix = key, .max_keys = 1};
+    struct s3_page p = {0};
+    int rc;
+
+    if (t->keeps_keys || text_ends(key, "/")) {
+        return 0;
+    }
+    if (t->is_minio) {
+        return check_above(t, key, err);
+    }
+    rc = s3_client_list_objects(t->client, &l, &p, err);
+    if (rc == 0 &&
+        (p.object_count == 0 || strcmp(p.objects[0].key, key) != 0)) {
+        rc = err_set(err, ERR_NOT_FOUND, "s3://%s does not list %s", t->bucket,
+                     key);
+    }
+    s3_page_free(&p);
+    return rc == ERR_DENIED ? 0 : rc; /* one may write where one may not list */
+}
