@@ -20,6 +20,7 @@ pytestmark = pytest.mark.skipif(
 
 COUNT = 8000  # objects of 4 KiB: more than 16 MiB of free pages in each copy
 MIB = 1 << 20
+IN_ROWS = ["--bundle", "0"]  # otherwise a busy server keeps them out of the catalogue
 
 
 class Writer(threading.Thread):
@@ -73,7 +74,7 @@ def shrink(members):
 
 
 def test_every_copy_shrinks_while_servers_come_and_go():
-    with Cluster(3) as c:
+    with Cluster(3, flags=IN_ROWS) as c:
         first = c.members[0]
         assert first.raw().request("PUT", "bkt").status == 200
         first.cli("bench", "get", "--bucket", "gone", "--objects", str(COUNT),
@@ -103,7 +104,7 @@ def test_every_copy_shrinks_while_servers_come_and_go():
 
 
 def test_a_copy_that_lags_gives_back_what_was_deleted_before():
-    with Cluster(3) as c:
+    with Cluster(3, flags=IN_ROWS) as c:
         first, leader = c.members[0], c.leader()
         lags = next(m for m in c.members[1:] if m is not leader)
         first.cli("bench", "get", "--bucket", "gone", "--objects", "1500",

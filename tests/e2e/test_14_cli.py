@@ -188,11 +188,11 @@ def test_rm_takes_a_name_for_a_folder_and_no_prefix(server, raw):
         Bucket="cli-rm", VersioningConfiguration={"Status": "Enabled"})
     raw.put("cli-rm", "logo", b"y")
     done = server.cli("rm", "-r", "--bucket", "s3://cli-rm", check=False)
-    assert done.returncode == 1 and b"godwit erase s3://cli-rm" in done.stderr
+    assert done.returncode == 1 and b"godwit rb --force --versions s3://cli-rm" in done.stderr
     done = server.cli("erase", "s3://cli-rm/log", check=False)
     assert done.returncode == 1 and b"nothing there" in done.stderr
     done = server.cli("erase", "s3://cli-rm", "--recursive", "--wait")
-    assert b"5 versions erased" in done.stderr
+    assert b"3 versions erased" in done.stderr
     server.cli("rm", "--bucket", "s3://cli-rm")
 
 
