@@ -218,7 +218,8 @@ def rows(got: Figures) -> dict[str, float]:
         "processor seconds in the rush: the servers": total(rush["kinds"]),
         "the same: the simulated devices": rush["own"],
         "handshakes in the rush": rush["handshakes"],
-        "requests that were refused, or failed": rush["refusals"] + rush["failures"]}
+        "requests that were refused": rush["refusals"],
+        "attempts that failed, as when a device gives up waiting for its handshake": rush["failures"]}
     for what in ("GET", "PUT"):
         for when in ("before", "during"):
             times = got[when][what]

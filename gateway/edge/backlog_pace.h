@@ -23,7 +23,7 @@
 /* A rest is so many times as long as its round. */
 #define BACKLOG_REST_TIMES 5
 /* A round that waits for slow disks or links leaves the processors free. */
-#define BACKLOG_REST_MAX_US 200000
+#define BACKLOG_REST_MAX_US 500000
 /* For so long after its request, a client counts as present. */
 #define BACKLOG_CLIENTS_US 1000000
 /* An agent gives up after a minute, and sends its batch again. */
