@@ -387,6 +387,8 @@ C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] 
 # nothing was built yet, LINT_BUILD=build saves compiling all of it twice. The
 # unit tests are not optimized, which would take three times as long.
 LINT_BUILD ?= build-lint
+# cppcheck keeps its findings here, and reads again only the files that have changed.
+CPPCHECK_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/godwit/cppcheck
 lint: deps ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.sh
 	$(Q)$(MAKE) --no-print-directory $(JOBS) -s WERROR=-Werror B=$(LINT_BUILD) \
 	    $(patsubst %.c,$(LINT_BUILD)/%.o,$(filter-out bench/edge/% tests/unit/%,$(filter %.c,$(C_FILES))))
@@ -396,7 +398,9 @@ lint: deps ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.
 	$(Q)clang-format --dry-run -Werror $(C_FILES)
 	$(Q)tests/layers.sh
 	$(Q)tests/rooms.py base crypto erasure net node object meta cluster store edge-agent gateway
+	@mkdir -p $(CPPCHECK_CACHE)
 	$(Q)cppcheck --quiet --std=c11 --enable=warning,performance,portability \
+	    --cppcheck-build-dir=$(CPPCHECK_CACHE) \
 	    --inline-suppr --error-exitcode=1 --suppress=missingIncludeSystem \
 	    --suppress=unknownMacro --suppress=varFuncNullUB -I. -D_GNU_SOURCE -DCPPCHECK \
 	    -DGODWIT_VERSION='""' -DGODWIT_COMMIT='""' -j2 $(FOLDERS)
