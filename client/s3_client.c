@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -177,6 +178,31 @@ static const char *header_of(const void *response, const char *name)
     return http_response_header(response, name);
 }
 
+enum s3_product s3_client_product(const struct http_response *r)
+{
+    static const char *const names[] = {[S3_PRODUCT_GODWIT] = "Godwit",
+                                        [S3_PRODUCT_MINIO] = "MinIO",
+                                        [S3_PRODUCT_AWS] = "AmazonS3"};
+    const char *server = http_response_header(r, "server");
+
+    for (size_t i = 1; server != NULL && i < sizeof names / sizeof *names;
+         i++) {
+        if (strncasecmp(server, names[i], strlen(names[i])) == 0) {
+            return (enum s3_product)i;
+        }
+    }
+    return S3_PRODUCT_OTHER;
+}
+
+static struct s3_peer peer_of(const struct http_response *r)
+{
+    struct s3_peer peer = {.product = s3_client_product(r)};
+    const char *date = http_response_header(r, "date");
+
+    text_parse_http_date(date != NULL ? date : "", &peer.time_ms);
+    return peer;
+}
+
 /* Returns 0 if @r shows that @k was done, and otherwise the error. */
 static int read_answer(const struct s3_client *c, struct s3_call *k,
                        const struct http_response *r, struct err *err)
@@ -189,6 +215,9 @@ static int read_answer(const struct s3_client *c, struct s3_call *k,
 
     k->status = r->status;
     k->verdict = o.verdict;
+    if (k->peer != NULL) {
+        *k->peer = peer_of(r);
+    }
     if (o.verdict == S3_VERDICT_DONE) {
         return 0;
     }

@@ -91,6 +91,22 @@ int s3_client_create_locked_bucket(struct s3_client *c, const char *bucket,
                                    struct err *err);
 int s3_client_head_bucket(struct s3_client *c, const char *bucket,
                           struct err *err);
+/* What any answer tells of its server, even a refusal. */
+enum s3_product {
+    S3_PRODUCT_OTHER,
+    S3_PRODUCT_GODWIT,
+    S3_PRODUCT_MINIO,
+    S3_PRODUCT_AWS
+};
+struct s3_peer {
+    enum s3_product product;
+    uint64_t time_ms; /* its clock, or 0 */
+};
+
+enum s3_product s3_client_product(const struct http_response *r);
+/* Like s3_client_head_bucket, and fills @peer if there is any answer. */
+int s3_client_greet(struct s3_client *c, const char *bucket,
+                    struct s3_peer *peer, struct err *err);
 int s3_client_delete_bucket(struct s3_client *c, const char *bucket,
                             struct err *err);
 

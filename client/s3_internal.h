@@ -28,7 +28,8 @@ struct s3_call {
     int (*sink)(void *arg, const struct http_response *r, const void *p,
                 size_t len, struct err *err);
     void *sink_arg;
-    bool once; /* the caller tries again by itself */
+    bool once;            /* the caller tries again by itself */
+    struct s3_peer *peer; /* is filled by each answer; or NULL */
     /* What shows success. s3_call adds the checksum of the body. */
     struct s3_expected expected;
     /* s3_call sets these by the last answer; both are 0 if there was none. */

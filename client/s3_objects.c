@@ -33,7 +33,13 @@ int s3_client_create_locked_bucket(struct s3_client *c, const char *bucket,
 int s3_client_head_bucket(struct s3_client *c, const char *bucket,
                           struct err *err)
 {
-    struct s3_call k = {.method = "HEAD", .bucket = bucket};
+    return s3_client_greet(c, bucket, NULL, err);
+}
+
+int s3_client_greet(struct s3_client *c, const char *bucket,
+                    struct s3_peer *peer, struct err *err)
+{
+    struct s3_call k = {.method = "HEAD", .bucket = bucket, .peer = peer};
     int rc = s3_call_plain(c, &k, err);
 
     /* HEAD has no document that would say so. */

@@ -9,8 +9,6 @@
 #ifndef GODWIT_STORE_MINIO_REPLICA_H
 #define GODWIT_STORE_MINIO_REPLICA_H
 
-/* The Server header of a MinIO response begins with this text. */
-#define MINIO_SERVER "MinIO"
 #define MINIO_REPLICATION "x-minio-source-replication-request"
 #define MINIO_TIME "x-minio-source-mtime"
 #define MINIO_ETAG "x-minio-source-etag"

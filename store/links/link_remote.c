@@ -1,13 +1,11 @@
 #include "store/links/link_remote.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "base/err.h"
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/tables/objects/version_name.h"
-#include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
 #include "store/keys/remote.h"
 
@@ -18,13 +16,6 @@ const char *remote_kind_name(enum remote_kind kind)
     return kind == REMOTE_GODWIT  ? "Godwit"
            : kind == REMOTE_MINIO ? "MinIO"
                                   : "S3";
-}
-
-static bool server_is(const struct http_response *r, const char *name)
-{
-    const char *server = http_response_header(r, "server");
-
-    return server != NULL && strncasecmp(server, name, strlen(name)) == 0;
 }
 
 int remote_try(struct store *store, const struct meta_remote *r,
@@ -42,9 +33,10 @@ int remote_try(struct store *store, const struct meta_remote *r,
     }
     rc = s3_client_call(client, "GET", &list, NULL, &response, err);
     if (rc == 0) {
-        *kind = server_is(&response, MINIO_SERVER) ? REMOTE_MINIO
-                : server_is(&response, "Godwit")   ? REMOTE_GODWIT
-                                                   : REMOTE_PLAIN;
+        enum s3_product product = s3_client_product(&response);
+        *kind = product == S3_PRODUCT_MINIO    ? REMOTE_MINIO
+                : product == S3_PRODUCT_GODWIT ? REMOTE_GODWIT
+                                               : REMOTE_PLAIN;
         if (response.body.len == 0 ||
             strstr((char *)response.body.data, "ListAllMyBuckets") == NULL) {
             rc = err_set(err, ERR_CORRUPT,
@@ -75,7 +67,7 @@ int remote_ask_bucket(struct s3_client *client, const char *bucket,
     if (site != NULL && text_u64(site, &out->site) &&
         out->site > REPLICA_SITE_FOREIGN && out->site <= INT64_MAX) {
         out->kind = REMOTE_GODWIT;
-    } else if (server_is(&response, MINIO_SERVER)) {
+    } else if (s3_client_product(&response) == S3_PRODUCT_MINIO) {
         out->kind = REMOTE_MINIO;
     }
     out->versioned =

@@ -533,13 +533,12 @@ static void take_listed(const struct s3_version *v, struct move_facts *out)
 static bool may_have_tags(const struct http_response *r)
 {
     const char *count = http_response_header(r, "x-amz-tagging-count");
-    const char *server = http_response_header(r, "server");
+    enum s3_product product = s3_client_product(r);
 
     if (count != NULL) {
         return strcmp(count, "0") != 0;
     }
-    return server == NULL ||
-           (strcmp(server, "MinIO") != 0 && strcmp(server, "Godwit") != 0);
+    return product != S3_PRODUCT_MINIO && product != S3_PRODUCT_GODWIT;
 }
 
 static int take_tags(const struct move_source *s, const struct s3_version *v,
