@@ -361,7 +361,7 @@ static int run(const struct cli_command *command, int argc, char **argv)
         return code;
     }
     o.among = rest > 2;
-    c->copy.exact_keys = c->copy.move;
+    c->copy.exact = c->copy.move;
     c->outcome = (struct outcome){.command = command,
                                   .json = c->common.json,
                                   .dry_run = c->dry_run,

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/copy_command.h"
@@ -152,22 +151,6 @@ static void compare(void *arg, size_t index)
     }
 }
 
-/* Returns how far the target store's clock is ahead, or 0. */
-static uint64_t store_ahead_ms(const struct copy *c)
-{
-    struct s3_put bucket = {.bucket = c->to.bucket};
-    struct http_response r = {0};
-    uint64_t here = clock_real_ms(), there = 0;
-
-    if (s3_client_call(c->to.store->client, "HEAD", &bucket, NULL, &r, NULL) ==
-        0) {
-        const char *date = http_response_header(&r, "date");
-        text_parse_http_date(date != NULL ? date : "", &there);
-        http_response_free(&r);
-    }
-    return there > here ? there - here : 0;
-}
-
 /* ---- acting ---- */
 
 static void add_copy(const struct sync *s, const struct sync_entry *e)
@@ -219,16 +202,23 @@ static bool is_unlisted(const struct sync *s, const char *name)
     const struct copy_place *from = s->source.place;
     char *plain, *key = NULL;
     struct s3_info info = {.size = 0};
+    struct err err = {{0}};
     int rc;
 
     if (from->bucket == NULL || !sync_side_has_above(&s->source, name, true)) {
         return false;
     }
     plain = mem_printf("%s%s", s->source.root, name);
-    rc = objects_stored_key(s->c->o->names, plain, &key, NULL);
+    rc = objects_stored_key(s->c->o->names, plain, &key, &err);
     rc = rc != 0 ? rc
                  : s3_client_head_object(from->store->client, from->bucket, key,
-                                         &info, NULL);
+                                         &info, &err);
+    if (rc != 0 && rc != ERR_NO_KEY) {
+        err_wrap(&err, rc,
+                 "%s: not deleted, because s3://%s may have it unlisted", name,
+                 from->bucket);
+        outcome_failed(s->c->outcome, rc, &err);
+    }
     s3_info_free(&info);
     free(plain);
     free(key);
@@ -360,7 +350,7 @@ static int copy_and_delete(struct sync *s, struct err *err)
     int rc = 0;
 
     if (c->direction == COPY_UP) {
-        s->rule.store_ahead_ms = store_ahead_ms(c);
+        s->rule.store_ahead_ms = c->target->ahead_ms;
     }
     copy_changed(s);
     progress_free(c->progress);
@@ -422,7 +412,7 @@ static int check(const struct options *o, char *const *names, struct err *err)
 
 static int run(int argc, char **argv)
 {
-    struct options o = {.c.copy = {.clobber = true, .exact_keys = true}};
+    struct options o = {.c.copy = {.clobber = true, .exact = true}};
     struct copy_command *c = &o.c;
     struct err err = {{0}};
     int code = CLI_OK;

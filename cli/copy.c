@@ -67,6 +67,19 @@ static struct download_options download_options(const struct copy *c)
                                      .identities = c->o->identities};
 }
 
+/* Like target_encryption, for the source of @i. The caller frees *@source. */
+static int ask_encryption(const struct copy *c, const struct copy_pair *i,
+                          struct s3_info *source, struct http_header *headers,
+                          size_t *count, struct err *err)
+{
+    int rc = s3_client_head_object(c->from.store->client, c->from.bucket,
+                                   i->from, source, err);
+
+    return rc != 0 ? rc
+                   : target_encryption(c->target, &source->response, headers,
+                                       count, err);
+}
+
 /* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
 static int copy_within(const struct copy *c, const struct copy_pair *i,
                        bool *asked, struct err *err)
@@ -80,11 +93,8 @@ static int copy_within(const struct copy *c, const struct copy_pair *i,
     struct s3_info source = {.size = 0};
     int rc = upload_refuse_clobber(&o, to.bucket, to.key, err);
 
-    if (rc == 0 && asked != NULL &&
-        (rc = s3_client_head_object(o.client, c->from.bucket, i->from, &source,
-                                    err)) == 0) {
-        to.header_count =
-            target_encryption(&c->target, &source.response, headers);
+    if (rc == 0 && asked != NULL) {
+        rc = ask_encryption(c, i, &source, headers, &to.header_count, err);
         *asked = to.header_count > 0;
     }
     rc = rc != 0 ? rc
@@ -129,12 +139,25 @@ static int try_across(const struct copy *c, const struct copy_pair *i,
         .client = c->from.store->client,
         .bucket = c->from.bucket,
         .key = i->from,
-        .encryption = asked != NULL ? &c->target : NULL,
+        .encryption = asked != NULL ? c->target : NULL,
         .asked = asked};
 
     return between_stores(c)
                ? transfer_object(&o, &from, c->to.bucket, i->to, err)
                : copy_within(c, i, asked, err);
+}
+
+static int refuse_unencrypted(const struct copy *c, struct err *err)
+{
+    struct err why = *err;
+
+    return err_set(err, ERR_DENIED,
+                   "encrypted, and not copied: %s; --encryption target "
+                   "leaves that to s3://%s, which may store it in the clear%s",
+                   why.text, c->to.bucket,
+                   c->target->encryption == TARGET_UNKNOWN
+                       ? ", and --encryption source overrides any default key"
+                       : "");
 }
 
 /* A target may lack encryption, or its policy may demand another kind. */
@@ -151,14 +174,17 @@ static int copy_across(struct copy *c, const struct copy_pair *i,
                    refusal != ERR_BAD_INPUT)) {
         return refusal;
     }
+    if (c->o->exact || c->target->wish == TARGET_WISH_SOURCE) {
+        return refuse_unencrypted(c, err);
+    }
     rc = try_across(c, i, parallel, NULL, err);
     if (rc == 0 && refusal == ERR_UNSUPPORTED) {
         c->asks_encryption = false;
     }
     if (rc == 0 && !atomic_exchange(&c->told_refusal, true)) {
         outcome_warn(c->outcome,
-                     "s3://%s refuses the sources' encryption, so copies may "
-                     "be stored in the clear, or under another key: %s",
+                     "copies of encrypted objects may be stored in the clear "
+                     "in s3://%s, or under another key: %s",
                      c->to.bucket, why.text);
     }
     return rc;
@@ -176,11 +202,26 @@ static int copy_one(struct copy *c, const struct copy_pair *i,
                : rc;
 }
 
+static int foresee_encryption(const struct copy *c, const struct copy_pair *i,
+                              struct err *err)
+{
+    struct http_header headers[TARGET_HEADERS_MAX];
+    struct s3_info source = {.size = 0};
+    size_t count = 0;
+    int rc = ask_encryption(c, i, &source, headers, &count, err);
+
+    s3_info_free(&source);
+    rc = rc != 0 && count > 0 ? refuse_unencrypted(c, err) : rc;
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
+                   : 0;
+}
+
 /* What a dry run does instead of copy_one. */
 static int pretend(const struct copy *c, const struct copy_pair *i,
                    struct err *err)
 {
     struct upload_options o;
+    int rc;
 
     if (c->direction == COPY_DOWN) {
         return !c->o->clobber && access(i->to, F_OK) == 0
@@ -188,7 +229,11 @@ static int pretend(const struct copy *c, const struct copy_pair *i,
                    : 0;
     }
     o = upload_options(c, 1);
-    return upload_refuse_clobber(&o, c->to.bucket, i->to, err);
+    rc = upload_refuse_clobber(&o, c->to.bucket, i->to, err);
+    return rc == 0 && c->o->exact && c->asks_encryption &&
+                   c->target->encryption == TARGET_UNKNOWN
+               ? foresee_encryption(c, i, err)
+               : rc;
 }
 
 static bool is_secret(const struct copy *c, const char *path)
@@ -211,8 +256,8 @@ static int make_copy(struct copy *c, const struct copy_pair *i,
                        "the names; leave it out with --exclude",
                        i->from);
     }
-    if (c->o->exact_keys && c->direction != COPY_DOWN &&
-        (rc = target_check_key(&c->target, i->to, err)) != 0) {
+    if (c->o->exact && c->direction != COPY_DOWN &&
+        (rc = target_check_key(c->target, i->to, err)) != 0) {
         return rc;
     }
     rc = c->outcome->dry_run ? pretend(c, i, err)
@@ -242,18 +287,24 @@ static char *shown_name(const struct copy *c, const struct copy_place *place,
     return shown;
 }
 
-static int remove_object(const struct copy *c, const struct copy_pair *i,
-                         const char *shown, struct err *err)
+/* @file is what an uploaded file was like before it was read. */
+static int remove_source(const struct copy *c, const struct copy_pair *i,
+                         const struct folder_file *file, const char *shown,
+                         struct err *err)
 {
-    struct objects b = copy_objects(c, &c->from);
     struct s3_object seen = {
         .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
     int rc = c->direction == COPY_DOWN
                  ? folder_sync(i->to, err)
-                 : target_check_listed(&c->target, i->to, err);
+                 : target_check_listed(c->target, i->to, err);
 
-    rc = rc != 0 ? rc
-                 : objects_remove_unchanged(&b, &seen, c->link_unknown, err);
+    if (rc == 0 && c->direction == COPY_UP) {
+        return folder_remove(i->from, file, err);
+    }
+    if (rc == 0) {
+        struct objects b = copy_objects(c, &c->from);
+        rc = objects_remove_unchanged(&b, &seen, c->link_unknown, err);
+    }
     return rc != 0 ? err_wrap(err, rc, "%s", shown) : 0;
 }
 
@@ -271,8 +322,7 @@ int copy_pair(struct copy *c, const struct copy_pair *i, unsigned parallel,
         c->copied(i);
     }
     if (rc == 0 && real && c->o->move &&
-        (up ? folder_remove(i->from, &file, err)
-            : remove_object(c, i, from, err)) != 0) {
+        remove_source(c, i, &file, from, err) != 0) {
         rc = err_wrap(err, ERR_IO, "copied, but not removed");
     }
     if (rc == 0) {
@@ -411,7 +461,8 @@ void copy_all(struct copy *c)
 {
     unsigned parallel = (unsigned)c->o->parallel;
 
-    if (c->o->move && c->direction == COPY_ACROSS && !c->target.keeps_keys) {
+    if (c->o->move && c->direction == COPY_ACROSS &&
+        !target_keeps_keys(c->target)) {
         order_move(c);
     }
     for (size_t i = 0; i < c->count; i++) {
@@ -624,14 +675,16 @@ int copy_init(struct copy *c, struct err *err)
     int rc = 0;
 
     pthread_mutex_init(&c->mutex, NULL);
+    c->target->client = c->to.store->client;
+    c->target->bucket = c->to.bucket;
+    c->target->same_store = c->from.store == c->to.store;
     if (c->direction == COPY_ACROSS ||
-        (c->direction == COPY_UP &&
-         (c->o->exact_keys || c->outcome->dry_run))) {
-        c->target = (struct target){.client = c->to.store->client,
-                                    .bucket = c->to.bucket,
-                                    .same_store = !between_stores(c)};
-        rc = target_examine(&c->target, err);
-        c->asks_encryption = target_needs_asking(&c->target);
+        (c->direction == COPY_UP && (c->o->exact || c->outcome->dry_run))) {
+        rc = target_examine(c->target, err);
+    }
+    if (c->direction == COPY_ACROSS) {
+        target_read_default(c->target);
+        c->asks_encryption = target_needs_asking(c->target);
     }
     return c->outcome->dry_run ? rc : 0; /* a real copy will tell */
 }

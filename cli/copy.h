@@ -29,7 +29,7 @@ struct copy_options {
     bool clobber; /* replace what is there */
     bool quiet;
     bool move;
-    bool exact_keys; /* refuse a key that the target might change */
+    bool exact; /* refuse a copy that might lose its key or its encryption */
     const struct filter *filter;
     uint64_t parallel;
     uint64_t part_bytes;
@@ -70,8 +70,8 @@ struct copy {
     struct progress *progress;
     enum copy_direction direction;
     struct outcome *outcome;
-    struct target target; /* examined unless a plain cp uploads or downloads */
-    bool link_unknown;    /* the source's replication rules could not be read */
+    struct target *target; /* examined unless a plain cp uploads or downloads */
+    bool link_unknown; /* the source's replication rules could not be read */
     /* Encryption must be asked for; a refusal of it was told. */
     _Atomic bool asks_encryption, told_refusal;
     /* An optional step after each copy. */
@@ -84,8 +84,8 @@ struct copy {
     void *files; /* under mutex; names that are those of other keys, too */
 };
 
-/* Before the first copy, when options, places and direction are set. Call
- * copy_close even after a failure. */
+/* Before the first copy, when options, places, target and direction are set.
+ * Call copy_close even after a failure. */
 int copy_init(struct copy *c, struct err *err);
 void copy_close(struct copy *c);
 

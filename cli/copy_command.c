@@ -93,11 +93,26 @@ int copy_command_check_removal(const struct copy_command *o, char *const *names,
     return 0;
 }
 
+static int read_wish(const char *word, enum target_wish *wish, struct err *err)
+{
+    if (word == NULL) {
+        *wish = TARGET_WISH_NONE;
+    } else if (strcasecmp(word, "source") == 0) {
+        *wish = TARGET_WISH_SOURCE;
+    } else if (strcasecmp(word, "target") == 0) {
+        *wish = TARGET_WISH_TARGET;
+    } else {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--encryption: %s: must be source or target", word);
+    }
+    return 0;
+}
+
 int copy_command_open(struct copy_command *o, char *const *names, int count,
                       struct err *err)
 {
     bool from_store = false;
-    int rc = 0;
+    int rc = read_wish(o->encryption, &o->target.wish, err);
 
     o->copy.filter = &o->filter;
     o->copy.quiet = o->copy.quiet || o->dry_run;
@@ -109,7 +124,7 @@ int copy_command_open(struct copy_command *o, char *const *names, int count,
         }
         from_store = from_store || (i + 1 < count && cli_is_remote(names[i]));
     }
-    if (o->identity != NULL) {
+    if (rc == 0 && o->identity != NULL) {
         rc = unseal_read_identities(o->identity, &o->identities, err);
         o->copy.identities = &o->identities;
     }
@@ -149,6 +164,12 @@ static int check(const struct copy_command *o, const struct copy *c,
             err, ERR_BAD_INPUT,
             "--names: works only when copying files to or from a store");
     }
+    if (o->encryption != NULL && c->direction != COPY_ACROSS) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--encryption: works only when copying objects to objects; uploads "
+            "get the default that godwit bucket set --encryption gives");
+    }
     if ((c->direction != COPY_UP && c->from.bucket[0] == '\0') ||
         (c->direction != COPY_DOWN && c->to.bucket[0] == '\0')) {
         return err_set(err, ERR_BAD_INPUT,
@@ -167,6 +188,7 @@ int copy_command_run(struct copy_command *o, const char *from, const char *to,
     struct copy c = {
         .o = &o->copy,
         .outcome = &o->outcome,
+        .target = &o->target,
         .from = {.store = o->from.client != NULL ? &o->from : &o->own},
         .to = {.store = o->to.client != NULL ? &o->to : &o->own}};
     const char *from_name = from;

@@ -20,7 +20,7 @@ struct copy_command {
     struct copy_options copy;
     struct filter filter;
     bool dry_run;
-    char *identity, *names;
+    char *identity, *names, *encryption;
     char *from_profile, *from_endpoint;
     char *to_profile, *to_endpoint;
     /* copy_command_open fills these. */
@@ -28,6 +28,7 @@ struct copy_command {
     struct seal_names names_key;
     struct unseal_identities identities;
     struct cli_store own, from, to; /* @own is used unless another is named */
+    struct target target;           /* of all sources */
 };
 
 /* These rows also fit a struct that begins with a struct copy_command. */
@@ -52,6 +53,12 @@ struct copy_command {
                 "FILE",                                                        \
                 "Seal (encrypt) the objects' names with the first identity "   \
                 "in FILE."),                                                   \
+        CLI_ROW(                                                               \
+            struct copy_command, "encryption", STRING, encryption, NULL, 0, 0, \
+            "WHOSE",                                                           \
+            "Between buckets: source demands each object's own encryption, "   \
+            "and "                                                             \
+            "target leaves it to the default of TARGET, which may be none."),  \
         CLI_ROW(struct copy_command, "from-profile", STRING, from_profile,     \
                 NULL, 0, 0, "NAME",                                            \
                 "Read SOURCE from another store, with the endpoint_url and "   \

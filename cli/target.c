@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -13,45 +14,75 @@
 
 int target_examine(struct target *t, struct err *err)
 {
-    const struct s3_put bucket = {.bucket = t->bucket};
-    struct http_response r = {0};
-    char *rules = NULL;
-    int rc = s3_client_call(t->client, "HEAD", &bucket, NULL, &r, NULL);
+    if (!t->greeted) {
+        struct s3_peer peer = {.time_ms = 0};
+        uint64_t here_ms = clock_real_ms();
+        t->missing =
+            s3_client_greet(t->client, t->bucket, &peer, NULL) == ERR_NO_BUCKET;
+        t->product = peer.product;
+        t->ahead_ms = peer.time_ms > here_ms ? peer.time_ms - here_ms : 0;
+        t->greeted = true;
+    }
+    return t->missing
+               ? err_set(err, ERR_NO_BUCKET,
+                         "s3://%s: NoSuchBucket: there is no such bucket",
+                         t->bucket)
+               : 0;
+}
 
-    if (rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET) {
-        return err_set(err, ERR_NO_BUCKET,
-                       "s3://%s: NoSuchBucket: there is no such bucket",
-                       t->bucket);
+void target_read_default(struct target *t)
+{
+    char *rules = NULL;
+    int rc;
+
+    if (t->encryption != TARGET_UNASKED || t->wish != TARGET_WISH_NONE) {
+        return;
     }
+    rc = s3_client_get_document(t->client, t->bucket, "encryption", &rules,
+                                NULL);
     if (rc == 0) {
-        const char *server = http_response_header(&r, "server");
-        t->is_godwit = server != NULL && text_starts(server, "Godwit");
-        t->is_minio = server != NULL && text_starts(server, "MinIO");
-        t->keeps_keys =
-            t->is_godwit || (server != NULL && text_starts(server, "AmazonS3"));
-        http_response_free(&r);
-    }
-    if (s3_client_get_document(t->client, t->bucket, "encryption", &rules,
-                               NULL) == 0) {
         t->encryption = strstr(rules, ">aws:kms") != NULL   ? TARGET_SSE_KMS
                         : strstr(rules, ">AES256<") != NULL ? TARGET_SSE_S3
                                                             : TARGET_CLEAR;
+    } else {
+        t->encryption =
+            rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED || rc == ERR_NO_BUCKET
+                ? TARGET_CLEAR
+                : TARGET_UNKNOWN;
     }
     free(rules);
-    return 0;
 }
 
-/* Godwit's CopyObject keeps the encryption unless the bucket has a default. */
+bool target_keeps_keys(const struct target *t)
+{
+    return t->product == S3_PRODUCT_GODWIT || t->product == S3_PRODUCT_AWS;
+}
+
 bool target_needs_asking(const struct target *t)
 {
-    return t->encryption == TARGET_CLEAR
-               ? !(t->same_store && t->is_godwit)
-               : t->encryption == TARGET_SSE_S3 && t->same_store;
+    /* Godwit's CopyObject keeps the encryption unless the bucket has a
+     * default. */
+    bool inherits = t->same_store && t->product == S3_PRODUCT_GODWIT;
+
+    if (t->wish != TARGET_WISH_NONE) {
+        return t->wish == TARGET_WISH_SOURCE;
+    }
+    switch (t->encryption) {
+        case TARGET_CLEAR:
+            return !inherits;
+        case TARGET_SSE_S3:
+            return t->same_store;
+        case TARGET_SSE_KMS:
+            return false;
+        default: /* AWS encrypts every object */
+            return !inherits && t->product != S3_PRODUCT_AWS;
+    }
 }
 
-size_t target_encryption(const struct target *t,
-                         const struct http_response *source,
-                         struct http_header out[TARGET_HEADERS_MAX])
+int target_encryption(const struct target *t,
+                      const struct http_response *source,
+                      struct http_header out[TARGET_HEADERS_MAX], size_t *count,
+                      struct err *err)
 {
     const char *kind = http_response_header(source, KIND);
     const char *key = http_response_header(source, KEY);
@@ -59,10 +90,15 @@ size_t target_encryption(const struct target *t,
     if (kind != NULL && key != NULL && t->same_store) {
         out[0] = (struct http_header){KIND, kind};
         out[1] = (struct http_header){KEY, key};
-        return 2;
+        *count = 2;
+    } else {
+        out[0] = (struct http_header){KIND, "AES256"};
+        *count = kind != NULL;
     }
-    out[0] = (struct http_header){KIND, "AES256"};
-    return kind != NULL;
+    return *count > 0 && t->encryption == TARGET_UNKNOWN
+               ? err_set(err, ERR_UNSUPPORTED,
+                         "the target's default encryption cannot be read")
+               : 0;
 }
 
 int target_check_key(const struct target *t, const char *key, struct err *err)
@@ -70,7 +106,7 @@ int target_check_key(const struct target *t, const char *key, struct err *err)
     char *name, *path = NULL;
     bool is_path;
 
-    if (t->keeps_keys) {
+    if (target_keeps_keys(t)) {
         return 0;
     }
     name = mem_strndup(key, strlen(key) - text_ends(key, "/"));
@@ -115,10 +151,10 @@ int target_check_listed(const struct target *t, const char *key,
     struct s3_page p = {0};
     int rc;
 
-    if (t->keeps_keys || text_ends(key, "/")) {
+    if (target_keeps_keys(t) || text_ends(key, "/")) {
         return 0;
     }
-    if (t->is_minio) {
+    if (t->product == S3_PRODUCT_MINIO) {
         return check_above(t, key, err);
     }
     rc = s3_client_list_objects(t->client, &l, &p, err);

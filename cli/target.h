@@ -4,7 +4,7 @@
  * its source's. And many stores treat a key as a path: MinIO stores "/a" as
  * "a", and does not list "a/b" while there is an "a".
  *
- * Threads: any; each function blocks its caller.
+ * Threads: any that only read the target; each function blocks its caller.
  */
 #ifndef GODWIT_CLI_TARGET_H
 #define GODWIT_CLI_TARGET_H
@@ -13,27 +13,47 @@
 
 #define TARGET_HEADERS_MAX 2
 
-enum target_default { TARGET_CLEAR, TARGET_SSE_S3, TARGET_SSE_KMS };
+/* The bucket's default encryption. */
+enum target_default {
+    TARGET_UNASKED,
+    TARGET_UNKNOWN, /* it could not be read */
+    TARGET_CLEAR,
+    TARGET_SSE_S3,
+    TARGET_SSE_KMS
+};
+
+/* Whose encryption a copy is to get, as --encryption says. */
+enum target_wish { TARGET_WISH_NONE, TARGET_WISH_SOURCE, TARGET_WISH_TARGET };
 
 struct target {
     struct s3_client *client;
     const char *bucket;
     bool same_store; /* as the source's, so it has the same master keys */
-    /* What could not be found out is left as 0. */
-    bool is_godwit, is_minio, keeps_keys;
+    enum target_wish wish;
+    /* What the functions below have found out. It starts as zeroes. */
+    bool greeted, missing;
+    enum s3_product product;
+    uint64_t ahead_ms; /* how far its clock is ahead, or 0 */
     enum target_default encryption;
 };
 
-/* Fills the rest of @t. It fails only if there is no such bucket. */
+/* Each asks the store only the first time. target_examine fails only if there
+ * is no such bucket. */
 int target_examine(struct target *t, struct err *err);
+void target_read_default(struct target *t);
+
+/* Returns true if the store is known to take every key as it is. */
+bool target_keeps_keys(const struct target *t);
 
 /* Returns false if no copy needs target_encryption. */
 bool target_needs_asking(const struct target *t);
 /* Writes the headers that keep the encryption of the object whose HEAD or GET
- * got @source, and returns their number. They point into @source. */
-size_t target_encryption(const struct target *t,
-                         const struct http_response *source,
-                         struct http_header out[TARGET_HEADERS_MAX]);
+ * got @source. They point into @source, and *@count is 0 if the object is not
+ * encrypted. Returns ERR_UNSUPPORTED if they might override a default key. */
+int target_encryption(const struct target *t,
+                      const struct http_response *source,
+                      struct http_header out[TARGET_HEADERS_MAX], size_t *count,
+                      struct err *err);
 
 /* Returns ERR_DENIED if @key might be stored as another. */
 int target_check_key(const struct target *t, const char *key, struct err *err);

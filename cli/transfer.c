@@ -38,15 +38,18 @@ static char *copy_header(const struct http_response *r, const char *name)
     return value != NULL ? mem_strdup(value) : NULL;
 }
 
-static void take_encryption(struct source *s, const struct http_response *r)
+static int take_encryption(struct source *s, const struct http_response *r,
+                           struct err *err)
 {
     struct http_header headers[TARGET_HEADERS_MAX];
-    size_t count = target_encryption(s->of.encryption, r, headers);
+    size_t count;
+    int rc = target_encryption(s->of.encryption, r, headers, &count, err);
 
     for (size_t i = 0; i < count; i++) {
         s3_about_add(&s->about, headers[i].name, mem_strdup(headers[i].value));
     }
     *s->of.asked = count > 0;
+    return rc;
 }
 
 static int on_begin(void *arg, const struct s3_info *info, struct err *err)
@@ -55,8 +58,8 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     const struct http_response *r = &info->response;
     const char *tags = http_response_header(r, "x-amz-tagging-count");
     const char *crc = download_crc_of(info);
+    int rc;
 
-    (void)err;
     s->size = info->size;
     s->etag = mem_strdup(info->etag);
     s->type = copy_header(r, "content-type");
@@ -69,8 +72,8 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
         s->about.headers[i].name = metadata_escape(name);
         free(name);
     }
-    if (s->of.encryption != NULL) {
-        take_encryption(s, r);
+    if (s->of.encryption != NULL && (rc = take_encryption(s, r, err)) != 0) {
+        return rc;
     }
     if (s->size >= s->whole_max) {
         return ERR_LARGE;

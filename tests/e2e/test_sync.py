@@ -203,37 +203,103 @@ def test_sync_between_stores_compares_objects_of_other_parts(t, make_server):
     assert t.keys() == []
 
 
-def test_a_copy_is_encrypted_if_its_source_is(t, s3, proxy):
-    def encryption(bucket, key):
-        head = s3.head_object(Bucket=bucket, Key=key)
+class Encrypted:
+    """The objects p/clear, p/s3 and p/kms, and a second bucket to copy them to."""
+
+    def __init__(self, t, s3):
+        self.t, self.s3, self.bucket = t, s3, f"{t.bucket}-to"
+        self.names = f"{t.url}/p", f"s3://{self.bucket}/q"
+        s3.create_bucket(Bucket=self.bucket)
+        for name in "mine", "theirs":
+            t.server.cli("kms", "add", name, check=False)
+        t.put("p/clear")
+        s3.put_object(Bucket=t.bucket, Key="p/s3", Body=blob(6 * MIB), ServerSideEncryption="AES256")
+        s3.put_object(Bucket=t.bucket, Key="p/kms", ServerSideEncryption="aws:kms", SSEKMSKeyId="mine")
+
+    def default(self, **rule):
+        self.s3.put_bucket_encryption(Bucket=self.bucket, ServerSideEncryptionConfiguration={
+            "Rules": [{"ApplyServerSideEncryptionByDefault": rule}]})
+
+    def deny(self, *actions, **more):
+        self.s3.put_bucket_policy(Bucket=self.bucket, Policy=json.dumps({
+            "Version": "2012-10-17", "Statement": [{
+                "Effect": "Deny", "Principal": "*", "Action": actions,
+                "Resource": [f"arn:aws:s3:::{self.bucket}{end}" for end in ("", "/*")], **more}]}))
+
+    def take(self, name):
+        try:
+            head = self.s3.head_object(Bucket=self.bucket, Key=f"q/{name}")
+        except self.s3.exceptions.ClientError:
+            return "missing"
+        self.s3.delete_object(Bucket=self.bucket, Key=f"q/{name}")
         return head.get("SSEKMSKeyId", head.get("ServerSideEncryption", "none")).split("/")[-1]
 
-    def copied(bucket, *words):
-        told = t.fails(0, "", *words, f"{t.url}/p", f"s3://{bucket}/q")
-        found = [encryption(bucket, f"q/{name}") for name in ("clear", "s3", "kms")]
-        t.run("rm", "-r", f"s3://{bucket}/q")
-        return found + ["warning"] * told.count("refuses the sources' encryption")
+    def copied(self, *words, code=0, told=""):
+        """Returns the encryption of each copy, and removes it."""
+        said = self.t.fails(code, told, *words, *self.names)
+        found = [self.take(name) for name in ("clear", "s3", "kms")]
+        return " ".join(found + ["warning"] * said.count("may be stored in the clear"))
 
-    for name in "mine", "theirs":
-        t.server.cli("kms", "add", name)
-    t.put("p/clear")
-    s3.put_object(Bucket=t.bucket, Key="p/s3", Body=blob(6 * MIB), ServerSideEncryption="AES256")
-    s3.put_object(Bucket=t.bucket, Key="p/kms", ServerSideEncryption="aws:kms", SSEKMSKeyId="mine")
-    s3.create_bucket(Bucket="with-default")
-    s3.put_bucket_encryption(Bucket="with-default", ServerSideEncryptionConfiguration={"Rules": [{
-        "ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": "theirs"}}]})
-    far = ["--multipart-min", "5MiB", "--part-size", "5MiB", "--to-endpoint", proxy()]
-    assert copied(t.bucket, "sync") == ["none", "AES256", "mine"]
-    assert copied(t.bucket, "sync", *far) == ["none", "AES256", "AES256"]
-    t.server.cli("bucket", "add", "with-sse-s3", "--encryption", "on")
-    assert copied("with-sse-s3", "cp", "-r") == ["AES256", "AES256", "mine"]
+
+@pytest.fixture
+def e(t, s3):
+    made = Encrypted(t, s3)
+    yield made
+    s3.delete_bucket_policy(Bucket=made.bucket)
+
+
+IN_PARTS = "--multipart-min", "5MiB", "--part-size", "5MiB"
+
+
+def test_a_copy_is_encrypted_if_its_source_is(t, e, proxy):
+    far = *IN_PARTS, "--to-endpoint", proxy()
     assert b"kms-key-id: mine" in t.server.cli("stat", f"{t.url}/p/kms").stdout
-    assert copied("with-default", "cp", "-r") == copied("with-default", "cp", "-r", *far) == ["theirs", "theirs", "theirs"]
-    s3.put_bucket_policy(Bucket=t.bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [{
-        "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject",
-        "Resource": f"arn:aws:s3:::{t.bucket}/*",
-        "Condition": {"Null": {"s3:x-amz-server-side-encryption": "false"}}}]}))
-    assert copied(t.bucket, "sync", *far) == ["none", "none", "none", "warning"]
+    assert e.copied("sync") == "none AES256 mine"
+    assert e.copied("sync", *far) == "none AES256 AES256"
+    assert e.copied("sync", "--encryption", "target", *far) == "none none none"
+    e.default(SSEAlgorithm="AES256")
+    assert e.copied("cp", "-r") == "AES256 AES256 mine"
+    e.default(SSEAlgorithm="aws:kms", KMSMasterKeyID="theirs")
+    assert e.copied("cp", "-r") == e.copied("cp", "-r", *far) == "theirs theirs theirs"
+    assert e.copied("cp", "-r", "--encryption", "source") == "theirs AES256 mine"
+    t.fails(2, "--encryption: on: must be source or target", "sync", "--encryption", "on", *e.names)
+    t.fails(2, "--encryption: works only", "sync", "--encryption", "source", t.dir, t.url)
+
+
+def test_only_cp_goes_on_if_the_target_refuses_encryption(t, e, proxy):
+    far = *IN_PARTS, "--to-endpoint", proxy()
+    e.deny("s3:PutObject", Condition={"Null": {"s3:x-amz-server-side-encryption": "false"}})
+    assert e.copied("cp", "-r", *far) == "none none none warning"
+    for words in ["cp", "-r", "--encryption", "source"], ["sync"], ["mv", "-r"]:
+        assert e.copied(*words, *far, code=1, told="--encryption target") == "none missing missing"
+    assert t.keys() == ["p/kms", "p/s3"]
+    assert e.copied("mv", "-r", "--encryption", "target", *far) == "missing none none"
+
+
+def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, proxy):
+    far = *IN_PARTS, "--to-endpoint", proxy()
+    e.default(SSEAlgorithm="aws:kms", KMSMasterKeyID="theirs")
+    e.deny("s3:GetEncryptionConfiguration")
+    assert e.copied("cp", "-r", *far) == "theirs theirs theirs warning"
+    assert e.copied("sync") == "theirs theirs theirs"
+    doubt = {"code": 1, "told": "default encryption cannot be read"}
+    assert e.copied("sync", "--dry-run", *far, **doubt) == "missing missing missing"
+    assert e.copied("sync", *far, **doubt) == "theirs missing missing"
+    assert e.copied("sync", "--encryption", "source", *far) == "theirs AES256 AES256"
+    assert e.copied("sync", "--to-endpoint", proxy(name="AmazonS3")) == "theirs theirs theirs"
+    e.deny("s3:GetEncryptionConfiguration", "s3:ListBucket")
+    assert e.copied("mv", "-r") == "theirs theirs theirs" and t.keys() == []
+
+
+def test_the_target_is_examined_once(t, proxy):
+    asked = []
+    store = proxy(lambda *request: asked.append(request), name="Godwit")
+    t.write("a", "b", "c")
+    t.run("sync", t.dir, t.url, "--endpoint", store)
+    t.run("mv", *t.dir.iterdir(), f"{t.url}/p/", "--endpoint", store)
+    t.run("cp", f"{t.url}/a", f"{t.url}/b", f"{t.url}/q/", "--endpoint", store)
+    assert asked.count(("HEAD", f"/{t.bucket}")) == 3
+    assert sum("?encryption" in target for _, target in asked) == 1
 
 
 def test_sync_opens_sealed_objects_and_names(t):
@@ -482,9 +548,15 @@ def test_a_store_that_treats_keys_as_paths_costs_no_object(t, proxy, s3, name):
     told = t.fails(1, "2 not moved", "mv", "-r", t.url, f"s3://{paths}", "--to-endpoint", store)
     assert "/lead: not copied" in told and f"s3://{paths} does not list g/h" in told
     assert t.keys() == ["/lead", "g/h"]
+    t.write("g/h")
+    t.fails(1, "does not list g/h", "mv", "-r", t.dir, f"s3://{paths}", "--endpoint", store)
+    assert t.files() == ["g/h"]
     t.put("g/old")
-    assert t.run("sync", "--delete", f"s3://{paths}", t.url, "--from-endpoint", store) == [
-        "copy g", "copy lead", "delete /lead", "delete g/old"]
+    back = "sync", "--delete", f"s3://{paths}", t.url, "--from-endpoint"
+    assert t.run(*back, store) == ["copy g", "copy lead", "delete /lead", "delete g/old"]
+    t.fails(1, "g/h: not deleted", *back,
+            proxy(lambda _, target: target.endswith("g/h"), without_g_h, name))
+    assert "g/h" in t.keys()
 
 
 @pytest.mark.parametrize("second_address", [False, True])
@@ -566,7 +638,7 @@ def test_a_replica_is_not_emptied_by_accident(tmp):
             "Version": "2012-10-17", "Statement": [{
                 "Effect": "Deny", "Principal": "*", "Action": "s3:GetReplicationConfiguration",
                 "Resource": "arn:aws:s3:::main"}]}))
-        t.fails(1, "its rules could not be read", "mv", "--to-profile", "dr", "s3://main/p/c",
+        t.fails(1, "rules could not be read", "mv", "--to-profile", "dr", "s3://main/p/c",
                 "s3://spare/p/")
         pair.root.s3.delete_bucket_policy(Bucket="main")
         assert t.keys() == ["p/a", "p/b", "p/c"]
@@ -576,6 +648,18 @@ def test_a_replica_is_not_emptied_by_accident(tmp):
         pair.here.cli("link", "rm", "main")
         t.run("rb", "--force", "--versions", t.url)
         assert sorted(pair.there.raw().list_keys("spare")) == ["p/c", "q/a"]
+
+
+def test_an_object_without_a_replication_status_may_still_have_a_link(t, s3, proxy):
+    other = f"{t.bucket}-to"
+    s3.create_bucket(Bucket=other)
+    move = "mv", "-r", t.url, f"s3://{other}", "--endpoint", proxy(lambda _, target: "?replication" in target)
+    t.put("plain")
+    t.fails(0, "", *move)
+    s3.put_bucket_versioning(Bucket=t.bucket, VersioningConfiguration={"Status": "Enabled"})
+    t.put("versioned")
+    t.fails(1, "allow s3:GetReplicationConfiguration", *move)
+    assert t.keys() == ["versioned"]
 
 
 def test_no_slip_costs_the_key_or_the_objects(t):
