@@ -13,10 +13,8 @@
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
-#include "meta/tables/classes/command_away.h"
-#include "object/object_explain.h"
 #include "store/documents/version_id.h"
-#include "store/objects/away_loss.h"
+#include "store/objects/readable.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -30,43 +28,6 @@ struct lost {
 };
 
 /* ---- one version ---- */
-
-static int check_run(struct store *store, const uint8_t *manifest, size_t len,
-                     bool *silent, struct err *err)
-{
-    enum meta_away_loss loss = META_AWAY_INTACT;
-    struct meta_away a;
-    int rc;
-
-    if (!command_away_decode(manifest, len, &a) || !a.sealed ||
-        a.copy.len > 0) {
-        return object_check(store->objects, manifest, len, silent, err);
-    }
-    rc = away_loss_get(store, &a, &loss, err);
-    return loss == META_AWAY_INTACT
-               ? rc
-               : err_set(err, ERR_CORRUPT,
-                         "the remote %s has %s the object's data", a.remote,
-                         loss == META_AWAY_MISSING ? "lost" : "damaged");
-}
-
-static int check_parts(struct store *store, const struct meta_object *o,
-                       bool *silent, struct err *err)
-{
-    int rc = 0;
-
-    for (uint32_t n = 1; n <= o->parts && rc == 0; n++) {
-        struct meta_part part = {0};
-        rc = meta_part_get(store->meta, o->body, n, &part, err);
-        if (rc == 0 && part.manifest != NULL) {
-            rc =
-                check_run(store, part.manifest, part.manifest_len, silent, err);
-            rc = rc == 0 ? 0 : err_wrap(err, rc, "part %u", part.number);
-        }
-        meta_part_free(&part);
-    }
-    return rc;
-}
 
 static void put_lost(struct lost *l, const struct meta_list_entry *e,
                      bool silent, const char *why)
@@ -97,10 +58,8 @@ static int look(struct lost *l, const struct meta_list_entry *e,
     if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION) {
         return 0; /* deleted since it was listed */
     }
-    if (rc == 0 && o.parts > 0) {
-        rc = check_parts(store, &o, &silent, err);
-    } else if (rc == 0 && o.manifest != NULL) {
-        rc = check_run(store, o.manifest, o.manifest_len, &silent, err);
+    if (rc == 0) {
+        rc = readable_check(store, &o, UINT64_MAX, &silent, err);
     }
     meta_object_free(&o);
     if (rc == ERR_UNAVAILABLE || rc == ERR_CORRUPT) {

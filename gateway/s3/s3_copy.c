@@ -1,11 +1,11 @@
 /* CopyObject and UploadPartCopy.
  *
- * A copy of an object shares the bytes of its source: one command, whatever the
- * size, and the copy keeps the source's ETag and checksum. So does one that is
- * sealed with master keys as its source is: it has the same data key, wrapped
- * for itself. What is sealed otherwise than its source, and a part that is a
- * copy, because its bytes may be any range, is read and written anew
- * (s3_move.h).
+ * A copy of an object shares the bytes of its source, once their shards have
+ * been found: one command, whatever the size, and the copy keeps the source's
+ * ETag and checksum. So does one that is sealed with master keys as its source
+ * is: it has the same data key, wrapped for itself. What is sealed otherwise
+ * than its source, and a part that is a copy, because its bytes may be any
+ * range, is read and written anew (s3_move.h).
  *
  * Source: AWS S3 API Reference, CopyObject, UploadPartCopy.
  */
@@ -37,6 +37,7 @@
 #include "store/keys/master_keys.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/class_plan.h"
+#include "store/objects/readable.h"
 #include "store/objects/s3_move.h"
 #include "store/store.h"
 
@@ -53,8 +54,7 @@ struct source {
     uint64_t which; /* as asked: a version, or the current one */
     struct s3_reading reading;
     struct meta_object object;
-    bool away;    /* some of its bytes are known to be at a remote */
-    bool refused; /* the catalogue has refused to share its bytes */
+    bool away; /* some of its bytes are at a remote */
 };
 
 static void source_free(struct source *s)
@@ -131,27 +131,25 @@ static bool judge_source(struct request *r, const struct source *s)
     return true;
 }
 
-/* Sets @s->away, and asks the catalogue only where that is needed. A copy that
- * shares its bytes need not know: the catalogue refuses it if they are away. */
-static int find_away(struct request *r, struct source *s, bool with_content,
-                     struct err *err)
+static int find_away(struct request *r, struct source *s, struct err *err)
 {
     const struct meta_object *o = &s->object;
-    bool asks = with_content ? o->parts > 0 : s->refused || o->is_moved;
 
     s->away = command_is_away(o->manifest, o->manifest_len);
-    return asks ? meta_body_is_away(r->store->meta, o->body, &s->away, err) : 0;
+    return o->parts > 0
+               ? meta_body_is_away(r->store->meta, o->body, &s->away, err)
+               : 0;
 }
 
 /* Read the source's row anew and judge it. False: a reply was made. */
-static bool read_source(struct request *r, struct source *s, bool with_content)
+static bool read_source(struct request *r, struct source *s)
 {
     struct err err = {{0}};
     int rc;
 
     meta_object_free(&s->object);
-    rc = meta_version_get(r->store->meta, s->bucket, s->key, s->which,
-                          with_content, &s->object, &err);
+    rc = meta_version_get(r->store->meta, s->bucket, s->key, s->which, true,
+                          &s->object, &err);
     if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION ||
         (rc == 0 && s->object.is_marker)) {
         if (!s3_may_be_told(r, s->bucket, s->key)) {
@@ -159,7 +157,7 @@ static bool read_source(struct request *r, struct source *s, bool with_content)
         }
     }
     if (rc == 0 && !s->object.is_marker) {
-        rc = find_away(r, s, with_content, &err);
+        rc = find_away(r, s, &err);
     }
     if (rc != 0) {
         reply_err(r, rc, &err);
@@ -444,19 +442,35 @@ static int propose_copy(const struct object_copy *c, const struct buf *attrs,
 
 enum shared { SHARED_REPLIED, SHARED_CHANGED };
 
-/* ERR_PRECONDITION says either that the source changed since it was read, or
- * that a condition on the destination does not hold: the first when the source
- * has another body now, or has moved to a remote. */
+/* A copy of lost bytes must not replace an object. The limit keeps the copy of
+ * a huge object within a client's timeout. */
+static int check_source(const struct object_copy *c, struct err *err)
+{
+    bool silent = false;
+    int rc = readable_check(c->request->store, &c->source.object, S3_PUT_MAX,
+                            &silent, err);
+
+    return rc == 0
+               ? 0
+               : err_wrap(err, ERR_UNAVAILABLE, "the source cannot be read");
+}
+
+/* A failed check, and ERR_PRECONDITION, may mean that the source has changed
+ * since it was read. That is so if it has another body now, or has moved to a
+ * remote. */
 static enum shared share(struct object_copy *c)
 {
     struct request *r = c->request;
     uint64_t body = c->source.object.body;
     struct buf attrs = {0};
     struct err err = {{0}};
-    int rc;
+    int rc = check_source(c, &err);
+    bool readable = rc == 0;
 
-    copy_attrs(c, DIGEST_MD5, NULL, &attrs);
-    rc = propose_copy(c, &attrs, &err);
+    if (readable) {
+        copy_attrs(c, DIGEST_MD5, NULL, &attrs);
+        rc = propose_copy(c, &attrs, &err);
+    }
     if (rc == 0) {
         reply_copied(c, c->source.object.etag, &attrs);
     }
@@ -464,12 +478,11 @@ static enum shared share(struct object_copy *c)
     if (rc == 0) {
         return SHARED_REPLIED;
     }
-    if (rc != ERR_PRECONDITION) {
+    if (readable && rc != ERR_PRECONDITION) {
         reply_err(r, rc, &err);
         return SHARED_REPLIED;
     }
-    c->source.refused = true;
-    if (!read_source(r, &c->source, false)) {
+    if (!read_source(r, &c->source)) {
         return SHARED_REPLIED;
     }
     if (c->source.object.body == body && !c->source.away) {
@@ -577,10 +590,8 @@ static void copy(struct object_copy *c)
         if (!judge_tags(c) || !plan(c)) {
             return;
         }
-        if (c->anew) { /* with content, which may be of a newer one */
-            if (read_source(r, &c->source, true) && judge_tags(c) && plan(c)) {
-                store_anew(c);
-            }
+        if (c->anew) {
+            store_anew(c);
             return;
         }
         if (share(c) == SHARED_REPLIED) {
@@ -607,7 +618,7 @@ void s3_copy_object(struct request *r)
         parse_directives(r, &c.replace, &replace_tags) &&
         s3_put_conditions(r, &c.held) && kept_headers_from(r, &c.given) &&
         s3_more_from(r, &c.more) && judge_self(&c) &&
-        read_source(r, &c.source, false)) {
+        read_source(r, &c.source)) {
         c.more.more.version = c.source.which;
         if (!replace_tags) {
             c.more.more.tags = bytes_of(NULL); /* the source's */
@@ -766,7 +777,7 @@ void s3_copy_part(struct request *r)
     int rc;
 
     if (parse_source(r, &c.source) && read_upload(&c) &&
-        read_source(r, &c.source, true) && s3_sse_new(r, &c.sse) &&
+        read_source(r, &c.source) && s3_sse_new(r, &c.sse) &&
         s3_sse_open_source(r, &c.source.object, &c.sealed, c.key) &&
         parse_range(&c)) {
         rc = move_bytes(&c.source, &c.move, &err);

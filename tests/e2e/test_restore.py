@@ -93,6 +93,26 @@ def test_a_restore_can_be_undone(partitioned):
     assert_has(s, old | new)
 
 
+@pytest.mark.parametrize("in_parts", [False, True])
+def test_an_object_whose_data_is_gone_is_not_copied(store, in_parts):
+    where = {"Bucket": "bkt", "Key": "gone"}
+    if in_parts:
+        where["UploadId"] = store.s3.create_multipart_upload(**where)["UploadId"]
+        part = store.s3.upload_part(**where, PartNumber=1, Body=blob(LARGE))
+        store.s3.complete_multipart_upload(**where, MultipartUpload={
+            "Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]})
+    else:
+        store.s3.put_object(**where, Body=blob(LARGE))
+    good = fill(store, "good", count=1)
+    back_up(store)
+    store.raw().delete("bkt", "gone")
+    eventually(lambda: shards(store) == 6)
+    restore(store, "--force")
+    reply = store.start().raw().put("bkt", "good0", b"", {"x-amz-copy-source": "/bkt/gone"})
+    assert reply.status == 503 and b"source cannot be read" in reply.body, reply
+    assert_has(store, good)
+
+
 def test_a_restore_that_was_only_looked_at_leaves_no_doubt(store):
     back_up(store)
     store.cli("kms", "root", "rotate")

@@ -1,0 +1,49 @@
+#include "store/objects/readable.h"
+
+#include "base/err.h"
+#include "meta/meta.h"
+#include "meta/tables/classes/command_away.h"
+#include "object/object_explain.h"
+#include "store/objects/away_loss.h"
+#include "store/objects/run_copy.h"
+#include "store/store.h"
+
+static int check_run(struct store *store, const uint8_t *manifest, size_t len,
+                     bool *silent, struct err *err)
+{
+    enum meta_away_loss loss = META_AWAY_INTACT;
+    struct meta_away a;
+    int rc;
+
+    if (!command_away_decode(manifest, len, &a) || !a.sealed ||
+        a.copy.len > 0) {
+        return object_check(store->objects, manifest, len, silent, err);
+    }
+    rc = away_loss_get(store, &a, &loss, err);
+    return loss == META_AWAY_INTACT
+               ? rc
+               : err_set(err, ERR_CORRUPT,
+                         "the remote %s has %s the object's data", a.remote,
+                         loss == META_AWAY_MISSING ? "lost" : "damaged");
+}
+
+int readable_check(struct store *store, const struct meta_object *o,
+                   uint64_t max_bytes, bool *silent, struct err *err)
+{
+    uint64_t at = 0;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < run_count(o) && at < max_bytes && rc == 0; i++) {
+        struct meta_part run = {0};
+        rc = run_get(store, o, i, &run, err);
+        if (rc == 0 && run.manifest != NULL) {
+            rc = check_run(store, run.manifest, run.manifest_len, silent, err);
+        }
+        if (rc != 0 && run.number > 0) {
+            err_wrap(err, rc, "part %u", run.number);
+        }
+        at += run.size_bytes;
+        meta_part_free(&run);
+    }
+    return rc;
+}

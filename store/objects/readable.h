@@ -1,0 +1,24 @@
+/* readable.h: checks that a version's bytes are still there, without reading
+ * them.
+ *
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_READABLE_H
+#define GODWIT_STORE_READABLE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct err;
+struct meta_object;
+struct store;
+
+/* Checks @o, which was read with its content. Parts that begin after
+ * @max_bytes are passed over. Returns ERR_UNAVAILABLE if too few shards are
+ * found, and then sets *@silent if a drive did not answer. Returns ERR_CORRUPT
+ * if a remote is known to have lost the bytes, and ERR_NOT_FOUND if the body
+ * was deleted meanwhile. */
+int readable_check(struct store *store, const struct meta_object *o,
+                   uint64_t max_bytes, bool *silent, struct err *err);
+
+#endif
