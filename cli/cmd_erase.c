@@ -24,6 +24,9 @@
 #define LOOK_MS 500
 #define DEVICES_LOOK_MAX_MS 60000 /* a device may stay away for days */
 #define USUAL_MS 5000
+#define KEPT_FOR_COPIES                                                      \
+    "data of {shared:n} versions was kept, because copies of these objects " \
+    "still used it"
 #define SHARED "shared with a copy" /* how a version was erased */
 #define RECEIPT_MAX ((size_t)64 << 20)
 #define DIGEST 32
@@ -208,16 +211,13 @@ static void print_unclean(const struct json_node *e)
     }
 }
 
-/* How many were shared is told of one request alone. */
 static void print_clean(const struct json_node *e)
 {
     printf(answer_is(e, "drives?", "wiped")
                ? ", no traces remain on any server"
                : ", no traces remain in any server's catalogue, but the drives "
                  "were not wiped");
-    answer_print_if(e, "shared?",
-                    ", but the data of {shared:n} versions was kept, because "
-                    "copies of these objects still use it");
+    answer_print_if(e, "shared?", ", but the " KEPT_FOR_COPIES);
     printf(answer_bool(e, "in_backups")
                ? "; earlier backups still reveal the erased data until you run "
                  "`godwit kms root rotate`"
@@ -421,6 +421,14 @@ static void warn_of_left(const struct options *o, uint64_t id)
     struct err err = {{0}};
 
     if (ask_left(o, id, "all", true, &a, &err) == 0) {
+        const struct json_node *e = answer_list(a.root, "erasures")->first;
+        struct buf kept = {0};
+        if (answer_u64(e, "shared?") > 0) {
+            answer_format(e, "The " KEPT_FOR_COPIES "; erase the copies too\n",
+                          &kept);
+            fputs((char *)kept.data, stderr);
+        }
+        buf_free(&kept);
         print_left(a.root, stderr);
     } else {
         fprintf(stderr, "could not check what is not erased: %s\n", err.text);

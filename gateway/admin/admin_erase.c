@@ -98,9 +98,9 @@ static void asked_json(struct json_writer *w, const struct meta_erase *e)
                     text_hex(e->digest, META_ERASE_DIGEST, digest));
 }
 
-/* @shared: how many versions were shared with a copy; NULL: it is not told. */
+/* @shared: how many versions were shared with a copy. */
 static void erase_json(struct json_writer *w, const struct meta_erase *e,
-                       const struct cleanness *c, const uint64_t *shared)
+                       const struct cleanness *c, uint64_t shared)
 {
     bool done = e->state == META_ERASE_DONE;
     struct buf waiting = {0};
@@ -112,9 +112,7 @@ static void erase_json(struct json_writer *w, const struct meta_erase *e,
     json_write_u64(w, "held", e->held);
     json_write_u64(w, "retained", e->retained);
     json_write_u64(w, "until_ms", e->until_ms);
-    if (shared != NULL) {
-        json_write_u64(w, "shared", *shared);
-    }
+    json_write_u64(w, "shared", shared);
     json_write_bool(w, "in_backups", c->root_entry <= e->entry);
     json_write_text(w, "drives", drives[drives_of(e, c)]);
     json_write_text(w, "waiting", waits ? (char *)waiting.data : "");
@@ -143,21 +141,6 @@ static int show_error(struct request *r, int rc, struct err *err)
                 "id: the erasure has already finished or was cancelled");
     }
     return admin_show_error(r, rc, err);
-}
-
-/* Of those that are listed. */
-static int count_shared(struct meta *m, uint64_t id, uint64_t *out,
-                        struct err *err)
-{
-    struct meta_erased *list = NULL;
-    size_t count = 0;
-    int rc = meta_erased_list(m, id, &list, &count, err);
-
-    for (size_t i = 0; i < count; i++) {
-        *out += list[i].how == META_ERASED_SHARED;
-    }
-    meta_erased_free(list, count);
-    return rc;
 }
 
 /* Writes the member "left" if @e is about a subject. The devices come first:
@@ -199,7 +182,7 @@ int admin_erasures(struct request *r, struct err *err)
     struct meta_erase *list = NULL;
     struct cleanness c = {.said = NULL};
     const char *left = request_param(r, "left");
-    uint64_t id, after, max, shared = 0;
+    uint64_t id, after, max;
     size_t count = 0;
     int rc;
 
@@ -211,10 +194,7 @@ int admin_erasures(struct request *r, struct err *err)
     rc = cleanness_read(r->store, &c, err);
     if (rc == 0 && id > 0) {
         list = mem_alloc(sizeof *list);
-        rc = count_shared(r->store->meta, id, &shared, err);
-        if (rc == 0) {
-            rc = meta_erase_get(r->store->meta, id, list, err);
-        }
+        rc = meta_erase_get(r->store->meta, id, list, err);
         count = rc == 0;
     } else if (rc == 0) {
         rc = meta_erase_list(r->store->meta, after, max, &list, &count, err);
@@ -229,7 +209,11 @@ int admin_erasures(struct request *r, struct err *err)
     }
     json_write_array(r->json, "erasures");
     for (size_t i = 0; i < count; i++) {
-        erase_json(r->json, &list[i], &c, id > 0 ? &shared : NULL);
+        uint64_t shared = 0;
+        rc = rc != 0
+                 ? rc
+                 : meta_erased_shared(r->store->meta, list[i].id, &shared, err);
+        erase_json(r->json, &list[i], &c, shared);
         meta_erase_free(&list[i]);
     }
     free(list);

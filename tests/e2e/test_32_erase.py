@@ -260,9 +260,12 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
             blob(9000, 1)
         assert "a copy of an object still uses" in erase(
             store, f"s3://{bucket}/{key}", "--dry-run").stdout
-        number = number_of(erase(store, f"s3://{bucket}/{key}", "--wait"))
-        assert ("but the data of 1 versions was kept, because copies" in
-                erase(store, "show", str(number)).stdout) == (keys == 0)
+        done = erase(store, f"s3://{bucket}/{key}", "--wait")
+        number = number_of(done)
+        listed, = (line for line in erase(store, "ls").stdout.splitlines()
+                   if f"s3://{bucket}/{key} " in line)
+        for told in done.stderr, listed, erase(store, "show", str(number)).stdout:
+            assert ("data of 1 versions was kept, because copies" in told) == (keys == 0)
         token = receipt(store, number)
         said, _ = verified(token)
         assert [e["how"] for e in said["erased"]] == [how]

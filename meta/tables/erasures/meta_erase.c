@@ -323,6 +323,24 @@ int meta_erased_list(struct meta *m, uint64_t id, struct meta_erased **out,
     return 0;
 }
 
+int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
+                       struct err *err)
+{
+    int rc = 0;
+
+    *out = 0;
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        struct query q = meta_query(
+            meta_partition(m, i), err,
+            SQL("SELECT count(*) FROM erased WHERE request = ?1 AND how = ?2",
+                U64(id), U64(META_ERASED_SHARED)));
+        uint64_t own = 0;
+        rc = query_number(q, &own);
+        *out += own;
+    }
+    return rc;
+}
+
 /* ---- who is clean ---- */
 
 static void clean_row(sqlite3_stmt *s, void *row)

@@ -116,6 +116,9 @@ struct meta_erased {
 int meta_erased_list(struct meta *m, uint64_t id, struct meta_erased **out,
                      size_t *count, struct err *err);
 void meta_erased_free(struct meta_erased *list, size_t count);
+/* Counts the versions that a request has recorded as META_ERASED_SHARED. */
+int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
+                       struct err *err);
 
 struct meta_erase_clean {
     uint32_t server;
