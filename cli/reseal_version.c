@@ -169,7 +169,7 @@ static int send_part(struct job *j, struct err *err)
     if (j->upload == NULL) {
         const struct s3_put p = request(j, WITH_ENCRYPTION, headers);
         reseal_mark(j->how->keys, &j->out, j->mark);
-        rc = s3_client_create_upload(j->how->client, &p, &j->upload, err);
+        rc = s3_client_create_upload(j->how->client, &p, &j->upload, NULL, err);
     }
     u = upload_of(j);
     if (rc == 0) {

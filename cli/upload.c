@@ -22,7 +22,7 @@
 
 #define PIECE ((size_t)256 << 10)
 #define PART_ROUND ((uint64_t)1 << 20)
-#define ID_MAX ((size_t)1024)
+#define STATE_MAX ((size_t)4096)
 #define STREAM_STEP 2000 /* parts of a stream after which they double */
 #define MEMORY_MAX                                            \
     ((uint64_t)1 << 30) /* for parts from elsewhere at a time \
@@ -314,33 +314,35 @@ static void adopt_parts(struct job *j, struct s3_parts *there)
     }
 }
 
-/* Go on with the upload named in @state, by id and type, a line each.
- * ERR_NO_UPLOAD: there is none, or it was of another type, which it would keep,
+/* Sets *@id to the upload named in @state, whose first line is the id and whose
+ * others are its @traits. ERR_NO_UPLOAD: there is none, or it cannot be used
  * and is aborted. */
-static int resume(struct job *j, const char *state, const char *type, char **id,
-                  struct err *err)
+static int resume(struct job *j, const char *state, const char *traits,
+                  char **id, struct err *err)
 {
+    struct s3_client_upload old = j->upload;
     struct buf text = {0};
     struct s3_parts there;
     size_t len;
     char *end;
     bool same;
-    int rc;
+    int rc = ERR_DENIED;
 
-    if (state == NULL || fs_read(state, ID_MAX, &text, NULL) != 0 ||
+    if (state == NULL || fs_read(state, STATE_MAX, &text, NULL) != 0 ||
         text.len == 0) {
         buf_free(&text);
         return ERR_NO_UPLOAD;
     }
     *id = (char *)buf_take(&text, &len);
     end = *id + strcspn(*id, "\n");
-    j->upload.id = *id;
-    same = *end == '\n' && strcmp(end + 1, type) == 0;
+    old.id = *id;
+    same = *end == '\n' && strcmp(end + 1, traits) == 0;
     *end = '\0';
     if (same) {
-        rc = s3_client_list_parts(j->o->client, &j->upload, &there, err);
-    } else {
-        s3_client_abort_upload(j->o->client, &j->upload, NULL);
+        rc = s3_client_list_parts(j->o->client, &old, &there, err);
+    }
+    if (rc == ERR_DENIED) {
+        s3_client_abort_upload(j->o->client, &old, NULL);
         rc = ERR_NO_UPLOAD;
     }
     if (rc != 0) {
@@ -383,7 +385,7 @@ char *upload_state_path(const char *endpoint, const char *bucket,
 
 /* Remember the upload for another run. That it cannot be is no failure: it
  * only cannot be continued. */
-static void keep_state(const char *state, const char *id, const char *type)
+static void keep_state(const char *state, const char *id, const char *traits)
 {
     char *folder;
     char *slash;
@@ -395,12 +397,43 @@ static void keep_state(const char *state, const char *id, const char *type)
     folder = mem_strdup(state);
     slash = strrchr(folder, '/');
     *slash = '\0';
-    text = mem_printf("%s\n%s", id, type);
+    text = mem_printf("%s\n%s", id, traits);
     if (fs_mkdirs(folder, NULL) == 0) {
         (void)fs_write(state, text, strlen(text), 0600, NULL);
     }
     free(text);
     free(folder);
+}
+
+/* An upload keeps the type and the encryption that it began with. Only a new
+ * upload shows which encryption the bucket gives now, so one is begun even if
+ * the old one can then be resumed. */
+static int begin_or_resume(struct job *j, const struct s3_put *put,
+                           const char *state, char **id, struct err *err)
+{
+    char *fresh, *encryption, *traits;
+    int rc =
+        s3_client_create_upload(j->o->client, put, &fresh, &encryption, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    traits = mem_printf("%s%s%s", put->content_type,
+                        *encryption != '\0' ? "\n" : "", encryption);
+    rc = resume(j, state, traits, id, err);
+    if (rc == ERR_NO_UPLOAD) {
+        keep_state(state, fresh, traits);
+        *id = fresh;
+        rc = 0;
+    } else {
+        j->upload.id = fresh;
+        s3_client_abort_upload(j->o->client, &j->upload, NULL);
+        free(fresh);
+    }
+    j->upload.id = *id;
+    free(traits);
+    free(encryption);
+    return rc;
 }
 
 /* ---- files and streams ---- */
@@ -525,7 +558,6 @@ static int put_parts(const struct upload_options *o, int fd,
     char *state = upload_state_path(o->endpoint, bucket, key, path, size,
                                     mtime_ns(st), j.part_bytes);
     struct s3_put put = put_of(o, bucket, key);
-    const char *type = put.content_type;
     char *id = NULL;
     bool useless;
     int rc = reserve_parts(&j, err);
@@ -534,14 +566,7 @@ static int put_parts(const struct upload_options *o, int fd,
     if (rc != 0) {
         goto done;
     }
-    rc = resume(&j, state, type, &id, err);
-    if (rc == ERR_NO_UPLOAD) {
-        rc = s3_client_create_upload(o->client, &put, &id, err);
-        if (rc == 0) {
-            j.upload.id = id;
-            keep_state(state, id, type);
-        }
-    }
+    rc = begin_or_resume(&j, &put, state, &id, err);
     rc = rc != 0 ? rc : run_job(&j, err);
     /* An object came there meanwhile, or the parts are of an older file. */
     useless = id != NULL &&
@@ -629,7 +654,7 @@ int upload_stream(const struct upload_options *o, int fd, const char *bucket,
     }
     rc = upload_refuse_clobber(o, bucket, key, err);
     if (rc == 0) {
-        rc = s3_client_create_upload(o->client, &put, &id, err);
+        rc = s3_client_create_upload(o->client, &put, &id, NULL, err);
     }
     if (rc != 0) {
         goto done;
@@ -672,7 +697,8 @@ int upload_source(const struct upload_options *o, const struct upload_source *s,
     int rc = reserve_parts(&j, err);
 
     rc = rc != 0 ? rc : upload_refuse_clobber(o, bucket, key, err);
-    rc = rc != 0 ? rc : s3_client_create_upload(o->client, &put, &id, err);
+    rc =
+        rc != 0 ? rc : s3_client_create_upload(o->client, &put, &id, NULL, err);
     if (rc == 0) {
         while (own.parallel > 1 && own.parallel * j.part_bytes > MEMORY_MAX) {
             own.parallel--;

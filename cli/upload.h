@@ -4,8 +4,8 @@
  * parts at a time. The upload's id is kept in a small file (upload_state_path)
  * until it is complete; when the same file (path, size, time) is sent to the
  * same key again, parts that are there already are compared by their MD5 and
- * not sent twice. With another type all is sent anew: an upload keeps the one
- * that it began with.
+ * not sent twice. If the type or the bucket's encryption has changed, all is
+ * sent anew.
  *
  * Threads: an upload runs threads of its own and blocks its caller.
  */

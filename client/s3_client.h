@@ -352,9 +352,10 @@ struct s3_client_upload {
 };
 
 /* Starts a multipart upload. It ignores the fields if_match, if_none_match and
- * body of @p. The caller frees *@id. */
+ * body of @p. Unless @encryption is NULL, it gets the kind and the key of the
+ * upload's encryption, or "". The caller frees both strings. */
 int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
-                            char **id, struct err *err);
+                            char **id, char **encryption, struct err *err);
 int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
                           unsigned number, const struct s3_body *body,
                           char **etag, struct err *err);

@@ -64,7 +64,18 @@ static int take_u64(uint64_t *field, const char *text, struct err *err)
                          "response: \"%.40s\" is not a number", text);
 }
 
-/* Get @k and walk its document; an answer that is no XML is corrupt. */
+/* An answer that is no XML is corrupt. */
+static int walk_response(const struct http_response *r,
+                         int (*fn)(void *arg, const char *path,
+                                   const char *text, struct err *err),
+                         void *arg, struct err *err)
+{
+    int rc = xml_walk(r->body.data, r->body.len, fn, arg, err);
+
+    return rc == ERR_BAD_INPUT ? err_wrap(err, ERR_CORRUPT, "response") : rc;
+}
+
+/* Get @k and walk its document. */
 static int call_and_walk(struct s3_client *c, struct s3_call *k,
                          int (*fn)(void *arg, const char *path,
                                    const char *text, struct err *err),
@@ -74,11 +85,8 @@ static int call_and_walk(struct s3_client *c, struct s3_call *k,
     int rc = s3_call(c, k, &r, err);
 
     if (rc == 0) {
-        rc = xml_walk(r.body.data, r.body.len, fn, arg, err);
+        rc = walk_response(&r, fn, arg, err);
         http_response_free(&r);
-        if (rc == ERR_BAD_INPUT) {
-            rc = err_wrap(err, ERR_CORRUPT, "response");
-        }
     }
     return rc;
 }
@@ -532,10 +540,21 @@ static int take_upload_id(void *arg, const char *path, const char *text,
     return 0;
 }
 
+static char *encryption_of(const struct http_response *r)
+{
+    const char *kind = http_response_header(r, "x-amz-server-side-encryption");
+    const char *key =
+        http_response_header(r, "x-amz-server-side-encryption-aws-kms-key-id");
+
+    return mem_printf("%s%s%s", kind != NULL ? kind : "",
+                      key != NULL ? " " : "", key != NULL ? key : "");
+}
+
 int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
-                            char **id, struct err *err)
+                            char **id, char **encryption, struct err *err)
 {
     struct s3_call k = {.method = "POST", .bucket = p->bucket, .key = p->key};
+    struct http_response r = {0};
     char *found = NULL;
     int rc;
 
@@ -543,10 +562,18 @@ int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
     s3_call_about(&k, p);
     s3_call_header(&k, "x-amz-checksum-algorithm", "CRC64NVME");
     s3_call_header(&k, "x-amz-checksum-type", "FULL_OBJECT");
-    rc = call_and_walk(c, &k, take_upload_id, &found, err);
+    rc = s3_call(c, &k, &r, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = walk_response(&r, take_upload_id, &found, err);
     if (rc == 0 && (found == NULL || *found == '\0')) {
         rc = err_set(err, ERR_CORRUPT, "response: no UploadId");
     }
+    if (rc == 0 && encryption != NULL) {
+        *encryption = encryption_of(&r);
+    }
+    http_response_free(&r);
     if (rc != 0) {
         free(found);
         return rc;

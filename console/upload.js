@@ -1,7 +1,7 @@
 // Uploads, which continue while the user visits other pages. A large file is sent in parts,
 // and resumes where it stopped if the user chooses it again.
 
-import { all, failed, pathOf, prepare, s3, text, xml, xmlText, ApiError }
+import { all, failed, parseXml, pathOf, prepare, s3, send, text, xml, xmlText, ApiError }
   from "./api.js";
 import { say, transfer } from "./dom.js";
 import { size, some } from "./format.js";
@@ -11,6 +11,7 @@ const PART = 8 * MIB;
 const PARTS_MAX = 9000;
 const AT_ONCE = 3; // files, and parts of one file
 const WAIT_MAX_MS = 30000;
+const ENCRYPTION = ["x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id"];
 
 // ---- one request with a body, and how far it is ----
 
@@ -53,10 +54,10 @@ const pause = (ms, signal) => new Promise((resolve, reject) => {
 });
 
 // The link may be away for long: go on when it is back.
-async function patiently(task, send) {
+async function patiently(task, attempt) {
   for (let wait = 1000; ; wait = Math.min(2 * wait, WAIT_MAX_MS)) {
     try {
-      const result = await send();
+      const result = await attempt();
       task.tell("");
       return result;
     } catch (error) {
@@ -70,6 +71,9 @@ async function patiently(task, send) {
 // ---- in parts ----
 
 const keptAs = (task) => `godwit-upload ${task.bucket}/${task.key}`;
+
+const abortUpload = (task, id) =>
+  s3("DELETE", task.bucket, task.key, { query: { uploadId: id } });
 
 // The parts that the server has of an upload of this very file, by number.
 async function findBegun(task) {
@@ -97,22 +101,27 @@ async function findBegun(task) {
   return { ...kept, have };
 }
 
-async function begin(task) {
+// An upload keeps the encryption that it began with. Only a new one shows which the bucket
+// gives now, so one is begun even if the old one can then be resumed.
+async function beginOrResume(task) {
   const { file } = task;
+  const old = await findBegun(task);
   const least = Math.ceil(file.size / PARTS_MAX / MIB) * MIB;
-  const answer = await s3("POST", task.bucket, task.key, {
+  const reply = await send("POST", pathOf(task.bucket, task.key), {
     query: { uploads: "" }, headers: { "content-type": task.type } });
-  const kept = { id: text(answer, "UploadId"), size: file.size,
-    modified: file.lastModified, part: Math.max(PART, least) };
+  const fresh = { id: text(parseXml(await reply.text()), "UploadId"), size: file.size,
+    modified: file.lastModified, part: Math.max(PART, least),
+    encryption: ENCRYPTION.map((name) => reply.headers.get(name) ?? "").join("") };
+  const resumes = old !== null && (old.encryption ?? "") === fresh.encryption;
 
-  localStorage.setItem(keptAs(task), JSON.stringify(kept));
-  return { ...kept, have: new Map() };
+  if (!resumes) localStorage.setItem(keptAs(task), JSON.stringify(fresh));
+  if (old !== null) await abortUpload(task, (resumes ? fresh : old).id).catch(() => {});
+  return resumes ? old : { ...fresh, have: new Map() };
 }
 
 async function inParts(task) {
   const { file, signal } = task;
-  const upload = await patiently(task,
-    async () => (await findBegun(task)) ?? begin(task));
+  const upload = await patiently(task, () => beginOrResume(task));
   const count = Math.ceil(file.size / upload.part);
   const sent = new Array(count).fill(0);
   const todo = [];
@@ -136,7 +145,7 @@ async function inParts(task) {
   };
   task.abandon = () => {
     localStorage.removeItem(keptAs(task));
-    return s3("DELETE", task.bucket, task.key, { query: { uploadId: upload.id } });
+    return abortUpload(task, upload.id);
   };
   tell();
   await Promise.all(Array.from({ length: AT_ONCE }, worker));

@@ -405,7 +405,7 @@ static int begin_upload(const struct link_transfer *t, uint64_t body,
         abort_upload(t, kept.id);
     }
     free(kept.id);
-    return s3_client_create_upload(t->client, p, id, err);
+    return s3_client_create_upload(t->client, p, id, NULL, err);
 }
 
 static int put_sealed_part(const struct link_transfer *t,

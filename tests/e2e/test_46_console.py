@@ -16,6 +16,7 @@ import zipfile
 from datetime import datetime, timedelta
 
 import boto3
+import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
@@ -76,28 +77,34 @@ def test_a_bucket_is_made_filled_and_read(page, store, tmp):
     assert body.read() == b"a first line\n"
 
 
-def test_a_large_file_goes_in_parts_and_on_where_it_stopped(page, store, tmp):
+@pytest.mark.parametrize("encryption", [None, "AES256"])
+def test_a_large_file_goes_in_parts_and_on_where_it_stopped(page, store, tmp, encryption):
     s3 = store.client()
-    s3.create_bucket(Bucket="large")
+    bucket = "large-encrypted" if encryption else "large"
+    s3.create_bucket(Bucket=bucket)
     path = os.path.join(tmp, "film.bin")
     content = os.urandom(17 << 20)
     with open(path, "wb") as file:
         file.write(content)
-    upload = s3.create_multipart_upload(Bucket="large", Key="film.bin")["UploadId"]
-    s3.upload_part(Bucket="large", Key="film.bin", UploadId=upload,
-                   PartNumber=2, Body=content[8 << 20:16 << 20])
-    page.go("#/objects/large")
-    page.run("localStorage.setItem('godwit-upload large/film.bin', "
+    upload = s3.create_multipart_upload(Bucket=bucket, Key="film.bin")["UploadId"]
+    s3.upload_part(Bucket=bucket, Key="film.bin", UploadId=upload,
+                   PartNumber=2, Body=bytes(8 << 20))
+    if encryption:  # the upload has none, so it must begin again
+        store.cli("bucket", "set", bucket, "--encryption", "on")
+    page.go(f"#/objects/{bucket}")
+    page.run(f"localStorage.setItem('godwit-upload {bucket}/film.bin', "
              "JSON.stringify(arguments[0]))",
              {"id": upload, "size": len(content), "part": 8 << 20,
               "modified": os.stat(path).st_mtime_ns // 1000000})
     page.find("input[type=file]").send_keys(path)
     page.press("film.bin")
     page.sees("17.0 MiB")
-    stored = s3.get_object(Bucket="large", Key="film.bin")
-    assert stored["Body"].read() == content
+    stored = s3.get_object(Bucket=bucket, Key="film.bin")
+    resumed = content[:8 << 20] + bytes(8 << 20) + content[16 << 20:]
+    assert stored.get("ServerSideEncryption") == encryption
+    assert stored["Body"].read() == (content if encryption else resumed)
     assert stored["ETag"].endswith('-3"')
-    assert "Uploads" not in s3.list_multipart_uploads(Bucket="large")
+    assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
 
 
 def test_an_object_is_tagged_shared_and_deleted(page, store):

@@ -291,6 +291,30 @@ def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, p
     assert e.copied("mv", "-r") == "theirs theirs theirs" and t.keys() == []
 
 
+@pytest.mark.parametrize("change,encryption,parts", [
+    ([], None, 1), (["--encryption", "on"], "AES256", 2), (["--kms-key", "mine"], "aws:kms", 2),
+    ("policy", "AES256", 2)])
+def test_a_resumed_upload_is_encrypted_like_a_new_one(t, s3, proxy, change, encryption, parts):
+    (t.dir / "f").write_bytes(blob(6 * MIB))
+    t.server.cli("kms", "add", "mine", check=False)
+    move = "mv", "-r", *IN_PARTS, "--parallel", "1", t.dir, t.url, "--endpoint"
+    state = {"XDG_STATE_HOME": str(t.tmp / "state")}
+    assert t.server.cli(*move, proxy(lambda _, target: "partNumber=2" in target),
+                        env=state, check=False).returncode == 1
+    if change == "policy":
+        (t.tmp / "rules").write_text(json.dumps({"version": 1, "bucket": t.bucket, "rules": [
+            {"name": "all", "privacy": {"sealing": "cluster"}}]}))
+        t.server.cli("policy", "apply", str(t.tmp / "rules"))
+    elif change:
+        t.server.cli("bucket", "set", t.bucket, *change)
+    asked = []
+    t.server.cli(*move, proxy(lambda _, target: asked.append(target)), env=state)
+    got = s3.get_object(Bucket=t.bucket, Key="f")
+    assert got["Body"].read() == blob(6 * MIB) and got.get("ServerSideEncryption") == encryption
+    assert sum("partNumber" in target for target in asked) == parts
+    assert "Uploads" not in s3.list_multipart_uploads(Bucket=t.bucket)
+
+
 def test_the_target_is_examined_once(t, proxy):
     asked = []
     store = proxy(lambda *request: asked.append(request), name="Godwit")

@@ -28,6 +28,10 @@
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 #define CLOSING "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
+#define ABORTED                                                               \
+    {                                                                         \
+        .text = "HTTP/1.1 204 OK\r\nConnection: close\r\n\r\n", .close = true \
+    }
 #define CREATED                                               \
     {                                                         \
         .text = CLOSING                                       \
@@ -137,8 +141,8 @@ static void an_interrupted_upload_goes_on(void **state)
         "<Part><PartNumber>7</PartNumber><Size>5</Size><ETag>\"x\""
         "</ETag></Part></ListPartsResult>";
     const struct canned_reply first[] = {CREATED, PART("a"), REFUSED};
-    struct canned_reply second[] = {
-        {.close = true}, PART("b"), PART("c"), COMPLETED};
+    struct canned_reply second[] = {CREATED,   {.close = true}, ABORTED,
+                                    PART("b"), PART("c"),       COMPLETED};
     struct canned_server *s = canned_start(first, COUNT(first));
     struct upload_options o = options_of(s);
     uint8_t md5[DIGEST_MAX];
@@ -152,16 +156,16 @@ static void an_interrupted_upload_goes_on(void **state)
 
     digest_of(DIGEST_MD5, "11111", 5, md5);
     text = mem_printf(listing, text_hex(md5, 16, hex));
-    second[0].text = text;
+    second[1].text = text;
     s = canned_start(second, COUNT(second));
     o = options_of(s);
     assert_int_equal(upload_file(&o, path, "b", "k", NULL), 0);
-    assert_non_null(strstr(canned_request(s, 0), "GET /b/k?uploadId=the-id "));
+    assert_non_null(strstr(canned_request(s, 1), "GET /b/k?uploadId=the-id "));
     /* Part 1 is there; part 2 is not the file's and goes again. */
-    assert_non_null(strstr(canned_request(s, 1), "partNumber=2&"));
-    assert_non_null(strstr(canned_request(s, 2), "partNumber=3&"));
-    assert_non_null(strstr(body_of(s, 3), hex));
-    assert_null(strstr(body_of(s, 3), "<PartNumber>7<"));
+    assert_non_null(strstr(canned_request(s, 3), "partNumber=2&"));
+    assert_non_null(strstr(canned_request(s, 4), "partNumber=3&"));
+    assert_non_null(strstr(body_of(s, 5), hex));
+    assert_null(strstr(body_of(s, 5), "<PartNumber>7<"));
     s3_client_free(o.client);
     canned_stop(s);
     free(text);
@@ -170,13 +174,8 @@ static void an_interrupted_upload_goes_on(void **state)
 static void an_upload_of_another_type_is_begun_anew(void **state)
 {
     const struct canned_reply first[] = {CREATED, PART("a"), REFUSED};
-    const struct canned_reply second[] = {
-        {.text = "HTTP/1.1 204 OK\r\nConnection: close\r\n\r\n", .close = true},
-        CREATED,
-        PART("a"),
-        PART("b"),
-        PART("c"),
-        COMPLETED};
+    const struct canned_reply second[] = {CREATED,   ABORTED,   PART("a"),
+                                          PART("b"), PART("c"), COMPLETED};
     struct canned_server *s = canned_start(first, COUNT(first));
     struct upload_options o = options_of(s);
 
@@ -189,9 +188,9 @@ static void an_upload_of_another_type_is_begun_anew(void **state)
     o.content_type = "text/plain";
     assert_int_equal(upload_file(&o, path, "b", "k", NULL), 0);
     assert_non_null(
-        strstr(canned_request(s, 0), "DELETE /b/k?uploadId=the-id "));
+        strstr(canned_request(s, 1), "DELETE /b/k?uploadId=the-id "));
     assert_non_null(
-        strstr(canned_request(s, 1), "content-type: text/plain\r\n"));
+        strstr(canned_request(s, 0), "content-type: text/plain\r\n"));
     s3_client_free(o.client);
     canned_stop(s);
 }
@@ -200,10 +199,10 @@ static void a_lost_upload_is_begun_anew(void **state)
 {
     const struct canned_reply first[] = {CREATED, REFUSED};
     const struct canned_reply second[] = {
+        CREATED,
         {.text = "HTTP/1.1 404 No\r\nConnection: close\r\n\r\n<Error><Code>"
                  "NoSuchUpload</Code></Error>",
          .close = true},
-        CREATED,
         PART("a"),
         PART("b"),
         PART("c"),

@@ -783,7 +783,7 @@ static void an_upload_in_parts_goes_its_way(void **state)
     char *etag;
 
     (void)state;
-    assert_int_equal(s3_client_create_upload(c, &p, &id, NULL), 0);
+    assert_int_equal(s3_client_create_upload(c, &p, &id, NULL, NULL), 0);
     assert_string_equal(id, "id+1");
     u.id = id;
     assert_int_equal(s3_client_upload_part(c, &u, 1, &body, &etag, NULL), 0);
