@@ -37,7 +37,8 @@ static const struct config_row table[] = {
          "off. In compliance mode, nobody can delete a version early. This "
          "also switches Object Lock on."),
     TEXT("encryption", words.encryption, "on|off",
-         "Encrypt new objects that do not ask for it themselves."),
+         "Encrypt new objects that do not ask for it themselves. A sealing "
+         "rule (see godwit policy) encrypts them even if this is off."),
     TEXT("kms-key", words.kms_key, "NAME",
          "Encrypt them with this key (see godwit kms)."),
     TEXT("public-read", words.public_read, "on|off",
@@ -112,7 +113,8 @@ static void print_bucket(const struct json_node *json)
 }
 
 /* A bucket's owner may read only the settings of S3, and an administrator
- * perhaps only the others. @stored is the admin API's answer, or is empty. */
+ * perhaps only the others. Other stores take the admin API's path for an
+ * invalid bucket name. @stored is the admin API's answer, or is empty. */
 static int show(const struct options *o, const struct bucket *b,
                 struct answer *stored, struct err *err)
 {
@@ -126,7 +128,7 @@ static int show(const struct options *o, const struct bucket *b,
     if (rc == 0) {
         result_members(&w, stored->root, NULL);
         bucket_settings_json(b, &w, NULL);
-    } else if (rc == ERR_DENIED || rc == ERR_NOT_FOUND) {
+    } else if (rc == ERR_DENIED || rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT) {
         json_write_text(&w, "bucket", b->name);
         rc = bucket_settings_json(b, &w, err);
     }

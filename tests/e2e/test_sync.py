@@ -29,8 +29,8 @@ class Forward(http.server.BaseHTTPRequestHandler):
 
     def serve(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if self.server.refuses(self.command, self.path):
-            self.send_error(403)
+        if refusal := self.server.refuses(self.command, self.path):
+            self.send_error(403 if refusal is True else refusal)
             return
         store = http.client.HTTPConnection(self.server.store)
         store.request(self.command, self.path, body, dict(self.headers))
@@ -50,7 +50,7 @@ class Forward(http.server.BaseHTTPRequestHandler):
 @pytest.fixture
 def proxy(server):
     """proxy(refuses) returns a second address of the server, which does not look like Godwit.
-    It answers 403 if refuses(method, target) is true. @edits keeps a body's length."""
+    It answers 403 if refuses(method, target) is True, or the status that it returns. @edits keeps a body's length."""
     made = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Forward)
     made.store = server.endpoint.removeprefix("http://")
     threading.Thread(target=made.serve_forever, args=(0.01,), daemon=True).start()
@@ -683,7 +683,19 @@ def test_an_object_without_a_replication_status_may_still_have_a_link(t, s3, pro
     s3.put_bucket_versioning(Bucket=t.bucket, VersioningConfiguration={"Status": "Enabled"})
     t.put("versioned")
     t.fails(1, "allow s3:GetReplicationConfiguration", *move)
-    assert t.keys() == ["versioned"]
+    assert t.keys() == ["versioned"] and list(t.raw.list_keys(other)) == ["plain"]
+
+
+def test_bucket_settings_need_no_admin_api(t, proxy):
+    other = proxy(lambda _, target: target.startswith("/-/") and 400)
+    shown, = t.lines("bucket", "set", t.bucket, "--versioning", "on", "--endpoint", other)
+    assert shown["versioning"] == "on"
+
+
+def test_a_missing_target_is_named(t):
+    t.put("a")
+    for command in "cp", "mv":
+        t.fails(1, "s3://no-such-target: NoSuchBucket", command, f"{t.url}/a", "s3://no-such-target")
 
 
 def test_no_slip_costs_the_key_or_the_objects(t):
