@@ -387,7 +387,7 @@ static int run(const struct cli_command *command, int argc, char **argv)
         !c->copy.quiet && (c->from.client != NULL || c->to.client != NULL)) {
         fprintf(stderr,
                 "godwit %s: metadata and tags were copied, but no older "
-                "versions, retention, legal holds or ACLs\n",
+                "versions, retention, legal holds, ACLs or storage classes\n",
                 command->name);
     }
     if (code == CLI_OK) {
@@ -427,8 +427,8 @@ const struct cli_command cli_cp = {
     "To copy from another store, give it a profile with an endpoint_url in "
     "your AWS credentials file: godwit cp -r --from-profile old s3://photos "
     "s3://photos. Objects then pass through memory and keep their type, "
-    "metadata and tags, but not older versions, retention, legal holds, ACLs "
-    "or dates.",
+    "metadata and tags, but not older versions, retention, legal holds, ACLs, "
+    "storage classes or dates.",
     cp_table,
     .run = run_cp,
     OUTCOME_OTHER_NAMES,

@@ -427,6 +427,7 @@ static int run(int argc, char **argv)
                                   .json = c->common.json,
                                   .dry_run = c->dry_run,
                                   .verbose = !c->copy.quiet};
+    c->copy.deletes = o.delete;
     rc = check(&o, argv + 1, &err);
     if (rc == 0 && o.delete) {
         rc = copy_command_check_removal(c, argv + 1, rest, COPY_REMOVES_TARGET,

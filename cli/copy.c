@@ -151,13 +151,29 @@ static int refuse_unencrypted(const struct copy *c, struct err *err)
 {
     struct err why = *err;
 
-    return err_set(err, ERR_DENIED,
-                   "encrypted, and not copied: %s; --encryption target "
-                   "leaves that to s3://%s, which may store it in the clear%s",
-                   why.text, c->to.bucket,
-                   c->target->encryption == TARGET_UNKNOWN
-                       ? ", and --encryption source overrides any default key"
-                       : "");
+    return err_set(
+        err, ERR_DENIED,
+        "not copied: %s; if its encryption is the cause, --encryption target "
+        "leaves that to s3://%s, which may store it in the clear%s",
+        why.text, c->to.bucket,
+        c->target->encryption == TARGET_UNKNOWN
+            ? ", and --encryption source overrides any default key"
+            : "");
+}
+
+static void warn_unencrypted(struct copy *c, const struct err *why)
+{
+    if (!atomic_exchange(&c->told_refusal, true)) {
+        outcome_warn(c->outcome,
+                     "copies of encrypted objects may be stored in the clear "
+                     "in s3://%s, or under another key: %s",
+                     c->to.bucket, why->text);
+    }
+}
+
+static bool insists_on_encryption(const struct copy *c)
+{
+    return c->o->exact || c->target->wish == TARGET_WISH_SOURCE;
 }
 
 /* A target may lack encryption, or its policy may demand another kind. */
@@ -174,18 +190,15 @@ static int copy_across(struct copy *c, const struct copy_pair *i,
                    refusal != ERR_BAD_INPUT)) {
         return refusal;
     }
-    if (c->o->exact || c->target->wish == TARGET_WISH_SOURCE) {
+    if (insists_on_encryption(c)) {
         return refuse_unencrypted(c, err);
     }
     rc = try_across(c, i, parallel, NULL, err);
     if (rc == 0 && refusal == ERR_UNSUPPORTED) {
         c->asks_encryption = false;
     }
-    if (rc == 0 && !atomic_exchange(&c->told_refusal, true)) {
-        outcome_warn(c->outcome,
-                     "copies of encrypted objects may be stored in the clear "
-                     "in s3://%s, or under another key: %s",
-                     c->to.bucket, why.text);
+    if (rc == 0) {
+        warn_unencrypted(c, &why);
     }
     return rc;
 }
@@ -197,12 +210,16 @@ static int copy_one(struct copy *c, const struct copy_pair *i,
              : c->direction == COPY_DOWN ? copy_down(c, i, err)
                                          : copy_across(c, i, parallel, err);
 
+    if (rc == ERR_NO_BUCKET && c->direction == COPY_ACROSS &&
+        c->target->missing) {
+        return target_examine(c->target, err);
+    }
     return rc != 0 && c->direction != COPY_UP
                ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
                : rc;
 }
 
-static int foresee_encryption(const struct copy *c, const struct copy_pair *i,
+static int foresee_encryption(struct copy *c, const struct copy_pair *i,
                               struct err *err)
 {
     struct http_header headers[TARGET_HEADERS_MAX];
@@ -211,14 +228,17 @@ static int foresee_encryption(const struct copy *c, const struct copy_pair *i,
     int rc = ask_encryption(c, i, &source, headers, &count, err);
 
     s3_info_free(&source);
+    if (rc != 0 && count > 0 && !insists_on_encryption(c)) {
+        warn_unencrypted(c, err);
+        return 0;
+    }
     rc = rc != 0 && count > 0 ? refuse_unencrypted(c, err) : rc;
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
                    : 0;
 }
 
 /* What a dry run does instead of copy_one. */
-static int pretend(const struct copy *c, const struct copy_pair *i,
-                   struct err *err)
+static int pretend(struct copy *c, const struct copy_pair *i, struct err *err)
 {
     struct upload_options o;
     int rc;
@@ -230,7 +250,7 @@ static int pretend(const struct copy *c, const struct copy_pair *i,
     }
     o = upload_options(c, 1);
     rc = upload_refuse_clobber(&o, c->to.bucket, i->to, err);
-    return rc == 0 && c->o->exact && c->asks_encryption &&
+    return rc == 0 && c->asks_encryption &&
                    c->target->encryption == TARGET_UNKNOWN
                ? foresee_encryption(c, i, err)
                : rc;
@@ -258,6 +278,9 @@ static int make_copy(struct copy *c, const struct copy_pair *i,
     }
     if (c->o->exact && c->direction != COPY_DOWN &&
         (rc = target_check_key(c->target, i->to, err)) != 0) {
+        return rc;
+    }
+    if ((rc = copy_check_move(c, i, err)) != 0) {
         return rc;
     }
     rc = c->outcome->dry_run ? pretend(c, i, err)
@@ -303,7 +326,7 @@ static int remove_source(const struct copy *c, const struct copy_pair *i,
     }
     if (rc == 0) {
         struct objects b = copy_objects(c, &c->from);
-        rc = objects_remove_unchanged(&b, &seen, c->link_unknown, err);
+        rc = objects_remove_unchanged(&b, &seen, err);
     }
     return rc != 0 ? err_wrap(err, rc, "%s", shown) : 0;
 }

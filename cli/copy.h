@@ -29,7 +29,8 @@ struct copy_options {
     bool clobber; /* replace what is there */
     bool quiet;
     bool move;
-    bool exact; /* refuse a copy that might lose its key or its encryption */
+    bool deletes; /* at the target, what the source lacks */
+    bool exact;   /* refuse a copy that might lose its key or its encryption */
     const struct filter *filter;
     uint64_t parallel;
     uint64_t part_bytes;
@@ -71,7 +72,8 @@ struct copy {
     enum copy_direction direction;
     struct outcome *outcome;
     struct target *target; /* examined unless a plain cp uploads or downloads */
-    bool link_unknown; /* the source's replication rules could not be read */
+    bool link_unknown;   /* the source's replication rules could not be read */
+    bool link_elsewhere; /* they send delete markers to a third bucket */
     /* Encryption must be asked for; a refusal of it was told. */
     _Atomic bool asks_encryption, told_refusal;
     /* An optional step after each copy. */
@@ -98,9 +100,14 @@ bool copy_within_bucket(const struct copy *c);
 
 /* Returns ERR_BAD_INPUT if the source @from and the target @to are the same
  * key, or if they are @prefixes and one contains the other. It also notices a
- * bucket that is reached by two addresses, and a move to a replica. */
+ * bucket that is reached by two addresses, and deletions that a link
+ * would pass on to the other side. */
 int copy_check_apart(struct copy *c, const char *from, const char *to,
                      bool prefixes, struct err *err);
+/* After copy_check_apart: returns ERR_DENIED if a link might pass the removal
+ * of this source on to its copy. */
+int copy_check_move(const struct copy *c, const struct copy_pair *i,
+                    struct err *err);
 
 /* Copies or moves one file or object, and tells the outcome if that succeeds.
  * ERR_EXISTS: it is there, and is not to be replaced. */

@@ -1,4 +1,5 @@
-/* Refuses a move or a sync whose source and target are the same objects. */
+/* Refuses a move or a sync whose source and target are the same objects, or
+ * replicas of each other. */
 #include <string.h>
 
 #include "base/err.h"
@@ -6,6 +7,8 @@
 #include "cli/copy.h"
 #include "cli/replication.h"
 #include "cli/stores.h"
+
+#define REPLICATION_STATUS "x-amz-replication-status"
 
 static bool begin_alike(const struct s3_page *a, const struct s3_page *b)
 {
@@ -47,12 +50,14 @@ static int list_alike(const struct copy *c, const char *prefix, bool *same,
 }
 
 /* The delete marker that a move leaves would hide the copy. */
-static int check_not_replica(struct copy *c, struct err *err)
+static int check_source_links(struct copy *c, struct err *err)
 {
+    struct s3_client *source = c->from.store->client;
     struct replication r;
 
-    c->link_unknown = replication_read(c->from.store->client, c->from.bucket,
-                                       c->to.bucket, &r, NULL) != 0;
+    c->link_unknown =
+        replication_read(source, c->from.bucket, c->to.bucket, &r, NULL) != 0;
+    c->link_elsewhere = r.markers_elsewhere;
     return !r.markers
                ? 0
                : err_set(err, ERR_BAD_INPUT,
@@ -60,6 +65,82 @@ static int check_not_replica(struct copy *c, struct err *err)
                          "the copies would be deleted too; remove that link "
                          "first, or move to another prefix",
                          c->from.bucket, c->to.bucket);
+}
+
+/* What the source lacks may only be on its way there. */
+static int check_target_links(const struct copy *c, struct err *err)
+{
+    struct replication r;
+
+    replication_read(c->to.store->client, c->to.bucket, c->from.bucket, &r,
+                     NULL);
+    return !r.markers ? 0
+                      : err_set(err, ERR_BAD_INPUT,
+                                "the target s3://%s replicates its deletions "
+                                "to a bucket %s, so "
+                                "the source would lose objects too; leave out "
+                                "--delete, or "
+                                "remove that link first",
+                                c->to.bucket, c->from.bucket);
+}
+
+/* Replication needs versioning. An object that is older than its link may have
+ * no status, but its delete marker is replicated. */
+static int check_not_replicated(const struct copy *c, const char *key,
+                                struct err *err)
+{
+    struct s3_info info;
+    int rc = s3_client_head_object(c->from.store->client, c->from.bucket, key,
+                                   &info, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (http_response_header(&info.response, "x-amz-version-id") != NULL ||
+        http_response_header(&info.response, REPLICATION_STATUS) != NULL) {
+        rc = err_set(err, ERR_DENIED,
+                     "its bucket's replication rules could not be read, so the "
+                     "deletion might reach the copy; allow "
+                     "s3:GetReplicationConfiguration");
+    }
+    s3_info_free(&info);
+    return rc;
+}
+
+/* A replica may have come along a chain of links. */
+static int check_no_replica(const struct copy *c, const char *key,
+                            struct err *err)
+{
+    struct s3_info info;
+    const char *status;
+    int rc = s3_client_head_object(c->to.store->client, c->to.bucket, key,
+                                   &info, err);
+
+    if (rc != 0) {
+        return rc == ERR_NO_KEY || rc == ERR_DENIED ? 0 : rc;
+    }
+    status = http_response_header(&info.response, REPLICATION_STATUS);
+    if (status != NULL && strcmp(status, "REPLICA") == 0) {
+        rc = err_set(
+            err, ERR_DENIED,
+            "s3://%s has a replica of this name, so the deletion might reach "
+            "the copy through other links; move to another prefix",
+            c->to.bucket);
+    }
+    s3_info_free(&info);
+    return rc;
+}
+
+int copy_check_move(const struct copy *c, const struct copy_pair *i,
+                    struct err *err)
+{
+    int rc = c->link_unknown     ? check_not_replicated(c, i->from, err)
+             : c->link_elsewhere ? check_no_replica(c, i->to, err)
+                                 : 0;
+
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s: not moved", c->from.bucket,
+                              i->from)
+                   : 0;
 }
 
 int copy_check_apart(struct copy *c, const char *from, const char *to,
@@ -74,11 +155,13 @@ int copy_check_apart(struct copy *c, const char *from, const char *to,
           (prefixes && (text_starts(from, to) || text_starts(to, from))))) {
         return 0;
     }
-    if (c->o->move && !same && (rc = check_not_replica(c, err)) != 0) {
-        return rc;
+    if (!same) {
+        rc = c->o->move      ? check_source_links(c, err)
+             : c->o->deletes ? check_target_links(c, err)
+                             : 0;
     }
-    if (strcmp(c->from.bucket, c->to.bucket) != 0) {
-        return 0;
+    if (rc != 0 || strcmp(c->from.bucket, c->to.bucket) != 0) {
+        return rc;
     }
     /* To sync a prefix with itself or with its replica does no harm. */
     if (!same && (c->o->move || !equal)) {

@@ -250,17 +250,8 @@ int objects_remove_below(const struct objects *b, const char *prefix,
     return rc;
 }
 
-/* Replication needs versioning. An object that is older than its link may have
- * no status, but its delete marker is replicated. */
-static bool may_be_replicated(const struct http_response *r)
-{
-    return http_response_header(r, "x-amz-version-id") != NULL ||
-           http_response_header(r, "x-amz-replication-status") != NULL;
-}
-
 int objects_remove_unchanged(const struct objects *b,
-                             const struct s3_object *seen, bool keep_replicated,
-                             struct err *err)
+                             const struct s3_object *seen, struct err *err)
 {
     struct s3_info now;
     /* Some stores ignore If-Match on a DELETE, and an ETag does not cover the
@@ -275,11 +266,6 @@ int objects_remove_unchanged(const struct objects *b,
     } else if (strcmp(now.etag, seen->etag) != 0 ||
                now.time_ms / 1000 != seen->time_ms / 1000) {
         rc = ERR_PRECONDITION;
-    } else if (keep_replicated && may_be_replicated(&now.response)) {
-        rc = err_set(err, ERR_DENIED,
-                     "its bucket's replication rules could not be read, so the "
-                     "deletion might "
-                     "reach the copy; allow s3:GetReplicationConfiguration");
     } else {
         rc = s3_client_delete_matching(b->client, b->bucket, seen->key,
                                        seen->etag, err);

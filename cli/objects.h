@@ -47,10 +47,8 @@ int objects_remove_below(const struct objects *b, const char *prefix,
                          const struct filter *filter, struct err *err);
 
 /* Removes the object if it is still as @seen, and else returns
- * ERR_PRECONDITION. With @keep_replicated, it keeps one that a link may cover.
- */
+ * ERR_PRECONDITION. */
 int objects_remove_unchanged(const struct objects *b,
-                             const struct s3_object *seen, bool keep_replicated,
-                             struct err *err);
+                             const struct s3_object *seen, struct err *err);
 
 #endif

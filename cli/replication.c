@@ -18,9 +18,13 @@ struct reading {
 
 static void end_rule(struct reading *r)
 {
-    if (!r->elsewhere) {
-        /* The older form of a rule has no Filter, and replicates markers. */
-        r->all.markers |= r->rule.markers || !r->filtered;
+    /* The older form of a rule has no Filter, and replicates markers. */
+    bool markers = r->rule.markers || !r->filtered;
+
+    if (r->elsewhere) {
+        r->all.markers_elsewhere |= markers;
+    } else {
+        r->all.markers |= markers;
         r->all.removals |= r->rule.removals;
     }
     *r = (struct reading){.to = r->to, .all = r->all};

@@ -14,8 +14,9 @@ struct s3_client;
 
 /* Disabled rules count too, because their changes stay in the backlog. */
 struct replication {
-    bool markers;  /* delete markers are replicated */
-    bool removals; /* the permanent deletion of a version is */
+    bool markers;           /* delete markers are replicated */
+    bool removals;          /* the permanent deletion of a version is */
+    bool markers_elsewhere; /* by a rule that leads to another bucket */
     bool of_site_group;
 };
 

@@ -18,9 +18,10 @@ import threading
 
 import pytest
 
+import site_group
 from linked import Linked, versioned
 from server import GODWIT, environment
-from util import MIB, blob
+from util import MIB, blob, eventually
 
 
 class Forward(http.server.BaseHTTPRequestHandler):
@@ -281,6 +282,7 @@ def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, p
     e.default(SSEAlgorithm="aws:kms", KMSMasterKeyID="theirs")
     e.deny("s3:GetEncryptionConfiguration")
     assert e.copied("cp", "-r", *far) == "theirs theirs theirs warning"
+    assert e.copied("cp", "-r", "--dry-run", *far) == "missing missing missing warning"
     assert e.copied("sync") == "theirs theirs theirs"
     doubt = {"code": 1, "told": "default encryption cannot be read"}
     assert e.copied("sync", "--dry-run", *far, **doubt) == "missing missing missing"
@@ -643,18 +645,21 @@ def test_rb_removes_nothing_if_a_policy_keeps_a_version(t, retention, told):
     assert t.keys() == ["free", "gate/1"]
 
 
+def add_profile(server, tmp, name, other):
+    profiles = pathlib.Path(tmp, "profiles")
+    profiles.write_text("[{}]\nendpoint_url={}\naws_access_key_id={}\naws_secret_access_key={}\n"
+                        .format(name, other.endpoint, *other.credentials))
+    server.cli = functools.partial(server.cli, env={"AWS_SHARED_CREDENTIALS_FILE": str(profiles)})
+
+
 def test_a_replica_is_not_emptied_by_accident(tmp):
     with Linked() as pair:
-        profiles = pathlib.Path(tmp, "profiles")
-        pair.here.cli = functools.partial(pair.here.cli, env={
-            "AWS_SHARED_CREDENTIALS_FILE": str(profiles)})
+        add_profile(pair.here, tmp, "dr", pair.there)
         versioned(pair.root, "main")
         versioned(pair.far, "spare", "other")
         pair.here.cli("link", "add", "main", "dr/spare", "--removals")
         t = Site(pair.here, "main", tmp)
         t.put("p/a", "p/b", "p/c")
-        profiles.write_text("[dr]\nendpoint_url={}\naws_access_key_id={}\naws_secret_access_key={}\n"
-                            .format(pair.there.endpoint, *pair.there.credentials))
         for words in (["s3://main/p/a", "s3://spare/p/"], ["-r", "s3://main/p", "s3://spare"]):
             t.fails(2, "replicates its deletions", "mv", "--to-profile", "dr", *words)
         t.fails(1, "first run godwit link rm main", "rb", "--force", "--versions", t.url)
@@ -662,8 +667,9 @@ def test_a_replica_is_not_emptied_by_accident(tmp):
             "Version": "2012-10-17", "Statement": [{
                 "Effect": "Deny", "Principal": "*", "Action": "s3:GetReplicationConfiguration",
                 "Resource": "arn:aws:s3:::main"}]}))
-        t.fails(1, "rules could not be read", "mv", "--to-profile", "dr", "s3://main/p/c",
-                "s3://spare/p/")
+        for dry in ["--dry-run"], []:
+            t.fails(1, "rules could not be read", "mv", *dry, "--to-profile", "dr", "s3://main/p/c",
+                    "s3://spare/p/")
         pair.root.s3.delete_bucket_policy(Bucket="main")
         assert t.keys() == ["p/a", "p/b", "p/c"]
         t.run("mv", "--to-profile", "dr", "s3://main/p/a", "s3://spare/q/")
@@ -672,6 +678,45 @@ def test_a_replica_is_not_emptied_by_accident(tmp):
         pair.here.cli("link", "rm", "main")
         t.run("rb", "--force", "--versions", t.url)
         assert sorted(pair.there.raw().list_keys("spare")) == ["p/c", "q/a"]
+
+
+def test_mv_does_not_replace_a_replica_at_the_end_of_a_chain(tmp, s3, server):
+    with Linked() as pair:
+        add_profile(pair.here, tmp, "end", server)
+        versioned(pair.root, "first")
+        versioned(pair.far, "second")
+        server.cli("bucket", "add", "third", "--versioning", "on")
+        pair.here.cli("link", "add", "first", "dr/second")
+        pathlib.Path(tmp, "secret").write_text(server.credentials[1])
+        pair.there.cli("remote", "add", "end", "--url", server.endpoint, "--access-key",
+                       server.credentials[0], "--secret-file", f"{tmp}/secret")
+        pair.there.cli("link", "add", "second", "end/third")
+        t = Site(pair.here, "first", tmp)
+        t.put("a")
+        eventually(lambda: "a" in server.raw().list_keys("third"))
+        for dry in ["--dry-run"], []:
+            t.fails(1, "s3://third has a replica", "mv", "-r", *dry, "--to-profile", "end", t.url,
+                    "s3://third")
+        assert t.keys() == ["a"]
+        t.run("mv", "-r", "--to-profile", "end", t.url, "s3://third/moved")
+
+
+def test_sync_does_not_delete_at_its_source_through_another_site(make_server, tmp):
+    p, q = sites = [site_group.Site(make_server()) for _ in range(2)]
+    add_profile(p.server, tmp, "q", q.server)
+    p.s3.create_bucket(Bucket="both")
+    q.join(p)
+    site_group.settle(*sites)
+    p.line.down = q.line.down = True
+    t = Site(p.server, "both", tmp)
+    t.put("d/only-at-p")
+    q.s3.put_object(Bucket="both", Key="d/only-at-q")
+    for source in f"{t.url}/d", t.url:
+        t.fails(2, "replicates its deletions", "sync", "--delete", "--to-profile", "q", source, t.url)
+    assert list(q.server.raw().list_keys("both")) == ["d/only-at-q"]
+    t.run("sync", "--delete", "--to-profile", "q", f"{t.url}/d", f"{t.url}/e")
+    for site in sites:
+        site.line.close()
 
 
 def test_an_object_without_a_replication_status_may_still_have_a_link(t, s3, proxy):
