@@ -357,6 +357,9 @@ int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
 int meta_part_get(struct meta *m, uint64_t body, uint32_t number,
                   struct meta_part *out, struct err *err);
 void meta_part_free(struct meta_part *p);
+/* Counts the versions that share @body. The count is 0 if it was deleted. */
+int meta_body_names(struct meta *m, uint64_t body, uint64_t *count,
+                    struct err *err);
 
 struct meta_upload {
     uint8_t id[META_UPLOAD_ID];

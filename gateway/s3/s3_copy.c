@@ -3,9 +3,9 @@
  * A copy of an object shares the bytes of its source, once their shards have
  * been found: one command, whatever the size, and the copy keeps the source's
  * ETag and checksum. So does one that is sealed with master keys as its source
- * is: it has the same data key, wrapped for itself. What is sealed otherwise
- * than its source, and a part that is a copy, because its bytes may be any
- * range, is read and written anew (s3_move.h).
+ * is: it has the same data key, wrapped for itself. What is sealed or coded
+ * otherwise than its source, and a part that is a copy, because its bytes may
+ * be any range, is read and written anew (s3_move.h).
  *
  * Source: AWS S3 API Reference, CopyObject, UploadPartCopy.
  */
@@ -29,6 +29,7 @@
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/usage/meta_limit.h"
+#include "object/manifest.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
@@ -36,8 +37,10 @@
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/away_remote.h"
+#include "store/objects/bucket_rules.h"
 #include "store/objects/class_plan.h"
 #include "store/objects/readable.h"
+#include "store/objects/run_copy.h"
 #include "store/objects/s3_move.h"
 #include "store/store.h"
 
@@ -281,6 +284,32 @@ static bool is_elsewhere(const struct source *s)
     return s->away || marks.placed[0] != '\0';
 }
 
+/* Returns true if the source is not stored as the copy's bucket demands. A
+ * source that is too large to be rewritten need only survive as many losses. */
+static bool has_other_code(const struct object_copy *c)
+{
+    const struct meta_object *o = &c->source.object;
+    struct store *store = c->request->store;
+    struct bucket_rule rule;
+    bool other = false;
+
+    bucket_rules_get(store, c->request->bucket, &rule);
+    for (uint32_t i = 0; i < run_count(o) && !other; i++) {
+        struct meta_part run = {0};
+        struct manifest m;
+        if (run_get(store, o, i, &run, NULL) == 0 && run.manifest != NULL &&
+            manifest_decode(run.manifest, run.manifest_len, &m, NULL) == 0) {
+            other = o->size_bytes <= S3_PUT_MAX
+                        ? !bucket_rule_fits(store, &rule, &m)
+                        : ec_policy_tolerates(m.policy) <
+                              ec_policy_tolerates(rule.policy);
+            manifest_free(&m);
+        }
+        meta_part_free(&run);
+    }
+    return other;
+}
+
 /* Tags that the copy keeps are for who may read and set them. False: a reply
  * was made. */
 static bool judge_tags(const struct object_copy *c)
@@ -312,7 +341,8 @@ static bool plan(struct object_copy *c)
     c->anew = !may_share(&from, &to) || wants_other_checksum(c);
     c->apart = !c->anew && (is_elsewhere(&c->source) || is_zoned(c) ||
                             !meta_together(r->store->meta, c->source.bucket,
-                                           c->source.key, r->bucket, r->key));
+                                           c->source.key, r->bucket, r->key) ||
+                            has_other_code(c));
     c->anew = c->anew || c->apart;
     good = good && s3_sse_open_source(r, o, &c->sealed, c->key) &&
            s3_sse_new_as(r, &to, c->anew ? NULL : c->key, &c->sse);

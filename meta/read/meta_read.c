@@ -494,6 +494,15 @@ int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
     return rc;
 }
 
+int meta_body_names(struct meta *m, uint64_t body, uint64_t *count,
+                    struct err *err)
+{
+    return query_number(
+        meta_query(meta_at_id(m, body), err,
+                   SQL("SELECT refs FROM body WHERE id = ?1", U64(body))),
+        count);
+}
+
 int meta_part_get(struct meta *m, uint64_t body, uint32_t number,
                   struct meta_part *out, struct err *err)
 {

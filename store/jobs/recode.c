@@ -98,20 +98,19 @@ bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
 
 /* ---- one run ---- */
 
-/* Is it coded as the rule says, and in its zones? */
-static bool is_placed(const struct recode *r, const struct manifest *m,
-                      const struct bucket_rule *rule)
-{
-    return ec_policy_same(m->policy, rule->policy) &&
-           (rule->realm == 0 ||
-            object_store_realm(r->store->objects, m->group) == rule->realm);
-}
+/* The version that is being recoded. */
+struct subject {
+    const char *bucket, *key;
+    uint64_t which;
+    uint64_t body; /* changes when the version parts from its copies */
+};
 
 /* Does the manifest not accord with the rule? */
 static bool is_other(const struct recode *r, const struct manifest *m,
                      const struct bucket_rule *rule)
 {
-    if (!is_placed(r, m, rule) || (!rule->compress && m->shift > 0)) {
+    if (!bucket_rule_fits(r->store, rule, m) ||
+        (!rule->compress && m->shift > 0)) {
         return true;
     }
     return rule->compress && m->shift == 0 && !r->compress_known;
@@ -242,26 +241,71 @@ static bool is_gain(const struct manifest *old, const struct copy *c,
 
     CHECK(manifest_decode(c->content.manifest, c->content.manifest_len, &now,
                           NULL) == 0);
-    gain = is_placed(c->r, &now, rule) &&
-           (!is_placed(c->r, old, rule) || now.shift > 0 || old->shift > 0);
+    gain = bucket_rule_fits(c->r->store, rule, &now) &&
+           (!bucket_rule_fits(c->r->store, rule, old) || now.shift > 0 ||
+            old->shift > 0);
     manifest_free(&now);
     return gain;
 }
 
-/* @old NULL: the bytes stood in the row. */
-static int replace(struct copy *c, uint64_t body, uint32_t part,
-                   const struct manifest *old, struct err *err)
+/* Gives the version @o a body of its own, with the new run. */
+static int replace_for_one(struct copy *c, struct subject *v,
+                           const struct meta_object *o,
+                           const struct command_body_recode *run,
+                           struct err *err)
 {
-    uint64_t hi = old != NULL ? old->id_hi : 0;
-    uint64_t lo = old != NULL ? old->id_lo : 0;
+    struct meta_proposal answer = {0};
     struct buf command = {0};
     int rc;
 
-    COMMAND(&command, BODY_RECODE, .body = body, .part = part, .run_hi = hi,
-            .run_lo = lo, .content = command_content(&c->content),
-            .time_ms = clock_real_ms());
-    rc = meta_propose_wait(c->r->store->meta, &command, NULL, err);
+    COMMAND(&command, VERSION_PLACE, .bucket = bytes_of(v->bucket),
+            .key = bytes_of(v->key),
+            .version = o->version != 0 ? o->version : META_VERSION_NULL,
+            .body = v->body, .read_attrs = bytes_at(o->attrs, o->attrs_len),
+            .attrs = bytes_at(o->attrs, o->attrs_len), .part = run->part,
+            .run_hi = run->run_hi, .run_lo = run->run_lo,
+            .manifest = run->content.bytes, .time_ms = run->time_ms);
+    rc = meta_propose_wait(c->r->store->meta, &command, &answer, err);
+    buf_wipe(&command);
+    if (rc == 0) {
+        v->body = answer.body;
+    }
+    /* The version may still need it, so the walk must be repeated. */
+    return rc == ERR_PRECONDITION ? ERR_BUSY : rc;
+}
+
+/* @old NULL: the bytes stood in the row. A copy that shares the body may be in
+ * a bucket with other settings, so it keeps the old run. */
+static int replace(struct copy *c, struct subject *v, uint32_t part,
+                   const struct manifest *old, struct err *err)
+{
+    struct meta *m = c->r->store->meta;
+    const struct command_body_recode run = {
+        .body = v->body,
+        .part = part,
+        .run_hi = old != NULL ? old->id_hi : 0,
+        .run_lo = old != NULL ? old->id_lo : 0,
+        .content = command_content(&c->content),
+        .time_ms = clock_real_ms()};
+    struct meta_object o = {0};
+    struct buf command = {0};
+    uint64_t names = 0;
+    int rc = meta_body_names(m, v->body, &names, err);
+
+    rc = rc != 0
+             ? rc
+             : meta_version_get(m, v->bucket, v->key, v->which, false, &o, err);
+    if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION ||
+        (rc == 0 && o.body != v->body)) {
+        rc = err_set(err, ERR_PRECONDITION, "the version was replaced");
+    } else if (rc == 0 && names > 1) {
+        rc = replace_for_one(c, v, &o, &run, err);
+    } else if (rc == 0) {
+        command_encode(&command, COMMAND_BODY_RECODE, &run);
+        rc = meta_propose_wait(m, &command, NULL, err);
+    }
     buf_free(&command);
+    meta_object_free(&o);
     return rc;
 }
 
@@ -276,7 +320,7 @@ static struct copy begin_copy(struct recode *r, const struct bucket_rule *rule,
 }
 
 /* What was written is good: let the catalogue name it. */
-static int end_copy(struct copy *c, uint64_t body, uint32_t part,
+static int end_copy(struct copy *c, struct subject *v, uint32_t part,
                     const struct manifest *old, struct err *err)
 {
     struct recode *r = c->r;
@@ -284,7 +328,7 @@ static int end_copy(struct copy *c, uint64_t body, uint32_t part,
 
     r->stuck = rc != 0;
     if (rc == 0) {
-        rc = replace(c, body, part, old, err);
+        rc = replace(c, v, part, old, err);
         metric_add(r->runs, rc == 0);
         pthread_mutex_lock(&r->mutex);
         r->progress.runs_recoded += rc == 0;
@@ -306,7 +350,7 @@ static int write_row(struct copy *c, const void *bytes, size_t len,
 
 /* Bytes that stand in the catalogue, and so on every server, go to drives of
  * the zones that the bucket keeps to. */
-static int recode_row(struct recode *r, uint64_t body, uint32_t part,
+static int recode_row(struct recode *r, struct subject *v, uint32_t part,
                       const void *bytes, uint64_t len,
                       const struct bucket_rule *rule, struct err *err)
 {
@@ -323,12 +367,12 @@ static int recode_row(struct recode *r, uint64_t body, uint32_t part,
         store_put_close(c.put, false);
         return rc;
     }
-    rc = end_copy(&c, body, part, NULL, err);
+    rc = end_copy(&c, v, part, NULL, err);
     return rc == ERR_PRECONDITION ? 0 : rc;
 }
 
 /* Write one run anew. ERR_PRECONDITION: somebody replaced it meanwhile. */
-static int recode_run(struct recode *r, uint64_t body, uint32_t part,
+static int recode_run(struct recode *r, struct subject *v, uint32_t part,
                       const void *manifest, size_t len,
                       const struct manifest *old,
                       const struct bucket_rule *rule, struct err *err)
@@ -345,13 +389,13 @@ static int recode_run(struct recode *r, uint64_t body, uint32_t part,
         store_put_close(c.put, false);
         return 0;
     }
-    return end_copy(&c, body, part, old, err);
+    return end_copy(&c, v, part, old, err);
 }
 
 /* ---- one object ---- */
 
 /* Returns ERR_PRECONDITION if the object must be looked at again. */
-static int judge_run(struct recode *r, uint64_t body, uint32_t part,
+static int judge_run(struct recode *r, struct subject *v, uint32_t part,
                      const void *manifest, size_t len,
                      const struct bucket_rule *rule, struct err *err)
 {
@@ -366,7 +410,7 @@ static int judge_run(struct recode *r, uint64_t body, uint32_t part,
     if (rc == 0) {
         shared = m.slice.bytes > 0;
         if (is_other(r, &m, rule)) {
-            rc = recode_run(r, body, part, manifest, len, &m, rule, err);
+            rc = recode_run(r, v, part, manifest, len, &m, rule, err);
         }
         manifest_free(&m);
     }
@@ -381,29 +425,31 @@ static int recode_version(struct recode *r, const char *bucket,
 {
     struct meta *m = r->store->meta;
     struct meta_object o = {0};
+    struct subject v = {bucket, e->name, e->version, 0};
     struct class_marks marks;
     int rc = meta_version_get(m, bucket, e->name, e->version, true, &o, err);
 
     if (rc != 0) {
         return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
     }
+    v.body = o.body;
     /* A storage class overrides the bucket's code, but not its zones. */
     class_marks_read(o.attrs, o.attrs_len, &marks);
     if (marks.placed[0] != '\0' && rule->realm == 0) {
         meta_object_free(&o);
         return 0;
     }
-    rc = judge_run(r, o.body, 0, o.manifest, o.manifest_len, rule, err);
+    rc = judge_run(r, &v, 0, o.manifest, o.manifest_len, rule, err);
     if (rc == 0) {
-        rc = recode_row(r, o.body, 0, o.inline_bytes, o.size_bytes, rule, err);
+        rc = recode_row(r, &v, 0, o.inline_bytes, o.size_bytes, rule, err);
     }
     for (uint32_t n = 1; rc == 0 && n <= o.parts && job_goes_on(r->job); n++) {
         struct meta_part part = {0};
-        rc = meta_part_get(m, o.body, n, &part, err);
+        rc = meta_part_get(m, v.body, n, &part, err);
         if (rc == 0) {
-            rc = judge_run(r, o.body, part.number, part.manifest,
-                           part.manifest_len, rule, err);
-            rc = rc == 0 ? recode_row(r, o.body, part.number, part.inline_bytes,
+            rc = judge_run(r, &v, part.number, part.manifest, part.manifest_len,
+                           rule, err);
+            rc = rc == 0 ? recode_row(r, &v, part.number, part.inline_bytes,
                                       part.size_bytes, rule, err)
                          : rc;
         } else if (rc == ERR_NOT_FOUND) { /* deleted meanwhile */
@@ -517,19 +563,27 @@ static void begin(struct recode *r, const char *bucket)
     pthread_mutex_unlock(&r->mutex);
 }
 
-static int note(struct recode *r, const char *bucket,
-                const struct bucket_rule *rule, struct err *err)
+static int note(struct store *store, const char *bucket, const char *text,
+                struct err *err)
 {
-    char text[NOTE_MAX];
     struct buf command = {0};
     int rc;
 
-    note_of(rule, text);
     COMMAND(&command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
             .kind = META_CONFIG_RECODED, .value = bytes_of(text));
-    rc = meta_propose_wait(r->store->meta, &command, NULL, err);
+    rc = meta_propose_wait(store->meta, &command, NULL, err);
     buf_free(&command);
     return rc;
+}
+
+int recode_again(struct store *store, const struct meta_bucket *bucket,
+                 struct err *err)
+{
+    char was[NOTE_MAX], text[NOTE_MAX];
+    const char *rest = strchr(note_at(store, bucket, was), ' ');
+
+    snprintf(text, sizeof text, "?%s", rest != NULL ? rest : "");
+    return note(store, bucket->name, text, err);
 }
 
 /* Was compression, when it was last gone through, as it is to be now? */
@@ -593,7 +647,8 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     }
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);
     if (p->whole && !p->ages) {
-        rc = note(r, b->name, p->rule, err);
+        char text[NOTE_MAX];
+        rc = note(r->store, b->name, note_of(p->rule, text), err);
         log_errf(
             LOG_INFO, "recode",
             "the objects in bucket %s now match the bucket's storage settings",

@@ -7,7 +7,7 @@
  * different settings is read, written again with the new settings, and verified
  * on every drive. Only then does the new run replace the old one, and only if
  * the object has not changed meanwhile. Whichever run is left unused is
- * garbage-collected.
+ * garbage-collected. A copy that shared the old run keeps it.
  *
  * When the walk is complete, the job records the completion in the bucket's
  * configuration (RECODED). Until then, a restart or a change of leader makes
@@ -36,6 +36,7 @@
 #include "meta/command/command.h"
 
 struct bucket_rule;
+struct err;
 struct store;
 struct meta_bucket;
 struct recode;
@@ -44,6 +45,10 @@ struct recode;
  * objects. */
 bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
                    const struct bucket_rule *rule);
+
+/* Makes the job check the code of every object in @bucket once more. */
+int recode_again(struct store *store, const struct meta_bucket *bucket,
+                 struct err *err);
 
 /* Which bucket this server is recoding, and how far it has got. */
 struct recode_progress {

@@ -10,7 +10,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/meta.h"
+#include "object/manifest.h"
 #include "object/object_put.h"
+#include "object/object_store.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/store.h"
@@ -81,6 +83,14 @@ void bucket_rule_of(const struct store *store, const struct meta_bucket *bucket,
     out->realm = demands != NULL ? demands->realm : 0;
     out->recodes = demands != NULL ? demands->recodes : 0;
     store_policy_free(demands);
+}
+
+bool bucket_rule_fits(const struct store *store, const struct bucket_rule *rule,
+                      const struct manifest *m)
+{
+    return ec_policy_same(m->policy, rule->policy) &&
+           (rule->realm == 0 ||
+            object_store_realm(store->objects, m->group) == rule->realm);
 }
 
 static struct place *place_of(struct bucket_rules *rules, const char *bucket)

@@ -24,6 +24,7 @@
 struct bucket_rules;
 struct err;
 struct store;
+struct manifest;
 struct meta_bucket;
 struct object_put;
 
@@ -62,6 +63,10 @@ bool bucket_rules_known(struct store *store, const char *bucket,
 /* Removes the storage rule of @bucket from the cache. Call it after the
  * bucket's configuration has changed. */
 void bucket_rules_forget(struct store *store, const char *bucket);
+
+/* Returns true if @m has the code of @rule, and lies in its zones. */
+bool bucket_rule_fits(const struct store *store, const struct bucket_rule *rule,
+                      const struct manifest *m);
 
 /* Returns true if the bucket settings listed in @kinds have not changed since
  * @bucket was loaded. A long job calls this function before each step, so that

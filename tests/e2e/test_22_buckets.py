@@ -294,6 +294,56 @@ def check_objects(client, objects):
         assert got["Body"].read() == body, key
 
 
+def copy_all(client, objects, bucket):
+    for key in objects:
+        client.copy_object(Bucket=bucket, Key=key, CopySource={"Bucket": "bkt", "Key": key})
+
+
+def check_code(s, objects, bucket, code):
+    for key, body in objects.items():
+        assert s.raw().get(bucket, key).body == body, key
+        assert len(body) <= 4096 or policies(s, bucket, key) == {code}, key
+
+
+def test_recoding_leaves_the_copies_in_other_buckets_alone(recoder):
+    client = recoder.client()
+    objects = put_all_kinds(client)
+    client.create_bucket(Bucket="other")
+    copy_all(client, objects, "other")
+    recoder.cli("bucket", "set", "bkt", "--ec", "5+1")
+    recoded(recoder)
+    eventually(lambda: json.loads(recoder.cli("status", "--json").stdout)[
+        "catalogue"]["garbage"] == 0)
+    check_code(recoder, objects, "bkt", "5+1")
+    check_code(recoder, objects, "other", "4+2")
+    recoder.stop()
+    recoder.verify()
+
+
+def test_a_copy_gets_the_code_of_its_bucket(recoder):
+    client = recoder.client()
+    objects = put_all_kinds(client)
+    recoder.cli("job", "pause", "recode")
+    recoder.cli("bucket", "add", "other", "--ec", "2+4")
+    copy_all(client, objects, "other")
+    check_code(recoder, objects, "bkt", "4+2")
+    check_code(recoder, objects, "other", "2+4")
+
+
+def test_setting_the_same_code_rewrites_what_has_another(recoder):
+    client, where = recoder.client(), {"Bucket": "bkt", "Key": "late"}
+    where["UploadId"] = client.create_multipart_upload(**where)["UploadId"]
+    part = client.upload_part(**where, PartNumber=1, Body=blob(MIB))
+    recoder.cli("bucket", "set", "bkt", "--ec", "2+4")
+    recoded(recoder)
+    client.complete_multipart_upload(**where, MultipartUpload={
+        "Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]})
+    check_code(recoder, {"late": blob(MIB)}, "bkt", "4+2")
+    recoder.cli("bucket", "set", "bkt", "--ec", "2+4")
+    recoded(recoder)
+    check_code(recoder, {"late": blob(MIB)}, "bkt", "2+4")
+
+
 def test_what_is_there_is_recoded(recoder):
     client = recoder.client()
     objects = put_all_kinds(client)

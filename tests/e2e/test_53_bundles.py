@@ -239,9 +239,12 @@ def test_a_recoded_object_leaves_no_bytes_among_those_of_others(make_server):
     key, other, *_ = bodies
     assert s3.put("other", key, b"",
                   {"x-amz-copy-source": f"/bkt/{key}"}).status == 200
+    assert s3.delete("bkt", key).status == 204
+    moved = bodies.pop(key)
     s.cli("bucket", "set", "other", "--ec", "2+1")
-    eventually(lambda: chunk_of(s, key) != chunk, timeout=120,
-               what="the object is recoded")
+    eventually(lambda: chunk.encode() not in s.cli("explain", f"s3://other/{key}", "--json").stdout,
+               timeout=120, what="the object is recoded")
+    assert s3.get("other", key).body == moved
     s.restart()
     eventually(lambda: chunk_of(s, other) != chunk, timeout=120,
                what="the chunk is rewritten")
