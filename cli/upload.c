@@ -356,8 +356,7 @@ static int resume(struct job *j, const char *state, const char *traits,
 }
 
 char *upload_state_path(const char *endpoint, const char *bucket,
-                        const char *key, const char *path, uint64_t size,
-                        uint64_t mtime_ns, uint64_t part_bytes)
+                        const char *key, const char *path)
 {
     const char *base = getenv("XDG_STATE_HOME");
     const char *home = getenv("HOME");
@@ -372,9 +371,7 @@ char *upload_state_path(const char *endpoint, const char *bucket,
     if (realpath(path, whole) == NULL) {
         return NULL;
     }
-    buf_printf(&b, "%s\n%s\n%s\n%s\n%llu\n%llu\n%llu", endpoint, bucket, key,
-               whole, (unsigned long long)size, (unsigned long long)mtime_ns,
-               (unsigned long long)part_bytes);
+    buf_printf(&b, "%s\n%s\n%s\n%s", endpoint, bucket, key, whole);
     digest_of(DIGEST_SHA256, b.data, b.len, sum);
     buf_free(&b);
     text_hex(sum, 16, hex);
@@ -418,8 +415,10 @@ static int begin_or_resume(struct job *j, const struct s3_put *put,
     if (rc != 0) {
         return rc;
     }
-    traits = mem_printf("%s%s%s", put->content_type,
-                        *encryption != '\0' ? "\n" : "", encryption);
+    traits = mem_printf("%s\n%s\n%llu\n%llu\n%llu", put->content_type,
+                        encryption, (unsigned long long)j->size,
+                        (unsigned long long)mtime_ns(j->before),
+                        (unsigned long long)j->part_bytes);
     rc = resume(j, state, traits, id, err);
     if (rc == ERR_NO_UPLOAD) {
         keep_state(state, fresh, traits);
@@ -555,8 +554,7 @@ static int put_parts(const struct upload_options *o, int fd,
         .size = size,
         .part_bytes = upload_part_size(size, o->part_bytes),
         .next = 1};
-    char *state = upload_state_path(o->endpoint, bucket, key, path, size,
-                                    mtime_ns(st), j.part_bytes);
+    char *state = upload_state_path(o->endpoint, bucket, key, path);
     struct s3_put put = put_of(o, bucket, key);
     char *id = NULL;
     bool useless;

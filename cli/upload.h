@@ -4,8 +4,8 @@
  * parts at a time. The upload's id is kept in a small file (upload_state_path)
  * until it is complete; when the same file (path, size, time) is sent to the
  * same key again, parts that are there already are compared by their MD5 and
- * not sent twice. If the type or the bucket's encryption has changed, all is
- * sent anew.
+ * not sent twice. If the file, its type, the part size or the bucket's
+ * encryption has changed, the old upload is aborted.
  *
  * Threads: an upload runs threads of its own and blocks its caller.
  */
@@ -75,8 +75,7 @@ uint64_t upload_part_size(uint64_t size, uint64_t part_bytes);
 
 /* Where the id of such an upload is kept; NULL: no home for it. free(). */
 char *upload_state_path(const char *endpoint, const char *bucket,
-                        const char *key, const char *path, uint64_t size,
-                        uint64_t mtime_ns, uint64_t part_bytes);
+                        const char *key, const char *path);
 
 /* "image/jpeg" for "a.jpg"; "application/octet-stream" when not known. */
 const char *upload_content_type(const char *key);

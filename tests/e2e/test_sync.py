@@ -299,7 +299,7 @@ def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, p
 def test_a_resumed_upload_is_encrypted_like_a_new_one(t, s3, proxy, change, encryption, parts):
     (t.dir / "f").write_bytes(blob(6 * MIB))
     t.server.cli("kms", "add", "mine", check=False)
-    move = "mv", "-r", *IN_PARTS, "--parallel", "1", t.dir, t.url, "--endpoint"
+    move = "mv", "-r", *IN_PARTS, "--parallel", "1", str(t.dir), t.url, "--endpoint"
     state = {"XDG_STATE_HOME": str(t.tmp / "state")}
     assert t.server.cli(*move, proxy(lambda _, target: "partNumber=2" in target),
                         env=state, check=False).returncode == 1
@@ -315,6 +315,18 @@ def test_a_resumed_upload_is_encrypted_like_a_new_one(t, s3, proxy, change, encr
     assert got["Body"].read() == blob(6 * MIB) and got.get("ServerSideEncryption") == encryption
     assert sum("partNumber" in target for target in asked) == parts
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=t.bucket)
+
+
+def test_the_upload_of_an_older_file_does_not_use_up_the_quota(t, s3, proxy):
+    (t.dir / "f").write_bytes(blob(6 * MIB))
+    t.server.cli("limit", "set", t.url, "--bytes", "7MiB")
+    copy = "cp", "-r", *IN_PARTS, "--parallel", "1", str(t.dir), t.url, "--endpoint"
+    state = {"XDG_STATE_HOME": str(t.tmp / "state")}
+    assert t.server.cli(*copy, proxy(lambda _, target: "partNumber=2" in target),
+                        env=state, check=False).returncode == 1
+    os.utime(t.dir / "f", (1, 1))
+    t.server.cli(*copy, proxy(), env=state)
+    assert t.keys() == ["f"] and "Uploads" not in s3.list_multipart_uploads(Bucket=t.bucket)
 
 
 def test_the_target_is_examined_once(t, proxy):

@@ -375,16 +375,13 @@ static void types_come_from_endings(void **state)
 
 static void the_state_belongs_to_one_upload(void **state)
 {
-    char *a = upload_state_path("e", "b", "k", path, 1, 2, 3);
-    char *same = upload_state_path("e", "b", "k", path, 1, 2, 3);
+    char *a = upload_state_path("e", "b", "k", path);
+    char *same = upload_state_path("e", "b", "k", path);
     char *others[] = {
-        upload_state_path("f", "b", "k", path, 1, 2, 3),
-        upload_state_path("e", "c", "k", path, 1, 2, 3),
-        upload_state_path("e", "b", "l", path, 1, 2, 3),
-        upload_state_path("e", "b", "k", folder, 1, 2, 3),
-        upload_state_path("e", "b", "k", path, 2, 2, 3),
-        upload_state_path("e", "b", "k", path, 1, 3, 3),
-        upload_state_path("e", "b", "k", path, 1, 2, 4),
+        upload_state_path("f", "b", "k", path),
+        upload_state_path("e", "c", "k", path),
+        upload_state_path("e", "b", "l", path),
+        upload_state_path("e", "b", "k", folder),
     };
 
     (void)state;
