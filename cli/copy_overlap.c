@@ -67,21 +67,30 @@ static int check_source_links(struct copy *c, struct err *err)
                          c->from.bucket, c->to.bucket);
 }
 
-/* What the source lacks may only be on its way there. */
+/* What the source of a sync lacks may only be on its way there. The markers of
+ * a move would hide what the link sends back. */
 static int check_target_links(const struct copy *c, struct err *err)
 {
     struct replication r;
 
     replication_read(c->to.store->client, c->to.bucket, c->from.bucket, &r,
                      NULL);
-    return !r.markers ? 0
-                      : err_set(err, ERR_BAD_INPUT,
-                                "the target s3://%s replicates its deletions "
-                                "to a bucket %s, so "
-                                "the source would lose objects too; leave out "
-                                "--delete, or "
-                                "remove that link first",
-                                c->to.bucket, c->from.bucket);
+    if (!r.markers) {
+        return 0;
+    }
+    return c->o->move
+               ? err_set(err, ERR_BAD_INPUT,
+                         "the target s3://%s replicates to a bucket %s, so its "
+                         "replica would look empty; use godwit sync, or remove "
+                         "that link first",
+                         c->to.bucket, c->from.bucket)
+               : err_set(err, ERR_BAD_INPUT,
+                         "the target s3://%s replicates its deletions to a "
+                         "bucket %s, so "
+                         "the source would lose objects too; leave out "
+                         "--delete, or "
+                         "remove that link first",
+                         c->to.bucket, c->from.bucket);
 }
 
 /* Replication needs versioning. An object that is older than its link may have
@@ -155,10 +164,11 @@ int copy_check_apart(struct copy *c, const char *from, const char *to,
           (prefixes && (text_starts(from, to) || text_starts(to, from))))) {
         return 0;
     }
-    if (!same) {
-        rc = c->o->move      ? check_source_links(c, err)
-             : c->o->deletes ? check_target_links(c, err)
-                             : 0;
+    if (!same && c->o->move) {
+        rc = check_source_links(c, err);
+    }
+    if (rc == 0 && !same && (c->o->move || c->o->deletes)) {
+        rc = check_target_links(c, err);
     }
     if (rc != 0 || strcmp(c->from.bucket, c->to.bucket) != 0) {
         return rc;

@@ -674,6 +674,7 @@ def test_a_replica_is_not_emptied_by_accident(tmp):
         t.put("p/a", "p/b", "p/c")
         for words in (["s3://main/p/a", "s3://spare/p/"], ["-r", "s3://main/p", "s3://spare"]):
             t.fails(2, "replicates its deletions", "mv", "--to-profile", "dr", *words)
+        t.fails(2, "replicates to a bucket spare", "mv", "-r", "--from-profile", "dr", "s3://spare", t.url)
         t.fails(1, "first run godwit link rm main", "rb", "--force", "--versions", t.url)
         pair.root.s3.put_bucket_policy(Bucket="main", Policy=json.dumps({
             "Version": "2012-10-17", "Statement": [{
