@@ -41,13 +41,6 @@ struct bucket {
     _Atomic uint64_t kept;
 };
 
-static const char *header(const struct s3_info *info, const char *name)
-{
-    const char *value = http_response_header(&info->response, name);
-
-    return value != NULL ? value : "";
-}
-
 static void keep(struct bucket *k, const struct s3_version *v, struct err *why)
 {
     if (k->kept++ < LOCKS_SHOWN) {
@@ -85,8 +78,6 @@ static void check_lock(void *arg, size_t index)
     const struct s3_version *v = &k->page->items[index];
     struct s3_info info;
     struct err why = {{0}};
-    uint64_t until_ms = 0;
-    char until[40];
 
     if (!v->is_marker && is_kept_by_rule(k, v, &why)) {
         keep(k, v, &why);
@@ -96,15 +87,7 @@ static void check_lock(void *arg, size_t index)
                                                v->version, &info, NULL) != 0) {
         return;
     }
-    text_parse_iso8601(header(&info, "x-amz-object-lock-retain-until-date"),
-                       &until_ms);
-    if (strcmp(header(&info, "x-amz-object-lock-legal-hold"), "ON") == 0) {
-        err_set(&why, ERR_RETAINED, "is under a legal hold");
-        keep(k, v, &why);
-    } else if (until_ms > clock_real_ms()) {
-        err_set(&why, ERR_RETAINED, "is under %s retention until %s UTC",
-                header(&info, "x-amz-object-lock-mode"),
-                cli_time(until_ms, until));
+    if (objects_check_unlocked(&info, &why) != 0) {
         keep(k, v, &why);
     }
     s3_info_free(&info);

@@ -40,6 +40,23 @@ static const struct config_row table[] = {
     CLI_ROWS_END,
 };
 
+/* HEAD also fails for a delete marker, and without the right to read. Only
+ * DELETE can tell then. */
+static int check_version(const struct options *o, const struct objects *b,
+                         const char *key, struct err *err)
+{
+    struct s3_info info;
+    int rc = s3_client_head_version(b->client, b->bucket, key, o->version,
+                                    &info, err);
+
+    if (rc != 0) {
+        return rc == ERR_NO_KEY && !o->force ? rc : 0;
+    }
+    rc = o->dry_run ? objects_check_unlocked(&info, err) : 0;
+    s3_info_free(&info);
+    return rc;
+}
+
 /* Removes the object @key, or its version. DELETE does not say whether it was
  * there, so this looks first if it @must_exist. */
 static int remove_one(const struct options *o, const struct objects *b,
@@ -52,14 +69,14 @@ static int remove_one(const struct options *o, const struct objects *b,
     if (!filter_selects(&o->filter, slash != NULL ? slash + 1 : key)) {
         return 0;
     }
-    if (must_exist) {
-        rc = s3_client_head_object(b->client, b->bucket, key, &info, err);
-        if (rc != 0) {
-            return rc;
-        }
+    if (o->version != NULL) {
+        rc = check_version(o, b, key, err);
+    } else if (must_exist &&
+               (rc = s3_client_head_object(b->client, b->bucket, key, &info,
+                                           err)) == 0) {
         s3_info_free(&info);
     }
-    if (!o->dry_run) {
+    if (rc == 0 && !o->dry_run) {
         rc = s3_client_delete_version(b->client, b->bucket, key, o->version,
                                       err);
     }
@@ -172,7 +189,7 @@ static int remove_target(struct options *o, struct s3_client *c,
                          o->filter.count > 0 ? " matches" : "");
         }
     } else if (t->key[0] != '\0') {
-        rc = remove_one(o, &b, t->key, !o->force && o->version == NULL, err);
+        rc = remove_one(o, &b, t->key, !o->force, err);
     }
     if (rc == 0 && o->bucket) {
         rc = o->dry_run ? foresee(o, &b, err)

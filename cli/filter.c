@@ -214,6 +214,16 @@ bool filter_selects(const struct filter *f, const char *name)
     return selected;
 }
 
+bool filter_only_excludes(const struct filter *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->rules[i].include) {
+            return false;
+        }
+    }
+    return f->count > 0;
+}
+
 bool filter_skips_folder(const struct filter *f, const char *folder)
 {
     size_t len = strlen(folder);

@@ -57,6 +57,8 @@ int filter_check_below(const struct filter *f, const char *root,
                        struct err *err);
 
 bool filter_selects(const struct filter *f, const char *name);
+/* Returns true if there is an --exclude, but no --include. */
+bool filter_only_excludes(const struct filter *f);
 /* Returns true if no name below @folder, which ends in '/', is selected. */
 bool filter_skips_folder(const struct filter *f, const char *folder);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -10,6 +11,7 @@
 #include "cli/filter.h"
 #include "cli/outcome.h"
 #include "cli/unseal.h"
+#include "crypto/seal_name.h"
 
 int objects_stored_key(const struct seal_names *names, const char *key,
                        char **out, struct err *err)
@@ -217,6 +219,33 @@ struct removal {
     const struct filter *filter;
 };
 
+/* Hashes and UUIDs have the form of sealed names too, but only one case. */
+static bool looks_sealed(const char *name)
+{
+    return seal_name_formed(name, strlen(name)) &&
+           strpbrk(name, "abcdefghijklmnopqrstuvwxyz") != NULL &&
+           strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL;
+}
+
+static bool is_to_remove(const struct removal *r, const char *key)
+{
+    const char *name = key + strlen(r->prefix);
+    struct err why;
+
+    if (!filter_selects(r->filter, name)) {
+        return false;
+    }
+    if (!filter_only_excludes(r->filter) || !looks_sealed(name)) {
+        return true;
+    }
+    err_set(&why, ERR_DENIED,
+            "s3://%s/%s: not removed: its name looks sealed, so --exclude "
+            "cannot tell whether to keep it",
+            r->b->bucket, key);
+    outcome_failed(r->b->outcome, ERR_DENIED, &why);
+    return false;
+}
+
 static int remove_page(void *arg, const struct s3_page *p, struct err *err)
 {
     const struct removal *r = arg;
@@ -226,8 +255,7 @@ static int remove_page(void *arg, const struct s3_page *p, struct err *err)
 
     for (size_t i = 0; i < p->object_count; i++) {
         const char *key = p->objects[i].key;
-        if (text_starts(key, r->prefix) &&
-            filter_selects(r->filter, key + strlen(r->prefix))) {
+        if (text_starts(key, r->prefix) && is_to_remove(r, key)) {
             keys[count++] = key;
         }
     }
@@ -273,4 +301,29 @@ int objects_remove_unchanged(const struct objects *b,
     s3_info_free(&now);
     return rc == ERR_PRECONDITION ? err_set(err, rc, "has changed meanwhile")
                                   : rc;
+}
+
+static const char *header(const struct s3_info *info, const char *name)
+{
+    const char *value = http_response_header(&info->response, name);
+
+    return value != NULL ? value : "";
+}
+
+int objects_check_unlocked(const struct s3_info *info, struct err *err)
+{
+    uint64_t until_ms = 0;
+    char until[40];
+
+    if (strcmp(header(info, "x-amz-object-lock-legal-hold"), "ON") == 0) {
+        return err_set(err, ERR_RETAINED, "is under a legal hold");
+    }
+    text_parse_iso8601(header(info, "x-amz-object-lock-retain-until-date"),
+                       &until_ms);
+    return until_ms <= clock_real_ms()
+               ? 0
+               : err_set(err, ERR_RETAINED,
+                         "is under %s retention until %s UTC",
+                         header(info, "x-amz-object-lock-mode"),
+                         cli_time(until_ms, until));
 }

@@ -46,6 +46,10 @@ int objects_remove(const struct objects *b, const char *const *keys,
 int objects_remove_below(const struct objects *b, const char *prefix,
                          const struct filter *filter, struct err *err);
 
+/* Returns ERR_RETAINED if the headers in @info show a legal hold or a
+ * retention. */
+int objects_check_unlocked(const struct s3_info *info, struct err *err);
+
 /* Removes the object if it is still as @seen, and else returns
  * ERR_PRECONDITION. */
 int objects_remove_unchanged(const struct objects *b,

@@ -358,6 +358,8 @@ def test_sync_opens_sealed_objects_and_names(t):
     assert t.run(*down) == [f"copy {out}/a", f"copy {out}/b"]
     assert t.run(*up) == t.run(*down) == []
     assert t.lines("du", "--names", key, f"{t.url}/p")[0]["objects"] == 2
+    t.fails(1, "looks sealed", "rm", "-r", "--force", "--exclude", "*/a", t.url)
+    assert len(t.keys()) == 2
     seal("a", "ONE")
     (t.dir / "b").unlink()
     assert t.run(*up, "--exclude", "b") == ["copy p/a"]
@@ -643,6 +645,20 @@ def test_rb_says_what_versions_and_locks_keep(server, s3, tmp):
     assert len(t.run("rb", "--force", "--versions", "--dry-run", t.url)) == 5
     assert len(t.run("rb", "--force", "--versions", t.url)) == 5
     t.fails(1, "NoSuchBucket", "du", t.url)
+
+
+def test_rm_looks_at_the_version_first(server, s3, tmp):
+    t = Site(server, "rm-locked", tmp)
+    s3.create_bucket(Bucket=t.bucket, ObjectLockEnabledForBucket=True)
+    free = s3.put_object(Bucket=t.bucket, Key="a")["VersionId"]
+    held = s3.put_object(Bucket=t.bucket, Key="a", ObjectLockLegalHoldStatus="ON")["VersionId"]
+    marker = s3.delete_object(Bucket=t.bucket, Key="a")["VersionId"]
+    remove = "rm", f"{t.url}/a", "--version-id"
+    t.fails(1, "is under a legal hold", *remove, held, "--dry-run")
+    for version in marker, free:
+        assert t.run(*remove, version, "--dry-run") == t.run(*remove, version) == ["delete a"]
+        t.fails(1, "no such version", *remove, version)
+        t.fails(0, "", *remove, version, "--force")
 
 
 @pytest.mark.parametrize("retention,told", [
