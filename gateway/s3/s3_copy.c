@@ -35,6 +35,7 @@
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
+#include "store/jobs/recode.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/bucket_rules.h"
@@ -284,8 +285,7 @@ static bool is_elsewhere(const struct source *s)
     return s->away || marks.placed[0] != '\0';
 }
 
-/* Returns true if the source is not stored as the copy's bucket demands. A
- * source that is too large to be rewritten need only survive as many losses. */
+/* Returns true if the source is not stored as the copy's bucket demands. */
 static bool has_other_code(const struct object_copy *c)
 {
     const struct meta_object *o = &c->source.object;
@@ -299,15 +299,51 @@ static bool has_other_code(const struct object_copy *c)
         struct manifest m;
         if (run_get(store, o, i, &run, NULL) == 0 && run.manifest != NULL &&
             manifest_decode(run.manifest, run.manifest_len, &m, NULL) == 0) {
-            other = o->size_bytes <= S3_PUT_MAX
-                        ? !bucket_rule_fits(store, &rule, &m)
-                        : ec_policy_tolerates(m.policy) <
-                              ec_policy_tolerates(rule.policy);
+            other = !bucket_rule_fits(store, &rule, &m);
             manifest_free(&m);
         }
         meta_part_free(&run);
     }
     return other;
+}
+
+/* The source may be recoded to its own bucket's code at any moment, so that
+ * must be the same too. A source that is too large is left to recode_later. */
+static bool needs_own_code(const struct object_copy *c)
+{
+    const struct request *r = c->request;
+    struct bucket_rule from, to;
+
+    if (strcmp(c->source.bucket, r->bucket) == 0 ||
+        c->source.object.size_bytes > S3_PUT_MAX ||
+        (c->source.object.manifest == NULL && c->source.object.parts == 0)) {
+        return false;
+    }
+    bucket_rules_get(r->store, c->source.bucket, &from);
+    bucket_rules_get(r->store, r->bucket, &to);
+    return !ec_policy_same(from.policy, to.policy) || has_other_code(c);
+}
+
+/* Has the job recode look at a shared copy that has another code. Within a
+ * bucket, that is needed only while a walk may have passed the copy's key. */
+static int recode_later(const struct object_copy *c, struct err *err)
+{
+    const struct request *r = c->request;
+    struct meta_bucket b = {0};
+    struct bucket_rule rule;
+    int rc;
+
+    if (!has_other_code(c)) {
+        return 0;
+    }
+    rc = meta_bucket_get(r->store->meta, r->bucket, &b, err);
+    bucket_rule_of(r->store, &b, &rule);
+    if (rc == 0 && (strcmp(c->source.bucket, r->bucket) != 0 ||
+                    recode_wanted(r->store, &b, &rule))) {
+        rc = recode_again(r->store, &b, err);
+    }
+    meta_bucket_free(&b);
+    return rc;
 }
 
 /* Tags that the copy keeps are for who may read and set them. False: a reply
@@ -342,7 +378,7 @@ static bool plan(struct object_copy *c)
     c->apart = !c->anew && (is_elsewhere(&c->source) || is_zoned(c) ||
                             !meta_together(r->store->meta, c->source.bucket,
                                            c->source.key, r->bucket, r->key) ||
-                            has_other_code(c));
+                            needs_own_code(c));
     c->anew = c->anew || c->apart;
     good = good && s3_sse_open_source(r, o, &c->sealed, c->key) &&
            s3_sse_new_as(r, &to, c->anew ? NULL : c->key, &c->sse);
@@ -497,7 +533,8 @@ static enum shared share(struct object_copy *c)
     int rc = check_source(c, &err);
     bool readable = rc == 0;
 
-    if (readable) {
+    rc = readable ? recode_later(c, &err) : rc;
+    if (rc == 0) {
         copy_attrs(c, DIGEST_MD5, NULL, &attrs);
         rc = propose_copy(c, &attrs, &err);
     }

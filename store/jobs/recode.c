@@ -103,6 +103,7 @@ struct subject {
     const char *bucket, *key;
     uint64_t which;
     uint64_t body; /* changes when the version parts from its copies */
+    bool replaced; /* it was deleted, or has another body now */
 };
 
 /* Does the manifest not accord with the rule? */
@@ -297,6 +298,7 @@ static int replace(struct copy *c, struct subject *v, uint32_t part,
              : meta_version_get(m, v->bucket, v->key, v->which, false, &o, err);
     if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION ||
         (rc == 0 && o.body != v->body)) {
+        v->replaced = true;
         rc = err_set(err, ERR_PRECONDITION, "the version was replaced");
     } else if (rc == 0 && names > 1) {
         rc = replace_for_one(c, v, &o, &run, err);
@@ -425,7 +427,7 @@ static int recode_version(struct recode *r, const char *bucket,
 {
     struct meta *m = r->store->meta;
     struct meta_object o = {0};
-    struct subject v = {bucket, e->name, e->version, 0};
+    struct subject v = {.bucket = bucket, .key = e->name, .which = e->version};
     struct class_marks marks;
     int rc = meta_version_get(m, bucket, e->name, e->version, true, &o, err);
 
@@ -443,7 +445,8 @@ static int recode_version(struct recode *r, const char *bucket,
     if (rc == 0) {
         rc = recode_row(r, &v, 0, o.inline_bytes, o.size_bytes, rule, err);
     }
-    for (uint32_t n = 1; rc == 0 && n <= o.parts && job_goes_on(r->job); n++) {
+    for (uint32_t n = 1;
+         rc == 0 && !v.replaced && n <= o.parts && job_goes_on(r->job); n++) {
         struct meta_part part = {0};
         rc = meta_part_get(m, v.body, n, &part, err);
         if (rc == 0) {
@@ -459,7 +462,7 @@ static int recode_version(struct recode *r, const char *bucket,
         meta_part_free(&part);
     }
     meta_object_free(&o);
-    return rc;
+    return v.replaced ? ERR_PRECONDITION : rc;
 }
 
 /* ---- one bucket ---- */
@@ -582,7 +585,10 @@ int recode_again(struct store *store, const struct meta_bucket *bucket,
     char was[NOTE_MAX], text[NOTE_MAX];
     const char *rest = strchr(note_at(store, bucket, was), ' ');
 
-    snprintf(text, sizeof text, "?%s", rest != NULL ? rest : "");
+    /* The time tells a running walk that the note is not the one it began with.
+     */
+    snprintf(text, sizeof text, "?%llu%s", (unsigned long long)clock_real_ms(),
+             rest != NULL ? rest : "");
     return note(store, bucket->name, text, err);
 }
 
@@ -627,6 +633,7 @@ static void rest_after_failure(struct recode *r)
 static int recode_bucket(struct recode *r, const struct meta_bucket *b,
                          struct pass *p, struct err *err)
 {
+    const enum meta_config_kind noted = META_CONFIG_RECODED;
     int rc;
 
     if (!knows_codes(r, p)) {
@@ -646,7 +653,7 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
         rc = recode_all(r, p, err);
     }
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);
-    if (p->whole && !p->ages) {
+    if (p->whole && !p->ages && bucket_still_has(r->store, b, &noted, 1)) {
         char text[NOTE_MAX];
         rc = note(r->store, b->name, note_of(p->rule, text), err);
         log_errf(

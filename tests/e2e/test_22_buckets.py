@@ -330,6 +330,19 @@ def test_a_copy_gets_the_code_of_its_bucket(recoder):
     check_code(recoder, objects, "other", "2+4")
 
 
+def test_a_copy_behind_the_walk_is_recoded_too(make_server):
+    s = make_server("--drives", "6", "--segment-bytes", "16MiB", "--recode-rate", "1")
+    client, objects = s.client(), {"a": blob(MIB // 2), "z": blob(4 * MIB)}
+    client.create_bucket(Bucket="bkt")
+    for key, body in objects.items():
+        client.put_object(Bucket="bkt", Key=key, Body=body)
+    s.cli("bucket", "set", "bkt", "--ec", "2+4")
+    eventually(lambda: policies(s, "bkt", "a") == {"2+4"}, what="the start of the walk")
+    client.copy_object(Bucket="bkt", Key="0", CopySource={"Bucket": "bkt", "Key": "z"})
+    recoded(s)
+    check_code(s, objects | {"0": objects["z"]}, "bkt", "2+4")
+
+
 def test_setting_the_same_code_rewrites_what_has_another(recoder):
     client, where = recoder.client(), {"Bucket": "bkt", "Key": "late"}
     where["UploadId"] = client.create_multipart_upload(**where)["UploadId"]
