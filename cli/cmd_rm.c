@@ -70,7 +70,7 @@ static int remove_one(const struct options *o, const struct objects *b,
         return 0;
     }
     if (o->version != NULL) {
-        rc = check_version(o, b, key, err);
+        rc = must_exist || o->dry_run ? check_version(o, b, key, err) : 0;
     } else if (must_exist &&
                (rc = s3_client_head_object(b->client, b->bucket, key, &info,
                                            err)) == 0) {

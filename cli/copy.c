@@ -228,11 +228,13 @@ static int foresee_encryption(struct copy *c, const struct copy_pair *i,
     int rc = ask_encryption(c, i, &source, headers, &count, err);
 
     s3_info_free(&source);
-    if (rc != 0 && count > 0 && !insists_on_encryption(c)) {
-        warn_unencrypted(c, err);
-        return 0;
+    if (rc != 0 && count > 0) {
+        if (!insists_on_encryption(c)) {
+            warn_unencrypted(c, err);
+            return 0;
+        }
+        rc = refuse_unencrypted(c, err);
     }
-    rc = rc != 0 && count > 0 ? refuse_unencrypted(c, err) : rc;
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
                    : 0;
 }

@@ -326,7 +326,7 @@ static int resume(struct job *j, const char *state, const char *traits,
     size_t len;
     char *end;
     bool same;
-    int rc = ERR_DENIED;
+    int rc;
 
     if (state == NULL || fs_read(state, STATE_MAX, &text, NULL) != 0 ||
         text.len == 0) {
@@ -338,10 +338,8 @@ static int resume(struct job *j, const char *state, const char *traits,
     old.id = *id;
     same = *end == '\n' && strcmp(end + 1, traits) == 0;
     *end = '\0';
-    if (same) {
-        rc = s3_client_list_parts(j->o->client, &old, &there, err);
-    }
-    if (rc == ERR_DENIED) {
+    rc = same ? s3_client_list_parts(j->o->client, &old, &there, err) : 0;
+    if (!same || rc == ERR_DENIED) {
         s3_client_abort_upload(j->o->client, &old, NULL);
         rc = ERR_NO_UPLOAD;
     }

@@ -227,6 +227,7 @@ struct object_copy {
     struct sse *sse; /* what the copy is sealed with; NULL: nothing */
     bool anew;       /* the bytes are stored anew, sealed by it */
     bool apart;      /* ... only because of where source or copy is stored */
+    bool other_code; /* bytes that could be shared do not fit the bucket */
     bool sealed;     /* the source is, with: */
     uint8_t key[AEAD_KEY];
 };
@@ -321,7 +322,7 @@ static bool needs_own_code(const struct object_copy *c)
     }
     bucket_rules_get(r->store, c->source.bucket, &from);
     bucket_rules_get(r->store, r->bucket, &to);
-    return !ec_policy_same(from.policy, to.policy) || has_other_code(c);
+    return !ec_policy_same(from.policy, to.policy) || c->other_code;
 }
 
 /* Has the job recode look at a shared copy that has another code. Within a
@@ -333,7 +334,7 @@ static int recode_later(const struct object_copy *c, struct err *err)
     struct bucket_rule rule;
     int rc;
 
-    if (!has_other_code(c)) {
+    if (!c->other_code) {
         return 0;
     }
     rc = meta_bucket_get(r->store->meta, r->bucket, &b, err);
@@ -377,8 +378,11 @@ static bool plan(struct object_copy *c)
     c->anew = !may_share(&from, &to) || wants_other_checksum(c);
     c->apart = !c->anew && (is_elsewhere(&c->source) || is_zoned(c) ||
                             !meta_together(r->store->meta, c->source.bucket,
-                                           c->source.key, r->bucket, r->key) ||
-                            needs_own_code(c));
+                                           c->source.key, r->bucket, r->key));
+    if (!c->anew && !c->apart) {
+        c->other_code = has_other_code(c);
+        c->apart = needs_own_code(c);
+    }
     c->anew = c->anew || c->apart;
     good = good && s3_sse_open_source(r, o, &c->sealed, c->key) &&
            s3_sse_new_as(r, &to, c->anew ? NULL : c->key, &c->sse);
