@@ -264,8 +264,10 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
         number = number_of(done)
         listed, = (line for line in erase(store, "ls").stdout.splitlines()
                    if f"s3://{bucket}/{key} " in line)
-        for told in done.stderr, listed, erase(store, "show", str(number)).stdout:
-            assert ("data of 1 versions was kept, because copies" in told) == (keys == 0)
+        kept = "data of 1 versions was kept, because copies"
+        assert (f"The {kept}" in done.stderr) == (keys == 0)
+        for told in listed, erase(store, "show", str(number)).stdout:
+            assert (f"but the {kept}" in told) == (keys == 0)
         token = receipt(store, number)
         said, _ = verified(token)
         assert [e["how"] for e in said["erased"]] == [how]

@@ -773,6 +773,17 @@ def test_an_erasure_ends_with_a_receipt(page, store):
     page.press("Close")
 
 
+def test_an_erasure_says_that_a_copy_kept_the_data(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="copied")
+    s3.put_object(Bucket="copied", Key="a", Body=b"private")
+    s3.copy_object(Bucket="copied", Key="b", CopySource="copied/a")
+    store.cli("erase", "s3://copied/a")
+    page.go("#/erasures/copied")
+    page.sees("Copies still used the data of 1 version.", "table")
+    page.look("erasure-with-a-copy")
+
+
 def test_the_audit_log_is_verified_here(page):
     page.go("#/audit")
     page.sees("Created a bucket")

@@ -317,15 +317,21 @@ def test_a_resumed_upload_is_encrypted_like_a_new_one(t, s3, proxy, change, encr
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=t.bucket)
 
 
-def test_the_upload_of_an_older_file_does_not_use_up_the_quota(t, s3, proxy):
+@pytest.mark.parametrize("change", ["time", "size", "part size"])
+def test_an_outdated_upload_is_not_resumed_and_does_not_use_up_the_quota(t, s3, proxy, change):
     (t.dir / "f").write_bytes(blob(6 * MIB))
     t.server.cli("limit", "set", t.url, "--bytes", "7MiB")
     copy = "cp", "-r", *IN_PARTS, "--parallel", "1", str(t.dir), t.url, "--endpoint"
     state = {"XDG_STATE_HOME": str(t.tmp / "state")}
     assert t.server.cli(*copy, proxy(lambda _, target: "partNumber=2" in target),
                         env=state, check=False).returncode == 1
-    os.utime(t.dir / "f", (1, 1))
-    t.server.cli(*copy, proxy(), env=state)
+    old, = s3.list_multipart_uploads(Bucket=t.bucket)["Uploads"]
+    time_ns = 1 if change == "time" else (t.dir / "f").stat().st_mtime_ns
+    os.truncate(t.dir / "f", 6 * MIB - (change == "size"))
+    os.utime(t.dir / "f", ns=(time_ns, time_ns))
+    more, asked = ["--part-size", "5.5MiB"] if change == "part size" else [], []
+    t.server.cli(*copy, proxy(lambda *request: asked.append(request)), *more, env=state)
+    assert [method for method, target in asked if old["UploadId"] in target] == ["DELETE"]
     assert t.keys() == ["f"] and "Uploads" not in s3.list_multipart_uploads(Bucket=t.bucket)
 
 
