@@ -213,25 +213,14 @@ static int propose_setting(struct request *r, const char *bucket,
     return rc;
 }
 
-static bool repeats_code(struct request *r, const struct meta_bucket *b)
-{
-    const char *text = request_param(r, "ec");
-    struct ec_policy asked = r->store->policy;
-    struct bucket_rule rule;
-
-    bucket_rule_of(r->store, b, &rule);
-    return text != NULL &&
-           (is_default(text) || ec_policy_parse(text, &asked, NULL) == 0) &&
-           ec_policy_same(asked, rule.policy);
-}
-
 int admin_bucket_set(struct request *r, struct err *err)
 {
     struct meta_bucket bucket = {0};
     int rc = get_bucket(r, &bucket, err);
 
     rc = rc == 0 ? judge_settings(r, &bucket, err) : rc;
-    if (rc == 0 && repeats_code(r, &bucket)) {
+    /* Objects may have had any code since the last whole walk. */
+    if (rc == 0 && request_param(r, "ec") != NULL) {
         rc = recode_again(r->store, &bucket, err);
     }
     for (size_t i = 0; i < SETTINGS && rc == 0; i++) {

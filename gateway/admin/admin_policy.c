@@ -24,6 +24,7 @@
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
 #include "store/jobs/policy_walk.h"
+#include "store/jobs/recode.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/bucket_rules.h"
 #include "store/open/layout.h"
@@ -420,8 +421,11 @@ static int propose(struct request *r, const char *bucket, const void *value,
                    size_t len, struct err *err)
 {
     struct meta_proposal p = {.done = NULL};
-    int rc;
+    int rc = recode_keep_wanted(r->store, bucket, err);
 
+    if (rc != 0) {
+        return rc;
+    }
     COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
             .kind = META_CONFIG_STORE_POLICY, .value = bytes_at(value, len));
     rc = request_propose_wait(r, &p, err);

@@ -331,18 +331,16 @@ static int recode_later(const struct object_copy *c, struct err *err)
 {
     const struct request *r = c->request;
     struct meta_bucket b = {0};
-    struct bucket_rule rule;
     int rc;
 
     if (!c->other_code) {
         return 0;
     }
-    rc = meta_bucket_get(r->store->meta, r->bucket, &b, err);
-    bucket_rule_of(r->store, &b, &rule);
-    if (rc == 0 && (strcmp(c->source.bucket, r->bucket) != 0 ||
-                    recode_wanted(r->store, &b, &rule))) {
-        rc = recode_again(r->store, &b, err);
+    if (strcmp(c->source.bucket, r->bucket) == 0) {
+        return recode_keep_wanted(r->store, r->bucket, err);
     }
+    rc = meta_bucket_get(r->store->meta, r->bucket, &b, err);
+    rc = rc != 0 ? rc : recode_again(r->store, &b, err);
     meta_bucket_free(&b);
     return rc;
 }

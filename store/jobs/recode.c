@@ -592,6 +592,20 @@ int recode_again(struct store *store, const struct meta_bucket *bucket,
     return note(store, bucket->name, text, err);
 }
 
+int recode_keep_wanted(struct store *store, const char *bucket, struct err *err)
+{
+    struct meta_bucket b = {0};
+    struct bucket_rule rule;
+    int rc = meta_bucket_get(store->meta, bucket, &b, err);
+
+    bucket_rule_of(store, &b, &rule);
+    if (rc == 0 && recode_wanted(store, &b, &rule)) {
+        rc = recode_again(store, &b, err);
+    }
+    meta_bucket_free(&b);
+    return rc;
+}
+
 /* Was compression, when it was last gone through, as it is to be now? */
 static bool same_compression(const struct store *store,
                              const struct meta_bucket *b,

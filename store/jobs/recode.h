@@ -50,6 +50,11 @@ bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
 int recode_again(struct store *store, const struct meta_bucket *bucket,
                  struct err *err);
 
+/* If a walk is due or running, makes sure that a whole one follows, even if the
+ * bucket's rule then returns to that of the last whole walk. */
+int recode_keep_wanted(struct store *store, const char *bucket,
+                       struct err *err);
+
 /* Which bucket this server is recoding, and how far it has got. */
 struct recode_progress {
     char bucket[META_BUCKET_MAX + 1]; /* "": none */

@@ -343,6 +343,25 @@ def test_a_copy_behind_the_walk_is_recoded_too(make_server):
     check_code(s, objects | {"0": objects["z"]}, "bkt", "2+4")
 
 
+def test_a_change_that_is_taken_back_leaves_no_object_in_its_code(recoder):
+    recoder.cli("job", "pause", "recode")
+    recoder.cli("bucket", "set", "bkt", "--ec", "4+0")
+    recoder.client().put_object(Bucket="bkt", Key="k", Body=blob(MIB))
+    recoder.cli("bucket", "set", "bkt", "--ec", "default")
+    recoder.cli("job", "resume", "recode")
+    recoded(recoder)
+    check_code(recoder, {"k": blob(MIB)}, "bkt", "4+2")
+
+
+def test_a_policy_that_is_taken_back_leaves_its_walk_due(recoder, tmp_path):
+    recoder.cli("job", "pause", "recode")
+    for rule in {"recode": {"after": "90d", "ec": "5+1"}}, {"privacy": {"sealing": "at-rest"}}:
+        (tmp_path / "rules").write_text(json.dumps({
+            "version": 1, "bucket": "bkt", "rules": [{"name": "all", **rule}]}))
+        recoder.cli("policy", "apply", str(tmp_path / "rules"))
+        assert show(recoder, "bkt")["recoding"]["wanted"]
+
+
 def test_setting_the_same_code_rewrites_what_has_another(recoder):
     client, where = recoder.client(), {"Bucket": "bkt", "Key": "late"}
     where["UploadId"] = client.create_multipart_upload(**where)["UploadId"]
