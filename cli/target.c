@@ -68,8 +68,9 @@ bool target_needs_asking(const struct target *t)
         return t->wish == TARGET_WISH_SOURCE;
     }
     switch (t->encryption) {
-        case TARGET_CLEAR:
-            return !inherits;
+        case TARGET_CLEAR: /* a sealing rule acts as a default, but is not shown
+                            */
+            return true;
         case TARGET_SSE_S3:
             return t->same_store;
         case TARGET_SSE_KMS:

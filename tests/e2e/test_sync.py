@@ -267,6 +267,13 @@ def test_a_copy_is_encrypted_if_its_source_is(t, e, proxy):
     t.fails(2, "--encryption: works only", "sync", "--encryption", "source", t.dir, t.url)
 
 
+def test_a_sealing_rule_does_not_replace_the_key_of_a_copy(t, e):
+    (t.tmp / "rules").write_text(json.dumps({"version": 1, "bucket": e.bucket, "rules": [
+        {"name": "all", "privacy": {"sealing": "at-rest"}}]}))
+    t.server.cli("policy", "apply", str(t.tmp / "rules"))
+    assert e.copied("sync") == "AES256 AES256 mine"
+
+
 def test_only_cp_goes_on_if_the_target_refuses_encryption(t, e, proxy):
     far = *IN_PARTS, "--to-endpoint", proxy()
     e.deny("s3:PutObject", Condition={"Null": {"s3:x-amz-server-side-encryption": "false"}})
