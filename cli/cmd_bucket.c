@@ -130,7 +130,9 @@ static int show(const struct options *o, const struct bucket *b,
         bucket_settings_json(b, &w, NULL);
     } else if (rc == ERR_DENIED || rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT) {
         json_write_text(&w, "bucket", b->name);
-        rc = bucket_settings_json(b, &w, err);
+        /* MinIO answers for some settings of a bucket that it does not have. */
+        rc = s3_client_head_bucket(b->client, b->name, err);
+        rc = rc == ERR_NO_BUCKET ? rc : bucket_settings_json(b, &w, err);
     }
     json_write_finish(&w);
     answer_parse(&all);

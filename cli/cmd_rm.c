@@ -143,6 +143,10 @@ static int check_asked(const struct options *o, const struct cli_target *t,
         return err_set(err, ERR_BAD_INPUT,
                        "%s: --version-id requires exactly one key", name);
     }
+    /* MinIO takes an empty id for none, and deletes the current version. */
+    if (o->version != NULL && o->version[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "--version-id: is empty");
+    }
     if (o->bucket && o->filter.count > 0) {
         return err_set(
             err, ERR_BAD_INPUT,

@@ -668,6 +668,7 @@ def test_rm_looks_at_the_version_first(server, s3, tmp):
     marker = s3.delete_object(Bucket=t.bucket, Key="a")["VersionId"]
     remove = "rm", f"{t.url}/a", "--version-id"
     t.fails(1, "is under a legal hold", *remove, held, "--dry-run")
+    t.fails(2, "--version-id: is empty", *remove, "")
     for version in marker, free:
         assert t.run(*remove, version, "--dry-run") == t.run(*remove, version) == ["delete a"]
         t.fails(1, "no such version", *remove, version)
@@ -777,6 +778,8 @@ def test_bucket_settings_need_no_admin_api(t, proxy):
     other = proxy(lambda _, target: target.startswith("/-/") and 400)
     shown, = t.lines("bucket", "set", t.bucket, "--versioning", "on", "--endpoint", other)
     assert shown["versioning"] == "on"
+    other = proxy(lambda method, target: 404 if method == "HEAD" else target.startswith("/-/") and 400)
+    t.fails(1, "no such bucket", "bucket", "show", t.bucket, "--endpoint", other)
 
 
 def test_a_missing_target_is_named(t):
