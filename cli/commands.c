@@ -1,7 +1,7 @@
 /* commands.c: the table of all commands. */
 #include <string.h>
 
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 
 const struct cli_command *const cli_commands[] = {
 #define X(name) &cli_##name,

@@ -13,8 +13,8 @@
 #include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/readings_rows.h"
-#include "cli/readings_text.h"
+#include "cli/sealed/readings_rows.h"
+#include "cli/sealed/readings_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -15,8 +15,8 @@
 
 #include <cmocka.h>
 
-#include "cli/answer.h"
-#include "cli/table.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/table.h"
 
 static const char document[] =
     "{\"name\":\"caf\xe9 {x}\",\"empty\":\"\",\"zero\":0,\"minus\":-1,"

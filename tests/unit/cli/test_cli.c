@@ -16,7 +16,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 #include "client/credentials.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])

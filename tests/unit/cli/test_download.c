@@ -22,7 +22,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
-#include "cli/download.h"
+#include "cli/transfer/download.h"
 #include "client/s3_client.h"
 #include "tests/lib/canned_server.h"
 #include "tests/lib/temp_dir.h"

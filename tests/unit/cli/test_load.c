@@ -16,7 +16,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "cli/load.h"
+#include "cli/bench/load.h"
 #include "client/http_endpoint.h"
 #include "tests/lib/canned_server.h"
 

@@ -14,7 +14,7 @@
 
 #include "base/err.h"
 #include "base/text.h"
-#include "cli/moment.h"
+#include "cli/frame/moment.h"
 
 #define NOW_MS ((uint64_t)1609459200000) /* 2021-01-01T00:00:00Z */
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "cli/progress.h"
+#include "cli/frame/progress.h"
 
 #define MIB ((uint64_t)1 << 20)
 

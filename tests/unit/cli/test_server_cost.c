@@ -15,7 +15,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "cli/server_cost.h"
+#include "cli/bench/server_cost.h"
 #include "tests/lib/canned_server.h"
 
 #define PAGE                                   \

@@ -16,7 +16,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "cli/squeeze.h"
+#include "cli/transfer/squeeze.h"
 
 static int keep(void *arg, const void *p, size_t len, struct err *err)
 {

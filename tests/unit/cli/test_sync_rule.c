@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "cli/sync_rule.h"
+#include "cli/files/sync_rule.h"
 
 #define MS 1000000ull /* in nanoseconds */
 

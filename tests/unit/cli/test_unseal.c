@@ -17,7 +17,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
-#include "cli/unseal.h"
+#include "cli/transfer/unseal.h"
 #include "crypto/age.h"
 #include "crypto/seal.h"
 #include "tests/lib/temp_dir.h"

@@ -12,8 +12,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/wire.h"
-#include "cli/unseal.h"
-#include "cli/unseal_many.h"
+#include "cli/transfer/unseal.h"
+#include "cli/transfer/unseal_many.h"
 #include "crypto/seal.h"
 
 #define LINKS 1600

@@ -20,7 +20,7 @@
 #include "base/fs.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/upload.h"
+#include "cli/transfer/upload.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "tests/lib/canned_server.h"

@@ -1,0 +1,462 @@
+/* godwit audit: the log of who was let in, and of what that goes by. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/text.h"
+#include "base/text_file.h"
+#include "base/typed.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/frame/table.h"
+#include "meta/tables/audit/audit_check.h"
+
+#define PATH "/-/audit"
+#define FOLLOW_US 1000000
+
+struct options {
+    struct cli_options common;
+    char *since, *bucket, *user, *keys, *keep;
+    struct config_list key;
+    bool follow;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "since", STRING, since, NULL, 0, 0, "TIME",
+            "ls: only entries since this time (2026-11-23T01:02:03Z) or this "
+            "long ago (30m, 24h, 7d)."),
+    CLI_ROW(struct options, "bucket", STRING, bucket, NULL, 0, 0, "NAME",
+            "ls: only entries about this bucket."),
+    CLI_ROW(struct options, "user", STRING, user, NULL, 0, 0, "NAME",
+            "ls: only entries of this user."),
+    CLI_ROW(struct options, "follow", BOOL, follow, NULL, 0, 0, NULL,
+            "ls: keep printing new entries until interrupted."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW(struct options, "key", LIST, key, NULL, 0, 0, "HEX",
+            "verify: trust only checkpoints signed by this public key. `godwit "
+            "audit level` shows the store's key."),
+    CLI_ROW(struct options, "keys", STRING, keys, NULL, 0, 0, "plain|hashed",
+            "level: whether to log object keys in plain text or as hashes."),
+    CLI_ROW(struct options, "keep", STRING, keep, NULL, 0, 0, "TIME",
+            "level: how long to keep entries, such as 365d; 0 means for ever."),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* ---- pages ---- */
+
+/* The numbers of a log's lines are found in it without reading all. */
+struct pages {
+    const struct options *o;
+    struct answer page;
+    const char *at; /* NULL: no page was read */
+    uint64_t after; /* the last entry that was given */
+    uint64_t since;
+    bool whole; /* begin with the head */
+    bool begun;
+};
+
+static int next_page(struct pages *p, struct err *err)
+{
+    char after[24], since[24];
+    const char *const from_start[] = {"max", "1000", NULL};
+    const char *const from_time[] = {"since", since, "max", "1000", NULL};
+    const char *const behind[] = {"after", after, "max", "1000", NULL};
+    int rc;
+
+    snprintf(after, sizeof after, "%llu", (unsigned long long)p->after);
+    snprintf(since, sizeof since, "%llu", (unsigned long long)p->since);
+    rc = cli_ask(&p->o->common, "GET", PATH,
+                 p->begun        ? behind
+                 : p->whole      ? from_start
+                 : p->since != 0 ? from_time
+                                 : behind,
+                 &p->page, err);
+    p->begun = true;
+    p->at = rc == 0 ? (const char *)p->page.text.data : NULL;
+    return rc;
+}
+
+/* The next line, its newline not among *@len; NULL: the page is at its end. */
+static const char *next_line(struct pages *p, size_t *len)
+{
+    const char *line = p->at;
+
+    if (line == NULL || *line == '\0') {
+        return NULL;
+    }
+    *len = strcspn(line, "\n");
+    p->at = line + *len + (line[*len] == '\n');
+    return line;
+}
+
+/* Replaces @a by one line of the log, and returns its root. */
+static const struct json_node *parse_line(struct answer *a, const char *line,
+                                          size_t len)
+{
+    buf_clear(&a->text);
+    buf_append(&a->text, line, len);
+    answer_parse(a);
+    return a->root;
+}
+
+/* ---- ls ---- */
+
+static int read_since(const struct options *o, uint64_t *out, struct err *err)
+{
+    const char *cause;
+    uint64_t ago;
+
+    *out = 0;
+    if (o->since == NULL) {
+        return 0;
+    }
+    if ((cause = typed_duration_ms(o->since, &ago)) == NULL) {
+        uint64_t now = clock_real_ms();
+        *out = now > ago ? now - ago : 1;
+        return 0;
+    }
+    return text_parse_day_or_time(o->since, out)
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "--since %s: expected a time such as "
+                         "2026-11-23T01:02:03Z or a duration such as 24h%s%s",
+                         o->since, typed_colon(cause), cause);
+}
+
+static bool is_asked(const struct options *o, const struct json_node *json,
+                     uint64_t since)
+{
+    return (o->bucket == NULL || answer_is(json, "bucket", o->bucket)) &&
+           (o->user == NULL || answer_is(json, "user", o->user)) &&
+           (answer_u64(json, "clock_ms") >= since ||
+            answer_u64(json, "time_ms") >= since);
+}
+
+static void show(const struct json_node *json)
+{
+    static const struct column columns[] = {{"", 8, "{number:n}"},
+                                            COLUMN_GAP,
+                                            {"", -19, "{clock_ms:time|-}"},
+                                            COLUMN_GAP,
+                                            {"", -8, NULL},
+                                            COLUMNS_END};
+
+    table_cells(
+        columns, json,
+        STRINGS(!answer_is(json, "kind", "decision") ? answer_text(json, "kind")
+                : answer_bool(json, "denied")        ? "denied"
+                                                     : "allowed"));
+    answer_print(json, "  {user|-}  {address|-}  {operation|-}");
+    answer_print_if(
+        json, "bucket",
+        answer_is(json, "key", "") ? "  {bucket}" : "  {bucket}/{key}");
+    answer_print_if(json, "count", "  {count:n}");
+    answer_print_if(json, "rule", "  ({rule})");
+    answer_print_if(json, "detail", "  {detail}");
+    printf("\n");
+}
+
+static int list(const struct options *o, struct err *err)
+{
+    struct pages p = {.o = o};
+    struct answer text = {0};
+    int rc = read_since(o, &p.since, err);
+
+    while (rc == 0) {
+        const char *line;
+        bool some = false;
+        size_t len;
+        rc = next_page(&p, err);
+        while (rc == 0 && (line = next_line(&p, &len)) != NULL) {
+            const struct json_node *json = parse_line(&text, line, len);
+            if (answer_at(json, "kind?") == NULL) {
+                continue; /* a checkpoint */
+            }
+            some = true;
+            p.after = answer_u64(json, "number");
+            if (!is_asked(o, json, p.since)) {
+                continue;
+            }
+            if (o->common.json) {
+                answer_print_raw(json);
+            } else {
+                show(json);
+            }
+        }
+        fflush(stdout);
+        if (!some && o->follow && rc == 0) {
+            usleep(FOLLOW_US);
+        } else if (!some) {
+            break;
+        }
+    }
+    answer_free(&text);
+    answer_free(&p.page);
+    return rc;
+}
+
+/* ---- export and verify ---- */
+
+/* Every line of the store's log up to a checkpoint that is made for it. */
+static int each_line(const struct options *o,
+                     int (*fn)(void *arg, const char *line, size_t len,
+                               struct err *err),
+                     void *arg, struct err *err)
+{
+    const char *const ask[] = {"checkpoint", "", NULL};
+    struct pages p = {.o = o, .whole = true};
+    struct answer a = {0}, text = {0};
+    uint64_t end = 0;
+    bool done = false;
+    int rc = cli_ask(&o->common, "POST", PATH, ask, &a, err);
+
+    if (rc == 0) {
+        end = answer_u64(a.root, "checkpoint");
+    }
+    while (rc == 0 && !done) {
+        uint64_t before = p.after;
+        const char *line;
+        size_t len;
+        rc = next_page(&p, err);
+        while (rc == 0 && !done && (line = next_line(&p, &len)) != NULL) {
+            const struct json_node *j = parse_line(&text, line, len);
+            uint64_t number = answer_u64(j, "number?");
+            bool point = answer_at(j, "signature?") != NULL;
+            rc = fn(arg, line, len, err);
+            p.after = number > p.after ? number : p.after;
+            done = point && number >= end;
+        }
+        if (rc == 0 && !done && p.after == before) {
+            rc = err_set(err, ERR_CORRUPT,
+                         "the audit log ends before it reaches checkpoint %llu",
+                         (unsigned long long)end);
+        }
+    }
+    answer_free(&p.page);
+    answer_free(&a);
+    answer_free(&text);
+    return rc;
+}
+
+static int write_line(void *arg, const char *line, size_t len, struct err *err)
+{
+    FILE *f = arg;
+
+    if (fwrite(line, 1, len, f) != len || putc('\n', f) == EOF) {
+        return err_set(err, ERR_IO, "write: %s", strerror(errno));
+    }
+    return 0;
+}
+
+static int export(const struct options *o, const char *path, struct err *err)
+{
+    FILE *f = fopen(path, "wx");
+    int rc;
+
+    if (f == NULL) {
+        return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    rc = each_line(o, write_line, f, err);
+    if (rc == 0 && (fflush(f) != 0 || fsync(fileno(f)) != 0)) {
+        rc = err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    fclose(f);
+    if (rc != 0) {
+        unlink(path);
+    } else {
+        result_texts(o->common.json, STRINGS("file", path));
+    }
+    return rc;
+}
+
+static int check_line(void *arg, const char *line, size_t len, struct err *err)
+{
+    return audit_check_line(arg, line, len, err);
+}
+
+static int check_file(struct audit_check *c, const char *path, struct err *err)
+{
+    FILE *f = fopen(path, "r");
+    char *line = NULL;
+    size_t room = 0;
+    ssize_t n;
+    int rc = 0;
+
+    if (f == NULL) {
+        return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    while (rc == 0 && (n = getline(&line, &room, f)) > 0) {
+        size_t len = (size_t)n;
+        const char *plain = text_file_trim(line, &len);
+        rc = memcmp(line, "\xff\xfe", 2) == 0 /* PowerShell's '>' */
+                 ? err_set(err, ERR_BAD_INPUT,
+                           "the file is UTF-16; save it as UTF-8")
+                 : audit_check_line(c, plain, len, err);
+    }
+    if (rc == 0 && ferror(f)) {
+        rc = err_set(err, ERR_IO, "%s", strerror(errno));
+    }
+    free(line);
+    fclose(f);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+}
+
+static int take_keys(const struct options *o, struct audit_check *c,
+                     struct err *err)
+{
+    for (size_t i = 0; i < o->key.count; i++) {
+        const char *hex = o->key.items[i];
+        if (c->key_count == AUDIT_CHECK_KEYS_MAX) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "--key: at most %d keys can be given",
+                           AUDIT_CHECK_KEYS_MAX);
+        }
+        if (!text_unhex(hex, strlen(hex), c->keys[c->key_count++], AUDIT_KEY)) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "--key %s: expected %d hex digits", hex,
+                           2 * AUDIT_KEY);
+        }
+    }
+    return 0;
+}
+
+static void print_check_json(const struct audit_check *c)
+{
+    char hex[2 * AUDIT_KEY + 1];
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
+
+    json_write_u64(w, "first", c->first);
+    json_write_u64(w, "last", c->last);
+    json_write_u64(w, "checkpoints", c->checkpoints);
+    json_write_u64(w, "lost", c->lost);
+    json_write_array(w, "keys");
+    for (size_t i = 0; i < c->key_count; i++) {
+        json_write_text(w, NULL, text_hex(c->keys[i], AUDIT_KEY, hex));
+    }
+    result_finish(&r, true);
+}
+
+static int verify(const struct options *o, const char *path, struct err *err)
+{
+    struct audit_check c = {.lines = 0};
+    char hex[2 * AUDIT_KEY + 1];
+    int rc = take_keys(o, &c, err);
+
+    audit_check_begin(&c);
+    if (rc == 0) {
+        rc = path != NULL ? check_file(&c, path, err)
+                          : each_line(o, check_line, &c, err);
+    }
+    if (rc == 0) {
+        rc = audit_check_end(&c, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (o->common.json) {
+        result_only(true);
+        print_check_json(&c);
+    }
+    printf(
+        "entries %llu to %llu are intact; their %llu checkpoints are signed by",
+        (unsigned long long)c.first, (unsigned long long)c.last,
+        (unsigned long long)c.checkpoints);
+    for (size_t i = 0; i < c.key_count; i++) {
+        printf(" %s", text_hex(c.keys[i], AUDIT_KEY, hex));
+    }
+    printf("\n");
+    if (o->key.count == 0) {
+        printf(
+            "no --key was given, so compare the signing key above with the "
+            "store's key, which `godwit audit level` shows\n");
+    }
+    if (c.lost > 0) {
+        printf(
+            "%llu requests are missing from the log, because the servers "
+            "dropped their entries; the log records only how many were "
+            "dropped\n",
+            (unsigned long long)c.lost);
+    }
+    return 0;
+}
+
+/* ---- level ---- */
+
+static void print_level(const struct json_node *json)
+{
+    answer_print(json, "level       {level}\nkeys        {keys}\n");
+    printf("keep        %llud\n", answer_u64(json, "keep_ms") / 86400000);
+    printf("entries     %llu to %llu\n", answer_u64(json, "base") + 1,
+           answer_u64(json, "number"));
+    answer_print(json, "checkpoint  {checkpoint:n}\nsigned by   {key|-}\n");
+}
+
+static int set_level(const struct options *o, const char *level,
+                     struct err *err)
+{
+    uint64_t keep = 0;
+    const char *cause;
+    char ms[24];
+
+    if (o->keep != NULL &&
+        (cause = typed_duration_ms(o->keep, &keep)) != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--keep %s: expected a duration such as 365d%s%s",
+                       o->keep, typed_colon(cause), cause);
+    }
+    cli_size(keep, false, ms);
+    return cli_show(&o->common, "POST", PATH,
+                    STRINGS("level", level, "keys", o->keys, "keep_ms",
+                            o->keep != NULL ? ms : NULL),
+                    NULL, err);
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+    const char *word = rest == 2 ? argv[2] : NULL;
+    int rc;
+
+    if (strcmp(argv[1], "ls") == 0 && rest == 1) {
+        rc = list(o, err);
+    } else if (strcmp(argv[1], "export") == 0 && rest == 2) {
+        rc = export(o, word, err);
+    } else if (strcmp(argv[1], "verify") == 0) {
+        rc = verify(o, word, err);
+    } else if (strcmp(argv[1], "level") == 0) {
+        rc = rest == 1 && o->keys == NULL && o->keep == NULL
+                 ? cli_show(&o->common, "GET", PATH, STRINGS("state", ""),
+                            print_level, err)
+                 : set_level(o, word, err);
+    } else {
+        rc =
+            err_set(err, ERR_BAD_INPUT,
+                    "expected ls, export FILE, verify [FILE] or level [LEVEL]");
+    }
+    return rc;
+}
+
+const struct cli_command cli_audit = {
+    "audit",
+    "ls | export FILE | verify [FILE] | level [none|denied|writes|all]",
+    "read and verify the audit log",
+    "The log always records configuration changes. The level selects which "
+    "requests it also records. \"none\" records no requests, and \"denied\" "
+    "(the default) records denied requests. \"writes\" also records allowed "
+    "requests that change something, and \"all\" records every request.\n\n"
+    "Each entry contains the hash of the previous one, and the servers sign "
+    "checkpoints. So verify detects entries that were removed, changed or "
+    "moved. verify reads the log in the store, or a FILE made by export. "
+    "Anyone with the root key could sign a different log, so keep exports "
+    "elsewhere and compare them.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+};

@@ -1,0 +1,568 @@
+/* godwit catalogue: a copy of the catalogue kept elsewhere, and a catalogue
+ * made from one, or from the one server that is left. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "cli/admin/follow.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/moment.h"
+#include "cli/frame/result.h"
+#include "client/s3_client.h"
+#include "gateway/gateway.h"
+#include "meta/meta_backup.h"
+#include "meta/meta_rebuild.h"
+#include "store/open/stopped.h"
+#include "store/options.h"
+
+#define PATIENCE_MS ((uint64_t)3600000) /* while the server makes its copy */
+
+struct options {
+    struct cli_options common;
+    char *output, *from;
+    char *master_key, *master_key_passphrase, *master_key_command;
+    char *until;
+    bool incomplete, stop;
+    struct config_list drive, other_drive;
+    bool from_drives, force, yes, dry_run;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "data", STRING, common.data, NULL, 0, 0, "DIR",
+            "The data folder of the local server. Without it, backup, "
+            "follow, shrink and resume use the server at --endpoint."),
+    CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
+            "backup: write the backup to this new file."),
+    CLI_ROW(struct options, "from", STRING, from, NULL, 0, 0, "FILE",
+            "restore: the backup, or s3://BUCKET[/PREFIX] for a followed copy "
+            "in the store at --endpoint."),
+    CLI_ROW(struct options, "until", STRING, until, NULL, 0, 0, "TIME",
+            "restore: go back to this moment, such as \"10m ago\" or "
+            "\"2026-11-23 14:05\". A time without UTC or an offset is local."),
+    CLI_ROW(struct options, "incomplete", BOOL, incomplete, NULL, 0, 0, NULL,
+            "restore --until: go back even if data of that time is gone. "
+            "restore --from-drives: go on although mirrors are missing."),
+    CLI_ROW(struct options, "stop", BOOL, stop, NULL, 0, 0, NULL,
+            "follow: stop copying the catalogue."),
+    CLI_ROW(struct options, "from-drives", BOOL, from_drives, NULL, 0, 0, NULL,
+            "restore: use the catalogue's mirror on the drives. --until "
+            "without --from does so, too."),
+    CLI_ROW(
+        struct options, "drive", LIST, drive, NULL, 0, 0, "DIR",
+        "restore: a drive of this server; repeat it for each. Default: those "
+        "of its last start."),
+    CLI_ROW(struct options, "other-drive", LIST, other_drive, NULL, 0, 0, "DIR",
+            "restore: a drive of another server of the cluster, or a copy of "
+            "that drive's folder \"catalogue\"; repeat it for each."),
+    CLI_ROW(struct options, "master-key", STRING, master_key, NULL, 0, 0,
+            "FILE|none",
+            "The root key file. It is needed to restore a backup, and to back "
+            "up a stopped server. Default: DIR/master.key. A backup can be "
+            "restored only with the root key that it was made with."),
+    CLI_ROW(struct options, "master-key-passphrase", STRING,
+            master_key_passphrase, NULL, 0, 0, "FILE",
+            "Derive the root key from the passphrase in FILE."),
+    CLI_ROW(struct options, "master-key-command", STRING, master_key_command,
+            NULL, 0, 0, "CMD", "Read the root key from the output of CMD."),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "restore: move an existing catalogue in DIR aside. resume: give up "
+            "small objects that have not been found again."),
+    CLI_ROW(struct options, "yes", BOOL, yes, NULL, 0, 0, NULL,
+            "recover, rejoin, resume, and restore from a cluster's drives: "
+            "confirm that you want to proceed."),
+    CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
+            "restore: only say what the restore would undo."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static int need(const char *value, const char *option, struct err *err)
+{
+    return value != NULL && value[0] != '\0'
+               ? 0
+               : err_set(err, ERR_BAD_INPUT, "%s is required", option);
+}
+
+static struct server_options of_server(const struct options *o)
+{
+    return (struct server_options){
+        .data = o->common.data,
+        .drive = o->drive,
+        .master_key = o->master_key,
+        .master_key_passphrase = o->master_key_passphrase,
+        .master_key_command = o->master_key_command,
+    };
+}
+
+/* ---- backup ---- */
+
+struct sink {
+    int fd;
+    const char *path;
+};
+
+static int write_out(void *arg, const void *p, size_t len, struct err *err)
+{
+    const struct sink *s = arg;
+
+    while (len > 0) {
+        ssize_t n = write(s->fd, p, len);
+        if (n < 0 && errno == EINTR) {
+            continue;
+        }
+        if (n <= 0) {
+            return err_errno(err, "%s: write", s->path);
+        }
+        p = (const char *)p + n;
+        len -= (size_t)n;
+    }
+    return 0;
+}
+
+static int fetch(const struct options *o, const char *path, struct err *err)
+{
+    struct cli_options common = o->common;
+    struct sink s = {.path = path};
+    struct s3_client *c;
+    int rc;
+
+    if (common.answer_timeout_ms == 0) {
+        common.answer_timeout_ms = PATIENCE_MS;
+    }
+    rc = cli_open_admin(&common, &c, err);
+    if (rc != 0) {
+        return rc;
+    }
+    s.fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (s.fd < 0) {
+        rc = err_errno(err, "%s: open", path);
+    } else {
+        rc = s3_client_fetch(c, "/-/catalogue", write_out, &s, err);
+        if (rc == 0 && fsync(s.fd) != 0) {
+            rc = err_errno(err, "%s: fsync", path);
+        }
+        close(s.fd);
+    }
+    s3_client_free(c);
+    return rc;
+}
+
+/* From a running server; under its name only when it is whole. */
+static int ask_backup(const struct options *o, struct meta_backup_info *info,
+                      struct err *err)
+{
+    char *part = mem_printf("%s.part", o->output);
+    int rc = 0;
+
+    if (access(o->output, F_OK) == 0) {
+        rc = err_set(err, ERR_EXISTS, "%s: already exists", o->output);
+    }
+    if (rc == 0) {
+        rc = fetch(o, part, err);
+        if (rc == 0) {
+            rc = meta_backup_check(part, info, err);
+        }
+        if (rc == 0) {
+            rc = meta_backup_name(part, o->output, err);
+        }
+        if (rc != 0) {
+            unlink(part);
+        }
+    }
+    free(part);
+    return rc;
+}
+
+static int backup(const struct options *o, struct err *err)
+{
+    const struct server_options server = of_server(o);
+    struct meta_backup_info info = {.format = 0};
+    int rc = need(o->output, "--output FILE", err);
+
+    if (rc == 0 && o->common.data != NULL) {
+        rc = store_catalogue_backup(&server, o->output, &info, err);
+    }
+    if (rc == ERR_LOCKED || (rc == 0 && o->common.data == NULL)) {
+        rc = ask_backup(o, &info, err);
+    }
+    if (rc == 0) {
+        struct result r;
+        struct json_writer *w = result_start(&r, STRINGS("file", o->output));
+
+        json_write_u64(w, "applied", info.applied);
+        json_write_u64(w, "bytes", info.size_bytes);
+        result_finish(&r, o->common.json);
+        printf("%s: backed up the catalogue up to log entry %llu, %llu bytes\n",
+               o->output, (unsigned long long)info.applied,
+               (unsigned long long)info.size_bytes);
+    }
+    return rc;
+}
+
+/* ---- shrink ---- */
+
+static int ask_shrink(const struct options *o, struct err *err)
+{
+    int rc = cli_show(&o->common, "POST", "/-/catalogue", NULL, NULL, err);
+
+    if (rc == 0) {
+        printf("the database is shrinking; godwit status shows its size\n");
+    }
+    return rc;
+}
+
+/* ---- restore, recover, rejoin, resume ---- */
+
+#define PAUSED_TEXT \
+    "deletion stays paused until you run godwit catalogue resume\n"
+
+static void print_report(const char *report)
+{
+    while (*report != '\0') {
+        char *line = mem_strndup(report, strcspn(report, "\n"));
+        cli_print_name(line);
+        putchar('\n');
+        report += strlen(line) + (report[strlen(line)] != '\0');
+        free(line);
+    }
+    fflush(stdout);
+}
+
+static void print_rebuild(const struct options *o, const struct meta_rebuild *r)
+{
+    struct result result;
+    struct json_writer *w = result_start(&result, STRINGS("aside", r->aside));
+
+    json_write_u64(w, "applied", r->applied);
+    json_write_u64(w, "made_ms", r->made_ms);
+    json_write_bool(w, "member", r->member);
+    json_write_bool(w, "dry_run", o->dry_run);
+    result_finish(&result, o->common.json);
+}
+
+/* Without a catalogue, only the mirror knows the later erasures and locks. */
+static int point_to_mirror(const struct meta_rebuild *r,
+                           const struct options *o, struct err *err)
+{
+    const struct server_options server = of_server(o);
+
+    if (o->from == NULL || r->exists || !store_has_mirror(&server)) {
+        return 0;
+    }
+    if (r->until_ms != 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "--until: the drives have a mirror of the catalogue, "
+                       "which may know later erasures and locks: restore with "
+                       "--from-drives first");
+    }
+    printf(
+        "The drives have a mirror of the catalogue, which loses nothing. To "
+        "use it instead, run this command with --from-drives --force before "
+        "you start the server.\n");
+    return 0;
+}
+
+static int confirm_restore(const struct meta_rebuild *r, const char *report,
+                           struct err *err)
+{
+    const struct options *o = r->arg;
+    char made[40];
+
+    if (r->until_ms != 0) {
+        printf("Going back to %s UTC.\n", cli_time(r->until_ms, made));
+    }
+    printf("The %s is of %s UTC, log entry %llu.\n",
+           o->from == NULL          ? "mirror"
+           : cli_is_remote(o->from) ? "copy"
+                                    : "backup",
+           cli_time(r->made_ms, made), (unsigned long long)r->applied);
+    print_report(*report != '\0' ? report : "No later change is known here.");
+    if (point_to_mirror(r, o, err) != 0) {
+        return ERR_PRECONDITION;
+    }
+    if (r->member && (o->from != NULL || r->exists)) {
+        printf(
+            "Other servers may know of later changes, such as legal holds. "
+            "Run this with --dry-run on each of them before you resume.\n");
+    }
+    if (o->from == NULL && r->member && !o->yes && !o->dry_run) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "this makes the server the only voter, and replaces the "
+                       "catalogue of the whole cluster. If only this server "
+                       "has lost its folder, start it with --join and a new "
+                       "token instead. Add --yes to confirm");
+    }
+    return o->dry_run ? ERR_CLOSED : 0;
+}
+
+static int read_until(const struct options *o, struct meta_rebuild *r,
+                      struct err *err)
+{
+    r->incomplete = o->incomplete;
+    if (o->until == NULL) {
+        return o->incomplete && !o->from_drives
+                   ? err_set(err, ERR_BAD_INPUT,
+                             "--incomplete: needs --until or --from-drives")
+                   : 0;
+    }
+    if (o->from != NULL && !cli_is_remote(o->from)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--until: a backup file holds only one moment");
+    }
+    return moment_parse(o->until, clock_real_ms(), &r->until_ms, err) == 0
+               ? 0
+               : err_wrap(err, ERR_BAD_INPUT, "--until");
+}
+
+static int check_origin(const struct options *o, struct err *err)
+{
+    if (o->from == NULL && (o->from_drives || o->until != NULL)) {
+        return 0;
+    }
+    if (o->from != NULL && (o->from_drives || o->other_drive.count > 0)) {
+        return err_set(err, ERR_BAD_INPUT, "--from: cannot be used with %s",
+                       o->from_drives ? "--from-drives" : "--other-drive");
+    }
+    return need(o->from, "--from FILE", err) == 0
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "--from FILE is required, or --from-drives");
+}
+
+static int restore(const struct options *o, struct err *err)
+{
+    const struct server_options server = of_server(o);
+    struct meta_rebuild r = {.from = o->from,
+                             .replace = o->force,
+                             .confirm = confirm_restore,
+                             .arg = (void *)o};
+    char made[40];
+    int rc = need(o->common.data, "--data DIR", err);
+
+    rc = rc == 0 ? read_until(o, &r, err) : rc;
+    rc = rc == 0 ? check_origin(o, err) : rc;
+    if (rc == 0) {
+        rc = o->from == NULL ? store_catalogue_from_drives(
+                                   &server, &o->other_drive, &r, err)
+             : cli_is_remote(o->from)
+                 ? follow_restore(&o->common, &server, &r, err)
+                 : store_catalogue_rebuild(&server, &r, err);
+        if (rc == ERR_EXISTS) {
+            err_wrap(err, rc,
+                     "add --force to move the existing catalogue aside");
+        }
+    }
+    if (rc == ERR_CLOSED && o->dry_run) {
+        print_rebuild(o, &r);
+        printf("nothing was changed\n");
+        return 0;
+    }
+    if (rc == 0) {
+        print_rebuild(o, &r);
+        printf(
+            "restored as of %s UTC, log entry %llu; this server is the only "
+            "voter\n",
+            cli_time(r.made_ms, made), (unsigned long long)r.applied);
+        if (r.aside != NULL) {
+            printf("the previous catalogue was moved to %s\n", r.aside);
+        }
+        if (r.member) {
+            printf(
+                "on each other server: stop it, run godwit catalogue rejoin "
+                "--data DIR --yes, and start it; one that has lost DIR needs "
+                "--join and a new token instead\n");
+        }
+        printf(PAUSED_TEXT);
+    }
+    free(r.aside);
+    return rc;
+}
+
+static int sure(const struct options *o, const char *what, struct err *err)
+{
+    int rc = need(o->common.data, "--data DIR", err);
+
+    if (rc == 0 && !o->yes) {
+        rc = err_set(err, ERR_BAD_INPUT, "%s Add --yes to confirm", what);
+    }
+    return rc;
+}
+
+static int confirm_recovery(const struct meta_rebuild *r, const char *report,
+                            struct err *err)
+{
+    const struct options *o = r->arg;
+
+    if (!r->member && !r->behind) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "%s: this server is not in a cluster, so it cannot have "
+            "lost a majority, and its catalogue is not older than its "
+            "drives",
+            o->common.data);
+    }
+    print_report(report);
+    return 0;
+}
+
+static int recover(const struct options *o, struct err *err)
+{
+    const struct server_options server = of_server(o);
+    struct meta_rebuild r = {.confirm = confirm_recovery, .arg = (void *)o};
+    int rc = sure(o,
+                  "recover makes this server the only voter. Writes that never "
+                  "reached this server will be lost. The other voters must "
+                  "never run again with their old catalogues.",
+                  err);
+
+    if (rc == 0) {
+        rc = store_catalogue_rebuild(&server, &r, err);
+    }
+    if (rc == 0) {
+        print_rebuild(o, &r);
+        printf(
+            "recovered up to log entry %llu, including %llu entries that were "
+            "not applied yet; this server is the only voter\n"
+            "the previous catalogue was moved to %s\n%s" PAUSED_TEXT,
+            (unsigned long long)r.applied, (unsigned long long)r.log_unread,
+            r.aside,
+            r.member ? "on each other remaining server: stop it, run godwit "
+                       "catalogue "
+                       "rejoin --data DIR --yes, and start it\n"
+                     : "");
+    }
+    free(r.aside);
+    return rc;
+}
+
+static int rejoin(const struct options *o, struct err *err)
+{
+    char *aside = NULL;
+    int rc = sure(
+        o,
+        "rejoin moves this server's copy of the catalogue aside. At its next "
+        "start, the server must fetch a new copy from another server.",
+        err);
+
+    if (rc == 0) {
+        rc = store_catalogue_rejoin(o->common.data, &aside, err);
+    }
+    if (rc == 0) {
+        result_texts(o->common.json, STRINGS("aside", aside));
+        printf("the previous catalogue was moved to %s; start the server\n",
+               aside);
+    }
+    free(aside);
+    return rc;
+}
+
+static int resume(const struct options *o, struct err *err)
+{
+    static const char *const force[] = {"force", "", NULL};
+    struct answer a = {0};
+    int rc;
+
+    if (!o->yes) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "resume accepts the present catalogue for good. Lifecycle "
+            "rules, expiry and garbage collection run again, and the "
+            "shards that this catalogue does not know are deleted, so "
+            "no other catalogue can be put back. godwit status shows "
+            "what is kept. Add --yes to confirm");
+    }
+    rc = cli_ask(&o->common, "POST", "/-/catalogue/resume",
+                 o->force ? force : NULL, &a, err);
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        puts(answer_bool(a.root, "resumed")
+                 ? "deletion has resumed; the kept shards are freed once they "
+                   "are older than --orphan-age"
+                 : "nothing was paused or kept");
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+    int rc;
+
+    result_only(o->common.json);
+    if ((o->dry_run || o->until != NULL) && strcmp(argv[1], "restore") != 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "%s: only restore takes it",
+                     o->dry_run ? "--dry-run" : "--until");
+    } else if (strcmp(argv[1], "follow") == 0) {
+        rc = follow_run(&o->common, rest > 1 ? argv[2] : NULL, o->stop, err);
+    } else if (rest > 1 || o->stop) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "%s: only follow takes it; quote a time that has spaces",
+                     rest > 1 ? argv[2] : "--stop");
+    } else if (strcmp(argv[1], "resume") == 0) {
+        rc = resume(o, err);
+    } else if (strcmp(argv[1], "backup") == 0) {
+        rc = backup(o, err);
+    } else if (strcmp(argv[1], "shrink") == 0) {
+        rc = ask_shrink(o, err);
+    } else if (strcmp(argv[1], "restore") == 0) {
+        rc = restore(o, err);
+    } else if (strcmp(argv[1], "recover") == 0) {
+        rc = recover(o, err);
+    } else if (strcmp(argv[1], "rejoin") == 0) {
+        rc = rejoin(o, err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected backup, follow, shrink, restore, recover, "
+                     "rejoin or resume");
+    }
+    return rc;
+}
+
+const struct cli_command cli_catalogue = {
+    "catalogue",
+    "backup|shrink|restore|recover|rejoin|resume [options] | follow "
+    "[REMOTE/BUCKET[/PREFIX]] [options]",
+    "back up, shrink, restore or recover the catalogue",
+    "backup writes the whole catalogue (buckets, object names and shard "
+    "locations, but not the objects' data) to one file with a checksum. It "
+    "works on a running server or on a stopped server's folder.\n\n"
+    "follow keeps an encrypted copy of the catalogue in a bucket of a remote, "
+    "at most ten seconds behind. Without a bucket, it shows where. From that "
+    "copy, restore --until goes back to any moment within --gc-delay. It never "
+    "undoes an erasure, and never ends a retention or a legal hold.\n\n"
+    "shrink makes a running server return its database's free space to the "
+    "disk. This also happens automatically when more than half of the database "
+    "is free.\n\n"
+    "restore, recover and rejoin need a stopped server. restore creates the "
+    "server's catalogue from a backup. It first says what that undoes, as far "
+    "as "
+    "the catalogues in DIR show it, and their erasures are applied again. "
+    "Writes "
+    "made after the backup are lost, and objects that were deleted after the "
+    "backup may be listed again, although their data is gone.\n\n"
+    "restore --from-drives takes the catalogue from its mirror on the drives, "
+    "and loses nothing. It also brings back the files that DIR lacks. A single "
+    "server does this by itself when it starts without a catalogue.\n\n"
+    "Use recover when a majority of the voters is permanently lost. Run it on "
+    "the remaining server that has the newest copy of the catalogue. That "
+    "server becomes the only voter. Acknowledged writes that only the lost "
+    "servers had are lost. recover also accepts a catalogue that was rolled "
+    "back.\n\n"
+    "After restore or recover, other servers exit when they notice that their "
+    "catalogue is outdated. rejoin moves that catalogue aside, so that the "
+    "server fetches a new copy at its next start. Nothing is deleted: the old "
+    "catalogue stays as DIR/meta.aside-N, and can be put back.\n\n"
+    "resume tells a running store that its catalogue is the right one. Until "
+    "then, a store that was restored or recovered, or whose drives do not fit "
+    "its catalogue, deletes nothing.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+};

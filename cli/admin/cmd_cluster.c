@@ -1,0 +1,134 @@
+/* godwit cluster: what concerns all servers at once. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+
+#define POLL_MS 500
+#define SAY_MS 5000  /* when there is no terminal */
+#define PLAN_MS 3000 /* the mover has planned by then */
+
+struct options {
+    struct cli_options common;
+    bool wait;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "wait", BOOL, wait, "true", 0, 0, NULL,
+            "rebalance: wait and show progress until all data has moved; "
+            "--no-wait returns at once."),
+    CLI_ROW_DATA(struct options),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+struct progress {
+    uint64_t left, homeless, degraded;
+};
+
+/* The layout is empty until the server knows its cluster. */
+static int look(const struct options *o, struct progress *p, struct err *err)
+{
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", "/-/status", NULL, &a, err);
+
+    p->left = answer_u64(a.root, "cluster.layout.moves_left?");
+    p->homeless = answer_u64(a.root, "cluster.layout.homeless?");
+    p->degraded = answer_u64(a.root, "cluster.layout.degraded?");
+    answer_free(&a);
+    return rc;
+}
+
+static void show(const struct progress *p, uint64_t most, bool terminal)
+{
+    uint64_t done = most > p->left ? most - p->left : 0;
+
+    printf("%s%llu of %llu placement group slots moved%s", terminal ? "\r" : "",
+           (unsigned long long)done, (unsigned long long)most,
+           terminal ? "   " : "\n");
+    fflush(stdout);
+}
+
+/* Until nothing is left, for a time in which a plan would have been made. */
+static int follow(const struct options *o, struct err *err)
+{
+    bool terminal = isatty(STDOUT_FILENO) != 0;
+    uint64_t most = 0, said_ms = 0, quiet_ms = clock_mono_ms();
+    struct progress p = {0};
+    int rc;
+
+    while ((rc = look(o, &p, err)) == 0) {
+        uint64_t now = clock_mono_ms();
+        most = p.left > most ? p.left : most;
+        if (p.left > 0) {
+            quiet_ms = now;
+        }
+        if (most > 0 && (terminal || said_ms == 0 || now - said_ms > SAY_MS)) {
+            show(&p, most, terminal);
+            said_ms = now;
+        }
+        if (now - quiet_ms > PLAN_MS) {
+            break;
+        }
+        clock_sleep_ms(POLL_MS);
+    }
+    if (terminal && most > 0) {
+        putchar('\n');
+    }
+    if (rc == 0) {
+        struct result r;
+        struct json_writer *w = result_start(&r, STRINGS("state", "done"));
+
+        json_write_u64(w, "degraded", p.degraded);
+        json_write_u64(w, "homeless", p.homeless);
+        result_finish(&r, o->common.json);
+        printf(
+            "nothing is left to move; %llu placement groups are missing "
+            "shards%s\n",
+            (unsigned long long)p.degraded,
+            p.homeless > 0 ? "; no drive is available for some shards: add a "
+                             "drive or a server"
+                           : "");
+    }
+    return rc;
+}
+
+static int rebalance(const struct options *o, struct err *err)
+{
+    int rc = cli_ask(&o->common, "POST", "/-/rebalance", NULL, NULL, err);
+
+    if (rc == 0 && o->wait) {
+        result_only(o->common.json);
+        rc = follow(o, err);
+    } else if (rc == 0 &&
+               result_texts(o->common.json, STRINGS("state", "started"))) {
+        printf("rebalancing has started; godwit status shows its progress\n");
+    }
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    (void)rest;
+    return strcmp(argv[1], "rebalance") == 0
+               ? rebalance(options, err)
+               : err_set(err, ERR_BAD_INPUT, "say rebalance");
+}
+
+const struct cli_command cli_cluster = {
+    "cluster",
+    "rebalance [options]",
+    "spread the data evenly over the drives",
+    "rebalance plans the placement of data for the current drives, and waits "
+    "until the data has moved. Rebalancing also starts automatically when "
+    "servers or drives are added or removed. Use the command to start it at "
+    "once, or to wait for it.",
+    table,
+    CLI_ACT(act, struct options, 1, 1),
+};

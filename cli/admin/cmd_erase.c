@@ -1,0 +1,791 @@
+/* godwit erase and godwit receipt: what is to be unreadable for ever, and the
+ * proof that it is. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/text_file.h"
+#include "base/wire.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/frame/table.h"
+#include "crypto/digest.h"
+#include "crypto/jws.h"
+#include "meta/command/command.h"
+#include "meta/tables/erasures/command_erase.h"
+
+#define PATH "/-/erasures"
+#define LOOK_MS 500
+#define DEVICES_LOOK_MAX_MS 60000 /* a device may stay away for days */
+#define USUAL_MS 5000
+#define KEPT_FOR_COPIES                                                      \
+    "data of {shared:n} versions was kept, because copies of these objects " \
+    "still used it"
+#define SHARED "shared with a copy" /* how a version was erased */
+#define RECEIPT_MAX ((size_t)64 << 20)
+#define DIGEST 32
+
+struct options {
+    struct cli_options common;
+    char *version, *subject, *device, *reason, *key;
+    bool recursive, dry_run, wait, wait_for_devices;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
+            "Erase only this version of the key. Default: all versions."),
+    CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
+            "Erase all keys with this prefix. If you give only s3://BUCKET, "
+            "erase everything in the bucket."),
+    CLI_ROW(struct options, "subject", STRING, subject, NULL, 0, 0,
+            "[FIELD=]VALUE",
+            "Erase all objects of the bucket whose metadata header "
+            "x-amz-meta-FIELD equals VALUE. If you omit FIELD, it is taken "
+            "from the setting \"subject\" in the bucket's policy. A VALUE that "
+            "contains = needs its FIELD."),
+    CLI_ROW(struct options, "device", STRING, device, NULL, 0, 0, "NAME",
+            "Erase every object that this device delivered to the bucket."),
+    CLI_ROW(struct options, "reason", STRING, reason, NULL, 0, 0, "TEXT",
+            "The reason, which appears in the receipt."),
+    CLI_ROW(struct options, "dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
+            "Show what would be erased, and what is under legal hold or "
+            "retention; erase nothing."),
+    CLI_ROW(struct options, "wait", BOOL, wait, NULL, 0, 0, NULL,
+            "Wait until every server has finished; fail if a hold or retention "
+            "blocks the erasure."),
+    CLI_ROW(struct options, "wait-for-devices", BOOL, wait_for_devices, NULL, 0,
+            0, NULL,
+            "Like --wait, with --subject. Then wait until the bucket's devices "
+            "have delivered what they held, and erase the subject again if "
+            "more of its objects have arrived."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static const struct config_row receipt_table[] = {
+    CLI_ROW(
+        struct options, "key", STRING, key, NULL, 0, 0, "KEY",
+        "verify: require a signature by this key (see godwit receipt key)."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* ---- asking for one ---- */
+
+/* name and value pairs; values borrowed from @o and @t but for @field. */
+struct asked {
+    const char *pairs[16];
+    size_t count;
+    char *field;
+};
+
+static void add(struct asked *a, const char *name, const char *value)
+{
+    a->pairs[a->count++] = name;
+    a->pairs[a->count++] = value;
+}
+
+static int read_asked(const struct options *o, const struct cli_target *t,
+                      struct asked *a, struct err *err)
+{
+    unsigned ways = o->recursive + (o->subject != NULL) + (o->device != NULL);
+    const char *equals = o->subject != NULL ? strchr(o->subject, '=') : NULL;
+
+    add(a, "bucket", t->bucket);
+    if (ways > 1 || (o->version != NULL && ways > 0)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "use only one of --version-id, --recursive, --subject "
+                       "and --device");
+    }
+    if ((o->subject != NULL || o->device != NULL) && t->key[0] != '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--subject and --device apply to a whole bucket; give "
+                       "s3://%s without a key",
+                       t->bucket);
+    }
+    if (o->subject != NULL && (equals == o->subject || *o->subject == '\0')) {
+        return err_set(err, ERR_BAD_INPUT, "--subject: [FIELD=]VALUE");
+    }
+    if (o->wait_for_devices && o->subject == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--wait-for-devices: requires --subject");
+    }
+    if (ways == 0 && t->key[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "to erase a whole bucket, add --recursive");
+    }
+    if (o->subject != NULL && equals == NULL) {
+        add(a, "subject", o->subject);
+    } else if (o->subject != NULL) {
+        a->field = mem_strndup(o->subject, (size_t)(equals - o->subject));
+        add(a, "field", a->field);
+        add(a, "value", equals + 1);
+    } else if (o->device != NULL) {
+        add(a, "device", o->device);
+    } else {
+        add(a, o->recursive ? "prefix" : "key", t->key);
+    }
+    if (o->version != NULL) {
+        add(a, "version", o->version);
+    }
+    if (o->reason != NULL) {
+        add(a, "reason", o->reason);
+    }
+    if (o->dry_run) {
+        add(a, "dry-run", "");
+    }
+    return 0;
+}
+
+static void print_dry_run(const struct json_node *json)
+{
+    answer_print(
+        json,
+        "would erase {versions:n} versions ({bytes:size}), destroy "
+        "{keys_destroyed:n} encryption keys (except those that a copy of an "
+        "object still uses), and remove {uploads:n} unfinished uploads\n");
+    if (answer_u64(json, "held") + answer_u64(json, "retained") > 0) {
+        answer_print(json,
+                     "would wait for {held:n} versions under legal hold and "
+                     "{retained:n} under retention\n");
+    }
+    answer_print_if(json, "unsorted_versions?",
+                    "would keep {unsorted_versions:n} objects of gathered "
+                    "readings that are not sorted by this field, and may hold "
+                    "readings of this person\n");
+    answer_print_if(json, "moves?",
+                    "would also prevent `godwit move` from copying these "
+                    "objects' versions from the old store\n");
+}
+
+static void print_id(const struct json_node *json)
+{
+    answer_print(json, "erasure {id:n}\n");
+}
+
+/* ---- showing ---- */
+
+static void print_target(const struct json_node *e)
+{
+    answer_print(e, answer_is(e, "selector", "subject")
+                        ? "s3://{bucket} with {field}={value}"
+                    : answer_is(e, "selector", "device")
+                        ? "s3://{bucket} of device {value}"
+                    : answer_is(e, "selector", "prefix")
+                        ? "s3://{bucket}/{key}*"
+                        : "s3://{bucket}/{key}");
+    answer_print_if(e, "version", " version {version}");
+}
+
+static const char *what_waits(const struct json_node *e)
+{
+    return answer_is(e, "drives?", "pending") ? "the drives are not yet wiped"
+                                              : "the receipt waits";
+}
+
+static void print_unclean(const struct json_node *e)
+{
+    const char *waiting = answer_text(e, "waiting?");
+    size_t servers = answer_list(e, "unclean")->count;
+
+    if (servers > 0) {
+        printf(", but traces of the erased objects remain on server");
+    }
+    ANSWER_EACH (server, e, "unclean") {
+        printf(" %llu", answer_u64(server, ""));
+    }
+    answer_print_if(e, "aside", "; remove the old catalogue {aside}");
+    if (waiting[0] != '\0') {
+        printf("%s %s (%s)", servers > 0 ? ";" : ", but", what_waits(e),
+               waiting);
+    }
+}
+
+static void print_clean(const struct json_node *e)
+{
+    printf(answer_is(e, "drives?", "wiped")
+               ? ", no traces remain on any server"
+               : ", no traces remain in any server's catalogue, but the drives "
+                 "were not wiped");
+    answer_print_if(e, "shared?", ", but the " KEPT_FOR_COPIES);
+    printf(answer_bool(e, "in_backups")
+               ? "; earlier backups still reveal the erased data until you run "
+                 "`godwit kms root rotate`"
+               : "; earlier backups can no longer be decrypted");
+}
+
+/* "running", "blocked: 2 held", "done, not clean on server 3" */
+static void print_state(const struct json_node *e)
+{
+    bool blocked = answer_is(e, "state", "blocked");
+    bool done = answer_is(e, "state", "done");
+
+    answer_print(e, "{state}");
+    if (blocked && answer_u64(e, "held") + answer_u64(e, "retained") == 0) {
+        printf(": it goes on when deletion is not paused");
+    } else if (blocked) {
+        answer_print(e, ": {held:n} on hold, {retained:n} retained");
+        answer_print_if(e, "until_ms",
+                        " (the earliest retention ends {until_ms:time})");
+    } else if (done && !answer_bool(e, "clean")) {
+        print_unclean(e);
+    } else if (done) {
+        print_clean(e);
+    }
+}
+
+static void format_replicas(const struct json_node *json, struct buf *b)
+{
+    if (answer_at(json, "replicas?") != NULL &&
+        !answer_is(json, "replicas", "none")) {
+        answer_format(json, "Erasure of replicas: {replicas}\n", b);
+    }
+    ANSWER_EACH (place, json, "replicas_may_remain?") {
+        answer_format(place, "Replicas may remain in: {}\n", b);
+    }
+}
+
+static void format_devices(const struct json_node *json, struct buf *b)
+{
+    const char *join = ": ";
+
+    if (answer_u64(json, "left.devices?") > 0) {
+        answer_format(json,
+                      "{left.devices:n} devices may still deliver data from "
+                      "before the request",
+                      b);
+        ANSWER_EACH (name, json, "left.device_names?") {
+            buf_printf(b, "%s%s", join, answer_text(name, ""));
+            join = ", ";
+        }
+        buf_char(b, '\n');
+    }
+    if (answer_u64(json, "left.revoked_devices?") > 0) {
+        answer_format(
+            json,
+            "{left.revoked_devices:n} revoked devices may hold data from "
+            "before the request, and deliver it if they are enrolled again\n",
+            b);
+    }
+}
+
+/* Says what an erasure has not reached. Keys are quoted, so that
+ * they stay text. */
+static void print_left(const struct json_node *json, FILE *to)
+{
+    const char *key = answer_text(json, "left.unsorted_key?");
+    struct buf b = {0};
+
+    format_replicas(json, &b);
+    if (answer_u64(json, "left.later_versions?") > 0) {
+        answer_format(json,
+                      "Not erased: {left.later_versions:n} versions of this "
+                      "person that arrived after the request\n",
+                      &b);
+    }
+    if (answer_u64(json, "left.unsorted_versions?") > 0) {
+        answer_format(
+            json,
+            "Not erased: {left.unsorted_versions:n} objects of "
+            "gathered readings that are not sorted by this field, and "
+            "may hold readings of this person",
+            &b);
+        if (*key != '\0') {
+            buf_str(&b, ", such as ");
+            json_write_quoted(&b, key);
+        }
+        buf_char(&b, '\n');
+    }
+    if (answer_bool(json, "left.scan_cut_short?")) {
+        buf_str(&b,
+                "The bucket is too large to count all that is not erased\n");
+    }
+    format_devices(json, &b);
+    if (b.len > 0) {
+        fputs((char *)b.data, to);
+    }
+    buf_free(&b);
+}
+
+static void print_erasures(const struct json_node *json)
+{
+    static const struct column columns[] = {{"ID", 6, "{id:n}"},
+                                            COLUMN_GAP,
+                                            {"ASKED", -19, "{created_ms:time}"},
+                                            COLUMN_GAP,
+                                            {"ERASED", 10, "{versions:n}"},
+                                            {"BYTES", 10, "{bytes:size}"},
+                                            COLUMN_GAP,
+                                            {"OF, STATE", 0, ""},
+                                            COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (e, json, "erasures") {
+        table_cells(columns, e, NULL);
+        print_target(e);
+        printf("  ");
+        print_state(e);
+        printf("\n");
+    }
+    print_left(json, stdout);
+}
+
+/* ---- waiting ---- */
+
+/* Prints the reason in @e if it is another than *@shown, once the erasure has
+ * taken longer than usual. */
+static void print_waiting(const struct json_node *e, uint64_t began_ms,
+                          char **shown)
+{
+    const char *waiting = answer_text(e, "waiting?");
+
+    if (waiting[0] != '\0' && clock_mono_ms() - began_ms >= USUAL_MS &&
+        (*shown == NULL || strcmp(*shown, waiting) != 0)) {
+        fprintf(stderr, "%s (%s)\n", what_waits(e), waiting);
+        free(*shown);
+        *shown = mem_strdup(waiting);
+    }
+}
+
+static int await(const struct options *o, uint64_t id, struct err *err)
+{
+    char text[24];
+    struct answer a = {0};
+    uint64_t shown = UINT64_MAX, began_ms = clock_mono_ms();
+    char *waiting = NULL;
+    bool ended = false;
+    int rc = 0;
+
+    snprintf(text, sizeof text, "%llu", (unsigned long long)id);
+    while (rc == 0 && !ended) {
+        rc = cli_ask(&o->common, "GET", PATH, STRINGS("id", text), &a, err);
+        if (rc == 0) {
+            const struct json_node *e = answer_list(a.root, "erasures")->first;
+            const char *state = answer_text(e, "state");
+            const char *aside = answer_text(e, "aside");
+            uint64_t versions = answer_u64(e, "versions");
+            ended = answer_bool(e, "clean");
+            if (versions != shown) {
+                fprintf(stderr, "%llu versions erased\n",
+                        (unsigned long long)versions);
+                shown = versions;
+            }
+            print_waiting(e, began_ms, &waiting);
+            if (strcmp(state, "blocked") == 0 ||
+                strcmp(state, "cancelled") == 0) {
+                rc = err_set(err, ERR_RETAINED,
+                             "erasure %s is %s; see godwit erase show %s", text,
+                             state, text);
+            } else if (strcmp(state, "done") == 0 && aside[0] != '\0') {
+                rc = err_set(err, ERR_PRECONDITION,
+                             "erasure %s is done, but the old catalogue %s "
+                             "still contains the data: remove that folder",
+                             text, aside);
+            }
+        }
+        if (rc == 0 && !ended) {
+            clock_sleep_ms(LOOK_MS);
+        }
+    }
+    free(waiting);
+    answer_free(&a);
+    return rc;
+}
+
+static int ask_left(const struct options *o, uint64_t id, const char *what,
+                    bool replicas, struct answer *out, struct err *err)
+{
+    char text[24];
+
+    snprintf(text, sizeof text, "%llu", (unsigned long long)id);
+    return cli_ask(
+        &o->common, "GET", PATH,
+        STRINGS("id", text, "left", what, "replicas", replicas ? "" : NULL),
+        out, err);
+}
+
+/* The erasure stands whatever happens here. */
+static void warn_of_left(const struct options *o, uint64_t id)
+{
+    struct answer a = {0};
+    struct err err = {{0}};
+
+    if (ask_left(o, id, "all", true, &a, &err) == 0) {
+        const struct json_node *e = answer_list(a.root, "erasures")->first;
+        struct buf kept = {0};
+        if (answer_u64(e, "shared?") > 0) {
+            answer_format(e, "The " KEPT_FOR_COPIES "; erase the copies too\n",
+                          &kept);
+            fputs((char *)kept.data, stderr);
+        }
+        buf_free(&kept);
+        print_left(a.root, stderr);
+    } else {
+        fprintf(stderr, "could not check what is not erased: %s\n", err.text);
+    }
+    answer_free(&a);
+}
+
+/* Sets *@again to whether more of the subject may have arrived by the end. */
+static int await_devices(const struct options *o, uint64_t id, bool *again,
+                         struct err *err)
+{
+    uint64_t shown = 0, began_ms = clock_mono_ms();
+    struct answer a = {0};
+    int rc;
+
+    while ((rc = ask_left(o, id, "devices", false, &a, err)) == 0 &&
+           answer_u64(a.root, "left.devices?") > 0) {
+        uint64_t pause_ms = LOOK_MS + (clock_mono_ms() - began_ms) / 10;
+        if (answer_u64(a.root, "left.devices") != shown) {
+            shown = answer_u64(a.root, "left.devices");
+            print_left(a.root, stderr);
+        }
+        clock_sleep_ms(pause_ms < DEVICES_LOOK_MAX_MS ? pause_ms
+                                                      : DEVICES_LOOK_MAX_MS);
+    }
+    rc = rc == 0 ? ask_left(o, id, "all", false, &a, err) : rc;
+    if (rc == 0 && answer_at(a.root, "left?") == NULL) {
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "--wait-for-devices: upgrade the server first");
+    }
+    if (rc == 0 && shown > 0) {
+        fputs(
+            "Each of those devices has delivered what it held, or was revoked "
+            "or removed\n",
+            stderr);
+    }
+    *again = rc == 0 && (answer_u64(a.root, "left.later_versions") > 0 ||
+                         answer_bool(a.root, "left.scan_cut_short"));
+    answer_free(&a);
+    return rc;
+}
+
+/* Sends the request, and waits if that is wanted. */
+static int order(const struct options *o, const struct asked *a, uint64_t *id,
+                 struct err *err)
+{
+    struct answer made = {0};
+    int rc = cli_ask(&o->common, "POST", PATH, a->pairs, &made, err);
+
+    if (rc == 0) {
+        answer_show(&o->common, &made, o->dry_run ? print_dry_run : print_id);
+        *id = o->dry_run ? 0 : answer_u64(made.root, "id");
+    }
+    fflush(stdout);
+    answer_free(&made);
+    return rc == 0 && *id != 0 && (o->wait || o->wait_for_devices)
+               ? await(o, *id, err)
+               : rc;
+}
+
+static int carry_out(const struct options *o, const struct asked *a,
+                     struct err *err)
+{
+    uint64_t id = 0, second;
+    bool again = false;
+    int rc = order(o, a, &id, err);
+
+    if (rc == 0 && id != 0 && o->wait_for_devices) {
+        rc = await_devices(o, id, &again, err);
+    }
+    if (again) {
+        rc = order(o, a, &second, err);
+    }
+    /* The first request is the one that the devices have answered. */
+    if (rc == 0 && id != 0 && (o->subject != NULL || o->wait)) {
+        warn_of_left(o, id);
+    }
+    return rc;
+}
+
+/* A key that has no version is a mistake; of whole buckets, prefixes and
+ * persons somebody may want a receipt that there was nothing. */
+static int look_for_key(const struct options *o, struct asked *a,
+                        const char *target, struct err *err)
+{
+    static const char *const counts[] = {"versions", "uploads", "held",
+                                         "retained", "moves?"};
+    struct answer found = {0};
+    size_t count = a->count;
+    uint64_t there = 0;
+    int rc;
+
+    add(a, "dry-run", "");
+    rc = cli_ask(&o->common, "POST", PATH, a->pairs, &found, err);
+    a->count = count;
+    a->pairs[count] = NULL;
+    for (size_t i = 0; rc == 0 && i < sizeof counts / sizeof counts[0]; i++) {
+        there += answer_u64(found.root, counts[i]);
+    }
+    if (rc == 0 && there == 0) {
+        rc = err_set(
+            err, ERR_NOT_FOUND,
+            "%s: nothing there. To wipe what is left of a deleted object, "
+            "erase a prefix that has no objects, with --recursive",
+            target);
+    }
+    answer_free(&found);
+    return rc;
+}
+
+static int erase(const struct options *o, const char *target, struct err *err)
+{
+    struct cli_target t = {NULL, NULL};
+    struct asked a = {.count = 0};
+    int rc = cli_target(target, true, &t, err);
+
+    if (rc == 0 && t.bucket[0] == '\0') {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the bucket name is missing; use s3://BUCKET/KEY");
+    }
+    if (rc == 0) {
+        rc = read_asked(o, &t, &a, err);
+    }
+    if (rc == 0 && !o->dry_run && !o->recursive && t.key[0] != '\0') {
+        rc = look_for_key(o, &a, target, err);
+    }
+    if (rc == 0) {
+        rc = carry_out(o, &a, err);
+    }
+    free(a.field);
+    cli_target_free(&t);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+
+    if (strcmp(argv[1], "ls") == 0 && rest == 1) {
+        return cli_show(&o->common, "GET", PATH, NULL, print_erasures, err);
+    }
+    if (strcmp(argv[1], "show") == 0 && rest == 2) {
+        return cli_show(&o->common, "GET", PATH,
+                        STRINGS("id", argv[2], "left", "all", "replicas", ""),
+                        print_erasures, err);
+    }
+    if (strcmp(argv[1], "cancel") == 0 && rest == 2) {
+        return cli_show(&o->common, "DELETE", PATH, STRINGS("id", argv[2]),
+                        NULL, err);
+    }
+    if (rest == 1 && cli_is_remote(argv[1])) {
+        return erase(o, argv[1], err);
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected s3://BUCKET/KEY, ls, show ID or cancel ID");
+}
+
+const struct cli_command cli_erase = {
+    "erase",
+    "s3://BUCKET[/KEY] | ls | show ID | cancel ID",
+    "erase objects permanently, with a signed receipt",
+    "Permanently destroy object versions, delete markers and unfinished "
+    "uploads that exist at the time of the request. If the server encrypted an "
+    "object, its encryption key is destroyed, so its bytes become unreadable "
+    "wherever they are. A version under legal hold or Object Lock "
+    "retention is kept until the hold or retention ends, and is then erased "
+    "automatically. Afterwards every server wipes the traces from its "
+    "catalogue, and all deleted data from its drives. `godwit erase show ID` "
+    "says what that is waiting for. Then `godwit receipt get ID` returns a "
+    "signed receipt.\n\n"
+    "Earlier backups of the catalogue still contain the encryption keys, and "
+    "copies made by clients still contain the data.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+    CLI_OTHER_NAMES("version", "version-id"),
+};
+
+/* ---- receipts ---- */
+
+/* Prints the receipt of the erasure @id, or the signing key if that is NULL. */
+static int get_receipt(const struct options *o, const char *id, struct err *err)
+{
+    struct answer a = {0};
+    int rc =
+        cli_ask(&o->common, "GET", PATH "/receipt", STRINGS("id", id), &a, err);
+
+    if (rc == 0 && id != NULL && o->common.json) {
+        a.text.data[strcspn((char *)a.text.data, "\n")] = '\0';
+        result_texts(true, STRINGS("receipt", (char *)a.text.data));
+    } else if (rc == 0 && id != NULL) {
+        fputs((char *)a.text.data, stdout);
+    } else if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        answer_print(a.root, "{key}\n");
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static size_t count_shared(const struct json_node *json)
+{
+    size_t count = 0;
+
+    ANSWER_EACH (e, json, "erased") {
+        count += answer_is(e, "how", SHARED);
+    }
+    return count;
+}
+
+/* One link of the digest, as meta/tables/erasures/meta_erase.h has it. */
+static void link_of(uint8_t digest[DIGEST], const struct json_node *e)
+{
+    const char *key = answer_text(e, "key"), *how = answer_text(e, "how");
+    const char *version = answer_text(e, "version");
+    const char *etag = answer_text(e, "etag");
+    uint8_t out[DIGEST_MAX];
+    struct buf b = {0};
+
+    buf_append(&b, digest, DIGEST);
+    put_u16(&b, (uint16_t)strlen(key));
+    buf_str(&b, key);
+    put_u64(&b, version_name_of(version, strlen(version)));
+    put_u64(&b, answer_u64(e, "size"));
+    put_u16(&b, (uint16_t)strlen(etag));
+    buf_str(&b, etag);
+    put_u8(&b, strcmp(how, "key destroyed") == 0    ? META_ERASED_KEY
+               : strcmp(how, "bytes released") == 0 ? META_ERASED_BYTES
+               : strcmp(how, SHARED) == 0           ? META_ERASED_SHARED
+                                                    : META_ERASED_MARKER);
+    digest_of(DIGEST_SHA256, b.data, b.len, out);
+    memcpy(digest, out, DIGEST);
+    buf_free(&b);
+}
+
+/* Does the list, if it is whole, give the digest? */
+static int check_list(const struct json_node *json, struct err *err)
+{
+    uint8_t digest[DIGEST] = {0};
+    char hex[2 * DIGEST + 1];
+
+    if (answer_list(json, "erased")->count != answer_u64(json, "versions")) {
+        return 0;
+    }
+    ANSWER_EACH (e, json, "erased") {
+        link_of(digest, e);
+    }
+    return answer_is(json, "sha256", text_hex(digest, DIGEST, hex))
+               ? 0
+               : err_set(
+                     err, ERR_MISMATCH,
+                     "the list of erased versions does not match its digest");
+}
+
+static void print_copies(const struct json_node *json)
+{
+    ANSWER_EACH (place, json, "catalogue_copies_may_remain?") {
+        answer_print(place, "A copy of the catalogue may remain in: {}\n");
+    }
+}
+
+static void print_receipt(const struct json_node *json, const char *key)
+{
+    size_t shared = count_shared(json);
+
+    answer_print(json, "Erased: {versions:n} versions, {bytes:size}, of ");
+    print_target(json);
+    answer_print(json,
+                 "\nKeys destroyed: {keys_destroyed:n}\n"
+                 "Request: {id:n}, by {by}, {requested}\nDone: {done}\n");
+    printf(answer_is(json, "drives?", "wiped")
+               ? "Drives: the erased bytes were wiped\n"
+               : "Drives: not wiped, so unencrypted bytes may remain\n");
+    if (shared > 0) {
+        printf(
+            "Versions whose data and encryption key were kept, because a copy "
+            "of the object still uses them: %zu\n",
+            shared);
+    }
+    print_left(json, stdout);
+    print_copies(json);
+    if (answer_is(json, "old_store?", "not erased")) {
+        printf(
+            "The bucket was moved here from another store. The objects were "
+            "not erased in that store.\n");
+    }
+    answer_print_if(json, "reason", "Reason: {reason}\n");
+    printf("Signed by: %s\n", key);
+}
+
+static int verify(const struct options *o, const char *path, struct err *err)
+{
+    struct buf token = {0};
+    struct answer receipt = {0};
+    uint8_t key[JWS_KEY];
+    char text[JWS_KEY_TEXT];
+    int rc = text_file_value(path, RECEIPT_MAX, &token, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = jws_open((char *)token.data, token.len, &receipt.text, key, err);
+    answer_parse(&receipt);
+    if (rc == 0) {
+        jws_key_text(key, text);
+        if (!answer_is(receipt.root, "godwit?", "erasure receipt")) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "the file is not an erasure receipt");
+        } else if (o->key != NULL && strcmp(o->key, text) != 0) {
+            rc = err_set(err, ERR_MISMATCH,
+                         "the receipt is signed by %s, which is not the key "
+                         "given with --key",
+                         text);
+        }
+    }
+    if (rc == 0) {
+        rc = check_list(receipt.root, err);
+    }
+    if (rc == 0 && o->common.json) {
+        printf("%s\n", (char *)receipt.text.data);
+    } else if (rc == 0) {
+        print_receipt(receipt.root, text);
+    }
+    if (rc == 0 && o->key == NULL) {
+        fprintf(stderr,
+                "godwit receipt: the signature is valid; use --key to check "
+                "who signed it\n");
+    }
+    buf_free(&token);
+    answer_free(&receipt);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%s", path);
+}
+
+static int act_receipt(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+
+    if (strcmp(argv[1], "get") == 0 && rest == 2) {
+        return get_receipt(o, argv[2], err);
+    }
+    if (strcmp(argv[1], "key") == 0 && rest == 1) {
+        return get_receipt(o, NULL, err);
+    }
+    if (strcmp(argv[1], "verify") == 0 && rest == 2) {
+        return verify(o, argv[2], err);
+    }
+    return err_set(err, ERR_BAD_INPUT, "expected get ID, verify FILE or key");
+}
+
+const struct cli_command cli_receipt = {
+    "receipt",
+    "get ID | verify FILE | key",
+    "get and check the receipts of erasures",
+    "A receipt says what was erased, when, why and for whom, and is signed by "
+    "the store (JSON Web Signature, Ed25519). get prints the receipt of an "
+    "erasure that all servers have finished. verify checks a receipt without a "
+    "server; with --key it also checks that the receipt was signed by that "
+    "key. `godwit receipt key` prints the store's public key; keep a copy "
+    "outside the store.",
+    receipt_table,
+    CLI_ACT(act_receipt, struct options, 1, 2),
+};

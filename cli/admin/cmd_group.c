@@ -1,0 +1,134 @@
+/* godwit group: users who may the same. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "cli/admin/ready_policy.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/table.h"
+
+#define PATH "/-/groups"
+
+struct options {
+    struct cli_options common;
+    char *policy;
+    bool clear;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
+            "add, policy: an IAM policy in JSON, or " READY_POLICY_NAMES
+            ". The group's policy applies in addition to each member's own "
+            "policies."),
+    CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
+            "policy: remove the policy."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* Make a group, or give one that is there another policy, or none. */
+static int put(const struct options *o, const char *name, bool update,
+               struct err *err)
+{
+    struct buf policy = {0};
+    int rc = o->policy != NULL ? ready_policy_read(o->policy, &policy, err) : 0;
+
+    if (rc == 0) {
+        rc = cli_show_post(&o->common, PATH,
+                           STRINGS("name", name, "update", update ? "" : NULL),
+                           &policy, NULL, err);
+    }
+    buf_free(&policy);
+    return rc;
+}
+
+/* @user NULL: the group as a whole. */
+static int ask(const struct options *o, const char *method, const char *name,
+               const char *user, struct err *err)
+{
+    return cli_show(&o->common, method, user != NULL ? PATH "/members" : PATH,
+                    STRINGS("name", name, "user", user), NULL, err);
+}
+
+static void print_groups(const struct json_node *json)
+{
+    static const struct column columns[] = {{"GROUP", -24, "{name}"},
+                                            {"POLICY", -6, NULL},
+                                            COLUMN_GAP,
+                                            {"MEMBERS", 0, ""},
+                                            COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (g, json, "groups") {
+        table_cells(columns, g,
+                    STRINGS(answer_is(g, "policy", "") ? "-" : "own"));
+        answer_print_list(g, "members", " ");
+    }
+}
+
+static int show(const struct options *o, const char *name, struct err *err)
+{
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", PATH, NULL, &a, err);
+    const struct json_node *g =
+        rc == 0 ? answer_find(a.root, "groups", "name", name) : NULL;
+
+    if (g != NULL && o->common.json) {
+        answer_print_raw(g);
+    } else if (g != NULL) {
+        const char *policy = answer_text(g, "policy");
+        answer_print_list(g, "members", "\n");
+        printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such group", name);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    const char *name = argv[2], *user = rest == 3 ? argv[3] : NULL;
+    int rc;
+
+    if (strcmp(argv[1], "ls") == 0 && rest == 1) {
+        rc = cli_show(&o->common, "GET", PATH, NULL, print_groups, err);
+    } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
+        rc = show(o, name, err);
+    } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
+        rc = put(o, name, false, err);
+    } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
+        rc =
+            o->policy != NULL && o->clear
+                ? err_set(err, ERR_BAD_INPUT, "give either --policy or --clear")
+            : o->policy != NULL || o->clear ? put(o, name, true, err)
+                                            : show(o, name, err);
+    } else if (strcmp(argv[1], "add") == 0 && rest == 3) {
+        rc = ask(o, "POST", name, user, err);
+    } else if (strcmp(argv[1], "rm") == 0 && rest >= 2) {
+        rc = ask(o, "DELETE", name, user, err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected ls, show GROUP, policy GROUP, add GROUP [USER] "
+                     "or rm GROUP [USER]");
+    }
+    return rc;
+}
+
+const struct cli_command cli_group = {
+    "group",
+    "ls | show|policy GROUP | add|rm GROUP [USER]",
+    "manage groups of users that share a policy",
+    "A group's policy applies to its members in addition to their own "
+    "policies. The members are accounts; users within an account need the "
+    "groups of the IAM API. add GROUP creates a group, and add GROUP USER adds "
+    "a member; a user can be in up to 10 groups. rm deletes a group or a "
+    "membership. policy replaces the policy with --policy FILE, or removes it "
+    "with --clear. Changes take effect at once on every server.",
+    table,
+    CLI_ACT(act, struct options, 1, 3),
+};

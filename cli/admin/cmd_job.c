@@ -1,0 +1,76 @@
+/* godwit job: what a server does in the background. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/table.h"
+
+static void print_jobs(const struct json_node *status)
+{
+    static const struct column columns[] = {{"JOB", -11, "{name}"},
+                                            {"STATE", -10, "{state}"},
+                                            {"WHAT IT DOES", 0, NULL},
+                                            COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (job, status, "jobs?") {
+        bool busy = !answer_is(job, "task", "");
+        unsigned long long done = answer_u64(job, "done"),
+                           total = answer_u64(job, "total");
+        table_cells(columns, job,
+                    STRINGS(answer_text(job, busy ? "task" : "purpose")));
+        if (busy && total > 0) {
+            printf(", %llu%%", done < total ? done * 100 / total : 100);
+        }
+        answer_print_if(job, "eta_s?", ", about {eta_s:n} s left");
+        putchar('\n');
+    }
+}
+
+static int list(const struct cli_options *o, struct err *err)
+{
+    struct answer a = {0};
+    int rc = cli_ask(o, "GET", "/-/status", NULL, &a, err);
+
+    if (rc == 0 && o->json) {
+        answer_print_raw(answer_list(a.root, "jobs"));
+    } else if (rc == 0) {
+        print_jobs(a.root);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct cli_options *o = options;
+
+    if (rest == 1 && strcmp(argv[1], "ls") == 0) {
+        return list(o, err);
+    }
+    if (rest == 2 &&
+        (strcmp(argv[1], "pause") == 0 || strcmp(argv[1], "resume") == 0)) {
+        return cli_show(o, "POST", "/-/jobs",
+                        STRINGS("name", argv[2], "paused",
+                                argv[1][0] == 'p' ? "true" : "false"),
+                        NULL, err);
+    }
+    return err_set(err, ERR_BAD_INPUT, "expected ls, pause JOB or resume JOB");
+}
+
+const struct cli_command cli_job = {
+    "job",
+    "ls | pause JOB | resume JOB",
+    "show, pause and resume background jobs",
+    "ls shows each background job of one server, with its progress and its "
+    "state: running, idle, paused, or elsewhere (the job runs on another "
+    "server).\n\n"
+    "pause stops a job on that server at its next step, which frees drives and "
+    "processors for requests. The job continues after resume or a restart. "
+    "While a job is paused, its work is not done: for example, expired objects "
+    "stay, or lost shards go unnoticed.",
+    cli_admin_table,
+    CLI_ACT(act, struct cli_options, 1, 2),
+};

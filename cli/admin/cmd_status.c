@@ -1,0 +1,456 @@
+/* godwit status: how the server, its drives and its catalogue are. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/text.h"
+#include "cli/admin/follow.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/table.h"
+
+/* An election takes less when a majority is there. */
+#define ELECTION_MS 5000
+/* A small store checks its shards in less time, so a script that runs the
+ * command right after a start need not repeat it. */
+#define CHECK_WAIT_MS 2000
+#define CHECK_POLL_MS 50
+
+static void print_uptime(uint64_t s)
+{
+    unsigned long long v = s;
+
+    if (v >= 86400) {
+        printf("%llud %lluh", v / 86400, v / 3600 % 24);
+    } else if (v >= 3600) {
+        printf("%lluh %llum", v / 3600, v / 60 % 60);
+    } else {
+        printf("%llum %llus", v / 60, v % 60);
+    }
+}
+
+/* One line for each drive; gives how many are not up. */
+static size_t print_drives(const struct json_node *json)
+{
+    static const struct column columns[] = {{"DRIVE", -6, "{id:n}"},
+                                            {"STATE", -7, "{state}"},
+                                            {"USED", 10, "{used_bytes:size}"},
+                                            {"FREE", 10, "{free_bytes:size}"},
+                                            {"SIZE", 10, "{size_bytes:size}"},
+                                            {"SHARDS", 8, "{shards:n}"},
+                                            {"CORRUPT", 8, "{corrupt:n}"},
+                                            COLUMN_GAP,
+                                            {"PATH", 0, "{path}"},
+                                            COLUMNS_END};
+    size_t bad = 0;
+
+    putchar('\n');
+    table_head(columns);
+    ANSWER_EACH (d, json, "drives") {
+        table_row(columns, d, NULL);
+        if (!answer_is(d, "state", "up") && !answer_is(d, "state", "removed")) {
+            bad++;
+            answer_print(d, "       {reason}\n");
+        }
+    }
+    return bad;
+}
+
+static void print_labels(const struct json_node *json)
+{
+    ANSWER_EACH (label, json, "labels?") {
+        answer_print(label, "Label      {name}: drive");
+        fputs(answer_list(label, "drives")->count > 1 ? "s" : "", stdout);
+        ANSWER_EACH (id, label, "drives") {
+            printf(" %llu", answer_u64(id, ""));
+        }
+        puts(answer_bool(label, "reserved") ? ", reserved by a storage class"
+                                            : "");
+    }
+}
+
+/* Returns false if slots must still move. */
+static bool print_moves(const struct json_node *layout)
+{
+    if (answer_u64(layout, "moves_left?") == 0) {
+        return true;
+    }
+    answer_print(layout,
+                 "Moving     {moves_left:n} slots are left to move (a slot is "
+                 "one drive's share of a placement group)");
+    answer_print_if(layout, "eta_s?", ", about {eta_s:n} s left");
+    putchar('\n');
+    return false;
+}
+
+/* A line for each server; gives how many are not heard. */
+static size_t print_servers(const struct json_node *json)
+{
+    const struct column columns[] = {
+        {"SERVER", -7, "{id:n}"},
+        {"NAME", -20, "{name}"},
+        {"ZONE", table_fit(json, "cluster.servers", "zone", 10), "{zone}"},
+        {"STATE", -9, NULL},
+        {"CATALOGUE", -10, NULL},
+        {"ADDRESS", table_fit(json, "cluster.servers", "address", 22),
+         "{address}"},
+        {"ENDPOINT", 0, "{endpoint}"},
+        COLUMNS_END};
+    size_t bad = 0;
+
+    putchar('\n');
+    table_head(columns);
+    ANSWER_EACH (s, json, "cluster.servers") {
+        bool heard = answer_bool(s, "heard");
+        bool leads =
+            answer_u64(s, "id") == answer_u64(json, "catalogue.leader");
+        const char *state = heard ? answer_text(s, "state")
+                            : answer_bool(s, "awaited?") ? "awaited"
+                                                         : "SILENT";
+        table_row(
+            columns, s,
+            STRINGS(state, leads ? "leads" : answer_text(s, "catalogue")));
+        bad += !heard;
+    }
+    return bad;
+}
+
+/* Gives how many drives do not answer as they should, or not yet. */
+static size_t print_capacity(const struct json_node *json)
+{
+    size_t count = answer_list(json, "cluster.drives")->count, bad = 0,
+           awaited = 0;
+    uint64_t used_bytes = 0, free_bytes = 0, shards = 0;
+    char used[24], room[24];
+
+    ANSWER_EACH (d, json, "cluster.drives") {
+        const char *state = answer_text(d, "state");
+        awaited += strcmp(state, "awaited") == 0;
+        bad += strcmp(state, "up") != 0 && strcmp(state, "draining") != 0 &&
+               strcmp(state, "awaited") != 0;
+        used_bytes += answer_u64(d, "used_bytes");
+        free_bytes += answer_u64(d, "room_bytes"); /* drives may share a disk */
+        shards += answer_u64(d, "shards");
+    }
+    printf(
+        "\nDrives     %zu in all, %zu of them not up; %s used, %s free, "
+        "%llu shards\n",
+        count, bad, cli_size(used_bytes, true, used),
+        cli_size(free_bytes, true, room), (unsigned long long)shards);
+    if (awaited > 0) {
+        printf(
+            "           %zu of them have not answered yet, because a server "
+            "has just started\n",
+            awaited);
+    }
+    return bad + awaited;
+}
+
+/* Says what keeps a server, or else a drive, from being removed. Returns true
+ * if nothing does. */
+static bool print_leaving(const struct json_node *json, bool server,
+                          unsigned long long id)
+{
+    printf("Draining   %s %llu", server ? "server" : "drive", id);
+    ANSWER_EACH (d, json, "cluster.drives") {
+        if (answer_u64(d, server ? "server" : "id") == id &&
+            !answer_is(d, "holds?", "")) {
+            answer_print(d, ": drive {id:n} {holds}\n");
+            return false;
+        }
+    }
+    printf(" is empty: godwit %s rm %llu\n", server ? "node" : "drive", id);
+    return true;
+}
+
+/* Servers and drives that are being emptied; false while one is not yet. */
+static bool print_draining(const struct json_node *json)
+{
+    bool empty = true;
+
+    ANSWER_EACH (s, json, "cluster.servers") {
+        if (answer_is(s, "state", "draining")) {
+            empty = print_leaving(json, true, answer_u64(s, "id")) && empty;
+        }
+    }
+    ANSWER_EACH (d, json, "cluster.drives") {
+        if (answer_bool(d, "draining?")) {
+            empty = print_leaving(json, false, answer_u64(d, "id")) && empty;
+        }
+    }
+    return empty;
+}
+
+/* Gives false when something is lost, degraded or not where it should be. The
+ * layout is empty until the server knows its cluster. */
+static bool print_layout(const struct json_node *layout)
+{
+    bool whole = answer_u64(layout, "degraded?") == 0 &&
+                 answer_u64(layout, "lost?") == 0;
+
+    answer_print(
+        layout,
+        "Layout     {groups?:n} placement groups; the data {survives?}\n");
+    if (!whole) {
+        answer_print(layout,
+                     "           {degraded:n} placement groups are missing "
+                     "shards, {lost:n} CANNOT BE READ\n");
+    }
+    return print_moves(layout) && whole;
+}
+
+/* While a cluster is being upgraded: who is not yet of the newest format. */
+static void print_upgrade(const struct json_node *json)
+{
+    size_t older = 0;
+    uint64_t newest = 0;
+
+    ANSWER_EACH (s, json, "cluster.servers") {
+        uint64_t format = answer_u64(s, "format");
+        newest = format > newest ? format : newest;
+    }
+    ANSWER_EACH (s, json, "cluster.servers") {
+        if (answer_u64(s, "format") < newest) {
+            answer_print(
+                s, older++ == 0 ? "Upgrade    to come: {name}" : ", {name}");
+            answer_print_if(s, "version", " ({version})");
+        }
+    }
+    if (older > 0) {
+        printf("; new features stay off until these servers are upgraded\n");
+    }
+}
+
+/* Gives false when not all is well. */
+static bool print_cluster(const struct json_node *json)
+{
+    size_t silent = print_servers(json);
+    size_t bad = print_capacity(json);
+    bool whole = print_layout(answer_at(json, "cluster.layout"));
+    bool empty = print_draining(json);
+    bool led = answer_u64(json, "catalogue.leader") != 0;
+
+    print_upgrade(json);
+    if (!led && (answer_bool(json, "cluster.starting?") ||
+                 answer_u64(json, "catalogue.leaderless_ms?") < ELECTION_MS)) {
+        printf("Catalogue  has no leader yet\n");
+    } else if (!led) {
+        printf(
+            "NO LEADER  a majority of the voters is unreachable: nothing can "
+            "be written\n");
+    }
+    return silent == 0 && bad == 0 && whole && empty && led;
+}
+
+/* Gives false, and says why, when the catalogue's disk is full or read-only. */
+static bool print_room(const struct json_node *json)
+{
+    answer_print_if(json, "catalogue.no_room?",
+                    "NO ROOM    {catalogue.no_room}\n");
+    return answer_is(json, "catalogue.no_room?", "");
+}
+
+static void print_mirror(const struct json_node *mirror)
+{
+    const char *state = answer_text(mirror, "state?");
+
+    if (strcmp(state, "off") == 0 || text_starts(state, "no-")) {
+        printf("Mirror     none: %s\n",
+               state[0] == 'o' ? "--catalogue-mirror is off, so only a backup "
+                                 "can replace a lost data folder"
+               : strcmp(state, "no-key") == 0 ? "this server has no root key"
+                                              : "this server has no drives");
+    } else if (state[0] != '\0') {
+        answer_print(
+            mirror,
+            "Mirror     {state}: {bytes:size} on {drives:n} drives, of which "
+            "any {needed:n} bring the catalogue back\n           ");
+        answer_print(mirror, answer_bool(mirror, "waits")
+                                 ? "writes wait for the drives"
+                                 : "the drives follow within a second");
+        answer_print(mirror, " ({why})\n           ");
+        answer_print(mirror,
+                     answer_u64(mirror, "key_drives") == 0
+                         ? "the root key is not on the drives\n"
+                     : answer_bool(mirror, "key_shared")
+                         ? "any {key_drives:n} of the store's drives yield the "
+                           "root key\n"
+                         : "the root key may take more than {key_drives:n} "
+                           "drives: some may lack its newest shares\n");
+    }
+}
+
+/* These do not change the exit code. */
+static void print_warnings(const struct json_node *json)
+{
+    answer_print_if(json, "clock.todo?",
+                    "CLOCK      {clock.says}\n           {clock.todo}\n");
+    ANSWER_EACH (line, json, "limit_warnings?") {
+        answer_print(line, answer_is(line, "bucket?", "")
+                               ? "LIMIT      account/{account}"
+                               : "LIMIT      s3://{bucket}");
+        answer_print(line,
+                     " is at {percent?:n}% of its limit: delete objects, or "
+                     "raise it with godwit limit set\n");
+    }
+    answer_print_if(
+        answer_at(json, "undecided_accounts?"), "count?",
+        "ACCOUNTS   the policies of these {count:n} can grant access to other "
+        "accounts: {names}\n"
+        "           an earlier release did not record whether that is meant; "
+        "say so with godwit account kind NAME tenant|colleague\n");
+}
+
+/* Returns false if an alarm is raised. */
+static bool print_alarms(const struct json_node *json)
+{
+    ANSWER_EACH (a, json, "alarms?") {
+        answer_print(a, "ALARM      {name}");
+        answer_print_if(a, "server", " on server {server:n}");
+        answer_print(a, ": {title}\n           {says}\n           {todo}\n");
+    }
+    return answer_list(json, "alarms?")->count == 0;
+}
+
+/* Returns false unless every object has all its shards. Earlier releases do not
+ * report on that. */
+static bool print_redundancy(const struct json_node *json)
+{
+    answer_print_if(
+        json, "redundancy.todo?",
+        "SHARDS     {redundancy.says}\n           {redundancy.todo}\n");
+    return answer_is(json, "redundancy.todo?", "");
+}
+
+/* Gives false when the server serves nobody. */
+static bool print_ready(const struct json_node *json)
+{
+    bool ready = answer_bool(json, "ready");
+
+    if (answer_bool(json, "removed")) {
+        printf(
+            "REMOVED    this server was removed from the cluster: stop it\n");
+    } else if (!ready) {
+        answer_print(json, "NOT READY  {unready}\n");
+    }
+    return ready;
+}
+
+/* Gives false when a drive is not up. */
+static bool print_status(const char *endpoint, const struct json_node *json)
+{
+    unsigned long long lost = answer_u64(json, "redundancy.chunks_lost?");
+    bool well = true;
+
+    fputs(endpoint, stdout);
+    answer_print(json, "  godwit {version}  erasure code {ec}  up ");
+    print_uptime(answer_u64(json, "uptime_s"));
+    putchar('\n');
+    if (answer_at(json, "cluster?") != NULL) {
+        well = print_cluster(json);
+    }
+    well = print_ready(json) && well;
+    well = print_room(json) && well;
+    well = print_redundancy(json) && well;
+    well = print_alarms(json) && well;
+    print_warnings(json);
+    well = print_drives(json) == 0 && well;
+    print_labels(json);
+    well = print_moves(json) && well;
+    answer_print(
+        answer_at(json, "catalogue"),
+        "\nCatalogue  {buckets:n} buckets, {objects:n} objects, {uploads:n} "
+        "uploads, {garbage:n} chunks awaiting garbage collection\n"
+        "           index {applied_index:n}, log {log_bytes:size}, database "
+        "{database_bytes:size}, of which {database_free_bytes?:size} free");
+    puts(answer_bool(json, "catalogue.shrinking?") ? "; shrinking" : "");
+    follow_print(json);
+    print_mirror(answer_at(json, "mirror?"));
+    answer_print(json,
+                 "Memory     {memory.pool_used:size} of "
+                 "{memory.pool_budget:size} for object data in transit\n"
+                 "Repair     {object.reads_degraded:n} degraded reads, "
+                 "{object.shards_repaired:n} shards repaired, "
+                 "{object.repairs_waiting:n} waiting\n");
+    lost = lost > 0 ? lost : answer_u64(json, "object.chunks_lost");
+    if (lost > 0) {
+        printf(
+            "           %llu chunks CANNOT BE READ; to list the affected "
+            "objects, run godwit explain --lost s3://BUCKET\n",
+            lost);
+    }
+    answer_print_if(answer_at(json, "recoding"), "bucket",
+                    "Recoding   {bucket}: {objects_done:n} of {objects:n} "
+                    "objects, about {eta_s:n} s left\n");
+    return well && lost == 0;
+}
+
+static int ask(const struct cli_options *o, struct answer *a, struct err *err)
+{
+    uint64_t end_ms = clock_mono_ms() + CHECK_WAIT_MS;
+
+    for (;;) {
+        int rc = cli_ask(o, "GET", "/-/status", NULL, a, err);
+        if (rc != 0 || o->json || clock_mono_ms() >= end_ms ||
+            !answer_bool(a->root, "ready?") ||
+            !answer_is(a->root, "redundancy.state?", "checking")) {
+            return rc;
+        }
+        clock_sleep_ms(CHECK_POLL_MS);
+    }
+}
+
+static int status(const struct cli_options *o, bool *well, struct err *err)
+{
+    char *endpoint = cli_admin_endpoint(o);
+    struct answer a = {0};
+    int rc = ask(o, &a, err);
+
+    if (rc == 0 && answer_at(a.root, "version?") == NULL) {
+        rc = err_set(err, ERR_CORRUPT,
+                     "%s does not answer like a Godwit server", endpoint);
+    } else if (rc == 0 && answer_show(o, &a, NULL)) {
+        *well = print_status(endpoint, a.root);
+    }
+    answer_free(&a);
+    free(endpoint);
+    return rc;
+}
+
+static int run(int argc, char **argv)
+{
+    struct cli_options o;
+    struct err err = {{0}};
+    bool well = true;
+    int code = CLI_OK;
+    int rest;
+    int rc;
+
+    if (!cli_args(&cli_status, &o, argc, argv, 0, 0, &rest, &code)) {
+        return code;
+    }
+    rc = status(&o, &well, &err);
+    if (rc != 0) {
+        code = cli_fail(&cli_status, rc, &err);
+    } else if (!well) {
+        code = CLI_FAILED;
+    }
+    config_free(cli_admin_table, &o);
+    return code;
+}
+
+const struct cli_command cli_status = {
+    "status",
+    "[options]",
+    "show servers, drives, catalogue and repair",
+    "Show a server's drives, catalogue, memory and repairs. In a cluster, also "
+    "show the servers, the leader, which failures the data survives, and what "
+    "is being moved. Exits with 1 if a server or drive is down, shards are "
+    "missing, not checked yet or must move, an alarm is raised, there is no "
+    "leader, or the "
+    "server does not answer.",
+    cli_admin_table,
+    .run = run,
+};

@@ -1,0 +1,352 @@
+/* godwit support: one archive for a bug report. */
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "client/s3_client.h"
+#include "fleet/tar.h"
+#include "gateway/admin/support_filter.h"
+#include "gateway/admin/support_system.h"
+#include "meta/format.h"
+
+#define FOLDER "godwit-support"
+
+struct options {
+    struct cli_options common;
+    char *output;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
+            "The archive, which must not exist yet. Default: "
+            "godwit-support-TIME.tar in the current folder."),
+    CLI_ROW(struct options, "json", BOOL, common.json, NULL, 0, 0, NULL,
+            "Print the archive's name and what is missing as JSON."),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+struct archive {
+    struct buf tar;
+    uint64_t time_ms;
+    unsigned reports;   /* servers of which it has something */
+    struct buf missing; /* a line for each gap */
+};
+
+/* ---- files ---- */
+
+static void add_file(struct archive *a, const char *folder, const char *name,
+                     const void *p, size_t len)
+{
+    char *path = mem_printf(FOLDER "/%s%s", folder, name);
+
+    tar_header(&a->tar, path, len, a->time_ms / 1000);
+    buf_append(&a->tar, p, len);
+    tar_pad(&a->tar, len);
+    free(path);
+}
+
+/* Appends @n with a line for each value, so that people can check it. */
+static void indent(const struct json_node *n, int depth, struct buf *out)
+{
+    if (n->first == NULL) {
+        buf_append(out, n->raw, n->raw_len);
+        return;
+    }
+    buf_char(out, n->kind == JSON_OBJECT ? '{' : '[');
+    for (const struct json_node *m = n->first; m != NULL; m = m->next) {
+        buf_printf(out, "\n%*s", 2 * depth + 2, "");
+        if (m->name != NULL) {
+            json_write_quoted(out, m->name);
+            buf_str(out, ": ");
+        }
+        indent(m, depth + 1, out);
+        buf_str(out, m->next != NULL ? "," : "");
+    }
+    buf_printf(out, "\n%*s%c", 2 * depth, "",
+               n->kind == JSON_OBJECT ? '}' : ']');
+}
+
+/* Each member of @report becomes a file. */
+static void add_files(struct archive *a, const char *folder,
+                      const struct json_node *report)
+{
+    for (const struct json_node *m = report->first; m != NULL; m = m->next) {
+        struct buf name = {0}, text = {0};
+        text_uri_encode(&name, m->name, strlen(m->name), false);
+        buf_str(&name, m->kind == JSON_STRING ? ".txt" : ".json");
+        if (m->kind == JSON_STRING) {
+            buf_str(&text, m->text);
+        } else {
+            indent(m, 0, &text);
+            buf_char(&text, '\n');
+        }
+        add_file(a, folder, (const char *)name.data, text.data, text.len);
+        buf_free(&name);
+        buf_free(&text);
+    }
+}
+
+static void add_report(struct archive *a, uint64_t server,
+                       const struct json_node *report)
+{
+    char folder[32];
+
+    snprintf(folder, sizeof folder, "server-%llu/", (unsigned long long)server);
+    add_files(a, folder, report);
+    a->reports++;
+}
+
+static void add_summary(struct archive *a)
+{
+    struct buf text = {0};
+    char time[TEXT_TIME_MAX];
+
+    buf_printf(
+        &text,
+        "Written by godwit %s at %s.\n"
+        "Servers in this archive: %u\n\n"
+        "It has the servers' names, addresses and folders. It has no "
+        "secrets, and no names of\nobjects, buckets, users or devices. "
+        "Texts that could have any read " SUPPORT_WITHHELD
+        ".\n\n"
+        "Missing:\n%s",
+        format_program(), text_iso8601(a->time_ms, time), a->reports,
+        a->missing.len > 0 ? (const char *)a->missing.data : "nothing\n");
+    add_file(a, "", "README.txt", text.data, text.len);
+    buf_free(&text);
+}
+
+/* ---- without a server ---- */
+
+/* Objects are not stored under their names, least of all in these folders. */
+static void put_file_sizes(struct json_writer *w, const char *data)
+{
+    static const char *const patterns[] = {"meta/*", "meta/*/*", "identity/*"};
+
+    json_write_array(w, "files");
+    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
+        char *pattern = mem_printf("%s/%s", data, patterns[i]);
+        glob_t found = {0};
+        struct stat s;
+        glob(pattern, GLOB_NOESCAPE, NULL, &found);
+        for (size_t n = 0; n < found.gl_pathc; n++) {
+            if (lstat(found.gl_pathv[n], &s) == 0) {
+                json_write_object(w, NULL);
+                json_write_text(w, "path", found.gl_pathv[n]);
+                json_write_i64(w, "bytes", s.st_size);
+                json_write_textf(w, "mode", "%o", (unsigned)s.st_mode);
+                json_write_i64(w, "modified_s", s.st_mtime);
+                json_write_end(w);
+            }
+        }
+        globfree(&found);
+        free(pattern);
+    }
+    json_write_end(w);
+}
+
+static void add_this_machine(struct archive *a, const char *data)
+{
+    struct answer report = {0};
+    struct json_writer w = json_write_start(&report.text);
+
+    json_write_object(&w, "system");
+    support_system_json(&w);
+    if (data != NULL) {
+        support_system_folder(&w, "data", data);
+        put_file_sizes(&w, data);
+    }
+    json_write_finish(&w);
+    answer_parse(&report);
+    add_files(a, "this-machine/", report.root);
+    answer_free(&report);
+}
+
+/* ---- asking ---- */
+
+static void add_servers(struct archive *a, const struct json_node *root)
+{
+    ANSWER_EACH (s, root, "servers") {
+        if (answer_is(s, "error?", "")) {
+            add_report(a, answer_u64(s, "id"), answer_at(s, "report"));
+        } else {
+            answer_format(s, "server {id:n} ({name}): {error}\n", &a->missing);
+        }
+    }
+}
+
+/* A release before 0.3.0 makes no report, so what it shows is filtered here. */
+static int ask_older(struct s3_client *c, struct archive *a, struct err *err)
+{
+    struct answer status = {0}, part = {0}, report = {0};
+    struct json_writer w = json_write_start(&report.text);
+    struct buf metrics = {0};
+    int rc = answer_ask(c, "GET", "/-/status", NULL, &status, err);
+
+    if (rc == 0) {
+        buf_str(&a->missing,
+                "the server that was asked runs an older release: the archive "
+                "lacks its settings, its log and all other servers\n");
+        support_filter_status(&w, "status", answer_at(status.root, ""));
+        if (answer_ask(c, "GET", "/-/health", STRINGS("detail", ""), &part,
+                       NULL) == 0 &&
+            part.root != NULL) {
+            buf_append(json_write_value(&w, "health"), part.root->raw,
+                       part.root->raw_len);
+        } else {
+            buf_str(&a->missing, "its health check fails\n");
+        }
+        if (answer_ask(c, "GET", "/-/metrics", NULL, &part, NULL) == 0 &&
+            part.text.len > 0) {
+            support_filter_metrics((const char *)part.text.data, &metrics);
+            json_write_text(&w, "metrics", (const char *)metrics.data);
+        } else {
+            buf_str(&a->missing, "its metrics cannot be read\n");
+        }
+        json_write_finish(&w);
+        answer_parse(&report);
+        add_report(a, answer_u64(status.root, "cluster.server?"),
+                   answer_at(report.root, ""));
+    }
+    buf_free(&metrics);
+    answer_free(&status);
+    answer_free(&part);
+    answer_free(&report);
+    return rc;
+}
+
+static int ask(const struct cli_options *o, struct archive *a, struct err *err)
+{
+    struct answer all = {0};
+    struct s3_client *c;
+    int rc = cli_open_admin(o, &c, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = answer_ask(c, "GET", "/-/support", NULL, &all, err);
+    if (rc == 0) {
+        add_servers(a, all.root);
+    } else if (rc == ERR_NOT_FOUND) {
+        rc = ask_older(c, a, err);
+    }
+    answer_free(&all);
+    s3_client_free(c);
+    return rc;
+}
+
+/* ---- the command ---- */
+
+static int write_new(const char *path, const struct buf *bytes, struct err *err)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int error = fd < 0 ? errno : 0;
+
+    if (fd >= 0) {
+        error = fs_write_all(fd, bytes->data, bytes->len) != 0 ? errno : 0;
+        error = close(fd) != 0 && error == 0 ? errno : error;
+        if (error != 0) {
+            unlink(path);
+        }
+    }
+    return error == 0 ? 0
+                      : err_set(err, ERR_IO, "%s: %s", path, strerror(error));
+}
+
+static void print_summary(const struct json_node *n)
+{
+    answer_print(n, "Wrote {file}. Servers in it: {servers:n}\n");
+    ANSWER_EACH (line, n, "missing") {
+        answer_print(line, "Missing: {}\n");
+    }
+}
+
+/* It cuts @a->missing into its lines. */
+static void show(const struct cli_options *o, const char *path,
+                 struct archive *a)
+{
+    struct answer summary = {0};
+    struct json_writer w = json_write_start(&summary.text);
+    char *rest = (char *)a->missing.data;
+
+    json_write_text(&w, "file", path);
+    json_write_u64(&w, "servers", a->reports);
+    json_write_array(&w, "missing");
+    while (rest != NULL && *rest != '\0') {
+        json_write_text(&w, NULL, strsep(&rest, "\n"));
+    }
+    json_write_finish(&w);
+    buf_char(&summary.text, '\n');
+    answer_parse(&summary);
+    answer_show(o, &summary, print_summary);
+    answer_free(&summary);
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    struct archive a = {.time_ms = clock_real_ms()};
+    char time[TEXT_TIME_MAX];
+    char *path =
+        o->output != NULL
+            ? mem_strdup(o->output)
+            : mem_printf(FOLDER "-%s.tar", text_basic8601(a.time_ms, time));
+    int asked = ask(&o->common, &a, err), rc = asked;
+
+    (void)rest;
+    (void)argv;
+    if (asked != ERR_DENIED && asked != ERR_BAD_INPUT) {
+        if (asked != 0) { /* its message may quote anything */
+            buf_str(&a.missing,
+                    "all servers: the one that was asked gave no report\n");
+            add_this_machine(&a, o->common.data);
+        }
+        add_summary(&a);
+        tar_end(&a.tar);
+        rc = write_new(path, &a.tar, err);
+    }
+    if (rc == 0) {
+        show(&o->common, path, &a);
+    }
+    if (rc == 0 && asked != 0) {
+        rc = err_wrap(err, asked,
+                      "the archive describes only this machine; ask another "
+                      "server if one is running");
+    }
+    buf_free(&a.tar);
+    buf_free(&a.missing);
+    free(path);
+    return rc;
+}
+
+const struct cli_command cli_support = {
+    "support",
+    "[--output FILE]",
+    "write an archive for a bug report",
+    "Writes a tar archive with each server's version, system, settings, "
+    "status, health, alarms, jobs and metrics, and a tally of its log "
+    "messages. Nothing is sent anywhere.\n\n"
+    "The archive has the servers' names, addresses and folders. It has no "
+    "secrets, and no names of objects, buckets, users or devices.\n\n"
+    "It needs no leader and no majority. The servers that do not answer are "
+    "listed as missing. If the server that it asks is down, it describes only "
+    "this machine, and exits with 1. Users other than root need the right "
+    "godwit:AdminSupport.",
+    table,
+    CLI_ACT(act, struct options, 0, 0),
+};

@@ -1,0 +1,98 @@
+/* godwit token: who may join the cluster. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/table.h"
+
+struct options {
+    struct cli_options common;
+    uint64_t expires_ms;
+    uint64_t uses;
+    char *note;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "expires", DURATION, expires_ms, "1h", 1000,
+            (uint64_t)365 * 86400 * 1000, "TIME",
+            "add: how long the token is valid."),
+    CLI_ROW(struct options, "uses", UINT, uses, "1", 1, 1000, "N",
+            "add: how many servers may join with the token."),
+    CLI_ROW(struct options, "note", STRING, note, NULL, 0, 0, "TEXT",
+            "add: a note, shown by godwit token ls."),
+    CLI_ROW_DATA(struct options),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static void print_token(const struct json_node *json)
+{
+    answer_print(json, "{token}\n");
+}
+
+static void print_tokens(const struct json_node *json)
+{
+    static const struct column columns[] = {
+        {"TOKEN", -16, "{id}"},
+        {"CREATED", -19, "{created_ms:time}"},
+        {"EXPIRES", -19, "{expires_ms:time}"},
+        {"USES", 5, "{uses:n}"},
+        COLUMN_GAP,
+        {"NOTE", 0, "{note}"},
+        COLUMNS_END};
+
+    table_print(columns, json, "tokens");
+}
+
+static int create(const struct options *o, struct err *err)
+{
+    char *expires =
+        mem_printf("%llu", (unsigned long long)(o->expires_ms + 999) / 1000);
+    char *uses = mem_printf("%llu", (unsigned long long)o->uses);
+    int rc =
+        cli_show(&o->common, "POST", "/-/tokens",
+                 STRINGS("expires", expires, "uses", uses, "note", o->note),
+                 print_token, err);
+
+    free(expires);
+    free(uses);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+    int rc;
+
+    if (strcmp(argv[1], "add") == 0 && rest == 1) {
+        rc = create(o, err);
+    } else if (strcmp(argv[1], "ls") == 0 && rest == 1) {
+        rc = cli_show(&o->common, "GET", "/-/tokens", NULL, print_tokens, err);
+    } else if ((strcmp(argv[1], "revoke") == 0 || strcmp(argv[1], "rm") == 0) &&
+               rest == 2) {
+        rc = cli_show(&o->common, "DELETE", "/-/tokens", STRINGS("id", argv[2]),
+                      NULL, err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected ls, add, or revoke followed by an id from ls");
+    }
+    return rc;
+}
+
+const struct cli_command cli_token = {
+    "token",
+    "ls | add | revoke TOKEN",
+    "create and revoke join tokens",
+    "A server needs a token to join the cluster: godwit server --join "
+    "ADDR:PORT --token TOKEN. add prints a new token once. ls shows valid "
+    "and recent tokens, each identified by the start of its hash. revoke "
+    "invalidates a token.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+    .unlisted = "rm TOKEN",
+};

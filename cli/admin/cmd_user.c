@@ -1,0 +1,498 @@
+/* godwit account, godwit user, godwit key: who may use the store. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_write.h"
+#include "base/text_file.h"
+#include "cli/admin/ready_policy.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/table.h"
+#include "store/identity/iam_record.h"
+
+#define SECRET_FILE_MAX 4096
+#define USERS "/-/users"
+#define KEYS "/-/keys"
+
+struct options {
+    struct cli_options common;
+    char *access_key, *secret_key, *secret_key_file, *policy;
+    char *account, *attach, *detach, *expires, *old_for;
+    const char *kind;
+    bool clear, own;
+};
+
+#define KEY_ROWS                                                              \
+    CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0,     \
+            "KEY", "add: use this access key instead of a random one."),      \
+        CLI_ROW(struct options, "secret-key", STRING, secret_key, NULL, 0, 0, \
+                "KEY",                                                        \
+                "add: the secret key for --access-key. Other users of this "  \
+                "machine can see it while the command runs."),                \
+        CLI_ROW(struct options, "secret-key-file", STRING, secret_key_file,   \
+                NULL, 0, 0, "FILE", "add: read the secret key from FILE.")
+
+#define KEY_NAMES CLI_OTHER_NAMES("secret-file", "secret-key-file")
+
+static const struct config_row user_table[] = {
+    KEY_ROWS,
+    CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
+            "add, policy: an IAM policy in JSON, or " READY_POLICY_NAMES
+            ". Without a policy, a user can create buckets and has full access "
+            "to them."),
+    CLI_ROW(struct options, "account", STRING, account, NULL, 0, 0, "NAME",
+            "add: create the user within this account, such as root. The user "
+            "may do only what its policies allow."),
+    CLI_ROW(struct options, "attach", STRING, attach, NULL, 0, 0, "NAMES",
+            "add with --account, policy: attach these managed or ready-made "
+            "policies, separated by commas."),
+    CLI_ROW(struct options, "detach", STRING, detach, NULL, 0, 0, "NAMES",
+            "policy: detach these policies, separated by commas."),
+    CLI_ROW(struct options, "clear", BOOL, clear, NULL, 0, 0, NULL,
+            "policy: remove the policy that --policy has set."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static const struct config_row account_table[] = {
+    KEY_ROWS,
+    CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
+            "add: an IAM policy in JSON, or " READY_POLICY_NAMES
+            ". It restricts the account and its users, and grants nothing. "
+            "Without a policy, the account can create buckets and has full "
+            "access to them."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static const struct config_row key_table[] = {
+    KEY_ROWS,
+    CLI_ROW(struct options, "policy", STRING, policy, NULL, 0, 0, "FILE",
+            "add: an IAM policy in JSON, or " READY_POLICY_NAMES
+            ". The key may do only what both this policy and the user's "
+            "policies allow."),
+    CLI_ROW(struct options, "expires", STRING, expires, NULL, 0, 0, "TIME",
+            "add, rotate: when the new key expires, such as 90d, 2030-06-01 "
+            "(at midnight UTC) or "
+            "2030-06-01T12:00:00+02:00."),
+    CLI_ROW(struct options, "old-for", STRING, old_for, NULL, 0, 0, "TIME",
+            "rotate: how long the old key stays valid. Default: 7d."),
+    CLI_ROW(struct options, "own", BOOL, own, NULL, 0, 0, NULL,
+            "Manage your own access keys instead of those of USER. Use this "
+            "option if you signed in through an identity provider and have "
+            "temporary credentials."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* ---- making ---- */
+
+static int read_policy(const struct options *o, struct buf *out,
+                       struct err *err)
+{
+    int rc = 0;
+
+    if (o->policy != NULL) {
+        rc = ready_policy_read(o->policy, out, err);
+    }
+    buf_char(out, '\0');
+    return rc;
+}
+
+/* Nothing when none was said. */
+static int read_secret(const struct options *o, struct buf *out,
+                       struct err *err)
+{
+    if (o->secret_key != NULL && o->secret_key_file != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "give either --secret-key or --secret-key-file");
+    }
+    if (o->secret_key != NULL) {
+        buf_str(out, o->secret_key);
+    }
+    return o->secret_key_file == NULL
+               ? 0
+               : text_file_value(o->secret_key_file, SECRET_FILE_MAX, out, err);
+}
+
+/* Posts the options, and @value as the member @subject. */
+static int tell(const struct options *o, const char *path,
+                const char *const *pairs, const char *subject,
+                const char *value, struct answer *out, struct err *err)
+{
+    struct buf policy = {0}, secret = {0}, body = {0};
+    int rc = read_policy(o, &policy, err);
+
+    if (rc == 0) {
+        rc = read_secret(o, &secret, err);
+    }
+    if (rc == 0) {
+        struct json_writer w = json_write_start(&body);
+        cli_write_texts(
+            &w,
+            STRINGS("access_key", o->access_key, "secret_key",
+                    (char *)secret.data,
+                    strcmp(path, KEYS) == 0 ? "key_policy" : "policy",
+                    o->policy != NULL || o->clear ? (char *)policy.data : NULL,
+                    "account", o->account, "attach", o->attach, "detach",
+                    o->detach, "kind", o->kind, "expires", o->expires,
+                    "old_for", o->old_for, subject, value));
+        json_write_finish(&w);
+        rc = cli_post(&o->common, path, pairs, &body, out, err);
+    }
+    buf_free(&policy);
+    buf_wipe(&secret);
+    buf_wipe(&body);
+    return rc;
+}
+
+/* The server calls root "/", and the users of root's account /NAME. */
+static const char *shown_name(const char *name)
+{
+    return strcmp(name, "/") == 0 ? "root" : name;
+}
+
+static void print_names(const struct json_node *json)
+{
+    printf("user          %s\n", shown_name(answer_text(json, "name")));
+    answer_print(json, "canonical id  {canonical_id}\n");
+}
+
+static void print_new_key(const struct json_node *json)
+{
+    print_names(json);
+    answer_print(json,
+                 "access key    {access_key}\nsecret key    {secret_key}\n");
+    answer_print_if(json, "expires_ms?",
+                    "expires       {expires_ms:time} UTC\n");
+    answer_print_if(json, "old_expires_ms?",
+                    "old key ends  {old_expires_ms:time} UTC\n");
+}
+
+/* Creates a user or a key, and prints the key. */
+static int add(const struct options *o, const char *path,
+               const char *const *pairs, const char *subject, const char *value,
+               struct err *err)
+{
+    struct answer a = {0};
+    int rc = tell(o, path, pairs, subject, value, &a, err);
+
+    if (rc == 0) {
+        answer_show(&o->common, &a, print_new_key);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static int set_policy(const struct options *o, const char *name,
+                      struct err *err)
+{
+    static const char *const update[] = {"update", "", NULL};
+    struct answer a = {0};
+    int rc = tell(o, USERS, update, "name", name, &a, err);
+
+    if (rc == 0) {
+        answer_show(&o->common, &a, NULL);
+    }
+    answer_warn(&a);
+    answer_free(&a);
+    return rc;
+}
+
+/* ---- showing ---- */
+
+enum listing {
+    LIST_FIRST, /* the four columns of release 0.1.0 */
+    LIST_USERS,
+    LIST_ACCOUNTS,
+    LIST_KINDS
+};
+
+/* The server also lists roles, managed policies and identity providers. */
+static bool is_user(const char *name)
+{
+    return strstr(name, "/" IAM_POLICY) == NULL &&
+           strstr(name, "/" IAM_ROLE) == NULL &&
+           strstr(name, "/" IAM_PROVIDER) == NULL;
+}
+
+static void print_users(const struct json_node *json, enum listing what)
+{
+    static const struct column kinds[] = {
+        {"ACCOUNT", -24, "{name}"}, {"KIND", 0, "{kind?}"}, COLUMNS_END};
+    struct column users[] = {{"USER", -24, "{name}"},
+                             {"CREATED", -19, "{created_ms:time}"},
+                             {"POLICY", -6, NULL},
+                             COLUMN_GAP,
+                             {"CANONICAL ID", -65, "{canonical_id}"},
+                             {"ACCOUNT", 0, "{account?}"},
+                             COLUMNS_END};
+    const struct column *columns = what == LIST_KINDS ? kinds : users;
+
+    if (what == LIST_FIRST) {
+        users[4].width = 0;
+        users[5].head = NULL;
+    }
+    table_head(columns);
+    ANSWER_EACH (u, json, "users") {
+        const char *name = answer_text(u, "name");
+        if (what < LIST_ACCOUNTS ? is_user(name) : strchr(name, '/') == NULL) {
+            table_cells(columns, u,
+                        STRINGS(answer_is(u, "policy", "") ? "-" : "own"));
+            puts(what != LIST_KINDS && answer_is(u, "state?", "disabled")
+                     ? "  disabled"
+                     : "");
+        }
+    }
+}
+
+static int list_users(const struct options *o, enum listing what,
+                      struct err *err)
+{
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", USERS, NULL, &a, err);
+
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        print_users(a.root, what);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+/* An older server ignores ?name and lists all users. */
+static bool is_called(const struct json_node *user, const char *asked)
+{
+    return answer_is(user, "name", asked) ||
+           answer_at(user, "account?") != NULL;
+}
+
+static int show_user(const struct options *o, const char *name, struct err *err)
+{
+    const char *const pairs[] = {"name", name, NULL};
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", USERS, pairs, &a, err);
+    const struct json_node *u =
+        rc == 0 ? answer_list(a.root, "users")->first : NULL;
+
+    while (u != NULL && !is_called(u, name)) {
+        u = u->next;
+    }
+    if (u != NULL && o->common.json) {
+        answer_print_raw(u);
+    } else if (u != NULL) {
+        const char *policy = answer_text(u, "policy");
+        print_names(u);
+        printf("%s%s", policy, policy[0] != '\0' ? "\n" : "");
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such user", name);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static void print_keys(const struct json_node *json)
+{
+    static const struct column columns[] = {
+        {"ACCESS KEY", -24, "{access_key}"},
+        {"USER", -16, NULL},
+        {"STATE", -8, "{state?}"},
+        {"POLICY", -6, NULL},
+        {"EXPIRES", -19, "{expires_ms?:time|-}"},
+        COLUMN_GAP,
+        {"LAST USED", 0, "{used_ms?:time|-}"},
+        COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (k, json, "keys") {
+        table_row(columns, k,
+                  STRINGS(shown_name(answer_text(k, "user?")),
+                          answer_is(k, "key_policy?", "") ? "-" : "own"));
+    }
+}
+
+static void print_key_times(const struct json_node *json)
+{
+    ANSWER_EACH (k, json, "keys") {
+        printf("%-24s ", answer_text(k, "access_key"));
+        answer_print(k, "{created_ms:time|-}\n");
+    }
+}
+
+/* Lists the keys of @user, or of all users if it is NULL. Without @details it
+ * prints only each key and when it was created. */
+static int list_keys(const struct options *o, const char *user, bool details,
+                     struct err *err)
+{
+    const char *const pairs[] = {o->own         ? "own"
+                                 : user != NULL ? "user"
+                                                : "all",
+                                 user != NULL ? user : "", NULL};
+
+    return cli_show(&o->common, "GET", KEYS, pairs,
+                    details ? print_keys : print_key_times, err);
+}
+
+static int take_away(const struct options *o, const char *path,
+                     const char *what, const char *value, struct err *err)
+{
+    const char *const pairs[] = {what, value, o->own ? "own" : NULL, "", NULL};
+
+    return cli_show(&o->common, "DELETE", path, pairs, NULL, err);
+}
+
+/* ---- the commands ---- */
+
+static bool is_either(const char *word, const char *one, const char *other)
+{
+    return strcmp(word, one) == 0 || strcmp(word, other) == 0;
+}
+
+static int act_user(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+    int rc;
+
+    if (strcmp(argv[1], "policy") == 0 &&
+        ((o->attach != NULL && o->attach[0] == '\0') ||
+         (o->detach != NULL && o->detach[0] == '\0'))) {
+        /* The server would take such a request for --clear. */
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--attach and --detach need the name of a policy");
+    } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
+        rc = add(o, USERS, NULL, "name", argv[2], err);
+    } else if (is_either(argv[1], "list", "ls") && rest == 1) {
+        rc = list_users(o, strcmp(argv[1], "ls") == 0 ? LIST_USERS : LIST_FIRST,
+                        err);
+    } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
+        rc = show_user(o, argv[2], err);
+    } else if (strcmp(argv[1], "policy") == 0 && rest == 2) {
+        rc =
+            o->policy != NULL && o->clear
+                ? err_set(err, ERR_BAD_INPUT, "give either --policy or --clear")
+            : o->policy != NULL || o->clear || o->attach != NULL ||
+                    o->detach != NULL
+                ? set_policy(o, argv[2], err)
+                : show_user(o, argv[2], err);
+    } else if (strcmp(argv[1], "rm") == 0 && rest == 2) {
+        rc = take_away(o, USERS, "name", argv[2], err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected ls, or add, show, policy or rm NAME");
+    }
+    return rc;
+}
+
+static int act_account(void *options, int rest, char **argv, struct err *err)
+{
+    static const char *const unique[] = {"unique", "", NULL};
+    struct options *o = options;
+
+    if (strcmp(argv[1], "add") == 0 && rest == 2) {
+        o->kind = "tenant";
+        return add(o, USERS, unique, "name", argv[2], err);
+    }
+    if (strcmp(argv[1], "kind") == 0 && rest == 1) {
+        return list_users(o, LIST_KINDS, err);
+    }
+    if (strcmp(argv[1], "kind") == 0 && rest == 3) {
+        o->kind = argv[3];
+        return is_either(o->kind, "tenant", "colleague")
+                   ? set_policy(o, argv[2], err)
+                   : err_set(err, ERR_BAD_INPUT,
+                             "kind: must be tenant or colleague");
+    }
+    if (strcmp(argv[1], "rm") == 0 && rest == 2) {
+        return take_away(o, USERS, "name", argv[2], err);
+    }
+    return strcmp(argv[1], "ls") == 0 && rest == 1
+               ? list_users(o, LIST_ACCOUNTS, err)
+               : err_set(err, ERR_BAD_INPUT,
+                         "expected ls, add NAME, rm NAME, or kind NAME "
+                         "tenant|colleague");
+}
+
+static int act_key(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+    const char *const own[] = {o->own ? "own" : NULL, "", NULL};
+    int rc;
+
+    if (o->own && rest == 2 &&
+        (is_either(argv[1], "ls", "list") || strcmp(argv[1], "add") == 0)) {
+        rc = err_set(err, ERR_BAD_INPUT, "give either USER or --own");
+    } else if (strcmp(argv[1], "add") == 0 && (rest == 2 || o->own)) {
+        rc = add(o, KEYS, own, "name", o->own ? "" : argv[2], err);
+    } else if (strcmp(argv[1], "rotate") == 0 && rest == 2) {
+        rc = add(o, KEYS, own, "rotate", argv[2], err);
+    } else if (strcmp(argv[1], "list") == 0 && rest == 2) {
+        rc = list_keys(o, argv[2], false, err);
+    } else if (is_either(argv[1], "ls", "list")) {
+        rc = list_keys(o, rest == 2 ? argv[2] : NULL, true, err);
+    } else if (strcmp(argv[1], "rm") == 0 && rest == 2) {
+        rc = take_away(o, KEYS, "access_key", argv[2], err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "expected ls [USER], add USER, rotate "
+                     "ACCESS-KEY or rm ACCESS-KEY");
+    }
+    return rc;
+}
+
+const struct cli_command cli_account = {
+    "account",
+    "ls | add|rm NAME | kind [NAME tenant|colleague]",
+    "create tenants, which own buckets",
+    "An account owns buckets and can have users of its own. add creates a "
+    "tenant, and prints its access key and secret once. A tenant's policy only "
+    "restricts the tenant and its users. `godwit user add` creates a colleague "
+    "instead, whose policy can grant access to the whole store. kind shows "
+    "which is which, or turns one into the other. ls lists the accounts "
+    "besides root's. rm removes an account that has no buckets, users or "
+    "roles.",
+    account_table,
+    CLI_ACT(act_account, struct options, 1, 3),
+    KEY_NAMES,
+};
+
+const struct cli_command cli_user = {
+    "user",
+    "ls | add|show|policy|rm NAME",
+    "create and remove users",
+    "add creates a user, and prints its access key and secret once. Without "
+    "--account, the user gets its own account as a colleague: its policy can "
+    "grant access to every bucket. For a tenant, use `godwit account add`. A "
+    "user within an account is called ACCOUNT/NAME; a user in root's account "
+    "is called /NAME. show and policy also find it as NAME, if no account has "
+    "that name. ls lists the accounts and their users. show "
+    "prints a user's policy and canonical id; policies and ACLs refer to the "
+    "user by that id. policy replaces the policy with --policy FILE, or "
+    "removes it with --clear; attached policies stay in force until you name "
+    "them in --detach. rm deletes a user and its keys; it fails if the "
+    "user still owns buckets.",
+    user_table,
+    CLI_ACT(act_user, struct options, 1, 2),
+    .unlisted = "list", /* scripts may read its released columns */
+    KEY_NAMES,
+};
+
+const struct cli_command cli_key = {
+    "key",
+    "ls [USER] | add USER | rotate|rm ACCESS-KEY",
+    "create, rotate and remove access keys",
+    "Access keys sign requests. add creates another key for a user, or for "
+    "root, and prints it once. rotate creates a key with the same policy and "
+    "lifetime, and makes the old one expire after --old-for. ls shows each "
+    "key's state and last use. rm "
+    "invalidates a key at once on every server.",
+    key_table,
+    CLI_ACT(act_key, struct options, 1, 2),
+    .unlisted = "list", /* scripts may read its released columns */
+    KEY_NAMES,
+};

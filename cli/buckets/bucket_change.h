@@ -1,0 +1,56 @@
+/* bucket_change.h: changes the settings of cli/buckets/bucket_settings.h.
+ *
+ * Each setting takes a request of its own. So that a refusal leaves no change
+ * half done, a plan finds every reason for one that can be known beforehand.
+ *
+ * Threads: the main thread.
+ */
+#ifndef GODWIT_CLI_BUCKET_CHANGE_H
+#define GODWIT_CLI_BUCKET_CHANGE_H
+
+#include "base/buf.h"
+#include "cli/buckets/bucket_settings.h"
+
+/* The options as they were typed; NULL for those that were not. */
+struct bucket_words {
+    char *versioning, *object_lock, *retention;
+    char *encryption, *kms_key, *public_read;
+};
+
+enum wish { WISH_KEEP, WISH_ON, WISH_OFF };
+
+struct bucket_wishes {
+    enum wish versioning, object_lock, retention, encryption, public_read;
+    struct bucket_lock lock; /* if @retention is WISH_ON */
+    char kms_key[META_MASTER_NAME_MAX + 1];
+};
+
+/* Returns ERR_BAD_INPUT for a bad value, or for options that contradict each
+ * other. */
+int bucket_wishes_read(const struct bucket_words *words,
+                       struct bucket_wishes *out, struct err *err);
+
+/* It must begin as all zeroes. */
+struct bucket_plan {
+    struct bucket_step {
+        const char *sub;
+        struct buf document; /* empty: delete it */
+    } steps[4];
+    size_t count;
+    struct buf warnings; /* lines */
+    bool locks;          /* it can make objects undeletable for good */
+    bool stays_public;   /* although public reading is to end */
+};
+
+/* Checks what does not depend on the bucket, which need not exist. */
+int bucket_wishes_check(const struct bucket *b, const struct bucket_wishes *w,
+                        struct err *err);
+/* Changes nothing. @more says that the caller makes a change of its own before
+ * those of the plan. The caller frees @plan also after a failure. */
+int bucket_plan_make(const struct bucket *b, const struct bucket_wishes *w,
+                     bool more, struct bucket_plan *plan, struct err *err);
+int bucket_plan_apply(const struct bucket *b, const struct bucket_plan *plan,
+                      struct err *err);
+void bucket_plan_free(struct bucket_plan *plan);
+
+#endif

@@ -1,0 +1,335 @@
+/* godwit bucket: buckets and their settings. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "cli/buckets/bucket_change.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/transfer/buckets.h"
+#include "client/s3_client.h"
+
+#define PATH "/-/buckets"
+
+struct options {
+    struct cli_options common;
+    struct bucket_words words;
+    char *compression;
+    char *ec;
+    bool yes, force, versions;
+};
+
+#define TEXT(key, field, arg, help) \
+    CLI_ROW(struct options, key, STRING, field, NULL, 0, 0, arg, help)
+
+static const struct config_row table[] = {
+    TEXT("versioning", words.versioning, "on|off",
+         "Keep the old versions of objects. off suspends this, and deletes no "
+         "version."),
+    TEXT("object-lock", words.object_lock, "on|off",
+         "Allow retention and legal holds. This also switches versioning on, "
+         "and cannot be undone."),
+    TEXT("retention", words.retention, "MODE:TIME",
+         "Retain each new version, such as governance:30d or compliance:7y; or "
+         "off. In compliance mode, nobody can delete a version early. This "
+         "also switches Object Lock on."),
+    TEXT("encryption", words.encryption, "on|off",
+         "Encrypt new objects that do not ask for it themselves. A sealing "
+         "rule (see godwit policy) encrypts them even if this is off."),
+    TEXT("kms-key", words.kms_key, "NAME",
+         "Encrypt them with this key (see godwit kms)."),
+    TEXT("public-read", words.public_read, "on|off",
+         "Let anyone download the objects, but not list them. The other "
+         "statements of the bucket's policy stay."),
+    TEXT("compression", compression, "zstd|off",
+         "Compress what is put from now on, where it pays, or do not. "
+         "\"default\" returns to the store's choice."),
+    TEXT("ec", ec, "K+M",
+         "The bucket's erasure code, K+M or K+L+G, such as 1+2, 4+2 or 6+2+2; "
+         "or \"default\"."),
+    CLI_ROW(struct options, "yes", BOOL, yes, NULL, 0, 0, NULL,
+            "On a terminal, do not ask before switching on Object Lock or "
+            "compliance mode."),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "rm: remove the bucket's objects first, as godwit rb does."),
+    CLI_ROW(struct options, "versions", BOOL, versions, NULL, 0, 0, NULL,
+            "rm --force: permanently remove every version."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* ---- showing ---- */
+
+static void print_setting(const struct json_node *json, const char *name,
+                          const char *set)
+{
+    printf("%-12s %s%s\n", name, json_text_or(json, name, "unknown"),
+           json_at(json, set) == NULL || answer_bool(json, set) ? ""
+                                                                : " (default)");
+}
+
+static void print_recoding(const struct json_node *json)
+{
+    if (!answer_bool(json, "recoding.wanted?")) {
+        return;
+    }
+    if (!answer_bool(json, "recoding.here")) {
+        printf(
+            "recoding     pending; run this command on the catalogue's leader "
+            "to see the progress\n");
+        return;
+    }
+    answer_print(json,
+                 "recoding     {recoding.objects_done:n} of "
+                 "{recoding.objects:n} objects, "
+                 "{recoding.bytes_done:n} of {recoding.bytes:n} bytes, about "
+                 "{recoding.eta_s:n} s left");
+    answer_print_if(json, "recoding.failed",
+                    "; {recoding.failed:n} failed and will be retried");
+    putchar('\n');
+}
+
+static void print_bucket(const struct json_node *json)
+{
+    print_setting(json, "ec", "ec_set");
+    print_setting(json, "compression", "compression_set");
+    print_recoding(json);
+    answer_print(json,
+                 "versioning   {versioning?|unknown}\n"
+                 "object-lock  {object_lock?|unknown}\n"
+                 "retention    {retention?|unknown}\n"
+                 "encryption   {encryption?|unknown}");
+    answer_print_if(json, "kms_key?", ", with the key {kms_key}");
+    answer_print(json, "\npublic-read  {public_read?|unknown}");
+    answer_print_if(
+        json, "public_otherwise?",
+        "; another statement of the policy, or the ACL, gives everyone access");
+    putchar('\n');
+}
+
+/* A bucket's owner may read only the settings of S3, and an administrator
+ * perhaps only the others. Other stores take the admin API's path for an
+ * invalid bucket name. @stored is the admin API's answer, or is empty. */
+static int show(const struct options *o, const struct bucket *b,
+                struct answer *stored, struct err *err)
+{
+    struct answer all = {0};
+    struct json_writer w = json_write_start(&all.text);
+    int rc = stored->root != NULL
+                 ? 0
+                 : answer_ask(b->client, "GET", PATH,
+                              STRINGS("bucket", b->name), stored, err);
+
+    if (rc == 0) {
+        result_members(&w, stored->root, NULL);
+        bucket_settings_json(b, &w, NULL);
+    } else if (rc == ERR_DENIED || rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT) {
+        json_write_text(&w, "bucket", b->name);
+        /* MinIO answers for some settings of a bucket that it does not have. */
+        rc = s3_client_head_bucket(b->client, b->name, err);
+        rc = rc == ERR_NO_BUCKET ? rc : bucket_settings_json(b, &w, err);
+    }
+    json_write_finish(&w);
+    answer_parse(&all);
+    if (rc == 0) {
+        answer_show(&o->common, &all, print_bucket);
+    }
+    answer_free(&all);
+    return rc;
+}
+
+/* ---- changing ---- */
+
+static bool sets_storage(const struct options *o)
+{
+    return o->compression != NULL || o->ec != NULL;
+}
+
+static bool sets_any(const struct options *o)
+{
+    const struct bucket_words none = {NULL};
+
+    return sets_storage(o) || memcmp(&o->words, &none, sizeof none) != 0;
+}
+
+static int warn(const struct options *o, const struct bucket_plan *plan,
+                struct err *err)
+{
+    for (const char *p = (const char *)plan->warnings.data;
+         p != NULL && *p != '\0'; p += strcspn(p, "\n") + 1) {
+        fprintf(stderr, "warning: %.*s\n", (int)strcspn(p, "\n"), p);
+    }
+    return plan->locks && !o->yes && isatty(STDIN_FILENO) &&
+                   !cli_confirm("Go on?")
+               ? err_set(err, ERR_DENIED, "no setting was changed")
+               : 0;
+}
+
+/* Only the server knows whether its drives suit an erasure code, so that change
+ * is the first. */
+static int change(const struct options *o, const struct bucket *b,
+                  const struct bucket_wishes *wishes, bool *stays_public,
+                  struct answer *stored, struct err *err)
+{
+    struct bucket_plan plan = {.count = 0};
+    int rc = bucket_plan_make(b, wishes, sets_storage(o), &plan, err);
+
+    rc = rc == 0 ? warn(o, &plan, err) : rc;
+    if (rc == 0 && sets_storage(o)) {
+        rc = answer_ask(b->client, "POST", PATH,
+                        STRINGS("bucket", b->name, "compression",
+                                o->compression, "ec", o->ec),
+                        stored, err);
+    }
+    rc = rc == 0 ? bucket_plan_apply(b, &plan, err) : rc;
+    if (plan.count > 0) {
+        answer_free(stored); /* its list "configured" is out of date */
+    }
+    *stays_public = plan.stays_public;
+    bucket_plan_free(&plan);
+    return rc;
+}
+
+/* If the settings are refused, a bucket that is known to be new is removed
+ * again. */
+static int make(const struct options *o, const struct bucket *b,
+                const struct bucket_wishes *wishes, struct answer *stored,
+                struct err *err)
+{
+    bool is_new =
+        s3_client_head_bucket(b->client, b->name, NULL) == ERR_NO_BUCKET;
+    bool stays_public;
+    int rc = buckets_make(b->client, b->name, err);
+
+    if (rc != 0) {
+        return err_wrap(err, rc, "s3://%s", b->name);
+    }
+    rc = change(o, b, wishes, &stays_public, stored, err);
+    if (rc != 0 &&
+        (!is_new || s3_client_delete_bucket(b->client, b->name, NULL) != 0)) {
+        err_wrap(err, rc, "s3://%s was made, but lacks its settings", b->name);
+    }
+    return rc;
+}
+
+static int set(const struct options *o, const struct bucket *b,
+               const struct bucket_wishes *wishes, bool is_new, struct err *err)
+{
+    struct answer stored = {0};
+    bool stays_public = false;
+    int rc = bucket_wishes_check(b, wishes, err);
+
+    if (rc == 0) {
+        rc = is_new ? make(o, b, wishes, &stored, err)
+                    : change(o, b, wishes, &stays_public, &stored, err);
+    }
+    if (rc == 0 && (sets_any(o) || o->common.json)) {
+        rc = show(o, b, &stored, err);
+    }
+    if (rc == 0 && stays_public) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "--public-read off: the bucket is still public, by "
+                     "another statement of its policy or by its ACL; see "
+                     "godwit access who s3://%s",
+                     b->name);
+    }
+    answer_free(&stored);
+    return rc;
+}
+
+/* ---- the command ---- */
+
+static int act_on(const struct options *o, const char *verb,
+                  const struct bucket *b, const struct bucket_wishes *wishes,
+                  struct err *err)
+{
+    struct answer stored = {0};
+    int rc;
+
+    if (strcmp(verb, "ls") == 0) {
+        return buckets_print(b->client, o->common.json, err);
+    }
+    if (strcmp(verb, "rm") == 0) {
+        const struct buckets_removal how = {o->force, o->versions,
+                                            o->common.json};
+        return buckets_remove(b->client, b->name, &how, err);
+    }
+    if (strcmp(verb, "show") != 0) {
+        return set(o, b, wishes, strcmp(verb, "add") == 0, err);
+    }
+    rc = show(o, b, &stored, err);
+    answer_free(&stored);
+    return rc;
+}
+
+static int check_form(const struct options *o, int rest, const char *verb,
+                      struct err *err)
+{
+    bool is_set = strcmp(verb, "set") == 0, is_add = strcmp(verb, "add") == 0;
+    bool named = is_set || is_add || strcmp(verb, "show") == 0 ||
+                 strcmp(verb, "rm") == 0;
+
+    if (rest != 1 + named || (!named && strcmp(verb, "ls") != 0) ||
+        (is_set && !sets_any(o))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "expected show BUCKET, ls, add BUCKET, rm BUCKET, or "
+                       "set BUCKET with at least one option");
+    }
+    if ((o->force && strcmp(verb, "rm") != 0) || (o->versions && !o->force)) {
+        return err_set(err, ERR_BAD_INPUT, "%s",
+                       o->force ? "--force: works only with rm"
+                                : "--versions: works only with rm --force");
+    }
+    /* Release 0.2.0 ignores --ec and --compression with show. */
+    return !is_set && !is_add && sets_any(o) &&
+                   (strcmp(verb, "show") != 0 || !sets_storage(o))
+               ? err_set(err, ERR_BAD_INPUT,
+                         "%s: only add and set take settings", verb)
+               : 0;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    struct cli_target t = {NULL, NULL};
+    struct bucket_wishes wishes;
+    struct bucket b = {NULL, NULL};
+    int rc = check_form(o, rest, argv[1], err);
+
+    rc = rc == 0 ? bucket_wishes_read(&o->words, &wishes, err) : rc;
+    rc = rc == 0 && rest == 2 ? buckets_name(argv[2], &t, err) : rc;
+    if (rc == 0) {
+        rc = o->force ? cli_open_root(&o->common, &b.client, err)
+                      : cli_open_admin(&o->common, &b.client, err);
+    }
+    if (rc == 0) {
+        b.name = t.bucket;
+        rc = act_on(o, argv[1], &b, &wishes, err);
+    }
+    s3_client_free(b.client);
+    cli_target_free(&t);
+    return rc;
+}
+
+const struct cli_command cli_bucket = {
+    "bucket",
+    "ls | add|show|set|rm BUCKET",
+    "manage buckets and their settings",
+    "ls lists the buckets, add makes one, and rm removes one, like godwit ls, "
+    "mb and rb. "
+    "show prints a bucket's settings; those that you may not read are "
+    "\"unknown\".\n\n"
+    "set changes the settings that you give, and add takes them too. Both "
+    "check all of them before they change any, and warn of what cannot be "
+    "undone. "
+    "Retention and encryption apply to new objects. For a new erasure code or "
+    "compression, existing objects are rewritten in the background, and show "
+    "reports the progress.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+};

@@ -1,0 +1,69 @@
+/* godwit mb: make a bucket. */
+#include <stdio.h>
+
+#include "base/err.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/transfer/buckets.h"
+#include "client/s3_client.h"
+
+struct options {
+    struct cli_options common;
+    bool ignore_existing;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "ignore-existing", BOOL, ignore_existing, NULL, 0,
+            0, NULL, "Succeed even if the bucket already exists."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static int make_bucket(const struct options *o, const char *name,
+                       struct err *err)
+{
+    struct cli_target t;
+    struct s3_client *c;
+    int rc = buckets_name(name, &t, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = cli_open(&o->common, &c, err);
+    if (rc != 0) {
+        goto err_after_target;
+    }
+    rc = buckets_make(c, t.bucket, err);
+    if (rc == 0 || (rc == ERR_BUCKET_EXISTS && o->ignore_existing)) {
+        struct result r;
+        json_write_bool(result_start(&r, STRINGS("bucket", t.bucket)),
+                        "created", rc == 0);
+        result_finish(&r, o->common.json);
+        rc = 0;
+    } else {
+        err_wrap(err, rc, "%s", name);
+    }
+    s3_client_free(c);
+err_after_target:
+    cli_target_free(&t);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+
+    (void)rest;
+    return make_bucket(o, argv[1], err);
+}
+
+const struct cli_command cli_mb = {
+    "mb",
+    "[options] s3://BUCKET",
+    "make a bucket",
+    "Make a bucket.",
+    table,
+    CLI_ACT(act, struct options, 1, 1),
+};

@@ -1,0 +1,341 @@
+/* godwit policy: what a bucket demands of the store, as a document. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text_file.h"
+#include "cli/buckets/policy_diff.h"
+#include "cli/buckets/policy_template.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "policy/store_policy.h"
+
+#define PATH "/-/policy"
+
+/* ---- what a policy means for versions ---- */
+
+static void print_kept(const struct json_node *v)
+{
+    answer_print(v, answer_is(v, "kept", "hold")
+                        ? "      on hold: nobody can remove this version"
+                        : "      retained until {until_ms:time} ({mode})");
+    answer_print(v, answer_is(v, "kept_by", "")
+                        ? ", by this version's Object Lock setting\n"
+                        : ", by rule {kept_by}\n");
+}
+
+static void print_end(const struct json_node *v)
+{
+    printf("      %s ", answer_is(v, "at_end", "erase") ? "erased" : "deleted");
+    answer_print(v, answer_bool(v, "due") ? "at the next lifecycle run"
+                    : answer_is(v, "kept", "hold")
+                        ? "when the legal hold has ended"
+                    : answer_u64(v, "ends_ms") > answer_u64(v, "until_ms")
+                        ? "after {ends_ms:time}"
+                        : "after {until_ms:time}");
+    answer_print(v, ", by rule {ended_by}\n");
+}
+
+static void print_version(const struct json_node *v)
+{
+    bool kept = !answer_is(v, "kept", ""), ends = answer_u64(v, "ends_ms") > 0;
+
+    answer_print(v, "  {key}  version {version}");
+    fputs(answer_bool(v, "marker")   ? " (a delete marker)"
+          : answer_bool(v, "latest") ? " (the latest)"
+                                     : "",
+          stdout);
+    answer_print(v, ", written {modified_ms:time}, {bytes:size}\n");
+    if (kept) {
+        print_kept(v);
+    }
+    if (ends) {
+        print_end(v);
+    }
+    answer_print_if(v, "unsealed_by",
+                    "      not sealed as rule {unsealed_by} requires\n");
+    answer_print_if(v, "recode",
+                    "      rewritten with the erasure code {recode} after "
+                    "{recode_ms:time}, by rule {recoded_by}\n");
+    answer_print_if(
+        v, "elsewhere",
+        "      stored outside the allowed zones, and will be moved\n");
+    if (!kept && !ends && answer_is(v, "unsealed_by", "")) {
+        printf("      not retained, and never expires\n");
+    }
+}
+
+static void print_versions(const struct json_node *json)
+{
+    ANSWER_EACH (v, json, "listed") {
+        print_version(v);
+    }
+}
+
+static void print_explained(const struct json_node *json)
+{
+    printf(answer_list(json, "rules")->count > 0
+               ? "rules:"
+               : "no rule applies to this object");
+    ANSWER_EACH (r, json, "rules") {
+        answer_print(r, answer_is(r, "sealing", "none")
+                            ? " {name}"
+                            : " {name} (sealing {sealing})");
+    }
+    putchar('\n');
+    print_versions(json);
+    if (answer_list(json, "listed")->count == 0) {
+        printf("there is no object with this key\n");
+    }
+}
+
+static void print_dry_run(const struct json_node *json)
+{
+    answer_print(json,
+                 "of {versions:n} versions, {retained:n} would be retained and "
+                 "{held:n} on hold\n"
+                 "{due:n} versions would be removed at once, with a total size "
+                 "of {due_bytes:size}\n"
+                 "{unsealed:n} versions are not sealed (encrypted) as the "
+                 "policy requires; applying the policy would not seal them\n");
+    answer_print_if(json, "recoded",
+                    "{recoded:n} versions are old enough to be rewritten with "
+                    "another erasure code\n");
+    answer_print_if(
+        json, "elsewhere",
+        "{elsewhere:n} versions are outside the allowed zones and would be "
+        "moved; godwit bucket show reports the progress\n");
+    ANSWER_EACH (s, json, "outside") {
+        answer_print(s,
+                     "the policy would be refused: server {server:n} ({name}) "
+                     "is in zone {zone}, and the policy does not allow the "
+                     "catalogue to be stored there\n");
+    }
+    ANSWER_EACH (why, json, "refused") {
+        answer_print(why, "the policy would be refused: {}\n");
+    }
+    answer_print_if(
+        json, "locks",
+        "versioning and Object Lock would be enabled permanently\n");
+    answer_print_if(json, "weakens",
+                    "the policy would be refused, because it weakens rule "
+                    "{weakens}, which has compliance retention\n");
+    print_versions(json);
+}
+
+/* ---- asking ---- */
+
+/* Sets *@policy to the policy of @bucket, which belongs to @a, or to NULL. */
+static int get_policy(const struct cli_options *o, const char *bucket,
+                      struct answer *a, const struct json_node **policy,
+                      struct err *err)
+{
+    int rc = cli_ask(o, "GET", PATH, STRINGS("bucket", bucket), a, err);
+    const struct json_node *n = rc == 0 ? answer_at(a->root, "policy") : NULL;
+
+    *policy = n != NULL && n->kind == JSON_OBJECT ? n : NULL;
+    return rc;
+}
+
+static int show(const struct cli_options *o, const char *name, struct err *err)
+{
+    struct answer a = {0};
+    struct cli_target t;
+    const struct json_node *policy;
+    int rc = cli_target(name, false, &t, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = get_policy(o, t.bucket, &a, &policy, err);
+    if (policy != NULL) {
+        answer_print_raw(policy);
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s has no policy", t.bucket);
+    }
+    answer_free(&a);
+    cli_target_free(&t);
+    return rc;
+}
+
+static int explain(const struct cli_options *o, const char *name,
+                   struct err *err)
+{
+    struct cli_target t;
+    int rc = cli_object(name, false, &t, err);
+
+    if (rc == 0) {
+        rc = cli_show(o, "GET", PATH, STRINGS("bucket", t.bucket, "key", t.key),
+                      print_explained, err);
+        cli_target_free(&t);
+    }
+    return rc;
+}
+
+static int remove_it(const struct cli_options *o, const char *name,
+                     struct err *err)
+{
+    struct cli_target t;
+    int rc = cli_target(name, false, &t, err);
+
+    if (rc == 0) {
+        rc =
+            cli_show(o, "DELETE", PATH, STRINGS("bucket", t.bucket), NULL, err);
+        cli_target_free(&t);
+    }
+    return rc;
+}
+
+/* ---- with a file ---- */
+
+/* Each answer lists some, and says after which key the next ones are. */
+static int dry_run(const struct cli_options *o, const struct buf *file,
+                   struct err *err)
+{
+    struct answer page = {0};
+    const char *after = NULL;
+    int rc;
+
+    do {
+        answer_printer *print = after == NULL ? print_dry_run : print_versions;
+        rc = cli_post(o, PATH, STRINGS("dry-run", "", "after", after), file,
+                      &page, err);
+        if (rc == 0) {
+            answer_show(o, &page, print);
+            after = answer_text(page.root, "next");
+        }
+    } while (rc == 0 && after[0] != '\0');
+    answer_free(&page);
+    return rc;
+}
+
+static void print_diff_json(const struct buf *lines)
+{
+    char *rest = (char *)lines->data, *line;
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
+
+    json_write_array(w, "differences");
+    while ((line = strsep(&rest, "\n")) != NULL && *line != '\0') {
+        json_write_text(w, NULL, line);
+    }
+    result_finish(&r, true);
+}
+
+static int diff(const struct cli_options *o, const struct buf *file,
+                const char *bucket, struct err *err)
+{
+    struct json_tree *new = NULL;
+    struct answer a = {0};
+    struct buf lines = {0};
+    const struct json_node *old;
+    int rc = get_policy(o, bucket, &a, &old, err);
+
+    if (rc == 0) {
+        rc = json_tree_read(file->data, file->len, &new, err);
+    }
+    if (rc == 0) {
+        policy_diff(old, json_tree_root(new), &lines);
+    }
+    if (rc == 0 && o->json) {
+        print_diff_json(&lines);
+    } else if (rc == 0) {
+        printf("%.*s", (int)lines.len, (const char *)lines.data);
+        printf(lines.len > 0 ? "" : "no difference\n");
+    }
+    json_tree_free(new);
+    buf_free(&lines);
+    answer_free(&a);
+    return rc;
+}
+
+/* Read here first: an error names the file. */
+static int with_file(const struct cli_options *o, const char *verb,
+                     const char *path, struct err *err)
+{
+    struct store_policy *policy = NULL;
+    struct buf file = {0};
+    int rc = text_file_value(path, STORE_POLICY_BYTES_MAX, &file, err);
+
+    if (rc == 0) {
+        rc = store_policy_read(file.data, file.len, &policy, err);
+        err_wrap(err, rc, "%s", path);
+    }
+    if (rc == 0 && strcmp(verb, "check") == 0) {
+        result_texts(o->json, STRINGS("file", path, "bucket", policy->bucket));
+    } else if (rc == 0) {
+        rc = strcmp(verb, "diff") == 0 ? diff(o, &file, policy->bucket, err)
+             : strcmp(verb, "dry-run") == 0
+                 ? dry_run(o, &file, err)
+                 : cli_show_post(o, PATH, NULL, &file, NULL, err);
+    }
+    store_policy_free(policy);
+    buf_free(&file);
+    return rc;
+}
+
+static int print_template(const char *name, const char *bucket, struct err *err)
+{
+    struct buf text = {0};
+    int rc = policy_template(name, bucket, &text, err);
+
+    if (rc == 0) {
+        fputs((char *)text.data, stdout);
+    }
+    buf_free(&text);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct cli_options *o = options;
+    const char *verb = argv[1];
+
+    if (strcmp(verb, "template") == 0) {
+        return rest == 3 ? print_template(argv[2], argv[3], err)
+                         : err_set(err, ERR_BAD_INPUT,
+                                   "template needs two arguments: a template "
+                                   "name and a bucket");
+    }
+    if (rest > 2) {
+        return err_set(err, ERR_BAD_INPUT, "too many arguments for %s", verb);
+    }
+    if (strcmp(verb, "apply") == 0 || strcmp(verb, "dry-run") == 0 ||
+        strcmp(verb, "diff") == 0 || strcmp(verb, "check") == 0) {
+        return with_file(o, verb, argv[2], err);
+    }
+    if (strcmp(verb, "show") == 0) {
+        return show(o, argv[2], err);
+    }
+    if (strcmp(verb, "explain") == 0) {
+        return explain(o, argv[2], err);
+    }
+    if (strcmp(verb, "rm") == 0) {
+        return remove_it(o, argv[2], err);
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "%s: expected apply, dry-run, diff, check, show, explain, "
+                   "rm or template",
+                   verb);
+}
+
+const struct cli_command cli_policy = {
+    "policy",
+    "apply|dry-run|diff|check FILE | show|rm BUCKET | explain "
+    "s3://BUCKET/KEY | template " POLICY_TEMPLATE_NAMES " BUCKET",
+    "manage a bucket's rules for retention, sealing and residency",
+    "A policy is a JSON document that names its bucket; docs/POLICY.md "
+    "describes it. The store enforces it against every client. check validates "
+    "a file without a server. dry-run shows the file's effect on existing "
+    "objects and changes nothing. diff compares the file with the current "
+    "policy. explain shows what will happen to an object, and by which "
+    "rule.\n\n"
+    "template prints a ready-made policy to edit and apply. \"records\" keeps "
+    "every version for seven years, in governance mode. \"encrypted\" encrypts "
+    "every upload. \"expiring\" also erases objects after 30 days. "
+    "\"personal\" encrypts, logs every access, and lets godwit erase --subject "
+    "find a person's objects by x-amz-meta-person.",
+    cli_admin_table,
+    CLI_ACT(act, struct cli_options, 2, 3),
+};

@@ -1,0 +1,685 @@
+/* godwit edge: the devices that deliver to the store. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text_file.h"
+#include "cli/devices/edge_groups.h"
+#include "cli/devices/edge_send.h"
+#include "cli/devices/edge_update.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/table.h"
+#include "cli/transfer/unseal.h"
+#include "fleet/edge_policy.h"
+
+#define PAGE_TEXT "1000"
+#define PAGE 1000
+
+#define POLICY_PATIENCE_MS (30 * 60 * 1000) /* for changing many devices */
+
+#define ROW(...) CLI_ROW(struct edge_options, __VA_ARGS__)
+
+static const struct config_row table[] = {
+    ROW("bucket", STRING, bucket, NULL, 0, 0, "NAME",
+        "enroll, group: the bucket that devices deliver to."),
+    ROW("prefix", STRING, prefix, NULL, 0, 0, "TEXT",
+        "enroll, group: the prefix of all keys. Default: NAME/. In a group, "
+        "each device writes below PREFIX/DEVICE/."),
+    ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
+        "enroll, group, send: encrypt for this public key, so that no server "
+        "can "
+        "read the objects. `godwit identity add` makes a key pair. Required "
+        "except with --seal cluster. Give a second one as a spare: without a "
+        "key, the objects are lost."),
+    ROW("seal", STRING, seal, "end-to-end", 0, 0, "end-to-end|age|cluster",
+        "enroll, group: who can decrypt the objects. With \"end-to-end\" or "
+        "\"age\", only the owners of the --recipient keys can; \"age\" stores "
+        "standard age files. With \"cluster\", the servers decrypt the objects "
+        "for any user with read permission."),
+    ROW("names", STRING, names, NULL, 0, 0, "FILE",
+        "enroll, group: also encrypt the names of objects. To list the names "
+        "in plain "
+        "text, you need the identity (private key) in FILE; see godwit ls "
+        "--names. If a group has this option, each enroll --group needs it "
+        "too."),
+    ROW("read", BOOL, read, NULL, 0, 0, NULL,
+        "enroll, group: let a device read the objects below its prefix."),
+    ROW("expires", DURATION, expires_ms, "1h", 1000,
+        (uint64_t)365 * 86400 * 1000, "TIME",
+        "enroll: how long the code is valid."),
+    ROW("group", STRING, group, NULL, 0, 0, "NAME",
+        "With enroll or move, put the device in this group. With ls, policy, "
+        "rm, update or send, act on this group."),
+    ROW("uses", STRING, limit, NULL, 0, 0, "N",
+        "enroll: create one enrolment code that up to N devices can use. Give "
+        "--group and no device name. The new code replaces the group's "
+        "previous one. With 0, the previous code is cancelled and no new one "
+        "is made."),
+    ROW("set", STRING, set, NULL, 0, 0, "FILE",
+        "policy: read the new policy from FILE ('-' is standard input)."),
+    ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
+    ROW("key", STRING, key, NULL, 0, 0, "FILE",
+        "sign, send: the file with the signing key, made by keygen."),
+    ROW("version", STRING, version, NULL, 0, 0, "N.N.N",
+        "sign: the release's version. A device installs a release only if it "
+        "is newer than the version that the device runs."),
+    ROW("output", STRING, output, NULL, 0, 0, "FILE",
+        "sign: the release file to create."),
+    ROW("release", STRING, release, NULL, 0, 0, "s3://BUCKET/KEY",
+        "update: the object that holds the release file."),
+    ROW("share", STRING, share, NULL, 0, 0, "PERCENT",
+        "update, send: offer the release or parcel to this percentage of the "
+        "group's devices; for a new parcel, the default is 100. "
+        "0 withdraws the offer. update with 0 and without --release withdraws "
+        "all releases."),
+    ROW("folder", STRING, folder, NULL, 0, 0, "DIR",
+        "send: the folder whose files the devices get."),
+    ROW("store", STRING, store, NULL, 0, 0, "s3://BUCKET/PREFIX",
+        "send: where to keep the parcel and its files. Default: where the "
+        "previous parcel is."),
+    CLI_ROW_JSON(struct edge_options),
+    CLI_ROW_DATA(struct edge_options),
+    CLI_ROWS(struct edge_options),
+    CLI_ROWS_END,
+};
+
+/* ---- enroll ---- */
+
+static void put_enrolment(struct buf *b, const struct edge_options *o,
+                          const char *name, const char *prefix)
+{
+    struct json_writer w = json_write_start(b);
+
+    cli_write_texts(&w, STRINGS("name", name, "group", o->group));
+    json_write_u64(&w, "expires_ms", o->expires_ms);
+    if (o->bucket != NULL) {
+        edge_put_terms(o, prefix, &w);
+    } else {
+        cli_write_texts(&w, STRINGS("sealed_prefix", prefix));
+    }
+    json_write_finish(&w);
+}
+
+/* Returns true if an option that a group's defaults would replace was given. */
+static bool has_terms(const struct edge_options *o)
+{
+    return o->bucket != NULL || o->prefix != NULL || o->recipient.count > 0 ||
+           o->read || strcmp(o->seal, "end-to-end") != 0;
+}
+
+/* Where devices reach the server, as far as is known here. */
+static void print_next(const struct edge_options *o, const char *code)
+{
+    char *endpoint = cli_admin_endpoint(&o->common);
+
+    printf(
+        "On the device:\n\n    godwit-edge enroll --gateway %s --code "
+        "CODE\n\nThe code, valid for one device and %llu minutes:\n%s\n",
+        endpoint, (unsigned long long)(o->expires_ms + 59999) / 60000, code);
+    free(endpoint);
+}
+
+static int enroll(const struct edge_options *o, const char *name,
+                  struct err *err)
+{
+    struct buf body = {0};
+    struct answer a = {0};
+    char *prefix;
+    int rc;
+
+    if (o->bucket == NULL && (o->group == NULL || has_terms(o))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--bucket is required, unless the device takes all its "
+                       "settings from a --group");
+    }
+    if (o->limit != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--uses applies only to a group's enrolment code: omit "
+                       "the device's name");
+    }
+    rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err)
+                           : edge_group_prefix(o, name, &prefix, err);
+    if (rc != 0) {
+        return rc;
+    }
+    put_enrolment(&body, o, name, prefix);
+    free(prefix);
+    rc = cli_post(&o->common, "/-/devices", NULL, &body, &a, err);
+    if (rc == 0) {
+        edge_recommend_spare(o);
+    }
+    if (rc == 0) {
+        char *code = NULL;
+        rc = edge_code(o, &a, &code, err);
+        if (rc == 0 && answer_bool(a.root, "enrolled?")) {
+            fprintf(stderr,
+                    "%s is enrolled already, and has the new rights from now "
+                    "on. If the code is for another machine, run godwit edge "
+                    "revoke %s, and then this command again.\n",
+                    name, name);
+        }
+        if (rc == 0 && edge_code_show(o, &a, code)) {
+            print_next(o, code);
+        }
+        edge_code_free(code);
+    }
+    buf_free(&body);
+    answer_free(&a);
+    return rc;
+}
+
+/* ---- ls and show ----
+ *
+ * A device's report has whatever members its agent sends. */
+
+/* How long ago, in the largest unit that fits: "12s", "3d". */
+static const char *ago(uint64_t now_ms, uint64_t then_ms, char out[24])
+{
+    uint64_t s = now_ms > then_ms ? (now_ms - then_ms) / 1000 : 0;
+
+    if (then_ms == 0) {
+        return "-";
+    }
+    snprintf(out, 24, "%llu%s",
+             (unsigned long long)(s < 120      ? s
+                                  : s < 7200   ? s / 60
+                                  : s < 172800 ? s / 3600
+                                               : s / 86400),
+             s < 120      ? "s"
+             : s < 7200   ? "m"
+             : s < 172800 ? "h"
+                          : "d");
+    return out;
+}
+
+/* Prints "failed 0.2.0" or the like. Returns false if no update is pending. */
+static bool print_update(const char *before, const struct json_node *d)
+{
+    if (answer_at(d, "report.update_version?") == NULL) {
+        return false;
+    }
+    fputs(answer_is(d, "report.update?", "") ? "" : before, stdout);
+    answer_print(d, "{report.update?}");
+    answer_print_if(d, "report.update_version", " {report.update_version?}");
+    return true;
+}
+
+/* Returns true if the device has enrolled, but has never reported. */
+static bool is_unseen(const struct json_node *d)
+{
+    return answer_is(d, "state", "enrolled") && answer_u64(d, "seen_ms") == 0;
+}
+
+static const struct column columns[] = {
+    {"DEVICE", -24, "{name}"},
+    {"STATE", -8, NULL},
+    {"SEEN", 6, NULL},
+    {"OBJECTS", 10, "{report.backlog_objects?:n}"},
+    {"BYTES", 10, "{report.backlog_bytes?:size}"},
+    {"OLDEST", 6, NULL},
+    {"SHED", 8, "{report.shed?:n}"},
+    COLUMN_GAP,
+    {"VERSION", -8, "{report.version?|-}"},
+    {"REJECTED", 8, "{report.rejected?:n}"},
+    {"DAMAGED", 8, "{report.damaged?:n}"},
+    COLUMN_GAP,
+    {"UPDATE", 0, ""},
+    COLUMNS_END};
+
+static void print_rows(const struct json_node *page)
+{
+    uint64_t now_ms = answer_u64(page, "now_ms");
+    char seen[24], oldest[24];
+
+    ANSWER_EACH (d, page, "devices") {
+        table_cells(
+            columns, d,
+            STRINGS(answer_bool(d, "overdue?") ? "overdue"
+                    : is_unseen(d)             ? "unseen"
+                                               : answer_text(d, "state"),
+                    ago(now_ms, answer_u64(d, "seen_ms"), seen),
+                    ago(now_ms, answer_u64(d, "report.oldest_ms?"), oldest)));
+        fputs(print_update("", d) ? "" : "-", stdout);
+        answer_print_if(d, "report.source_error?",
+                        "  source down: {report.source_error?}");
+        answer_print_if(d, "report.set_aside_reason?",
+                        "  set aside: {report.set_aside_reason?}");
+        putchar('\n');
+    }
+}
+
+/* A device keeps the recipients of its enrolment or its parcel, so its report
+ * is the better source. Agents of release 0.2.0 and older report none. */
+static void print_recipients(const struct json_node *d)
+{
+    bool reported = answer_list(d, "report.recipients?")->count > 0;
+
+    ANSWER_EACH (r, d, reported ? "report.recipients" : "settings.recipients") {
+        answer_print(r, "seals to      {?}\n");
+    }
+    if (!reported) {
+        printf("note          the device has not reported its recipients\n");
+    } else if (answer_u64(d, "report.settings_ignored?") > 0) {
+        printf("note          the settings have changed");
+        answer_print_if(d, "report.settings_error?",
+                        ", but {report.settings_error?}");
+        printf("\n");
+    }
+}
+
+static void print_report(const struct json_node *d)
+{
+    static const struct {
+        const char *label, *path;
+    } rows[] = {
+        {"backlog", "report.backlog_objects"},
+        {"bytes", "report.backlog_bytes"},
+        {"delivered", "report.delivered"},
+        {"refused", "report.refused"},
+        {"shed", "report.shed"},
+        {"rejected", "report.rejected"},
+        {"damaged", "report.damaged"},
+        {"unredacted", "report.unredacted"},
+        {"files waiting", "report.watch_waiting"},
+        {"flash bytes", "report.flash_bytes"},
+        {"data today", "report.data_day"},
+        {"data month", "report.data_month"},
+    };
+    const struct json_node *skew = answer_at(d, "report.skew_ms?");
+
+    answer_print_if(d, "report.oldest_ms?",
+                    "oldest        {report.oldest_ms?:time}\n");
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct json_node *count = json_at(d, rows[i].path);
+        if (count != NULL) {
+            printf("%-13s %llu\n", rows[i].label, answer_u64(count, "?"));
+        }
+    }
+    if (skew != NULL && skew->kind == JSON_NUMBER) {
+        printf("clock skew    %s ms\n", skew->text);
+    }
+    answer_print_if(d, "report.data_budget?",
+                    "data budget   {report.data_budget?}\n");
+}
+
+static void print_parcel(const struct json_node *d)
+{
+    if (!answer_is(d, "report.parcel?", "") &&
+        !answer_is(d, "report.parcel?", "none")) {
+        answer_print(
+            d, "parcel        {report.parcel_serial?:n|none}, {report.parcel}");
+        answer_print_if(d, "report.parcel_error?", ": {report.parcel_error?}");
+        printf("\n");
+    }
+}
+
+static void print_device(const struct json_node *d)
+{
+    uint64_t seen_ms = answer_u64(d, "seen_ms");
+    uint64_t grace_ms = answer_u64(d, "overdue_after_ms?");
+    char time[40];
+
+    answer_print(d,
+                 "device        {name}\n"
+                 "state         {state}\n"
+                 "puts below    s3://{settings.bucket}/{settings.prefix}\n");
+    answer_print_if(d, "settings.group?", "group         {settings.group}\n");
+    print_recipients(d);
+    answer_print_if(d, "created_ms", "made          {created_ms:time}\n");
+    answer_print_if(d, "enrolled_ms", "enrolled      {enrolled_ms:time}\n");
+    answer_print_if(d, "code_expires_ms",
+                    "code until    {code_expires_ms:time}\n");
+    answer_print_if(d, "seen_ms", "last seen     {seen_ms:time}\n");
+    if (is_unseen(d)) {
+        printf("last seen     never: the device has not reported yet\n");
+    }
+    if (seen_ms != 0 && grace_ms != 0) {
+        printf("%-13s %s\n",
+               answer_bool(d, "overdue") ? "overdue since" : "expected by",
+               cli_time(seen_ms + grace_ms, time));
+    }
+    answer_print_if(d, "report.version?", "version       {report.version?}\n");
+    if (print_update("update        ", d)) {
+        answer_print_if(d, "report.update_error?", ": {report.update_error?}");
+        printf("\n");
+    }
+    print_parcel(d);
+    if (answer_u64(d, "report.sources_down?") > 0) {
+        answer_print(d, "sources down  {report.sources_down:n}");
+        answer_print_if(d, "report.source_error?", ": {report.source_error?}");
+        printf("\n");
+    }
+    if (answer_u64(d, "report.set_aside_objects?") > 0) {
+        answer_print(d, "set aside     {report.set_aside_objects:n}");
+        answer_print_if(d, "report.set_aside_reason?",
+                        ": {report.set_aside_reason?}");
+        printf("\n");
+    }
+    print_report(d);
+    answer_print_if(d, "settings.policy.version?",
+                    "policy        version {settings.policy.version:n}; the "
+                    "device has applied version {report.policy_version?:n}\n");
+}
+
+static void print_devices(const struct json_node *page)
+{
+    ANSWER_EACH (d, page, "devices") {
+        print_device(d);
+    }
+}
+
+/* Shows the device @name, or each page of devices if it is NULL. *@total counts
+ * the devices. */
+static int show_pages(const struct cli_options *o, const char *group,
+                      const char *name, answer_printer *print, size_t *total,
+                      struct err *err)
+{
+    struct answer page = {0};
+    const char *after = "";
+    size_t count = PAGE;
+    int rc = 0;
+
+    for (*total = 0; count == PAGE; *total += count) {
+        rc = cli_ask(o, "GET", "/-/devices",
+                     name != NULL ? STRINGS("name", name)
+                                  : STRINGS("after", after, "max", PAGE_TEXT,
+                                            "group", group),
+                     &page, err);
+        if (rc != 0) {
+            break;
+        }
+        answer_show(o, &page, print);
+        count = answer_list(page.root, "devices")->count;
+        ANSWER_EACH (d, page.root, "devices") {
+            after = answer_text(d, "name");
+        }
+    }
+    answer_free(&page);
+    return rc;
+}
+
+static int list(const struct edge_options *o, struct err *err)
+{
+    size_t total;
+
+    if (!o->common.json) {
+        table_head(columns);
+    }
+    return show_pages(&o->common, o->group, NULL, print_rows, &total, err);
+}
+
+/* ---- policies ---- */
+
+static int no_devices(struct err *err)
+{
+    return err_set(err, ERR_NOT_FOUND, "there are no devices");
+}
+
+/* Sets the policy of @device; if that is NULL, of --group or of all devices. */
+static int tell_policy(const struct edge_options *o, const char *device,
+                       const struct buf *policy, struct err *err)
+{
+    struct cli_options common = o->common;
+    struct answer a = {0};
+    int rc;
+
+    if (device == NULL && common.answer_timeout_ms == 0) {
+        common.answer_timeout_ms = POLICY_PATIENCE_MS;
+    }
+    rc = cli_post(&common, "/-/devices/policy",
+                  STRINGS("name", device, "all", o->all ? "true" : NULL,
+                          "group", o->group),
+                  policy, &a, err);
+    if (rc == 0 && common.json) {
+        answer_show(&common, &a, NULL);
+    } else if (rc == 0 && device != NULL) {
+        printf("%s: version %llu\n", device, answer_u64(a.root, "version"));
+    } else if (rc == 0 && o->all) {
+        ANSWER_EACH (d, a.root, "devices") {
+            answer_print(d, "{name}: version {version:n}\n");
+        }
+    } else if (rc == 0) {
+        printf("%s: the policy was updated for %zu devices\n", o->group,
+               answer_list(a.root, "devices")->count);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+/* The part of a document that the operator wrote, and what the device says. */
+static void print_policy(const struct json_node *d)
+{
+    struct json_tree *document =
+        json_tree_of(answer_text(d, "settings.policy.document?"));
+    const struct json_node *policy =
+        json_at(json_tree_root(document), "policy");
+    const struct json_node *redact =
+        json_at(json_tree_root(document), "redact");
+
+    if (policy == NULL) {
+        answer_print(d, "{name}: no policy\n");
+    } else {
+        answer_print(d,
+                     "{name}: version {settings.policy.version:n}, the device "
+                     "has applied {report.policy_version?:n|none}\n");
+        answer_print_if(
+            d, "settings.policy.inherited?",
+            "{name}: this policy is inherited from the device's group\n");
+        answer_print_if(d, "report.policy_error?",
+                        "{name}: {report.policy_error?}\n");
+        if (redact != NULL) {
+            answer_print(
+                d, "{name}: the policy of the device's bucket also redacts ");
+            answer_print_raw(redact);
+        }
+        answer_print_raw(policy);
+    }
+    json_tree_free(document);
+}
+
+static void print_policies(const struct json_node *page)
+{
+    ANSWER_EACH (d, page, "devices") {
+        print_policy(d);
+    }
+}
+
+static int show_policy(const struct edge_options *o, const char *device,
+                       struct err *err)
+{
+    size_t total;
+    int rc;
+
+    if (o->group != NULL) {
+        return edge_group_show_policy(o, err);
+    }
+    rc = show_pages(&o->common, NULL, device, print_policies, &total, err);
+    return rc == 0 && total == 0 ? no_devices(err) : rc;
+}
+
+/* Returns ERR_NOT_FOUND if the store has no device. */
+static int check_any(const struct edge_options *o, struct err *err)
+{
+    struct answer a = {0};
+    int rc =
+        cli_ask(&o->common, "GET", "/-/devices", STRINGS("max", "1"), &a, err);
+
+    if (rc == 0 && answer_list(a.root, "devices")->count == 0) {
+        rc = no_devices(err);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+/* Sets the policy of --set, or an empty one. */
+static int set_policy(const struct edge_options *o, const char *device,
+                      struct err *err)
+{
+    struct buf policy = {0};
+    int rc = 0;
+
+    if (o->set != NULL) {
+        rc = text_file_value(strcmp(o->set, "-") == 0 ? "/dev/stdin" : o->set,
+                             EDGE_POLICY_MAX, &policy, err);
+    } else {
+        buf_str(&policy, "{}");
+    }
+    if (rc == 0 && o->all) {
+        rc = check_any(o, err);
+    }
+    if (rc == 0) {
+        rc = tell_policy(o, device, &policy, err);
+    }
+    buf_free(&policy);
+    return rc;
+}
+
+static int act_policy(const struct edge_options *o, int rest, char **argv,
+                      struct err *err)
+{
+    bool many = o->all || o->group != NULL;
+    const char *device = many ? NULL : argv[2];
+    const char *verb = o->set != NULL ? "clear" : argv[rest];
+
+    if (rest != 1 + !many + (o->set == NULL) || (o->all && o->group != NULL) ||
+        (strcmp(verb, "show") != 0 && strcmp(verb, "clear") != 0)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "usage: godwit edge policy DEVICE|--group NAME|--all "
+                       "show|clear|--set FILE");
+    }
+    return o->set == NULL && strcmp(verb, "show") == 0
+               ? show_policy(o, device, err)
+               : set_policy(o, device, err);
+}
+
+/* ---- the command ---- */
+
+static int usage(struct err *err)
+{
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, groups, group NAME, keygen FILE, sign "
+                   "PROGRAM, update, send, or "
+                   "(enroll|show|policy|move|revoke|rm) DEVICE");
+}
+
+/* The verbs that take no name. */
+static int act_alone(const struct edge_options *o, const char *verb,
+                     struct err *err)
+{
+    if (strcmp(verb, "ls") == 0) {
+        return list(o, err);
+    }
+    if (strcmp(verb, "groups") == 0) {
+        return edge_groups_list(o, err);
+    }
+    if (strcmp(verb, "update") == 0) {
+        return edge_update_offer(o, err);
+    }
+    if (strcmp(verb, "send") == 0) {
+        return edge_send(o, err);
+    }
+    if (o->group != NULL && strcmp(verb, "enroll") == 0) {
+        return has_terms(o)
+                   ? err_set(err, ERR_BAD_INPUT,
+                             "devices that enrol with a group's code get the "
+                             "group's bucket, prefix and recipients; set these "
+                             "with godwit edge group instead")
+                   : edge_group_code(o, err);
+    }
+    if (o->group != NULL && strcmp(verb, "rm") == 0) {
+        return cli_show(&o->common, "DELETE", "/-/devices/groups",
+                        STRINGS("name", o->group), NULL, err);
+    }
+    return usage(err);
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct edge_options *o = options;
+    const char *verb = argv[1];
+
+    if (unseal_refuse_identities(&o->recipient, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    if (strcmp(verb, "policy") == 0) {
+        return act_policy(o, rest, argv, err);
+    }
+    if (rest != 2) {
+        return rest == 1 ? act_alone(o, verb, err) : usage(err);
+    }
+    if (strcmp(verb, "enroll") == 0) {
+        return enroll(o, argv[2], err);
+    }
+    if (strcmp(verb, "group") == 0) {
+        return edge_group_put(o, argv[2], err);
+    }
+    if (strcmp(verb, "keygen") == 0) {
+        return edge_update_keygen(o, argv[2], err);
+    }
+    if (strcmp(verb, "sign") == 0) {
+        return edge_update_sign(o, argv[2], err);
+    }
+    if (strcmp(verb, "move") == 0) {
+        return cli_show(
+            &o->common, "POST", "/-/devices/move",
+            STRINGS("name", argv[2], "group", o->group != NULL ? o->group : ""),
+            NULL, err);
+    }
+    if (strcmp(verb, "show") == 0) {
+        return cli_show(&o->common, "GET", "/-/devices",
+                        STRINGS("name", argv[2]), print_devices, err);
+    }
+    if (strcmp(verb, "revoke") == 0) {
+        return cli_show(&o->common, "POST", "/-/devices/revoke",
+                        STRINGS("name", argv[2]), NULL, err);
+    }
+    if (strcmp(verb, "rm") == 0) {
+        return cli_show(&o->common, "DELETE", "/-/devices",
+                        STRINGS("name", argv[2]), NULL, err);
+    }
+    return usage(err);
+}
+
+const struct cli_command cli_edge = {
+    "edge",
+    "ls|groups | enroll|rm [DEVICE] | show|revoke|move DEVICE | "
+    "policy [DEVICE] [show|clear] | group NAME | keygen FILE | "
+    "sign PROGRAM | update|send --group NAME",
+    "enrol and manage devices",
+    "Devices run godwit-edge, which accepts objects, encrypts them and "
+    "delivers each exactly once. The server must run with --tls auto.\n\n"
+    "enroll prints a code on its last line, with which the device gets its "
+    "certificate. Enrolling a device again replaces its identity.\n\n"
+    "ls shows when each device last reported, its backlog, and how many "
+    "objects it dropped, rejected or lost to damage. A device is overdue if it "
+    "has been silent for much longer than usual. revoke takes effect at once; "
+    "the device keeps its backlog and can be enrolled again. rm forgets a "
+    "device, but keeps its objects.\n\n"
+    "group NAME --bucket ... creates a group, or replaces the defaults for its "
+    "new devices. enroll --group NAME --uses N makes one code for N devices. "
+    "groups lists the groups. move DEVICE --group NAME changes a device's "
+    "group and keeps its prefix; without --group, it takes the device out of "
+    "its group.\n\n"
+    "policy DEVICE --set FILE (or --group NAME, or --all) controls buffering, "
+    "delivery and redaction (docs/EDGE.md). The policy is signed by the "
+    "cluster's CA, and reaches a device with its next report. show says which "
+    "version the device follows, or why it refused one. After clear, a device "
+    "follows its group's policy, or its own options.\n\n"
+    "keygen FILE creates a key that signs updates of the agent, and prints the "
+    "public key for the devices' --update-key. sign PROGRAM makes a release "
+    "file. Neither needs a server. update --group NAME offers an uploaded "
+    "release to a --share of the group, and shows the progress "
+    "(docs/UPDATES.md).\n\n"
+    "send --group NAME --key FILE gives the group's devices the files of a "
+    "--folder, new --recipient keys or both, in a parcel signed with that key. "
+    "An omitted part is kept from the previous parcel. Without --key, it shows "
+    "which device has what; with only --share, it repeats the offer "
+    "(docs/PARCELS.md).",
+    table,
+    CLI_ACT(act, struct edge_options, 1, 3),
+    CLI_OTHER_NAMES("limit", "uses"),
+};

@@ -1,0 +1,305 @@
+#include "cli/devices/edge_groups.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/result.h"
+#include "cli/frame/table.h"
+#include "cli/transfer/unseal.h"
+#include "crypto/pki.h"
+
+#define GROUPS "/-/devices/groups"
+
+int edge_prefix(const struct edge_options *o, const char *name, char **out,
+                struct err *err)
+{
+    char *prefix =
+        o->prefix != NULL ? mem_strdup(o->prefix) : mem_printf("%s/", name);
+    size_t len = strlen(prefix);
+    struct seal_names names;
+    int rc = 0;
+
+    *out = prefix;
+    if (o->names == NULL) {
+        return 0;
+    }
+    if (len > 0 && prefix[len - 1] != '/') {
+        rc = err_set(err, ERR_BAD_INPUT, "--names: the prefix must end in '/'");
+    }
+    if (rc == 0) {
+        rc = unseal_read_names(o->names, &names, err);
+    }
+    if (rc == 0) {
+        rc = unseal_name(&names, prefix, out, err);
+        mem_wipe(&names, sizeof names);
+    }
+    free(prefix);
+    return rc;
+}
+
+int edge_code(const struct edge_options *o, const struct answer *a, char **out,
+              struct err *err)
+{
+    const char *code = answer_text(a->root, "code");
+    uint8_t key[SEAL_NAMES_KEY];
+    char text[PKI_NAMES_TEXT];
+    int rc;
+
+    if (o->names == NULL) {
+        *out = mem_strdup(code);
+        return 0;
+    }
+    rc = unseal_read_names_key(o->names, key, err);
+    if (rc == 0) {
+        pki_names_format(key, text);
+        *out = mem_printf("%s.%s", code, text);
+        mem_wipe(key, sizeof key);
+        mem_wipe(text, sizeof text);
+    }
+    return rc;
+}
+
+bool edge_code_show(const struct edge_options *o, const struct answer *a,
+                    const char *code)
+{
+    struct result r;
+
+    result_members(result_start(&r, STRINGS("code", code)), a->root, "code");
+    result_finish(&r, o->common.json);
+    return !o->common.json;
+}
+
+void edge_code_free(char *code)
+{
+    if (code != NULL) {
+        mem_wipe(code, strlen(code));
+        free(code);
+    }
+}
+
+void edge_recommend_spare(const struct edge_options *o)
+{
+    for (size_t i = 1; i < o->recipient.count; i++) {
+        if (!text_ieq(o->recipient.items[i], o->recipient.items[0])) {
+            return;
+        }
+    }
+    if (o->recipient.count > 0) {
+        fputs(UNSEAL_SPARE_ADVICE, stderr);
+    }
+}
+
+void edge_put_terms(const struct edge_options *o, const char *prefix,
+                    struct json_writer *w)
+{
+    cli_write_texts(
+        w, STRINGS("bucket", o->bucket, "prefix", prefix, "seal", o->seal));
+    json_write_bool(w, "read", o->read);
+    json_write_bool(w, "names", o->names != NULL);
+    json_write_array(w, "recipients");
+    for (size_t i = 0; i < o->recipient.count; i++) {
+        json_write_text(w, NULL, o->recipient.items[i]);
+    }
+    json_write_end(w);
+}
+
+int edge_group_put(const struct edge_options *o, const char *name,
+                   struct err *err)
+{
+    struct buf body = {0};
+    struct json_writer w;
+    char *prefix;
+    int rc;
+
+    if (o->bucket == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--bucket is required: the bucket that the group's "
+                       "devices deliver to");
+    }
+    rc = edge_prefix(o, name, &prefix, err);
+    if (rc != 0) {
+        return rc;
+    }
+    w = json_write_start(&body);
+    json_write_text(&w, "name", name);
+    edge_put_terms(o, prefix, &w);
+    json_write_finish(&w);
+    rc = cli_show_post(&o->common, GROUPS, NULL, &body, NULL, err);
+    if (rc == 0) {
+        edge_recommend_spare(o);
+    }
+    if (rc == 0 && !o->common.json) {
+        printf("New devices of %s deliver to s3://%s/%s%sDEVICE/%s\n", name,
+               o->bucket, o->prefix != NULL ? o->prefix : name,
+               o->prefix != NULL ? "" : "/",
+               o->names != NULL ? ", with sealed names" : "");
+    }
+    free(prefix);
+    buf_free(&body);
+    return rc;
+}
+
+/* @group is the group as the server shows it. */
+static int seal_folder(const struct edge_options *o,
+                       const struct json_node *group, const char *device,
+                       char **out, struct err *err)
+{
+    const char *sealed = answer_text(group, "defaults.prefix");
+    struct seal_names names;
+    struct buf plain = {0};
+    int rc;
+
+    if (!answer_bool(group, "defaults.names?")) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--names: the group %s does not seal names; set that "
+                       "with godwit edge group",
+                       o->group);
+    }
+    rc = unseal_read_names(o->names, &names, err);
+    if (rc == 0 &&
+        seal_name_open(&names, sealed, strlen(sealed), &plain, NULL) != 0) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--names: the group %s seals names with another key than "
+                     "that of %s",
+                     o->group, o->names);
+    }
+    if (rc == 0) {
+        buf_printf(&plain, "%s/", device);
+        rc = unseal_name(&names, (const char *)plain.data, out, err);
+    }
+    mem_wipe(&names, sizeof names);
+    buf_free(&plain);
+    return rc;
+}
+
+/* Finds the group that --group names in the new answer @a. */
+static int find_group(const struct edge_options *o, struct answer *a,
+                      const struct json_node **out, struct err *err)
+{
+    int rc = cli_ask(&o->common, "GET", GROUPS, NULL, a, err);
+
+    *out = rc == 0 ? answer_find(a->root, "groups", "name", o->group) : NULL;
+    if (rc == 0 && *out == NULL) {
+        rc =
+            err_set(err, ERR_NOT_FOUND, "%s: there is no such group", o->group);
+    }
+    return rc;
+}
+
+int edge_group_prefix(const struct edge_options *o, const char *device,
+                      char **out, struct err *err)
+{
+    const struct json_node *group;
+    struct answer a = {0};
+    int rc;
+
+    if (o->names == NULL) {
+        *out = NULL;
+        return 0;
+    }
+    rc = find_group(o, &a, &group, err);
+    if (rc == 0) {
+        rc = seal_folder(o, group, device, out, err);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+static void print_code(const struct edge_options *o, const char *code)
+{
+    char *endpoint = cli_admin_endpoint(&o->common);
+
+    printf(
+        "On each device:\n\n    godwit-edge enroll --gateway %s --code CODE "
+        "[--name NAME]\n\nThe code, valid for %s devices and %llu minutes:\n"
+        "%s\n",
+        endpoint, o->limit, (unsigned long long)(o->expires_ms + 59999) / 60000,
+        code);
+    free(endpoint);
+}
+
+int edge_group_code(const struct edge_options *o, struct err *err)
+{
+    char expires[24];
+    const char *const pairs[] = {
+        "name",       o->group, "limit", o->limit,
+        "expires_ms", expires,  "names", o->names != NULL ? "true" : NULL,
+        NULL};
+    char *prefix = NULL, *code = NULL;
+    struct answer a = {0};
+    uint64_t limit;
+    int rc;
+
+    if (o->limit == NULL || !text_u64(o->limit, &limit)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--uses N is required: how many devices the code may "
+                       "enrol");
+    }
+    snprintf(expires, sizeof expires, "%llu",
+             (unsigned long long)o->expires_ms);
+    /* A code with the wrong key for names would replace one that works. */
+    rc = edge_group_prefix(o, "", &prefix, err);
+    free(prefix);
+    if (rc == 0) {
+        rc = cli_ask(&o->common, "POST", GROUPS "/code", pairs, &a, err);
+    }
+    if (rc == 0 && limit > 0) {
+        rc = edge_code(o, &a, &code, err);
+        if (rc == 0 && edge_code_show(o, &a, code)) {
+            print_code(o, code);
+        }
+    } else if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        printf("%s now has no valid enrolment code\n", o->group);
+    }
+    edge_code_free(code);
+    answer_free(&a);
+    return rc;
+}
+
+static void print_groups(const struct json_node *json)
+{
+    static const struct column columns[] = {
+        {"GROUP", -20, "{name}"},
+        {"DEVICES", 8, "{devices:n}"},
+        {"OVERDUE", 8, "{overdue:n}"},
+        {"OBJECTS", 10, "{backlog_objects:n}"},
+        {"BYTES", 10, "{backlog_bytes:size}"},
+        {"SHED", 8, "{shed_objects:n}"},
+        {"CODE-USES", 10, NULL},
+        COLUMN_GAP,
+        {"BELOW", 0, "s3://{defaults.bucket}/{defaults.prefix}"},
+        COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (g, json, "groups") {
+        bool valid =
+            answer_u64(g, "code_expires_ms") > answer_u64(json, "now_ms");
+        char uses[24];
+        cli_size(valid ? answer_u64(g, "code_uses") : 0, false, uses);
+        table_row(columns, g, STRINGS(uses));
+    }
+}
+
+int edge_groups_list(const struct edge_options *o, struct err *err)
+{
+    return cli_show(&o->common, "GET", GROUPS, NULL, print_groups, err);
+}
+
+int edge_group_show_policy(const struct edge_options *o, struct err *err)
+{
+    const struct json_node *group;
+    struct answer a = {0};
+    int rc = find_group(o, &a, &group, err);
+
+    if (rc == 0) {
+        answer_print_raw(answer_at(group, "policy"));
+    }
+    answer_free(&a);
+    return rc;
+}

@@ -1,0 +1,63 @@
+/* edge_groups.h: the parts of `godwit edge` that concern groups of devices.
+ *
+ * Each function asks the server and prints the result.
+ * Threads: the main one.
+ */
+#ifndef GODWIT_CLI_EDGE_GROUPS_H
+#define GODWIT_CLI_EDGE_GROUPS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cli/frame/cli.h"
+
+struct answer;
+struct err;
+struct json_writer;
+
+/* The options of `godwit edge`. */
+struct edge_options {
+    struct cli_options common;
+    char *bucket, *prefix, *seal, *names;
+    struct config_list recipient;
+    uint64_t expires_ms;
+    bool read, all;
+    char *set, *group, *limit;
+    char *key, *version, *output, *release, *share;
+    char *folder, *store;
+};
+
+/* Gets the prefix that the options give the device or group @name, as the store
+ * is to see it. The caller frees it. */
+int edge_prefix(const struct edge_options *o, const char *name, char **out,
+                struct err *err);
+/* Gets the sealed prefix of @device in the group that --group names, or NULL
+ * without --names. The caller frees it. Returns ERR_BAD_INPUT unless the group
+ * seals names with the key of --names. */
+int edge_group_prefix(const struct edge_options *o, const char *device,
+                      char **out, struct err *err);
+/* Gets the enrolment code in @a, followed by the key of --names, which the
+ * server never sees. edge_code_free wipes it, and accepts NULL. */
+int edge_code(const struct edge_options *o, const struct answer *a, char **out,
+              struct err *err);
+void edge_code_free(char *code);
+/* Like answer_show without a printer, but with @code in place of the server's,
+ * which lacks the key for names. */
+bool edge_code_show(const struct edge_options *o, const struct answer *a,
+                    const char *code);
+/* Warns on standard error if the options name only one recipient. */
+void edge_recommend_spare(const struct edge_options *o);
+
+/* Writes the members for the bucket, @prefix and the sealing options. */
+void edge_put_terms(const struct edge_options *o, const char *prefix,
+                    struct json_writer *w);
+
+/* Creates the group @name, or replaces its defaults. */
+int edge_group_put(const struct edge_options *o, const char *name,
+                   struct err *err);
+int edge_groups_list(const struct edge_options *o, struct err *err);
+/* These concern the group that --group names. */
+int edge_group_code(const struct edge_options *o, struct err *err);
+int edge_group_show_policy(const struct edge_options *o, struct err *err);
+
+#endif

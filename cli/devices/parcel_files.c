@@ -1,0 +1,230 @@
+#include "cli/devices/parcel_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/progress.h"
+#include "cli/transfer/upload.h"
+#include "client/s3_client.h"
+
+#define IDENTITY_MARK "AGE-SECRET-KEY-1"
+
+/* ---- reading ---- */
+
+/* Gives the digest and size of a file. *@secret: it begins with an identity. */
+static int hash_file(const char *path, struct parcel_file *out, bool *secret,
+                     struct err *err)
+{
+    uint8_t block[65536], sum[PRIM_HASH_MAX];
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC), rc;
+    struct prim_hash hash;
+    ssize_t n;
+
+    if (fd < 0) {
+        return err_errno(err, "%s", path);
+    }
+    prim_hash_init(&hash, PRIM_HASH_SHA256);
+    for (out->size = 0; (n = read(fd, block, sizeof block)) > 0;
+         out->size += (uint64_t)n) {
+        if (out->size == 0) {
+            *secret = memmem(block, (size_t)n, IDENTITY_MARK,
+                             strlen(IDENTITY_MARK)) != NULL;
+        }
+        prim_hash_update(&hash, block, (size_t)n);
+    }
+    rc = n < 0 ? err_errno(err, "%s", path) : 0;
+    close(fd);
+    prim_hash_final(&hash, sum);
+    text_hex(sum, PRIM_SHA256, out->sha256);
+    return rc;
+}
+
+/* Returns ERR_BAD_INPUT, and puts @path before the reason in @err. */
+static int refuse_path(const char *path, struct err *err)
+{
+    char *shown = mem_strndup(path, strnlen(path, 160));
+
+    for (char *p = shown; *p != '\0'; p++) {
+        *p = *p >= ' ' && *p <= '~' ? *p : '?';
+    }
+    err_wrap(err, ERR_BAD_INPUT, "%s", shown);
+    free(shown);
+    return ERR_BAD_INPUT;
+}
+
+static int add_file(struct parcel_files *files, const char *name,
+                    const struct stat *st, struct err *err)
+{
+    if (!S_ISREG(st->st_mode)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "a parcel cannot hold links or special files");
+    }
+    if (files->count == PARCEL_FILES_MAX ||
+        (uint64_t)st->st_size > PARCEL_BYTES_MAX - files->bytes) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "a parcel may have at most %d files and %d GiB",
+                       PARCEL_FILES_MAX, (int)(PARCEL_BYTES_MAX >> 30));
+    }
+    files->items[files->count++].path = mem_strdup(name);
+    files->bytes += (uint64_t)st->st_size;
+    return 0;
+}
+
+/* Adds the files below @path, whose names begin at its byte @skip. The limit on
+ * a name's parts ends the recursion. */
+static int list_folder(const char *path, size_t skip,
+                       struct parcel_files *files, struct err *err)
+{
+    DIR *dir = opendir(path);
+    const struct dirent *e;
+    int rc = 0;
+
+    if (dir == NULL) {
+        return err_errno(err, "%s", path);
+    }
+    while (rc == 0 && (errno = 0, e = readdir(dir)) != NULL) {
+        char *inner;
+        struct stat st;
+        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) {
+            continue;
+        }
+        inner = mem_printf("%s/%s", path, e->d_name);
+        if (parcel_check_path(inner + skip, err) != 0) {
+            rc = refuse_path(inner, err);
+        } else if (lstat(inner, &st) != 0) {
+            rc = err_errno(err, "%s", inner);
+        } else if (S_ISDIR(st.st_mode)) {
+            rc = list_folder(inner, skip, files, err);
+        } else if (add_file(files, inner + skip, &st, err) != 0) {
+            rc = err_wrap(err, ERR_BAD_INPUT, "%.160s", inner);
+        }
+        free(inner);
+    }
+    rc = rc == 0 && errno != 0 ? err_errno(err, "%s", path) : rc;
+    closedir(dir);
+    return rc;
+}
+
+static int by_path(const void *a, const void *b)
+{
+    return strcmp(((const struct parcel_file *)a)->path,
+                  ((const struct parcel_file *)b)->path);
+}
+
+int parcel_files_read(const char *folder, const char *key_path,
+                      struct parcel_files *out, struct err *err)
+{
+    struct parcel_file key = {.size = 0};
+    char *real_key = realpath(key_path, NULL);
+    bool secret = false;
+    int rc = list_folder(folder, strlen(folder) + 1, out, err);
+
+    if (rc == 0 && out->count == 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "%s has no files", folder);
+    }
+    if (real_key != NULL) { /* it may be a pipe */
+        (void)hash_file(real_key, &key, &secret, NULL);
+    }
+    qsort(out->items, out->count, sizeof out->items[0], by_path);
+    for (size_t i = 0; i < out->count && rc == 0; i++) {
+        struct parcel_file *f = &out->items[i];
+        char *path = mem_printf("%s/%s", folder, f->path);
+        rc = hash_file(path, f, &secret, err);
+        if (rc == 0 && (secret || strcmp(f->sha256, key.sha256) == 0)) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "%.160s holds a private key, and the cluster can read "
+                         "the files of a parcel",
+                         path);
+        }
+        free(path);
+    }
+    free(real_key);
+    return rc;
+}
+
+void parcel_files_free(struct parcel_files *files)
+{
+    for (size_t i = 0; i < files->count; i++) {
+        free((char *)files->items[i].path);
+    }
+    files->count = 0;
+}
+
+/* ---- uploading ---- */
+
+/* An object under the wrong digest would never be uploaded again, so the file
+ * is read once more afterwards. */
+static int upload_one(const struct upload_options *o, const char *folder,
+                      const struct parcel_file *f, const char *bucket,
+                      const char *key, struct err *err)
+{
+    char *path = mem_printf("%s/%s", folder, f->path);
+    struct parcel_file after = {.size = 0};
+    bool secret;
+    int rc = upload_file(o, path, bucket, key, err);
+
+    if (rc == 0 && (hash_file(path, &after, &secret, NULL) != 0 ||
+                    strcmp(after.sha256, f->sha256) != 0)) {
+        (void)s3_client_delete_object(o->client, bucket, key, NULL);
+        rc = err_set(err, ERR_MISMATCH, "it changed while it was being sent");
+    }
+    free(path);
+    return rc;
+}
+
+static int store_one(const struct upload_options *o,
+                     const struct parcel_file *f, const char *folder,
+                     const struct cli_target *from, const struct cli_target *to,
+                     struct err *err)
+{
+    char *key = mem_printf("%s%s", to->key, f->sha256);
+    struct s3_info info;
+    int rc = s3_client_head_object(o->client, to->bucket, key, &info, NULL);
+    bool stored = rc == 0 && info.size == f->size;
+
+    if (rc == 0) {
+        s3_info_free(&info);
+    }
+    if (stored) {
+        progress_skip(o->progress, f->size);
+    } else if (folder != NULL) {
+        rc = upload_one(o, folder, f, to->bucket, key, err);
+    } else if (strcmp(from->bucket, to->bucket) == 0 &&
+               strcmp(from->key, to->key) == 0) {
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "its object is missing or cannot be read; give --folder");
+    } else {
+        char *old = mem_printf("%s%s", from->key, f->sha256);
+        rc = s3_client_copy_object(
+            o->client, from->bucket, old,
+            &(struct s3_put){.bucket = to->bucket, .key = key}, err);
+        if (rc != 0) {
+            err_wrap(err, rc, "it cannot be kept; give --folder");
+        }
+        free(old);
+    }
+    free(key);
+    return rc == 0 ? 0 : err_wrap(err, rc, "%.120s", f->path);
+}
+
+int parcel_files_store(const struct upload_options *o, const struct parcel *p,
+                       const char *folder, const struct cli_target *from,
+                       const struct cli_target *to, struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < p->file_count && rc == 0; i++) {
+        rc = store_one(o, &p->files[i], folder, from, to, err);
+    }
+    return rc;
+}

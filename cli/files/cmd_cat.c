@@ -1,0 +1,225 @@
+/* godwit cat: objects to standard output. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/transfer/unseal.h"
+#include "client/s3_client.h"
+#include "crypto/seal_name.h"
+
+struct options {
+    struct cli_options common;
+    uint64_t offset;
+    uint64_t length;
+    char *identity;
+    char *names;
+    struct seal_names names_key;
+    struct unseal_identities identities; /* of the file; none: as stored */
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "offset", SIZE, offset, NULL, 0, 0, "BYTES",
+            "Begin at this byte."),
+    CLI_ROW(struct options, "length", SIZE, length, NULL, 0, 0, "BYTES",
+            "Number of bytes to write; 0 means to the end."),
+    CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
+            "Open sealed objects with the identities in FILE."),
+    CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
+            "Read objects whose names are sealed (encrypted). Give the names "
+            "in plain text; the command seals them with the first identity "
+            "(private key) in FILE to find the objects."),
+    CLI_ROW_JSON_AS(
+        struct options,
+        "Print one line of JSON for each object, with its bytes in base64."),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static int to_stdout(void *arg, const void *p, size_t len, struct err *err)
+{
+    const char *at = p;
+
+    (void)arg;
+    while (len > 0) {
+        ssize_t n = write(STDOUT_FILENO, at, len);
+        if (n < 0 && errno == EINTR) {
+            continue;
+        }
+        if (n < 0) {
+            return err_errno(err, "could not write to standard output");
+        }
+        at += n;
+        len -= (size_t)n;
+    }
+    return 0;
+}
+
+static int to_unseal(void *arg, const void *p, size_t len, struct err *err)
+{
+    return unseal_update(arg, p, len, err);
+}
+
+static int get(const struct options *o, struct s3_client *c, struct s3_get *g,
+               struct err *err)
+{
+    int rc;
+
+    if (o->identity == NULL) {
+        return s3_client_get_object(c, g, err);
+    }
+    g->arg = unseal_new(&o->identities, g->sink, g->arg);
+    g->sink = to_unseal;
+    rc = s3_client_get_object(c, g, err);
+    if (rc == 0) {
+        rc = unseal_final(g->arg, err);
+    }
+    unseal_free(g->arg);
+    return rc;
+}
+
+struct encoder {
+    struct buf text; /* not yet written */
+    struct buf held; /* the last bytes, which do not fill a group of three */
+};
+
+/* Writes the text so far, the first @len held bytes, and @end. */
+static int encode(struct encoder *e, size_t len, const char *end,
+                  struct err *err)
+{
+    char *digits = mem_alloc(len / 3 * 4 + 5);
+    int rc;
+
+    buf_str(&e->text, text_base64(e->held.data, len, digits));
+    buf_str(&e->text, end);
+    rc = to_stdout(NULL, e->text.data, e->text.len, err);
+    buf_clear(&e->text);
+    e->held.len -= len;
+    memmove(e->held.data, e->held.data + len, e->held.len);
+    free(digits);
+    return rc;
+}
+
+static int to_base64(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct encoder *e = arg;
+
+    buf_append(&e->held, p, len);
+    return encode(e, e->held.len / 3 * 3, "", err);
+}
+
+/* After a failure the line stays unfinished, so that no parser accepts it. */
+static int get_as_json(const struct options *o, struct s3_client *c,
+                       struct s3_get g, const char *key, struct err *err)
+{
+    struct encoder e = {{0}, {0}};
+    struct json_writer w = json_write_start(&e.text);
+    int rc;
+
+    cli_write_texts(&w, STRINGS("bucket", g.bucket, "key", key));
+    buf_char(json_write_value(&w, "base64"), '"');
+    buf_reserve(&e.held, 3);
+    g.sink = to_base64;
+    g.arg = &e;
+    rc = get(o, c, &g, err);
+    rc = rc == 0 ? encode(&e, e.held.len, "\"}\n", err) : rc;
+    buf_free(&e.text);
+    buf_free(&e.held);
+    return rc;
+}
+
+static int cat(const struct options *o, struct s3_client *c, const char *name,
+               struct err *err)
+{
+    struct cli_target t;
+    char *sealed = NULL;
+    struct s3_get g = {
+        .offset = o->offset, .length = o->length, .sink = to_stdout};
+    int rc = cli_object(name, false, &t, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (o->names != NULL) {
+        rc = unseal_name(&o->names_key, t.key, &sealed, err);
+    }
+    g.bucket = t.bucket;
+    g.key = sealed != NULL ? sealed : t.key;
+    if (rc == 0) {
+        rc = o->common.json ? get_as_json(o, c, g, t.key, err)
+                            : get(o, c, &g, err);
+    }
+    free(sealed);
+    if (rc != 0) {
+        err_wrap(err, rc, "%s", name);
+    }
+    cli_target_free(&t);
+    return rc;
+}
+
+static int read_identities(struct options *o, struct err *err)
+{
+    int rc =
+        o->names == NULL ? 0 : unseal_read_names(o->names, &o->names_key, err);
+
+    if (rc != 0 || o->identity == NULL) {
+        return rc;
+    }
+    if (o->offset > 0 || o->length > 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--offset and --length refer to the stored bytes, and "
+                       "cannot be combined with --identity");
+    }
+    return unseal_read_identities(o->identity, &o->identities, err);
+}
+
+static int run(int argc, char **argv)
+{
+    struct options o;
+    struct err err = {{0}};
+    struct s3_client *c;
+    int code = CLI_OK;
+    int rest;
+    int rc;
+
+    if (!cli_args(&cli_cat, &o, argc, argv, 1, 1000000, &rest, &code)) {
+        return code;
+    }
+    o.identities = (struct unseal_identities){NULL, 0};
+    rc = read_identities(&o, &err);
+    rc = rc != 0 ? rc : cli_open(&o.common, &c, &err);
+    if (rc != 0) {
+        code = cli_fail(&cli_cat, rc, &err);
+    } else {
+        for (int i = 1; i <= rest && code == CLI_OK; i++) {
+            rc = cat(&o, c, argv[i], &err);
+            if (rc != 0) {
+                code = cli_fail(&cli_cat, rc, &err);
+            }
+        }
+        s3_client_free(c);
+    }
+    unseal_identities_free(&o.identities);
+    mem_wipe(&o.names_key, sizeof o.names_key);
+    config_free(table, &o);
+    return code;
+}
+
+const struct cli_command cli_cat = {
+    "cat",
+    "[options] s3://BUCKET/KEY ...",
+    "write objects to standard output",
+    "Write objects to standard output, one after the other. A whole object is "
+    "checked against its stored checksum; if it does not match, the command "
+    "fails after the last byte. With --identity, each object is decrypted, so "
+    "it must have been sealed by Godwit or age.",
+    table,
+    .run = run,
+};

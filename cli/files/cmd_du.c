@@ -1,0 +1,174 @@
+/* godwit du: count objects and their bytes. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/outcome.h"
+#include "cli/transfer/objects.h"
+#include "cli/transfer/unseal.h"
+
+struct options {
+    struct cli_options common;
+    bool human, versions;
+    char *names;
+    struct seal_names names_key;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "human", BOOL, human, NULL, 0, 0, NULL,
+            "Sizes as 1.5 GiB; -h for short."),
+    CLI_ROW(struct options, "versions", BOOL, versions, NULL, 0, 0, NULL,
+            "Count older versions too."),
+    CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
+            "Seal PREFIX with the first identity in FILE, as cp does."),
+    OUTCOME_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+struct total {
+    char *prefix; /* as the store has it */
+    uint64_t objects, bytes;
+};
+
+/* A name stands for itself and what is below it, as in rm. */
+static void count(struct total *t, const char *key, uint64_t size)
+{
+    size_t len = strlen(t->prefix);
+
+    if (text_starts(key, t->prefix) && (len == 0 || key[len - 1] == '/' ||
+                                        key[len] == '/' || key[len] == '\0')) {
+        t->objects++;
+        t->bytes += size;
+    }
+}
+
+static int count_objects(void *arg, const struct s3_page *p, struct err *err)
+{
+    (void)err;
+    for (size_t i = 0; i < p->object_count; i++) {
+        count(arg, p->objects[i].key, p->objects[i].size);
+    }
+    return 0;
+}
+
+static int count_versions(void *arg, const struct s3_versions *v,
+                          struct err *err)
+{
+    (void)err;
+    for (size_t i = 0; i < v->count; i++) {
+        if (!v->items[i].is_marker) {
+            count(arg, v->items[i].key, v->items[i].size);
+        }
+    }
+    return 0;
+}
+
+static void print_total(const struct options *o, const char *name,
+                        const struct total *t)
+{
+    char size[24];
+
+    if (o->common.json) {
+        struct buf line = {0};
+        struct json_writer w = json_write_start(&line);
+        json_write_text(&w, "target", name);
+        json_write_u64(&w, "objects", t->objects);
+        json_write_u64(&w, "bytes", t->bytes);
+        outcome_json_print(&w);
+        return;
+    }
+    printf("%s\t%llu %s%s\t", cli_size(t->bytes, o->human, size),
+           (unsigned long long)t->objects, o->versions ? "version" : "object",
+           t->objects == 1 ? "" : "s");
+    cli_print_name(name);
+    putchar('\n');
+}
+
+static int measure(const struct options *o, struct s3_client *c,
+                   const char *bucket, const char *key, struct err *err)
+{
+    struct objects b = {.client = c, .bucket = bucket};
+    char *name =
+        mem_printf("s3://%s%s%s", bucket, *key != '\0' ? "/" : "", key);
+    struct total t = {.prefix = NULL};
+    int rc = objects_stored_key(o->names != NULL ? &o->names_key : NULL, key,
+                                &t.prefix, err);
+
+    if (rc == 0 && o->versions) {
+        rc = objects_each_version_page(&b, t.prefix, count_versions, &t, err);
+    } else if (rc == 0) {
+        rc = objects_each_page(&b, t.prefix, count_objects, &t, err);
+    }
+    if (rc == 0) {
+        print_total(o, name, &t);
+    } else {
+        err_wrap(err, rc, "%s", name);
+    }
+    free(t.prefix);
+    free(name);
+    return rc;
+}
+
+static int measure_name(const struct options *o, struct s3_client *c,
+                        const char *name, struct err *err)
+{
+    struct s3_buckets all = {0};
+    struct cli_target t = {0};
+    int rc = cli_target(name, false, &t, err);
+
+    if (rc == 0) {
+        rc = t.bucket[0] != '\0' ? measure(o, c, t.bucket, t.key, err)
+                                 : s3_client_list_buckets(c, &all, err);
+    }
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        rc = measure(o, c, all.items[i].name, "", err);
+    }
+    s3_buckets_free(&all);
+    cli_target_free(&t);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+    struct s3_client *c = NULL;
+    int rc =
+        o->names != NULL ? unseal_read_names(o->names, &o->names_key, err) : 0;
+
+    rc = rc != 0 ? rc : cli_open(&o->common, &c, err);
+    if (rc == 0 && rest == 0) {
+        rc = measure_name(o, c, "", err);
+    }
+    for (int i = 1; rc == 0 && i <= rest; i++) {
+        rc = measure_name(o, c, argv[i], err);
+    }
+    s3_client_free(c);
+    mem_wipe(&o->names_key, sizeof o->names_key);
+    return outcome_json_error(o->common.json, rc, err);
+}
+
+/* Beside a name, -h means what it does to du(1). */
+static int run(int argc, char **argv)
+{
+    for (int i = 1; argc > 2 && i < argc && strcmp(argv[i], "--") != 0; i++) {
+        argv[i] = strcmp(argv[i], "-h") == 0 ? (char *)"--human" : argv[i];
+    }
+    return cli_do(&cli_du, argc, argv);
+}
+
+const struct cli_command cli_du = {
+    "du",
+    "[options] [s3://BUCKET[/PREFIX] ...]",
+    "count objects and their bytes",
+    "Print the total size and the number of the objects in each bucket or "
+    "prefix, or in every bucket if none is given. PREFIX stands for that key "
+    "and everything below PREFIX/. The sizes are those that godwit ls shows, "
+    "not the space on the drives.",
+    table,
+    .run = run,
+    CLI_ACT(act, struct options, 0, 1000000),
+};

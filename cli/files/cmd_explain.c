@@ -1,0 +1,162 @@
+/* godwit explain: where every shard of an object lies, and what is lost. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+
+struct options {
+    struct cli_options common;
+    bool lost;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "lost", BOOL, lost, NULL, 0, 0, NULL,
+            "List the unreadable versions below a prefix, and exit with 1 if "
+            "there are any."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW_DATA(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static void print_shard(const struct json_node *s)
+{
+    printf("    slot %-3llu %-7s drive %-5llu %10llu bytes  %-8s",
+           answer_u64(s, "slot"), answer_text(s, "kind"),
+           answer_u64(s, "drive"), answer_u64(s, "bytes"),
+           answer_is(s, "state", "here")      ? "here"
+           : answer_is(s, "state", "missing") ? "MISSING"
+                                              : "SILENT");
+    answer_print_if(s, "name?", " server {server:n} ({name}), zone {zone}");
+    putchar('\n');
+}
+
+static void print_chunk(const struct json_node *c)
+{
+    printf("\n  ");
+    answer_print_if(c, "part?", "part {part:n} ");
+    answer_print(c, "chunk {chunk:n}: {bytes:n} bytes");
+    answer_print_if(c, "slice_bytes?",
+                    ", of which {slice_bytes:n} at offset {slice_at:n} belong "
+                    "to this object");
+    if (answer_u64(c, "plain_bytes") > answer_u64(c, "bytes")) {
+        answer_print(c, " (zstd, of {plain_bytes:n})");
+    }
+    answer_print(c, ", code {ec}, placement group {group:n}, id {id}\n");
+    ANSWER_EACH (s, c, "shards") {
+        print_shard(s);
+    }
+}
+
+static void print_away(const struct json_node *a)
+{
+    printf("\n  ");
+    answer_print_if(a, "part", "part {part:n}: ");
+    answer_print(a, "{bytes:n} bytes in bucket {bucket} of remote {remote}, ");
+    answer_print(a, answer_is(a, "class", "")
+                        ? "not yet fetched by godwit move\n"
+                        : "encrypted, class {class}\n");
+}
+
+static void print_object(const struct json_node *json)
+{
+    answer_print(json, answer_is(json, "kept", "catalogue")
+                           ? "{bytes:n} bytes, stored in the catalogue itself "
+                             "on every server\n"
+                       : answer_is(json, "kept", "parts")
+                           ? "{bytes:n} bytes in {parts:n} parts\n"
+                           : "{bytes:n} bytes\n");
+    ANSWER_EACH (c, json, "chunks") {
+        print_chunk(c);
+    }
+    ANSWER_EACH (a, json, "away?") {
+        print_away(a);
+    }
+    answer_print_if(json, "truncated", "\n  ... and more chunks\n");
+    answer_print_if(json, "shards_lost",
+                    "\n{shards_lost:n} shards are missing from their drives\n");
+}
+
+static int explain(const struct options *o, const char *name, struct err *err)
+{
+    struct cli_target t;
+    int rc = cli_object(name, false, &t, err);
+
+    if (rc == 0) {
+        rc = cli_show(&o->common, "GET", "/-/explain",
+                      STRINGS("bucket", t.bucket, "key", t.key), print_object,
+                      err);
+        cli_target_free(&t);
+    }
+    return rc;
+}
+
+/* ---- --lost ---- */
+
+static void print_lost(const struct json_node *json)
+{
+    ANSWER_EACH (v, json, "lost") {
+        answer_print(v, "{key}  version {version}, {bytes:n} bytes: {why}");
+        puts(answer_bool(v, "silent")
+                 ? "; the data may still exist on an unreachable drive"
+                 : "");
+    }
+}
+
+static int list_lost(const struct options *o, const char *name, struct err *err)
+{
+    struct answer page = {0};
+    const char *key = NULL, *version = NULL;
+    uint64_t looked = 0, lost = 0;
+    struct cli_target t;
+    int rc = cli_target(name, false, &t, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    do {
+        rc = cli_ask(&o->common, "GET", "/-/lost",
+                     STRINGS("bucket", t.bucket, "prefix", t.key, "key", key,
+                             "version", version),
+                     &page, err);
+        if (rc == 0) {
+            answer_show(&o->common, &page, print_lost);
+            lost += answer_list(page.root, "lost")->count;
+            looked += answer_u64(page.root, "looked");
+            key = answer_text(page.root, "next.key?");
+            version = answer_text(page.root, "next.version?");
+        }
+    } while (rc == 0 && key[0] != '\0');
+    answer_free(&page);
+    cli_target_free(&t);
+    if (rc == 0 && lost > 0) {
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "%llu of %llu versions cannot be read",
+                     (unsigned long long)lost, (unsigned long long)looked);
+    } else if (rc == 0 && !o->common.json) {
+        printf("all %llu versions can be read\n", (unsigned long long)looked);
+    }
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+
+    (void)rest;
+    return o->lost ? list_lost(o, argv[1], err) : explain(o, argv[1], err);
+}
+
+const struct cli_command cli_explain = {
+    "explain",
+    "s3://BUCKET/KEY | --lost s3://BUCKET[/PREFIX]",
+    "show where each shard of an object is stored",
+    "For each chunk of an object, show its erasure code and placement group. "
+    "For each shard, show its drive, server and zone, and whether it is "
+    "present. With --lost, list the versions below a prefix that have lost too "
+    "many shards.",
+    table,
+    CLI_ACT(act, struct options, 1, 1),
+};

@@ -1,0 +1,336 @@
+/* godwit ls: buckets, or what is in one. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/transfer/buckets.h"
+#include "cli/transfer/unseal.h"
+#include "client/s3_client.h"
+#include "crypto/seal_name.h"
+
+struct options {
+    struct cli_options common;
+    bool recursive;
+    bool human;
+    bool summary;
+    bool versions;
+    char *names;
+    struct seal_names names_key;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(
+        struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
+        "List all keys instead of grouping them into folders; -r for short."),
+    CLI_ROW(struct options, "human", BOOL, human, NULL, 0, 0, NULL,
+            "Sizes as 1.5 GiB."),
+    CLI_ROW(struct options, "summary", BOOL, summary, NULL, 0, 0, NULL,
+            "Finish with the number of objects and their total size."),
+    CLI_ROW(struct options, "versions", BOOL, versions, NULL, 0, 0, NULL,
+            "List all versions of all keys, newest first, with their ids; * "
+            "marks the latest."),
+    CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
+            "Decrypt sealed object names with the first identity in FILE. A "
+            "prefix must end in '/'."),
+    CLI_ROW_JSON_AS(
+        struct options,
+        "Print one line of JSON for each bucket, folder, object or version."),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+struct totals {
+    uint64_t objects;
+    uint64_t bytes;
+    uint64_t lines;
+};
+
+/* Starts a line of JSON, in which @member is the whole @key. */
+static struct json_writer *start_json(const struct options *o,
+                                      const char *member, const char *key,
+                                      struct result *r)
+{
+    struct buf plain = {0};
+    bool opened =
+        o->names != NULL &&
+        seal_name_open(&o->names_key, key, strlen(key), &plain, NULL) == 0;
+    struct json_writer *w = result_start(
+        r, STRINGS(member, opened && plain.len > 0 ? (char *)plain.data : key));
+
+    if (o->names != NULL) {
+        json_write_bool(w, "name_opened", opened);
+    }
+    buf_free(&plain);
+    return w;
+}
+
+static void put_facts(struct json_writer *w, uint64_t size, uint64_t time_ms,
+                      const char *etag)
+{
+    char when[40];
+
+    json_write_u64(w, "size", size);
+    json_write_text(w, "modified", text_iso8601(time_ms, when));
+    result_etag(w, etag);
+}
+
+/* @key without its first @skip bytes; opened first when names are sealed. What
+ * is no name of ours is shown as it stands. */
+static void print_key(const struct options *o, const char *key, size_t skip)
+{
+    struct buf plain = {0};
+
+    if (o->names != NULL &&
+        seal_name_open(&o->names_key, key, strlen(key), &plain, NULL) != 0) {
+        printf("(not sealed by this identity) ");
+        skip = 0;
+    }
+    /* A server may answer what was not asked for. */
+    skip = plain.len > 0 && skip > plain.len ? 0 : skip;
+    cli_print_name(plain.len > 0 ? (const char *)plain.data + skip
+                                 : key + skip);
+    putchar('\n');
+    buf_free(&plain);
+}
+
+static void print_object(const struct options *o, const struct s3_object *obj,
+                         size_t skip)
+{
+    char when[40];
+    char size[24];
+
+    if (o->common.json) {
+        struct result r;
+        put_facts(start_json(o, "key", obj->key, &r), obj->size, obj->time_ms,
+                  obj->etag);
+        result_finish(&r, true);
+        return;
+    }
+    printf("%s  %12s  ", cli_time(obj->time_ms, when),
+           cli_size(obj->size, o->human, size));
+    print_key(o, obj->key, skip);
+}
+
+/* Objects and folders of a page in the order of their names. */
+static void print_page(const struct options *o, const struct s3_page *p,
+                       size_t skip, struct totals *t)
+{
+    size_t i = 0;
+    size_t j = 0;
+
+    while (i < p->object_count || j < p->prefix_count) {
+        bool folder = j < p->prefix_count &&
+                      (i == p->object_count ||
+                       strcmp(p->prefixes[j], p->objects[i].key) < 0);
+        t->lines++;
+        if (folder && o->common.json) {
+            struct result r;
+            start_json(o, "prefix", p->prefixes[j++], &r);
+            result_finish(&r, true);
+        } else if (folder) {
+            printf("%19s  %12s  ", "", "DIR");
+            print_key(o, p->prefixes[j], skip);
+            j++;
+        } else {
+            print_object(o, &p->objects[i], skip);
+            t->objects++;
+            t->bytes += p->objects[i].size;
+            i++;
+        }
+    }
+}
+
+/* Only whole components have a sealed form. */
+static int seal_prefix(const struct options *o, const char *prefix,
+                       char **sealed, struct err *err)
+{
+    size_t len = strlen(prefix);
+
+    if (len > 0 && prefix[len - 1] != '/') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--names: the prefix must end in '/'");
+    }
+    return unseal_name(&o->names_key, prefix, sealed, err);
+}
+
+/* Every page of what @prefix begins. Folder by folder, names are shown from the
+ * last '/' of @prefix on. */
+static int list_keys(struct s3_client *c, const struct options *o,
+                     const struct cli_target *target, struct totals *t,
+                     struct err *err)
+{
+    const char *slash = strrchr(target->key, '/');
+    size_t skip =
+        !o->recursive && slash != NULL ? (size_t)(slash - target->key) + 1 : 0;
+    char *token = NULL, *sealed = NULL;
+    int rc = 0;
+
+    if (o->names != NULL) {
+        rc = seal_prefix(o, target->key, &sealed, err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    do {
+        struct s3_list l = {.bucket = target->bucket,
+                            .prefix = sealed != NULL ? sealed : target->key,
+                            .delimiter = o->recursive ? NULL : "/",
+                            .token = token};
+        struct s3_page p;
+        rc = s3_client_list_objects(c, &l, &p, err);
+        free(token);
+        token = NULL;
+        if (rc != 0) {
+            break;
+        }
+        print_page(o, &p, skip, t);
+        token = p.next;
+        p.next = NULL;
+        s3_page_free(&p);
+    } while (token != NULL);
+    free(sealed);
+    return rc;
+}
+
+static void print_version(const struct options *o, const struct s3_version *v)
+{
+    char when[40];
+    char size[24];
+
+    if (o->common.json) {
+        struct result r;
+        struct json_writer *w = start_json(o, "key", v->key, &r);
+        put_facts(w, v->size, v->time_ms, v->etag);
+        json_write_text(w, "version_id", v->version);
+        json_write_bool(w, "latest", v->is_latest);
+        json_write_bool(w, "delete_marker", v->is_marker);
+        result_finish(&r, true);
+        return;
+    }
+    printf("%s  %12s  %c %-16s  ", cli_time(v->time_ms, when),
+           v->is_marker ? "DELETED" : cli_size(v->size, o->human, size),
+           v->is_latest ? '*' : ' ', v->version);
+    cli_print_name(v->key);
+    putchar('\n');
+}
+
+/* Every version of what @target begins. */
+static int list_versions(struct s3_client *c, const struct options *o,
+                         const struct cli_target *target, struct totals *t,
+                         struct err *err)
+{
+    struct s3_versions page = {.items = NULL};
+    int rc = 0;
+
+    do {
+        struct s3_list_versions l = {.bucket = target->bucket,
+                                     .prefix = target->key,
+                                     .after_key = page.next_key,
+                                     .after_version = page.next_version};
+        struct s3_versions next;
+        rc = s3_client_list_versions(c, &l, &next, err);
+        s3_versions_free(&page);
+        if (rc != 0) {
+            return rc;
+        }
+        page = next;
+        for (size_t i = 0; i < page.count; i++) {
+            print_version(o, &page.items[i]);
+            t->lines++;
+            t->objects += !page.items[i].is_marker;
+            t->bytes += page.items[i].size;
+        }
+    } while (page.next_key != NULL);
+    s3_versions_free(&page);
+    return 0;
+}
+
+static void print_totals(const struct options *o, const struct totals *t)
+{
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
+    char size[24];
+
+    json_write_u64(w, "objects", t->objects);
+    json_write_u64(w, "bytes", t->bytes);
+    result_finish(&r, o->common.json);
+    if (!o->common.json) {
+        printf("%llu object%s, %s%s\n", (unsigned long long)t->objects,
+               t->objects == 1 ? "" : "s", cli_size(t->bytes, o->human, size),
+               o->human ? "" : " bytes");
+    }
+}
+
+static int list(const struct options *o, const char *name, struct err *err)
+{
+    struct cli_target target = {0};
+    struct totals t = {0};
+    struct s3_client *c;
+    int rc = cli_target(name, false, &target, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = cli_open(&o->common, &c, err);
+    if (rc != 0) {
+        goto err_after_target;
+    }
+    if (target.bucket[0] == '\0') {
+        rc = buckets_print(c, o->common.json, err);
+    } else {
+        rc = o->versions ? list_versions(c, o, &target, &t, err)
+                         : list_keys(c, o, &target, &t, err);
+        if (rc == 0 && t.lines == 0 && target.key[0] != '\0') {
+            rc = err_set(err, ERR_NOT_FOUND, "nothing there");
+        }
+    }
+    if (rc == 0 && o->summary && target.bucket[0] != '\0') {
+        print_totals(o, &t);
+    }
+    if (rc != 0 && *name != '\0') {
+        err_wrap(err, rc, "%s", name);
+    }
+    s3_client_free(c);
+err_after_target:
+    cli_target_free(&target);
+    return rc;
+}
+
+static int run(int argc, char **argv)
+{
+    struct options o;
+    struct err err = {{0}};
+    int code = CLI_OK;
+    int rest;
+    int rc;
+
+    if (!cli_args(&cli_ls, &o, argc, argv, 0, 1, &rest, &code)) {
+        return code;
+    }
+    rc = o.names == NULL ? 0 : unseal_read_names(o.names, &o.names_key, &err);
+    rc = rc != 0 ? rc : list(&o, rest > 0 ? argv[1] : "", &err);
+    if (rc != 0) {
+        code = cli_fail(&cli_ls, rc, &err);
+    }
+    mem_wipe(&o.names_key, sizeof o.names_key);
+    config_free(table, &o);
+    return code;
+}
+
+const struct cli_command cli_ls = {
+    "ls",
+    "[options] [s3://BUCKET[/PREFIX]]",
+    "list buckets or objects",
+    "List the buckets, or the objects whose keys begin with PREFIX. Without "
+    "--recursive or --versions, keys that contain a further '/' are grouped "
+    "into folders. Times are UTC. Exits with 1 if nothing begins with PREFIX.",
+    table,
+    .run = run,
+};

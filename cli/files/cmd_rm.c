@@ -1,0 +1,284 @@
+/* godwit rm: remove objects and buckets. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/outcome.h"
+#include "cli/transfer/buckets.h"
+#include "cli/transfer/filter.h"
+#include "cli/transfer/objects.h"
+
+struct options {
+    struct cli_options common;
+    bool recursive;
+    bool force;
+    bool bucket;
+    char *version;
+    bool dry_run;
+    struct filter filter;
+    struct outcome outcome;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "recursive", BOOL, recursive, NULL, 0, 0, NULL,
+            "Remove KEY and everything below KEY/, or all objects of a bucket; "
+            "-r for short."),
+    CLI_ROW(struct options, "bucket", BOOL, bucket, NULL, 0, 0, NULL,
+            "Remove the bucket too; without --recursive it must be empty."),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "Do not ask for confirmation, and succeed even if there is nothing "
+            "to remove."),
+    CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 0, "ID",
+            "Permanently remove this version of a single KEY."),
+    FILTER_ROWS(struct options, filter),
+    OUTCOME_ROWS(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* HEAD also fails for a delete marker, and without the right to read. Only
+ * DELETE can tell then. */
+static int check_version(const struct options *o, const struct objects *b,
+                         const char *key, struct err *err)
+{
+    struct s3_info info;
+    int rc = s3_client_head_version(b->client, b->bucket, key, o->version,
+                                    &info, err);
+
+    if (rc != 0) {
+        return rc == ERR_NO_KEY && !o->force ? rc : 0;
+    }
+    rc = o->dry_run ? objects_check_unlocked(&info, err) : 0;
+    s3_info_free(&info);
+    return rc;
+}
+
+/* Removes the object @key, or its version. DELETE does not say whether it was
+ * there, so this looks first if it @must_exist. */
+static int remove_one(const struct options *o, const struct objects *b,
+                      const char *key, bool must_exist, struct err *err)
+{
+    const char *slash = strrchr(key, '/');
+    struct s3_info info;
+    int rc = 0;
+
+    if (!filter_selects(&o->filter, slash != NULL ? slash + 1 : key)) {
+        return 0;
+    }
+    if (o->version != NULL) {
+        rc = must_exist || o->dry_run ? check_version(o, b, key, err) : 0;
+    } else if (must_exist &&
+               (rc = s3_client_head_object(b->client, b->bucket, key, &info,
+                                           err)) == 0) {
+        s3_info_free(&info);
+    }
+    if (rc == 0 && !o->dry_run) {
+        rc = s3_client_delete_version(b->client, b->bucket, key, o->version,
+                                      err);
+    }
+    if (rc == 0) {
+        outcome_deleted(b->outcome, b->bucket, key, o->version);
+    }
+    return rc;
+}
+
+/* A name stands for itself and what is below it: log is neither logo nor
+ * logs/1. */
+static int remove_all(const struct options *o, const struct objects *b,
+                      const char *key, struct err *err)
+{
+    char *folder;
+    int rc;
+
+    if (key[0] == '\0' || text_ends(key, "/")) {
+        return objects_remove_below(b, key, &o->filter, err);
+    }
+    rc = remove_one(o, b, key, true, err);
+    if (rc == 0 || rc == ERR_NO_KEY) {
+        folder = mem_printf("%s/", key);
+        rc = objects_remove_below(b, folder, &o->filter, err);
+        free(folder);
+    }
+    return rc;
+}
+
+/* Only a person at a terminal is asked. */
+static bool may_remove(const struct options *o, const char *name)
+{
+    char *question;
+    bool yes;
+
+    if (!o->recursive || o->force || o->dry_run || isatty(STDIN_FILENO) != 1 ||
+        isatty(STDERR_FILENO) != 1) {
+        return true;
+    }
+    question = mem_printf("Remove %s and everything below it%s?", name,
+                          o->bucket             ? " and the bucket"
+                          : o->filter.count > 0 ? " that the filters select"
+                                                : "");
+    yes = cli_confirm(question);
+    free(question);
+    return yes;
+}
+
+static int check_asked(const struct options *o, const struct cli_target *t,
+                       const char *name, struct err *err)
+{
+    if (t->bucket[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing",
+                       name);
+    }
+    if (t->key[0] == '\0' && !o->recursive && !o->bucket) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is a bucket; use --recursive to remove its "
+                       "objects, or --bucket to remove the bucket",
+                       name);
+    }
+    if (o->version != NULL &&
+        (t->key[0] == '\0' || o->recursive || o->bucket)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: --version-id requires exactly one key", name);
+    }
+    /* MinIO takes an empty id for none, and deletes the current version. */
+    if (o->version != NULL && o->version[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "--version-id: is empty");
+    }
+    if (o->bucket && o->filter.count > 0) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--bucket: cannot be combined with --exclude or --include");
+    }
+    if (t->key[0] != '\0' && o->bucket) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: --bucket requires s3://BUCKET without a key", name);
+    }
+    return 0;
+}
+
+/* Returns ERR_BUCKET_NOT_EMPTY if the bucket could not be deleted afterwards.
+ */
+static int foresee(const struct options *o, const struct objects *b,
+                   struct err *err)
+{
+    bool stays = true; /* what is in the bucket now */
+    int rc = o->recursive
+                 ? buckets_is_versioned(b->client, b->bucket, &stays, err)
+                 : 0;
+
+    return rc == 0 && stays ? buckets_check_empty(b->client, b->bucket, err)
+                            : rc;
+}
+
+static int remove_target(struct options *o, struct s3_client *c,
+                         const struct cli_target *t, const char *name,
+                         struct err *err)
+{
+    struct objects b = {
+        .client = c, .bucket = t->bucket, .outcome = &o->outcome};
+    uint64_t before = o->outcome.deleted;
+    int rc = 0;
+
+    if (o->recursive && o->bucket &&
+        foresee(o, &b, NULL) == ERR_BUCKET_NOT_EMPTY) {
+        rc = ERR_BUCKET_NOT_EMPTY; /* before delete markers hide everything */
+    } else if (o->recursive) {
+        rc = remove_all(o, &b, t->key, err);
+        if (rc == 0 && o->outcome.deleted == before && !o->force &&
+            !o->bucket) {
+            rc = err_set(err, ERR_NOT_FOUND, "nothing there%s",
+                         o->filter.count > 0 ? " matches" : "");
+        }
+    } else if (t->key[0] != '\0') {
+        rc = remove_one(o, &b, t->key, !o->force, err);
+    }
+    if (rc == 0 && o->bucket) {
+        rc = o->dry_run ? foresee(o, &b, err)
+                        : s3_client_delete_bucket(c, t->bucket, err);
+        if (rc == 0) {
+            outcome_deleted(&o->outcome, t->bucket, "", NULL);
+        }
+    }
+    if (rc == ERR_BUCKET_NOT_EMPTY && o->recursive) {
+        err_set(err, rc,
+                "the bucket still has old versions; list them with `godwit "
+                "ls --versions`, or remove them with `godwit rb --force "
+                "--versions s3://%s`",
+                t->bucket);
+    }
+    if (rc == ERR_NO_BUCKET && o->force) {
+        rc = 0;
+    }
+    return rc != 0 ? err_wrap(err, rc, "%s", name) : 0;
+}
+
+static int remove_name(struct options *o, struct s3_client *c, const char *name,
+                       struct err *err)
+{
+    struct cli_target t;
+    int rc = cli_target(name, false, &t, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = check_asked(o, &t, name, err);
+    rc = rc != 0 ? rc : filter_check_below(&o->filter, name, err);
+    if (rc == 0 && !may_remove(o, name)) {
+        rc = err_set(err, ERR_DENIED, "%s: not removed", name);
+    } else if (rc == 0) {
+        rc = remove_target(o, c, &t, name, err);
+    }
+    cli_target_free(&t);
+    return rc;
+}
+
+static int run(int argc, char **argv)
+{
+    struct options o;
+    struct err err = {{0}};
+    struct s3_client *c;
+    int code = CLI_OK;
+    int rest;
+    int rc;
+
+    if (!filter_args(&cli_rm, &o, &o.filter, argc, argv, 1, 1000000, &rest,
+                     &code)) {
+        return code;
+    }
+    o.outcome = (struct outcome){
+        .command = &cli_rm, .json = o.common.json, .dry_run = o.dry_run};
+    rc = filter_check(&o.filter, &err);
+    rc = rc != 0 ? rc : cli_open(&o.common, &c, &err);
+    if (rc != 0) {
+        code = outcome_failed(&o.outcome, rc, &err);
+    } else {
+        for (int i = 1; i <= rest; i++) {
+            rc = remove_name(&o, c, argv[i], &err);
+            if (rc != 0) {
+                code = outcome_failed(&o.outcome, rc, &err);
+            }
+        }
+        s3_client_free(c);
+    }
+    if (code == CLI_OK) {
+        filter_warn_of_unused(&o.filter, &o.outcome);
+    }
+    filter_free(&o.filter);
+    config_free(table, &o);
+    return code;
+}
+
+const struct cli_command cli_rm = {
+    "rm",
+    "[options] s3://BUCKET[/KEY] ...",
+    "remove objects or buckets",
+    "Remove objects. --recursive also removes everything below KEY, and asks "
+    "for confirmation if run on a terminal. --bucket removes the bucket "
+    "itself. Exits with 1 if something did not exist or could not be removed.",
+    table,
+    .run = run,
+    OUTCOME_OTHER_NAMES,
+};

@@ -1,0 +1,466 @@
+/* godwit sync: make a folder or prefix equal to another. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/files/copy_command.h"
+#include "cli/files/sync_side.h"
+#include "cli/frame/progress.h"
+#include "cli/transfer/download.h"
+
+struct options {
+    struct copy_command c;
+    bool delete, allow_empty;
+    bool size_only, checksum;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "delete", BOOL, delete, NULL, 0, 0, NULL,
+            "Afterwards, delete what TARGET has and SOURCE does not."),
+    CLI_ROW(struct options, "allow-empty", BOOL, allow_empty, NULL, 0, 0, NULL,
+            "Accept an empty SOURCE, although --delete then empties TARGET."),
+    CLI_ROW(struct options, "checksum", BOOL, checksum, NULL, 0, 0, NULL,
+            "Compare checksums even if the times show no change."),
+    CLI_ROW(struct options, "size-only", BOOL, size_only, NULL, 0, 0, NULL,
+            "Take everything of the same size as unchanged."),
+    COPY_COMMAND_ROWS,
+    CLI_ROWS_END,
+};
+
+struct sync {
+    const struct options *o;
+    struct copy *c;
+    struct sync_rule rule;
+    struct sync_side source, target;
+    bool *changed; /* for each entry of the source */
+    uint64_t unchanged;
+};
+
+/* ---- comparing ---- */
+
+/* Marks the file as the copy of an object. If that fails, the next run only has
+ * more work. */
+static void stamp(const char *path, uint64_t time_ms, const char *etag,
+                  uint64_t size)
+{
+    uint64_t ns = sync_rule_stamp_ns(time_ms, etag, size);
+    struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
+                                {.tv_sec = (time_t)(ns / 1000000000),
+                                 .tv_nsec = (long)(ns % 1000000000)}};
+
+    (void)utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW);
+}
+
+static void stamp_download(const struct copy_pair *i)
+{
+    struct folder_file f;
+
+    if (folder_stat(i->to, &f, NULL) == 0) {
+        stamp(i->to, i->time_ms, i->etag, f.size);
+    }
+}
+
+/* Returns the CRC64NVME of the listed object, or NULL. The caller frees it. */
+static char *fetch_crc(const struct sync_side *side, const struct sync_entry *e)
+{
+    struct s3_info info;
+    char *crc = NULL;
+
+    if (s3_client_head_object(side->place->store->client, side->place->bucket,
+                              e->key, &info, NULL) == 0) {
+        if (download_crc_of(&info) != NULL && strcmp(info.etag, e->etag) == 0) {
+            crc = mem_strdup(download_crc_of(&info));
+        }
+        s3_info_free(&info);
+    }
+    return crc;
+}
+
+static bool file_equals(const char *path, const struct sync_side *store,
+                        const struct sync_entry *object)
+{
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    bool same;
+
+    if (fd < 0) {
+        return false;
+    }
+    same = strchr(object->etag, '-') == NULL &&
+           upload_same_md5(fd, 0, object->file.size, object->etag);
+    if (!same) {
+        char *crc = fetch_crc(store, object);
+        same = crc != NULL && download_check_crc(fd, path, crc, NULL) == 0;
+        free(crc);
+    }
+    close(fd);
+    return same;
+}
+
+static bool objects_equal(const struct sync *s, const struct sync_entry *from,
+                          const struct sync_entry *to)
+{
+    char *a = fetch_crc(&s->source, from);
+    char *b = a != NULL ? fetch_crc(&s->target, to) : NULL;
+    bool same = b != NULL ? strcmp(a, b) == 0
+                          : sync_rule_trusts_time(&s->rule, from, to);
+
+    free(a);
+    free(b);
+    return same;
+}
+
+static bool contents_equal(const struct sync *s, const struct sync_entry *from,
+                           const struct sync_entry *to)
+{
+    bool up = s->c->direction == COPY_UP;
+    struct folder_file now;
+    char *path;
+    bool same;
+
+    if (s->c->direction == COPY_ACROSS) {
+        return objects_equal(s, from, to);
+    }
+    path = mem_printf("%s%s", up ? s->source.root : s->target.root, from->name);
+    same = file_equals(path, up ? &s->target : &s->source, up ? to : from);
+    if (same && !up && !s->c->outcome->dry_run &&
+        folder_stat(path, &now, NULL) == 0 &&
+        now.ctime_ns == to->file.ctime_ns) {
+        stamp(path, from->time_ms, from->etag, to->file.size);
+    }
+    free(path);
+    return same;
+}
+
+static void compare(void *arg, size_t index)
+{
+    const struct sync *s = arg;
+    const struct sync_entry *from = &s->source.entries[index];
+    const struct sync_entry *to = sync_side_find(&s->target, from->name);
+    enum sync_verdict verdict;
+
+    if (from->file.regular) {
+        verdict = to != NULL ? sync_rule_judge(&s->rule, from, to) : SYNC_COPY;
+        s->changed[index] =
+            verdict == SYNC_COPY ||
+            (verdict == SYNC_COMPARE && !contents_equal(s, from, to));
+    }
+}
+
+/* ---- acting ---- */
+
+static void add_copy(const struct sync *s, const struct sync_entry *e)
+{
+    struct copy *c = s->c;
+    struct copy_pair i = {.size = e->file.size, .time_ms = e->time_ms};
+    char *to = mem_printf("%s%s", s->target.root, e->name);
+    struct err err = {{0}};
+    int rc = objects_stored_key(c->direction == COPY_UP ? c->o->names : NULL,
+                                to, &i.to, &err);
+
+    if (rc != 0) {
+        outcome_failed(c->outcome, err_wrap(&err, rc, "%s", to), &err);
+    } else {
+        i.from = e->key != NULL ? mem_strdup(e->key)
+                                : mem_printf("%s%s", s->source.root, e->name);
+        i.etag = e->etag != NULL ? mem_strdup(e->etag) : NULL;
+        copy_add(c, i);
+    }
+    free(to);
+}
+
+static void copy_changed(struct sync *s)
+{
+    struct copy *c = s->c;
+    uint64_t bytes = 0;
+
+    s->changed = mem_calloc(s->source.count + 1, sizeof *s->changed);
+    parallel_each(s->source.count, (size_t)c->o->parallel, compare, s);
+    for (size_t i = 0; i < s->source.count; i++) {
+        const struct sync_entry *e = &s->source.entries[i];
+        if (s->changed[i]) {
+            add_copy(s, e);
+            bytes += e->file.size;
+        } else {
+            s->unchanged += e->file.regular;
+        }
+    }
+    free(s->changed);
+    c->root_len = strlen(s->target.root);
+    c->copied = c->direction == COPY_DOWN ? stamp_download : NULL;
+    c->progress = progress_new("sync", bytes, c->o->quiet);
+    copy_all(c);
+}
+
+/* MinIO does not list "a/b" while there is an "a". */
+static bool is_unlisted(const struct sync *s, const char *name)
+{
+    const struct copy_place *from = s->source.place;
+    char *plain, *key = NULL;
+    struct s3_info info = {.size = 0};
+    struct err err = {{0}};
+    int rc;
+
+    if (from->bucket == NULL || !sync_side_has_above(&s->source, name, true)) {
+        return false;
+    }
+    plain = mem_printf("%s%s", s->source.root, name);
+    rc = objects_stored_key(s->c->o->names, plain, &key, &err);
+    rc = rc != 0 ? rc
+                 : s3_client_head_object(from->store->client, from->bucket, key,
+                                         &info, &err);
+    if (rc != 0 && rc != ERR_NO_KEY) {
+        err_wrap(&err, rc,
+                 "%s: not deleted, because s3://%s may have it unlisted", name,
+                 from->bucket);
+        outcome_failed(s->c->outcome, rc, &err);
+    }
+    s3_info_free(&info);
+    free(plain);
+    free(key);
+    return rc != ERR_NO_KEY;
+}
+
+/* Links and special files stay: no store could bring them back. */
+static bool is_extra(const struct sync *s, const struct sync_entry *e)
+{
+    return e->file.regular && !e->file.is_link &&
+           sync_side_find(&s->source, e->name) == NULL &&
+           !sync_side_has_above(&s->source, e->name, false) &&
+           !is_unlisted(s, e->name);
+}
+
+static void delete_file(const struct sync *s, const struct sync_entry *e)
+{
+    struct outcome *outcome = s->c->outcome;
+    char *path = mem_printf("%s%s", s->target.root, e->name);
+    size_t root_len = strlen(s->target.root);
+    struct err err = {{0}};
+    int rc = download_check_inside(path, root_len, &err);
+
+    if (rc == 0 && !outcome->dry_run) {
+        rc = folder_remove(path, &e->file, &err);
+        folder_prune(path, root_len);
+    }
+    if (rc == 0) {
+        outcome_deleted(outcome, NULL, path, NULL);
+    } else if (rc != ERR_NOT_FOUND) { /* such as a part file that was resumed */
+        outcome_failed(outcome, err_wrap(&err, rc, "not deleted"), &err);
+    }
+    free(path);
+}
+
+static int delete_extras(const struct sync *s, struct err *err)
+{
+    const char **keys = mem_calloc(s->target.count + 1, sizeof *keys);
+    struct objects b = copy_objects(s->c, &s->c->to);
+    size_t count = 0;
+    int rc;
+
+    for (size_t i = 0; i < s->target.count; i++) {
+        const struct sync_entry *e = &s->target.entries[i];
+        if (!is_extra(s, e)) {
+            continue;
+        }
+        if (e->key != NULL) {
+            keys[count++] = e->key;
+        } else {
+            delete_file(s, e);
+        }
+    }
+    rc = objects_remove(&b, keys, count, err);
+    free(keys);
+    return rc;
+}
+
+static void print_summary(const struct sync *s)
+{
+    const struct outcome *o = s->c->outcome;
+
+    if (o->json) {
+        struct buf line = {0};
+        struct json_writer w = outcome_json_start(o, "summary", &line);
+        json_write_u64(&w, "copied", o->copied);
+        json_write_u64(&w, "deleted", o->deleted);
+        json_write_u64(&w, "unchanged", s->unchanged);
+        json_write_u64(&w, "failed", o->failed);
+        outcome_json_print(&w);
+    } else if (o->verbose && isatty(STDERR_FILENO) == 1) {
+        fprintf(stderr, "%llu copied, %llu deleted, %llu unchanged%s\n",
+                (unsigned long long)o->copied, (unsigned long long)o->deleted,
+                (unsigned long long)s->unchanged,
+                o->dry_run ? " (dry run)" : "");
+    }
+}
+
+/* ---- the command ---- */
+
+static void list_side(void *arg, size_t index)
+{
+    struct sync *s = arg;
+
+    sync_side_list(index == 0 ? &s->source : &s->target);
+}
+
+/* A mistyped prefix and a disk that is not mounted both look empty. */
+static int check_source(const struct sync *s, struct err *err)
+{
+    const struct sync_side *from = &s->source;
+    const char *bucket = from->place->bucket;
+    bool would_delete = s->o->delete &&s->target.count > 0;
+
+    if ((would_delete ? from->count > 0 : from->has_files) ||
+        s->o->allow_empty ||
+        (!would_delete && (bucket == NULL || from->root[0] == '\0'))) {
+        return 0;
+    }
+    err_set(err, ERR_NOT_FOUND,
+            "nothing there%s; if that is right, add --allow-empty",
+            would_delete ? ", so nothing was deleted" : "");
+    return bucket != NULL
+               ? err_wrap(err, ERR_NOT_FOUND, "s3://%s/%s", bucket, from->root)
+               : err_wrap(err, ERR_NOT_FOUND, "%s", from->root);
+}
+
+static int list_both(struct sync *s, struct err *err)
+{
+    int rc = copy_check_apart(s->c, s->source.root, s->target.root, true, err);
+    const struct sync_side *failed;
+
+    if (rc != 0) {
+        return rc;
+    }
+    parallel_each(2, 2, list_side, s);
+    failed = s->source.rc != 0 ? &s->source : &s->target;
+    if (failed->rc != 0) {
+        *err = failed->err;
+        return failed->rc;
+    }
+    return check_source(s, err);
+}
+
+static int copy_and_delete(struct sync *s, struct err *err)
+{
+    struct copy *c = s->c;
+    bool complete;
+    int rc = 0;
+
+    if (c->direction == COPY_UP) {
+        s->rule.store_ahead_ms = c->target->ahead_ms;
+    }
+    copy_changed(s);
+    progress_free(c->progress);
+    c->progress = NULL;
+    complete = c->outcome->failed == 0;
+    if (s->o->delete &&complete) {
+        rc = delete_extras(s, err);
+    }
+    print_summary(s);
+    if (rc == 0 && c->outcome->failed > 0) {
+        rc =
+            err_set(err, ERR_IO, "%llu failed%s",
+                    (unsigned long long)c->outcome->failed,
+                    s->o->delete &&!complete ? ", so nothing was deleted" : "");
+    }
+    return rc;
+}
+
+static int synchronize(void *arg, struct copy *c, const char *from,
+                       const char *to, struct err *err)
+{
+    const struct options *o = arg;
+    struct sync s = {
+        .o = o,
+        .c = c,
+        .rule = {.direction = c->direction,
+                 .opens = c->o->identities != NULL,
+                 .size_only = o->size_only,
+                 .checksum = o->checksum},
+        .source = {.c = c, .place = &c->from, .root = copy_as_folder(from)},
+        .target = {.c = c, .place = &c->to, .root = copy_as_folder(to)}};
+    int rc = list_both(&s, err);
+
+    rc = rc != 0 ? rc : copy_and_delete(&s, err);
+    sync_side_free(&s.source);
+    sync_side_free(&s.target);
+    return rc;
+}
+
+static int check(const struct options *o, char *const *names, struct err *err)
+{
+    if (strcmp(names[0], "-") == 0 || strcmp(names[1], "-") == 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "-: is not a folder; use godwit cp for standard input "
+                       "and output");
+    }
+    if (o->size_only && o->checksum) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--size-only: cannot be combined with --checksum");
+    }
+    if (o->c.identity != NULL && (o->size_only || o->checksum)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--%s: cannot be combined with --identity, because a "
+                       "sealed object differs from its file",
+                       o->checksum ? "checksum" : "size-only");
+    }
+    return filter_check(&o->c.filter, err);
+}
+
+static int run(int argc, char **argv)
+{
+    struct options o = {.c.copy = {.clobber = true, .exact = true}};
+    struct copy_command *c = &o.c;
+    struct err err = {{0}};
+    int code = CLI_OK;
+    int rest;
+    int rc;
+
+    if (!filter_args(&cli_sync, &o, &c->filter, argc, argv, 2, 2, &rest,
+                     &code)) {
+        return code;
+    }
+    c->outcome = (struct outcome){.command = &cli_sync,
+                                  .json = c->common.json,
+                                  .dry_run = c->dry_run,
+                                  .verbose = !c->copy.quiet};
+    c->copy.deletes = o.delete;
+    rc = check(&o, argv + 1, &err);
+    if (rc == 0 && o.delete) {
+        rc = copy_command_check_removal(c, argv + 1, rest, COPY_REMOVES_TARGET,
+                                        &err);
+    }
+    rc = rc != 0 ? rc : copy_command_open(c, argv + 1, rest, &err);
+    rc = rc != 0 ? rc
+                 : copy_command_run(c, argv[1], argv[2], synchronize, &o, &err);
+    if (rc != 0) {
+        code = outcome_failed(&c->outcome, rc, &err);
+    }
+    if (code == CLI_OK) {
+        filter_warn_of_unused(&c->filter, &c->outcome);
+    }
+    copy_command_close(c, &cli_sync);
+    return code;
+}
+
+const struct cli_command cli_sync = {
+    "sync",
+    "[options] SOURCE TARGET",
+    "copy what is new or changed",
+    "Copy what is new or changed from a folder to a prefix, from a prefix to a "
+    "folder, or between prefixes, as godwit cp -r would copy it.\n\n"
+    "What differs in size is copied. A file of the same size is unchanged if "
+    "it "
+    "is older than the object that it would replace, or still has the time "
+    "that "
+    "sync gave it when it was downloaded. Otherwise checksums decide. With "
+    "--identity, only that time counts.\n\n"
+    "--delete deletes nothing if anything could not be listed or copied, or if "
+    "SOURCE is empty. It never deletes what a filter excludes.",
+    table,
+    .run = run,
+    CLI_OTHER_NAMES("dryrun", "dry-run", "remove", "delete"),
+};

@@ -1,0 +1,723 @@
+#include "cli/files/copy.h"
+
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/array.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/files/export.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/outcome.h"
+#include "cli/frame/progress.h"
+#include "cli/frame/stores.h"
+#include "cli/transfer/download.h"
+#include "cli/transfer/filter.h"
+#include "cli/transfer/folder.h"
+#include "cli/transfer/transfer.h"
+#include "cli/transfer/upload.h"
+#include "client/s3_client.h"
+
+static bool between_stores(const struct copy *c)
+{
+    return c->direction == COPY_ACROSS && c->from.store != c->to.store;
+}
+
+bool copy_within_bucket(const struct copy *c)
+{
+    return c->direction == COPY_ACROSS &&
+           strcmp(c->from.store->endpoint, c->to.store->endpoint) == 0 &&
+           strcmp(c->from.bucket, c->to.bucket) == 0;
+}
+
+struct objects copy_objects(const struct copy *c,
+                            const struct copy_place *place)
+{
+    return (struct objects){.client = place->store->client,
+                            .bucket = place->bucket,
+                            .names = c->o->names,
+                            .outcome = c->outcome};
+}
+
+/* ---- one ---- */
+
+static struct upload_options upload_options(const struct copy *c,
+                                            unsigned parallel)
+{
+    return (struct upload_options){.client = c->to.store->client,
+                                   .endpoint = c->to.store->endpoint,
+                                   .parallel = parallel,
+                                   .part_bytes = c->o->part_bytes,
+                                   .multipart_min = c->o->multipart_min,
+                                   .content_type = c->o->content_type,
+                                   .no_clobber = !c->o->clobber,
+                                   .progress = c->progress};
+}
+
+static struct download_options download_options(const struct copy *c)
+{
+    return (struct download_options){.client = c->from.store->client,
+                                     .endpoint = c->from.store->endpoint,
+                                     .no_clobber = !c->o->clobber,
+                                     .progress = c->progress,
+                                     .identities = c->o->identities};
+}
+
+/* Like target_encryption, for the source of @i. The caller frees *@source. */
+static int ask_encryption(const struct copy *c, const struct copy_pair *i,
+                          struct s3_info *source, struct http_header *headers,
+                          size_t *count, struct err *err)
+{
+    int rc = s3_client_head_object(c->from.store->client, c->from.bucket,
+                                   i->from, source, err);
+
+    return rc != 0 ? rc
+                   : target_encryption(c->target, &source->response, headers,
+                                       count, err);
+}
+
+/* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
+static int copy_within(const struct copy *c, const struct copy_pair *i,
+                       bool *asked, struct err *err)
+{
+    struct upload_options o = upload_options(c, 1);
+    struct http_header headers[TARGET_HEADERS_MAX];
+    struct s3_put to = {.bucket = c->to.bucket,
+                        .key = i->to,
+                        .headers = headers,
+                        .if_none_match = c->o->clobber ? NULL : "*"};
+    struct s3_info source = {.size = 0};
+    int rc = upload_refuse_clobber(&o, to.bucket, to.key, err);
+
+    if (rc == 0 && asked != NULL) {
+        rc = ask_encryption(c, i, &source, headers, &to.header_count, err);
+        *asked = to.header_count > 0;
+    }
+    rc = rc != 0 ? rc
+                 : s3_client_copy_object(o.client, c->from.bucket, i->from, &to,
+                                         err);
+    s3_info_free(&source);
+    if (rc == 0 && c->progress != NULL) {
+        progress_add(c->progress, (int64_t)i->size);
+    }
+    return rc;
+}
+
+static int copy_up(const struct copy *c, const struct copy_pair *i,
+                   unsigned parallel, struct err *err)
+{
+    struct upload_options o = upload_options(c, parallel);
+
+    return strcmp(i->from, "-") == 0
+               ? upload_stream(&o, STDIN_FILENO, c->to.bucket, i->to, err)
+               : upload_file(&o, i->from, c->to.bucket, i->to, err);
+}
+
+static int copy_down(const struct copy *c, const struct copy_pair *i,
+                     struct err *err)
+{
+    struct download_options o = download_options(c);
+    int rc;
+
+    if (strcmp(i->to, "-") == 0) {
+        return download_stream(&o, c->from.bucket, i->from, STDOUT_FILENO, err);
+    }
+    rc = download_make_folders(i->to, err);
+    return rc != 0 ? rc
+                   : download_file(&o, c->from.bucket, i->from, i->to, err);
+}
+
+static int try_across(const struct copy *c, const struct copy_pair *i,
+                      unsigned parallel, bool *asked, struct err *err)
+{
+    struct upload_options o = upload_options(c, parallel);
+    const struct transfer_source from = {
+        .client = c->from.store->client,
+        .bucket = c->from.bucket,
+        .key = i->from,
+        .encryption = asked != NULL ? c->target : NULL,
+        .asked = asked};
+
+    return between_stores(c)
+               ? transfer_object(&o, &from, c->to.bucket, i->to, err)
+               : copy_within(c, i, asked, err);
+}
+
+static int refuse_unencrypted(const struct copy *c, struct err *err)
+{
+    struct err why = *err;
+
+    return err_set(
+        err, ERR_DENIED,
+        "not copied: %s; if its encryption is the cause, --encryption target "
+        "leaves that to s3://%s, which may store it in the clear%s",
+        why.text, c->to.bucket,
+        c->target->encryption == TARGET_UNKNOWN
+            ? ", and --encryption source overrides any default key"
+            : "");
+}
+
+static void warn_unencrypted(struct copy *c, const struct err *why)
+{
+    if (!atomic_exchange(&c->told_refusal, true)) {
+        outcome_warn(c->outcome,
+                     "copies of encrypted objects may be stored in the clear "
+                     "in s3://%s, or under another key: %s",
+                     c->to.bucket, why->text);
+    }
+}
+
+static bool insists_on_encryption(const struct copy *c)
+{
+    return c->o->exact || c->target->wish == TARGET_WISH_SOURCE;
+}
+
+/* A target may lack encryption, or its policy may demand another kind. */
+static int copy_across(struct copy *c, const struct copy_pair *i,
+                       unsigned parallel, struct err *err)
+{
+    bool asked = false;
+    int refusal =
+        try_across(c, i, parallel, c->asks_encryption ? &asked : NULL, err);
+    struct err why = *err;
+    int rc;
+
+    if (!asked || (refusal != ERR_UNSUPPORTED && refusal != ERR_DENIED &&
+                   refusal != ERR_BAD_INPUT)) {
+        return refusal;
+    }
+    if (insists_on_encryption(c)) {
+        return refuse_unencrypted(c, err);
+    }
+    rc = try_across(c, i, parallel, NULL, err);
+    if (rc == 0 && refusal == ERR_UNSUPPORTED) {
+        c->asks_encryption = false;
+    }
+    if (rc == 0) {
+        warn_unencrypted(c, &why);
+    }
+    return rc;
+}
+
+static int copy_one(struct copy *c, const struct copy_pair *i,
+                    unsigned parallel, struct err *err)
+{
+    int rc = c->direction == COPY_UP     ? copy_up(c, i, parallel, err)
+             : c->direction == COPY_DOWN ? copy_down(c, i, err)
+                                         : copy_across(c, i, parallel, err);
+
+    if (rc == ERR_NO_BUCKET && c->direction == COPY_ACROSS &&
+        c->target->missing) {
+        return target_examine(c->target, err);
+    }
+    return rc != 0 && c->direction != COPY_UP
+               ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
+               : rc;
+}
+
+static int foresee_encryption(struct copy *c, const struct copy_pair *i,
+                              struct err *err)
+{
+    struct http_header headers[TARGET_HEADERS_MAX];
+    struct s3_info source = {.size = 0};
+    size_t count = 0;
+    int rc = ask_encryption(c, i, &source, headers, &count, err);
+
+    s3_info_free(&source);
+    if (rc != 0 && count > 0) {
+        if (!insists_on_encryption(c)) {
+            warn_unencrypted(c, err);
+            return 0;
+        }
+        rc = refuse_unencrypted(c, err);
+    }
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
+                   : 0;
+}
+
+/* What a dry run does instead of copy_one. */
+static int pretend(struct copy *c, const struct copy_pair *i, struct err *err)
+{
+    struct upload_options o;
+    int rc;
+
+    if (c->direction == COPY_DOWN) {
+        return !c->o->clobber && access(i->to, F_OK) == 0
+                   ? err_set(err, ERR_EXISTS, "%s: already exists", i->to)
+                   : 0;
+    }
+    o = upload_options(c, 1);
+    rc = upload_refuse_clobber(&o, c->to.bucket, i->to, err);
+    return rc == 0 && c->asks_encryption &&
+                   c->target->encryption == TARGET_UNKNOWN
+               ? foresee_encryption(c, i, err)
+               : rc;
+}
+
+static bool is_secret(const struct copy *c, const char *path)
+{
+    struct stat a, b;
+
+    return c->o->secret_file != NULL && stat(c->o->secret_file, &a) == 0 &&
+           stat(path, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+/* ERR_EXISTS: it is there, and is not to be replaced. */
+static int make_copy(struct copy *c, const struct copy_pair *i,
+                     unsigned parallel, struct err *err)
+{
+    int rc;
+
+    if (c->direction == COPY_UP && is_secret(c, i->from)) {
+        return err_set(err, ERR_DENIED,
+                       "%s: not uploaded: it is the identity file that seals "
+                       "the names; leave it out with --exclude",
+                       i->from);
+    }
+    if (c->o->exact && c->direction != COPY_DOWN &&
+        (rc = target_check_key(c->target, i->to, err)) != 0) {
+        return rc;
+    }
+    if ((rc = copy_check_move(c, i, err)) != 0) {
+        return rc;
+    }
+    rc = c->outcome->dry_run ? pretend(c, i, err)
+                             : copy_one(c, i, parallel, err);
+
+    if (c->direction == COPY_DOWN) {
+        return rc; /* a condition of a GET speaks of the source */
+    }
+    if (rc == ERR_PRECONDITION && !c->o->clobber) {
+        return err_set(err, ERR_EXISTS, "%s: already exists", i->to);
+    }
+    return rc == ERR_EXISTS ? ERR_IO : rc; /* some other conflict */
+}
+
+/* Returns the path, or the object's plain s3:// name. The caller frees it. */
+static char *shown_name(const struct copy *c, const struct copy_place *place,
+                        const char *name)
+{
+    char *key, *shown;
+
+    if (place->bucket == NULL) {
+        return mem_strdup(name);
+    }
+    key = objects_plain_key(c->o->names, name);
+    shown = mem_printf("s3://%s/%s", place->bucket, key != NULL ? key : name);
+    free(key);
+    return shown;
+}
+
+/* @file is what an uploaded file was like before it was read. */
+static int remove_source(const struct copy *c, const struct copy_pair *i,
+                         const struct folder_file *file, const char *shown,
+                         struct err *err)
+{
+    struct s3_object seen = {
+        .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
+    int rc = c->direction == COPY_DOWN
+                 ? folder_sync(i->to, err)
+                 : target_check_listed(c->target, i->to, err);
+
+    if (rc == 0 && c->direction == COPY_UP) {
+        return folder_remove(i->from, file, err);
+    }
+    if (rc == 0) {
+        struct objects b = copy_objects(c, &c->from);
+        rc = objects_remove_unchanged(&b, &seen, err);
+    }
+    return rc != 0 ? err_wrap(err, rc, "%s", shown) : 0;
+}
+
+int copy_pair(struct copy *c, const struct copy_pair *i, unsigned parallel,
+              struct err *err)
+{
+    bool real = !c->outcome->dry_run, up = c->direction == COPY_UP;
+    char *from = shown_name(c, &c->from, i->from);
+    char *to = shown_name(c, &c->to, i->to);
+    struct folder_file file = {.size = 0};
+    int rc = c->o->move && up ? folder_stat(i->from, &file, err) : 0;
+
+    rc = rc != 0 ? rc : make_copy(c, i, parallel, err);
+    if (rc == 0 && real && c->copied != NULL) {
+        c->copied(i);
+    }
+    if (rc == 0 && real && c->o->move &&
+        remove_source(c, i, &file, from, err) != 0) {
+        rc = err_wrap(err, ERR_IO, "copied, but not removed");
+    }
+    if (rc == 0) {
+        outcome_copied(c->outcome, c->o->move ? "move" : "copy", from, to,
+                       i->size_unknown ? NULL : &i->size);
+    }
+    free(from);
+    free(to);
+    return rc;
+}
+
+/* ---- many ---- */
+
+void copy_add(struct copy *c, struct copy_pair i)
+{
+    c->items = array_grow(c->items, c->count, sizeof *c->items);
+    c->items[c->count++] = i;
+}
+
+static void free_items(struct copy *c)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        free(c->items[i].from);
+        free(c->items[i].to);
+        free(c->items[i].plain);
+        free(c->items[i].etag);
+    }
+    free(c->items);
+    c->items = NULL;
+    c->count = 0;
+}
+
+void copy_refuse(const struct copy *c, const char *key, const char *why)
+{
+    struct err err;
+
+    outcome_failed(c->outcome,
+                   err_set(&err, ERR_DENIED, "s3://%s/%s: not copied: %s",
+                           c->from.bucket, key, why),
+                   &err);
+}
+
+/* Large uploads are parallel in themselves and go one at a time, after the
+ * small ones. */
+static bool is_large(const struct copy *c, const struct copy_pair *i)
+{
+    return (c->direction == COPY_UP || between_stores(c)) &&
+           i->size >= c->o->multipart_min;
+}
+
+static int compare_texts(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* "a//b" and "a/b" are one file: it gets the bytes of the key that is called
+ * so, and else of one of the others. */
+static int check_file(struct copy *c, const struct copy_pair *i,
+                      struct err *err)
+{
+    struct s3_info info;
+    char *name;
+    bool taken;
+    int rc;
+
+    if (i->plain == NULL) {
+        return 0;
+    }
+    rc = s3_client_head_object(c->from.store->client, c->from.bucket, i->plain,
+                               &info, err);
+    if (rc == 0) {
+        s3_info_free(&info);
+    } else if (rc == ERR_NO_KEY) {
+        name = mem_strdup(i->to);
+        pthread_mutex_lock(&c->mutex);
+        taken = *(char **)tsearch(name, &c->files, compare_texts) != name;
+        pthread_mutex_unlock(&c->mutex);
+        if (!taken) {
+            return 0;
+        }
+        free(name);
+    } else {
+        return err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->plain);
+    }
+    return err_set(err, ERR_EXISTS,
+                   "s3://%s/%s: not copied: " COPY_SAME_FILE ", %s",
+                   c->from.bucket, i->from, i->to);
+}
+
+/* Of many, what is there already is passed over. */
+static void copy_item(struct copy *c, const struct copy_pair *i,
+                      unsigned parallel)
+{
+    struct err err = {{0}};
+    int rc = check_file(c, i, &err);
+
+    if (rc == 0 && c->direction == COPY_DOWN) {
+        rc = download_check_inside(i->to, c->root_len, &err);
+    }
+    if (rc == 0) {
+        rc = copy_pair(c, i, parallel, &err);
+        rc = rc == ERR_EXISTS && !c->o->clobber ? 0 : rc;
+    }
+    if (rc != 0) {
+        outcome_failed(c->outcome, rc, &err);
+    } else if (c->o->move && c->direction == COPY_UP && !c->outcome->dry_run) {
+        folder_prune(i->from, c->root_len);
+    }
+}
+
+/* Lets "a" go before "a/b", so that a target that then does not list "a/b"
+ * shows it before that source is removed. Listed items are in the order of
+ * their keys. */
+static void order_move(struct copy *c)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        const char *key = c->items[i].to;
+        for (size_t j = i + 1; j < c->count && text_starts(c->items[j].to, key);
+             j++) {
+            c->items[i].goes_first |= c->items[j].to[strlen(key)] == '/';
+        }
+    }
+}
+
+static void copy_if_small(void *arg, size_t index)
+{
+    struct copy *c = arg;
+    const struct copy_pair *i = &c->items[index];
+
+    if (!i->goes_first && !is_large(c, i)) {
+        copy_item(c, i, 1);
+    }
+}
+
+void copy_all(struct copy *c)
+{
+    unsigned parallel = (unsigned)c->o->parallel;
+
+    if (c->o->move && c->direction == COPY_ACROSS &&
+        !target_keeps_keys(c->target)) {
+        order_move(c);
+    }
+    for (size_t i = 0; i < c->count; i++) {
+        if (c->items[i].goes_first) {
+            copy_item(c, &c->items[i], parallel);
+        }
+    }
+    /* A dry run prints its lines in order. */
+    parallel_each(c->count, c->outcome->dry_run ? 1 : parallel, copy_if_small,
+                  c);
+    for (size_t i = 0; i < c->count; i++) {
+        if (!c->items[i].goes_first && is_large(c, &c->items[i])) {
+            copy_item(c, &c->items[i], parallel);
+        }
+    }
+    free_items(c);
+}
+
+/* A recursive copy. Both names end in '/', or are an empty prefix. */
+struct tree {
+    struct copy *c;
+    const char *from, *to;
+    uint64_t bytes, listed;
+};
+
+static void add_file(void *arg, const char *name, const struct folder_file *f)
+{
+    struct tree *t = arg;
+    /* A link is moved before the file that it may point to. */
+    struct copy_pair i = {.size = f->size,
+                          .goes_first = f->is_link && t->c->o->move};
+    struct err err = {{0}};
+    char *key;
+    int rc;
+
+    if (!f->regular) {
+        return;
+    }
+    key = mem_printf("%s%s", t->to, name);
+    i.from = mem_printf("%s%s", t->from, name);
+    rc = objects_stored_key(t->c->o->names, key, &i.to, &err);
+    if (rc != 0) {
+        outcome_failed(t->c->outcome, err_wrap(&err, rc, "%s", i.from), &err);
+        free(i.from);
+    } else {
+        t->bytes += i.size;
+        copy_add(t->c, i);
+    }
+    free(key);
+}
+
+static int copy_folder(struct tree *t, struct err *err)
+{
+    struct copy *c = t->c;
+    struct folder_walk w = {.filter = c->o->filter,
+                            .outcome = c->outcome,
+                            .is_source = true,
+                            .found = add_file,
+                            .arg = t};
+    int rc = folder_walk(&w, t->from, err);
+
+    if (rc == 0) {
+        c->progress = progress_new(t->from, t->bytes, c->o->quiet);
+        copy_all(c);
+    }
+    return rc;
+}
+
+/* Adds the object @o, which is called @name below the prefix. Returns why that
+ * cannot be, or NULL. */
+static const char *add_object(const struct tree *t, const struct s3_object *o,
+                              const char *name)
+{
+    struct copy *c = t->c;
+    struct copy_pair i = {.size = o->size, .time_ms = o->time_ms};
+    char *path = NULL;
+    const char *why =
+        c->direction == COPY_DOWN ? download_name(name, &path) : NULL;
+
+    if (why == NULL && path != NULL && strcmp(path, name) != 0) {
+        char *tidy = mem_printf("%s%s", t->from, path);
+        /* A key that was moved already no longer shows that it has the file. */
+        if (c->o->move) {
+            why =
+                "the file would have another name, and might replace another "
+                "object's";
+        } else { /* it is shorter than the key */
+            (void)objects_stored_key(c->o->names, tidy, &i.plain, NULL);
+        }
+        free(tidy);
+    }
+    i.to = mem_printf("%s%s", t->to, path != NULL ? path : name);
+    free(path);
+    /* What is copied later would be the copy. */
+    if (copy_within_bucket(c) && text_starts(i.to, t->from)) {
+        why = "the copy would overwrite another source object";
+    }
+    if (why != NULL) {
+        free(i.to);
+        free(i.plain);
+        return why;
+    }
+    i.from = mem_strdup(o->key);
+    i.etag = o->etag != NULL ? mem_strdup(o->etag) : NULL;
+    copy_add(c, i);
+    return NULL;
+}
+
+static void add_listed(const struct tree *t, const struct s3_object *o)
+{
+    const struct copy *c = t->c;
+    char *key = objects_plain_key(c->o->names, o->key);
+    const char *why = NULL;
+
+    if (key == NULL) {
+        why = COPY_FOREIGN_NAME;
+    } else if (!text_starts(key, t->from)) {
+        why = "it is not below the prefix";
+    } else {
+        const char *name = key + strlen(t->from);
+        if (!(c->direction == COPY_DOWN && objects_is_mark(o)) &&
+            (t->to[0] != '\0' || name[0] != '\0') &&
+            filter_selects(c->o->filter, name)) {
+            why = add_object(t, o, name);
+        }
+    }
+    if (why != NULL) {
+        copy_refuse(c, key != NULL ? key : o->key, why);
+    }
+    free(key);
+}
+
+/* Page by page, so that memory is bounded. */
+static int copy_page(void *arg, const struct s3_page *p, struct err *err)
+{
+    struct tree *t = arg;
+
+    (void)err;
+    t->listed += p->object_count;
+    for (size_t i = 0; i < p->object_count; i++) {
+        add_listed(t, &p->objects[i]);
+    }
+    copy_all(t->c);
+    return 0;
+}
+
+/* @stored is the prefix as the store has it. */
+static int copy_prefix(struct tree *t, const char *stored, struct err *err)
+{
+    struct copy *c = t->c;
+    struct objects b = copy_objects(c, &c->from);
+    int rc;
+
+    b.where = c->o->where;
+    c->progress = progress_new(b.bucket, 0, c->o->quiet);
+    rc = objects_each_page(&b, stored, copy_page, t, err);
+    if (rc == 0 && t->listed == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "nothing there%s",
+                     b.where != NULL ? " matches" : "");
+    }
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", b.bucket, t->from) : 0;
+}
+
+/* @s with a '/' at its end, unless it is empty. */
+char *copy_as_folder(const char *s)
+{
+    size_t len = strlen(s);
+
+    return mem_printf("%s%s", s, len == 0 || s[len - 1] == '/' ? "" : "/");
+}
+
+int copy_recursive(struct copy *c, const char *from, const char *to,
+                   struct err *err)
+{
+    char *source = copy_as_folder(from);
+    char *target = copy_as_folder(to);
+    struct tree t = {.c = c, .from = source, .to = target};
+    uint64_t before = c->outcome->failed;
+    char *stored = NULL;
+    int rc = c->o->move ? copy_check_apart(c, source, target, true, err) : 0;
+
+    c->root_len = strlen(c->direction == COPY_UP ? source : target);
+    if (rc == 0 && copy_within_bucket(c) && text_starts(target, source)) {
+        /* Copies would be listed and copied again, for ever. */
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "s3://%s/%s: would be copied into itself", c->from.bucket,
+                     from);
+    } else if (rc == 0 && c->direction == COPY_UP) {
+        rc = copy_folder(&t, err);
+    } else if (rc == 0) {
+        rc = objects_stored_key(c->o->names, source, &stored, err);
+        if (rc == 0) {
+            rc = c->o->subject != NULL ? export_subject(c, stored, to, err)
+                                       : copy_prefix(&t, stored, err);
+        }
+    }
+    free(stored);
+    free(source);
+    free(target);
+    if (rc == 0 && c->outcome->failed > before) {
+        rc = err_set(err, ERR_IO, "%llu not %s",
+                     (unsigned long long)(c->outcome->failed - before),
+                     c->o->move ? "moved" : "copied");
+    }
+    return rc;
+}
+
+int copy_init(struct copy *c, struct err *err)
+{
+    int rc = 0;
+
+    pthread_mutex_init(&c->mutex, NULL);
+    c->target->client = c->to.store->client;
+    c->target->bucket = c->to.bucket;
+    c->target->same_store = c->from.store == c->to.store;
+    if (c->direction == COPY_ACROSS ||
+        (c->direction == COPY_UP && (c->o->exact || c->outcome->dry_run))) {
+        rc = target_examine(c->target, err);
+    }
+    if (c->direction == COPY_ACROSS) {
+        target_read_default(c->target);
+        c->asks_encryption = target_needs_asking(c->target);
+    }
+    return c->outcome->dry_run ? rc : 0; /* a real copy will tell */
+}
+
+void copy_close(struct copy *c)
+{
+    free_items(c);
+    pthread_mutex_destroy(&c->mutex);
+    progress_free(c->progress);
+    tdestroy(c->files, free);
+}

@@ -1,0 +1,134 @@
+/* copy.h: files to objects, objects to files, and objects to objects.
+ *
+ * One by one, or all that is below a folder or prefix: then several at a time,
+ * and what cannot be copied is told by its name and reason while the rest goes
+ * on. Objects go from store to store by CopyObject when it is one store, and
+ * else through memory (transfer.h). A move removes each source after its copy
+ * is acknowledged, if the source is unchanged.
+ *
+ * Threads: a recursive copy runs threads of its own and blocks its caller.
+ */
+#ifndef GODWIT_CLI_COPY_H
+#define GODWIT_CLI_COPY_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cli/transfer/objects.h"
+#include "cli/transfer/target.h"
+
+struct cli_store;
+struct err;
+struct progress;
+struct seal_names;
+struct unseal_identities;
+
+struct copy_options {
+    bool clobber; /* replace what is there */
+    bool quiet;
+    bool move;
+    bool deletes; /* at the target, what the source lacks */
+    bool exact;   /* refuse a copy that might lose its key or its encryption */
+    const struct filter *filter;
+    uint64_t parallel;
+    uint64_t part_bytes;
+    uint64_t multipart_min;
+    char *content_type; /* NULL: that of the source, or by the key's ending */
+    const struct unseal_identities *identities; /* NULL: as stored */
+    const struct seal_names *names;             /* NULL: keys are not sealed */
+    const char *secret_file; /* is not uploaded, under any name; or NULL */
+    /* These select what a recursive copy takes from a store; or NULL. */
+    char *where, *subject;
+    bool skip_unsorted; /* for export.h */
+};
+
+enum copy_direction { COPY_UP, COPY_DOWN, COPY_ACROSS };
+
+/* One file or object to copy. */
+struct copy_pair {
+    char *from; /* path or key */
+    char *to;   /* key or path */
+    uint64_t size;
+    bool size_unknown;
+    bool goes_first; /* in a move, before all that do not */
+    char *plain; /* a file's name is that of this key, too; NULL: of no other */
+    /* Of a source that is an object; @etag is NULL if it was not looked at. */
+    char *etag;
+    uint64_t time_ms;
+};
+
+/* Where objects are. */
+struct copy_place {
+    const struct cli_store *store;
+    const char *bucket;
+};
+
+struct copy {
+    const struct copy_options *o;
+    struct copy_place from, to; /* if it is objects that are there */
+    struct progress *progress;
+    enum copy_direction direction;
+    struct outcome *outcome;
+    struct target *target; /* examined unless a plain cp uploads or downloads */
+    bool link_unknown;   /* the source's replication rules could not be read */
+    bool link_elsewhere; /* they send delete markers to a third bucket */
+    /* Encryption must be asked for; a refusal of it was told. */
+    _Atomic bool asks_encryption, told_refusal;
+    /* An optional step after each copy. */
+    void (*copied)(const struct copy_pair *i);
+    /* of a recursive copy */
+    size_t root_len; /* of the local folder, with which each path begins */
+    struct copy_pair *items;
+    size_t count;
+    pthread_mutex_t mutex;
+    void *files; /* under mutex; names that are those of other keys, too */
+};
+
+/* Before the first copy, when options, places, target and direction are set.
+ * Call copy_close even after a failure. */
+int copy_init(struct copy *c, struct err *err);
+void copy_close(struct copy *c);
+
+/* Returns the objects at @place, which is @c->from or @c->to. */
+struct objects copy_objects(const struct copy *c,
+                            const struct copy_place *place);
+
+/* Returns true if both places are one bucket at one endpoint. */
+bool copy_within_bucket(const struct copy *c);
+
+/* Returns ERR_BAD_INPUT if the source @from and the target @to are the same
+ * key, or if they are @prefixes and one contains the other. It also notices a
+ * bucket that is reached by two addresses, and deletions that a link
+ * would pass on to the other side. */
+int copy_check_apart(struct copy *c, const char *from, const char *to,
+                     bool prefixes, struct err *err);
+/* After copy_check_apart: returns ERR_DENIED if a link might pass the removal
+ * of this source on to its copy. */
+int copy_check_move(const struct copy *c, const struct copy_pair *i,
+                    struct err *err);
+
+/* Copies or moves one file or object, and tells the outcome if that succeeds.
+ * ERR_EXISTS: it is there, and is not to be replaced. */
+int copy_pair(struct copy *c, const struct copy_pair *i, unsigned parallel,
+              struct err *err);
+
+/* copy_add takes the strings of @i. copy_all copies what was added, tells the
+ * outcome of each, and empties the list. */
+void copy_add(struct copy *c, struct copy_pair i);
+void copy_all(struct copy *c);
+
+/* Copies everything below the folder or prefix @from to below @to. */
+int copy_recursive(struct copy *c, const char *from, const char *to,
+                   struct err *err);
+
+/* Tells the outcome that the source object @key is not copied, and @why. */
+void copy_refuse(const struct copy *c, const char *key, const char *why);
+#define COPY_FOREIGN_NAME "its name is not sealed by this identity"
+#define COPY_SAME_FILE "another key maps to the same file"
+
+/* @s with a '/' at its end, unless it is empty; free(). */
+char *copy_as_folder(const char *s);
+
+#endif

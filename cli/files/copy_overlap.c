@@ -1,0 +1,190 @@
+/* Refuses a move or a sync whose source and target are the same objects, or
+ * replicas of each other. */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text.h"
+#include "cli/files/copy.h"
+#include "cli/frame/stores.h"
+#include "cli/transfer/replication.h"
+
+#define REPLICATION_STATUS "x-amz-replication-status"
+
+static bool begin_alike(const struct s3_page *a, const struct s3_page *b)
+{
+    const struct s3_object *x = a->objects, *y = b->objects;
+
+    if (a->object_count == 0 || b->object_count == 0) {
+        return a->object_count == b->object_count;
+    }
+    return strcmp(x->key, y->key) == 0 && x->time_ms == y->time_ms &&
+           (x->etag == NULL || y->etag == NULL ||
+            strcmp(x->etag, y->etag) == 0);
+}
+
+/* Sets *@same if both stores list the same first object, written at the same
+ * moment. They are then one store, or replicas that pass deletions on. */
+static int list_alike(const struct copy *c, const char *prefix, bool *same,
+                      struct err *err)
+{
+    struct s3_list l = {
+        .bucket = c->from.bucket, .prefix = prefix, .max_keys = 1};
+    struct s3_page before = {0}, there = {0}, after = {0};
+    int rc = s3_client_list_objects(c->from.store->client, &l, &before, err);
+
+    rc = rc != 0 ? rc
+                 : s3_client_list_objects(c->to.store->client, &l, &there, err);
+    rc = rc != 0
+             ? rc
+             : s3_client_list_objects(c->from.store->client, &l, &after, err);
+    if (rc == 0 && !begin_alike(&before, &after)) {
+        rc =
+            err_set(err, ERR_BUSY,
+                    "changed while it was compared with the target; try again");
+    }
+    *same = before.object_count > 0 && begin_alike(&before, &there);
+    s3_page_free(&before);
+    s3_page_free(&there);
+    s3_page_free(&after);
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", l.bucket, prefix) : 0;
+}
+
+/* The delete marker that a move leaves would hide the copy. */
+static int check_source_links(struct copy *c, struct err *err)
+{
+    struct s3_client *source = c->from.store->client;
+    struct replication r;
+
+    c->link_unknown =
+        replication_read(source, c->from.bucket, c->to.bucket, &r, NULL) != 0;
+    c->link_elsewhere = r.markers_elsewhere;
+    return !r.markers
+               ? 0
+               : err_set(err, ERR_BAD_INPUT,
+                         "s3://%s replicates its deletions to a bucket %s, so "
+                         "the copies would be deleted too; remove that link "
+                         "first, or move to another prefix",
+                         c->from.bucket, c->to.bucket);
+}
+
+/* What the source of a sync lacks may only be on its way there. The markers of
+ * a move would hide what the link sends back. */
+static int check_target_links(const struct copy *c, struct err *err)
+{
+    struct replication r;
+
+    replication_read(c->to.store->client, c->to.bucket, c->from.bucket, &r,
+                     NULL);
+    if (!r.markers) {
+        return 0;
+    }
+    return c->o->move
+               ? err_set(err, ERR_BAD_INPUT,
+                         "the target s3://%s replicates to a bucket %s, so its "
+                         "replica would look empty; use godwit sync, or remove "
+                         "that link first",
+                         c->to.bucket, c->from.bucket)
+               : err_set(err, ERR_BAD_INPUT,
+                         "the target s3://%s replicates its deletions to a "
+                         "bucket %s, so "
+                         "the source would lose objects too; leave out "
+                         "--delete, or "
+                         "remove that link first",
+                         c->to.bucket, c->from.bucket);
+}
+
+/* Replication needs versioning. An object that is older than its link may have
+ * no status, but its delete marker is replicated. */
+static int check_not_replicated(const struct copy *c, const char *key,
+                                struct err *err)
+{
+    struct s3_info info;
+    int rc = s3_client_head_object(c->from.store->client, c->from.bucket, key,
+                                   &info, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (http_response_header(&info.response, "x-amz-version-id") != NULL ||
+        http_response_header(&info.response, REPLICATION_STATUS) != NULL) {
+        rc = err_set(err, ERR_DENIED,
+                     "its bucket's replication rules could not be read, so the "
+                     "deletion might reach the copy; allow "
+                     "s3:GetReplicationConfiguration");
+    }
+    s3_info_free(&info);
+    return rc;
+}
+
+/* A replica may have come along a chain of links. */
+static int check_no_replica(const struct copy *c, const char *key,
+                            struct err *err)
+{
+    struct s3_info info;
+    const char *status;
+    int rc = s3_client_head_object(c->to.store->client, c->to.bucket, key,
+                                   &info, err);
+
+    if (rc != 0) {
+        return rc == ERR_NO_KEY || rc == ERR_DENIED ? 0 : rc;
+    }
+    status = http_response_header(&info.response, REPLICATION_STATUS);
+    if (status != NULL && strcmp(status, "REPLICA") == 0) {
+        rc = err_set(
+            err, ERR_DENIED,
+            "s3://%s has a replica of this name, so the deletion might reach "
+            "the copy through other links; move to another prefix",
+            c->to.bucket);
+    }
+    s3_info_free(&info);
+    return rc;
+}
+
+int copy_check_move(const struct copy *c, const struct copy_pair *i,
+                    struct err *err)
+{
+    int rc = c->link_unknown     ? check_not_replicated(c, i->from, err)
+             : c->link_elsewhere ? check_no_replica(c, i->to, err)
+                                 : 0;
+
+    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s: not moved", c->from.bucket,
+                              i->from)
+                   : 0;
+}
+
+int copy_check_apart(struct copy *c, const char *from, const char *to,
+                     bool prefixes, struct err *err)
+{
+    bool equal = strcmp(from, to) == 0;
+    bool same = copy_within_bucket(c);
+    int rc = 0;
+
+    if (c->direction != COPY_ACROSS ||
+        !(equal ||
+          (prefixes && (text_starts(from, to) || text_starts(to, from))))) {
+        return 0;
+    }
+    if (!same && c->o->move) {
+        rc = check_source_links(c, err);
+    }
+    if (rc == 0 && !same && (c->o->move || c->o->deletes)) {
+        rc = check_target_links(c, err);
+    }
+    if (rc != 0 || strcmp(c->from.bucket, c->to.bucket) != 0) {
+        return rc;
+    }
+    /* To sync a prefix with itself or with its replica does no harm. */
+    if (!same && (c->o->move || !equal)) {
+        rc = list_alike(c, from, &same, err);
+    }
+    if (rc == 0 && same) {
+        rc =
+            err_set(err, ERR_BAD_INPUT, "s3://%s/%s and s3://%s/%s %s%s",
+                    c->from.bucket, from, c->to.bucket, to,
+                    equal ? "are the same" : "overlap",
+                    copy_within_bucket(c)
+                        ? ""
+                        : ": both addresses lead to one store, or to replicas");
+    }
+    return rc;
+}

@@ -1,0 +1,70 @@
+#include "cli/files/sync_rule.h"
+
+#include <string.h>
+
+#include "crypto/digest.h"
+
+uint64_t sync_rule_stamp_ns(uint64_t time_ms, const char *etag,
+                            uint64_t file_size)
+{
+    uint64_t hash = crc64nvme(file_size, etag, strlen(etag));
+
+    return time_ms / 1000 * 1000000000 + hash % 1000000 * 1000;
+}
+
+static bool is_stamped(const struct folder_file *f,
+                       const struct sync_entry *object)
+{
+    return f->mtime_ns ==
+           sync_rule_stamp_ns(object->time_ms, object->etag, f->size);
+}
+
+/* The ctime also shows a file that was renamed or restored with an old mtime.
+ */
+static bool is_older(const struct sync_rule *r, const struct folder_file *f,
+                     const struct sync_entry *object)
+{
+    uint64_t changed_ns = f->mtime_ns > f->ctime_ns ? f->mtime_ns : f->ctime_ns;
+
+    return changed_ns / 1000000 + r->store_ahead_ms + SYNC_MARGIN_MS <
+           object->time_ms;
+}
+
+enum sync_verdict sync_rule_judge(const struct sync_rule *r,
+                                  const struct sync_entry *source,
+                                  const struct sync_entry *target)
+{
+    bool same;
+
+    if (!target->file.regular) {
+        return SYNC_COPY;
+    }
+    if (r->opens) {
+        return is_stamped(&target->file, source) ? SYNC_SAME : SYNC_COPY;
+    }
+    if (source->file.size != target->file.size) {
+        return SYNC_COPY;
+    }
+    if (r->direction == COPY_ACROSS) {
+        same =
+            source->etag[0] != '\0' && strcmp(source->etag, target->etag) == 0;
+    } else if (r->direction == COPY_DOWN) {
+        same = !r->checksum && is_stamped(&target->file, source);
+    } else {
+        same = !r->checksum && (is_older(r, &source->file, target) ||
+                                is_stamped(&source->file, target));
+    }
+    return same || r->size_only ? SYNC_SAME : SYNC_COMPARE;
+}
+
+bool sync_rule_trusts_time(const struct sync_rule *r,
+                           const struct sync_entry *source,
+                           const struct sync_entry *target)
+{
+    /* The ETag of a multipart upload depends on the size of its parts. */
+    bool in_parts =
+        strchr(source->etag, '-') != NULL || strchr(target->etag, '-') != NULL;
+
+    return !r->checksum && in_parts &&
+           source->time_ms + SYNC_MARGIN_MS < target->time_ms;
+}

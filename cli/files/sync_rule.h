@@ -1,0 +1,57 @@
+/* sync_rule.h: decides from two listings whether sync must copy something.
+ *
+ * docs/SYNC.md states the rules for users.
+ *
+ * Threads: any; the functions are pure.
+ */
+#ifndef GODWIT_CLI_SYNC_RULE_H
+#define GODWIT_CLI_SYNC_RULE_H
+
+#include "cli/files/copy.h"
+#include "cli/transfer/folder.h"
+
+/* Times this close together do not show which came first: some stores and file
+ * systems round them, and a store tells its clock in whole seconds. */
+#define SYNC_MARGIN_MS 2000
+
+/* A file or an object. */
+struct sync_entry {
+    char *name;              /* below the folder or prefix, not sealed */
+    struct folder_file file; /* of an object, only size and regular are set */
+    char *key;               /* as the store has it */
+    char *etag;
+    uint64_t time_ms;
+};
+
+struct sync_rule {
+    enum copy_direction direction;
+    bool opens; /* the files are the objects' plaintext */
+    bool size_only, checksum;
+    uint64_t store_ahead_ms; /* of this machine's clock */
+};
+
+enum sync_verdict {
+    SYNC_SAME,
+    SYNC_COPY,
+    SYNC_COMPARE /* only checksums can tell */
+};
+
+enum sync_verdict sync_rule_judge(const struct sync_rule *r,
+                                  const struct sync_entry *source,
+                                  const struct sync_entry *target);
+
+/* Returns true if the object @target is taken for a copy of the object @source
+ * of the same size, when no checksums can be compared. */
+bool sync_rule_trusts_time(const struct sync_rule *r,
+                           const struct sync_entry *source,
+                           const struct sync_entry *target);
+
+/* Returns the modification time that marks a file of @file_size bytes as the
+ * copy of an object. It has the object's second, and its microseconds are a
+ * hash of the ETag and the size. So it also tells apart two objects of the same
+ * second, and works for sealed objects, whose size and checksum say nothing
+ * about the file. */
+uint64_t sync_rule_stamp_ns(uint64_t time_ms, const char *etag,
+                            uint64_t file_size);
+
+#endif

@@ -1,0 +1,375 @@
+/* godwit link: links buckets to other stores, and shows their backlog. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/backoff.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/frame/table.h"
+#include "client/s3_client.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/links/link_check.h"
+
+#define LOOK_MIN_MS 50 /* between looks at a running check; it doubles */
+#define LOOK_MAX_MS 1000
+
+struct options {
+    struct cli_options common;
+    char *prefix;
+    bool removals;
+    bool both;
+    uint64_t rate;
+    char *hours;
+    bool force;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW_DATA(struct options),
+    CLI_ROW(struct options, "prefix", STRING, prefix, "", 0, 0, "PREFIX",
+            "add: replicate only the keys with this prefix."),
+    CLI_ROW(struct options, "removals", BOOL, removals, NULL, 0, 0, NULL,
+            "add: also replicate the permanent deletion of versions."),
+    CLI_ROW(
+        struct options, "both", BOOL, both, NULL, 0, 0, NULL,
+        "add: replicate in both directions, including permanent deletions. The "
+        "other store must run Godwit, and must have this store as a remote."),
+    CLI_ROW(struct options, "rate", SIZE, rate, NULL, 0, INT64_MAX, "SIZE",
+            "add: send at most this many bytes a second, such as 10MiB."),
+    CLI_ROW(
+        struct options, "hours", STRING, hours, NULL, 0, 0, "FROM-TO",
+        "add: start transfers only between these hours (UTC), such as 22-6."),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "check: also send what the check would withhold. This can undo "
+            "deletions at the remote, but no erasure at a Godwit."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static unsigned long long unmended(const struct json_node *link)
+{
+    return answer_u64(link, "check.different") +
+           answer_u64(link, "check.withheld");
+}
+
+/* Returns the column CHECK, which the caller frees. */
+static char *check_text(const struct json_node *link)
+{
+    uint64_t ended_ms = answer_u64(link, "check.ended_ms?");
+    uint64_t now_ms = clock_real_ms();
+    unsigned long long minutes =
+        (now_ms > ended_ms ? now_ms - ended_ms : 0) / 60000;
+
+    if (answer_u64(link, "check.number?") == 0 ||
+        answer_bool(link, "disabled")) {
+        return mem_strdup("-");
+    }
+    if (!answer_is(link, "check.state", "idle")) {
+        return mem_strdup(answer_is(link, "check.trouble", "") ? "running"
+                                                               : "stuck");
+    }
+    if (unmended(link) > 0) {
+        return mem_printf("%llu differ", unmended(link));
+    }
+    if (answer_u64(link, "check.hidden") > 0) {
+        return mem_printf("%llu hidden", answer_u64(link, "check.hidden"));
+    }
+    return mem_printf("%s %llu%s ago",
+                      answer_u64(link, "check.uncompared") > 0 ||
+                              answer_u64(link, "check.pending") > 0
+                          ? "partial"
+                          : "ok",
+                      minutes < 60 ? minutes : minutes / 60,
+                      minutes < 60 ? "m" : "h");
+}
+
+static const char *remark(const struct json_node *link)
+{
+    const char *trouble = answer_text(
+        link, answer_u64(link, "failed") > 0 ? "trouble" : "check.trouble?");
+
+    return !answer_is(link, "forbidden?", "") ? answer_text(link, "forbidden")
+           : answer_bool(link, "disabled?") && trouble[0] == '\0'
+               ? "all rules are disabled"
+           : answer_bool(link, "paused") ? "outside its hours"
+                                         : trouble;
+}
+
+static void print_links(const struct json_node *json)
+{
+    static const struct column columns[] = {{"BUCKET", -24, "{bucket}"},
+                                            {"TO", -32, "{remote}/{target}"},
+                                            {"OWED", 10, "{owed:n}"},
+                                            {"BYTES", 10, "{owed_bytes:size}"},
+                                            {"OLDEST", 8, NULL},
+                                            {"FAILED", 8, "{failed:n}"},
+                                            COLUMN_GAP,
+                                            {"EXISTING", -8, "{existing}"},
+                                            COLUMN_GAP,
+                                            {"CHECK", -15, NULL},
+                                            COLUMN_GAP,
+                                            {"", 0, NULL},
+                                            COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (link, json, "links") {
+        unsigned long long oldest = answer_u64(link, "oldest_ms"),
+                           now = clock_real_ms();
+        char *check = check_text(link), age[24] = "-";
+        if (oldest != 0) {
+            snprintf(age, sizeof age, "%llus",
+                     (now > oldest ? now - oldest : 0) / 1000);
+        }
+        table_row(columns, link, STRINGS(age, check, remark(link)));
+        free(check);
+    }
+}
+
+/* ---- check ---- */
+
+static void show_counts(const struct json_node *link)
+{
+#define X(constant, name, words)                                       \
+    if (answer_u64(link, "check." name) > 0 ||                         \
+        LINK_##constant == LINK_COMPARED) {                            \
+        printf("%10llu %s\n", answer_u64(link, "check." name), words); \
+    }
+    LINK_COUNTS(X)
+#undef X
+    puts("Sizes and ETags were compared, but not bytes or metadata.");
+    if (answer_is(link, "check.store", "S3")) {
+        puts(
+            "The remote keeps no version ids, so noncurrent delete markers "
+            "and versions that were noncurrent before the link were not "
+            "compared.");
+    }
+}
+
+static int judge_check(const struct json_node *link, struct err *err)
+{
+    if (unmended(link) > 0) {
+        return err_set(
+            err, ERR_MISMATCH,
+            "differences are left: %llu; the server's log names them",
+            unmended(link));
+    }
+    if (answer_u64(link, "failed") > 0) {
+        return err_set(err, ERR_MISMATCH, "changes have failed: %llu; %s",
+                       answer_u64(link, "failed"),
+                       answer_text(link, "trouble"));
+    }
+    return 0;
+}
+
+/* After a success, *@link is that of @bucket in @links. */
+static int await_check(struct s3_client *client, const char *bucket,
+                       uint64_t number, struct answer *links,
+                       const struct json_node **link, struct err *err)
+{
+    uint64_t pause_ms = LOOK_MIN_MS;
+    int rc;
+
+    while ((rc = answer_ask(client, "GET", "/-/links", NULL, links, err)) ==
+           0) {
+        *link = answer_find(links->root, "links", "bucket", bucket);
+        if (*link == NULL || answer_u64(*link, "check.number") < number) {
+            return err_set(err, ERR_NOT_FOUND,
+                           "the link was removed meanwhile");
+        }
+        if (!answer_is(*link, "check.trouble", "")) {
+            return err_set(err, ERR_UNAVAILABLE, "%s; the server keeps trying",
+                           answer_text(*link, "check.trouble"));
+        }
+        if (answer_is(*link, "check.state", "idle")) {
+            break;
+        }
+        clock_sleep_ms(pause_ms);
+        pause_ms = backoff_next_ms(pause_ms, LOOK_MIN_MS, LOOK_MAX_MS);
+    }
+    return rc;
+}
+
+static int check(const struct options *o, const char *bucket, struct err *err)
+{
+    const char *const pairs[] = {"bucket", bucket, "force",
+                                 o->force ? "true" : NULL, NULL};
+    struct s3_client *client;
+    struct answer a = {0};
+    const struct json_node *link = NULL;
+    int rc = cli_open_admin(&o->common, &client, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = answer_ask(client, "POST", "/-/links/check", pairs, &a, err);
+    if (rc == 0) {
+        rc = await_check(client, bucket, answer_u64(a.root, "number"), &a,
+                         &link, err);
+    }
+    if (rc == 0 && o->common.json) {
+        answer_print_raw(answer_at(link, "check"));
+    } else if (rc == 0) {
+        show_counts(link);
+    }
+    fflush(stdout);
+    rc = rc == 0 ? judge_check(link, err) : rc;
+    answer_free(&a);
+    s3_client_free(client);
+    return rc;
+}
+
+/* ---- add and rm ---- */
+
+/* Rules without the way back would leave the other side's link refused. The
+ * stored document is the server's own, so its markup can be searched. */
+static int keep_both(struct s3_client *client, const char *bucket,
+                     struct s3_link_plan *plan, struct err *err)
+{
+    char *arn = mem_printf(":%s::%s<", plan->remote, plan->bucket);
+    char *minio_arn = mem_printf("::%s:%s<", plan->remote, plan->bucket);
+    char *rules = NULL;
+    int rc = s3_client_get_document(client, bucket, "replication", &rules, err);
+
+    if (rc == 0 && strstr(rules, "<Both>true</Both>") != NULL &&
+        (strstr(rules, arn) != NULL || strstr(rules, minio_arn) != NULL)) {
+        plan->options.both = plan->removals = true;
+    }
+    free(arn);
+    free(minio_arn);
+    free(rules);
+    /* A user may be allowed to put rules but not to read them. */
+    return rc == ERR_NOT_FOUND || rc == ERR_DENIED ? 0 : rc;
+}
+
+/* @to is REMOTE/BUCKET, or REMOTE for a bucket of the same name. */
+static int write_rules(const struct options *o, struct s3_client *client,
+                       const char *bucket, const char *to, struct buf *b,
+                       struct err *err)
+{
+    size_t len = strcspn(to, "/");
+    struct s3_link_plan plan = {
+        .bucket = to[len] == '/' ? to + len + 1 : bucket,
+        .prefix = o->prefix,
+        .removals = o->removals || o->both,
+        .options = {.both = o->both, .rate = o->rate}};
+    char *remote;
+    int rc;
+
+    if (o->hours != NULL && !s3_link_hours_parse(o->hours, &plan.options)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--hours: must be two different hours, such as 22-6");
+    }
+    plan.remote = remote = mem_strndup(to, len);
+    rc = keep_both(client, bucket, &plan, err);
+    s3_replication_write(&plan, b);
+    buf_char(b, '\0');
+    free(remote);
+    return rc;
+}
+
+static int remove_link(const struct options *o, struct s3_client *client,
+                       const char *bucket, struct err *err)
+{
+    const char *const pairs[] = {"replication", NULL, NULL};
+    const struct s3_put p = {.bucket = bucket};
+    struct http_response response = {0};
+    int rc = s3_client_call(client, "DELETE", &p, pairs, &response, err);
+    const char *kept =
+        rc == 0 ? http_response_header(&response, REPLICA_WAY_BACK_HEADER)
+                : NULL;
+
+    if (kept != NULL) {
+        fprintf(stderr,
+                "godwit link: the link is removed here, but its other half "
+                "may still be in place (%s). This store refuses its changes; "
+                "run godwit link rm there too\n",
+                kept);
+    }
+    if (rc == 0) {
+        result_texts(o->common.json,
+                     STRINGS("bucket", bucket, "other_half", kept));
+    }
+    http_response_free(&response);
+    return rc;
+}
+
+/* Links @bucket to @to, or unlinks it if that is NULL. */
+static int set_link(const struct options *o, const char *bucket, const char *to,
+                    struct err *err)
+{
+    struct s3_client *client;
+    struct buf rules = {0};
+    int rc = cli_open_admin(&o->common, &client, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (to != NULL) {
+        rc = write_rules(o, client, bucket, to, &rules, err);
+    } else {
+        rc = remove_link(o, client, bucket, err);
+    }
+    if (rc == 0 && to != NULL) {
+        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
+                                    (const char *)rules.data, err);
+    }
+    if (rc == 0 && to != NULL) {
+        result_texts(o->common.json, STRINGS("bucket", bucket, "to", to));
+    }
+    buf_free(&rules);
+    s3_client_free(client);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const char *bucket = rest > 1 ? argv[2] : "";
+
+    bucket += text_starts(bucket, "s3://") ? strlen("s3://") : 0;
+    if (rest == 2 && strcmp(argv[1], "check") == 0) {
+        return check(options, bucket, err);
+    }
+    if (rest == 1 && strcmp(argv[1], "ls") == 0) {
+        return cli_show(options, "GET", "/-/links", NULL, print_links, err);
+    }
+    if (rest == 3 && strcmp(argv[1], "add") == 0) {
+        return set_link(options, bucket, argv[3], err);
+    }
+    if (rest == 2 && strcmp(argv[1], "rm") == 0) {
+        return set_link(options, bucket, NULL, err);
+    }
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "expected ls, add BUCKET REMOTE[/BUCKET], check BUCKET, or rm BUCKET");
+}
+
+const struct cli_command cli_link = {
+    "link",
+    "ls | add BUCKET REMOTE[/BUCKET] | check BUCKET | rm BUCKET",
+    "replicate buckets to other stores",
+    "add replicates a bucket to a bucket in another store (see godwit remote), "
+    "including existing objects and all later changes. Both buckets must be "
+    "versioned. add replaces the bucket's replication rules, but a two-way "
+    "link to the same bucket stays two-way.\n\n"
+    "check compares the bucket with its remote, sends what is missing or "
+    "different there, and waits for the result. It deletes nothing, and fails "
+    "if differences are left. The server also runs it once a day, and after a "
+    "restore.\n\n"
+    "rm ends the replication and discards its backlog. It deletes no object. "
+    "If the link was made with --both, rm also removes the other store's "
+    "half, or warns that it could not.\n\n"
+    "ls shows for each linked bucket how many changes are waiting, the age of "
+    "the oldest, how many have failed, and one reason for a failure. The "
+    "column EXISTING says \"walking\" while the objects that predate the link "
+    "are being scanned, and \"done\" afterwards. The column CHECK has the "
+    "result of the last check.",
+    table,
+    CLI_ACT(act, struct options, 1, 3),
+};

@@ -1,0 +1,573 @@
+/* godwit move: has the server move buckets in from another store. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/text_file.h"
+#include "base/typed.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/remotes/move_left_out.h"
+#include "cli/remotes/move_report.h"
+#include "cli/remotes/move_settings.h"
+#include "cli/remotes/move_users.h"
+#include "cli/remotes/remote_ca.h"
+#include "cli/transfer/whole_file.h"
+#include "client/s3_client.h"
+#include "store/documents/move_state.h"
+
+#define NAMED_MAX 1000               /* buckets on one command line */
+#define PROOF_MAX ((size_t)64 << 10) /* one has about 12 KiB at most */
+#define POLL_FIRST_MS 20
+#define POLL_MAX_MS 1000
+#define USAGE                                                            \
+    "start|status|switch|prove|end REMOTE [BUCKET ...] | verify FILE | " \
+    "--users DIR"
+
+struct options {
+    struct cli_options common;
+    char *users, *key, *proofs, *rate, *remote_ca;
+    bool force, bytes, check, keep_key;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW_DATA(struct options),
+    CLI_ROW(struct options, "rate", STRING, rate, NULL, 0, 0, "SIZE",
+            "start: fetch at most this many bytes a second, such as 10MiB, or "
+            "0 for no limit. The limit also applies to prove --bytes, but not "
+            "to clients' reads. Run start again to change the limit."),
+    CLI_ROW(struct options, "keep-key", BOOL, keep_key, NULL, 0, 0, NULL,
+            "start: make the remote's access key also a root access key of "
+            "this store. Use this option if clients sign with MinIO's root "
+            "key, which MinIO's export of users does not include."),
+    CLI_ROW(struct options, "remote-ca", STRING, remote_ca, NULL, 0, 0, "FILE",
+            "start: first replace the CA certificates (PEM) that the servers "
+            "trust for the old store, as godwit remote trust does."),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "With switch, proceed even if some versions could not be copied. "
+            "With end, skip the final check of the old store, and do not wait "
+            "until all Expires headers and checksums have been copied. Those "
+            "that have not been copied are lost."),
+    CLI_ROW(struct options, "bytes", BOOL, bytes, NULL, 0, 0, NULL,
+            "prove: also read and compare all bytes of both stores."),
+    CLI_ROW(struct options, "output", STRING, proofs, ".", 0, 0, "DIR",
+            "prove: write the files BUCKET.proof into this folder."),
+    CLI_ROW(struct options, "key", STRING, key, NULL, 0, 0, "HEX",
+            "verify: require a signature by this public key. `godwit audit "
+            "level` shows the store's key."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROW(struct options, "users", STRING, users, NULL, 0, 0, "DIR",
+            "Create MinIO's users, groups and access keys here. DIR is the "
+            "unzipped output of `mc admin cluster iam export`."),
+    CLI_ROW(struct options, "check", BOOL, check, NULL, 0, 0, NULL,
+            "With --users: create nothing, but list what this store still "
+            "lacks. Exits with 1 if anything is missing."),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* One command on its buckets. */
+struct run {
+    const struct options *o;
+    struct s3_client *client;
+    const char *action, *remote;
+    char rate[24];        /* in bytes, or "" */
+    struct answer before; /* /-/moves when the command began */
+    bool whole;           /* nothing has failed */
+};
+
+static int read_moves(const struct run *r, struct answer *out, struct err *err)
+{
+    return answer_ask(r->client, "GET", "/-/moves", NULL, out, err);
+}
+
+/* Returns the item of @bucket in @moves, or NULL. */
+static const struct json_node *find_move(const struct answer *moves,
+                                         const char *bucket)
+{
+    return answer_find(moves->root, "moves", "bucket", bucket);
+}
+
+static int request_with(struct run *r, const char *bucket, const char *left_out,
+                        struct err *err)
+{
+    const char *const pairs[] = {
+        "action",   r->action,
+        "remote",   r->remote,
+        "bucket",   bucket,
+        "force",    r->o->force ? "true" : NULL,
+        "bytes",    r->o->bytes ? "true" : NULL,
+        "rate",     r->rate[0] != '\0' ? r->rate : NULL,
+        "left_out", left_out,
+        NULL};
+
+    return answer_ask(r->client, "POST", "/-/moves", pairs, NULL, err);
+}
+
+static int request(struct run *r, const char *bucket, struct err *err)
+{
+    return request_with(r, bucket, NULL, err);
+}
+
+/* Polls until the server has carried out the request. *@move is then the
+ * bucket's item in @moves, or NULL if its move has ended. */
+static int await(const struct run *r, const char *bucket, struct answer *moves,
+                 const struct json_node **move, struct err *err)
+{
+    bool proof = strcmp(r->action, "prove") == 0;
+
+    for (uint64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 4 : 0) {
+        const char *trouble;
+        int rc = read_moves(r, moves, err);
+        if (rc != 0 || (*move = find_move(moves, bucket)) == NULL ||
+            (proof ? answer_u64(*move, "proof.done_ms") != 0
+                   : answer_is(*move, "order", ""))) {
+            return rc;
+        }
+        trouble = answer_text(*move, proof ? "proof.trouble" : "pass.trouble");
+        if (trouble[0] != '\0') {
+            return err_set(
+                err, ERR_UNAVAILABLE,
+                "the server will keep trying; its last error was: %s", trouble);
+        }
+        clock_sleep_ms(ms);
+    }
+}
+
+/* ---- the actions: each begins on all buckets before it waits for one ---- */
+
+/* Settings are copied once, so that later changes here stay. */
+static int begin_start(struct run *r, const char *bucket, struct err *err)
+{
+    struct buf left_out = {0};
+    const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
+    char kept[MOVE_PROBLEMS_SIZE] = "";
+    bool is_new = find_move(&r->before, bucket) == NULL;
+    int rc = is_new ? move_bucket(&b, err) : 0;
+
+    if (rc == 0 && is_new) {
+        r->whole = move_settings(&b) && r->whole;
+        move_find_left_out(&b);
+        move_preview_lifecycle(&b);
+        move_lines_merge(kept, left_out.len > 0 ? (char *)left_out.data : "");
+    }
+    if (rc == 0) {
+        rc = request_with(r, bucket, kept[0] != '\0' ? kept : NULL, err);
+    }
+    if (rc == 0) {
+        result_texts(r->o->common.json,
+                     STRINGS("bucket", bucket, "state",
+                             is_new ? "started" : "looking again", "left_out",
+                             (char *)left_out.data));
+        printf("%s: %s\n", bucket, is_new ? "started" : "looking again");
+        move_report_left_out((char *)left_out.data);
+    }
+    buf_free(&left_out);
+    return rc;
+}
+
+static int show_status(struct run *r, const char *bucket, struct err *err)
+{
+    const struct json_node *move = find_move(&r->before, bucket);
+
+    if (move == NULL) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "the bucket is not being moved from another store");
+    }
+    if (!r->o->common.json) {
+        move_report_row(move);
+    } else {
+        answer_print_raw(move);
+    }
+    return 0;
+}
+
+static int refuse_failures(const struct json_node *move, struct err *err)
+{
+    move_report_lines(move, "last.problems");
+    return err_set(
+        err, ERR_IO,
+        "%llu versions could not be copied; try again, or use --force",
+        answer_u64(move, "last.failed"));
+}
+
+static int finish_switch(const struct run *r, const char *bucket,
+                         const struct json_node *move, struct err *err)
+{
+    struct buf left_out = {0};
+    const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
+    const struct json_node *before = find_move(&r->before, bucket);
+    int rc;
+
+    if (answer_u64(move, "switched_ms") == 0 ||
+        (answer_u64(move, "last.failed") > 0 && !r->o->force)) {
+        return refuse_failures(move, err);
+    }
+    printf(
+        "%s: switched; the last check of the old store found %llu new versions "
+        "and %llu deletions\n",
+        bucket, answer_u64(move, "last.taken"),
+        answer_u64(move, "last.removed"));
+    move_report_lines(move, "last.problems");
+    rc = move_lifecycle(
+        &b, before != NULL && answer_u64(before, "switched_ms") == 0, err);
+    move_report_left_out((char *)left_out.data);
+    if (rc == 0) {
+        result_texts(r->o->common.json,
+                     STRINGS("bucket", bucket, "state", "switched", "left_out",
+                             (char *)left_out.data));
+    }
+    buf_free(&left_out);
+    return rc;
+}
+
+static int write_proof(const char *path, const struct buf *token,
+                       struct err *err)
+{
+    struct whole_file file;
+    int rc = whole_file_open(path, &file, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = whole_file_write(&file, token->data, token->len, err);
+    if (rc != 0) {
+        whole_file_abort(&file);
+        return rc;
+    }
+    return whole_file_commit(&file, err);
+}
+
+static int finish_prove(const struct run *r, const char *bucket,
+                        const struct json_node *move, struct err *err)
+{
+    const char *const pairs[] = {"bucket", bucket, NULL};
+    char *path = mem_printf("%s/%s.proof", r->o->proofs, bucket);
+    struct buf token = {0};
+    int rc =
+        s3_client_ask(r->client, "GET", "/-/moves/proof", pairs, &token, err);
+
+    if (rc == 0) {
+        rc = write_proof(path, &token, err);
+    }
+    if (rc == 0) {
+        rc = move_report_proof(&token, NULL, r->o->common.json, err);
+        printf("Written to: %s\n", path);
+    }
+    /* New versions may have come, or another command may have begun a proof. */
+    if (rc == 0 && r->o->bytes &&
+        (!answer_bool(move, "proof_bytes") ||
+         answer_u64(move, "proof.away") > 0)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "not all bytes were compared between the two stores; run "
+                     "prove --bytes again");
+    }
+    buf_free(&token);
+    free(path);
+    return rc;
+}
+
+/* A forced end does not wait for the pass that adds what a listing omits. */
+static int begin_end(struct run *r, const char *bucket, struct err *err)
+{
+    const struct json_node *move = find_move(&r->before, bucket);
+    int rc = request(r, bucket, err);
+    uint64_t listed = 0;
+
+    if (rc == 0 && r->o->force && move != NULL) {
+        listed = answer_u64(move, answer_u64(move, "last.done_ms") != 0
+                                      ? "last.only_listed"
+                                      : "pass.only_listed");
+    }
+    if (listed > 0) {
+        printf(
+            "%s: the Expires headers and checksums of up to %llu versions have "
+            "not been copied\n",
+            bucket, (unsigned long long)listed);
+    }
+    return rc;
+}
+
+/* It is called only if the move is still there. */
+static int finish_end(const struct run *r, const char *bucket,
+                      const struct json_node *move, struct err *err)
+{
+    (void)bucket;
+    return answer_u64(move, "last.failed") > 0 && !r->o->force
+               ? refuse_failures(move, err)
+               : err_set(err, ERR_IO,
+                         "new versions were found in the old store; stop the "
+                         "clients that write to it, and try again once these "
+                         "versions have been fetched");
+}
+
+static const struct action {
+    const char *name;
+    int (*begin)(struct run *r, const char *bucket, struct err *err);
+    int (*finish)(const struct run *r, const char *bucket,
+                  const struct json_node *move, struct err *err);
+} actions[] = {
+    {"start", begin_start, NULL},       {"status", show_status, NULL},
+    {"switch", request, finish_switch}, {"prove", request, finish_prove},
+    {"end", begin_end, finish_end},
+};
+
+static int finish(const struct run *r, const struct action *a,
+                  const char *bucket, struct err *err)
+{
+    struct answer moves = {0};
+    const struct json_node *move = NULL;
+    int rc = await(r, bucket, &moves, &move, err);
+
+    if (rc == 0 && move != NULL) {
+        rc = a->finish(r, bucket, move, err);
+    } else if (rc == 0 && a->finish == finish_end) {
+        result_texts(r->o->common.json,
+                     STRINGS("bucket", bucket, "state", "ended"));
+        printf("%s: ended\n", bucket);
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "the bucket's move has already ended");
+    }
+    answer_free(&moves);
+    return rc;
+}
+
+/* Prints the error, if there is one, and returns false then. */
+static bool went_well(struct run *r, const char *bucket, int rc,
+                      struct err *err)
+{
+    fflush(stdout);
+    if (rc != 0) {
+        err_wrap(err, rc, "%s", bucket);
+        cli_fail(&cli_move, ERR_IO, err);
+        r->whole = false;
+    }
+    return rc == 0;
+}
+
+/* Each of the @names is followed by a NUL. */
+static void act_on_all(struct run *r, const struct action *a,
+                       const struct buf *names)
+{
+    struct buf begun = {0};
+    struct err err = {{0}};
+
+    for (size_t at = 0; at < names->len;) {
+        const char *name = (const char *)names->data + at;
+        at += strlen(name) + 1;
+        if (went_well(r, name, a->begin(r, name, &err), &err)) {
+            buf_append(&begun, name, strlen(name) + 1);
+        }
+    }
+    for (size_t at = 0; a->finish != NULL && at < begun.len;) {
+        const char *name = (const char *)begun.data + at;
+        at += strlen(name) + 1;
+        went_well(r, name, finish(r, a, name, &err), &err);
+    }
+    buf_free(&begun);
+}
+
+/* Finds all buckets of the old store for start, and otherwise those that are
+ * being moved in from it. */
+static int find_names(const struct run *r, bool starts, struct buf *out,
+                      struct err *err)
+{
+    struct answer source = {0};
+    int rc = starts ? answer_ask(r->client, "GET", "/-/moves/source",
+                                 STRINGS("remote", r->remote), &source, err)
+                    : 0;
+
+    if (rc != 0) {
+        return rc;
+    }
+    ANSWER_EACH (item, starts ? source.root : r->before.root,
+                 starts ? "buckets" : "moves") {
+        const char *name = answer_text(item, starts ? "name" : "bucket");
+        if (starts || r->remote == NULL ||
+            answer_is(item, "remote", r->remote)) {
+            buf_append(out, name, strlen(name) + 1);
+        }
+    }
+    answer_free(&source);
+    if (out->len == 0 && r->remote != NULL) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: %s", r->remote,
+                     starts ? "the remote has no buckets"
+                            : "no bucket is being moved from this remote");
+    }
+    return rc;
+}
+
+static int keep_key(const struct run *r, struct err *err)
+{
+    const char *const pairs[] = {"action", "keep-key", "remote", r->remote,
+                                 NULL};
+    struct answer a = {0};
+    int rc = answer_ask(r->client, "POST", "/-/moves", pairs, &a, err);
+
+    if (rc == 0) {
+        printf("key %s: %s\n", answer_text(a.root, "access_key"),
+               answer_bool(a.root, "added")
+                   ? "is now a root access key of this store"
+                   : "works here already");
+    }
+    answer_free(&a);
+    return rc != 0 ? err_wrap(err, rc, "--keep-key") : 0;
+}
+
+static int run_action(struct run *r, const struct action *a, char **buckets,
+                      int count, struct err *err)
+{
+    struct buf names = {0};
+    int rc = read_moves(r, &r->before, err);
+
+    for (int i = 0; i < count; i++) {
+        const char *name = buckets[i] + (cli_is_remote(buckets[i]) ? 5 : 0);
+        buf_append(&names, name, strlen(name) + 1);
+    }
+    if (rc == 0 && count == 0) {
+        rc = find_names(r, a->begin == begin_start, &names, err);
+    }
+    if (rc == 0 && r->o->keep_key) {
+        rc = keep_key(r, err);
+    }
+    if (rc == 0 && a->begin == show_status && !r->o->common.json) {
+        move_report_head();
+    }
+    if (rc == 0) {
+        act_on_all(r, a, &names);
+    }
+    buf_free(&names);
+    answer_free(&r->before);
+    return rc;
+}
+
+static int verify(const struct options *o, const char *path, struct err *err)
+{
+    struct buf token = {0};
+    int rc = text_file_value(path, PROOF_MAX, &token, err);
+
+    if (rc == 0 &&
+        (rc = move_report_proof(&token, o->key, o->common.json, err)) != 0) {
+        err_wrap(err, rc, "%s", path);
+    }
+    if (rc == 0 && o->key == NULL) {
+        fprintf(stderr,
+                "godwit move: the signature is valid; use --key to check who "
+                "signed it\n");
+    }
+    buf_free(&token);
+    return rc;
+}
+
+static const struct action *find_action(int rest, char **argv)
+{
+    for (size_t i = 0; rest > 0 && i < sizeof actions / sizeof *actions; i++) {
+        if (strcmp(argv[1], actions[i].name) == 0 &&
+            (rest > 1 || actions[i].begin == show_status)) {
+            return &actions[i];
+        }
+    }
+    return NULL;
+}
+
+static int read_start_options(struct run *r, const struct action *a,
+                              struct err *err)
+{
+    const char *cause;
+    uint64_t rate;
+
+    if ((r->o->rate != NULL || r->o->keep_key || r->o->remote_ca != NULL) &&
+        (a == NULL || a->begin != begin_start)) {
+        return err_set(err, ERR_BAD_INPUT, "%s requires start",
+                       r->o->keep_key       ? "--keep-key"
+                       : r->o->rate != NULL ? "--rate"
+                                            : "--remote-ca");
+    }
+    if (r->o->rate == NULL) {
+        return 0;
+    }
+    cause = typed_size(r->o->rate, &rate);
+    if (cause != NULL || rate > MOVE_RATE_MAX) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--rate: expected a size of up to 1TiB, such as 10MiB%s%s",
+            typed_colon(cause), cause != NULL ? cause : "");
+    }
+    snprintf(r->rate, sizeof r->rate, "%llu", (unsigned long long)rate);
+    return 0;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    const struct action *a = find_action(rest, argv);
+    struct run r = {.o = o, .whole = true};
+    int rc;
+
+    result_only(o->common.json && (a == NULL || a->begin != show_status));
+    if (o->users == NULL && rest == 2 && strcmp(argv[1], "verify") == 0) {
+        return verify(o, argv[2], err);
+    }
+    if (o->users != NULL ? rest > 0 : a == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "expected " USAGE);
+    }
+    if (o->check && o->users == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--check requires --users");
+    }
+    rc = read_start_options(&r, a, err);
+    if (rc == 0 && o->remote_ca != NULL) {
+        struct cli_options as_text = o->common;
+        as_text.json = false; /* each line of JSON is about a bucket */
+        rc = remote_ca_replace(&as_text, argv[2], o->remote_ca, err);
+    }
+    if (rc == 0) {
+        rc = cli_open_admin(&o->common, &r.client, err);
+    }
+    if (rc == 0 && a == NULL) {
+        rc = move_users(o->users, r.client, o->check, o->common.json, &r.whole,
+                        err);
+    } else if (rc == 0) {
+        r.action = a->name;
+        r.remote = rest > 1 ? argv[2] : NULL;
+        rc = run_action(&r, a, argv + 3, rest > 2 ? rest - 2 : 0, err);
+    }
+    s3_client_free(r.client);
+    return rc == 0 && !r.whole
+               ? err_set(err, ERR_IO, "the move is incomplete: see above")
+               : rc;
+}
+
+const struct cli_command cli_move = {
+    "move",
+    USAGE,
+    "move buckets and users in from another store",
+    "The server moves the named buckets, or all buckets, from REMOTE (see "
+    "godwit remote). Versions keep their ids, times, ETags, metadata, tags and "
+    "locks. The old store is never changed.\n\n"
+    "start creates the buckets, copies their settings, and returns. The server "
+    "first copies the names and metadata of all versions. Until it has fetched "
+    "a version's bytes, it serves that version from the old store. The server "
+    "keeps checking the old store for writes and deletions; run start again to "
+    "make it check at once.\n\n"
+    "status shows the progress and what is not copied, and says when clients "
+    "may be switched to this "
+    "store.\n\n"
+    "Run switch after you have pointed the clients at this store. It checks "
+    "the old store once more for changes, and copies the lifecycle rules. From "
+    "then on, deletions in the old store are no longer applied here.\n\n"
+    "prove compares both stores, fetches again what differs, and writes the "
+    "result to BUCKET.proof, signed "
+    "with the audit log's key. verify checks such a file without a server. "
+    "Both exit with 1 if a version is missing, is still different, or could "
+    "not be compared.\n\n"
+    "end stops following the old store. It refuses while bytes remain to be "
+    "fetched.",
+    table,
+    CLI_ACT(act, struct options, 0, NAMED_MAX + 2),
+    CLI_OTHER_NAMES("proofs", "output"),
+};

@@ -1,0 +1,183 @@
+/* godwit remote: other stores, to which buckets may be linked. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_write.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/misspelt.h"
+#include "cli/frame/table.h"
+#include "cli/remotes/remote_ca.h"
+#include "cli/remotes/remote_secret.h"
+
+struct options {
+    struct cli_options common;
+    char *url;
+    char *region;
+    char *access_key;
+    char *secret_file;
+    char *remote_ca;
+    bool system_ca;
+    char *users;
+    char *accept;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW_DATA(struct options),
+    CLI_ROW(struct options, "url", STRING, url, NULL, 0, 0, "URL",
+            "add: the store, https://HOST[:PORT]."),
+    CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
+            "NAME",
+            "add: the region used to sign requests to the other store."),
+    CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0, "KEY",
+            "add: the access key for the other store."),
+    CLI_ROW(struct options, "secret-key-file", STRING, secret_file, NULL, 0, 0,
+            "FILE",
+            "add: the file with the secret key for --access-key. By default "
+            "the command prompts for it."),
+    CLI_ROW(struct options, "remote-ca", STRING, remote_ca, NULL, 0, 0, "FILE",
+            "add, trust: the CA certificates (PEM) that the servers trust for "
+            "the other store, instead of the system's. For a Godwit with --tls "
+            "auto, this is its DATA/identity/ca.crt."),
+    CLI_ROW(struct options, "system-ca", BOOL, system_ca, NULL, 0, 0, NULL,
+            "add, trust: drop the remote's CA, and trust the system's CAs."),
+    CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
+            "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
+            "account) who may replicate to this remote, separated by commas, "
+            "or *. Administrators always may."),
+    CLI_ROW(
+        struct options, "accept", STRING, accept, "", 0, 0, "LIST",
+        "add: the object properties that replicas are allowed to lose. Stores "
+        "other than Godwit and MinIO cannot preserve all properties. Run add "
+        "without this option to see which ones would be lost."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static void print_remotes(const struct json_node *json)
+{
+    static const struct column columns[] = {{"REMOTE", -16, "{name}"},
+                                            {"URL", -40, "{url}"},
+                                            {"ACCESS KEY", -20, "{access_key}"},
+                                            COLUMN_GAP,
+                                            {"USERS", 0, "{users}"},
+                                            COLUMNS_END};
+
+    table_head(columns);
+    ANSWER_EACH (item, json, "remotes") {
+        table_row(columns, item, NULL);
+        remote_ca_show(item);
+    }
+}
+
+static int show_ca(const struct options *o, const char *name,
+                   const struct json_node *json, struct err *err)
+{
+    bool has_ca = answer_list(json, "ca?")->count > 0;
+
+    if (has_ca && !o->common.json) {
+        printf("For %s, the servers %s only this CA:\n", name,
+               o->remote_ca != NULL ? "trust" : "still trust");
+        remote_ca_show(json);
+    } else if (!has_ca && o->remote_ca != NULL) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "--remote-ca: the server has stored the remote without "
+                       "its CA; upgrade the server, and repeat the command");
+    }
+    return 0;
+}
+
+static int add(const struct options *o, const char *name, struct err *err)
+{
+    struct buf secret = {0}, body = {0};
+    struct answer a = {0};
+    struct json_writer w;
+    int rc;
+
+    if (o->url == NULL || o->access_key == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
+    }
+    cli_tidy_list(o->users);
+    w = json_write_start(&body);
+    rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
+    rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;
+    if (rc == 0) {
+        cli_write_texts(
+            &w, STRINGS("ca", o->system_ca ? "" : NULL, "name", name, "url",
+                        o->url, "region", o->region, "access_key",
+                        o->access_key, "secret", (const char *)secret.data,
+                        "users", o->users, "accept", o->accept));
+        json_write_finish(&w);
+        rc = cli_post(&o->common, "/-/remotes", NULL, &body, &a, err);
+    }
+    rc = rc == 0 ? show_ca(o, name, a.root, err) : rc;
+    if (rc == 0 && answer_show(&o->common, &a, NULL)) {
+        const char *store = answer_text(a.root, "store");
+        if (strcmp(store, "Godwit") == 0 || strcmp(store, "MinIO") == 0) {
+            printf(
+                "The remote %s runs %s, so replicas keep their version ids, "
+                "times and ETags.\n",
+                name, store);
+        }
+        printf(
+            "In replication rules, use the destination arn:aws:s3:%s::BUCKET\n",
+            name);
+    }
+    if (rc == 0) {
+        misspelt_users(&o->common, o->users);
+    }
+    buf_wipe(&secret);
+    buf_wipe(&body);
+    answer_free(&a);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+
+    if (rest == 1 && strcmp(argv[1], "ls") == 0) {
+        return cli_show(&o->common, "GET", "/-/remotes", NULL, print_remotes,
+                        err);
+    }
+    if (o->remote_ca != NULL && o->system_ca) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--remote-ca and --system-ca exclude each other");
+    }
+    if (rest == 2 && strcmp(argv[1], "trust") == 0) {
+        return o->remote_ca != NULL || o->system_ca
+                   ? remote_ca_replace(&o->common, argv[2], o->remote_ca, err)
+                   : err_set(err, ERR_BAD_INPUT,
+                             "--remote-ca or --system-ca is needed");
+    }
+    if (rest == 2 && strcmp(argv[1], "add") == 0) {
+        return add(o, argv[2], err);
+    }
+    if (rest == 2 && strcmp(argv[1], "rm") == 0) {
+        return cli_show(&o->common, "DELETE", "/-/remotes",
+                        STRINGS("name", argv[2]), NULL, err);
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, add NAME --url URL --access-key KEY, trust "
+                   "NAME, or rm NAME");
+}
+
+const struct cli_command cli_remote = {
+    "remote",
+    "ls | add NAME --url URL --access-key KEY | trust NAME | rm NAME",
+    "manage other stores that buckets replicate to",
+    "A remote is another S3 store, together with an access key for that store. "
+    "add prompts for the secret, tests the key, and lists what the other store "
+    "does not preserve. Repeat add to change a remote; it keeps its CA unless "
+    "you give --remote-ca or --system-ca. To link a bucket, use "
+    "godwit link, or call PutBucketReplication with the destination "
+    "arn:aws:s3:NAME::BUCKET.\n\n"
+    "trust tests and replaces only the CA of a remote. For a site of a site "
+    "group, the other sites follow.\n\n"
+    "rm removes a remote that no bucket is linked to.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+    CLI_OTHER_NAMES("secret-file", "secret-key-file"),
+};

@@ -1,0 +1,148 @@
+/* godwit site: clusters that keep their users, buckets and objects alike. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/table.h"
+#include "cli/remotes/remote_ca.h"
+#include "cli/remotes/remote_secret.h"
+#include "store/sites/site_group.h"
+
+struct options {
+    struct cli_options common;
+    char *region;
+    char *access_key;
+    char *secret_file;
+    char *own_url;
+    char *remote_ca;
+    char *own_ca;
+    bool force;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW_DATA(struct options),
+    CLI_ROW(struct options, "access-key", STRING, access_key, NULL, 0, 0, "KEY",
+            "join: root's access key at the other cluster."),
+    CLI_ROW(struct options, "secret-key-file", STRING, secret_file, NULL, 0, 0,
+            "FILE",
+            "join: the file with the secret key for --access-key. By default "
+            "the command prompts for it."),
+    CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
+            "NAME", "join: the region of the other cluster."),
+    CLI_ROW(struct options, "own-url", STRING, own_url, NULL, 0, 0, "URL",
+            "join: the URL at which the other sites reach this cluster. "
+            "Default: the endpoint that this command uses."),
+    CLI_ROW(struct options, "remote-ca", STRING, remote_ca, NULL, 0, 0, "FILE",
+            "join: the CA certificates (PEM) that the sites trust for the "
+            "other cluster, instead of the system's. With --tls auto, this is "
+            "that cluster's DATA/identity/ca.crt."),
+    CLI_ROW(struct options, "own-ca", STRING, own_ca, NULL, 0, 0, "FILE",
+            "join: the CA certificates (PEM) that the other sites trust for "
+            "--own-url. Default: the CA of --tls auto if it fits, or else the "
+            "system's."),
+    CLI_ROW(struct options, "force", BOOL, force, NULL, 0, 0, NULL,
+            "leave: proceed even if a site is behind or unreachable."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static void print_sites(const struct json_node *json)
+{
+    static const struct column columns[] = {{"SITE", -17, NULL},
+                                            {"URL", -36, "{url}"},
+                                            {"STATE", -12, "{state}"},
+                                            {"OWED", 8, "{owed:n}"},
+                                            COLUMNS_END};
+
+    if (answer_list(json, "sites")->count == 0) {
+        puts("This cluster is in no site group.");
+        return;
+    }
+    table_head(columns);
+    ANSWER_EACH (item, json, "sites") {
+        char *id = mem_printf("%-16s%c", answer_text(item, "id"),
+                              answer_bool(item, "own") ? '*' : ' ');
+        table_cells(columns, item, STRINGS(id));
+        answer_print(item, "  {trouble}\n");
+        free(id);
+    }
+}
+
+static int join(const struct options *o, const char *url, struct err *err)
+{
+    struct buf secret = {0}, body = {0};
+    struct json_writer w;
+    char *endpoint;
+    int rc;
+
+    if (o->access_key == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--access-key is needed");
+    }
+    endpoint = cli_admin_endpoint(&o->common);
+    w = json_write_start(&body);
+    rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
+    rc = rc == 0 ? remote_ca_put(&w, "own_ca", "--own-ca", o->own_ca, err) : rc;
+    rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;
+    if (rc == 0) {
+        cli_write_texts(
+            &w, STRINGS("url", url, "region", o->region, "access_key",
+                        o->access_key, "secret", (const char *)secret.data,
+                        "own_url", o->own_url != NULL ? o->own_url : endpoint));
+        json_write_finish(&w);
+        rc = cli_show_post(&o->common, SITE_PATH, NULL, &body, NULL, err);
+    }
+    if (rc == 0 && !o->common.json) {
+        puts(
+            "This cluster has joined. godwit site ls shows when all sites are "
+            "synced.");
+    }
+    buf_wipe(&secret);
+    buf_wipe(&body);
+    free(endpoint);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+
+    if (rest == 1 && strcmp(argv[1], "ls") == 0) {
+        return cli_show(&o->common, "GET", SITE_PATH, NULL, print_sites, err);
+    }
+    if (rest == 2 && strcmp(argv[1], "join") == 0) {
+        return join(o, argv[2], err);
+    }
+    if (strcmp(argv[1], "leave") == 0) {
+        const char *const pairs[] = {"id", rest == 2 ? argv[2] : NULL, "force",
+                                     o->force ? "true" : NULL, NULL};
+        return cli_show(&o->common, "DELETE", SITE_PATH, pairs, NULL, err);
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, join URL --access-key KEY, or leave [SITE]");
+}
+
+const struct cli_command cli_site = {
+    "site",
+    "ls | join URL --access-key KEY | leave [SITE]",
+    "keep users, buckets and objects in sync across several clusters",
+    "A site group consists of up to three clusters, called sites. They share "
+    "their buckets, objects, bucket settings, users, groups, policies and "
+    "access keys. Clients can write to any site, and the later change wins.\n\n"
+    "join adds this cluster to the group that the cluster at URL belongs to, "
+    "or forms a new group with that cluster. It enables versioning in all "
+    "buckets. If a bucket has different owners in the two clusters, join fails "
+    "and changes nothing.\n\n"
+    "ls shows each site, how many changes it has yet to send or apply, and one "
+    "reason for a failure. A star marks this cluster.\n\n"
+    "leave removes this cluster, or the one with the id SITE, from the group. "
+    "Every cluster keeps its data.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+    CLI_OTHER_NAMES("secret-file", "secret-key-file"),
+};

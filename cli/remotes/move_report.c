@@ -1,0 +1,143 @@
+#include "cli/remotes/move_report.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/frame/table.h"
+#include "crypto/jws.h"
+
+static void print_lines(const char *before, const char *text)
+{
+    char *copy = mem_strdup(text), *rest = copy;
+
+    for (char *line; (line = strtok_r(rest, "\n", &rest)) != NULL;) {
+        printf("    %s", before);
+        cli_print_name(line);
+        printf("\n");
+    }
+    free(copy);
+}
+
+void move_report_lines(const struct json_node *json, const char *path)
+{
+    print_lines("", answer_text(json, path));
+}
+
+void move_report_left_out(const char *lines)
+{
+    if (lines != NULL) {
+        print_lines("Not copied: ", lines);
+    }
+}
+
+static const struct column columns[] = {{"BUCKET", -24, "{bucket}"},
+                                        {"FROM", -12, "{remote}"},
+                                        {"VERSIONS", 12, NULL},
+                                        {"SIZE", 10, NULL},
+                                        {"TO FETCH", 10, "{away_bytes:size}"},
+                                        {"FAILED", 8, NULL},
+                                        COLUMN_GAP,
+                                        {"STATE", 0, "{state}"},
+                                        COLUMNS_END};
+
+void move_report_head(void)
+{
+    table_head(columns);
+}
+
+void move_report_row(const struct json_node *move)
+{
+    const struct json_node *pass = answer_at(
+        move, answer_u64(move, "last.done_ms") != 0 ? "last" : "pass");
+    char versions[24], size[24], failed[24];
+
+    cli_size(answer_u64(pass, "versions"), false, versions);
+    cli_size(answer_u64(pass, "bytes"), true, size);
+    cli_size(answer_u64(pass, "failed") + answer_u64(move, "fetched.failed"),
+             false, failed);
+    table_cells(columns, move, STRINGS(versions, size, failed));
+    puts(answer_is(move, "state", "ready") ? ": clients may be switched" : "");
+    answer_print_if(move, "rate",
+                    "    The move fetches at most {rate:size} a second.\n");
+    answer_print_if(
+        move, "last.only_listed",
+        "    Expires headers and checksums are still being copied.\n");
+    if (answer_u64(move, "switched_ms") == 0) {
+        move_report_left_out(answer_text(move, "left_out?"));
+    }
+    print_lines("Objects that are not fetched yet cannot be read: ",
+                answer_text(move, "read_trouble?"));
+    move_report_lines(move, "pass.trouble");
+    move_report_lines(pass, "problems");
+    move_report_lines(move, "fetched.problems");
+}
+
+static void print_proof(const struct json_node *json, const char *key)
+{
+    answer_print(json, "{bucket} and {old_store}, compared at {done}");
+    puts(answer_bool(json, "bytes_compared") ? ", with all bytes:"
+                                             : ", without their bytes:");
+    answer_print(json,
+                 "{equal:n} versions equal, {missing:n} missing, {different:n} "
+                 "different, {failed:n} failed\n"
+                 "{changed_here:n} versions were changed in this store, "
+                 "{deleted_here:n} were deleted in it, and {only_here:n} exist "
+                 "only in it\n");
+    answer_print_if(json, "away",
+                    "The data of {away:n} versions had not yet been fetched "
+                    "from the old store.\n");
+    answer_print_if(
+        json, "taken",
+        "{taken:n} versions differed at first, and were fetched again.\n");
+    move_report_lines(json, "problems");
+    move_report_lines(json, "notes?");
+    printf("Signed by: %s\n", key);
+}
+
+int move_report_proof(const struct buf *token, const char *key, bool json,
+                      struct err *err)
+{
+    const char *text = (const char *)token->data;
+    char hex[2 * JWS_KEY + 1];
+    struct answer proof = {0};
+    uint8_t signer[JWS_KEY];
+    int rc = jws_open(text, strcspn(text, "\n"), &proof.text, signer, err);
+
+    if (rc != 0) {
+        answer_free(&proof);
+        return rc;
+    }
+    answer_parse(&proof);
+    text_hex(signer, sizeof signer, hex);
+    if (!answer_is(proof.root, "godwit?", "move proof")) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the file is not a proof made by godwit move prove");
+    } else if (key != NULL && !text_ieq(key, hex)) {
+        rc = err_set(
+            err, ERR_MISMATCH,
+            "the proof is signed by %s, which is not the key given with --key",
+            hex);
+    } else {
+        if (json) {
+            result_line((const char *)proof.text.data);
+        }
+        print_proof(proof.root, hex);
+        if (!answer_bool(proof.root, "complete")) {
+            rc = err_set(err, ERR_PRECONDITION, "%s",
+                         answer_u64(proof.root, "missing") +
+                                     answer_u64(proof.root, "different") >
+                                 0
+                             ? "the two stores differ"
+                             : "not everything could be compared");
+        }
+    }
+    answer_free(&proof);
+    return rc;
+}

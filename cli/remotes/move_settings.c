@@ -1,0 +1,249 @@
+#include "cli/remotes/move_settings.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "client/s3_client.h"
+#include "store/documents/minio_lifecycle.h"
+#include "store/identity/minio_policy.h"
+
+#define COUNT(a) (sizeof(a) / sizeof(a)[0])
+
+void move_leave_out(const struct move_bucket *b, const char *format, ...)
+{
+    char line[ERR_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    buf_printf(b->left_out, "%s\n", line);
+}
+
+/* Like move_read_setting. *@of_minio is true for a policy from MinIO. */
+static int read_document(const struct move_bucket *b, const char *sub,
+                         char **out, bool *of_minio, struct err *err)
+{
+    const char *const pairs[] = {"remote",  b->remote, "bucket", b->name,
+                                 "setting", sub,       NULL};
+    struct answer a = {0};
+    int rc = answer_ask(b->client, "GET", "/-/moves/source", pairs, &a, err);
+
+    *out = mem_strdup(rc == 0 ? answer_text(a.root, "document") : "");
+    *of_minio = answer_bool(a.root, "minio?");
+    answer_free(&a);
+    return rc;
+}
+
+int move_read_setting(const struct move_bucket *b, const char *sub, char **out,
+                      struct err *err)
+{
+    bool of_minio;
+
+    return read_document(b, sub, out, &of_minio, err);
+}
+
+static int put_setting(const struct move_bucket *b, const char *sub,
+                       const char *document, struct err *err)
+{
+    return s3_client_put_document(b->client, b->name, NULL, NULL, sub, document,
+                                  err);
+}
+
+/* ---- the bucket ---- */
+
+static int set_versioning(const struct move_bucket *b, const char *status,
+                          struct err *err)
+{
+    char document[128];
+
+    snprintf(document, sizeof document,
+             "<VersioningConfiguration><Status>%s</Status>"
+             "</VersioningConfiguration>",
+             status);
+    return put_setting(b, "versioning", document, err);
+}
+
+int move_bucket(const struct move_bucket *b, struct err *err)
+{
+    char *versioning, *lock = NULL;
+    bool locked = false;
+    int rc = move_read_setting(b, "versioning", &versioning, err);
+
+    if (rc == 0) {
+        rc = move_read_setting(b, "object-lock", &lock, err);
+        locked = strstr(lock, ">Enabled<") != NULL;
+    }
+    if (rc == 0 && (rc = s3_client_head_bucket(b->client, b->name, err)) ==
+                       ERR_NO_BUCKET) {
+        rc = locked ? s3_client_create_locked_bucket(b->client, b->name, err)
+                    : s3_client_create_bucket(b->client, b->name, err);
+    }
+    if (rc == 0 && strstr(versioning, "<Status>Enabled<") != NULL) {
+        rc = set_versioning(b, "Enabled", err);
+    } else if (rc == 0 && strstr(versioning, "<Status>Suspended<") != NULL) {
+        rc = set_versioning(b, "Suspended", err);
+    }
+    free(versioning);
+    free(lock);
+    return rc;
+}
+
+/* ---- the rest ---- */
+
+/* MinIO has neither ACLs nor owners of objects. With them, the policy would not
+ * cover what users upload, and an anonymous upload could make itself public. */
+static int put_minio_policy(const struct move_bucket *b, const char *document,
+                            struct err *err)
+{
+    static const char no_acls[] =
+        "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced"
+        "</ObjectOwnership></Rule></OwnershipControls>";
+    struct json_tree *tree = NULL;
+    struct buf policy = {0};
+    int rc = json_tree_read(document, strlen(document), &tree, err);
+
+    if (rc == 0) {
+        rc =
+            minio_policy_of_bucket(json_tree_root(tree), b->name, &policy, err);
+        json_tree_free(tree);
+    }
+    if (rc == 0 && policy.len == 0) {
+        printf(
+            "%s: the policy is left out, because it has no effect in MinIO\n",
+            b->name);
+    } else if (rc == 0 &&
+               (rc = put_setting(b, "ownershipControls", no_acls, err)) == 0) {
+        rc = put_setting(b, "policy", (char *)policy.data, err);
+    }
+    buf_free(&policy);
+    return rc;
+}
+
+bool move_settings(const struct move_bucket *b)
+{
+    /* Those with a @mark name things that only the old store has. */
+    static const struct {
+        const char *sub, *mark, *how;
+    } rows[] = {
+        {"object-lock", NULL, NULL},
+        {"policy", NULL, NULL},
+        {"cors", NULL, NULL},
+        {"tagging", NULL, NULL},
+        {"website", NULL, NULL},
+        {"encryption", NULL, NULL},
+        {"notification", "<Event>", "godwit event"},
+        {"replication", "<Rule>", "godwit link"},
+    };
+    bool whole = true;
+
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        struct err err = {{0}};
+        char *document;
+        bool of_minio;
+        int rc = read_document(b, rows[i].sub, &document, &of_minio, &err);
+        if (rc == 0 && of_minio) {
+            rc = put_minio_policy(b, document, &err);
+        } else if (rc == 0 && rows[i].mark == NULL && document[0] != '\0') {
+            rc = put_setting(b, rows[i].sub, document, &err);
+        } else if (rc == 0 && rows[i].mark != NULL &&
+                   strstr(document, rows[i].mark) != NULL) {
+            rc = err_set(&err, ERR_UNSUPPORTED,
+                         "configure this setting with %s", rows[i].how);
+        }
+        if (rc != 0) {
+            move_leave_out(b, "%s: %s", rows[i].sub, err.text);
+            err_wrap(&err, rc, "%s: %s was not copied", b->name, rows[i].sub);
+            cli_fail(&cli_move, ERR_IO, &err);
+            whole = false;
+        }
+        free(document);
+    }
+    return whole;
+}
+
+bool move_has_named(const struct move_bucket *b, const char *path,
+                    const char *list, const char *name)
+{
+    struct answer a = {0};
+    bool has =
+        answer_ask(b->client, "GET", path, NULL, &a, &(struct err){{0}}) == 0 &&
+        answer_find(a.root, list, "name", name) != NULL;
+
+    answer_free(&a);
+    return has;
+}
+
+/* ---- lifecycle rules ---- */
+
+static bool has_class(void *bucket, const char *name)
+{
+    return move_has_named(bucket, "/-/classes", "classes", name);
+}
+
+static void leave_out_rule(void *bucket, const char *id, const char *why)
+{
+    move_leave_out(bucket, "the lifecycle rule \"%s\": %s", id, why);
+}
+
+/* Appends the old store's rules that can be used here, if there are any. */
+static int pick_rules(const struct move_bucket *b, struct buf *out,
+                      struct err *err)
+{
+    const struct minio_lifecycle_choice choice = {has_class, leave_out_rule,
+                                                  (void *)b};
+    char *document;
+    int rc = move_read_setting(b, "lifecycle", &document, err);
+
+    if (rc == 0 && document[0] != '\0') {
+        rc = minio_lifecycle_pick(document, &choice, out, err);
+    }
+    free(document);
+    return rc;
+}
+
+void move_preview_lifecycle(const struct move_bucket *b)
+{
+    struct buf rules = {0};
+    struct err err = {{0}};
+    char *own = NULL;
+
+    if (pick_rules(b, &rules, &err) != 0) {
+        move_leave_out(b, "the lifecycle rules, if any: %s", err.text);
+    } else if (rules.len > 0 &&
+               s3_client_get_document(b->client, b->name, "lifecycle", &own,
+                                      &err) == 0) {
+        move_leave_out(b, "the lifecycle rules: the bucket here has its own");
+    }
+    free(own);
+    buf_free(&rules);
+}
+
+int move_lifecycle(const struct move_bucket *b, bool bring, struct err *err)
+{
+    struct buf rules = {0};
+    char *own = NULL;
+    int rc = s3_client_get_document(b->client, b->name, "lifecycle", &own, err);
+
+    if (rc == ERR_NOT_FOUND) {
+        rc = pick_rules(b, &rules, err);
+    }
+    if (rc == 0 && rules.len > 0 && bring) {
+        rc = put_setting(b, "lifecycle", (char *)rules.data, err);
+    } else if (rc == 0 && rules.len > 0) {
+        printf(
+            "%s: the lifecycle rules at the remote %s have not been copied "
+            "to this store\n",
+            b->name, b->remote);
+    }
+    free(own);
+    buf_free(&rules);
+    return rc != 0 ? err_wrap(err, rc, "the lifecycle rules were not copied")
+                   : 0;
+}

@@ -1,0 +1,142 @@
+/* godwit identity: identities to open what is sealed. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/transfer/unseal.h"
+#include "crypto/seal_key.h"
+
+struct options {
+    struct cli_options common; /* only json */
+    char *output;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "FILE",
+            "add: write the identity to FILE, which must not exist."),
+    CLI_ROW_JSON(struct options),
+    CLI_ROWS_END,
+};
+
+/* The file is new and nobody else's from its first moment. */
+static int write_new(const char *path, const struct buf *b, struct err *err)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int rc = 0;
+
+    if (fd < 0) {
+        return errno == EEXIST
+                   ? err_set(err, ERR_EXISTS, "%s: already exists", path)
+                   : err_errno(err, "%s", path);
+    }
+    for (size_t at = 0; at < b->len && rc == 0;) {
+        ssize_t n = write(fd, b->data + at, b->len - at);
+        if (n < 0 && errno != EINTR) {
+            rc = err_errno(err, "%s", path);
+        }
+        at += n > 0 ? (size_t)n : 0;
+    }
+    if (rc == 0 && fsync(fd) != 0) {
+        rc = err_errno(err, "%s", path);
+    }
+    close(fd);
+    if (rc != 0) {
+        unlink(path);
+    }
+    return rc;
+}
+
+static int create(const struct options *o, struct err *err)
+{
+    char recipient[SEAL_RECIPIENT_TEXT], secret[SEAL_IDENTITY_TEXT];
+    char time[TEXT_TIME_MAX];
+    struct seal_identity identity;
+    struct seal_recipient r;
+    struct buf b = {0};
+    int rc = 0;
+
+    seal_identity_new(&identity);
+    seal_identity_recipient(&identity, &r);
+    seal_recipient_format(&r, recipient);
+    buf_reserve(&b, 512); /* so that no copy is left behind by growing */
+    buf_printf(&b, "# created: %s\n# public key: %s\n%s\n",
+               text_iso8601(clock_real_ms(), time), recipient,
+               seal_identity_format(&identity, secret));
+    if (o->output != NULL) {
+        rc = write_new(o->output, &b, err);
+        if (rc == 0 &&
+            result_texts(o->common.json,
+                         STRINGS("recipient", recipient, "file", o->output))) {
+            printf("%s\n", recipient);
+        }
+    } else if (result_texts(o->common.json, STRINGS("recipient", recipient,
+                                                    "identity", secret))) {
+        fwrite(b.data, 1, b.len, stdout);
+    }
+    buf_wipe(&b);
+    mem_wipe(secret, sizeof secret);
+    mem_wipe(&identity, sizeof identity);
+    return rc;
+}
+
+static int show(const struct options *o, const char *path, struct err *err)
+{
+    struct unseal_identities all;
+    int rc = unseal_read_identities(path, &all, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < all.count; i++) {
+        char recipient[SEAL_RECIPIENT_TEXT];
+        struct seal_recipient r;
+        seal_identity_recipient(&all.items[i], &r);
+        seal_recipient_format(&r, recipient);
+        if (result_texts(o->common.json, STRINGS("recipient", recipient))) {
+            printf("%s\n", recipient);
+        }
+    }
+    unseal_identities_free(&all);
+    return 0;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    struct options *o = options;
+    int rc;
+
+    if (strcmp(argv[1], "add") == 0 && rest == 1) {
+        rc = create(o, err);
+    } else if (strcmp(argv[1], "show") == 0 && rest == 2) {
+        rc = show(o, argv[2], err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT, "expected add, or show FILE");
+    }
+    return rc;
+}
+
+const struct cli_command cli_identity = {
+    "identity",
+    "add | show FILE",
+    "create identities (private keys) for sealed objects",
+    "add generates an identity (a private key) in the format of age-keygen. "
+    "With --output, it writes the identity to a file with mode 0600 and prints "
+    "its recipient (the public key, age1...). Use the recipient with godwit "
+    "seal, with age, or when you enrol devices. Keep the file: without it, "
+    "nobody can open what was sealed. So also seal to a spare identity, and "
+    "keep that one elsewhere. show FILE prints the recipients of the "
+    "identities in FILE.",
+    table,
+    CLI_ACT(act, struct options, 1, 2),
+};

@@ -1,0 +1,326 @@
+/* godwit readings: what devices have gathered and logged, as a table. */
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/moment.h"
+#include "cli/sealed/readings_rows.h"
+#include "cli/sealed/readings_run.h"
+#include "client/s3_client.h"
+
+#define EVERY_MIN_MS 1000
+
+struct options {
+    struct cli_options common;
+    char *identity;
+    char *names;
+    char *since;
+    char *until;
+    struct config_list where;
+    char *output;
+    char *format;
+    struct config_list columns;
+    uint64_t every_ms;
+    bool skip_unreadable;
+    bool quiet;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "identity", STRING, identity, NULL, 0, 0, "FILE",
+            "Open sealed objects with the identities in FILE. Omit it for "
+            "devices that were enrolled with --seal cluster."),
+    CLI_ROW(struct options, "names", STRING, names, NULL, 0, 0, "FILE",
+            "Decrypt sealed object names with the first identity in FILE. A "
+            "prefix must end in '/'."),
+    CLI_ROW(struct options, "since", STRING, since, NULL, 0, 0, "TIME",
+            "Begin at this age, day or time, such as 24h, 2026-11-23 or "
+            "\"2026-11-23 14:00\", in the local time zone unless it names one. "
+            "Default: the oldest reading."),
+    CLI_ROW(struct options, "until", STRING, until, NULL, 0, 0, "TIME",
+            "End before this age or time. Default: no end."),
+    CLI_ROW(struct options, "where", LIST, where, NULL, 0, 0, "NAME=VALUE",
+            "Take only readings whose device, key, member or metadata field "
+            "NAME has this value. If it is repeated, all must hold."),
+    CLI_ROW(struct options, "output", STRING, output, NULL, 0, 0, "DIR",
+            "Keep one Parquet file for each hour in the local folder DIR, and "
+            "remove those of other hours."),
+    CLI_ROW(struct options, "format", STRING, format, NULL, 0, 0, "NAME",
+            "Print jsonl (the default) or csv. With --output, the format is "
+            "parquet."),
+    CLI_ROW(struct options, "column", LIST, columns, NULL, 0, 0, "NAME:TYPE",
+            "Add a column for the member NAME, or change its type: double, "
+            "integer, text or boolean."),
+    CLI_ROW(struct options, "every", DURATION, every_ms, NULL, 0, 0, "TIME",
+            "Keep running, and update the folder again after each such pause."),
+    CLI_ROW(struct options, "skip-unreadable", BOOL, skip_unreadable, NULL, 0,
+            0, NULL,
+            "Omit and count objects that cannot be opened, instead of failing "
+            "their hour."),
+    CLI_ROW(struct options, "quiet", BOOL, quiet, NULL, 0, 0, NULL,
+            "Show no progress and no summary."),
+    CLI_ROW_JSON_AS(struct options,
+                    "With --output, print one line of JSON after each update. "
+                    "Otherwise the same as --format jsonl."),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+/* ---- options ---- */
+
+static bool is_format(const struct options *o, const char *name)
+{
+    return o->format != NULL && strcmp(o->format, name) == 0;
+}
+
+/* Returns why the options cannot be used, or NULL. */
+static const char *objection(const struct options *o)
+{
+    bool printing = o->output == NULL, parquet = is_format(o, "parquet");
+
+    if (o->format != NULL && !parquet && !is_format(o, "csv") &&
+        !is_format(o, "jsonl")) {
+        return "--format: expected jsonl, csv or parquet";
+    }
+    if (!printing && strstr(o->output, "://") != NULL) {
+        return "--output must be a local folder: a store would get the "
+               "plaintext, in copies that no erasure reaches";
+    }
+    if (!printing && (o->output[0] == '\0' || strcmp(o->output, "-") == 0)) {
+        return "--output needs the name of a folder; omit it to print";
+    }
+    if (!printing && o->format != NULL && !parquet) {
+        return "--output writes Parquet files: omit it to print CSV or JSON "
+               "Lines";
+    }
+    if (o->common.json && is_format(o, "csv")) {
+        return "--json and --format csv exclude each other";
+    }
+    if (printing && (parquet || o->every_ms > 0)) {
+        return parquet ? "--format parquet needs --output"
+                       : "--every needs --output";
+    }
+    if (printing && o->columns.count > 0 && !is_format(o, "csv")) {
+        return "--column needs --output or --format csv";
+    }
+    if (o->every_ms > 0 && o->every_ms < EVERY_MIN_MS) {
+        return "--every: the pause must be at least 1s";
+    }
+    return NULL;
+}
+
+/* Leaves *@out alone if the option is not given. "24h" means "24h ago", and a
+ * day means its beginning. */
+static int take_moment(const char *option, const char *text, uint64_t now_ms,
+                       uint64_t *out, struct err *err)
+{
+    const char *rest = "";
+    char *moment;
+    int rc;
+
+    if (text == NULL) {
+        return 0;
+    }
+    if (strpbrk(text, "-:/") != NULL) {
+        now_ms = UINT64_MAX; /* a period may reach into the future */
+        rest = text[strspn(text, "0123456789-")] == '\0' ? " 00:00" : "";
+    } else if (!text_ends(text, "ago")) {
+        rest = " ago";
+    }
+    moment = mem_printf("%s%s", text, rest);
+    rc = moment_parse(moment, now_ms, out, err);
+    free(moment);
+    return rc == 0 ? 0 : err_wrap(err, rc, "--%s %s", option, text);
+}
+
+static int take_period(const struct options *o, struct readings_source *s,
+                       struct err *err)
+{
+    uint64_t now = clock_real_ms();
+    int rc = take_moment("since", o->since, now, &s->since_ms, err);
+
+    rc = rc != 0 ? rc : take_moment("until", o->until, now, &s->until_ms, err);
+    if (rc == 0 && s->since_ms >= s->until_ms) {
+        rc = err_set(err, ERR_BAD_INPUT, "--since must be before --until");
+    }
+    return rc;
+}
+
+static int take_columns(const struct options *o, struct readings_table *t,
+                        struct err *err)
+{
+    for (size_t i = 0; i < o->columns.count; i++) {
+        int rc = readings_table_set(t, o->columns.items[i], err);
+        if (rc != 0) {
+            return err_wrap(err, rc, "--column %s", o->columns.items[i]);
+        }
+    }
+    return 0;
+}
+
+/* Replaces the target's prefix by its sealed form. */
+static int take_names(const char *path, struct cli_target *target,
+                      struct seal_names *names, struct err *err)
+{
+    char *sealed;
+    int rc;
+
+    if (target->key[0] != '\0' && !text_ends(target->key, "/")) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--names: the prefix must end in '/'");
+    }
+    if ((rc = unseal_read_names(path, names, err)) != 0 ||
+        (rc = unseal_name(names, target->key, &sealed, err)) != 0) {
+        return rc;
+    }
+    free(target->key);
+    target->key = sealed;
+    return 0;
+}
+
+/* ---- running ---- */
+
+/* Each pass reads the credentials again, which may have been renewed. */
+static int pass(const struct options *o, struct readings_job *job,
+                struct err *err)
+{
+    struct s3_client *c;
+    int rc = take_period(o, &job->source, err);
+
+    if (rc != 0 || (rc = cli_open(&o->common, &c, err)) != 0) {
+        return rc;
+    }
+    rc = readings_run(job, c, err);
+    s3_client_free(c);
+    return rc;
+}
+
+static volatile sig_atomic_t folder_fd = -1;
+
+static void leave_no_part(int number)
+{
+    unlinkat(folder_fd, READINGS_PART, 0);
+    signal(number, SIG_DFL);
+    raise(number);
+}
+
+static void on_signal(int number)
+{
+    if (signal(number, leave_no_part) == SIG_IGN) {
+        signal(number, SIG_IGN);
+    }
+}
+
+/* With --every, only a mistake in the command ends it. */
+static int keep_folder(const struct options *o, struct readings_job *job,
+                       struct err *err)
+{
+    char *source =
+        mem_printf("s3://%s/%s", job->source.bucket, job->source.prefix);
+    struct readings_folder folder;
+    int rc = readings_folder_open(o->output, source, &folder, &job->table,
+                                  &job->chosen, err);
+
+    if (rc != 0) {
+        free(source);
+        return rc;
+    }
+    job->folder = &folder;
+    folder_fd = folder.fd;
+    on_signal(SIGINT);
+    on_signal(SIGTERM);
+    rc = take_columns(o, &job->table, err);
+    rc = rc != 0 ? rc : pass(o, job, err);
+    while (o->every_ms > 0 && rc != ERR_BAD_INPUT) {
+        if (rc != 0) {
+            cli_fail(&cli_readings, rc, err);
+        }
+        clock_sleep_ms(o->every_ms);
+        rc = pass(o, job, err);
+    }
+    folder_fd = -1;
+    job->folder = NULL;
+    readings_folder_close(&folder);
+    free(source);
+    return rc;
+}
+
+/* Finds every mistake that it can before a folder is created. */
+static int check(const struct options *o, const char *place,
+                 const struct cli_target *target, struct readings_job *job,
+                 struct err *err)
+{
+    int rc;
+
+    if (target->bucket[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing",
+                       place);
+    }
+    if (!text_utf8(target->key, strlen(target->key))) {
+        return err_set(err, ERR_BAD_INPUT, "the prefix is not valid UTF-8");
+    }
+    if (objection(o) != NULL) {
+        return err_set(err, ERR_BAD_INPUT, "%s", objection(o));
+    }
+    rc = reading_check_where(&o->where, err);
+    rc = rc != 0 ? rc : take_period(o, &job->source, err);
+    rc = rc != 0 ? rc : take_columns(o, &job->table, err);
+    if (o->output != NULL) { /* its recorded columns must come first */
+        readings_table_free(&job->table);
+    }
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    struct readings_job job = {.source.until_ms = UINT64_MAX,
+                               .where = o->where,
+                               .skip_unreadable = o->skip_unreadable,
+                               .quiet = o->quiet,
+                               .json = o->common.json,
+                               .csv = is_format(o, "csv")};
+    struct cli_target target = {0};
+    struct seal_names names;
+    int rc = cli_target(argv[1], false, &target, err);
+
+    (void)rest;
+    readings_table_init(&job.table);
+    rc = rc != 0 ? rc : check(o, argv[1], &target, &job, err);
+    if (rc == 0 && o->identity != NULL) {
+        rc = unseal_read_identities(o->identity, &job.identities, err);
+    }
+    if (rc == 0 && o->names != NULL) {
+        rc = take_names(o->names, &target, &names, err);
+        job.source.names = &names;
+    }
+    if (rc == 0) {
+        job.source.bucket = target.bucket;
+        job.source.prefix = target.key;
+        rc = o->output != NULL ? keep_folder(o, &job, err) : pass(o, &job, err);
+    }
+    mem_wipe(&names, sizeof names);
+    unseal_identities_free(&job.identities);
+    readings_table_free(&job.table);
+    cli_target_free(&target);
+    return rc;
+}
+
+const struct cli_command cli_readings = {
+    "readings",
+    "[options] s3://BUCKET[/PREFIX]",
+    "turn devices' readings into Parquet, CSV or JSON Lines",
+    "Fetch the readings and log lines that devices have stored in objects "
+    "named TIME-ID.jsonl, open them on this machine, and print them. No key "
+    "and no plaintext reaches a server.\n\n"
+    "With --output, keep a folder of hourly Parquet files instead, for DuckDB, "
+    "pandas and the like. A repeated run fetches only the hours that have "
+    "changed. The output is not encrypted.",
+    table,
+    CLI_ACT(act, struct options, 1, 1),
+};

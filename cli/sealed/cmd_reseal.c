@@ -1,0 +1,453 @@
+/* godwit reseal: seals stored objects to other recipients.
+ *
+ * A run keeps no state: each version's header says whether it is done. The
+ * first pass reseals what it lists. The second lists again, and reads the
+ * header of every version that the first has not settled: those that it has
+ * resealed, and those that have changed or arrived since.
+ */
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/progress.h"
+#include "cli/frame/result.h"
+#include "cli/sealed/reseal_stream.h"
+#include "cli/sealed/reseal_version.h"
+#include "client/s3_client.h"
+#include "crypto/digest.h"
+
+#define PARALLEL_MAX 64 /* each thread holds up to three parts in memory */
+
+struct options {
+    struct cli_options common;
+    struct config_list identity, recipient;
+    char *names;
+    uint64_t parallel;
+    bool dry_run, bypass;
+};
+
+#define ROW(...) CLI_ROW(struct options, __VA_ARGS__)
+
+static const struct config_row table[] = {
+    ROW("identity", LIST, identity, NULL, 0, 0, "FILE",
+        "A file with identities (private keys). Give the old one, and that of "
+        "at least one new recipient, with which each result is checked."),
+    ROW("recipient", LIST, recipient, NULL, 0, 0, "age1...",
+        "A public key that is to open the objects; -r for short. These keys "
+        "replace all "
+        "present recipients, so name every one that is to stay."),
+    ROW("names", STRING, names, NULL, 0, 0, "FILE",
+        "The names of the objects are sealed with the identity in FILE. They "
+        "stay so."),
+    ROW("dry-run", BOOL, dry_run, NULL, 0, 0, NULL,
+        "List the versions that would be resealed or left, and change "
+        "nothing."),
+    ROW("bypass-governance", BOOL, bypass, NULL, 0, 0, NULL,
+        "Also reseal versions that are retained in governance mode. They keep "
+        "their retention."),
+    ROW("parallel", UINT, parallel, "8", 1, PARALLEL_MAX, "N",
+        "How many versions to reseal at once."),
+    CLI_ROW_JSON_AS(struct options,
+                    "Print one line of JSON for each listed version, and one "
+                    "with the totals."),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+static atomic_bool stop; /* set by a signal, or by an error that ends the run */
+
+struct run {
+    const struct options *o;
+    struct reseal_how how;
+    struct seal_names names; /* with --names */
+    char *prefix;            /* as the store has it */
+    bool exact;              /* @prefix is a whole key */
+    bool second;             /* which pass it is */
+    struct s3_versions page;
+    atomic_size_t next; /* in @page */
+
+    pthread_mutex_t lock; /* for the rest, and for printing */
+    struct buf settled;   /* of u64 fingerprints; sorted for the second pass */
+    uint64_t count[RESEAL_RESULTS];
+    uint64_t bytes;    /* of the resealed versions */
+    uint64_t arrived;  /* versions that only the second pass has resealed */
+    bool sealed_names; /* some key has the form of a sealed name */
+    struct err why_stopped;
+};
+
+/* ---- one version ---- */
+
+static uint64_t fingerprint(const struct s3_version *v)
+{
+    char *text = mem_printf("%s %s %s", v->version, v->etag, v->key);
+    uint8_t sum[DIGEST_MAX];
+
+    digest_of(DIGEST_SHA256, text, strlen(text), sum);
+    free(text);
+    return load_u64(sum);
+}
+
+static int compare_fingerprints(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(uint64_t));
+}
+
+static bool is_settled(const struct run *r, const struct s3_version *v)
+{
+    uint64_t print = fingerprint(v);
+
+    return r->settled.len > 0 &&
+           bsearch(&print, r->settled.data, r->settled.len / sizeof print,
+                   sizeof print, compare_fingerprints) != NULL;
+}
+
+/* @why may be NULL. */
+static void print_version(const struct run *r, const char *verb,
+                          const struct s3_version *v, const char *why)
+{
+    struct buf plain = {0};
+    bool opened =
+        r->o->names != NULL &&
+        seal_name_open(&r->names, v->key, strlen(v->key), &plain, NULL) == 0;
+
+    buf_char(&plain, '\0');
+    if (!result_texts(r->o->common.json,
+                      STRINGS("state", verb, "bucket", r->how.bucket, "key",
+                              opened ? (char *)plain.data : v->key,
+                              "version_id", v->version, "reason", why))) {
+        buf_free(&plain);
+        return;
+    }
+    printf("%s s3://%s/", verb, r->how.bucket);
+    cli_print_name(opened ? (const char *)plain.data : v->key);
+    if (strcmp(v->version, "null") != 0) {
+        fputs(", version ", stdout);
+        cli_print_name(v->version);
+    }
+    if (why != NULL) {
+        fputs(": ", stdout);
+        cli_print_name(why);
+    }
+    putchar('\n');
+    buf_free(&plain);
+}
+
+/* The caller holds the lock. */
+static void record(struct run *r, const struct s3_version *v,
+                   enum reseal_result result, const struct err *err)
+{
+    if (result == RESEAL_CHANGED && r->second) {
+        result = RESEAL_LEFT; /* nothing will look at what replaced it */
+    }
+    if (result == RESEAL_STOPPED && !atomic_exchange(&stop, true)) {
+        r->why_stopped = *err;
+    } else if (result == RESEAL_LEFT) {
+        print_version(r, "left", v, err->text);
+    } else if (result == RESEAL_DONE) {
+        r->bytes += v->size;
+        r->arrived += r->second;
+        if (r->o->dry_run) {
+            print_version(r, "would reseal", v, NULL);
+        }
+    }
+    if (!r->second || result == RESEAL_DONE || result == RESEAL_LEFT) {
+        r->count[result]++;
+    }
+    if (!r->second && (result == RESEAL_ALREADY || result == RESEAL_PLAIN ||
+                       result == RESEAL_LEFT)) {
+        uint64_t print = fingerprint(v);
+        buf_append(&r->settled, &print, sizeof print);
+    }
+    r->sealed_names |=
+        result != RESEAL_PLAIN && seal_name_formed(v->key, strlen(v->key));
+}
+
+static void *work(void *arg)
+{
+    struct run *r = arg;
+    size_t i;
+
+    while (!atomic_load(&stop) &&
+           (i = atomic_fetch_add(&r->next, 1)) < r->page.count) {
+        const struct s3_version *v = &r->page.items[i];
+        struct err err = {{0}};
+        enum reseal_result result;
+        if (v->is_marker || (r->exact && strcmp(v->key, r->prefix) != 0) ||
+            (r->second && is_settled(r, v))) {
+            continue;
+        }
+        result = reseal_version(&r->how, v, &err);
+        pthread_mutex_lock(&r->lock);
+        record(r, v, result, &err);
+        pthread_mutex_unlock(&r->lock);
+    }
+    return NULL;
+}
+
+/* ---- passes ---- */
+
+static void work_on_page(struct run *r)
+{
+    pthread_t threads[PARALLEL_MAX];
+    size_t started = 0;
+
+    atomic_store(&r->next, 0);
+    while (started + 1 < r->o->parallel && started + 1 < r->page.count &&
+           pthread_create(&threads[started], NULL, work, r) == 0) {
+        started++;
+    }
+    work(r);
+    while (started > 0) {
+        pthread_join(threads[--started], NULL);
+    }
+}
+
+static int pass(struct run *r, struct err *err)
+{
+    int rc;
+
+    do {
+        const struct s3_list_versions list = {
+            .bucket = r->how.bucket,
+            .prefix = r->prefix,
+            .after_key = r->page.next_key,
+            .after_version = r->page.next_version};
+        struct s3_versions page = {0};
+        rc = s3_client_list_versions(r->how.client, &list, &page, err);
+        s3_versions_free(&r->page);
+        r->page = page;
+        work_on_page(r);
+    } while (r->page.next_key != NULL && !atomic_load(&stop) &&
+             (!r->exact || strcmp(r->page.next_key, r->prefix) == 0));
+    s3_versions_free(&r->page);
+    r->page = (struct s3_versions){0};
+    if (rc == 0 && atomic_load(&stop)) {
+        rc = err_set(err, ERR_CLOSED, "%s",
+                     r->why_stopped.text[0] != '\0' ? r->why_stopped.text
+                                                    : "interrupted");
+    }
+    return rc;
+}
+
+static void on_signal(int number)
+{
+    (void)number;
+    atomic_store(&stop, true);
+}
+
+static int passes(struct run *r, struct err *err)
+{
+    /* The first signal lets unfinished uploads be aborted; the second kills. */
+    const struct sigaction once = {
+        .sa_handler = on_signal, .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
+    int rc;
+
+    sigaction(SIGINT, &once, NULL);
+    sigaction(SIGTERM, &once, NULL);
+    r->how.progress = progress_new("reseal", 0, r->o->dry_run);
+    rc = pass(r, err);
+    if (rc == 0 && !r->o->dry_run) {
+        if (r->settled.len > 0) {
+            qsort(r->settled.data, r->settled.len / sizeof(uint64_t),
+                  sizeof(uint64_t), compare_fingerprints);
+        }
+        r->second = true;
+        rc = pass(r, err);
+    }
+    progress_free(r->how.progress);
+    return rc;
+}
+
+/* ---- the summary ---- */
+
+static void print_totals_json(const struct run *r)
+{
+    struct result result;
+    struct json_writer *w = result_start(&result, NULL);
+
+    json_write_u64(w, "resealed", r->count[RESEAL_DONE]);
+    json_write_u64(w, "bytes", r->bytes);
+    json_write_u64(w, "already", r->count[RESEAL_ALREADY]);
+    json_write_u64(w, "not_sealed", r->count[RESEAL_PLAIN]);
+    json_write_u64(w, "left", r->count[RESEAL_LEFT]);
+    json_write_bool(w, "dry_run", r->o->dry_run);
+    result_finish(&result, r->o->common.json);
+}
+
+/* @rc is the result of the passes. Returns 0 only if every sealed version has
+ * the new recipients, or with --dry-run would get them. */
+static int conclude(const struct run *r, const char *place, int rc,
+                    struct err *err)
+{
+    unsigned long long done = r->count[RESEAL_DONE],
+                       left = r->count[RESEAL_LEFT];
+    unsigned long long already = r->count[RESEAL_ALREADY];
+    char size[24];
+
+    result_only(r->o->common.json);
+    print_totals_json(r);
+    printf(
+        "Versions: %llu %s (%s), %llu had these recipients, %llu not "
+        "sealed, %llu left\n",
+        done, r->o->dry_run ? "to reseal" : "resealed",
+        cli_size(r->bytes, true, size), already,
+        (unsigned long long)r->count[RESEAL_PLAIN], left);
+    if (r->o->names != NULL || r->sealed_names) {
+        puts(
+            "The names stay sealed as they were. Keep the identity that you "
+            "give to --names.");
+    }
+    fflush(stdout);
+    if (rc != 0) {
+        return err_wrap(err, ERR_IO, "not finished, so keep the old key");
+    }
+    if (left > 0) {
+        return err_set(
+            err, ERR_IO,
+            "keep the old keys: the versions that are listed as left still "
+            "need theirs, which may be one that you did not give");
+    }
+    if (r->arrived > 0) {
+        return err_set(
+            err, ERR_IO,
+            "keep the old key: %llu of the resealed versions arrived "
+            "or changed during the run, and more may follow. Give "
+            "the devices the new recipients, and run this again",
+            (unsigned long long)r->arrived);
+    }
+    if (done + already == 0) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "%s: found no sealed object. A folder must end in '/', "
+                       "and sealed names need --names",
+                       place);
+    }
+    if (!r->o->dry_run) {
+        fputs("Every sealed version at ", stdout);
+        cli_print_name(place);
+        puts(
+            " now has the new recipients.\nThe old key is still needed for "
+            "objects elsewhere: in other folders, in replicas and backups, "
+            "and on devices that have yet to deliver them.");
+    }
+    return 0;
+}
+
+/* ---- the command ---- */
+
+static int add_identities(const char *path, struct unseal_identities *all,
+                          struct err *err)
+{
+    struct unseal_identities more = {NULL, 0};
+    int rc = unseal_read_identities(path, &more, err);
+
+    if (rc == 0 && all->count + more.count > UNSEAL_IDENTITIES_MAX) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--identity: the files have more than %d identities",
+                     UNSEAL_IDENTITIES_MAX);
+    }
+    for (size_t i = 0; rc == 0 && i < more.count; i++) {
+        all->items[all->count++] = more.items[i];
+    }
+    unseal_identities_free(&more);
+    return rc;
+}
+
+static int read_keys(const struct options *o, struct reseal_keys *k,
+                     struct err *err)
+{
+    int rc;
+
+    if (o->identity.count == 0) {
+        return err_set(err, ERR_BAD_INPUT, "--identity FILE is required");
+    }
+    rc = unseal_read_recipients(&o->recipient, k->to, err);
+    k->count = o->recipient.count;
+    k->all.items = mem_calloc(UNSEAL_IDENTITIES_MAX, sizeof *k->all.items);
+    for (size_t i = 0; rc == 0 && i < o->identity.count; i++) {
+        rc = add_identities(o->identity.items[i], &k->all, err);
+    }
+    if (rc == 0 && !reseal_keys_finish(k)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--identity: also give the identity of a new recipient. "
+                     "An object is replaced only when that key has opened it");
+    }
+    return rc;
+}
+
+static int read_prefix(struct run *r, const char *key, struct err *err)
+{
+    int rc;
+
+    r->exact = key[0] != '\0' && key[strlen(key) - 1] != '/';
+    if (r->o->names == NULL) {
+        r->prefix = mem_strdup(key);
+        return 0;
+    }
+    rc = unseal_read_names(r->o->names, &r->names, err);
+    return rc == 0 ? unseal_name(&r->names, key, &r->prefix, err) : rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    struct cli_target target = {0};
+    struct reseal_keys keys = {.count = 0};
+    struct run r = {.o = o,
+                    .how = {.keys = &keys,
+                            .dry_run = o->dry_run,
+                            .bypass = o->bypass,
+                            .stop = &stop},
+                    .lock = PTHREAD_MUTEX_INITIALIZER};
+    int rc = cli_target(argv[1], true, &target, err);
+
+    (void)rest;
+    if (rc == 0 && target.bucket[0] == '\0') {
+        rc = err_set(err, ERR_BAD_INPUT, "%s: the bucket name is missing",
+                     argv[1]);
+    }
+    rc = rc == 0 ? read_keys(o, &keys, err) : rc;
+    rc = rc == 0 ? read_prefix(&r, target.key, err) : rc;
+    rc = rc == 0 ? cli_open(&o->common, &r.how.client, err) : rc;
+    if (rc == 0) {
+        if (keys.count == 1) {
+            fputs(UNSEAL_SPARE_ADVICE, stderr);
+        }
+        r.how.bucket = target.bucket;
+        rc = conclude(&r, argv[1], passes(&r, err), err);
+    }
+    s3_client_free(r.how.client);
+    unseal_identities_free(&keys.all);
+    mem_wipe(&r.names, sizeof r.names);
+    buf_free(&r.settled);
+    free(r.prefix);
+    cli_target_free(&target);
+    return rc;
+}
+
+const struct cli_command cli_reseal = {
+    "reseal",
+    "--identity FILE --recipient age1... [options] s3://BUCKET[/FOLDER/|/KEY]",
+    "seal stored objects to other recipients",
+    "Open every sealed version in the bucket, in the folder or of the key, and "
+    "seal it to the given recipients instead. This happens in the memory of "
+    "this machine. The store replaces only the version's bytes: its id, time, "
+    "metadata, tags and retention stay, and its ETag and size change.\n\n"
+    "Versions under a legal hold or a retention are left as they are, and "
+    "listed with the reason. A linked bucket is refused. If the command is "
+    "interrupted, run it again: it skips what is done.\n\n"
+    "The exit status is 0 only if every sealed version at that place has the "
+    "new recipients. Replicas, backups, sealed names and objects that are "
+    "still "
+    "on devices may need the old key even then (docs/SEAL.md).",
+    table,
+    CLI_ACT(act, struct options, 1, 1),
+};

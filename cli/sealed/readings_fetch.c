@@ -1,0 +1,210 @@
+#include "cli/sealed/readings_fetch.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/latch.h"
+#include "base/mem.h"
+#include "base/workers.h"
+#include "cli/transfer/unseal.h"
+#include "cli/transfer/unseal_many.h"
+#include "client/s3_client.h"
+#include "crypto/age.h"
+#include "crypto/seal.h"
+
+#define THREADS 8
+#define SLOTS 32
+#define WAIT_MS 60000 /* of one wait; the client has the real time limits */
+
+/* A download. Its thread owns it until the latch is signalled. */
+struct slot {
+    struct work work;
+    struct readings_fetcher *fetcher;
+    struct latch done;
+    uint64_t started; /* downloads */
+    const struct readings_object *object;
+    int rc;
+    struct err err;
+    struct buf bytes;
+    char *device;
+    bool is_log;
+};
+
+struct readings_fetcher {
+    struct s3_client *client;
+    const char *bucket;
+    struct unseal_many *opener; /* NULL without identities */
+    struct buf text;
+    struct workers *workers;
+    atomic_bool abandoned; /* the downloads that have not begun are unwanted */
+    struct slot slots[SLOTS];
+};
+
+/* ---- downloading ---- */
+
+/* Another store may have lost the metadata that marks a gathered object. */
+static int take_headers(void *arg, const struct s3_info *info, struct err *err)
+{
+    struct slot *s = arg;
+    const char *device =
+        http_response_header(&info->response, "x-amz-meta-godwit-device");
+
+    if (info->size > READINGS_OBJECT_MAX) {
+        return err_set(err, ERR_LIMIT, "it has more than %zu bytes",
+                       READINGS_OBJECT_MAX);
+    }
+    s->device = device != NULL ? mem_strdup(device) : NULL;
+    s->is_log =
+        device != NULL &&
+        http_response_header(&info->response, "x-amz-meta-readings") == NULL;
+    return 0;
+}
+
+static int take_bytes(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct slot *s = arg;
+
+    (void)err;
+    buf_append(&s->bytes, p, len);
+    return 0;
+}
+
+static void download(struct work *w)
+{
+    struct slot *s = LIST_OF(w, struct slot, work);
+    const struct s3_get get = {.bucket = s->fetcher->bucket,
+                               .key = s->object->key,
+                               .begin = take_headers,
+                               .sink = take_bytes,
+                               .arg = s};
+
+    if (!atomic_load(&s->fetcher->abandoned)) {
+        s->rc = s3_client_get_object(s->fetcher->client, &get, &s->err);
+    }
+    latch_signal(&s->done);
+}
+
+static void start(struct readings_fetcher *f, struct slot *s,
+                  const struct readings_object *object)
+{
+    s->object = object;
+    s->started++;
+    CHECK(workers_run(f->workers, &s->work));
+}
+
+static void await(struct slot *s)
+{
+    while (!latch_wait(&s->done, s->started, WAIT_MS)) {
+    }
+}
+
+static void empty(struct slot *s)
+{
+    buf_free(&s->bytes);
+    free(s->device);
+    s->device = NULL;
+}
+
+/* ---- opening ---- */
+
+static enum readings_outcome open_slot(struct readings_fetcher *f,
+                                       const struct slot *s,
+                                       const struct buf **text, struct err *err)
+{
+    if (s->rc != 0) {
+        *err = s->err;
+        return s->rc == ERR_NO_KEY  ? READINGS_GONE
+               : s->rc == ERR_LIMIT ? READINGS_UNREADABLE
+                                    : READINGS_FAILED;
+    }
+    if (f->opener != NULL) {
+        *text = &f->text;
+        return unseal_many_open(f->opener, &s->bytes, READINGS_OBJECT_MAX,
+                                &f->text, err) == 0
+                   ? READINGS_READ
+                   : READINGS_UNREADABLE;
+    }
+    if (seal_is_envelope(s->bytes.data, s->bytes.len) ||
+        age_is_file(s->bytes.data, s->bytes.len)) {
+        err_set(err, ERR_DENIED, "it is sealed: give its key with --identity");
+        return READINGS_UNREADABLE;
+    }
+    *text = &s->bytes;
+    return READINGS_READ;
+}
+
+static int visit(struct readings_fetcher *f, const struct slot *s,
+                 const struct readings_visitor *v, struct err *err)
+{
+    const struct reading_origin origin = {
+        .name = s->object->name,
+        .device = s->device,
+        .is_log = s->is_log,
+        .time_ms = s->object->time_ms,
+        .received_ms = s->object->received_ms};
+    const struct buf *text = NULL;
+    enum readings_outcome outcome = open_slot(f, s, &text, err);
+    int rc = 0;
+
+    if (outcome == READINGS_READ) {
+        rc = readings_parse(&origin, text->data, text->len, v->reading, v->arg,
+                            err);
+    }
+    return rc != 0 ? rc : v->object(v->arg, s->object, outcome, err);
+}
+
+int readings_fetch(struct readings_fetcher *f, const struct readings_hour *hour,
+                   const struct readings_visitor *v, struct err *err)
+{
+    size_t next = 0;
+    int rc = 0;
+
+    atomic_store(&f->abandoned, false);
+    for (size_t i = 0; i < next || (rc == 0 && i < hour->count); i++) {
+        struct slot *s = &f->slots[i % SLOTS];
+        for (; rc == 0 && next < hour->count && next < i + SLOTS; next++) {
+            start(f, &f->slots[next % SLOTS], &hour->objects[next]);
+        }
+        await(s);
+        if (rc == 0) {
+            rc = visit(f, s, v, err);
+            atomic_store(&f->abandoned, rc != 0);
+        }
+        empty(s);
+    }
+    return rc;
+}
+
+/* ---- life ---- */
+
+struct readings_fetcher *readings_fetcher_new(
+    struct s3_client *c, const char *bucket,
+    const struct unseal_identities *identities)
+{
+    struct readings_fetcher *f = mem_alloc(sizeof *f);
+
+    f->client = c;
+    f->bucket = bucket;
+    f->opener = identities->count > 0 ? unseal_many_new(identities) : NULL;
+    f->workers = workers_new("fetch", THREADS, SLOTS);
+    for (size_t i = 0; i < SLOTS; i++) {
+        f->slots[i].work.fn = download;
+        f->slots[i].fetcher = f;
+        latch_init(&f->slots[i].done);
+    }
+    return f;
+}
+
+void readings_fetcher_free(struct readings_fetcher *f)
+{
+    workers_free(f->workers);
+    for (size_t i = 0; i < SLOTS; i++) {
+        latch_close(&f->slots[i].done);
+    }
+    unseal_many_free(f->opener);
+    buf_wipe(&f->text);
+    free(f);
+}

@@ -1,0 +1,45 @@
+/* readings_fetch.h: downloads the objects of an hour, and opens them in order.
+ *
+ * Threads: one at a time. The fetcher's own threads only download.
+ */
+#ifndef GODWIT_CLI_READINGS_FETCH_H
+#define GODWIT_CLI_READINGS_FETCH_H
+
+#include "cli/sealed/readings_plan.h"
+#include "cli/sealed/readings_rows.h"
+
+struct readings_fetcher;
+struct unseal_identities;
+
+/* Of an object, sealed or opened. An agent's are much smaller. The fetcher
+ * holds 32 objects at a time. */
+#define READINGS_OBJECT_MAX ((size_t)4 << 20)
+
+enum readings_outcome {
+    READINGS_READ,
+    READINGS_GONE,       /* it was deleted after the listing */
+    READINGS_UNREADABLE, /* it arrived, and is of no use with these keys */
+    READINGS_FAILED,     /* it did not arrive */
+};
+
+struct readings_visitor {
+    reading_sink_f reading;
+    /* Is called for each object, after its readings. Unless the object was
+     * read, @err has the reason, and there were no readings. */
+    int (*object)(void *arg, const struct readings_object *o,
+                  enum readings_outcome outcome, struct err *err);
+    void *arg;
+};
+
+/* If there are @identities, every object must be sealed, and otherwise none may
+ * be. The arguments must outlive the fetcher. */
+struct readings_fetcher *readings_fetcher_new(
+    struct s3_client *c, const char *bucket,
+    const struct unseal_identities *identities);
+void readings_fetcher_free(struct readings_fetcher *f);
+
+/* Returns the first error of @v's functions. */
+int readings_fetch(struct readings_fetcher *f, const struct readings_hour *hour,
+                   const struct readings_visitor *v, struct err *err);
+
+#endif

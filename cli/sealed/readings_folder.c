@@ -1,0 +1,309 @@
+#include "cli/sealed/readings_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+
+#define RECORD "_columns.json"
+#define FORMAT 1
+#define SUFFIX ".parquet"
+#define HOUR_LEN 11 /* 20261226T09 */
+
+/* ---- names ---- */
+
+static const char *name_of(uint64_t hour_ms, char out[TEXT_TIME_MAX])
+{
+    strcpy(text_basic8601(hour_ms, out) + HOUR_LEN, SUFFIX);
+    return out;
+}
+
+static bool parse_name(const char *name, uint64_t *hour_ms)
+{
+    char time[TEXT_TIME_MAX];
+
+    snprintf(time, sizeof time, "%.*s0000Z", HOUR_LEN, name);
+    return text_parse_basic8601(time, hour_ms) &&
+           strcmp(name + HOUR_LEN, SUFFIX) == 0;
+}
+
+/* Lists the names in the folder, each with its NUL. It goes by the descriptor,
+ * because the path may have come to mean another folder. */
+static int list(const struct readings_folder *f, struct buf *names,
+                struct err *err)
+{
+    int fd = openat(f->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    const struct dirent *e;
+    int rc;
+
+    if (dir == NULL) {
+        rc = err_errno(err, "%s", f->path);
+        close(fd);
+        return rc;
+    }
+    for (errno = 0; (e = readdir(dir)) != NULL; errno = 0) {
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0) {
+            buf_append(names, e->d_name, strlen(e->d_name) + 1);
+        }
+    }
+    rc = errno != 0 ? err_errno(err, "%s", f->path) : 0;
+    closedir(dir);
+    return rc;
+}
+
+/* ---- files ---- */
+
+static int sync_names(const struct readings_folder *f, struct err *err)
+{
+    return fsync(f->fd) == 0 ? 0 : err_errno(err, "%s: fsync", f->path);
+}
+
+static int remove_name(const struct readings_folder *f, const char *name,
+                       struct err *err)
+{
+    if (unlinkat(f->fd, name, 0) == 0) {
+        return sync_names(f, err);
+    }
+    return errno == ENOENT ? 0 : err_errno(err, "remove %s/%s", f->path, name);
+}
+
+int readings_folder_begin(struct readings_folder *f, int *fd, struct err *err)
+{
+    *fd = openat(f->fd, READINGS_PART, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                 0600);
+    return *fd >= 0 ? 0 : err_errno(err, "%s/" READINGS_PART, f->path);
+}
+
+void readings_folder_abort(struct readings_folder *f, int fd)
+{
+    close(fd);
+    unlinkat(f->fd, READINGS_PART, 0);
+}
+
+static int commit_as(struct readings_folder *f, int fd, const char *name,
+                     struct err *err)
+{
+    if (fsync(fd) != 0 || renameat(f->fd, READINGS_PART, f->fd, name) != 0) {
+        int rc = err_errno(err, "%s/%s", f->path, name);
+        readings_folder_abort(f, fd);
+        return rc;
+    }
+    close(fd);
+    return sync_names(f, err);
+}
+
+int readings_folder_commit(struct readings_folder *f, int fd, uint64_t hour_ms,
+                           struct err *err)
+{
+    char name[TEXT_TIME_MAX];
+
+    return commit_as(f, fd, name_of(hour_ms, name), err);
+}
+
+int readings_folder_remove(struct readings_folder *f, uint64_t hour_ms,
+                           uint64_t *removed, struct err *err)
+{
+    char name[TEXT_TIME_MAX];
+
+    *removed += faccessat(f->fd, name_of(hour_ms, name), F_OK, 0) == 0;
+    return remove_name(f, name, err);
+}
+
+int readings_folder_prune(struct readings_folder *f,
+                          const struct readings_plan *p, uint64_t *removed,
+                          struct err *err)
+{
+    struct buf names = {0};
+    int rc = list(f, &names, err);
+
+    for (size_t at = 0; at < names.len && rc == 0;) {
+        const char *name = (const char *)names.data + at;
+        uint64_t hour_ms;
+        if (parse_name(name, &hour_ms) && !readings_plan_has(p, hour_ms)) {
+            rc = remove_name(f, name, err);
+            *removed += rc == 0;
+        }
+        at += strlen(name) + 1;
+    }
+    buf_free(&names);
+    return rc;
+}
+
+bool readings_folder_mark(const struct readings_folder *f, uint64_t hour_ms,
+                          char mark[PARQUET_MARK_SIZE])
+{
+    char name[TEXT_TIME_MAX], tail[PARQUET_TAIL];
+    int fd = openat(f->fd, name_of(hour_ms, name), O_RDONLY | O_CLOEXEC);
+    off_t size;
+    ssize_t len;
+
+    if (fd < 0) {
+        return false;
+    }
+    size = lseek(fd, 0, SEEK_END);
+    len = pread(fd, tail, sizeof tail,
+                size > PARQUET_TAIL ? size - PARQUET_TAIL : 0);
+    close(fd);
+    return len > 0 && parquet_find_mark(tail, (size_t)len, mark);
+}
+
+/* ---- the record ---- */
+
+static int write_record(struct readings_folder *f, const struct buf *text,
+                        struct err *err)
+{
+    int fd, rc = readings_folder_begin(f, &fd, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (fs_write_all(fd, text->data, text->len) != 0) {
+        rc = err_errno(err, "%s/" RECORD, f->path);
+        readings_folder_abort(f, fd);
+        return rc;
+    }
+    return commit_as(f, fd, RECORD, err);
+}
+
+int readings_folder_record(struct readings_folder *f,
+                           const struct readings_table *t, struct err *err)
+{
+    struct buf text = {0};
+    struct json_writer w = json_write_start(&text);
+    int rc = 0;
+
+    json_write_u64(&w, "format", FORMAT);
+    json_write_text(&w, "source", f->source);
+    if (t != NULL) {
+        readings_table_write(t, &w);
+    }
+    json_write_finish(&w);
+    buf_char(&text, '\n');
+    if (text.len != f->record.len ||
+        memcmp(text.data, f->record.data, text.len) != 0) {
+        rc = write_record(f, &text, err);
+    }
+    if (rc == 0) {
+        buf_clear(&f->record);
+        buf_append(&f->record, text.data, text.len);
+    }
+    buf_free(&text);
+    return rc;
+}
+
+static int take_record(const struct readings_folder *f,
+                       const struct json_node *root, struct readings_table *t,
+                       bool *chosen, struct err *err)
+{
+    if (json_u64_or(root, "format", 0) != FORMAT) {
+        return err_set(err, ERR_BAD_INPUT, "format: expected %d", FORMAT);
+    }
+    /* Otherwise a mistyped prefix or key would empty the folder. */
+    if (!json_is_text(root, "source", f->source)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "the folder holds the readings of another place, %s: "
+                       "check the prefix and --names, or choose another folder",
+                       json_text_or(root, "source", "?"));
+    }
+    JSON_EACH (column, root, "columns") {
+        int rc = readings_table_set(t, column->text, err);
+        if (rc != 0) {
+            return err_wrap(err, rc, "column %s", column->text);
+        }
+    }
+    *chosen = json_at(root, "columns") != NULL;
+    return 0;
+}
+
+/* A first run that was killed may have left its temporary file. */
+static int check_unused(const struct readings_folder *f, struct err *err)
+{
+    struct buf names = {0};
+    int rc = list(f, &names, err);
+
+    if (rc == 0 && names.len > 0 &&
+        (names.len != sizeof READINGS_PART ||
+         strcmp((const char *)names.data, READINGS_PART) != 0)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "%s is not empty and has no " RECORD
+                     ": choose a new or empty folder",
+                     f->path);
+    }
+    buf_free(&names);
+    return rc;
+}
+
+static int read_record(struct readings_folder *f, struct readings_table *t,
+                       bool *chosen, struct err *err)
+{
+    char *path = mem_printf("%s/" RECORD, f->path);
+    struct json_tree *tree = NULL;
+    int rc = fs_read(path, JSON_TREE_BYTES_MAX, &f->record, err);
+
+    if (rc == ERR_NOT_FOUND) {
+        rc = check_unused(f, err);
+    } else if (rc == 0) {
+        rc = json_tree_read(f->record.data, f->record.len, &tree, err);
+        if (rc == 0) {
+            rc = take_record(f, json_tree_root(tree), t, chosen, err);
+        }
+        if (rc != 0) {
+            err_wrap(err, rc, "%s", path);
+        }
+    }
+    json_tree_free(tree);
+    free(path);
+    return rc;
+}
+
+/* ---- life ---- */
+
+int readings_folder_open(const char *path, const char *source,
+                         struct readings_folder *out, struct readings_table *t,
+                         bool *chosen, struct err *err)
+{
+    struct readings_folder f = {.path = path, .source = source};
+    int rc = fs_mkdirs(path, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    f.fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (f.fd < 0) {
+        return err_errno(err, "%s", path);
+    }
+    if (flock(f.fd, LOCK_EX | LOCK_NB) != 0) {
+        rc = errno == EWOULDBLOCK
+                 ? err_set(err, ERR_LOCKED, "%s: in use by another run", path)
+                 : err_errno(err, "%s: lock", path);
+    }
+    rc = rc != 0 ? rc : read_record(&f, t, chosen, err);
+    rc = rc != 0 ? rc : remove_name(&f, READINGS_PART, err);
+    /* A run that was killed may not have synced its last rename or removal. */
+    rc = rc != 0 ? rc : sync_names(&f, err);
+    if (rc != 0) {
+        readings_folder_close(&f);
+        return rc;
+    }
+    *out = f;
+    return 0;
+}
+
+void readings_folder_close(struct readings_folder *f)
+{
+    close(f->fd);
+    buf_free(&f->record);
+}

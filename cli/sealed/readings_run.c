@@ -1,0 +1,505 @@
+#include "cli/sealed/readings_run.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "cli/frame/progress.h"
+#include "cli/frame/result.h"
+#include "cli/sealed/readings_fetch.h"
+#include "cli/sealed/readings_text.h"
+#include "crypto/digest.h"
+#include "crypto/seal_key.h"
+
+/* Raise it when the same objects give other rows, so that files are rebuilt. */
+#define ROWS_VERSION 1
+#define PRINT_BYTES ((size_t)64 << 10) /* collected for one write */
+#define SKIPS_NAMED 10
+
+struct run {
+    struct readings_job *job;
+    struct readings_plan plan;
+    struct readings_fetcher *fetcher;
+    struct progress *progress;
+    struct readings_survey *survey;
+    struct readings_row row;
+    /* Of the hour that is being read. */
+    struct parquet *file;
+    uint64_t hour_readings, hour_skipped;
+    bool hour_shrank;
+    /* For standard output. */
+    struct buf text;
+    bool to_terminal, cannot_print;
+    /* For the report. */
+    uint64_t readings, skipped, written, current, removed, failed;
+};
+
+/* Names from the store stay text on a terminal. */
+__attribute__((format(printf, 1, 2))) static void say(const char *fmt, ...)
+{
+    struct buf text = {0}, safe = {0};
+    va_list ap;
+
+    va_start(ap, fmt);
+    buf_vprintf(&text, fmt, ap);
+    va_end(ap);
+    for (size_t i = 0; i < text.len; i++) {
+        text.data[i] = text.data[i] == '\n' ? '?' : text.data[i];
+    }
+    readings_for_terminal((const char *)text.data, &safe);
+    fprintf(stderr, "%sgodwit readings: %s\n",
+            isatty(STDERR_FILENO) ? "\r\033[K" : "", safe.data);
+    buf_free(&text);
+    buf_free(&safe);
+}
+
+static const char *plural(uint64_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
+/* ---- marks ---- */
+
+static void digest_piece(struct digest *d, struct buf *piece)
+{
+    digest_update(d, piece->data, piece->len);
+    buf_clear(piece);
+}
+
+/* The mark of a file that omits @skipped objects also depends on the keys, so
+ * that a new key gets its chance. */
+static void make_mark(const struct readings_job *job,
+                      const struct readings_hour *hour, uint64_t skipped,
+                      char mark[PARQUET_MARK_SIZE])
+{
+    uint8_t sum[DIGEST_MAX];
+    struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
+    struct digest d;
+
+    digest_init(&d, DIGEST_SHA256);
+    json_write_u64(&w, "version", ROWS_VERSION);
+    json_write_bool(&w, "sealed", job->identities.count > 0);
+    readings_table_write(&job->table, &w);
+    json_write_array(&w, "where");
+    for (size_t i = 0; i < job->where.count; i++) {
+        json_write_text(&w, NULL, job->where.items[i]);
+    }
+    json_write_finish(&w);
+    for (size_t i = 0; skipped > 0 && i < job->identities.count; i++) {
+        put_bytes(&b, job->identities.items[i].public_key, PRIM_X25519);
+    }
+    digest_piece(&d, &b);
+    for (size_t i = 0; i < hour->count; i++) {
+        const struct readings_object *o = &hour->objects[i];
+        put_text(&b, o->name);
+        put_bytes(&b, o->etag, sizeof o->etag);
+        put_u64(&b, o->size);
+        put_u64(&b, o->received_ms);
+        digest_piece(&d, &b);
+    }
+    text_hex(sum, digest_final(&d, sum), mark);
+    snprintf(mark + strlen(mark), PARQUET_MARK_SIZE - strlen(mark),
+             " skipped %" PRIu64, skipped);
+    buf_free(&b);
+}
+
+/* Sets *@skipped to the number of objects that a current file omits. */
+static bool is_current(const struct readings_job *job,
+                       const struct readings_hour *hour, uint64_t *skipped)
+{
+    char has[PARQUET_MARK_SIZE], wanted[PARQUET_MARK_SIZE];
+    const char *space;
+
+    if (job->folder == NULL ||
+        !readings_folder_mark(job->folder, hour->start_ms, has) ||
+        (space = strrchr(has, ' ')) == NULL || !text_u64(space + 1, skipped) ||
+        (*skipped > 0 && !job->skip_unreadable)) {
+        return false;
+    }
+    make_mark(job, hour, *skipped, wanted);
+    return strcmp(has, wanted) == 0;
+}
+
+/* ---- reading an hour ---- */
+
+/* A file must hold its whole hour, but what is printed keeps to the period. */
+static bool is_wanted(const struct readings_job *job, const struct reading *r)
+{
+    return (job->folder != NULL || (r->time_ms >= job->source.since_ms &&
+                                    r->time_ms < job->source.until_ms)) &&
+           reading_matches(r, &job->where);
+}
+
+static bool stops_hour(const struct readings_job *job,
+                       enum readings_outcome outcome)
+{
+    return outcome == READINGS_FAILED ||
+           (outcome == READINGS_UNREADABLE && !job->skip_unreadable);
+}
+
+static int after_object(void *arg, const struct readings_object *o,
+                        enum readings_outcome outcome, struct err *err)
+{
+    struct run *run = arg;
+    const char *bucket = run->job->source.bucket;
+
+    progress_add(run->progress, (int64_t)o->size);
+    if (stops_hour(run->job, outcome)) {
+        say("s3://%s/%s: %s", bucket, o->name, err->text);
+        return err_set(err, ERR_IO, "%s",
+                       outcome == READINGS_FAILED
+                           ? "an object could not be fetched"
+                           : "an object is unreadable; --skip-unreadable omits "
+                             "such objects");
+    }
+    if (outcome == READINGS_UNREADABLE &&
+        run->skipped + run->hour_skipped++ < SKIPS_NAMED) {
+        say("skipped s3://%s/%s: %s", bucket, o->name, err->text);
+    }
+    run->hour_shrank |= outcome == READINGS_GONE;
+    return 0;
+}
+
+static int read_hour(struct run *run, const struct readings_hour *hour,
+                     reading_sink_f sink, struct err *err)
+{
+    const struct readings_visitor v = {sink, after_object, run};
+
+    run->hour_readings = run->hour_skipped = 0;
+    run->hour_shrank = false;
+    return readings_fetch(run->fetcher, hour, &v, err);
+}
+
+static void count_hour(struct run *run, const struct readings_hour *hour,
+                       int rc, const struct err *err)
+{
+    char time[TEXT_TIME_MAX];
+
+    if (rc != 0) {
+        say("the hour %.13s failed: %s", text_iso8601(hour->start_ms, time),
+            err->text);
+        run->failed++;
+        return;
+    }
+    run->written++;
+    run->readings += run->hour_readings;
+    run->skipped += run->hour_skipped;
+}
+
+static void begin_progress(struct run *run, const char *label, uint64_t bytes)
+{
+    progress_free(run->progress);
+    run->progress = progress_new(label, bytes, run->job->quiet);
+}
+
+/* ---- choosing the columns ---- */
+
+static int survey_reading(void *arg, const struct reading *r, struct err *err)
+{
+    struct run *run = arg;
+
+    (void)err;
+    if (is_wanted(run->job, r)) {
+        readings_survey_add(run->survey, r);
+    }
+    return 0;
+}
+
+static int survey_object(void *arg, const struct readings_object *o,
+                         enum readings_outcome outcome, struct err *err)
+{
+    struct run *run = arg;
+
+    (void)err;
+    progress_add(run->progress, (int64_t)o->size);
+    return stops_hour(run->job, outcome) ? ERR_IO : 0;
+}
+
+/* Uses the first hour that can be read and has readings. Failures are reported
+ * when the hours are read again. */
+static void choose_columns(struct run *run)
+{
+    const struct readings_visitor v = {survey_reading, survey_object, run};
+    struct readings_job *job = run->job;
+
+    for (size_t i = 0; i < run->plan.hour_count && !job->chosen; i++) {
+        const struct readings_hour *hour = &run->plan.hours[i];
+        struct err err = {{0}};
+        uint64_t skipped;
+        if (is_current(job, hour, &skipped)) {
+            continue;
+        }
+        run->survey = mem_alloc(sizeof *run->survey);
+        readings_table_init(&run->survey->table);
+        begin_progress(run, "choosing columns", hour->bytes);
+        if (readings_fetch(run->fetcher, hour, &v, &err) == 0 &&
+            run->survey->readings > 0) {
+            readings_survey_apply(run->survey, &job->table);
+            job->chosen = true;
+        }
+        readings_table_free(&run->survey->table);
+        free(run->survey);
+    }
+}
+
+/* ---- to a folder ---- */
+
+static int write_reading(void *arg, const struct reading *r, struct err *err)
+{
+    struct run *run = arg;
+
+    if (!is_wanted(run->job, r)) {
+        return 0;
+    }
+    run->hour_readings++;
+    readings_row_fill(&run->row, &run->job->table, r);
+    return parquet_add(run->file, run->row.cells, err);
+}
+
+static int write_hour(struct run *run, const struct readings_hour *hour,
+                      struct err *err)
+{
+    struct readings_job *job = run->job;
+    char mark[PARQUET_MARK_SIZE] = "";
+    int fd, rc = readings_folder_begin(job->folder, &fd, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    run->file = parquet_new(job->table.columns, job->table.count, fd);
+    rc = read_hour(run, hour, write_reading, err);
+    /* An object that vanished may come back, and readings that came after the
+     * survey still need columns. Without a mark, the next run looks again. */
+    if (!run->hour_shrank && (job->chosen || run->hour_readings == 0)) {
+        make_mark(job, hour, run->hour_skipped, mark);
+    }
+    rc = rc != 0 ? rc : parquet_finish(run->file, mark, err);
+    parquet_free(run->file);
+    if (rc != 0) {
+        readings_folder_abort(job->folder, fd);
+        return rc;
+    }
+    return readings_folder_commit(job->folder, fd, hour->start_ms, err);
+}
+
+static int write_hours(struct run *run, struct err *err)
+{
+    bool *stale = mem_calloc(run->plan.hour_count + 1, sizeof *stale);
+    uint64_t bytes = 0, skipped;
+    int rc = 0;
+
+    for (size_t i = 0; i < run->plan.hour_count; i++) {
+        stale[i] = !is_current(run->job, &run->plan.hours[i], &skipped);
+        bytes += stale[i] ? run->plan.hours[i].bytes : 0;
+        run->skipped += stale[i] ? 0 : skipped;
+        run->current += !stale[i];
+    }
+    begin_progress(run, "readings", bytes);
+    for (size_t i = 0; i < run->plan.hour_count && rc == 0; i++) {
+        const struct readings_hour *hour = &run->plan.hours[i];
+        int failure = stale[i] ? write_hour(run, hour, err) : 0;
+        if (stale[i]) {
+            count_hour(run, hour, failure, err);
+        }
+        if (failure != 0) { /* the old file may hold what has been erased */
+            rc = readings_folder_remove(run->job->folder, hour->start_ms,
+                                        &run->removed, err);
+        }
+    }
+    free(stale);
+    return rc;
+}
+
+static int update_folder(struct run *run, struct err *err)
+{
+    struct readings_job *job = run->job;
+    int rc = readings_folder_prune(job->folder, &run->plan, &run->removed, err);
+
+    /* A mistyped prefix leaves a new folder empty, and so free for another. */
+    if (rc != 0 || (run->plan.count == 0 && !job->chosen)) {
+        return rc;
+    }
+    choose_columns(run);
+    rc = readings_folder_record(job->folder, job->chosen ? &job->table : NULL,
+                                err);
+    return rc != 0 ? rc : write_hours(run, err);
+}
+
+/* ---- to standard output ---- */
+
+static int print_text(struct run *run, struct err *err)
+{
+    if (run->to_terminal && run->text.len > 0) {
+        struct buf safe = {0};
+        readings_for_terminal((const char *)run->text.data, &safe);
+        buf_free(&run->text);
+        run->text = safe;
+    }
+    if (fs_write_all(STDOUT_FILENO, run->text.data, run->text.len) != 0) {
+        run->cannot_print = true;
+        return err_errno(err, "could not write to standard output");
+    }
+    buf_clear(&run->text);
+    return 0;
+}
+
+static int print_reading(void *arg, const struct reading *r, struct err *err)
+{
+    struct run *run = arg;
+
+    if (!is_wanted(run->job, r)) {
+        return 0;
+    }
+    run->hour_readings++;
+    if (run->job->csv) {
+        readings_row_fill(&run->row, &run->job->table, r);
+        readings_csv_row(&run->job->table, &run->row, &run->text);
+    } else {
+        readings_json_line(r, &run->text);
+    }
+    return run->text.len >= PRINT_BYTES ? print_text(run, err) : 0;
+}
+
+static int print_hours(struct run *run, struct err *err)
+{
+    uint64_t bytes = 0;
+
+    if (run->job->csv) {
+        choose_columns(run);
+        readings_csv_header(&run->job->table, &run->text);
+    }
+    for (size_t i = 0; i < run->plan.hour_count; i++) {
+        bytes += run->plan.hours[i].bytes;
+    }
+    run->to_terminal = isatty(STDOUT_FILENO);
+    progress_free(run->progress);
+    run->progress =
+        progress_new("readings", bytes, run->job->quiet || run->to_terminal);
+    for (size_t i = 0; i < run->plan.hour_count; i++) {
+        int rc = read_hour(run, &run->plan.hours[i], print_reading, err);
+        if (run->cannot_print) {
+            return rc;
+        }
+        count_hour(run, &run->plan.hours[i], rc, err);
+    }
+    return print_text(run, err);
+}
+
+/* ---- the report ---- */
+
+static void report_misfits(const struct readings_row *row)
+{
+    struct buf names = {0};
+
+    for (char *const *name = row->misfit_names; *name != NULL; name++) {
+        buf_printf(&names, "%s\"%.*s\"", names.len > 0 ? ", " : "",
+                   READINGS_NAME_MAX, *name);
+    }
+    say("%" PRIu64
+        " value%s went into the column rest, from %s%s; "
+        "--column NAME:TYPE adds or changes a column",
+        row->misfits, plural(row->misfits), names.data,
+        row->misfit_names[READINGS_MISFITS_MAX - 1] != NULL
+            ? " and perhaps others"
+            : "");
+    buf_free(&names);
+}
+
+static void report(const struct run *run)
+{
+    const struct readings_job *job = run->job;
+
+    if (run->skipped > 0) {
+        say("skipped %" PRIu64 " unreadable object%s", run->skipped,
+            plural(run->skipped));
+    }
+    if (run->plan.other_sealed > 0) {
+        say("ignored %" PRIu64 " object%s whose name looks sealed: %s",
+            run->plan.other_sealed, plural(run->plan.other_sealed),
+            job->source.names != NULL ? "--names has another key"
+                                      : "--names opens such names");
+    }
+    if (job->quiet) {
+        return;
+    }
+    if (run->plan.count == 0) {
+        say("found no object named TIME-ID.jsonl for this prefix and period, "
+            "and %" PRIu64 " with other names",
+            run->plan.others);
+    }
+    if (run->plan.count == 0 && job->source.names != NULL) {
+        say("omit --names unless the devices seal their objects' names");
+    }
+    if (run->written > 0 && run->readings == 0 && run->current == 0 &&
+        job->where.count > 0) {
+        say("no reading matches --where; names and values must match exactly");
+    }
+    if (run->row.misfits > 0) {
+        report_misfits(&run->row);
+    }
+    if (job->folder != NULL) {
+        say("%s: wrote %" PRIu64 " reading%s in %" PRIu64 " file%s; %" PRIu64
+            " unchanged, %" PRIu64 " removed",
+            job->folder->path, run->readings, plural(run->readings),
+            run->written, plural(run->written), run->current, run->removed);
+    }
+}
+
+static void print_counts(const struct run *run)
+{
+    struct result r;
+    struct json_writer *w = result_start(&r, NULL);
+
+    json_write_u64(w, "readings", run->readings);
+    json_write_u64(w, "files_written", run->written);
+    json_write_u64(w, "files_unchanged", run->current);
+    json_write_u64(w, "files_removed", run->removed);
+    json_write_u64(w, "hours_failed", run->failed);
+    json_write_u64(w, "objects_skipped", run->skipped);
+    result_finish(&r, true);
+    fflush(stdout);
+}
+
+int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
+{
+    struct run run = {.job = job};
+    bool was_well = job->succeeded;
+    int rc = readings_plan_make(c, &job->source, &run.plan, err);
+
+    job->succeeded = false;
+    if (rc != 0) {
+        return rc;
+    }
+    run.fetcher = readings_fetcher_new(c, job->source.bucket, &job->identities);
+    rc =
+        job->folder != NULL ? update_folder(&run, err) : print_hours(&run, err);
+    progress_free(run.progress);
+    if (rc == 0 && (!was_well || run.written > 0 || run.removed > 0)) {
+        report(&run);
+    }
+    if (rc == 0 && job->json && job->folder != NULL) {
+        print_counts(&run);
+    }
+    if (rc == 0 && run.failed > 0) {
+        rc = err_set(err, ERR_IO, "%" PRIu64 " of %zu hours failed", run.failed,
+                     run.plan.hour_count);
+    } else if (rc == 0 && run.skipped > 0 && run.skipped == run.plan.count) {
+        rc = err_set(err, ERR_IO,
+                     "no object could be opened: is this the right key?");
+    }
+    job->succeeded = rc == 0;
+    readings_fetcher_free(run.fetcher);
+    readings_plan_free(&run.plan);
+    readings_row_free(&run.row);
+    buf_free(&run.text);
+    return rc;
+}

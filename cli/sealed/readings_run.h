@@ -1,0 +1,37 @@
+/* readings_run.h: one pass of `godwit readings` over its period.
+ *
+ * An hour's file carries a mark: a digest of the objects that it was made from,
+ * of the columns and of the filter. An hour is fetched only if its file's mark
+ * is not the one that the listing implies. So late deliveries, expiry and
+ * erasure need no cursor.
+ *
+ * Threads: the main thread.
+ */
+#ifndef GODWIT_CLI_READINGS_RUN_H
+#define GODWIT_CLI_READINGS_RUN_H
+
+#include "base/config.h"
+#include "cli/sealed/readings_folder.h"
+#include "cli/transfer/unseal.h"
+
+struct readings_job {
+    struct readings_source source;
+    struct unseal_identities identities;
+    struct config_list where;
+    bool skip_unreadable;
+    bool quiet;
+    bool json; /* with a folder: print the counts of each pass */
+    struct readings_folder *folder; /* NULL: print to standard output */
+    bool csv;                       /* instead of JSON Lines */
+    struct readings_table table;
+    bool chosen;    /* the table has its columns */
+    bool succeeded; /* the last pass did */
+};
+
+/* Prints the readings, or brings the folder up to date. An hour that fails is
+ * reported on standard error and loses its file; the pass goes on, and then
+ * returns ERR_IO. */
+int readings_run(struct readings_job *job, struct s3_client *c,
+                 struct err *err);
+
+#endif

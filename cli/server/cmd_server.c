@@ -1,0 +1,304 @@
+/* godwit server: a whole store in one process. */
+#include <errno.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "gateway/gateway.h"
+#include "meta/format.h"
+#include "store/options.h"
+
+#define FILES_MAX 65536
+#define CONFIG_FLAG "--config="
+
+static void usage(FILE *out)
+{
+    struct buf b = {0};
+
+    config_help(server_table, &b);
+    fprintf(
+        out,
+        "usage: godwit server --data DIR [options]\n\n"
+        "Serve S3 from DIR: catalogue, drives and gateway in one "
+        "process.\n\n%s"
+        "  --config FILE             Read \"key = value\" lines from FILE.\n"
+        "                            Flags override the file.\n"
+        "  --json                    Once the server listens, print its "
+        "addresses as\n"
+        "                            one line of JSON.\n\n"
+        "Root credentials come from GODWIT_ACCESS_KEY_ID and "
+        "GODWIT_SECRET_ACCESS_KEY,\n"
+        "or else from DIR/credentials, which the first start creates. While "
+        "you rotate\n"
+        "them, put the old credentials in GODWIT_PREVIOUS_ACCESS_KEY_ID and\n"
+        "GODWIT_PREVIOUS_SECRET_ACCESS_KEY, or in the section [previous] of "
+        "that file.\n",
+        (const char *)b.data);
+    buf_free(&b);
+}
+
+/* Prints @before, and then @word in a form that a shell reads as one word. */
+static void print_word(const char *before, const char *word)
+{
+    static const char safe[] =
+        "abcdefghijklmnopqrstuvwxyz"
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/.:_-";
+
+    fputs(before, stdout);
+    if (word[strspn(word, safe)] == '\0') {
+        fputs(word, stdout);
+        return;
+    }
+    putchar('\'');
+    for (; *word != '\0'; word++) {
+        fputs(*word == '\'' ? "'\\''" : (char[]){*word, '\0'}, stdout);
+    }
+    putchar('\'');
+}
+
+/* The commands call this program as it was called, so they work in the same
+ * folder with nothing else installed. */
+static void say_how_to_use(const struct gateway *g,
+                           const struct server_options *o)
+{
+    const char *endpoint = gateway_endpoint(g);
+    const char *ca = gateway_ca_file(g);
+
+    printf("Godwit serves S3 on %s\nConsole: %s/-/console\n", endpoint,
+           gateway_admin_endpoint(g));
+    if (ca != NULL) {
+        printf("CA to trust: %s (curl --cacert)\n", ca);
+    }
+    if (getenv("GODWIT_ACCESS_KEY_ID") == NULL) {
+        printf("Credentials: %s/credentials%s\n\n", o->data,
+               gateway_made_credentials(g) ? " (just created)" : "");
+        print_word("  export AWS_SHARED_CREDENTIALS_FILE=", o->data);
+        print_word("/credentials AWS_DEFAULT_REGION=", server_region(o));
+    } else {
+        printf("Credentials: from the environment\n\n");
+        print_word("  export AWS_DEFAULT_REGION=", server_region(o));
+    }
+    if (ca != NULL) {
+        print_word("\n  export AWS_CA_BUNDLE=", ca);
+        print_word(" GODWIT_CA_BUNDLE=", ca);
+    }
+    print_word("\n  export GODWIT_ENDPOINT=", endpoint);
+    print_word("\n  ", program_invocation_name);
+    print_word(" mb s3://hello\n  echo hello | ", program_invocation_name);
+    print_word(" cp - s3://hello/first.txt\n  ", program_invocation_name);
+    printf(" ls s3://hello\n\n");
+    fflush(stdout);
+}
+
+static void print_addresses(const struct gateway *g,
+                            const struct server_options *o)
+{
+    char *file = mem_printf("%s/credentials", o->data);
+
+    result_texts(true,
+                 STRINGS("endpoint", gateway_endpoint(g), "admin_endpoint",
+                         gateway_admin_endpoint(g), "region", server_region(o),
+                         "ca_file", gateway_ca_file(g), "credentials_file",
+                         getenv("GODWIT_ACCESS_KEY_ID") == NULL ? file : NULL));
+    fflush(stdout);
+    free(file);
+}
+
+/* Sockets, segments and SQLite need more than the usual 1,024. */
+static void raise_file_limit(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < FILES_MAX) {
+        limit.rlim_cur =
+            limit.rlim_max < FILES_MAX ? limit.rlim_max : FILES_MAX;
+        setrlimit(RLIMIT_NOFILE, &limit);
+    }
+}
+
+static int wait_for_signal(const sigset_t *set)
+{
+    int number = 0;
+
+    while (sigwait(set, &number) != 0) {
+    }
+    return number;
+}
+
+/* Gives the signal that ends the server; SIGHUP has it load certificates anew.
+ */
+static int serve_until_signal(struct gateway *g, const sigset_t *ends)
+{
+    sigset_t all = *ends;
+    int number;
+
+    sigaddset(&all, SIGHUP);
+    while ((number = wait_for_signal(&all)) == SIGHUP) {
+        gateway_reload(g);
+    }
+    return number;
+}
+
+/* A start may have much to read, and has answered nobody yet: told to stop, the
+ * process ends at once. SIGUSR1: it has started. */
+static void *starting_main(void *set)
+{
+    if (wait_for_signal(set) != SIGUSR1) {
+        log_line(LOG_INFO, "stopped during startup", NULL);
+        _exit(EXIT_SUCCESS);
+    }
+    return NULL;
+}
+
+static int start(const struct server_options *o, struct gateway **g,
+                 struct err *err)
+{
+    pthread_t starting;
+    sigset_t set, blocked;
+    int rc;
+
+    sigemptyset(&set);
+    sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGTERM);
+    sigaddset(&set, SIGUSR1);
+    blocked = set;
+    sigaddset(&blocked, SIGHUP); /* it waits until the server serves */
+    pthread_sigmask(SIG_BLOCK, &blocked, NULL); /* before any thread is made */
+    CHECK(pthread_create(&starting, NULL, starting_main, &set) == 0);
+    rc = gateway_start(o, g, err);
+    pthread_kill(starting, SIGUSR1);
+    pthread_join(starting, NULL);
+    return rc;
+}
+
+/* Until the time is over, or a signal comes. */
+static void pause_for(const sigset_t *set, uint64_t ms)
+{
+    struct timespec t = {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000};
+
+    if (ms > 0) {
+        sigtimedwait(set, NULL, &t);
+    }
+}
+
+/* Read the file of --config, if it is there, and take both out of @argv. */
+static int read_config(int *argc, char **argv, struct server_options *o,
+                       struct err *err)
+{
+    int i = 1, words;
+    const char *file;
+
+    while (i < *argc && strcmp(argv[i], "--config") != 0 &&
+           !text_starts(argv[i], CONFIG_FLAG)) {
+        i++;
+    }
+    if (i == *argc) {
+        return 0;
+    }
+    words = text_starts(argv[i], CONFIG_FLAG) ? 1 : 2;
+    if (i + words > *argc) {
+        return err_set(err, ERR_BAD_INPUT, "--config: needs a value: FILE");
+    }
+    file = words == 1 ? argv[i] + strlen(CONFIG_FLAG) : argv[i + 1];
+    *argc -= words;
+    memmove(&argv[i], &argv[i + words], sizeof argv[0] * (size_t)(*argc - i));
+    return config_file(server_table, o, file, err);
+}
+
+int cli_server_options(int argc, char **argv, struct server_options *o,
+                       struct err *err)
+{
+    const char *name = argv[0];
+    int rest = 0;
+    int rc;
+
+    config_init(server_table, o);
+    rc = read_config(&argc, argv, o, err);
+    if (rc == 0) {
+        rc = config_args(server_table, o, argc - 1, argv + 1, &rest, err);
+    }
+    if (rc == 0 && rest > 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "%s: not an option of godwit %s",
+                     argv[1], name);
+    }
+    return rc;
+}
+
+static int run(int argc, char **argv)
+{
+    struct server_options o = {0};
+    struct gateway *g = NULL;
+    struct err err = {{0}};
+    bool json = cli_take_flag(&argc, argv, "--json");
+    enum log_level level;
+    sigset_t ends;
+    int rc;
+
+    if (cli_wants_help(argc, argv)) {
+        usage(stdout);
+        return 0;
+    }
+    rc = cli_server_options(argc, argv, &o, &err);
+    if (rc == 0 && !log_level_parse(o.log_level, &level)) {
+        rc = err_set(&err, ERR_BAD_INPUT,
+                     "log-level: %s is not error, warn, info or debug",
+                     o.log_level);
+    }
+    if (rc != 0) {
+        fprintf(stderr, "godwit server: %s\nTry: godwit server --help\n",
+                err.text);
+        config_free(server_table, &o);
+        return 2;
+    }
+    log_set_level(level);
+    raise_file_limit();
+    signal(SIGPIPE, SIG_IGN);
+    sigemptyset(&ends);
+    sigaddset(&ends, SIGINT);
+    sigaddset(&ends, SIGTERM);
+    rc = start(&o, &g, &err);
+    if (rc != 0) {
+        fprintf(stderr, "godwit server: %s\n", err.text);
+        config_free(server_table, &o);
+        return rc == ERR_BAD_INPUT ? 2 : 1;
+    }
+    log_line(LOG_INFO, "serving", "endpoint", gateway_endpoint(g), "data",
+             o.data, "version", format_program(), NULL);
+    (json ? print_addresses : say_how_to_use)(g, &o);
+    rc = serve_until_signal(g, &ends);
+    log_line(LOG_INFO, "stopping", "signal", rc == SIGINT ? "INT" : "TERM",
+             NULL);
+    gateway_leave(g);
+    pause_for(&ends, o.stop_delay_ms);
+    gateway_stop(g);
+    log_line(LOG_INFO, "stopped", NULL);
+    config_free(server_table, &o);
+    return 0;
+}
+
+const struct cli_command cli_server = {
+    "server",
+    "--data DIR [options]",
+    "serve S3 from a folder or drives",
+    "Serve S3 from DIR: catalogue, drives and gateway in one process. Root "
+    "credentials come from GODWIT_ACCESS_KEY_ID and "
+    "GODWIT_SECRET_ACCESS_KEY, or else from DIR/credentials, which the first "
+    "start creates. Every option can also be set in a file of "
+    "\"key = value\" lines, given with --config FILE; flags override the "
+    "file.",
+    server_table,
+    .run = run,
+};

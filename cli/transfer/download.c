@@ -1,0 +1,379 @@
+#include "cli/transfer/download.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/progress.h"
+#include "cli/transfer/unseal.h"
+#include "cli/transfer/whole_file.h"
+#include "client/s3_client.h"
+#include "crypto/digest.h"
+
+#define PIECE ((size_t)256 << 10)
+#define ERR_CONTINUE 1000 /* not an error: ask again from an offset */
+
+struct job {
+    const struct download_options *o;
+    const char *bucket;
+    const char *key;
+    const char *path;
+    int fd;          /* of the part file; -1 before the answer */
+    char *part_path; /* NULL for a stream */
+    char *etag;
+    char *crc;     /* CRC64NVME of the whole object; NULL: none */
+    uint64_t have; /* bytes that were there */
+};
+
+static int write_all(int fd, const void *p, size_t len, struct err *err)
+{
+    return fs_write_all(fd, p, len) == 0 ? 0 : err_errno(err, "write");
+}
+
+static int on_bytes(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct job *j = arg;
+    int rc = write_all(j->fd, p, len, err);
+
+    if (rc == 0 && j->o->progress != NULL) {
+        progress_add(j->o->progress, (int64_t)len);
+    }
+    return rc;
+}
+
+char *download_part_path(const char *endpoint, const char *bucket,
+                         const char *key, const char *etag, uint64_t size,
+                         const char *path)
+{
+    struct buf b = {0};
+    uint8_t sum[DIGEST_MAX];
+    char hex[17];
+
+    buf_printf(&b, "%s\n%s\n%s\n%s\n%llu", endpoint, bucket, key, etag,
+               (unsigned long long)size);
+    digest_of(DIGEST_SHA256, b.data, b.len, sum);
+    buf_free(&b);
+    text_hex(sum, 8, hex);
+    return mem_printf("%s.%s" DOWNLOAD_SUFFIX, path, hex);
+}
+
+bool download_is_part(const char *name)
+{
+    size_t len = strlen(name), tail = 17 + strlen(DOWNLOAD_SUFFIX);
+
+    return len > tail && text_ends(name, DOWNLOAD_SUFFIX) &&
+           name[len - tail] == '.' &&
+           strspn(name + len - tail + 1, "0123456789abcdef") == 16;
+}
+
+/* Open the part file for this process alone: two that write one would spoil
+ * it. */
+static int open_part(struct job *j, struct err *err)
+{
+    struct stat own, now;
+
+    for (;;) {
+        j->fd =
+            open(j->part_path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0666);
+        if (j->fd < 0) {
+            return err_errno(err, "%s", j->part_path);
+        }
+        if (flock(j->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+            return err_set(err, ERR_LOCKED,
+                           "%s: another process is writing this file",
+                           j->part_path);
+        }
+        /* Who had it may have given it its name just now. */
+        if (fstat(j->fd, &own) == 0 && stat(j->part_path, &now) == 0 &&
+            own.st_ino == now.st_ino) {
+            return 0;
+        }
+        close(j->fd);
+    }
+}
+
+const char *download_crc_of(const struct s3_info *info)
+{
+    const char *crc =
+        http_response_header(&info->response, "x-amz-checksum-crc64nvme");
+
+    return crc != NULL && strchr(crc, '-') == NULL ? crc : NULL;
+}
+
+/* The answer's head came: open the part file. When it holds bytes already, end
+ * this answer and ask for the rest. */
+static int on_begin(void *arg, const struct s3_info *info, struct err *err)
+{
+    struct job *j = arg;
+    const char *crc = download_crc_of(info);
+    struct stat st;
+    int rc;
+
+    if (j->fd >= 0) {
+        return 0; /* the rest comes */
+    }
+    if (crc != NULL) {
+        j->crc = mem_strdup(crc);
+    }
+    j->etag = mem_strdup(info->etag);
+    j->part_path = download_part_path(j->o->endpoint, j->bucket, j->key,
+                                      info->etag, info->size, j->path);
+    rc = open_part(j, err);
+    if (rc != 0) {
+        return rc;
+    }
+    whole_file_inherit(j->fd, j->path, S_IRUSR | S_IWUSR); /* for a next run */
+    /* Without an ETag nothing says that the object is still the same. */
+    if (fstat(j->fd, &st) == 0 && st.st_size > 0 && info->etag[0] != '\0' &&
+        (uint64_t)st.st_size <= info->size) {
+        j->have = (uint64_t)st.st_size;
+        return ERR_CONTINUE;
+    }
+    if (ftruncate(j->fd, 0) != 0) {
+        return err_errno(err, "%s", j->part_path);
+    }
+    return 0;
+}
+
+int download_check_crc(int fd, const char *path, const char *expected,
+                       struct err *err)
+{
+    uint8_t *piece;
+    uint8_t sum[8];
+    char text[TEXT_BASE64_MAX(8)];
+    uint64_t crc = 0;
+    off_t at = 0;
+    ssize_t n;
+
+    if (expected == NULL) {
+        return 0;
+    }
+    piece = mem_realloc(NULL, PIECE);
+    while ((n = pread(fd, piece, PIECE, at)) > 0) {
+        crc = crc64nvme(crc, piece, (size_t)n);
+        at += n;
+    }
+    free(piece);
+    if (n < 0) {
+        return err_errno(err, "%s", path);
+    }
+    for (unsigned i = 0; i < 8; i++) {
+        sum[i] = (uint8_t)(crc >> (56 - 8 * i));
+    }
+    if (strcmp(text_base64(sum, 8, text), expected) != 0) {
+        return err_set(err, ERR_MISMATCH,
+                       "the bytes do not match the stored CRC64NVME");
+    }
+    return 0;
+}
+
+static int fetch(struct job *j, struct err *err)
+{
+    struct s3_get g = {.bucket = j->bucket,
+                       .key = j->key,
+                       .begin = on_begin,
+                       .sink = on_bytes,
+                       .arg = j};
+    struct s3_info info;
+    int rc = s3_client_get_object(j->o->client, &g, err);
+
+    if (rc != ERR_CONTINUE) {
+        return rc;
+    }
+    if (j->o->progress != NULL) {
+        progress_skip(j->o->progress, j->have);
+    }
+    if (lseek(j->fd, 0, SEEK_END) < 0) {
+        return err_errno(err, "%s", j->part_path);
+    }
+    /* All may be there: a range would be past the end. */
+    rc = s3_client_head_object(j->o->client, j->bucket, j->key, &info, err);
+    if (rc != 0) {
+        return rc;
+    }
+    g.offset = j->have;
+    g.if_match = j->etag;
+    rc = 0;
+    if (info.size > j->have || strcmp(info.etag, j->etag) != 0) {
+        rc = s3_client_get_object(j->o->client, &g, err);
+    }
+    s3_info_free(&info);
+    return rc != 0 ? rc : download_check_crc(j->fd, j->part_path, j->crc, err);
+}
+
+int download_make_folders(const char *path, struct err *err)
+{
+    char *folder = mem_strdup(path);
+    int rc = 0;
+
+    for (char *p = folder + 1; rc == 0 && (p = strchr(p, '/')) != NULL; p++) {
+        *p = '\0';
+        if (mkdir(folder, 0777) != 0 && errno != EEXIST) {
+            rc = err_errno(err, "%s", folder);
+        }
+        *p = '/';
+    }
+    free(folder);
+    return rc;
+}
+
+int download_check_inside(const char *path, size_t root_len, struct err *err)
+{
+    char *folder = mem_strdup(path);
+    struct stat st;
+    int rc = 0;
+
+    for (char *p = folder + root_len; rc == 0 && (p = strchr(p, '/')) != NULL;
+         p++) {
+        *p = '\0';
+        if (lstat(folder, &st) == 0 && !S_ISDIR(st.st_mode)) {
+            rc = err_set(
+                err, ERR_DENIED, "%s: not written: %s is %s", path, folder,
+                S_ISLNK(st.st_mode)
+                    ? "a link, which may lead outside the target folder"
+                    : "not a folder");
+        }
+        *p = '/';
+    }
+    free(folder);
+    return rc;
+}
+
+const char *download_name(const char *relative, char **path)
+{
+    const char *slash = strrchr(relative, '/');
+    const char *last = slash != NULL ? slash + 1 : relative;
+    struct buf b = {0};
+    size_t len;
+
+    for (const char *p = relative; *p != '\0'; p += strspn(p, "/")) {
+        len = strcspn(p, "/");
+        if (len == 2 && p[0] == '.' && p[1] == '.') {
+            buf_free(&b);
+            return "the key would lead outside the target folder";
+        }
+        if (len > 0 && !(len == 1 && p[0] == '.')) {
+            buf_printf(&b, "%s%.*s", b.len > 0 ? "/" : "", (int)len, p);
+        }
+        p += len;
+    }
+    if (*last == '\0' || strcmp(last, ".") == 0) {
+        buf_free(&b);
+        return "the key is not a valid file name";
+    }
+    *path = (char *)buf_take(&b, &len);
+    return NULL;
+}
+
+/* ---- opened on the way ---- */
+
+struct opening {
+    struct unseal *unseal;
+    struct progress *progress;
+};
+
+static int on_sealed(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct opening *o = arg;
+    int rc = unseal_update(o->unseal, p, len, err);
+
+    if (rc == 0 && o->progress != NULL) {
+        progress_add(o->progress, (int64_t)len);
+    }
+    return rc;
+}
+
+static int download_opened(const struct download_options *o, const char *bucket,
+                           const char *key, const char *path, struct err *err)
+{
+    struct opening opening = {.progress = o->progress};
+    struct s3_get g = {
+        .bucket = bucket, .key = key, .sink = on_sealed, .arg = &opening};
+    struct whole_file out;
+    int rc = whole_file_open(path, &out, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    opening.unseal = unseal_new(o->identities, whole_file_write, &out);
+    rc = s3_client_get_object(o->client, &g, err);
+    if (rc == 0) {
+        rc = unseal_final(opening.unseal, err);
+    }
+    unseal_free(opening.unseal);
+    if (rc != 0) {
+        whole_file_abort(&out);
+        return rc;
+    }
+    return whole_file_commit(&out, err);
+}
+
+int download_file(const struct download_options *o, const char *bucket,
+                  const char *key, const char *path, struct err *err)
+{
+    struct job j = {
+        .o = o, .bucket = bucket, .key = key, .path = path, .fd = -1};
+    struct stat there;
+    int rc;
+
+    if (o->no_clobber && stat(path, &there) == 0) {
+        return S_ISDIR(there.st_mode)
+                   ? err_set(err, ERR_BAD_INPUT, "%s: is a folder", path)
+                   : err_set(err, ERR_EXISTS, "%s: already exists", path);
+    }
+    if (lstat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
+        return err_set(err, ERR_IO, "%s: is a folder", path);
+    }
+    if (o->identities != NULL) {
+        return download_opened(o, bucket, key, path, err);
+    }
+    rc = fetch(&j, err);
+    if (rc == 0) {
+        whole_file_inherit(j.fd, path, 0);
+    }
+    /* The disk may refuse only now what was written; then it cannot be told
+     * which bytes a next run would find. */
+    if (rc == 0 && fdatasync(j.fd) != 0) {
+        rc = err_errno(err, "%s", path);
+        unlink(j.part_path);
+    }
+    if (rc == 0 && rename(j.part_path, path) != 0) {
+        rc = err_errno(err, "%s", path);
+    }
+    /* Bytes that are wrong or of an old object are of no use to a next run. */
+    if ((rc == ERR_MISMATCH || rc == ERR_PRECONDITION) && j.part_path != NULL) {
+        unlink(j.part_path);
+    }
+    if (j.fd >= 0) {
+        close(j.fd);
+    }
+    free(j.part_path);
+    free(j.etag);
+    free(j.crc);
+    return rc;
+}
+
+int download_stream(const struct download_options *o, const char *bucket,
+                    const char *key, int fd, struct err *err)
+{
+    struct job j = {.o = o, .fd = fd};
+    struct s3_get g = {
+        .bucket = bucket, .key = key, .sink = on_bytes, .arg = &j};
+
+    if (o->identities != NULL) {
+        CHECK(fd == STDOUT_FILENO);
+        return download_opened(o, bucket, key, "-", err);
+    }
+    return s3_client_get_object(o->client, &g, err);
+}

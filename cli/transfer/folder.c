@@ -1,0 +1,185 @@
+#include "cli/transfer/folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "cli/frame/outcome.h"
+#include "cli/transfer/download.h"
+#include "cli/transfer/filter.h"
+
+static uint64_t ns_of(struct timespec t)
+{
+    return t.tv_sec < 0 ? 0
+                        : (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
+}
+
+enum kind { UNREADABLE, BROKEN_LINK, FOLDER, FOLDER_LINK, OTHER };
+
+/* errno tells why an entry is UNREADABLE or a BROKEN_LINK. */
+static enum kind examine(int dir, const char *name, struct folder_file *out)
+{
+    struct stat own, st;
+
+    *out = (struct folder_file){.regular = false};
+    if (fstatat(dir, name, &own, AT_SYMLINK_NOFOLLOW) != 0) {
+        return UNREADABLE;
+    }
+    st = own;
+    out->is_link = S_ISLNK(own.st_mode);
+    if (out->is_link && fstatat(dir, name, &st, 0) != 0) {
+        return BROKEN_LINK;
+    }
+    out->regular = S_ISREG(st.st_mode);
+    out->size = (uint64_t)st.st_size;
+    out->inode = st.st_ino;
+    out->links = st.st_nlink;
+    out->mtime_ns = ns_of(st.st_mtim);
+    out->ctime_ns = ns_of(st.st_ctim) > ns_of(own.st_ctim) ? ns_of(st.st_ctim)
+                                                           : ns_of(own.st_ctim);
+    return !S_ISDIR(st.st_mode) ? OTHER : out->is_link ? FOLDER_LINK : FOLDER;
+}
+
+int folder_stat(const char *path, struct folder_file *out, struct err *err)
+{
+    enum kind kind = examine(AT_FDCWD, path, out);
+
+    return kind == UNREADABLE || kind == BROKEN_LINK
+               ? err_errno(err, "%s", path)
+               : 0;
+}
+
+static int walk(struct folder_walk *w, const char *folder, size_t root_len,
+                unsigned depth, struct err *err);
+
+static int visit(struct folder_walk *w, int dir, const char *entry,
+                 const char *path, size_t root_len, unsigned depth,
+                 struct err *err)
+{
+    const char *name = path + root_len;
+    struct folder_file f;
+    enum kind kind = examine(dir, entry, &f);
+    int why = errno;
+    bool selected = kind != FOLDER && filter_selects(w->filter, name);
+    int rc = 0;
+
+    errno = why;
+    if (kind == FOLDER) {
+        char *below = mem_printf("%s/", path);
+        if (!filter_skips_folder(w->filter, below + root_len)) {
+            rc = walk(w, below, root_len, depth + 1, err);
+        }
+        free(below);
+    } else if (kind == UNREADABLE) {
+        /* It may be a folder, unless it has vanished. */
+        rc = selected || errno != ENOENT ? err_errno(err, "%s", path) : 0;
+    } else if (kind == BROKEN_LINK && selected && w->is_source) {
+        rc = err_errno(err, "%s", path);
+    } else if (kind == OTHER && w->is_source && download_is_part(entry)) {
+        return 0;
+    } else if (selected || kind != OTHER) {
+        w->found(w->arg, name, &f);
+    }
+    if (kind == FOLDER_LINK && selected && w->is_source) {
+        outcome_warn(w->outcome,
+                     "%s: is a link to a folder, and is not followed", path);
+    }
+    w->has_files = w->has_files || f.regular;
+    return rc;
+}
+
+static int walk(struct folder_walk *w, const char *folder, size_t root_len,
+                unsigned depth, struct err *err)
+{
+    DIR *d = depth < FOLDER_DEPTH_MAX ? opendir(folder) : NULL;
+    int shown = (int)strlen(folder) - (folder[1] != '\0');
+    const struct dirent *e;
+    int rc;
+
+    if (depth == FOLDER_DEPTH_MAX) {
+        return err_set(err, ERR_LIMIT, "folders are nested too deeply: %s",
+                       folder);
+    }
+    if (d == NULL) {
+        return err_errno(err, "%.*s", shown, folder);
+    }
+    for (errno = 0; (e = readdir(d)) != NULL; errno = 0) {
+        char *path;
+        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) {
+            continue;
+        }
+        path = mem_printf("%s%s", folder, e->d_name);
+        rc = visit(w, dirfd(d), e->d_name, path, root_len, depth, err);
+        if (rc != 0) {
+            outcome_failed(w->outcome, rc, err);
+        }
+        free(path);
+    }
+    rc = errno != 0 ? err_errno(err, "%.*s", shown, folder) : 0;
+    closedir(d);
+    return rc;
+}
+
+int folder_walk(struct folder_walk *w, const char *root, struct err *err)
+{
+    return walk(w, root, strlen(root), 0, err);
+}
+
+int folder_remove(const char *path, const struct folder_file *seen,
+                  struct err *err)
+{
+    struct folder_file now;
+    int rc = folder_stat(path, &now, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* Removing another name of a file changes its ctime too. */
+    if (now.inode != seen->inode || now.size != seen->size ||
+        now.mtime_ns != seen->mtime_ns ||
+        (now.ctime_ns != seen->ctime_ns && seen->links == 1)) {
+        return err_set(err, ERR_PRECONDITION, "%s: has changed meanwhile",
+                       path);
+    }
+    return unlink(path) == 0 ? 0 : err_errno(err, "%s", path);
+}
+
+void folder_prune(const char *path, size_t root_len)
+{
+    char *folder = mem_strdup(path);
+    char *slash;
+
+    while ((slash = strrchr(folder + root_len, '/')) != NULL) {
+        *slash = '\0';
+        if (rmdir(folder) != 0) {
+            break;
+        }
+    }
+    free(folder);
+}
+
+int folder_sync(const char *path, struct err *err)
+{
+    char *folder = mem_printf("%s%s", path[0] == '/' ? "/" : "./", path);
+    char *slash = strrchr(folder, '/');
+    int rc;
+
+    *slash = '\0';
+    rc = fs_sync_dir(folder, err);
+    /* A folder above that cannot be opened is none that we made. */
+    while (rc == 0 && (slash = strrchr(folder, '/')) != NULL) {
+        *slash = '\0';
+        if (access(folder, R_OK | W_OK) == 0) {
+            rc = fs_sync_dir(folder, err);
+        }
+    }
+    free(folder);
+    return rc;
+}

@@ -1,0 +1,329 @@
+#include "cli/transfer/objects.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/outcome.h"
+#include "cli/transfer/filter.h"
+#include "cli/transfer/unseal.h"
+#include "crypto/seal_name.h"
+
+int objects_stored_key(const struct seal_names *names, const char *key,
+                       char **out, struct err *err)
+{
+    if (names != NULL) {
+        return unseal_name(names, key, out, err);
+    }
+    *out = mem_strdup(key);
+    return 0;
+}
+
+char *objects_plain_key(const struct seal_names *names, const char *key)
+{
+    struct buf b = {0};
+    char *plain = NULL;
+
+    if (names == NULL) {
+        return mem_strdup(key);
+    }
+    if (seal_name_open(names, key, strlen(key), &b, NULL) == 0) {
+        plain = mem_strndup(b.len > 0 ? (const char *)b.data : "", b.len);
+    }
+    buf_free(&b);
+    return plain;
+}
+
+bool objects_is_mark(const struct s3_object *o)
+{
+    return o->size == 0 && text_ends(o->key, "/");
+}
+
+/* ---- listing ---- */
+
+/* Like s3_client_list_objects, for the objects that match --where. */
+static int find_objects(const struct objects *b, const struct s3_list *l,
+                        struct s3_page *out, struct err *err)
+{
+    char *path = mem_printf("/%s", l->bucket);
+    struct answer a = {0};
+    int rc = answer_ask(b->client, "GET", path,
+                        STRINGS("query", b->where, "prefix", l->prefix,
+                                "continuation-token", l->token),
+                        &a, err);
+
+    if (rc == 0 && a.root == NULL) {
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "--where: this store cannot find objects");
+    }
+    if (rc == 0) {
+        const char *next = answer_text(a.root, "next?");
+        *out = (struct s3_page){
+            .objects = mem_calloc(answer_list(a.root, "objects")->count + 1,
+                                  sizeof *out->objects),
+            .next = *next != '\0' ? mem_strdup(next) : NULL};
+        ANSWER_EACH (item, a.root, "objects") {
+            struct s3_object *o = &out->objects[out->object_count++];
+            o->key = mem_strdup(answer_text(item, "key"));
+            o->etag = mem_printf("\"%s\"", answer_text(item, "etag"));
+            o->size = answer_u64(item, "size");
+            text_parse_iso8601(answer_text(item, "modified"), &o->time_ms);
+        }
+    }
+    answer_free(&a);
+    free(path);
+    return rc;
+}
+
+int objects_each_page(const struct objects *b, const char *prefix,
+                      int (*fn)(void *arg, const struct s3_page *p,
+                                struct err *err),
+                      void *arg, struct err *err)
+{
+    struct s3_page last = {0};
+    int rc;
+
+    do {
+        struct s3_list l = {
+            .bucket = b->bucket, .prefix = prefix, .token = last.next};
+        struct s3_page p = {0};
+        rc = b->where != NULL ? find_objects(b, &l, &p, err)
+                              : s3_client_list_objects(b->client, &l, &p, err);
+        s3_page_free(&last);
+        last = p;
+        rc = rc != 0 ? rc : fn(arg, &last, err);
+    } while (rc == 0 && last.next != NULL);
+    s3_page_free(&last);
+    return rc;
+}
+
+int objects_each_version_page(const struct objects *b, const char *prefix,
+                              int (*fn)(void *arg, const struct s3_versions *v,
+                                        struct err *err),
+                              void *arg, struct err *err)
+{
+    struct s3_versions last = {0};
+    int rc;
+
+    do {
+        struct s3_list_versions l = {.bucket = b->bucket,
+                                     .prefix = prefix,
+                                     .after_key = last.next_key,
+                                     .after_version = last.next_version};
+        struct s3_versions v = {0};
+        rc = s3_client_list_versions(b->client, &l, &v, err);
+        s3_versions_free(&last);
+        last = v;
+        rc = rc != 0 ? rc : fn(arg, &last, err);
+    } while (rc == 0 && last.next_key != NULL);
+    s3_versions_free(&last);
+    return rc;
+}
+
+/* ---- removing ---- */
+
+/* The keys of one DeleteObjects request. */
+struct batch {
+    const struct objects *b;
+    const char *keys[S3_CLIENT_DELETE_MAX];
+    bool refused[S3_CLIENT_DELETE_MAX];
+    size_t count;
+};
+
+/* @why is NULL if the object was removed. */
+static void tell(const struct objects *b, const char *key, const char *why)
+{
+    char *plain = objects_plain_key(b->names, key);
+    const char *name = plain != NULL ? plain : key;
+    struct err err;
+
+    if (why == NULL) {
+        outcome_deleted(b->outcome, b->bucket, name, NULL);
+    } else {
+        outcome_failed(b->outcome,
+                       err_set(&err, ERR_DENIED, "%s: %s", name, why), &err);
+    }
+    free(plain);
+}
+
+static void on_refused(void *arg, const char *key, const char *why)
+{
+    struct batch *batch = arg;
+
+    for (size_t i = 0; i < batch->count; i++) {
+        batch->refused[i] |= strcmp(batch->keys[i], key) == 0;
+    }
+    tell(batch->b, key, why);
+}
+
+static int send_batch(struct batch *batch, struct err *err)
+{
+    const struct objects *b = batch->b;
+    size_t failures;
+    int rc = 0;
+
+    if (batch->count > 0 && !b->outcome->dry_run) {
+        rc = s3_client_delete_objects(b->client, b->bucket, batch->keys,
+                                      batch->count, on_refused, batch,
+                                      &failures, err);
+    }
+    for (size_t i = 0; rc == 0 && i < batch->count; i++) {
+        if (!batch->refused[i]) {
+            tell(b, batch->keys[i], NULL);
+        }
+    }
+    *batch = (struct batch){.b = b};
+    return rc;
+}
+
+/* XML 1.0 cannot write most control bytes. */
+static bool fits_xml(const char *key)
+{
+    for (; *key != '\0'; key++) {
+        if ((unsigned char)*key < ' ' && strchr("\t\n\r", *key) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+int objects_remove(const struct objects *b, const char *const *keys,
+                   size_t count, struct err *err)
+{
+    struct batch batch = {.b = b};
+    int rc = 0;
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (fits_xml(keys[i]) || b->outcome->dry_run) {
+            batch.keys[batch.count++] = keys[i];
+        } else {
+            rc = s3_client_delete_object(b->client, b->bucket, keys[i], err);
+            if (rc == 0) {
+                tell(b, keys[i], NULL);
+            }
+        }
+        if (batch.count == S3_CLIENT_DELETE_MAX) {
+            rc = send_batch(&batch, err);
+        }
+    }
+    return rc != 0 ? rc : send_batch(&batch, err);
+}
+
+struct removal {
+    const struct objects *b;
+    const char *prefix;
+    const struct filter *filter;
+};
+
+/* Hashes and UUIDs have the form of sealed names too, but only one case. */
+static bool looks_sealed(const char *name)
+{
+    return seal_name_formed(name, strlen(name)) &&
+           strpbrk(name, "abcdefghijklmnopqrstuvwxyz") != NULL &&
+           strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL;
+}
+
+static bool is_to_remove(const struct removal *r, const char *key)
+{
+    const char *name = key + strlen(r->prefix);
+    struct err why;
+
+    if (!filter_selects(r->filter, name)) {
+        return false;
+    }
+    if (!filter_only_excludes(r->filter) || !looks_sealed(name)) {
+        return true;
+    }
+    err_set(&why, ERR_DENIED,
+            "s3://%s/%s: not removed: its name looks sealed, so --exclude "
+            "cannot tell whether to keep it",
+            r->b->bucket, key);
+    outcome_failed(r->b->outcome, ERR_DENIED, &why);
+    return false;
+}
+
+static int remove_page(void *arg, const struct s3_page *p, struct err *err)
+{
+    const struct removal *r = arg;
+    const char **keys = mem_calloc(p->object_count + 1, sizeof *keys);
+    size_t count = 0;
+    int rc;
+
+    for (size_t i = 0; i < p->object_count; i++) {
+        const char *key = p->objects[i].key;
+        if (text_starts(key, r->prefix) && is_to_remove(r, key)) {
+            keys[count++] = key;
+        }
+    }
+    rc = objects_remove(r->b, keys, count, err);
+    free(keys);
+    return rc;
+}
+
+int objects_remove_below(const struct objects *b, const char *prefix,
+                         const struct filter *filter, struct err *err)
+{
+    struct removal r = {b, prefix, filter};
+    uint64_t before = b->outcome->failed;
+    int rc = objects_each_page(b, prefix, remove_page, &r, err);
+
+    if (rc == 0 && b->outcome->failed > before) {
+        rc = err_set(err, ERR_DENIED, "%llu objects were not removed",
+                     (unsigned long long)(b->outcome->failed - before));
+    }
+    return rc;
+}
+
+int objects_remove_unchanged(const struct objects *b,
+                             const struct s3_object *seen, struct err *err)
+{
+    struct s3_info now;
+    /* Some stores ignore If-Match on a DELETE, and an ETag does not cover the
+     * metadata. */
+    int rc = s3_client_head_object(b->client, b->bucket, seen->key, &now, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (seen->etag == NULL || seen->etag[0] == '\0') {
+        rc = err_set(err, ERR_UNSUPPORTED, "the store gave no ETag for it");
+    } else if (strcmp(now.etag, seen->etag) != 0 ||
+               now.time_ms / 1000 != seen->time_ms / 1000) {
+        rc = ERR_PRECONDITION;
+    } else {
+        rc = s3_client_delete_matching(b->client, b->bucket, seen->key,
+                                       seen->etag, err);
+    }
+    s3_info_free(&now);
+    return rc == ERR_PRECONDITION ? err_set(err, rc, "has changed meanwhile")
+                                  : rc;
+}
+
+static const char *header(const struct s3_info *info, const char *name)
+{
+    const char *value = http_response_header(&info->response, name);
+
+    return value != NULL ? value : "";
+}
+
+int objects_check_unlocked(const struct s3_info *info, struct err *err)
+{
+    uint64_t until_ms = 0;
+    char until[40];
+
+    if (strcmp(header(info, "x-amz-object-lock-legal-hold"), "ON") == 0) {
+        return err_set(err, ERR_RETAINED, "is under a legal hold");
+    }
+    text_parse_iso8601(header(info, "x-amz-object-lock-retain-until-date"),
+                       &until_ms);
+    return until_ms <= clock_real_ms()
+               ? 0
+               : err_set(err, ERR_RETAINED,
+                         "is under %s retention until %s UTC",
+                         header(info, "x-amz-object-lock-mode"),
+                         cli_time(until_ms, until));
+}

@@ -1,0 +1,188 @@
+#include "cli/transfer/transfer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/transfer/download.h"
+#include "cli/transfer/target.h"
+#include "cli/transfer/upload.h"
+#include "client/s3_about.h"
+#include "policy/metadata.h"
+
+#define ERR_LARGE 1001 /* not an error: it is read in parts */
+
+/* The object that is copied. */
+struct source {
+    struct transfer_source of;
+    uint64_t whole_max; /* more bytes are read in parts */
+    /* Known when its head came: */
+    uint64_t size;
+    char *etag;
+    char *type;
+    char *version;   /* NULL: its bucket keeps none */
+    char *crc64nvme; /* of the whole; NULL: not known */
+    bool tagged;
+    struct s3_about about;
+    struct buf bytes; /* of a small one */
+};
+
+static char *copy_header(const struct http_response *r, const char *name)
+{
+    const char *value = http_response_header(r, name);
+
+    return value != NULL ? mem_strdup(value) : NULL;
+}
+
+static int take_encryption(struct source *s, const struct http_response *r,
+                           struct err *err)
+{
+    struct http_header headers[TARGET_HEADERS_MAX];
+    size_t count;
+    int rc = target_encryption(s->of.encryption, r, headers, &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        s3_about_add(&s->about, headers[i].name, mem_strdup(headers[i].value));
+    }
+    *s->of.asked = count > 0;
+    return rc;
+}
+
+static int on_begin(void *arg, const struct s3_info *info, struct err *err)
+{
+    struct source *s = arg;
+    const struct http_response *r = &info->response;
+    const char *tags = http_response_header(r, "x-amz-tagging-count");
+    const char *crc = download_crc_of(info);
+    int rc;
+
+    s->size = info->size;
+    s->etag = mem_strdup(info->etag);
+    s->type = copy_header(r, "content-type");
+    s->version = copy_header(r, "x-amz-version-id");
+    s->crc64nvme = crc != NULL ? mem_strdup(crc) : NULL;
+    s->tagged = tags != NULL && strcmp(tags, "0") != 0;
+    s3_about_take(r, &s->about);
+    for (size_t i = 0; i < s->about.count; i++) {
+        char *name = (char *)s->about.headers[i].name;
+        s->about.headers[i].name = metadata_escape(name);
+        free(name);
+    }
+    if (s->of.encryption != NULL && (rc = take_encryption(s, r, err)) != 0) {
+        return rc;
+    }
+    if (s->size >= s->whole_max) {
+        return ERR_LARGE;
+    }
+    buf_reserve(&s->bytes, (size_t)s->size);
+    return 0;
+}
+
+static int on_bytes(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct source *s = arg;
+
+    (void)err;
+    buf_append(&s->bytes, p, len);
+    return 0;
+}
+
+/* Read the head, the tags, and the bytes of a small one. */
+static int read_source(struct source *s, struct err *err)
+{
+    struct s3_get g = {.bucket = s->of.bucket,
+                       .key = s->of.key,
+                       .version = s->of.version,
+                       .begin = on_begin,
+                       .sink = on_bytes,
+                       .arg = s};
+    int rc = s3_client_get_object(s->of.client, &g, err);
+
+    if ((rc == 0 || rc == ERR_LARGE) && s->tagged) {
+        rc = s3_client_take_tags(s->of.client, s->of.bucket, s->of.key,
+                                 s->version, &s->about, err);
+        return rc != 0 ? err_wrap(err, rc, "tags") : 0;
+    }
+    return rc == ERR_LARGE ? 0 : rc;
+}
+
+struct piece {
+    uint8_t *at;
+    size_t left;
+};
+
+static int on_piece(void *arg, const void *p, size_t len, struct err *err)
+{
+    struct piece *piece = arg;
+
+    (void)err;
+    CHECK(len <= piece->left);
+    memcpy(piece->at, p, len);
+    piece->at += len;
+    piece->left -= len;
+    return 0;
+}
+
+static int read_piece(void *arg, uint64_t offset, void *p, size_t len,
+                      struct err *err)
+{
+    const struct source *s = arg;
+    struct piece piece = {p, len};
+    struct s3_get g = {.bucket = s->of.bucket,
+                       .key = s->of.key,
+                       .version = s->of.version,
+                       .if_match = s->etag[0] != '\0' ? s->etag : NULL,
+                       .offset = offset,
+                       .length = len,
+                       .sink = on_piece,
+                       .arg = &piece};
+    int rc = s3_client_get_object(s->of.client, &g, err);
+
+    if (rc == ERR_PRECONDITION) {
+        return err_set(err, ERR_IO,
+                       "the object was replaced during the transfer");
+    }
+    return rc == 0 && piece.left > 0
+               ? err_set(err, ERR_IO,
+                         "the object became shorter during the transfer")
+               : rc;
+}
+
+int transfer_object(const struct upload_options *o,
+                    const struct transfer_source *from, const char *bucket,
+                    const char *key, struct err *err)
+{
+    struct source s = {.of = *from, .whole_max = o->multipart_min};
+    struct upload_options to = *o;
+    int rc = upload_refuse_clobber(o, bucket, key, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = read_source(&s, err);
+    if (rc == ERR_PRECONDITION || rc == ERR_EXISTS) {
+        rc = ERR_IO; /* of the first store: says nothing of the other */
+    }
+    if (rc == 0) {
+        to.content_type = o->content_type != NULL ? o->content_type : s.type;
+        to.headers = s.about.headers;
+        to.header_count = s.about.count;
+        if (s.size >= s.whole_max) {
+            struct upload_source parts = {s.size, s.crc64nvme, read_piece, &s};
+            rc = upload_source(&to, &parts, bucket, key, err);
+        } else {
+            rc = upload_bytes(&to, s.bytes.data, s.bytes.len, bucket, key, err);
+        }
+    }
+    free(s.etag);
+    free(s.type);
+    free(s.version);
+    free(s.crc64nvme);
+    s3_about_free(&s.about);
+    buf_free(&s.bytes);
+    return rc;
+}

@@ -1,0 +1,83 @@
+/* upload.h: a file or a stream to an object, in parts when it is large.
+ *
+ * A file of at least multipart_min bytes goes as a multipart upload, parallel
+ * parts at a time. The upload's id is kept in a small file (upload_state_path)
+ * until it is complete; when the same file (path, size, time) is sent to the
+ * same key again, parts that are there already are compared by their MD5 and
+ * not sent twice. If the file, its type, the part size or the bucket's
+ * encryption has changed, the old upload is aborted.
+ *
+ * Threads: an upload runs threads of its own and blocks its caller.
+ */
+#ifndef GODWIT_CLI_UPLOAD_H
+#define GODWIT_CLI_UPLOAD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cli/frame/parallel.h"
+
+struct err;
+struct http_header;
+struct progress;
+struct s3_client;
+
+#define UPLOAD_PARALLEL_MAX PARALLEL_MAX
+
+struct upload_options {
+    struct s3_client *client;
+    const char *endpoint; /* part of the state's name */
+    unsigned parallel;    /* 1..UPLOAD_PARALLEL_MAX */
+    uint64_t part_bytes;
+    uint64_t multipart_min;
+    const char *content_type;          /* NULL: by the key's ending */
+    const struct http_header *headers; /* more that the object gets */
+    size_t header_count;
+    bool no_clobber; /* only when the key is not there */
+    struct progress *progress;
+};
+
+/* Send the file @path. */
+int upload_file(const struct upload_options *o, const char *path,
+                const char *bucket, const char *key, struct err *err);
+
+/* Send what @fd gives to its end. Not resumable. */
+int upload_stream(const struct upload_options *o, int fd, const char *bucket,
+                  const char *key, struct err *err);
+
+/* With no_clobber, is something there? Asked first, so that nothing is read or
+ * sent in vain. ERR_PRECONDITION. */
+int upload_refuse_clobber(const struct upload_options *o, const char *bucket,
+                          const char *key, struct err *err);
+
+/* Send @len bytes in one piece. */
+int upload_bytes(const struct upload_options *o, const void *p, size_t len,
+                 const char *bucket, const char *key, struct err *err);
+
+/* Send in parts what is read from elsewhere, each part when its turn comes and
+ * into memory. Not resumable. */
+struct upload_source {
+    uint64_t size;
+    const char *crc64nvme; /* of the whole, in base64; NULL: not known */
+    int (*read)(void *arg, uint64_t offset, void *p, size_t len,
+                struct err *err); /* any thread */
+    void *arg;
+};
+int upload_source(const struct upload_options *o, const struct upload_source *s,
+                  const char *bucket, const char *key, struct err *err);
+
+/* Returns true if @etag is the MD5 of these bytes of the file @fd. */
+bool upload_same_md5(int fd, uint64_t offset, uint64_t size, const char *etag);
+
+/* Bytes of each part of @size bytes, so that S3_CLIENT_PARTS_MAX suffice. */
+uint64_t upload_part_size(uint64_t size, uint64_t part_bytes);
+
+/* Where the id of such an upload is kept; NULL: no home for it. free(). */
+char *upload_state_path(const char *endpoint, const char *bucket,
+                        const char *key, const char *path);
+
+/* "image/jpeg" for "a.jpg"; "application/octet-stream" when not known. */
+const char *upload_content_type(const char *key);
+
+#endif

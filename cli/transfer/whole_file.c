@@ -1,0 +1,123 @@
+#include "cli/transfer/whole_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "cli/transfer/download.h"
+
+#define ACL "system.posix_acl_access"
+#define ACL_BYTES_MAX 65536 /* of any extended attribute */
+
+/* Returns false if @path has an ACL that @fd did not get. */
+static bool inherit_acl(int fd, const char *path)
+{
+    char *acl = mem_realloc(NULL, ACL_BYTES_MAX);
+    ssize_t len = getxattr(path, ACL, acl, ACL_BYTES_MAX);
+    bool done = len > 0 ? fsetxattr(fd, ACL, acl, (size_t)len, 0) == 0 : true;
+
+    if (len <= 0) {
+        (void)fremovexattr(fd, ACL); /* which its folder may have given it */
+    }
+    free(acl);
+    return done;
+}
+
+void whole_file_inherit(int fd, const char *path, unsigned more)
+{
+    struct stat old;
+    mode_t mode;
+
+    if (stat(path, &old) != 0 || !S_ISREG(old.st_mode)) {
+        return;
+    }
+    mode = (old.st_mode & 0777) | more;
+    /* Another group gets no more than everybody had. With an ACL, the group's
+     * bits are only its mask. */
+    if ((fchown(fd, old.st_uid, old.st_gid) != 0 &&
+         fchown(fd, (uid_t)-1, old.st_gid) != 0) ||
+        !inherit_acl(fd, path)) {
+        mode &= ~(mode_t)S_IRWXG | (mode & S_IRWXO) << 3;
+    }
+    (void)fchmod(fd, mode); /* some file systems have no modes */
+}
+
+int whole_file_open(const char *path, struct whole_file *out, struct err *err)
+{
+    struct whole_file f = {.fd = STDOUT_FILENO};
+
+    if (strcmp(path, "-") != 0) {
+        f.part = mem_printf("%s.%016llx" DOWNLOAD_SUFFIX, path,
+                            (unsigned long long)rng_u64());
+        f.fd = open(f.part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+        if (f.fd < 0) {
+            int rc = err_errno(err, "%s", f.part);
+            free(f.part);
+            return rc;
+        }
+        whole_file_inherit(f.fd, path, 0);
+    }
+    f.path = mem_strdup(path);
+    *out = f;
+    return 0;
+}
+
+int whole_file_write(void *file, const void *p, size_t len, struct err *err)
+{
+    struct whole_file *f = file;
+    const char *at = p;
+
+    while (len > 0) {
+        ssize_t n = write(f->fd, at, len);
+        if (n < 0 && errno == EINTR) {
+            continue;
+        }
+        if (n < 0) {
+            return err_errno(err, "write to %s",
+                             f->part != NULL ? f->path : "standard output");
+        }
+        at += n;
+        len -= (size_t)n;
+    }
+    return 0;
+}
+
+static void end(struct whole_file *f)
+{
+    free(f->path);
+    free(f->part);
+    *f = (struct whole_file){.fd = -1};
+}
+
+int whole_file_commit(struct whole_file *f, struct err *err)
+{
+    int rc = 0;
+
+    if (f->part != NULL) {
+        /* The disk may refuse only now what was written. */
+        if (fdatasync(f->fd) != 0 || rename(f->part, f->path) != 0) {
+            rc = err_errno(err, "%s", f->path);
+            unlink(f->part);
+        }
+        close(f->fd);
+    }
+    end(f);
+    return rc;
+}
+
+void whole_file_abort(struct whole_file *f)
+{
+    if (f->part != NULL) {
+        close(f->fd);
+        unlink(f->part);
+    }
+    end(f);
+}
