@@ -10,7 +10,7 @@
 #include "policy/store_policy.h"
 #include "store/documents/version_id.h"
 #include "store/identity/access.h"
-#include "store/jobs/audit.h"
+#include "store/logs/audit.h"
 #include "store/store.h"
 
 #define BEGIN_SIZE sizeof "AKIA..."

@@ -20,7 +20,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/audit/meta_audit.h"
 #include "store/identity/access.h"
-#include "store/jobs/audit.h"
+#include "store/logs/audit.h"
 #include "store/store.h"
 
 #define PAGE_DEFAULT 1000

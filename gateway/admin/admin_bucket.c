@@ -10,11 +10,11 @@
 #include "meta/tables/buckets/command_bucket.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
-#include "store/jobs/recode.h"
 #include "store/objects/bucket_rules.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
 #include "store/store.h"
+#include "store/upkeep/recode.h"
 
 static int get_bucket(struct request *r, struct meta_bucket *out,
                       struct err *err)

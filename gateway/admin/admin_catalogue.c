@@ -10,9 +10,9 @@
 #include "meta/meta_backup.h"
 #include "meta/tables/users/meta_user.h"
 #include "object/object_bytes.h"
-#include "store/jobs/backups.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
+#include "store/upkeep/backups.h"
 
 struct sending {
     struct meta_backup *backup;

@@ -10,7 +10,7 @@
 #include "meta/format.h"
 #include "meta/tables/history/command_follow.h"
 #include "meta/tables/history/meta_follow.h"
-#include "store/jobs/follower.h"
+#include "store/follow/follower.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 

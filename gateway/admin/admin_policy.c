@@ -24,12 +24,12 @@
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
 #include "store/jobs/policy_walk.h"
-#include "store/jobs/recode.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/bucket_rules.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
 #include "store/store.h"
+#include "store/upkeep/recode.h"
 
 /* Versions that an answer names, and the others of the last one's key. */
 #define LISTED_MAX 100

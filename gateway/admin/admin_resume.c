@@ -8,9 +8,9 @@
 #include "gateway/http/request.h"
 #include "meta/tables/history/command_doubt.h"
 #include "meta/tables/history/meta_timeline.h"
-#include "store/jobs/backups.h"
-#include "store/jobs/witness.h"
 #include "store/store.h"
+#include "store/upkeep/backups.h"
+#include "store/upkeep/witness.h"
 
 int admin_catalogue_resume(struct request *r, struct err *err)
 {

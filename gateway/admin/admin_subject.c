@@ -21,7 +21,7 @@
 #include "policy/metadata.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 #include "store/jobs/policy_walk.h"
 #include "store/moves/move.h"
 #include "store/store.h"

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "gateway/admin/admin.h"
 #include "gateway/serve/http.h"
-#include "store/jobs/traffic.h"
+#include "store/logs/traffic.h"
 
 static void read_counters(struct traffic *out)
 {

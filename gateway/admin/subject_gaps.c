@@ -16,7 +16,7 @@
 #include "meta/tables/erasures/meta_erase.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 #include "store/store.h"
 
 #define PAGE 1000

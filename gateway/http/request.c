@@ -16,8 +16,8 @@
 #include "meta/tables/usage/meta_limit.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
-#include "store/jobs/audit.h"
 #include "store/jobs/policy_walk.h"
+#include "store/logs/audit.h"
 #include "store/store.h"
 
 #define HEADERS_USUAL 255 /* bytes of an answer's headers, made room for */

@@ -17,7 +17,7 @@
 #include "gateway/s3/s3_upload.h"
 #include "store/documents/owner_id.h"
 #include "store/identity/access.h"
-#include "store/jobs/server_log.h"
+#include "store/logs/server_log.h"
 
 /* What AWS calls the resource of an operation; X(operation, name) */
 #define RESOURCES(X)                                           \

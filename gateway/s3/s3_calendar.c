@@ -23,8 +23,8 @@
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/documents/version_id.h"
+#include "store/expiry/version_end.h"
 #include "store/jobs/policy_walk.h"
-#include "store/jobs/version_end.h"
 #include "store/store.h"
 
 struct calendar {

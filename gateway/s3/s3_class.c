@@ -12,7 +12,7 @@
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_tree.h"
-#include "store/jobs/lifecycle.h"
+#include "store/expiry/lifecycle.h"
 #include "store/objects/class_move.h"
 #include "store/store.h"
 

@@ -32,8 +32,8 @@
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
+#include "store/expiry/lifecycle.h"
 #include "store/identity/access.h"
-#include "store/jobs/lifecycle.h"
 #include "store/store.h"
 
 /* Says which objects go to another storage class (CLASS_BYTES_MIN). Some tools

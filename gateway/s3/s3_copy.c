@@ -35,7 +35,6 @@
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
-#include "store/jobs/recode.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/away_remote.h"
 #include "store/objects/bucket_rules.h"
@@ -44,6 +43,7 @@
 #include "store/objects/run_copy.h"
 #include "store/objects/s3_move.h"
 #include "store/store.h"
+#include "store/upkeep/recode.h"
 
 #define SOURCE_VERSION "x-amz-copy-source-version-id"
 #define TRIES 5 /* when the source changes between read and commit */

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_lifecycle.h"
-#include "store/jobs/lifecycle.h"
+#include "store/expiry/lifecycle.h"
 #include "store/store.h"
 
 void s3_expiry_reply(struct request *r, uint64_t size_bytes,

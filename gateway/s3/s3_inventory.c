@@ -1,4 +1,4 @@
-/* Inventory configurations. store/jobs/inventory.c writes the reports.
+/* Inventory configurations. store/logs/inventory.c writes the reports.
  *
  * Source: AWS S3 API Reference, PutBucketInventoryConfiguration, its Get and
  * Delete, and ListBucketInventoryConfigurations.

@@ -11,7 +11,7 @@
 #include "gateway/http/watches.h"
 #include "policy/store_policy.h"
 #include "store/identity/access.h"
-#include "store/jobs/audit.h"
+#include "store/logs/audit.h"
 
 /* As in nginx, for a client that left before there was an answer. */
 #define STATUS_CLIENT_GONE 499

@@ -2,7 +2,7 @@
  * one that replaces it.
  *
  * They are collected when the catalogue is set aside, and wait in a file for
- * the server's next start (store/jobs/erase_again.h). So they survive if the
+ * the server's next start (store/erase/erase_again.h). So they survive if the
  * operator removes the old catalogue first. docs/DISK.md has the file's bytes.
  *
  * Threads: one.

@@ -6,7 +6,7 @@
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 
 #define PAGE 100 /* requests */
 

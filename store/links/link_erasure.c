@@ -8,7 +8,7 @@
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 #include "store/store.h"
 
 /* Reads the rules of @name, which stay zeroed if it is not linked. */

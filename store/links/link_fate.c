@@ -8,7 +8,7 @@
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "policy/store_policy.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 #include "store/store.h"
 
 #define PAGE 1000

@@ -15,7 +15,7 @@
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 #include "store/keys/remote.h"
 #include "store/links/link_erasure.h"
 #include "store/store.h"

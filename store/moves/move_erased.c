@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "meta/tables/erasures/command_erase.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 
 int move_erasures_read(struct meta *m, const char *bucket, uint64_t first,
                        struct move_erasures *out, struct err *err)

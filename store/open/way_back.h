@@ -1,5 +1,5 @@
 /* way_back.h: restores a stopped server's catalogue from a followed copy
- * (store/jobs/follower.h), with nothing but the root key and a client for the
+ * (store/follow/follower.h), with nothing but the root key and a client for the
  * other store.
  *
  * Threads: one.

@@ -1,5 +1,5 @@
 /* command_purge.h: the commands of a purge, which removes the bytes of finished
- * erasures from the drives (store/jobs/purge.c).
+ * erasures from the drives (store/erase/purge.c).
  *
  * The leader asks all servers for one step at a time, and each server tells how
  * far it has come. Both commands go to the first partition.

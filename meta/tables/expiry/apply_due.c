@@ -3,8 +3,8 @@
  *
  * Apply does not know the rules. It notes in the order of the log which keys
  * have changed, which costs a put next to nothing; who goes by the rules looks
- * at those, and says when to look at each again (store/jobs/lifecycle_walk.h).
- * Buckets without such rules have neither.
+ * at those, and says when to look at each again
+ * (store/expiry/lifecycle_walk.h). Buckets without such rules have neither.
  *
  * INVARIANT: a key with a time has a version.
  *

@@ -7,7 +7,7 @@
  * - The list of due keys holds each key's due time, which is when a rule next
  *   applies to one of the key's versions.
  *
- * The lifecycle job (store/jobs/lifecycle_walk.h) reads the first list and
+ * The lifecycle job (store/expiry/lifecycle_walk.h) reads the first list and
  * writes the second. So the job finds due versions by index, whatever the size
  * of the bucket, and scans the whole bucket only when the rules change.
  *

@@ -1,5 +1,5 @@
 /* command_follow.h: the commands that say where a copy of the catalogue is kept
- * up to date (store/jobs/follower.h).
+ * up to date (store/follow/follower.h).
  *
  * A *place* is the URL of an S3 store, and a path there: BUCKET or
  * BUCKET/PREFIX. At most one place is active. The catalogue remembers the

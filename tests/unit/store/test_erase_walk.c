@@ -18,7 +18,7 @@
 
 #include "base/clock.h"
 #include "meta/tables/erasures/meta_erase.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 #include "tests/lib/commands.h"

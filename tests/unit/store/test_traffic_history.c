@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "store/jobs/traffic_history.h"
+#include "store/logs/traffic_history.h"
 
 #define STEP_MS ((uint64_t)30000)
 #define HOUR_MS (120 * STEP_MS)

@@ -1,4 +1,4 @@
-#include "store/jobs/audit.h"
+#include "store/logs/audit.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -1,4 +1,4 @@
-#include "store/jobs/traffic_history.h"
+#include "store/logs/traffic_history.h"
 
 #define MINUTE_MS ((uint64_t)60 * 1000)
 

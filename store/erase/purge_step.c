@@ -1,4 +1,4 @@
-#include "store/jobs/purge_step.h"
+#include "store/erase/purge_step.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +17,8 @@
 #include "object/object_get.h"
 #include "object/object_put.h"
 #include "store/jobs/job.h"
-#include "store/jobs/unknown_shards.h"
 #include "store/store.h"
+#include "store/upkeep/unknown_shards.h"
 
 /* A wait lasts a quarter of the step's age, within these bounds. An attempt
  * that failed may have been expensive, so it is repeated less often. */

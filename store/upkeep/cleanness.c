@@ -1,4 +1,4 @@
-#include "store/jobs/cleanness.h"
+#include "store/upkeep/cleanness.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "store/jobs/eraser.h"
+#include "store/erase/eraser.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 

@@ -1,4 +1,4 @@
-#include "store/jobs/doubt_alarms.h"
+#include "store/upkeep/doubt_alarms.h"
 
 #include "base/alarm.h"
 #include "base/buf.h"

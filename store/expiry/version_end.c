@@ -1,4 +1,4 @@
-#include "store/jobs/version_end.h"
+#include "store/expiry/version_end.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "store/jobs/backups.h"
+#include "store/upkeep/backups.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -18,14 +18,14 @@
 #include "meta/tables/history/command_backup.h"
 #include "meta/tables/history/meta_last_backup.h"
 #include "object/drives.h"
-#include "store/jobs/bundle_rescue.h"
-#include "store/jobs/bundle_writer.h"
-#include "store/jobs/follower.h"
+#include "store/follow/follower.h"
 #include "store/jobs/jobs.h"
-#include "store/jobs/witness.h"
 #include "store/objects/bundle_fill.h"
 #include "store/open/stopped_backup.h"
 #include "store/store.h"
+#include "store/upkeep/bundle_rescue.h"
+#include "store/upkeep/bundle_writer.h"
+#include "store/upkeep/witness.h"
 
 #define ROUND_MS 1000
 /* A start waits this long for the search, which then goes on beside requests.

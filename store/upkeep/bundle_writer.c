@@ -1,4 +1,4 @@
-#include "store/jobs/bundle_writer.h"
+#include "store/upkeep/bundle_writer.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "store/jobs/unknown_shards.h"
+#include "store/upkeep/unknown_shards.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "store/jobs/erase_walk.h"
+#include "store/erase/erase_walk.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "store/jobs/bundle_rescue.h"
+#include "store/upkeep/bundle_rescue.h"
 
 #include <stdlib.h>
 
@@ -12,10 +12,10 @@
 #include "meta/tables/objects/meta_bundle.h"
 #include "object/manifest.h"
 #include "object/object_index.h"
-#include "store/jobs/bundle_writer.h"
 #include "store/jobs/job.h"
-#include "store/jobs/unknown_shards.h"
 #include "store/store.h"
+#include "store/upkeep/bundle_writer.h"
+#include "store/upkeep/unknown_shards.h"
 
 struct rescue {
     struct bundle_work *work;

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "cluster/topics.h"
-#include "store/jobs/traffic_history.h"
+#include "store/logs/traffic_history.h"
 
 struct store;
 

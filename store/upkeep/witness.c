@@ -1,4 +1,4 @@
-#include "store/jobs/witness.h"
+#include "store/upkeep/witness.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -15,11 +15,11 @@
 #include "meta/tables/history/command_doubt.h"
 #include "object/drives.h"
 #include "object/object_gc.h"
-#include "store/jobs/doubt_alarms.h"
 #include "store/jobs/jobs.h"
 #include "store/mirror/mirror.h"
 #include "store/open/marks.h"
 #include "store/store.h"
+#include "store/upkeep/doubt_alarms.h"
 
 /* A change reaches the marks at once, unless they were written within this
  * time. It bounds the work under load, and how many of the last changes before

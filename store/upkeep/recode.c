@@ -1,4 +1,4 @@
-#include "store/jobs/recode.h"
+#include "store/upkeep/recode.h"
 
 #include <pthread.h>
 #include <stdio.h>

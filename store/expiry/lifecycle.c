@@ -1,4 +1,4 @@
-#include "store/jobs/lifecycle.h"
+#include "store/expiry/lifecycle.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -14,9 +14,9 @@
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/documents/s3_replication.h"
-#include "store/jobs/eraser.h"
+#include "store/erase/eraser.h"
+#include "store/expiry/lifecycle_walk.h"
 #include "store/jobs/jobs.h"
-#include "store/jobs/lifecycle_walk.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/storage_class.h"

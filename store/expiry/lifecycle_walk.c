@@ -1,4 +1,4 @@
-#include "store/jobs/lifecycle_walk.h"
+#include "store/expiry/lifecycle_walk.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +14,8 @@
 #include "meta/tables/expiry/meta_due.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/meta_cursor.h"
+#include "store/expiry/version_end.h"
 #include "store/jobs/policy_walk.h"
-#include "store/jobs/version_end.h"
 #include "store/objects/class_plan.h"
 #include "store/objects/link_status.h"
 #include "store/store.h"

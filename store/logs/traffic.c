@@ -1,4 +1,4 @@
-#include "store/jobs/traffic.h"
+#include "store/logs/traffic.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "store/jobs/orphans.h"
+#include "store/upkeep/orphans.h"
 
 #include "cluster/cluster.h"
 #include "meta/meta.h"
@@ -6,8 +6,8 @@
 #include "meta/tables/objects/meta_runs.h"
 #include "object/object_gc.h"
 #include "store/jobs/job.h"
-#include "store/jobs/witness.h"
 #include "store/store.h"
+#include "store/upkeep/witness.h"
 
 struct orphans {
     struct store *store;

@@ -1,4 +1,4 @@
-#include "store/jobs/rates_job.h"
+#include "store/upkeep/rates_job.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "store/jobs/garbage.h"
+#include "store/upkeep/garbage.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "store/jobs/server_log.h"
+#include "store/logs/server_log.h"
 
 #include <pthread.h>
 #include <stdio.h>

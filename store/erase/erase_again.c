@@ -1,4 +1,4 @@
-#include "store/jobs/erase_again.h"
+#include "store/erase/erase_again.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,9 +12,9 @@
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/command_object.h"
-#include "store/jobs/erase_walk.h"
-#include "store/jobs/witness.h"
+#include "store/erase/erase_walk.h"
 #include "store/store.h"
+#include "store/upkeep/witness.h"
 
 /* An older release gave out a number again after a restore. A request whose
  * number is taken gets the next one at this distance. */

@@ -1,4 +1,4 @@
-#include "store/jobs/follower.h"
+#include "store/follow/follower.h"
 
 #include <stdlib.h>
 #include <string.h>

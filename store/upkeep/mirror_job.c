@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "store/jobs/jobs.h"
-#include "store/jobs/witness.h"
 #include "store/mirror/mirror.h"
 #include "store/store.h"
+#include "store/upkeep/witness.h"
 
 #define FROZEN_MS 60000
 

@@ -15,12 +15,12 @@
 #include "meta/tables/objects/command_object.h"
 #include "object/object_gc.h"
 #include "store/identity/access.h"
-#include "store/jobs/garbage.h"
 #include "store/jobs/jobs.h"
-#include "store/jobs/orphans.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/root_change.h"
 #include "store/store.h"
+#include "store/upkeep/garbage.h"
+#include "store/upkeep/orphans.h"
 
 #define BATCH 1000
 #define ORPHANS_EVERY_MS ((uint64_t)60000)

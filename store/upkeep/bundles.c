@@ -19,11 +19,11 @@
 #include "meta/meta.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/objects/meta_bundle.h"
-#include "store/jobs/bundle_writer.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/objects/bundle_fill.h"
 #include "store/store.h"
+#include "store/upkeep/bundle_writer.h"
 
 #define ROUND_MS 1000
 #define PAGE 200 /* hollow chunks that a round looks at in each partition */
