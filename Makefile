@@ -199,7 +199,7 @@ $(B)/console/%.gz: console/%
 
 # Unit tests: tests/unit/<folder>/test_<file>.c tests <folder>/.../<file>.c and
 # links what <folder> may use. Helpers of tests stand in tests/lib.
-UNIT_BIN := $(patsubst %.c,$(B)/%,$(sort $(wildcard tests/unit/*/test_*.c)))
+UNIT_BIN := $(patsubst %.c,$(B)/%,$(sort $(wildcard tests/unit/*/test_*.c tests/unit/*/*/test_*.c)))
 TESTLIB_OBJ := $(call objs,tests/lib)
 
 define unit_rules
@@ -209,7 +209,7 @@ $(filter $(B)/tests/unit/$(1)/%,$(UNIT_BIN)): %: %.o $(TESTLIB_OBJ) $(call link_
 endef
 $(foreach f,$(FOLDERS),$(eval $(call unit_rules,$(f))))
 # These look for SQL statements, also in files that they do not call.
-$(patsubst %,$(B)/tests/unit/meta/test_%,meta_sql apply_device apply_link apply_replica): \
+$(B)/tests/unit/meta/test_meta_sql $(patsubst %,$(B)/tests/unit/meta/apply/test_apply_%,device link replica): \
     private WHOLE = $(call objs,meta)
 
 MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key seal_name seal age)
@@ -222,8 +222,11 @@ $(MBED_UNIT): %_mbed: %.o $(B)/tests/lib/temp_dir.o $(B)/libcrypto_mbed.a $(B)/l
 JOBS = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
 # tests/run.py runs unit tests, files of Python tests and the simulator from one
-# queue. One file, or one test: tests/run.py tests/e2e/test_13_tls.py -- -k name
+# queue. One file, or one test: tests/run.py tests/e2e/server/test_tls.py -- -k name
 RUN_TESTS = GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/run.py
+E2E_TESTS := $(sort $(wildcard tests/e2e/test_*.py tests/e2e/*/test_*.py))
+CLUSTER_TESTS := $(sort $(wildcard tests/cluster/test_*.py))
+PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS)
 .PHONY: unit unit-built portable e2e cluster sim
 .PHONY: test test-all test-rest units tools quick-built rest-built all-built
 unit: unit-built ## unit tests only
@@ -235,10 +238,10 @@ portable: ## build, and run unit tests, on Debian 12 and 13 and for arm64 (root 
 	$(Q)$(SUDO) tests/portable.sh
 
 e2e: all $(SENDERS) ## end-to-end tests only
-	$(Q)$(RUN_TESTS) $(sort $(wildcard tests/e2e/test_*.py))
+	$(Q)$(RUN_TESTS) $(E2E_TESTS)
 
 cluster: all $(B)/tests/godwit-next ## tests of many servers, and of histories, only
-	$(Q)$(RUN_TESTS) $(sort $(wildcard tests/cluster/test_*.py))
+	$(Q)$(RUN_TESTS) $(CLUSTER_TESTS)
 
 .PHONY: soak-brokers
 soak-brokers: deps all events ## events to the real Kafka and RabbitMQ, which are killed under load
@@ -267,7 +270,6 @@ $(B)/sim: $(call objs,tests/sim) $(call link_archives,meta)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(call link_libs,meta)
 
-PYTHON_TESTS := $(sort $(wildcard tests/e2e/test_*.py tests/cluster/test_*.py))
 QUICK_TESTS := $(shell grep '^tests/' tests/quick.txt)
 
 test: ## install what is missing, build, run the tests of every part: ten minutes
@@ -381,8 +383,8 @@ $(B)/bench/bench_seal_mbed: $(B)/bench/bench_seal.o $(B)/libcrypto_mbed.a $(B)/l
 bench: deps duckdb all $(BENCH_BIN) ## measure the figures; writes bench/results/
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit bench/run.sh
 
-C_FILES := $(foreach f,$(FOLDERS) tests tests/unit bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch])) \
-    $(wildcard meta/tables/*/*.[ch])
+C_FILES := $(foreach f,$(FOLDERS) tests bench,$(wildcard $(f)/*.[ch] $(f)/*/*.[ch] $(f)/*/*/*.[ch])) \
+    $(wildcard tests/unit/*/*/*.[ch])
 # Warnings come when a file is compiled, so this has a folder of its own. Where
 # nothing was built yet, LINT_BUILD=build saves compiling all of it twice. The
 # unit tests are not optimized, which would take three times as long.

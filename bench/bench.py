@@ -19,11 +19,11 @@ import time
 from contextlib import ExitStack, closing
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../tests/e2e"))
+sys.path.insert(0, os.path.join(HERE, "../tests"))
 
 from peers import Nginx, bench, ratio  # noqa: E402
-from server import GODWIT, Server, environment  # noqa: E402
-from s3http import head_bytes, read_reply  # noqa: E402
+from rig.server import GODWIT, Server, environment  # noqa: E402
+from rig.s3.s3http import head_bytes, read_reply  # noqa: E402
 
 BESIDE = os.path.join(os.path.dirname(GODWIT), "bench")
 RESULTS = os.path.join(HERE, "results")
@@ -427,9 +427,8 @@ def bench_parts():
 
 
 def bench_cluster():
-    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
     import of_cluster
-    from cluster import ACCESS, SECRET, Cluster
+    from rig.cluster.cluster import ACCESS, SECRET, Cluster
     of_cluster.bench(
         Result("cluster", "A cluster: new leaders, dead servers, repair"),
         lambda count, flags=(): Cluster(count, flags=[*DEFAULTS, *flags]),
@@ -437,7 +436,6 @@ def bench_cluster():
 
 
 def bench_consensus():
-    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
     import of_consensus
     of_consensus.bench(
         Result("consensus", "The catalogue's log against release 0.1.0"), load,
@@ -445,9 +443,8 @@ def bench_consensus():
 
 
 def bench_checksums():
-    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
     import of_checksums
-    import release
+    from rig.releases import release
     of_checksums.measure(
         Result("checksums", "Checksums of the catalogue's pages"),
         os.environ.get("BENCH_RELEASE") or release.V0_2.program("godwit", "-O2"),
@@ -586,7 +583,6 @@ def bench_cores():
 
 def bench_peers_cluster():
     """Three servers, at two distances from each other."""
-    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
     import of_peers_cluster
     of_peers_cluster.measure(
         Result("peers-cluster", "Three servers, near and far", SHORT),
@@ -595,7 +591,6 @@ def bench_peers_cluster():
 
 def bench_fleet():
     """Thousands of devices against three servers."""
-    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
     import of_fleet
     of_fleet.measure(Result("fleet", "A fleet of devices on three servers"),
                      ROUNDS, SECONDS)
@@ -610,7 +605,6 @@ def bench_ceilings():
 
 def bench_bundles():
     """Small objects that share chunks, and the same that do not."""
-    sys.path.insert(0, os.path.join(HERE, "../tests/cluster"))
     import of_bundles
     of_bundles.measure(
         Result("bundles", "Small objects that share chunks (--bundle)", SHORT),

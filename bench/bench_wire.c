@@ -1,9 +1,9 @@
 /* bench_wire.c: a switch between namespaces whose links delay, fast enough for
  * figures.
  *
- * As tests/cluster/wire.py, which also loses and slows frames: each machine's
- * eth0 is a tap device, and this program carries the frames between them.
- * netlab.py starts it and gives it commands, lines of JSON on stdin, each
+ * As tests/rig/cluster/wire.py, which also loses and slows frames: each
+ * machine's eth0 is a tap device, and this program carries the frames between
+ * them. netlab.py starts it and gives it commands, lines of JSON on stdin, each
  * answered by "ok":
  *
  *     {"add": 3, "namespace": "gw1l1h3", "device": "eth0"}

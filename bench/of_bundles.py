@@ -6,9 +6,9 @@ import contextlib
 from collections.abc import Iterator
 from typing import Any
 
-import cluster
+from rig.cluster import cluster
 from peers import bench
-from server import Server
+from rig.server import Server
 
 LIMITS = {"without": "0", "with": "128KiB"}
 ONE = (("16 KiB", 32), ("16 KiB", 256), ("64 KiB", 32), ("64 KiB", 256))

@@ -16,8 +16,8 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests/e2e"))
-import server as server_module  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests"))
+from rig import server as server_module  # noqa: E402
 
 
 def put_many(server, bucket, count, size):

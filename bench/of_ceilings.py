@@ -12,7 +12,7 @@ from typing import Any
 
 from of_peers import CASES
 from peers import Godwit
-from server import GODWIT
+from rig.server import GODWIT
 
 SEND = os.path.join(os.path.dirname(GODWIT), "bench", "bench_send")
 DRIVES, SHARD, FILE = 6, 2 << 20, 256 << 20

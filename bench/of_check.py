@@ -15,8 +15,8 @@ import statistics
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests/e2e"))
-from server import Server  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests"))
+from rig.server import Server  # noqa: E402
 
 ROUNDS = 3
 

@@ -21,7 +21,7 @@ from contextlib import ExitStack, closing
 from typing import Any, NamedTuple
 
 from peers import bench
-from server import GODWIT, Server
+from rig.server import GODWIT, Server
 from threads import Watch, total
 
 OBJECTS = 20000  # far more than the readers' caches hold

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from typing import Any
 
 import of_cluster
-import release
-from cluster import ACCESS, SECRET, Cluster
-from server import GODWIT
+from rig.releases import release
+from rig.cluster.cluster import ACCESS, SECRET, Cluster
+from rig.server import GODWIT
 from threads import Watch, total
 
 Load = Callable[[str, tuple[str, str], str, str, int], dict[str, float]]

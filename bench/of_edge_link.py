@@ -17,11 +17,10 @@ import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "../tests/cluster"),
-                os.path.join(HERE, "../tests/e2e")]
+sys.path.insert(0, os.path.join(HERE, "../tests"))
 import boto3  # noqa: E402
-import netlab  # noqa: E402
-from util import blob  # noqa: E402
+from rig.cluster import netlab  # noqa: E402
+from rig.util import blob  # noqa: E402
 
 HEADERS = 14 + 20 + 32  # of a packet: Ethernet, IP, TCP with timestamps
 KEYS = ("BENCHBENCH", "bench-secret-key")

@@ -7,8 +7,8 @@ import time
 from typing import Any
 
 from peers import bench
-from server import Server
-from util import eventually
+from rig.server import Server
+from rig.util import eventually
 
 MIB = 1 << 20
 SMALL, SMALL_BYTES = 30000, 16384

@@ -15,8 +15,8 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests/e2e"))
-import server as server_module  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests"))
+from rig import server as server_module  # noqa: E402
 
 SECONDS = 2
 

@@ -16,16 +16,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
-import edge_device
-import netlab
+from rig.edge import edge_device
+from rig.cluster import netlab
 from edge.fleet import enrol
 from of_peers import text_of
 from of_peers_cluster import MinIOServers
 from peers import ACCESS, SECRET
-from ports import free_port
-from server import GODWIT, Server, environment, run_godwit
+from rig.ports import free_port
+from rig.server import GODWIT, Server, environment, run_godwit
 from threads import Watch, total
-from util import eventually
+from rig.util import eventually
 
 DEVICES = [int(n) for n in os.environ.get("BENCH_DEVICES", "1000 10000").split()]
 PROGRAMS = os.path.join(os.path.dirname(GODWIT), "bench")

@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import boto3
-from server import Server
+from rig.server import Server
 
 SIZES = (1000, 10000)
 ROUNDS = 3

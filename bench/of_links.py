@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from peers import bench, ratio
-from server import Server
+from rig.server import Server
 
 OBJECTS, OBJECT_BYTES = 2000, 64 << 10
 BUCKETS = ("plain", "linked", "existing", "copied")

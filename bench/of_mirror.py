@@ -18,10 +18,10 @@ import tempfile
 import time
 from contextlib import closing
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests/e2e"))
-from mirrored import Mirrored, mirror_bytes  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests"))
+from rig.storage.mirrored import Mirrored, mirror_bytes  # noqa: E402
 from peers import bench  # noqa: E402
-from server import GODWIT  # noqa: E402
+from rig.server import GODWIT  # noqa: E402
 
 SECONDS = float(os.environ.get("BENCH_SECONDS", "3"))
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "5"))

@@ -16,8 +16,8 @@ from typing import Any
 
 from of_links import add_remote
 from peers import Godwit, MinIO, Peer, ratio
-from s3http import S3
-from server import Server
+from rig.s3.s3http import S3
+from rig.server import Server
 
 BUCKET, OBJECTS, READS = "old", 5000, 200
 

@@ -14,13 +14,13 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-import netlab
-from authorities import Holder
-from cluster import ACCESS, SECRET, Cluster
+from rig.cluster import netlab
+from rig.authorities import Holder
+from rig.cluster.cluster import ACCESS, SECRET, Cluster
 from of_peers import text_of
 from peers import START_S, Certificate, MinIO, bench, ratio
-from s3http import S3
-from server import GODWIT, environment
+from rig.s3.s3http import S3
+from rig.server import GODWIT, environment
 from threads import Watch, total, written
 
 ROUND_TRIPS_MS = (0.2, 5.0)

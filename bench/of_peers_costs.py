@@ -13,7 +13,7 @@ import boto3
 import botocore.config
 
 from peers import Peer, ratio, uncache
-from server import environment
+from rig.server import environment
 
 BUCKET = "costs"
 CONNECTIONS = 200  # of one curl

@@ -25,9 +25,9 @@ from typing import Any
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from edge_device import SEALED, STORED, Device, Item, tls_server
-from seal_reference import bech32_bytes, expand, extract, hpke_open
-from server import GODWIT, environment
+from rig.edge.edge_device import SEALED, STORED, Device, Item, tls_server
+from rig.edge.seal_reference import bech32_bytes, expand, extract, hpke_open
+from rig.server import GODWIT, environment
 
 DEVICES, LINKS = 20, 7
 HOURS = int(os.environ.get("BENCH_HOURS", "24"))

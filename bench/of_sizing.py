@@ -12,8 +12,8 @@ import pathlib
 import re
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests/e2e"))
-from server import Server  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests"))
+from rig.server import Server  # noqa: E402
 
 KINDS = {"1,000 bytes, in the catalogue": ("1000", []),
          "8 KiB, in a chunk of its own": ("8KiB", ["--bundle", "0"])}

@@ -15,7 +15,7 @@ import time
 from contextlib import closing
 from typing import Any
 
-from server import GODWIT, Server, environment
+from rig.server import GODWIT, Server, environment
 
 FILES = int(os.environ.get("BENCH_FILES", "100000"))
 METHOD = f"""{FILES:,} files of about 100 bytes lie in folders of 1,000, in the page cache. One server

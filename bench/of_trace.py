@@ -13,10 +13,10 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests/e2e"))
-from server import GODWIT, Server  # noqa: E402
-from tracing import Trace  # noqa: E402
-from util import eventually  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../tests"))
+from rig.server import GODWIT, Server  # noqa: E402
+from rig.tracing import Trace  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 REQUESTS = 400
 HOOK = "http_on_completed"  # the only function that a trace adds anything to

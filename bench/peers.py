@@ -14,8 +14,8 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-from authorities import Holder
-from server import GODWIT, Server, environment, free_port
+from rig.authorities import Holder
+from rig.server import GODWIT, Server, environment, free_port
 
 T = TypeVar("T")
 START_S = 60

@@ -21,9 +21,8 @@ import sys
 import tempfile
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent / name) for name in ("cluster", "e2e")]
-from ports import free_port  # noqa: E402
-from relay import Relay  # noqa: E402
+from rig.ports import free_port  # noqa: E402
+from rig.cluster.relay import Relay  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 PATIENCE = 120  # seconds for what comes by itself

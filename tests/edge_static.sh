@@ -20,7 +20,7 @@ printf '#!/bin/sh\nexec %s "%s" "$@"\n' "$qemu" "$edge" >"$dir/godwit-edge"
 chmod +x "$dir/godwit-edge"
 # How much is taken between two kills depends on the processor.
 cd "$(dirname "$0")"
-GODWIT_EDGE=$dir/godwit-edge ./run.py e2e/test_18_edge.py \
-    e2e/test_25_edge_enroll.py e2e/test_25_edge_sync.py \
-    e2e/test_39_edge_policy.py e2e/test_41_edge_s3.py \
+GODWIT_EDGE=$dir/godwit-edge ./run.py e2e/edge/test_edge_agent.py \
+    e2e/edge/test_edge_enroll.py e2e/edge/test_edge_sync.py \
+    e2e/edge/test_edge_policy.py e2e/edge/test_edge_s3.py \
     ${qemu:+-- -k "not kill_9_under_load and not kills_lose_nothing"}

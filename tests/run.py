@@ -45,9 +45,8 @@ import xml.etree.ElementTree as tree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
-sys.path.append(os.path.join(HERE, "cluster"))
 import preloaded  # noqa: E402
-import wall_clock  # noqa: E402
+from rig import wall_clock  # noqa: E402
 
 COSTS = os.path.join(HERE, "costs.txt")
 LONGEST = 12

@@ -23,9 +23,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/e2e"))
-import edge_device  # noqa: E402
-from server import Server  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests"))
+from rig.edge import edge_device  # noqa: E402
+from rig.server import Server  # noqa: E402
 
 PEM = serialization.Encoding.PEM
 REPORT = json.dumps({"version": "0.1.0", "backlog_objects": 3, "shed": 0,

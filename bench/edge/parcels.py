@@ -17,12 +17,12 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/e2e"))
-import edge_device  # noqa: E402
-import util  # noqa: E402
-from edge_agent import EDGE, enroll  # noqa: E402
-from edge_updates import Owner  # noqa: E402
-from server import Server  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests"))
+from rig.edge import edge_device  # noqa: E402
+from rig import util  # noqa: E402
+from rig.edge.edge_agent import EDGE, enroll  # noqa: E402
+from rig.edge.edge_updates import Owner  # noqa: E402
+from rig.server import Server  # noqa: E402
 
 DEVICES, SIZE, ROUNDS = 20, 50 << 20, 2
 

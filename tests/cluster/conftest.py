@@ -1,14 +1,7 @@
-"""Fixtures of the cluster tests; what they share with the end-to-end tests
-comes from there."""
+"""Fixtures of the cluster tests."""
 import contextlib
-import os
-import sys
 
 import pytest
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../e2e"))
-sys.path.insert(0, HERE)
 
 _notes = []
 
@@ -29,7 +22,7 @@ def pytest_runtest_makereport(item, call):
     """What the servers of a cluster said, when its test fails."""
     outcome = yield
     if call.when == "call" and call.excinfo is not None:
-        import cluster
+        from rig.cluster import cluster
         for each in cluster.living:
             each.suspect = True
             outcome.get_result().sections.append(
@@ -38,7 +31,7 @@ def pytest_runtest_makereport(item, call):
 
 @pytest.fixture(scope="module")
 def shared_three():
-    from cluster import Cluster
+    from rig.cluster.cluster import Cluster
     with Cluster(3) as c:
         yield c
 
@@ -89,7 +82,7 @@ def handed_on():
 def three(handed_on):
     """Three servers to be changed. Who leaves them as they were hands them on
     to the next test."""
-    from cluster import Cluster
+    from rig.cluster.cluster import Cluster
     c = handed_on.pop() if handed_on else Cluster(
         3, flags=["--repair-after", "3s"])
     yield c

@@ -10,12 +10,12 @@ import os
 
 import pytest
 
-import cluster as cluster_module
-from cluster import Cluster
-from server import run_godwit
-from together import GROUP, put_together
-from traces import files_with
-from util import blob, eventually
+from rig.cluster import cluster as cluster_module
+from rig.cluster.cluster import Cluster
+from rig.server import run_godwit
+from rig.together import GROUP, put_together
+from rig.storage.traces import files_with
+from rig.util import blob, eventually
 
 pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
                                 reason=str(cluster_module.why_not()))

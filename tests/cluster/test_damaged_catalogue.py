@@ -11,12 +11,12 @@ import os
 
 import pytest
 
-import cluster as cluster_module
-from cluster import Cluster, persist
-from damage import PAGE, alarms, databases, flip, flip_in
-from server import run_godwit
-from traces import files_with
-from util import blob, eventually
+from rig.cluster import cluster as cluster_module
+from rig.cluster.cluster import Cluster, persist
+from rig.storage.damage import PAGE, alarms, databases, flip, flip_in
+from rig.server import run_godwit
+from rig.storage.traces import files_with
+from rig.util import blob, eventually
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,

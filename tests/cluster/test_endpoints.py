@@ -1,8 +1,8 @@
 """Goal: `status` shows addresses that one can connect to, also where a server listens
 on all its addresses, as in a container."""
-from cluster import Cluster
-from server import environment
-from util import eventually
+from rig.cluster.cluster import Cluster
+from rig.server import environment
+from rig.util import eventually
 
 
 def test_status_shows_no_wildcard_address():

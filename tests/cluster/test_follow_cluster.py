@@ -1,11 +1,11 @@
 """Goal: the followed copy outlives a leader, and takes a whole cluster back in time."""
 import pytest
 
-from cluster import Cluster, persist
-from following import PLACE, add_remote, await_copy, moment, restore
-from netlab import Lab
-from server import Server, run_godwit
-from util import blob
+from rig.cluster.cluster import Cluster, persist
+from rig.storage.following import PLACE, add_remote, await_copy, moment, restore
+from rig.cluster.netlab import Lab
+from rig.server import Server, run_godwit
+from rig.util import blob
 
 
 @pytest.fixture

@@ -11,10 +11,10 @@ import subprocess
 
 import pytest
 
-import server as server_module
-from cluster import Cluster, Member, persist
-from release import V0_2
-from util import eventually
+from rig import server as server_module
+from rig.cluster.cluster import Cluster, Member, persist
+from rig.releases.release import V0_2
+from rig.util import eventually
 
 WAIT = 90
 

@@ -12,9 +12,9 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-import history
-import linear
-from history import Load, judge
+from rig.cluster import history
+from rig.cluster import linear
+from rig.cluster.history import Load, judge
 
 
 class Store:

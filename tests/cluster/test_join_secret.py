@@ -8,9 +8,9 @@ import shutil
 
 import pytest
 
-from cluster import Cluster
-from server import run_godwit
-from util import eventually
+from rig.cluster.cluster import Cluster
+from rig.server import run_godwit
+from rig.util import eventually
 
 BODY = os.urandom(300_000)
 

@@ -9,11 +9,11 @@ import shutil
 
 import pytest
 
-from cluster import Cluster
-from mistakes import (HASTY, alarms, asides, assert_has, copy_folder, fill,
-                      let_jobs_run, replace_folder, shards, undo_restore)
-from server import run_godwit
-from util import eventually
+from rig.cluster.cluster import Cluster
+from rig.storage.mistakes import (HASTY, alarms, asides, assert_has, copy_folder, fill,
+                                  let_jobs_run, replace_folder, shards, undo_restore)
+from rig.server import run_godwit
+from rig.util import eventually
 
 
 @pytest.fixture

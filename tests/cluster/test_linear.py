@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from linear import (ABSENT, FAILED, OK, REFUSED, UNKNOWN, Op, Undecided,
-                    check, check_key, shrink, window)
+from rig.cluster.linear import (ABSENT, FAILED, OK, REFUSED, UNKNOWN, Op, Undecided,
+                                check, check_key, shrink, window)
 
 
 def put(value, start, end=None, outcome=OK):

@@ -9,12 +9,12 @@ from contextlib import closing
 
 import pytest
 
-from cluster import ACCESS, SECRET, Cluster
-from cut_line import CutLine
-from release import V0_2
-from server import Server
-from users import code
-from util import eventually
+from rig.cluster.cluster import ACCESS, SECRET, Cluster
+from rig.cut_line import CutLine
+from rig.releases.release import V0_2
+from rig.server import Server
+from rig.access.users import code
+from rig.util import eventually
 
 BUCKET = {"Bucket": "photos"}
 

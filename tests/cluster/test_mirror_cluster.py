@@ -9,11 +9,11 @@ import shutil
 
 import pytest
 
-from cluster import Cluster, persist
-from mirrored import fragments
-from mistakes import alarms, assert_has, fill, replace_folder
-from server import run_godwit
-from util import eventually
+from rig.cluster.cluster import Cluster, persist
+from rig.storage.mirrored import fragments
+from rig.storage.mistakes import alarms, assert_has, fill, replace_folder
+from rig.server import run_godwit
+from rig.util import eventually
 
 SSE = {"x-amz-server-side-encryption": "AES256"}
 

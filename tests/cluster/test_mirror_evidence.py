@@ -12,11 +12,11 @@ import time
 
 import pytest
 
-from cluster import persist
-from mirrored import Mirrored, await_one_base, fragments
-from mistakes import alarms, assert_has, copy_folder, fill, replace_folder, status
-from server import free_port, run_godwit
-from util import eventually
+from rig.cluster.cluster import persist
+from rig.storage.mirrored import Mirrored, await_one_base, fragments
+from rig.storage.mistakes import alarms, assert_has, copy_folder, fill, replace_folder, status
+from rig.server import free_port, run_godwit
+from rig.util import eventually
 
 ROOT = {"GODWIT_ACCESS_KEY_ID": "GODWITTESTS",
         "GODWIT_SECRET_ACCESS_KEY": "godwit-tests-secret-key"}

@@ -7,7 +7,7 @@ import os
 
 import pytest
 
-from mistaken_operator import World
+from rig.storage.mistaken_operator import World
 
 SEED = int(os.environ.get("SEED", "1"))
 

@@ -10,11 +10,11 @@ import time
 
 import pytest
 
-import netlab
-from netlab import Lab
-from server import GODWIT
+from rig import ROOT
+from rig.cluster import netlab
+from rig.cluster.netlab import Lab
+from rig.server import GODWIT
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 FAST_WIRE = os.path.join(os.path.dirname(GODWIT), "bench", "bench_wire")
 ECHO = """
 import socket, sys
@@ -213,13 +213,13 @@ def lab_of_another():
     """A lab of a process that waits for our end: it, the lab's name, the process in the
     lab and the one that watches."""
     child = subprocess.Popen(
-        [sys.executable, "-c", "import netlab, sys\n"
+        [sys.executable, "-c", "import sys; from rig.cluster import netlab\n"
          "lab = netlab.Lab()\n"
          "p = lab.host().spawn(['sleep', '1000'], '/dev/null')\n"
          "p.stop()\n"
          "print(lab.name, p.pid, lab._watcher.pid, flush=True)\n"
          "sys.stdin.read()\n"],
-        cwd=HERE, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        cwd=ROOT / "tests", stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     name, pid, watcher = child.stdout.readline().split()
     assert left_of(name)
     return child, name, int(pid), int(watcher)

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from relay import Relay
+from rig.cluster.relay import Relay
 
 
 @pytest.fixture

@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from cluster import Cluster
-from netlab import Lab
-from private_stores import Private
-from release import V0_2
-from server import GODWIT
-from util import eventually
+from rig.cluster.cluster import Cluster
+from rig.cluster.netlab import Lab
+from rig.remotes.private_stores import Private
+from rig.releases.release import V0_2
+from rig.server import GODWIT
+from rig.util import eventually
 
 pytestmark = pytest.mark.skipif(V0_2.why_not() is not None, reason=str(V0_2.why_not()))
 

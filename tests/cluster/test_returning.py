@@ -10,10 +10,10 @@ import shutil
 
 import pytest
 
-from cluster import Cluster, persist
-from mistakes import HASTY, LARGE, alarms, let_jobs_run, replace_folder, shards
-from server import run_godwit
-from util import blob, eventually
+from rig.cluster.cluster import Cluster, persist
+from rig.storage.mistakes import HASTY, LARGE, alarms, let_jobs_run, replace_folder, shards
+from rig.server import run_godwit
+from rig.util import blob, eventually
 
 BODIES = {f"k{i}": blob(LARGE, f"k{i}") for i in range(4)}
 

@@ -1,8 +1,8 @@
 """The servers of a cluster help each other after the loss of root key files."""
 import pathlib
 
-from cluster import Cluster, persist
-from util import eventually
+from rig.cluster.cluster import Cluster, persist
+from rig.util import eventually
 
 S3 = [("x-amz-server-side-encryption", "AES256")]
 NONE = ["--master-key", "none"]

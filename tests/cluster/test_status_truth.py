@@ -9,8 +9,8 @@ import threading
 
 import pytest
 
-from shard_faults import BUCKET, WAIT, History, Store, flip_a_bit
-from util import eventually
+from rig.storage.shard_faults import BUCKET, WAIT, History, Store, flip_a_bit
+from rig.util import eventually
 
 
 def test_one_server_is_well_only_with_all_shards():

@@ -7,13 +7,13 @@ import json
 
 import pytest
 
-from linked import keys_of, versioned
-from people import arn, made, policy_file, root_of, statement
-from receiver import Receiver
-from release import V0_2
-from server import Server
-from tasks import link, log, notify
-from util import eventually
+from rig.remotes.linked import keys_of, versioned
+from rig.access.people import arn, made, policy_file, root_of, statement
+from rig.events.receiver import Receiver
+from rig.releases.release import V0_2
+from rig.server import Server
+from rig.s3.tasks import link, log, notify
+from rig.util import eventually
 
 pytestmark = pytest.mark.skipif(V0_2.why_not() is not None, reason=str(V0_2.why_not()))
 

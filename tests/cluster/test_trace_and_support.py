@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from cluster import ACCESS, SECRET, Cluster
-from netlab import Lab
-from release import V0_2
-from tracing import Trace, read_archive
+from rig.cluster.cluster import ACCESS, SECRET, Cluster
+from rig.cluster.netlab import Lab
+from rig.releases.release import V0_2
+from rig.tracing import Trace, read_archive
 
 
 def trace(member):

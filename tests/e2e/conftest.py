@@ -1,19 +1,14 @@
 """Fixtures of all end-to-end tests.
 
-Files sort from basic to hard. `server` is one shared store for tests that
-only speak S3 to it; who kills, fills or breaks takes one of its own by
-`make_server`. GODWIT names the binary.
+`server` is one shared store for tests that only speak S3 to it; who kills, fills or
+breaks takes one of its own by `make_server`. GODWIT names the binary.
 """
-import os
 import re
 import shutil
-import sys
 
 import pytest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-
-import server as server_module  # noqa: E402
+from rig import server as server_module
 
 _counter = 0
 

@@ -14,9 +14,9 @@ import botocore.awsrequest
 import botocore.credentials
 import pytest
 
-from s3http import S3, checksum
-from sigv4 import Signer, STREAMING, UNSIGNED, amz_date
-from util import blob, error_field, refused
+from rig.s3.s3http import S3, checksum
+from rig.s3.sigv4 import Signer, STREAMING, UNSIGNED, amz_date
+from rig.util import blob, error_field, refused
 
 
 def fetch(url, method="GET", body=None, headers=None):

@@ -9,9 +9,9 @@ import time
 
 import pytest
 
-from s3http import head_bytes, S3
-from server import Server, scratch
-from util import MIB, blob, disk_use, eventually
+from rig.s3.s3http import head_bytes, S3
+from rig.server import Server, scratch
+from rig.util import MIB, blob, disk_use, eventually
 
 SEGMENT = 4 << 20
 # Segments of each drive that may stand ready or half full beside the data.

@@ -1,16 +1,9 @@
 """Fixtures of the tests that run the manual's commands on a fresh Debian."""
-import os
-import sys
-
 import pytest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, "../cluster"), os.path.join(HERE, "../e2e"),
-                os.path.dirname(HERE)]
-
-import debian  # noqa: E402
-import virtual  # noqa: E402
-from documented import Documents  # noqa: E402
+import debian
+import virtual
+from rig.documented import Documents
 
 
 @pytest.fixture(scope="session")

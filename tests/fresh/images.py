@@ -8,7 +8,7 @@ import re
 import shlex
 
 import debian
-from documented import ROOT
+from rig.documented import ROOT
 from reference import read
 
 BASE = re.search(r"^ARG BASE=(\S+)", read("Dockerfile"), re.M)[1]

@@ -13,10 +13,10 @@ import subprocess
 from collections.abc import Iterator
 
 from debian import run
-from documented import ROOT
+from rig.documented import ROOT
 from images import PAUSE, send
-from server import free_port
-from util import eventually
+from rig.server import free_port
+from rig.util import eventually
 from virtual import GUEST, HOST, VirtualMachine
 
 ON_NODE = ("kubelet", "coredns")

@@ -13,9 +13,9 @@ import pytest
 
 import images
 import kube
-from documented import ROOT
+from rig.documented import ROOT
 from reference import read
-from util import eventually
+from rig.util import eventually
 
 PAGE = "CONTAINERS.md"
 DATA = "/var/lib/godwit"

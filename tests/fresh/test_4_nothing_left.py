@@ -1,5 +1,5 @@
 """Goal: the other files here run every command that tests/cluster leaves to them."""
-from documented import NEEDS_OWN_MACHINE
+from rig.documented import NEEDS_OWN_MACHINE
 
 
 def test_every_command_was_run(docs):

@@ -8,9 +8,9 @@ import subprocess
 
 import debian
 from debian import TREE, USER, run
-from documented import ROOT
-from server import free_port
-from util import eventually
+from rig.documented import ROOT
+from rig.server import free_port
+from rig.util import eventually
 
 # qemu's own network. The guest reaches the host's loopback interface at HOST.
 NETWORK, HOST, GUEST = "10.0.3.0/24", "10.0.3.2", "10.0.3.15"

@@ -23,17 +23,17 @@ from typing import Any
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
-sys.path[:0] = [str(TESTS / name) for name in ("e2e", "cluster", "lib")]
+sys.path.insert(0, str(TESTS))
 
-import interface  # noqa: E402
-import released  # noqa: E402
-import server  # noqa: E402
-from issuer import Issuer  # noqa: E402
-from release import V0_2  # noqa: E402
-from released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, PORTS, Estate  # noqa: E402
-from signin import Session, by_token  # noqa: E402
-from together import put_together  # noqa: E402
-from util import blob, eventually, md5, run  # noqa: E402
+from rig.releases import interface  # noqa: E402
+from rig.releases import released  # noqa: E402
+from rig import server  # noqa: E402
+from rig.access.issuer import Issuer  # noqa: E402
+from rig.releases.release import V0_2  # noqa: E402
+from rig.releases.released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, PORTS, Estate  # noqa: E402
+from rig.access.signin import Session, by_token  # noqa: E402
+from rig.together import put_together  # noqa: E402
+from rig.util import blob, eventually, md5, run  # noqa: E402
 
 Expect = dict[str, Any]
 VERSIONED = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"

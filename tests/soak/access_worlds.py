@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Compares a server's access decisions with the model (tests/e2e/access_world.py).
+"""Compares a server's access decisions with the model (tests/rig/access/access_world.py).
 
 Each seed makes a store and a world in it. GODWIT names the program."""
 import argparse
@@ -7,9 +7,9 @@ import collections
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 
-from access_world import World  # noqa: E402
+from rig.access.access_world import World  # noqa: E402
 
 
 def main() -> int:

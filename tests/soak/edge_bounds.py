@@ -17,8 +17,8 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from edge_agent import Agent  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig.edge.edge_agent import Agent  # noqa: E402
 
 READINGS = 100_000
 

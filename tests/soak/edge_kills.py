@@ -29,12 +29,12 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-import edge_device  # noqa: E402
-import util  # noqa: E402
-from edge_agent import Device, Unix, versioned_bucket  # noqa: E402
-from edge_mqtt import Broker  # noqa: E402
-from edge_policy import give  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig.edge import edge_device  # noqa: E402
+from rig import util  # noqa: E402
+from rig.edge.edge_agent import Device, Unix, versioned_bucket  # noqa: E402
+from rig.edge.edge_mqtt import Broker  # noqa: E402
+from rig.edge.edge_policy import give  # noqa: E402
 
 WRITERS = 4
 SIZES = [0, 1, 300, 300, 1000, 5000, 5000, 70000, 1 << 20]  # batches and parts

@@ -20,10 +20,10 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-import edge_device  # noqa: E402
-import util  # noqa: E402
-from edge_agent import Device, versioned_bucket  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig.edge import edge_device  # noqa: E402
+from rig import util  # noqa: E402
+from rig.edge.edge_agent import Device, versioned_bucket  # noqa: E402
 
 RATE = 100
 

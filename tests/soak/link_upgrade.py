@@ -17,10 +17,10 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
 os.environ["GODWIT_LOOPBACK"] = "1"  # a link allows plain HTTP only there
-sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "tests/cluster")]
-import server  # noqa: E402
-from cluster import ACCESS, SECRET, Cluster, persist  # noqa: E402
-from util import eventually  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig import server  # noqa: E402
+from rig.cluster.cluster import ACCESS, SECRET, Cluster, persist  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 
 class Pair:

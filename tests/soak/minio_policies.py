@@ -30,12 +30,12 @@ from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-import minio_rights as rights  # noqa: E402
-import sealed_body  # noqa: E402
-from s3http import S3  # noqa: E402
-from server import Server, free_port  # noqa: E402
-from util import eventually  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig.access import minio_rights as rights  # noqa: E402
+from rig.access import sealed_body  # noqa: E402
+from rig.s3.s3http import S3  # noqa: E402
+from rig.server import Server, free_port  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 Statements = list[dict[str, Any]]
 Question = tuple[str, str, Any]

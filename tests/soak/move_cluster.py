@@ -15,10 +15,10 @@ from collections.abc import Callable
 from typing import Any
 
 TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..")
-sys.path[:0] = [os.path.join(TESTS, "e2e"), os.path.join(TESTS, "cluster")]
-from cluster import Cluster, persist  # noqa: E402
-from old_store import OldStore  # noqa: E402
-from util import eventually  # noqa: E402
+sys.path.insert(0, TESTS)
+from rig.cluster.cluster import Cluster, persist  # noqa: E402
+from rig.remotes.old_store import OldStore  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 
 def cli(three: Cluster, *words: str) -> str:

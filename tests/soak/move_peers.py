@@ -23,11 +23,11 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
-from moving import Move, contents, listing  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from rig.remotes.moving import Move, contents, listing  # noqa: E402
 from other_stores import KEYS, KMS_KEY, OtherStore, minio, seaweedfs  # noqa: E402
-from server import Server  # noqa: E402
-from util import eventually  # noqa: E402
+from rig.server import Server  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 # SeaweedFS visits these in another order than S3 sorts them.
 FOLDERS = "bulk/logs/", "bulk/logs-old/", "bulk/logs.", "bulk/logs/a/", "bulk/logs/a-", "bulk/z/"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs many sequences of an operator's mistakes (tests/cluster/mistaken_operator.py).
+"""Runs many sequences of an operator's mistakes (tests/rig/storage/mistaken_operator.py).
 
 usage: operator_mistakes.py [--first SEED] [--sequences N] [--jobs N]
 
@@ -12,9 +12,9 @@ import sys
 import traceback
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [f"{HERE}/../e2e", f"{HERE}/../cluster"]
+sys.path.insert(0, os.path.dirname(HERE))
 
-from mistaken_operator import World  # noqa: E402
+from rig.storage.mistaken_operator import World  # noqa: E402
 
 EACH = 10
 

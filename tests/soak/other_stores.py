@@ -23,9 +23,9 @@ from botocore.exceptions import BotoCoreError, ClientError
 from botocore.handlers import add_expect_header
 from botocore.httpsession import URLLib3Session
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../e2e"))
-from server import free_port  # noqa: E402
-from util import eventually  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from rig.server import free_port  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 KEYS = "other-root", "other-root-secret"
 KMS_KEY = "the-only-key"

@@ -1,7 +1,7 @@
 """Goal: after a power cut at any step, a device's folder is one whole parcel, and the new
 one still arrives. A download leaves the spool its disk space.
 
-Method: tests/e2e/power_cut.c kills the agent at each write, sync, rename and removal in
+Method: tests/rig/storage/power_cut.c kills the agent at each write, sync, rename and removal in
 turn, and what was not synced of each file is taken back. The second test needs root, to
 mount a small file system.
 
@@ -15,14 +15,14 @@ import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../e2e"))
-import edge_gateway  # noqa: E402
-import power_cut  # noqa: E402
-import util  # noqa: E402
-from edge_agent import FakeDevice  # noqa: E402
-from edge_device import AGE  # noqa: E402
-from edge_parcels import Post, files_in, signed  # noqa: E402
-from edge_updates import Owner, kill, status_of, wait  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), ".."))
+from rig.edge import edge_gateway  # noqa: E402
+from rig.storage import power_cut  # noqa: E402
+from rig import util  # noqa: E402
+from rig.edge.edge_agent import FakeDevice  # noqa: E402
+from rig.edge.edge_device import AGE  # noqa: E402
+from rig.edge.edge_parcels import Post, files_in, signed  # noqa: E402
+from rig.edge.edge_updates import Owner, kill, status_of, wait  # noqa: E402
 
 OLD = {"kept": b"same", "d/changed": b"old"}
 NEW = {"kept": b"same", "d/changed": util.blob(10_000, seed=1)}

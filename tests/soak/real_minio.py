@@ -20,10 +20,10 @@ import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
+sys.path.insert(0, str(ROOT / "tests"))
 from botocore.exceptions import ClientError  # noqa: E402
-from server import Server, free_port  # noqa: E402
-from util import eventually  # noqa: E402
+from rig.server import Server, free_port  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 KEYS = ("minio-root", "minio-secret")
 BUCKET = {"Bucket": "both"}

@@ -26,12 +26,12 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-import sigv4  # noqa: E402
-from nginx import nginx  # noqa: E402
-from s3http import S3, checksum  # noqa: E402
-from server import Server, environment, free_port  # noqa: E402
-from util import eventually  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig.s3 import sigv4  # noqa: E402
+from rig.nginx import nginx  # noqa: E402
+from rig.s3.s3http import S3, checksum  # noqa: E402
+from rig.server import Server, environment, free_port  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 PROXIES = {"nginx": "nginx", "haproxy": "HAProxy", "caddy": "Caddy", "traefik": "Traefik"}
 ALLOWED, OTHER = "127.0.0.7", "127.0.0.8"  # clients; the proxies connect from 127.0.0.1

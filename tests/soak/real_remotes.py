@@ -21,10 +21,10 @@ from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
+sys.path.insert(0, str(ROOT / "tests"))
 import other_stores  # noqa: E402
-from server import Server  # noqa: E402
-from util import eventually  # noqa: E402
+from rig.server import Server  # noqa: E402
+from rig.util import eventually  # noqa: E402
 
 UNUSUAL = ["/lead", "u//b", "u/../b", "./x"]
 BELOW = "a/b"  # MinIO does not list it, because there is an object "a"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Sites end equal whatever happens to them (tests/e2e/site_history.py).
+"""Sites end equal whatever happens to them (tests/rig/remotes/site_history.py).
 
     tests/soak/site_histories.py [--seed N] [--rounds 3] [--steps 150] [--kind group|pair]
 """
@@ -12,8 +12,8 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path.insert(0, str(ROOT / "tests/e2e"))
-from site_history import GroupHistory, PairHistory, history_of  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig.remotes.site_history import GroupHistory, PairHistory, history_of  # noqa: E402
 
 KINDS = {"group": GroupHistory, "pair": PairHistory}
 

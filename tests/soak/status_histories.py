@@ -3,7 +3,7 @@
 
     tests/soak/status_histories.py [--seed N] [--histories 10] [--faults 12] [--servers 1 3]
 
-Each history applies random faults of tests/cluster/shard_faults.py to a new store. As
+Each history applies random faults of tests/rig/storage/shard_faults.py to a new store. As
 root, the faults include full disks and cut links.
 """
 from __future__ import annotations
@@ -17,8 +17,8 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
-sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "tests/cluster")]
-from shard_faults import History, Store  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests"))
+from rig.storage.shard_faults import History, Store  # noqa: E402
 
 
 def run(seed: int, servers: int, faults: int) -> None:

@@ -14,11 +14,11 @@ import sys
 
 import pytest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../e2e"))
-import edge_gateway  # noqa: E402
-import util  # noqa: E402
-from edge_agent import FakeDevice as Device  # noqa: E402
-from edge_updates import Offering, Owner, compiled, kill, status_of, the_agent, wait  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), ".."))
+from rig.edge import edge_gateway  # noqa: E402
+from rig import util  # noqa: E402
+from rig.edge.edge_agent import FakeDevice as Device  # noqa: E402
+from rig.edge.edge_updates import Offering, Owner, compiled, kill, status_of, the_agent, wait  # noqa: E402
 
 CUTTER = r"""
 #include <dlfcn.h>

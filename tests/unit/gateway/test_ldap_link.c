@@ -1,7 +1,7 @@
 /* test_ldap_link.c: which addresses and filters a directory may have.
  *
  * Goal: no password crosses a network unencrypted. Method: tables; nothing
- * connects here (tests/e2e/test_67_directory.py does).
+ * connects here (tests/e2e/access/test_directory.py does).
  */
 #include <setjmp.h>
 #include <stdarg.h>

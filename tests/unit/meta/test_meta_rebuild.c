@@ -6,7 +6,7 @@
  * is set aside and not lost; a folder or file that does not fit is refused and
  * nothing has changed.
  * Method: stores of one voter, also with a database that is older than the log
- * says, as after a power cut. tests/cluster/test_05_recovery.py has members.
+ * says, as after a power cut. tests/cluster/test_recovery.py has members.
  */
 #include <dirent.h>
 #include <dlfcn.h>

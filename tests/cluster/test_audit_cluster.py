@@ -1,0 +1,93 @@
+"""The audit log of a cluster: entries of every server stand in one chain, which
+is whole when the leader was killed, and checkpoints of any server are good.
+
+Method: three real servers; denied requests to each; godwit audit verify.
+"""
+import json
+import time
+
+import pytest
+
+from rig.cluster import cluster as cluster_module
+from rig.cluster.cluster import ACCESS, Cluster
+from rig.util import eventually
+
+pytestmark = pytest.mark.skipif(
+    cluster_module.why_not() is not None,
+    reason=str(cluster_module.why_not()))
+
+
+def audit(member, *words):
+    done = member.cli("audit", *words)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def entries(member):
+    return [json.loads(line)
+            for line in audit(member, "ls", "--json").splitlines()]
+
+
+def deny(c, index, name):
+    reply = c.raw(index).request("GET", "bee", name, sign=False)
+    assert reply.status == 403, reply
+
+
+def logs_all(member):
+    """Returns true if the log has an allowed request to @member."""
+    member.raw().request("HEAD", "bee")
+    return any(e["operation"] == "HeadBucket" and e["server"] == member.number
+               for e in entries(member))
+
+
+def test_servers_write_one_chain_that_survives_the_leader():
+    with Cluster(3, flags=["--drives", "4", "--segment-bytes", "16MiB"]) as c:
+        reply = c.raw(0).request("PUT", "bee")
+        assert reply.status == 200, reply
+        for i in range(3):
+            deny(c, i, f"before {i}")
+        time.sleep(1)
+        key = json.loads(audit(c.members[0], "level", "--json"))["key"]
+        for member in c.members:  # each signs by the same key
+            assert "are intact" in audit(member, "verify", "--key", key)
+        leader = c.leader()
+        leader.kill9()
+        others = [i for i in range(3) if c.members[i] is not leader]
+        c.leader()
+        audit(c.members[others[0]], "level", "all")
+        eventually(lambda: logs_all(c.members[others[1]]), what="the new level")
+        for i in others:
+            deny(c, i, f"after {i}")
+            assert c.raw(i).request("GET", "bee").status == 200
+        eventually(lambda: sum(e["operation"].startswith("ListObjects") or e["denied"]
+                               for e in entries(c.members[others[1]])) >= 7,
+                   what="five denials and two listings")
+        got = entries(c.members[others[1]])
+        assert {e["key"] for e in got if e["denied"]} == {
+            *(f"before {i}" for i in range(3)), *(f"after {i}" for i in others)}
+        assert len({e["server"] for e in got if e["denied"]}) == 3
+        assert [e["number"] for e in got] == list(range(1, len(got) + 1))
+        assert len([e for e in got if e["operation"].startswith("ListObjects")
+                    ]) == 2
+        leader.start()
+        for member in c.members:
+            assert "are intact" in audit(member, "verify", "--key", key)
+
+
+def test_changes_of_the_cluster_have_who_made_them():
+    with Cluster(2, flags=["--drives", "2", "--segment-bytes", "16MiB"]) as c:
+        drive = c.members[0].status()["cluster"]["drives"][0]["id"]
+        for command in (("node", "drain", "2"), ("node", "resume", "2"),
+                        ("drive", "drain", str(drive)),
+                        ("drive", "resume", str(drive))):
+            reply = c.members[0].cli(*command)
+            assert reply.returncode == 0, reply.stderr
+        asked = [(e["operation"], e["detail"], e["user"])
+                 for e in entries(c.members[0])
+                 if e["kind"] == "change" and e["address"]]
+        assert asked == [
+            ("TOKEN_CREATE", "", ACCESS),
+            ("SERVER_STATE", "server=2 state=draining", ACCESS),
+            ("SERVER_STATE", "server=2 state=up", ACCESS),
+            ("DRIVE_STATE", f"drive={drive} state=draining", ACCESS),
+            ("DRIVE_STATE", f"drive={drive} state=up", ACCESS)]

@@ -1,0 +1,329 @@
+"""Goal: a cluster of each release is upgraded server by server under load, and
+back as long as that is promised (docs/UPGRADE.md); and while servers of both
+programs are in it, everything that servers do with each other works between
+them. Method: the release, built from its commit; a history of clients at all
+gateways, judged by linear.py; clients behind a load balancer."""
+from __future__ import annotations
+
+import base64
+import json
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+from rig.cluster import cluster as cluster_module
+from rig.cluster.cluster import Cluster, Member
+from rig.cluster.history import first_write_after, gap, judge
+from rig.releases.release import V0_1, V0_2, Release
+from rig.s3.s3http import S3
+from rig.server import GODWIT
+from rig.storage.traces import catalogue_files_with, stored_secrets
+from rig.cluster.upgrading import Balancer, replace, version_of
+from rig.util import blob, eventually
+
+pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
+                                reason=str(cluster_module.why_not()))
+
+
+def only(old: Release) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("old", [old], ids=[old.name])
+
+
+@pytest.fixture(params=[V0_1, V0_2], ids=lambda old: old.name)
+def old(request: pytest.FixtureRequest) -> Release:
+    return request.param
+
+
+@pytest.fixture
+def released(old: Release) -> str:
+    if why := old.why_not():
+        pytest.skip(why)
+    return old.program()
+
+
+@pytest.fixture
+def three(released: str) -> Iterator[Cluster]:
+    """Three servers of the release."""
+    with Cluster(3, start=False, flags=["--stop-delay", "1s"]) as c:
+        for member in c.members:
+            member.program = released
+        c.start()
+        yield c
+
+
+def upgraded(member: Member, old: Release) -> list[bool]:
+    """As @member has it, which servers no longer run the release?"""
+    return [each != old.format for each in version_of(member)[1]]
+
+
+def test_a_cluster_is_upgraded_and_nobody_notices(
+        three: Cluster, old: Release, released: str,
+        note: Callable[[str], None]) -> None:
+    """Two go forth and back again, then all go forth."""
+    first, second, third = three.members
+    first.raw().request("PUT", "balanced")
+    load = three.load().start()
+    began = time.monotonic()
+    with Balancer(three.members, repeats=old is V0_1) as balancer:
+        for member in (first, second):
+            replace(load, member, GODWIT)
+        eventually(lambda: upgraded(first, old) == [True, True, False])
+        if old is V0_1:  # It could not read a layout with labels.
+            eventually(lambda: "until all servers are upgraded" in
+                       first.cli("drive", "label", "hdd", "0").stderr)
+        for member in (second, first):
+            replace(load, member, released)
+        eventually(lambda: upgraded(third, old) == [False, False, False])
+        for member in three.members:
+            replace(load, member, GODWIT)
+        eventually(lambda: upgraded(first, old) == [True, True, True])
+        load.wait_acked(200)
+    ended = time.monotonic()
+    leader = three.leader()
+    killed = time.monotonic()
+    leader.kill9()
+    load.wait_acked(200)
+    three.start_all()
+    history = load.stop()
+    note(judge(history, least=1500))
+    note(f"{balancer.saw_no_error()} requests while servers were replaced")
+    note(f"longest wait for a write in that: {gap(history, began, ended):.2f} "
+         "s; after kill -9 of the leader: "
+         f"{first_write_after(history, killed):.2f} s")
+
+    third.stop()
+    third.program = released
+    third.may_end = True
+    third.spawn()
+    assert third.ended() != 0
+    # Once usage is counted, the release does not even open the catalogue.
+    assert ("have a newer Godwit by now" in third.log()
+            or "is not known (this program writes" in third.log())
+    third.program = GODWIT
+    third.start()
+    three.settle()
+
+
+def leads(c: Cluster, program: str) -> Member:
+    """Restart leaders until one of @program leads. A rival is stopped first, or two
+    of them could pass the lead back and forth."""
+    for _ in range(20):
+        leader = c.leader()
+        if leader.program == program:
+            return leader
+        rivals = [m for m in c.live() if m is not leader and m.program != program]
+        for member in [*rivals[:1], leader]:
+            member.stop()
+        c.start_all()
+    raise AssertionError(f"no leader runs {program}:\n{c.logs()}")
+
+
+def run_with(member: Member, program: str) -> None:
+    if member.program != program:
+        member.stop()
+        member.program = program
+        member.start()
+
+
+@only(V0_1)  # Its Raft is another implementation, so it tests the protocol harder.
+@pytest.mark.parametrize("leading", ["release", "present"])
+def test_one_leads_servers_of_the_other(
+        three: Cluster, released: str, note: Callable[[str], None],
+        leading: str) -> None:
+    """All of them are killed once, and a fourth server joins."""
+    one, other = released, GODWIT
+    if leading == "present":
+        one, other = other, one
+    leader = three.leader()
+    run_with(leader, one)
+    for member in three.members:
+        if member is not leader:
+            run_with(member, other)
+    load = three.load().start()
+    for _ in range(2):
+        leader = leads(three, one)
+        follower = next(m for m in three.members if m is not leader)
+        load.wait_acked(200)
+        follower.kill9()
+        load.wait_acked(200)
+        follower.start()
+        three.settle()
+    late = three.add("z4")
+    late.program = other
+    late.start(leads(three, one).peer_address, leader.token())
+    eventually(lambda: late.status()["cluster"]["servers"][3]["catalogue"]
+               in ("votes", "stands by"))
+    leads(three, one).kill9()
+    load.wait_acked(200)
+    three.start_all()
+    load.wait_acked(200)
+    note(judge(load.stop(), least=1000))
+
+
+def erasures(member: Member) -> list[dict[str, Any]]:
+    done = member.cli("erase", "ls", "--json")
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)["erasures"]
+
+
+def forget_the_log(there: list[Member]) -> None:
+    """What is erased leaves the log, and so does all before it."""
+    raw = there[0].raw()
+    raw.request("PUT", "erased")
+    assert raw.put("erased", "k", b"x" * 100).status == 200
+    count = len(erasures(there[0]))
+    done = there[0].cli("erase", "s3://erased/k")
+    assert done.returncode == 0, done.stdout + done.stderr
+
+    def is_clean() -> bool:
+        now = erasures(there[0])
+        return len(now) > count and all(
+            e["state"] == "done" and len(e["unclean"]) <= 1 for e in now)
+    eventually(is_clean)
+
+
+@pytest.mark.parametrize("leading", ["release", "present"])
+def test_who_was_away_takes_a_copy_of_the_other(
+        three: Cluster, released: str, note: Callable[[str], None],
+        leading: str) -> None:
+    """The log that it misses is gone."""
+    one, other = released, GODWIT
+    if leading == "present":
+        one, other = other, one
+    away = next(m for m in three.members if m is not three.leader())
+    there = [m for m in three.members if m is not away]
+    away.stop()
+    load = three.load(members=there).start()
+    for member in there:
+        run_with(member, one)
+    load.wait_acked(200)
+    forget_the_log(there)
+    load.wait_acked(200)
+    away.program = other
+    away.start()
+    eventually(lambda: "copy taken" in away.log(1000), what="a copy of the catalogue")
+    load.wait_acked(200)
+    there[0].kill9()  # so that it counts
+    load.wait_acked(200)
+    there[0].start()
+    note(judge(load.stop(), least=500))
+
+
+@only(V0_2)
+def test_a_receipt_claims_no_wipe_before_the_last_server_is_upgraded(three: Cluster) -> None:
+    first = three.members[0]
+
+    def erase() -> list[str]:
+        done = first.cli("erase", "s3://erased", "--recursive", "--wait", timeout=180)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return [e["drives"] for e in erasures(first)]
+
+    run_with(first, GODWIT)
+    assert first.raw().request("PUT", "erased").status == 200
+    assert erase() == ["not wiped"]
+    payload = first.cli("receipt", "get", "1").stdout.split(".")[1]
+    assert json.loads(base64.urlsafe_b64decode(payload + "=="))["drives"] == "not wiped"
+    for member in three.members[1:]:
+        run_with(member, GODWIT)
+    eventually(lambda: set(erase()) == {"wiped"}, timeout=180)
+
+
+@only(V0_2)
+def test_secrets_are_encrypted_once_every_server_can_decrypt_them(three: Cluster) -> None:
+    first, _, last = three.members
+    secrets = {f"KEY{n}": f"plain-secret-{n}" for n in range(3)}
+
+    def add(member: Member, key: str) -> None:
+        eventually(lambda: member.cli("user", "add", key.lower(), "--access-key", key,
+                                      "--secret-key", secrets[key]).returncode == 0)
+
+    def state() -> Any:
+        return json.loads(first.cli("kms", "root", "--json").stdout or "{}").get("secrets", {})
+
+    def works(member: Member, key: str) -> None:
+        cluster_module.persist(lambda: S3(*member.address, key, secrets[key]).request("GET"))
+
+    add(last, "KEY0")
+    for member in three.members[:2]:
+        run_with(member, GODWIT)
+    add(first, "KEY1")
+    works(last, "KEY1")
+    assert stored_secrets(last.data)["KEY1"] == secrets["KEY1"]
+
+    # This server can check signatures only as long as the secrets are in plaintext.
+    last.more = ["--master-key", "none"]
+    run_with(last, GODWIT)
+    eventually(lambda: any(a["name"] == "secrets-unencrypted" for a in first.status()["alarms"]))
+    works(last, "KEY0")
+    assert eventually(state)["encrypting"] is False
+
+    last.stop()
+    last.more = []
+    last.start()
+    eventually(lambda: state().get("clean"), timeout=120)
+    add(last, "KEY2")
+    for member in three.members:
+        for key in secrets:
+            works(member, key)
+        assert catalogue_files_with(member.data, secrets.values()) == set()
+
+
+@only(V0_1)
+def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
+    """The release could not read their commands in the log."""
+    three.members[0].raw().request("PUT", "site")
+    assert three.members[0].raw().put("site", "i", b"hello").status == 200
+
+    def usage() -> tuple[bool, int]:
+        line = json.loads(three.members[0].cli("usage", "--json").stdout)
+        return line["buckets"][0]["counted"], line["buckets"][0]["bytes"]
+
+    def put(member: Member) -> int:
+        return member.raw().request("PUT", "site", query=[("website", "")], body=(
+            b"<WebsiteConfiguration><IndexDocument><Suffix>i</Suffix>"
+            b"</IndexDocument></WebsiteConfiguration>")).status
+    for member in three.members[:2]:
+        run_with(member, GODWIT)
+        assert put(member) == 501
+        assert "are upgraded" in member.cli("limit", "set", "s3://site",
+                                            "--bytes", "9").stderr
+        assert usage() == (False, 0)
+    run_with(three.members[2], GODWIT)
+    eventually(lambda: put(three.members[0]) == 200)
+    eventually(lambda: usage() == (True, 5))
+
+
+@only(V0_2)
+def test_what_the_release_could_do_works_in_a_mixed_cluster(
+        three: Cluster, released: str) -> None:
+    """An upgraded leader takes the commands, and is then downgraded. All copies of the
+    catalogue must have the same settings and the same audit log."""
+    def run(member: Member, *words: str) -> str:
+        done = member.cli(*words)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def seen_by(member: Member) -> list[str]:
+        return [run(member, *line.split()) for line in (
+            "limit ls", "class ls", "user ls", "key list lab", "audit ls --json")]
+
+    for member in three.members[:2]:
+        run_with(member, GODWIT)
+    leader = leads(three, GODWIT)
+    for line in ("mb kept", "limit set s3://kept --objects 1", "class add COLD --ec 3+2",
+                 "account add lab", "key add lab --policy readonly --expires 30d"):
+        run(leader, *line.split())
+    body = blob(200_000)
+    assert leader.raw().put("kept", "k", body, {"x-amz-storage-class": "COLD"}).status == 200
+    eventually(lambda: len({tuple(seen_by(m)) for m in three.members}) == 1,
+               what="the same answers from all servers")
+
+    run_with(leader, released)
+    three.settle()
+    for member in three.members:
+        reply = member.raw().get("kept", "k")
+        assert (reply.body, reply.headers["x-amz-storage-class"]) == (body, "COLD")
+        assert member.raw().put("kept", "second", b"").status == 403
+        run(member, "audit", "verify")

@@ -1,0 +1,129 @@
+"""Goal: what a bucket's policy keeps in some zones never stands elsewhere, and
+what was there before moves; P7.
+
+Method: the example of docs/POLICY.md over servers in three zones; where each
+shard lies is asked of the store (godwit explain), also while a server is down.
+"""
+import json
+import random
+
+import pytest
+
+from rig.cluster import cluster as cluster_module
+from rig.cluster.cluster import Cluster
+from rig.s3.policy_example import example
+from rig.cluster.waiting import until
+
+pytestmark = pytest.mark.skipif(
+    cluster_module.why_not() is not None,
+    reason=str(cluster_module.why_not()))
+
+SMALL, LARGE = b"small" * 9, random.Random(1).randbytes(700_000)
+HOME = {"de-1", "de-2"}
+
+
+def zones(member, key):
+    told = member.cli("explain", f"s3://clinic/{key}", "--json")
+    assert told.returncode == 0, told.stderr
+    told = json.loads(told.stdout)
+    if told["kept"] == "catalogue":
+        return {"everywhere"}
+    return {shard["zone"] for chunk in told["chunks"]
+            for shard in chunk["shards"]}
+
+
+def test_a_bucket_keeps_to_its_zones(tmp_path):
+    file = tmp_path / "policy.json"
+    policy = example("clinic")
+    with Cluster(3, zones=["de-1", "de-2", "us"],
+                 flags=["--drives", "2", "--segment-bytes", "16MiB"]) as c:
+        one, two, three = c.live()
+
+        def godwit(*arguments, refused=None):
+            result = one.cli(*arguments)
+            assert (result.returncode == 0) == (refused is None), result
+            assert refused is None or refused in result.stderr
+            return result.stdout
+
+        def apply(zones, **more):
+            file.write_text(json.dumps(
+                {**policy, "residency": {"data": zones}}))
+            godwit("policy", "apply", str(file), **more)
+        for bucket in ("clinic", "other"):
+            assert c.raw(0).request("PUT", bucket).status == 200
+        for key, body in (("before", LARGE), ("tiny", SMALL)):
+            assert c.raw(2).put("clinic", key, body).status == 200
+        godwit("kms", "create", "clinic")
+        home = policy["residency"]["data"]
+        file.write_text(json.dumps(policy))
+        assert ("the policy would be refused: residency.data: the erasure code 4+2 is meant "
+                "to survive") in godwit("policy", "dry-run", str(file))
+        apply(["mars"], refused="residency.data: there is no zone mars")
+        apply(home, refused="4+2 is meant to survive the loss of any 2 drives")
+        godwit("bucket", "set", "clinic", "--ec", "1+1")
+        file.write_text(json.dumps(policy))
+        report = godwit("policy", "dry-run", str(file), "--json")
+        report = json.loads(report)
+        assert (report["elsewhere"], report["refused"]) == (2, [])
+        apply(home)
+        until(lambda: all(zones(one, key) <= HOME
+                          for key in ("before", "tiny")))
+
+        def holds(key, body):
+            """Through every server, once it has heard of the layout."""
+            for i, member in enumerate(c.live()):
+                name = f"{key}{i}"
+                until(lambda: member.raw().put("clinic", name, body).status
+                      == 200)
+                assert zones(member, name) <= HOME
+        holds("small", SMALL)
+        holds("large", LARGE)
+        copied = three.raw().request(
+            "PUT", "other", "copy",
+            headers={"x-amz-copy-source": "/clinic/before"})
+        assert copied.status == 200, copied
+        two.kill9()
+        holds("away", LARGE)  # the other drives of the zones stand in
+        for member in c.live():
+            assert member.raw().get("clinic", "before").body == LARGE
+            assert member.raw().get("clinic", "tiny").body == SMALL
+            assert member.raw().get("other", "copy").body == LARGE
+
+
+def test_a_policy_keeps_every_server_in_its_zones(tmp_path):
+    """Names and wrapped keys are on every server: so none stands elsewhere."""
+    file = tmp_path / "policy.json"
+    home = ["de-1", "de-2"]
+    file.write_text(json.dumps({
+        "version": 1, "bucket": "clinic", "rules": [{"name": "all"}],
+        "residency": {"data": home, "catalogue": home, "keys": home,
+                      "repair": home}}))
+    with Cluster(3, zones=["de-1", "de-2", "us"], start=False,
+                 flags=["--drives", "2", "--ec", "1+1",
+                        "--segment-bytes", "16MiB"]) as c:
+        one, _, abroad = c.members
+        abroad.more = ["--roles", "gateway"]
+        c.start()
+        assert c.raw(0).request("PUT", "clinic").status == 200
+        # The second code is too wide for the drives: nor does the first come.
+        rules = [{"name": ec, "prefix": f"{ec}/",
+                  "recode": {"after": "90d", "ec": ec}} for ec in ("1+2", "6+3")]
+        (tmp_path / "codes.json").write_text(json.dumps(
+            {"version": 1, "bucket": "clinic", "rules": rules}))
+        refused = one.cli("policy", "apply", str(tmp_path / "codes.json"))
+        assert "rules[1].recode.ec" in refused.stderr, refused
+        assert one.status()["cluster"]["layout"]["groups"] == 256
+        told = one.cli("policy", "dry-run", str(file))
+        assert "is in zone us" in told.stdout, told
+        refused = one.cli("policy", "apply", str(file))
+        assert refused.returncode != 0 and " in us)" in refused.stderr, refused
+        assert one.cli("node", "remove", "3").returncode == 0
+        abroad.stop()
+        assert one.cli("policy", "apply", str(file)).returncode == 0
+        late = c.add("us")
+        late.may_end = True
+        late.spawn(one.peer_address, one.token())
+        assert late.ended() != 0
+        assert "a bucket's policy does not allow servers in this zone" in (
+            late.log())
+        c.add("de-2").start(one.peer_address, one.token())

@@ -1,0 +1,266 @@
+"""Goal: with --minio-admin, MinIO's tools manage users, groups, policies, keys and
+quotas, and nobody gains a right through them.
+
+Method: the requests that mc 2025-08-13 sends, signed without a region as it does.
+The expected answers are those of MinIO RELEASE.2025-01-20.
+"""
+import hashlib
+import json
+import os
+
+import pytest
+
+from rig.access.minio_admin import Admin
+from rig.server import GODWIT, Server, free_port
+from rig.util import preload, run
+
+EMPTY = hashlib.sha256().hexdigest()
+READ = {"Version": "2012-10-17", "Statement": [
+    {"Effect": "Allow", "Action": ["s3:GetObject"], "Resource": ["arn:aws:s3:::photos/*"]}]}
+
+
+def policy(*statements):
+    return {"Version": "2012-10-17", "Statement": list(statements)}
+
+
+NOTHING, READS, ALL = (403, 403), (200, 403), (200, 200)
+DENIED = (403, "AccessDenied")
+
+
+@pytest.fixture(scope="module")
+def store():
+    s = Server(flags=["--minio-admin", "--region", "eu-1"])
+    yield s
+    s.close()
+
+
+@pytest.fixture(scope="module")
+def root(store):
+    admin = Admin(store, *store.credentials)
+    admin.s3.request("PUT", "photos")
+    admin.s3.put("photos", "a", b"12345")
+    admin("PUT", "add-canned-policy", READ, name="read")
+    return admin
+
+
+def add_user(store, root, name, policies=""):
+    root("PUT", "add-user", {"secretKey": "one-secret", "status": "enabled"}, accessKey=name)
+    root("PUT", "set-user-or-group-policy", userOrGroup=name, isGroup="false",
+         policyName=policies)
+    return Admin(store, name, "one-secret")
+
+
+def test_a_user_from_creation_to_removal(store, root):
+    ann = add_user(store, root, "ann")
+    assert ann.can() == NOTHING and b"/ann " in store.cli(
+        "user", "ls", "--region", "eu-1").stdout
+    both = {"policies": ["read", "writeonly"], "user": "ann"}
+    assert root("POST", "idp/builtin/policy/attach", both)["policiesAttached"] == both["policies"]
+    assert ann.can() == ALL
+    assert root.refusal("POST", "idp/builtin/policy/attach", both) == (
+        400, "XMinioAdminPolicyChangeAlreadyApplied")
+    root("POST", "idp/builtin/policy/detach", {"policies": ["writeonly"], "user": "ann"})
+    assert ann.can() == READS
+    assert root.refusal("DELETE", "remove-canned-policy", name="read") == (
+        400, "XMinioIAMPolicyInUse")
+
+    chunked = root.raw.request(  # as mc sends an empty body
+        "PUT", path="/minio/admin/v3/set-user-status", body=b"0\r\n\r\n",
+        query={"accessKey": "ann", "status": "disabled"},
+        extra=[("Transfer-Encoding", "chunked")], payload=EMPTY)
+    assert chunked.status == 200 and ann.can() == NOTHING
+    listed = root("GET", "list-users")["ann"]
+    assert (listed["status"], listed["policyName"]) == ("disabled", "read")
+    root("PUT", "add-user", {"secretKey": "new-secret", "status": "enabled"}, accessKey="ann")
+    assert ann.can() == NOTHING and Admin(store, "ann", "new-secret").can() == READS
+    assert root.refusal("PUT", "add-user", {"secretKey": "new-secret"}, accessKey="ANN")[0] == 412
+
+    root("DELETE", "remove-user", accessKey="ann")
+    assert Admin(store, "ann", "new-secret").can() == NOTHING
+    assert root.refusal("GET", "user-info", accessKey="ann") == (404, "XMinioAdminNoSuchUser")
+
+
+def test_a_group(store, root):
+    bob = add_user(store, root, "bob")
+    assert root.refusal("PUT", "update-group-members", {
+        "group": "team", "members": ["bob", "nobody"]}) == (404, "XMinioAdminNoSuchUser")
+    assert root("GET", "groups") == []
+    root("PUT", "update-group-members", {"group": "team", "members": ["bob"], "isRemove": False})
+    root("PUT", "set-user-or-group-policy", userOrGroup="team", isGroup="true", policyName="read")
+    assert bob.can() == READS
+    info = root("GET", "group", group="team")
+    assert (info["members"], info["policy"], info["status"]) == (["bob"], "read", "enabled")
+    who = root("GET", "idp/builtin/policy-entities", user="bob", policy="read")
+    assert who["userMappings"] == [{"user": "bob", "policies": [], "memberOfMappings": [
+        {"group": "team", "policies": ["read"]}]}]
+    assert who["policyMappings"][0]["groups"] == ["team"]
+    root("PUT", "set-group-status", group="team", status="disabled")
+    assert bob.can() == NOTHING
+    gone = {"group": "team", "members": [], "isRemove": True}
+    assert root.refusal("PUT", "update-group-members", gone) == (400, "XMinioAdminGroupNotEmpty")
+    root("PUT", "update-group-members", {**gone, "members": ["bob"]})
+    root("PUT", "update-group-members", gone)
+    assert root.refusal("GET", "group", group="team") == (404, "XMinioAdminNoSuchGroup")
+
+
+def test_a_policy_reads_back_as_written_and_keeps_minios_meaning(store, root):
+    star = policy({"Effect": "Allow", "Action": "*", "Resource": "*"})
+    root("PUT", "add-canned-policy", star, name="own")
+    eva = add_user(store, root, "eva", "own")
+    assert root("GET", "info-canned-policy", name="own", v="2")["Policy"] == star
+    assert eva.can() == ALL and eva.refusal("GET", "groups") == DENIED
+    assert eva.s3.request("GET", path="/-/users").status == 403
+
+    lister = policy({"Effect": "Allow", "Action": ["admin:*"]},
+                    {"Effect": "Deny", "Action": ["admin:GetUser", "admin:ListServiceAccounts"]})
+    for _ in range(6):  # more than a managed policy can have versions
+        root("PUT", "add-canned-policy", lister, name="own")
+    assert root("GET", "list-canned-policies")["own"] == lister
+    assert eva.can() == NOTHING and eva.send("GET", "groups").status == 200
+    assert eva.refusal("GET", "user-info", accessKey="eva") == DENIED
+    assert eva.refusal("GET", "list-service-accounts") == DENIED
+    assert eva.refusal("PUT", "add-service-account", {
+        "targetUser": store.credentials[0]}) == DENIED
+
+    root("DELETE", "remove-user", accessKey="eva")
+    root("DELETE", "remove-canned-policy", name="own")
+    assert root.refusal("GET", "info-canned-policy", name="own") == (
+        404, "XMinioAdminNoSuchPolicy")
+
+
+def test_a_deny_of_everything_binds_an_administrator(store, root):
+    root("PUT", "add-canned-policy",
+         policy({"Effect": "Deny", "Action": "*", "Resource": "*"}), name="locked")
+    max_ = add_user(store, root, "max", "consoleAdmin")
+    assert max_.s3.request("GET", path="/-/users").status == 200
+    root("PUT", "set-user-or-group-policy", policyName="consoleAdmin,locked",
+         userOrGroup="max", isGroup="false")
+    assert max_.s3.request("GET", path="/-/users").status == 403
+    assert max_.refusal("GET", "groups") == DENIED
+    root("DELETE", "remove-user", accessKey="max")
+    root("DELETE", "remove-canned-policy", name="locked")
+
+
+def test_a_user_manages_only_its_own_service_accounts(store, root):
+    joe, kim = add_user(store, root, "joe", "readwrite"), add_user(store, root, "kim")
+    made = joe("PUT", "add-service-account", {
+        "accessKey": "joes", "secretKey": "one-secret", "policy": READ, "name": "backup",
+        "expiration": "2100-01-01T02:00:00+02:00"})["credentials"]
+    assert made["expiration"] == "2100-01-01T00:00:00.000Z"
+    service = Admin(store, "joes", "one-secret")
+    info = root("GET", "info-service-account", accessKey="joes")
+    assert (info["parentUser"], info["name"], json.loads(info["policy"])) == ("joe", "backup", READ)
+    assert service.can() == READS
+    listed = joe("GET", "list-access-keys-bulk", listType="all")
+    assert [key["accessKey"] for key in listed["joe"]["serviceAccounts"]] == ["joes"]
+
+    widen = {"newPolicy": {}}
+    assert service.refusal("POST", "update-service-account", widen, accessKey="joes") == DENIED
+    assert service.refusal("PUT", "add-service-account", {}) == DENIED
+    assert kim.refusal("PUT", "add-service-account", {"targetUser": "joe"}) == DENIED
+    assert kim.refusal("DELETE", "delete-service-account", accessKey="joes")[0] == 404
+    assert kim.refusal("GET", "list-service-accounts", user="joe") == DENIED
+    assert kim.refusal("GET", "list-access-keys-bulk", all="true") == DENIED
+    assert kim.refusal("PUT", "set-user-or-group-policy", userOrGroup="kim",
+                       policyName="consoleAdmin") == DENIED
+
+    joe("POST", "update-service-account", {**widen, "newStatus": "off"}, accessKey="joes")
+    assert service.can() == NOTHING
+    joe("POST", "update-service-account", {"newStatus": "on"}, accessKey="joes")
+    assert service.can() == ALL and service.refusal("PUT", "add-service-account", {}) == DENIED
+    root("PUT", "set-user-status", accessKey="joe", status="disabled")
+    assert service.can() == NOTHING
+    root("DELETE", "delete-service-account", accessKey="joes")
+    assert root.refusal("GET", "info-service-account", accessKey="joes")[0] == 404
+
+
+def test_a_narrowed_key_of_root_changes_no_rights(store, root):
+    root("PUT", "add-service-account", {
+        "accessKey": "roots", "secretKey": "one-secret",
+        "policy": policy({"Effect": "Allow", "Action": ["admin:*"]})})
+    key = Admin(store, "roots", "one-secret")
+    assert key.can() == NOTHING and key("GET", "info")["mode"] == "online"
+    for method, call in (("PUT", "add-user"), ("PUT", "add-service-account"),
+                         ("POST", "update-service-account"), ("PUT", "add-canned-policy"),
+                         ("PUT", "set-user-or-group-policy"), ("PUT", "update-group-members"),
+                         ("POST", "idp/builtin/policy/attach")):
+        assert key.refusal(method, call) == DENIED, call
+
+
+def test_no_key_is_made_if_the_reply_cannot_be_encrypted(make_server, tmp_path):
+    with open(GODWIT, "rb") as file:
+        if b"__asan_init" in file.read():
+            pytest.skip("a sanitizer does not let another library come first")
+    library = str(tmp_path / "failing_argon2.so")
+    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+        os.path.join(os.path.dirname(__file__), "failing_argon2.c"))
+    store = make_server("--minio-admin", env={"LD_PRELOAD": preload(library)})
+    assert Admin(store, *store.credentials).send("PUT", "add-service-account", {}).status >= 500
+    assert json.loads(store.cli("key", "ls", "--json").stdout) == {"keys": []}
+
+
+def test_quota_usage_and_drives(root):
+    root.s3.request("PUT", "small")
+    root("PUT", "set-bucket-quota", {"quota": 10, "size": 0, "quotatype": "hard"}, bucket="small")
+    assert root("GET", "get-bucket-quota", bucket="small")["quota"] == 10
+    assert root.s3.put("small", "a", bytes(11)).code == "QuotaExceeded"
+    root("PUT", "set-bucket-quota", {"quota": 0}, bucket="small")
+    assert root.s3.put("small", "a", bytes(11)).status == 200
+    assert root.refusal("GET", "get-bucket-quota", bucket="none") == (404, "NoSuchBucket")
+    assert root("GET", "datausageinfo")["bucketsUsageInfo"]["small"]["size"] == 11
+    info = root("GET", "info")
+    assert (info["backend"]["onlineDisks"], info["backend"]["standardSCParity"]) == (6, 2)
+    for drives in (info["servers"][0]["drives"], root("GET", "storageinfo")["Disks"],
+                   root("POST", "background-heal/status")["sets"][0]["disks"]):
+        assert [drive["state"] for drive in drives] == ["ok"] * 6
+
+
+@pytest.mark.parametrize("method, call, body, query, status, why", [
+    ("PUT", "add-user", b"{}", {"accessKey": "new"}, 400, "too short"),
+    ("PUT", "add-user", bytes(80), {"accessKey": "new"}, 400, "secret key that signed"),
+    ("PUT", "add-user", {"secretKey": "short"}, {"accessKey": "new"}, 400, "secret key: must have 8 to"),
+    ("PUT", "add-canned-policy", b"[]", {"name": "new"}, 400, "not a JSON object"),
+    ("PUT", "add-canned-policy", READ, {"name": "a/b"}, 400, "name: a policy needs"),
+    ("PUT", "add-canned-policy", policy({"Effect": "Allow", "NotAction": "s3:Put*"}),
+     {"name": "new"}, 400, "NotAction"),
+    ("DELETE", "remove-canned-policy", None, {"name": "diagnostics"}, 400, "built-in"),
+    ("PUT", "set-user-status", None, {"accessKey": "new", "status": "x"}, 400, "status: "),
+    ("PUT", "set-bucket-quota", {"quota": -1}, {"bucket": "photos"}, 400, "quota: "),
+    ("PUT", "add-tier", None, {}, 501, "godwit link")])
+def test_bad_input_is_refused_with_the_reason(root, method, call, body, query, status, why):
+    reply = root.send(method, call, body, **query)
+    assert reply.status == status and why in json.loads(reply.body)["Message"]
+    assert root.refusal("GET", "user-info", accessKey="new")[0] == 404
+    assert "new" not in root("GET", "list-canned-policies")
+
+
+def test_strangers_other_versions_and_the_bucket_minio(store, root):
+    assert root.raw.request("GET", path="/minio/admin/v3/info", sign=False).status == 403
+    assert Admin(store, store.credentials[0], "a wrong secret").refusal("GET", "info") == (
+        403, "SignatureDoesNotMatch")
+    assert root.raw.request("GET", path="/minio/admin/v4/info").status == 426
+    assert root.raw.get("photos", "a").status == 400  # S3 still needs a region
+    reply = root.s3.request("PUT", "minio")
+    assert reply.code == "InvalidBucketName" and b"--minio-admin" in reply.body
+
+
+def test_a_bucket_called_minio_keeps_its_objects(make_server):
+    store = make_server()
+    store.raw().request("PUT", "minio")
+    store.raw().put("minio", "admin/v3/info", b"an object")
+    store.flags.append("--minio-admin")
+    store.restart()
+    assert store.raw().get("minio", "admin/v3/info").body == b"an object"
+    reply = store.raw().get("minio", "admin/v3/info", headers=[("User-Agent", "madmin-go")])
+    assert reply.status == 501 and b"there is a bucket called minio" in reply.body
+
+
+def test_a_cluster_serves_it_only_on_the_admin_address(make_server):
+    port = free_port()
+    store = make_server("--minio-admin", "--admin-listen", f"127.0.0.1:{port}",
+                        "--cluster", f"127.0.0.1:{free_port()}", "--name", "one")
+    admin = Admin(store, *store.credentials)
+    assert b"not served at this address" in admin.send("GET", "info").body
+    admin.raw.port = port
+    server, = admin("GET", "info")["servers"]
+    assert (server["endpoint"], server["state"], len(server["drives"])) == ("one", "online", 6)

@@ -1,0 +1,211 @@
+"""Goal: a store whose catalogue is in partitions is a store like any other.
+Method: a real server with five; all that names several keys at once; kill -9.
+PARTITIONS=5 runs every other file of these tests so, too."""
+import subprocess
+
+import pytest
+
+from rig.edge.edge_device import (REPEATED, STORED, Device, Item, edge, encode,
+                                  tls_server)
+from rig.server import Server, environment, free_port, run_godwit
+from rig.storage.traces import files_with, keys_in_catalogue
+from rig.util import blob, etag, eventually, refused
+from rig.wall_clock import WallClock, why_not
+
+
+@pytest.fixture(scope="module")
+def parted():
+    s = Server(flags=["--partitions", "5", "--part-min", "1",
+                      "--gc-interval", "200ms", "--gc-delay", "200ms"])
+    yield s
+    s.close()
+
+
+def catalogue(*arguments):
+    result = run_godwit("catalogue", *arguments)
+    print(result.stdout, result.stderr)
+    return result.returncode
+
+
+def keys_of(s3, bucket, **more):
+    pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket, **more)
+    return [o["Key"] for page in pages for o in page.get("Contents", [])]
+
+
+def test_all_that_names_many_keys_finds_them(parted):
+    s3 = parted.client()
+    s3.create_bucket(Bucket="many")
+    names = sorted(f"{i % 3}/{i}" for i in range(30))
+    for name in names:
+        s3.put_object(Bucket="many", Key=name, Body=name.encode())
+    assert keys_of(s3, "many", PaginationConfig={"PageSize": 7}) == names
+    reply = s3.list_objects_v2(Bucket="many", Delimiter="/", MaxKeys=2)
+    assert [p["Prefix"] for p in reply["CommonPrefixes"]] == ["0/", "1/"]
+    assert reply["IsTruncated"]
+    with refused(409, "BucketNotEmpty"):
+        s3.delete_bucket(Bucket="many")
+    reply = s3.delete_objects(Bucket="many", Delete={
+        "Objects": [{"Key": n} for n in reversed(names)]})
+    assert [d["Key"] for d in reply["Deleted"]] == names[::-1]
+    s3.delete_bucket(Bucket="many")
+    with refused(404, "NoSuchBucket"):
+        s3.put_object(Bucket="many", Key="late", Body=b"")
+
+
+def test_copies_are_the_same_near_and_far(parted):
+    """Within a partition a copy shares bytes, to another it is written anew:
+    nobody is to see which."""
+    s3 = parted.client()
+    s3.create_bucket(Bucket="copies")
+    upload = s3.create_multipart_upload(Bucket="copies", Key="from",
+                                        Metadata={"a": "b"})["UploadId"]
+    where = {"Bucket": "copies", "Key": "from", "UploadId": upload}
+    parts = [{"PartNumber": n, "ETag": s3.upload_part(
+        PartNumber=n, Body=blob(9000, n), **where)["ETag"]} for n in (1, 2)]
+    made = s3.complete_multipart_upload(MultipartUpload={"Parts": parts},
+                                        **where)
+    for i in range(10):
+        s3.copy_object(Bucket="copies", Key=f"to{i}",
+                       CopySource={"Bucket": "copies", "Key": "from"})
+        reply = s3.get_object(Bucket="copies", Key=f"to{i}")
+        assert reply["Body"].read() == blob(9000, 1) + blob(9000, 2)
+        assert reply["ETag"] == made["ETag"]
+        assert reply["Metadata"] == {"a": "b"}
+
+
+def test_kill_9_loses_nothing_and_the_number_stays(make_server, tmp):
+    s = make_server("--partitions", "5")
+    raw = s.raw()
+    assert raw.request("PUT", "kept").status == 200
+    for i in range(20):
+        assert raw.put("kept", f"k{i}", blob(5000, i)).status == 200
+    s.kill9()
+    for other in ("1", "4"):
+        s.flags = ["--partitions", other]
+        result = subprocess.run(s.command(), capture_output=True, text=True,
+                                timeout=60, env=environment())
+        assert result.returncode != 0
+        assert "partitions: " in result.stderr, result.stderr
+        assert "made with 5" in result.stderr, result.stderr
+    s.flags = []
+    s.start()
+    raw = s.raw()
+    for i in range(20):
+        assert raw.get("kept", f"k{i}").body == blob(5000, i)
+    # A backup has all partitions, and is restored as one.
+    path = f"{tmp}/backup"
+    assert catalogue("backup", "--data", s.data, "--output", path) == 0
+    for i in range(20):
+        assert raw.put("kept", f"k{i}", b"later").status == 200
+    s.stop()
+    assert run_godwit("verify", "--data", s.data).returncode == 0
+    assert catalogue("restore", "--data", s.data, "--from", path,
+                     "--force") == 0
+    s.start()
+    raw = s.raw()
+    for i in range(20):
+        assert raw.head("kept", f"k{i}").headers["etag"] == etag(blob(5000, i))
+
+
+def test_a_device_delivers_each_once_to_all_partitions():
+    with tls_server(["--partitions", "5"]) as server:
+        server.client().create_bucket(Bucket="fleet")
+        device = Device(server, "dev", "fleet")
+        try:
+            items = [Item(i, f"dev/{i}", blob(5000 * (i % 2) + 9, i))
+                     for i in range(1, 31)]
+            assert set(device.batch(items[:20]).values()) == {STORED}
+            device.disconnect()
+            server.restart(kill=True)
+            assert device.batch(items) == {
+                i.sequence: REPEATED if i.sequence <= 20 else STORED
+                for i in items}
+            assert len(keys_of(server.client(), "fleet")) == 30
+            # A floor is told with one key, and holds for all.
+            assert device.batch([Item(40, "dev/40", b"")], floor=40) == {
+                40: STORED}
+            assert device.batch([Item(35, "dev/35", b"")]) == {35: REPEATED}
+            edge(server, "revoke", "dev")
+            status, reply = device.ask("POST", "batch",
+                                       encode([Item(41, "dev/41", b"")], 1))
+            assert status == 403 and b"revoked" in reply
+        finally:
+            device.close()
+
+
+def test_what_is_erased_is_gone_from_all_partitions(make_server, tmp_path):
+    s = make_server("--partitions", "3")
+    s3 = s.client()
+    s3.create_bucket(Bucket="people")
+    for i in range(12):
+        for who in "gone", "kept":
+            s3.put_object(Bucket="people", Key=f"{who}/{i}", Body=b"x" * 5000,
+                          ServerSideEncryption="AES256")
+    keys = keys_in_catalogue(s.data)
+    gone = {secret for key, secret in keys if key.startswith("gone/")}
+    assert len(gone) == 12 and files_with(s.data, gone)
+    done = run_godwit("erase", "s3://people/gone/", "--recursive", "--wait",
+                      "--data", s.data)
+    assert done.returncode == 0, done
+    assert len(keys_of(s3, "people")) == 12
+    assert files_with(s.data, gone) == set()
+    receipt = run_godwit("receipt", "get", "1", "--data", s.data)
+    assert receipt.returncode == 0, receipt
+    path = tmp_path / "receipt"
+    path.write_text(receipt.stdout)
+    read = run_godwit("receipt", "verify", str(path))
+    assert read.returncode == 0 and "Keys destroyed: 12" in read.stdout, read
+
+
+def test_no_clock_says_what_was_there_in_any_partition(make_server, tmp_path):
+    if why_not():
+        pytest.skip(why_not())
+    clock = WallClock(str(tmp_path))
+    s = make_server("--partitions", "5", env=clock.env())
+    s3 = s.client()
+    s3.create_bucket(Bucket="people", ObjectLockEnabledForBucket=True)
+
+    def put(name, seconds, **more):
+        clock.set(seconds)
+        for i in range(12):
+            s3.put_object(Bucket="people", Key=f"{name}/{i}", Body=b"x", **more)
+        clock.set(0)
+
+    put("held", 0, ObjectLockLegalHoldStatus="ON")
+    put("ahead", 120)
+    asked = run_godwit("erase", "s3://people", "--recursive", "--wait",
+                       "--data", s.data)
+    assert "blocked" in asked.stderr, asked
+    assert keys_of(s3, "people") == sorted(f"held/{i}" for i in range(12))
+    put("later", -600)
+    for i in range(12):
+        s3.put_object_legal_hold(Bucket="people", Key=f"held/{i}",
+                                 LegalHold={"Status": "OFF"})
+    eventually(lambda: "done" in run_godwit("erase", "show", "1", "--data",
+                                            s.data).stdout)
+    assert keys_of(s3, "people") == sorted(f"later/{i}" for i in range(12))
+
+
+def test_who_joins_learns_how_many_there_are(make_server, tmp_path):
+    env = {"GODWIT_ACCESS_KEY_ID": "TESTKEY",
+           "GODWIT_SECRET_ACCESS_KEY": "test-secret"}
+    port = free_port()
+    first = make_server("--partitions", "3", "--cluster", f"127.0.0.1:{port}",
+                        env=env)
+    token = run_godwit("token", "create", "--data", first.data)
+    assert token.returncode == 0, token.stderr
+    path = tmp_path / "token"
+    path.write_text(token.stdout.split()[-1] + "\n")
+    second = make_server("--cluster", f"127.0.0.1:{free_port()}", "--join",
+                         f"127.0.0.1:{port}", "--token-file", str(path),
+                         env=env)
+    path.unlink()
+    second.restart()  # by the same line
+    with open(f"{second.data}/cluster") as file:
+        assert "partitions 3\n" in file.read()
+    assert second.raw().request("PUT", "both").status == 200
+    for i in range(10):
+        assert second.raw().put("both", f"k{i}", b"x").status == 200
+        assert first.raw().get("both", f"k{i}").body == b"x"
+    assert len(first.raw().list_keys("both")) == 10
+    second.stop()  # the other way round it would wait for a leader

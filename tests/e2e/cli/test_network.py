@@ -1,0 +1,153 @@
+"""Goal: the command line reaches a store as networks have it: through proxies,
+by a name with several addresses, by HTTP/2; and tells where and why it does not.
+Method: a proxy, nginx and mute servers on loopback, which keep what they see."""
+import os
+import socket
+import threading
+
+import pytest
+
+from rig import authorities
+from rig.nginx import nginx
+from rig.server import free_port
+from rig.util import MIB, blob
+
+certificates = authorities.certificates  # a fixture
+
+HOST = "store.test:9000"  # which only the proxy knows
+
+
+class Proxy:
+    """Leads all who ask to @port, one request a connection, or one tunnel."""
+
+    def __init__(self, port):
+        self.port = port
+        self.asked = []  # the first line of each head
+        self.bytes_up = 0
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self.listen, daemon=True).start()
+
+    def listen(self):
+        while True:
+            try:
+                client = self.listener.accept()[0]
+            except OSError:  # the test has ended
+                return
+            threading.Thread(target=self.serve, args=(client,),
+                             daemon=True).start()
+
+    def serve(self, client):
+        head = b""
+        while not head.endswith(b"\r\n\r\n"):
+            head += client.recv(1)
+        first, rest = head.split(b"\r\n", 1)
+        self.asked.append(first.decode())
+        server = socket.create_connection(("127.0.0.1", self.port))
+        if first.startswith(b"CONNECT "):
+            client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+        else:
+            first = first.replace(f"http://{HOST}".encode(), b"")
+            server.sendall(first + b"\r\nConnection: close\r\n" + rest)
+        threading.Thread(target=self.carry, args=(client, server, True),
+                         daemon=True).start()
+        self.carry(server, client, False)
+
+    def carry(self, source, target, up):
+        try:
+            while data := source.recv(1 << 16):
+                self.bytes_up += len(data) if up else 0
+                target.sendall(data)
+            target.shutdown(socket.SHUT_WR)
+        except OSError:  # one of them has gone
+            pass
+
+
+@pytest.fixture
+def proxy(server):
+    p = Proxy(server.port)
+    yield p
+    p.listener.close()
+
+
+def test_a_proxy_of_the_environment(server, proxy, bucket, tmp):
+    path = os.path.join(tmp, "file")
+    body = blob(3 * MIB)
+    with open(path, "wb") as file:
+        file.write(body)
+    env = {"http_proxy": proxy.url, "GODWIT_ENDPOINT": f"http://{HOST}"}
+    server.cli("cp", path, f"s3://{bucket}/a b", env=env)
+    assert proxy.asked == [f"PUT http://{HOST}/{bucket}/a%20b HTTP/1.1"]
+    assert server.cli("cat", f"s3://{bucket}/a b", env=env).stdout == body
+    count = len(proxy.asked)
+    assert count > 1
+    # Not for whom no_proxy names, nor for a server on this machine.
+    done = server.cli("ls", env={**env, "no_proxy": "store.test"}, check=False)
+    assert done.returncode == 1
+    assert f"connect http://{HOST}: ".encode() in done.stderr
+    server.cli("ls", env={"http_proxy": proxy.url})
+    assert len(proxy.asked) == count
+
+
+def test_https_through_a_proxy(make_server, tmp):
+    s = make_server("--tls", "auto", "--tls-name", "store.test",
+                    tls_ca=f"{tmp}/identity/ca.crt", data=tmp)
+    proxy = Proxy(s.port)
+    env = {"https_proxy": proxy.url, "GODWIT_CA_BUNDLE": s.tls_ca,
+           "GODWIT_ENDPOINT": f"https://{HOST}"}
+    s.cli("mb", "s3://secret", env=env)
+    assert b"secret" in s.cli("ls", env=env).stdout
+    assert proxy.asked == [f"CONNECT {HOST} HTTP/1.1"] * 2
+    proxy.listener.close()
+
+
+def test_a_refused_upload_is_not_sent(server, proxy, tmp):
+    path = os.path.join(tmp, "file")
+    with open(path, "wb") as file:
+        file.write(bytes(20 * MIB))
+    done = server.cli("cp", path, "s3://no-such-bucket/", check=False,
+                      env={"http_proxy": proxy.url,
+                           "GODWIT_ENDPOINT": f"http://{HOST}"})
+    assert done.returncode == 1 and b"NoSuchBucket" in done.stderr
+    assert proxy.asked and proxy.bytes_up == 0
+
+
+def test_all_addresses_of_a_name_are_tried(server):
+    """The store listens on 127.0.0.1; localhost is ::1, too."""
+    env = {"GODWIT_ENDPOINT": f"http://localhost:{server.port}"}
+    for _ in range(3):
+        server.cli("ls", env=env)
+
+
+def test_who_does_not_answer_is_named(server):
+    with socket.create_server(("127.0.0.1", 0)) as mute:
+        url = f"http://127.0.0.1:{mute.getsockname()[1]}"
+        done = server.cli("ls", "--answer-timeout", "1s", "--endpoint", url,
+                          check=False)
+        assert done.returncode == 1
+        assert f"{url}: no data was sent or received for 1 s".encode() in done.stderr
+    url = f"http://127.0.0.1:{free_port()}"
+    done = server.cli("ls", "--endpoint", url, check=False)
+    assert done.returncode == 1
+    assert f"connect {url}: Connection refused".encode() in done.stderr
+
+
+def test_http2_where_the_server_has_it(server, bucket, certificates, tmp_path):
+    ca, cert, key, _ = certificates
+    path = tmp_path / "file"
+    body = blob(40 * MIB)
+    path.write_bytes(body)
+    log = tmp_path / "access.log"
+    more = (f"ssl_certificate {cert}; ssl_certificate_key {key}; "
+            f"access_log {log} combined;")
+    with nginx(tmp_path, server, "ssl http2", more) as port:
+        env = {"GODWIT_ENDPOINT": f"https://127.0.0.1:{port}",
+               "GODWIT_CA_BUNDLE": ca}
+        server.cli("cp", str(path), f"s3://{bucket}/large", env=env)
+        assert server.cli("cat", f"s3://{bucket}/large", env=env).stdout == body
+        done = server.cli("cp", str(path), "s3://no-such-bucket/", env=env,
+                          check=False)
+        assert b"NoSuchBucket" in done.stderr
+    lines = log.read_text().splitlines()
+    assert len(lines) > 4
+    assert all(" HTTP/2.0\"" in line for line in lines)

@@ -1,0 +1,927 @@
+"""Goal: a person with a browser signs in, sees how the cluster is, and works with
+buckets and objects; nothing that is stored can act in the page.
+
+Method: one server, one browser for the whole file. Every test ends with what the
+browser complained of, which must be nothing. Pictures go to build/console/.
+"""
+import base64
+import gzip
+import json
+import os
+import re
+import urllib.error
+import urllib.parse
+import urllib.request
+import zipfile
+from datetime import datetime, timedelta
+
+import boto3
+import pytest
+from selenium.webdriver.common.action_chains import ActionChains
+from selenium.webdriver.common.keys import Keys
+
+from rig.console import browser as browser_module
+from rig.console import console_fixtures
+from rig.console.console_fixtures import put_many
+from rig.edge.edge_device import AGE, Device, tls_server
+from rig.remotes.private_stores import Private
+from rig.s3.raw_requests import get
+from rig.server import free_port
+from rig.util import eventually
+
+axe = console_fixtures.axe  # a fixture
+store = console_fixtures.store  # a fixture
+browser = console_fixtures.browser  # a fixture
+page = console_fixtures.page  # a fixture
+FILM = (  # WebM: one black frame of 16 by 16 pixels
+    "GkXfo59ChoEBQveBAULygQRC84EIQoKEd2VibUKHgQRChYECGFOAZwEAAAAAAAFFEU2bdLlNu4tTq4QVSalm"
+    "U6yBbk27i1OrhBZUrmtTrIGTTbuLU6uEH0O2dVOsgdRNu4xTq4QcU7trU6yCATPsrgAAAAAAAAAAAAAAAAAA"
+    "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAVSalmoCrXsYMPQkBEiYQ/gAAATYCGQ2hyb21lV0GG"
+    "Q2hyb21lFlSua7yuuteBAXPFh+dZKbGJUg+DgQFV7oEBhoVWX1ZQOOCdsIEQuoEQU8CBAVWwkFWxgQFVuYEC"
+    "VbqBDVW7gQEfQ7Z1AQAAAAAAAFPngQCgzqGjgQAAABACAJ0BKhAAEAAABwiFhYiZhIgBJBAAYGsA/v+6/0B1"
+    "oaampO6BAaWfEAIAnQEqEAAQAAAHCIWFiJmEiAEkEABgawD+/7qDABxTu2uNu4uzgQC3hveBAfGB1A==")
+
+
+def names_shown(page):
+    return page.run("return [...document.querySelectorAll('a.main')]"
+                    ".map((a) => a.textContent)")
+
+
+def type_document(page, text):
+    """The field is hidden, because drawing megabytes of text takes seconds."""
+    page.run("Object.assign(arguments[0], {hidden: true, value: arguments[1]})",
+             page.find("dialog textarea"), text)
+
+
+# ---- pages ----
+
+def test_overview_says_that_the_store_is_healthy(page):
+    page.go("#/overview")
+    page.sees("The store is healthy.", "h1")
+    page.sees("Response time")
+
+
+def test_a_bucket_is_made_filled_and_read(page, store, tmp):
+    page.go("#/buckets")
+    page.press("Create bucket")
+    page.fill(name="photos")
+    page.press("Create")
+    page.sees("No objects yet")
+    path = os.path.join(tmp, "hello.txt")
+    with open(path, "w") as file:
+        file.write("a first line\n")
+    page.find("input[type=file]").send_keys(path)
+    page.press("hello.txt")
+    page.sees("a first line", "pre")
+    body = store.client().get_object(Bucket="photos", Key="hello.txt")["Body"]
+    assert body.read() == b"a first line\n"
+
+
+@pytest.mark.parametrize("encryption", [None, "AES256"])
+def test_a_large_file_goes_in_parts_and_on_where_it_stopped(page, store, tmp, encryption):
+    s3 = store.client()
+    bucket = "large-encrypted" if encryption else "large"
+    s3.create_bucket(Bucket=bucket)
+    path = os.path.join(tmp, "film.bin")
+    content = os.urandom(17 << 20)
+    with open(path, "wb") as file:
+        file.write(content)
+    upload = s3.create_multipart_upload(Bucket=bucket, Key="film.bin")["UploadId"]
+    s3.upload_part(Bucket=bucket, Key="film.bin", UploadId=upload,
+                   PartNumber=2, Body=bytes(8 << 20))
+    if encryption:  # the upload has none, so it must begin again
+        store.cli("bucket", "set", bucket, "--encryption", "on")
+    page.go(f"#/objects/{bucket}")
+    page.run(f"localStorage.setItem('godwit-upload {bucket}/film.bin', "
+             "JSON.stringify(arguments[0]))",
+             {"id": upload, "size": len(content), "part": 8 << 20,
+              "modified": os.stat(path).st_mtime_ns // 1000000})
+    page.find("input[type=file]").send_keys(path)
+    page.press("film.bin")
+    page.sees("17.0 MiB")
+    stored = s3.get_object(Bucket=bucket, Key="film.bin")
+    resumed = content[:8 << 20] + bytes(8 << 20) + content[16 << 20:]
+    assert stored.get("ServerSideEncryption") == encryption
+    assert stored["Body"].read() == (content if encryption else resumed)
+    assert stored["ETag"].endswith('-3"')
+    assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
+
+
+def test_an_object_is_tagged_shared_and_deleted(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="desk")
+    s3.put_object(Bucket="desk", Key="a/note.txt", Body=b"to share",
+                  Metadata={"author": "Ada"})
+    page.go("#/object/desk/a%2Fnote.txt")
+    page.sees("Ada")
+    page.press("Edit tags")
+    page.fill(tags="kind=letter\nyear=2026")
+    page.press("Save")
+    page.sees("letter")
+    tags = s3.get_object_tagging(Bucket="desk", Key="a/note.txt")["TagSet"]
+    assert {t["Key"]: t["Value"] for t in tags} == {"kind": "letter", "year": "2026"}
+    page.press("Share")
+    page.press("Create the link")
+    link = page.find("dialog code").text
+    assert urllib.request.urlopen(link).read() == b"to share"
+    page.press("Close")
+    page.press("Delete")
+    page.press("Delete")
+    page.sees("This folder is empty")
+    assert "Contents" not in s3.list_objects_v2(Bucket="desk")
+
+
+def test_what_was_deleted_comes_back_and_so_does_an_older_version(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="kept2")
+    s3.put_bucket_versioning(Bucket="kept2", VersioningConfiguration={"Status": "Enabled"})
+    for text in b"first", b"second":
+        s3.put_object(Bucket="kept2", Key="a/b c.txt", Body=text, Metadata={"by": "Ada"})
+    s3.delete_object(Bucket="kept2", Key="a/b c.txt")
+    page.go("#/deleted/kept2")
+    page.press("a/")
+    page.press("b c.txt")
+    page.sees("This object is deleted.")
+    page.heard_refusal(404)
+    page.find("tr:first-child [aria-label^=Restore]").click()
+    page.sees("second", "pre")
+    page.find("tr:last-child [aria-label^=Restore]").click()
+    page.sees("first", "pre")
+    assert s3.get_object(Bucket="kept2", Key="a/b c.txt")["Metadata"] == {"by": "Ada"}
+    page.go("#/deleted/kept2")
+    page.press("a/")
+    page.sees("No deleted objects")
+
+
+def test_a_picture_is_shown_and_downloaded(page, store, tmp):
+    png = base64.b64decode("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYPhfDwAC"
+                           "hwGA60e6kgAAAABJRU5ErkJggg==")
+    s3 = store.client()
+    s3.create_bucket(Bucket="album")
+    s3.put_object(Bucket="album", Key="dot", Body=png)
+    page.go("#/object/album/dot")
+    page.until(lambda: page.run("return document.querySelector('img.picture').naturalWidth"))
+    page.driver.execute_cdp_cmd("Browser.setDownloadBehavior",
+                                {"behavior": "allow", "downloadPath": tmp})
+    page.press("Download")
+    path = os.path.join(tmp, "dot")
+    page.until(lambda: os.path.exists(path), "the file")
+    with open(path, "rb") as file:
+        assert file.read() == png
+
+
+def test_by_keyboard_alone(page, store):
+    """Past the menu, to the search, into a dialog and out: the focus is never lost."""
+    def press(*keys):
+        ActionChains(page.driver).send_keys(*keys).perform()
+
+    def focus():
+        return page.run("const a = document.activeElement; return a.id || a.name ||"
+                        " a.ariaLabel || a.innerText.trim() || a.tagName")
+    store.client().create_bucket(Bucket="keys")
+    page.go("#/buckets")
+    page.driver.refresh()
+    page.sees("Create bucket")
+    press(Keys.TAB)
+    assert focus() == "Skip to content"
+    press(Keys.ENTER)
+    assert focus() == "main"
+    press(Keys.TAB, Keys.TAB)
+    assert focus() == "Create bucket"
+    press(Keys.ENTER)
+    assert focus() == "name"
+    press("by-key", Keys.ENTER)
+    page.sees("No objects yet")
+    page.until(lambda: focus() == "main")
+    press("/", "abc")
+    assert page.run("return document.activeElement.value") == "abc"
+    page.sees("No matches")
+    page.go("#/buckets")
+    page.press("Delete by-key")
+    press(Keys.ESCAPE)
+    page.until(lambda: focus() == "Delete by-key")
+
+
+def test_objects_are_found_chosen_and_deleted(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="heap")
+    put_many(s3, "heap", [f"logs/{i}" for i in range(1000)])  # a page without a match
+    s3.put_object(Bucket="heap", Key="year=2026/May Report*.txt", Body=b"")
+    for i in range(4):
+        s3.put_object(Bucket="heap", Key=f"{'ab'[i % 2]}{i}", Body=bytes(i * 1000))
+    page.go("#/objects/heap")
+    find = page.find("input[type=search]")
+    for kind, words, found in (
+            ("Name contains", "=2026/may report*", ["year=2026/May Report*.txt"]),
+            ("Name starts with", "a", ["a0", "a2"]),
+            ("Expression", "size > 1500", ["a2", "b3"])):
+        find.clear()
+        page.choose(search=kind)
+        find.send_keys(words + "\n")
+        page.until(lambda: names_shown(page) == found, words)
+    page.press("Select all", "input")
+    page.press("Delete")
+    page.press("Delete")
+    page.sees("Deleted 2 objects.")
+    left = s3.list_objects_v2(Bucket="heap", Delimiter="/")["Contents"]
+    assert [o["Key"] for o in left] == ["a0", "b1"]
+
+
+def test_a_folder_is_uploaded_and_comes_back_as_an_archive(page, store, tmp):
+    s3 = store.client()
+    s3.create_bucket(Bucket="trips")
+    files = {"trip/a.txt": b"one", "trip/day 2/\u00e4.bin": os.urandom(70000), "trip/none": b""}
+    for name, content in files.items():
+        os.makedirs(os.path.dirname(f"{tmp}/{name}"), exist_ok=True)
+        with open(f"{tmp}/{name}", "wb") as file:
+            file.write(content)
+    packed = gzip.compress(b"stays packed")
+    s3.put_object(Bucket="trips", Key="a.gz", Body=packed, ContentEncoding="gzip")
+    s3.put_object(Bucket="trips", Key="..\\up", Body=b"stays inside")
+    page.go("#/objects/trips")
+    page.find("input[webkitdirectory]").send_keys(f"{tmp}/trip")
+    page.sees("Uploaded 3 files.")
+    page.sees("trip/", "table")
+    page.driver.execute_cdp_cmd("Browser.setDownloadBehavior",
+                                {"behavior": "allow", "downloadPath": tmp})
+    page.press("Select all", "input")
+    page.press("Download as ZIP")
+    page.until(lambda: zipfile.is_zipfile(f"{tmp}/trips.zip"), "the archive")
+    with zipfile.ZipFile(f"{tmp}/trips.zip") as archive:  # it checks each CRC
+        assert {name: archive.read(name) for name in archive.namelist()} == {
+            **files, "a.gz": packed, ".._up": b"stays inside"}
+    s3.delete_object(Bucket="trips", Key="a.gz")
+    page.press("Download as ZIP")
+    page.sees("No archive was created. a.gz: ")
+    page.heard_refusal(404)
+    for size in "phone", "desktop":  # the message has room of its own
+        page.resize(size)
+        assert page.run("""
+            const box = (css) => document.querySelector(css).getBoundingClientRect();
+            return box("main").bottom <= box(".message").top + 0.5 &&
+                box(".message.bad").bottom <= innerHeight + 0.5""")
+    page.press("Dismiss")
+
+
+def test_a_dropped_folder_is_uploaded(page, store, tmp):
+    s3 = store.client()
+    s3.create_bucket(Bucket="drops")
+    os.makedirs(f"{tmp}/top/inner")
+    with open(f"{tmp}/top/inner/a", "w") as file:
+        file.write("dropped")
+    page.go("#/objects/drops")
+    at = page.find(".drop").rect
+    for step in "dragEnter", "dragOver", "drop":
+        page.driver.execute_cdp_cmd("Input.dispatchDragEvent", {
+            "type": step, "x": at["x"] + 50, "y": at["y"] + 50,
+            "data": {"items": [], "files": [f"{tmp}/top"], "dragOperationsMask": 1}})
+    page.sees("Uploaded top/inner/a.")
+    assert s3.get_object(Bucket="drops", Key="top/inner/a")["Body"].read() == b"dropped"
+
+
+def test_folders_are_made_and_deleted_with_what_is_in_them(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="shelf")
+    put_many(s3, "shelf", [f"old/{i}" for i in range(1001)])  # more than a page
+    s3.put_object(Bucket="shelf", Key="old-letter", Body=b"")
+    page.go("#/objects/shelf")
+    page.press("New folder")
+    page.fill(name="/new year/")
+    page.press("Create")
+    page.sees("new year", "h1")
+    page.sees("This folder is empty")
+    page.go("#/objects/shelf")
+    page.press("Select old/", "input")
+    page.press("Delete")
+    page.sees("Everything in a folder is deleted", "dialog")
+    page.press("Delete")
+    page.sees("Deleted 1 folder.")
+    left = s3.list_objects_v2(Bucket="shelf")["Contents"]
+    assert [o["Key"] for o in left] == ["new year/", "old-letter"]
+
+
+def test_json_sound_video_and_pdf_are_shown(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="media")
+    wave = (b"RIFF\x2c\0\0\0WAVEfmt \x10\0\0\0\1\0\1\0\x40\x1f\0\0\x40\x1f\0\0"
+            b"\1\0\x08\0data\x08\0\0\0" + b"\x80" * 8)
+    s3.put_object(Bucket="media", Key="sound", Body=wave)
+    s3.put_object(Bucket="media", Key="film", Body=base64.b64decode(FILM))
+    s3.put_object(Bucket="media", Key="a.json", Body=b'{"a":[12345678901234567890,{}],"b":"c, d"}')
+    s3.put_object(Bucket="media", Key="paper", ContentType="text/html",
+                  Body=b"%PDF-1.4\n<script>parent.hurt=1</script>")
+    for key, tag in ("sound", "audio"), ("film", "video"):
+        page.go(f"#/object/media/{key}")
+        page.until(lambda: page.run(f"return document.querySelector('{tag}').readyState"), tag)
+    page.go("#/object/media/a.json")
+    page.sees('{\n  "a": [\n    12345678901234567890,\n    {}\n  ],\n  "b": "c, d"\n}', "pre")
+    page.go("#/object/media/paper")
+    page.until(lambda: page.run("return document.querySelector('iframe').contentDocument"
+                                "?.contentType") == "application/pdf", "the PDF viewer")
+    assert page.run("return window.hurt") is None
+    page.go("#/buckets")
+
+
+def test_lifecycle_rules_have_a_form_and_show_what_they_delete(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="forms")
+    theirs = {"ID": "theirs", "Status": "Enabled", "Filter": {"And": {
+        "Prefix": "b/", "ObjectSizeGreaterThan": 5}}, "Expiration": {"Days": 9}}
+    s3.put_bucket_lifecycle_configuration(Bucket="forms",
+                                          LifecycleConfiguration={"Rules": [theirs]})
+    for key in "tmp/a", "tmp/b", "other":
+        s3.put_object(Bucket="forms", Key=key, Body=bytes(1024))
+
+    def rules():
+        return s3.get_bucket_lifecycle_configuration(Bucket="forms")["Rules"]
+    page.go("#/bucket/forms")
+    page.press("Add lifecycle rule")
+    page.press("Review")
+    page.sees("at least one field", "dialog")
+    page.fill(prefix="tmp/", days="30", uploads="7")
+    page.press("Review")
+    page.sees("Prefix tmp/: nothing is old enough")
+    page.press("Cancel")
+    assert rules() == [theirs]
+    page.save()
+    page.press("Edit lifecycle rule 1")
+    page.fill(days="10")
+    page.save()
+    changed, ours = rules()
+    assert changed == {**theirs, "Expiration": {"Days": 10}}
+    assert ours["Filter"] == {"Prefix": "tmp/"} and ours["Expiration"] == {"Days": 30}
+    assert ours["AbortIncompleteMultipartUpload"] == {"DaysAfterInitiation": 7}
+    page.press("Edit as XML (Lifecycle rules)")
+    document = page.find("dialog textarea").get_property("value")
+    type_document(page, document[:-1])
+    page.press("Review")
+    page.sees("This is not valid XML", "dialog")
+    page.complaints()  # Chromium's own error page has inline styles
+    past = (datetime.now() - timedelta(days=2)).strftime("%Y-%m-%dT00:00:00Z")
+    type_document(page, document.replace("<Days>30</Days>", f"<Date>{past}</Date>"))
+    page.press("Review")
+    page.sees("up to 2 objects (2.0 KiB) will be deleted")
+    page.press("Cancel")
+    page.press("Cancel")
+    page.press("Remove lifecycle rule 2")
+    page.press("Save")
+    page.settled()
+    assert rules() == [changed]
+
+
+def test_cors_tags_and_default_retention_have_forms(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="forms2", ObjectLockEnabledForBucket=True)
+    page.go("#/bucket/forms2")
+    page.press("Add CORS rule")
+    page.fill(origins="https://a.example, https://b.example")
+    page.save()
+    rule, = s3.get_bucket_cors(Bucket="forms2")["CORSRules"]
+    assert rule["AllowedOrigins"] == ["https://a.example", "https://b.example"]
+    assert rule["AllowedMethods"] == ["GET", "HEAD"]
+    page.press("Add tag")
+    page.fill(key="team", value="a b")
+    page.save()
+    assert s3.get_bucket_tagging(Bucket="forms2")["TagSet"] == [{"Key": "team", "Value": "a b"}]
+    page.press("Edit Object Lock")
+    page.fill(period="2")
+    page.choose(unit="Years")
+    page.press("Save")
+    page.sees("retained for 2 years in governance mode")
+
+
+def test_the_list_shows_usage_and_limits(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="quota")
+    s3.put_object(Bucket="quota", Key="a", Body=bytes(2048))
+    page.go("#/bucket/quota")
+    page.press("Edit limits")
+    page.fill(gib="1.5", objects="1")
+    page.press("Save")
+    page.settled()
+    page.until(lambda: page.go("#/buckets") or
+               "Private\t1 of 1\t2.0 KiB of 1.5 GiB" in page.text("table"), "the usage")
+    page.go("#/overview")
+    page.sees("Bucket quota is at 100%.")
+    store.cli("limit", "rm", "s3://quota")
+
+
+def test_a_policy_that_opens_a_bucket_needs_consent(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="rules")
+    s3.put_object(Bucket="rules", Key="pub/a", Body=b"")
+    page.go("#/bucket/rules")
+    page.press("Add permission")
+    page.fill(users="*", prefix="pub/")
+    page.choose(level="Download objects")
+    page.press("Review")
+    page.sees("Make this bucket public?")
+    page.press("Cancel")
+    assert get(store, "/rules/pub/a").status == 403
+    page.press("Review")
+    page.press("Make it public")
+    page.sees("This bucket is public.")
+    assert get(store, "/rules/pub/a").status == 200
+    assert get(store, "/rules/other").status == 403
+    page.press("Edit as JSON (Bucket policy)")
+    policy = json.loads(page.find("dialog textarea").get_property("value"))
+    old, = policy["Statement"]
+    for more in ({"Action": "s3:PutObject"},
+                 {"Condition": {"Bool": {"aws:SecureTransport": "true"}}}):
+        type_document(page, json.dumps({**policy, "Statement": [old, {**old, **more}]}))
+        page.press("Review")
+        page.sees("Make this bucket public?")
+        page.press("Cancel")
+    type_document(page, "{")
+    page.press("Review")
+    page.sees("This is not valid JSON")
+    for text, why in ((json.dumps({"Statement": [{**old, "Effect": "Perhaps"}]}), "Effect"),
+                      (json.dumps({"Id": "x" * (30 << 10)}), "20480 bytes"),
+                      (json.dumps({"Id": "x" * (5 << 20)}), "too large")):
+        type_document(page, text)
+        page.press("Review")
+        page.press("Save")
+        page.sees(why, "dialog ~ dialog .wrong")
+        page.heard_refusal(400)
+        page.press("Cancel")
+    page.press("Cancel")
+    assert json.loads(s3.get_bucket_policy(Bucket="rules")["Policy"]) == policy
+    page.go("#/buckets")
+    page.find("input[type=search]").send_keys("rules")
+    page.sees("Public", "table")
+
+
+def test_a_data_policy_shows_its_effect_before_it_is_saved(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="kept")
+    s3.put_object(Bucket="kept", Key="a", Body=b"")
+    page.go("#/policy/kept")
+    page.press("Add rule")
+    page.fill(**{"name": "keep", "'retention.minimum'": "45d", "'retention.maximum'": "1y"})
+    page.press("Review")
+    page.sees("enabled permanently")
+    page.sees("Protected from deletion\n1")
+    page.press("Save")
+    page.settled()
+    reply = store.raw().request("GET", path="/-/policy", query={"bucket": "kept"})
+    assert json.loads(reply.body)["policy"]["rules"] == [
+        {"name": "keep", "retention": {"minimum": "45d", "maximum": "1y"}}]
+    page.go("#/policy/kept/a")
+    page.sees("by rule \u201ckeep\u201d")
+
+
+def test_a_calendar_says_when_what_may_go(page, store):
+    """Of three objects: one kept until a day, one on hold, one by nothing. Then more
+    than it looks at without being asked."""
+    s3 = store.client()
+    s3.create_bucket(Bucket="diary", ObjectLockEnabledForBucket=True)
+    until = datetime(datetime.now().year + 1, 5, 17, 12)
+    s3.put_object(Bucket="diary", Key="free", Body=b"")
+    s3.put_object(Bucket="diary", Key="held", Body=b"", ObjectLockLegalHoldStatus="ON")
+    s3.put_object(Bucket="diary", Key="kept", Body=bytes(2048),
+                  ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=until)
+    page.go("#/calendar/diary")
+    page.sees("Checked 3 versions.")
+    page.sees(f"May {until.year}", "caption")
+    page.find(".month button").click()
+    page.sees(f"17 May {until.year}", "h2")
+    page.sees("kept", ".scroll")
+    page.press("Show legal hold")
+    page.until(lambda: "held" in page.text(".scroll"))
+    put_many(s3, "diary", [f"many/{i}" for i in range(10100)])
+    page.go("#/calendar/diary/many%2F")
+    page.sees("Checked the first 9,")
+    page.press("Continue")
+    page.sees("Checked 10,100 versions.")
+    page.go("#/objects/diary")
+    page.press("Select many/", "input")
+    page.press("Download as ZIP")
+    page.sees("too much for one archive", "dialog")
+    page.sees("godwit cp -r 's3://diary/many/' .", "dialog")
+    page.press("Close")
+
+
+def test_a_user_of_two_buckets_sees_these_two_and_opens_a_folder_by_name(page, store):
+    s3 = store.client()
+    for bucket in "ada-1", "ada-2", "not-ada":
+        s3.create_bucket(Bucket=bucket)
+    s3.put_object(Bucket="not-ada", Key="shared/note", Body=b"")
+    page.go("#/users")
+    page.press("Create user")
+    page.fill(name="ada")
+    page.choose(may="List and download objects")
+    page.press("ada-1", "label")
+    page.press("ada-2", "label")
+    page.press("Create")
+    page.sees("It is not shown again.")
+    access, secret = [c.text for c in
+                      page.driver.find_elements("css selector", "dialog code")]
+    page.press("Close")
+    page.sees(access, "table")
+    page.go("#/keys")
+    page.sees(f"{access}\tada", "table")
+    page.go("#/bucket/not-ada")
+    page.press("Add permission")
+    page.fill(users="ada", prefix="shared/")
+    page.save()
+    page.run("sessionStorage.clear()")
+    page.driver.get("about:blank")
+    try:
+        page.sign_in(access, secret)
+        page.until(lambda: names_shown(page) == ["ada-1", "ada-2"], "two buckets")
+        assert page.text("nav#menu").split() == ["Buckets"]
+        page.press("Open by name")
+        page.fill(name="not-ada/shared")
+        page.press("Open")
+        page.until(lambda: names_shown(page) == ["note"], "the shared folder")
+        assert page.complaints() == []
+        page.go("#/objects/not-ada")
+        page.sees("You do not have permission")
+        page.heard_refusal(403)
+    finally:
+        page.run("sessionStorage.clear()")
+
+
+def test_a_group_gives_its_members_a_policy(page, store):
+    store.cli("user", "add", "eve")
+    page.go("#/users")
+    page.press("Create group")
+    page.fill(name="readers")
+    page.press("Create")
+    page.sees("No members")
+    page.choose(user="eve")
+    page.press("Add member")
+    page.press("Remove eve")
+    page.sees("No members")
+    page.choose(user="eve")
+    page.press("Add member")
+    page.sees("eve", "table")
+    page.press("Add permission")
+    page.press("All buckets, also future ones", "label")
+    page.save()
+    shown = store.cli("group", "show", "readers").stdout
+    assert b"eve" in shown and b"s3:ListBucket" in shown
+    page.go("#/users")
+    assert {"eve", "readers"} <= set(names_shown(page))
+    page.go("#/groups/readers")
+    page.press("Delete group")
+    page.press("Delete")
+    page.sees("Users and groups", "h1")
+
+
+def test_whom_the_iam_api_made_is_shown(page, store):
+    """Their policies stand in a record of another form."""
+    access, secret = store.credentials
+    iam = boto3.client("iam", endpoint_url=store.endpoint, region_name="us-east-1",
+                       aws_access_key_id=access, aws_secret_access_key=secret)
+    iam.create_user(UserName="robot")
+    iam.put_user_policy(UserName="robot", PolicyName="look", PolicyDocument=json.dumps(
+        {"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}))
+    page.go("#/users")
+    page.sees("robot\tUser\tlook\t\tIAM API, account root", "table")
+    page.press("robot")
+    page.sees("Download objects")
+    iam.delete_user_policy(UserName="robot", PolicyName="look")
+    iam.delete_user(UserName="robot")
+
+
+def test_a_master_key_is_made_rotated_and_disabled(page, store):
+    page.go("#/encryption")
+    page.sees("Enabled")
+    page.press("Create master key")
+    page.fill(name="clinic")
+    page.press("Create")
+    for what in "Rotate", "Disable":
+        page.press(f"{what} clinic")
+        page.press(what)
+        page.settled()
+    page.press("Enable clinic")
+    page.press("Disable clinic")
+    page.press("Cancel")
+    keys = json.loads(store.raw().request("GET", path="/-/master-keys").body)["keys"]
+    assert [(k["number"], k["disabled"]) for k in keys if k["name"] == "clinic"] == [
+        (2, False)]
+
+
+def test_a_bucket_tells_a_target(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="loud")
+    page.go("#/events")
+    page.sees("No targets yet")
+    page.press("Add a target")
+    page.fill(name="hook", url=f"http://127.0.0.1:{free_port()}/")
+    page.press("Add")
+    page.sees("shown only now", "dialog")
+    page.press("Close")
+    page.go("#/bucket/loud")
+    page.press("Add notification")
+    page.fill(prefix="in/", suffix=".jpg")
+    page.press("Add")
+    page.sees(".jpg", '[aria-label="Event notifications"]')
+    rule, = s3.get_bucket_notification_configuration(Bucket="loud")["QueueConfigurations"]
+    assert rule["QueueArn"].endswith(":hook") and rule["Events"] == ["s3:ObjectCreated:*"]
+    page.go("#/events")
+    page.sees("Connection refused")  # of the test event
+    page.press("Remove hook")
+    page.press("Remove")
+    page.sees("a bucket still sends events", ".wrong")
+    page.heard_refusal(412)
+    page.press("Cancel")
+    page.go("#/bucket/loud")
+    page.press("Remove notification 1")
+    page.press("Remove")
+    page.until(lambda: "in/" not in page.text())
+    page.go("#/events")
+    page.press("Remove hook")
+    page.press("Remove")
+    page.sees("No targets yet")
+
+
+def test_a_remote_is_added_and_its_link_is_shown(page, store, make_server, tmp_path):
+    """The store is its own remote, except for the class."""
+    s3 = store.client()
+    for bucket in ("original", "replica"):
+        s3.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
+    page.go("#/replication")
+    page.sees("No remotes yet")
+    page.press("Add a remote")
+    page.fill(name="dr", url=store.endpoint, access_key=store.credentials[0],
+              secret=store.credentials[1])
+    page.press("Add")
+    page.sees("No bucket is linked yet")
+    store.cli("link", "add", "original", "dr/replica")
+    store.cli("limit", "set", "s3://replica", "--bytes", "1")
+    s3.put_object(Bucket="original", Key="k", Body=b"too much")
+    page.sees("QuotaExceeded", "table")
+    store.cli("link", "rm", "original")
+    store.cli("limit", "rm", "s3://replica")
+    store.cli("move", "start", "dr", "replica")
+    page.sees("clients may be switched", "table")
+    store.cli("move", "end", "dr", "replica", "--force")
+    far = make_server()
+    far.client().create_bucket(Bucket="vault")
+    (tmp_path / "secret").write_text(far.credentials[1])
+    store.cli("remote", "add", "dr", "--url", far.endpoint, "--access-key", far.credentials[0],
+              "--secret-file", str(tmp_path / "secret"))
+    store.cli("class", "add", "VAULT", "--remote", "dr", "--bucket", "vault")
+    page.sees("in dr/vault", "table")
+    store.cli("class", "empty", "VAULT")
+    eventually(lambda: store.cli("class", "rm", "VAULT", check=False).returncode == 0, 120)
+    page.press("Remove dr")
+    page.press("Remove")
+    page.sees("No remotes yet")
+
+
+def test_a_remote_gets_and_keeps_its_ca(page, store):
+    far = Private()
+    try:
+        with open(far.tls_ca) as file:
+            ca = file.read()
+        page.go("#/replication")
+        page.press("Add a remote")
+        page.fill(name="private", url=far.endpoint, access_key=far.credentials[0],
+                  secret=far.credentials[1], ca="-----BEGIN PRIVATE KEY-----")
+        page.press("Add")
+        page.sees("Give no private key")
+        page.fill(ca=ca)
+        page.press("Add")
+        page.press("Edit private")
+        page.sees("keep the remote's CA")
+        page.fill(secret=far.credentials[1])
+        page.press("Save")
+        page.press("Remove private")
+        page.press("Remove")
+        page.sees("No remotes yet")
+    finally:
+        far.close()
+
+
+def test_a_device_gets_a_code(page, store):
+    store.client().create_bucket(Bucket="sensors")
+    page.go("#/devices")
+    page.press("Add a device")
+    page.fill(name="dev42", recipients=AGE)
+    page.choose(bucket="sensors")
+    page.press("Create the code")
+    page.sees("godwit-edge enroll --gateway http")
+    page.press("Close")
+    page.press("dev42")
+    page.sees("sensors/dev42/")
+    page.press("Revoke")
+    page.press("Revoke")
+    page.sees("revoked", ".badge")
+
+
+def test_what_devices_say_of_themselves_is_shown(axe):
+    with browser_module.own_network(), tls_server() as s:
+        s.client().create_bucket(Bucket="sensors")
+        report = {"backlog_objects": 7, "backlog_bytes": 3 << 20, "oldest_ms": 1700000000000,
+                  "flash_bytes": 5 << 30, "delivered": 9000, "version": "0.1.0"}
+        gate = {"skew_ms": 12, "shed": 3, "rejected": 4001, "unredacted": 4002,
+                "watch_waiting": 4003, "sources_down": 1, "source_error": "tail app: No such file"}
+        for name, more in {"buoy": {"skew_ms": -400000}, "gate": gate,
+                           "lamp": {"skew_ms": 0}}.items():
+            device = Device(s, name, "sensors")
+            status, _ = device.ask("POST", "report", json.dumps({**report, **more}))
+            device.close()
+            assert status == 204
+        page = browser_module.Browser(s.endpoint)
+        try:
+            page.sign_in(*s.credentials)
+            page.find("nav#menu")
+            assert page.look_at("devices", "tls", axe) == []
+            page.sees("3 devices; 21 objects not delivered yet")
+            shown = page.text("table")
+            for words in ("wrong clock", "6 min ahead", "dropped 3 objects", "ok", "3.0 MiB",
+                          "5.0 GiB"):
+                assert words in shown, words
+            assert re.search(r"just now|\d (s|min) ago", shown)
+            assert page.look_at("devices/gate", "tls", axe) == []
+            for words in "9,000", "4,001", "4,002", "4,003", "Lost to damage", "tail app: No such":
+                page.sees(words)
+            assert page.complaints() == []
+        finally:
+            page.close()
+
+
+def test_a_server_gets_its_command(page):
+    page.go("#/servers")
+    page.press("Add a server")
+    page.sees("--token gwj1.", "dialog")
+    page.press("Close")
+    page.sees("made in the console", "table:last-of-type, main")
+
+
+def test_an_erasure_ends_with_a_receipt(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="people")
+    s3.put_object(Bucket="people", Key="ada.txt", Body=b"private")
+    page.go("#/erasures/people")
+    page.press("Erase\u2026")
+    page.fill(value="ada.txt", reason="she asked")
+    page.press("Preview")
+    page.press("Erase permanently")
+    page.sees("people: ada.txt")
+
+    def receipt():  # the log forgets what it has something behind
+        s3.put_object(Bucket="people", Key="other", Body=b"")
+        return "Receipt" in page.text("table")
+    page.until(receipt, "the receipt")
+    page.press("Receipt of 1")
+    page.sees("she asked", "dialog pre")
+    page.press("Close")
+
+
+def test_an_erasure_says_that_a_copy_kept_the_data(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="copied")
+    s3.put_object(Bucket="copied", Key="a", Body=b"private")
+    s3.copy_object(Bucket="copied", Key="b", CopySource="copied/a")
+    store.cli("erase", "s3://copied/a")
+    page.go("#/erasures/copied")
+    page.sees("Copies still used the data of 1 version.", "table")
+    page.look("erasure-with-a-copy")
+
+
+def test_the_audit_log_is_verified_here(page):
+    page.go("#/audit")
+    page.sees("Created a bucket")
+    page.press("Verify")
+    page.sees("The log is complete")
+    page.sees("signed by")
+
+
+# ---- when not all is well: tests/cluster/test_console_pages.py has the rest ----
+
+def test_it_says_what_is_wrong_and_what_to_do(page):
+    """The first sentence, for what a cluster may say of itself."""
+    checks = [{"name": name, "state": "ok", "says": "it has not finished", "todo": "wait"}
+              for name in ("ready", "catalogue", "servers", "drives", "data")]
+
+    def judge(**more):
+        return page.driver.execute_async_script("""
+            const [more, checks, done] = arguments;
+            const drive = (id, server) => ({id, server, state: "up"});
+            const cluster = {layout: {}, servers: [{id: 1, name: "a", heard: true},
+                {id: 2, name: "b", heard: true}], drives: [drive(1, 1), drive(2, 2)]};
+            import("/-/console/health.js").then(({judge}) => done(judge({ready: true,
+                ec: "4+2", catalogue: {leader: 1}, drives: [drive(1, 1)], cluster, checks,
+                ...more}).map((x) => x.title + " " + x.advice)));""", more, checks)
+
+    silent = {"servers": [{"id": 2, "name": "b", "heard": False}], "drives": [],
+              "layout": {}}
+    assert judge()[0].startswith("The store is healthy.")
+    assert "Start b." in judge(catalogue={"leader": 0}, cluster=silent)[0]
+    assert judge(cluster=silent)[0].startswith("Server b is down.")
+    assert judge(ready=False)[0].startswith("This server is starting.")
+    assert judge(ready=False, cluster={**silent, "starting": True},
+                 catalogue={"leader": 0, "leaderless_ms": 9000})[0].startswith(
+                     "This server is starting.")
+    shards = {"state": "checking"}
+    assert judge(redundancy=shards) == [
+        "The store is checking its shards. It has not finished."]
+    assert judge(redundancy={**shards, "state": "degraded"})[0].startswith("Shards may be missing.")
+    assert "cannot be read" in judge(redundancy={**shards, "state": "lost"})[0]
+    assert judge(removed=True)[0].startswith("This server was removed")
+    assert "cannot be read" in judge(cluster={**silent, "layout": {"lost": 3}})[0]
+    failed = {"id": 4, "state": "failed", "reason": "I/O error"}
+    assert judge(cluster=None, drives=[failed])[0] == (
+        "1 drive has a problem. Drive 4: I/O error. If a drive fails now, data can be lost.")
+    six = [failed] + [{"id": i, "state": "up"} for i in range(5)]
+    assert judge(cluster=None, drives=six)[0].endswith("the loss of any 1 drive.")
+
+
+def test_a_session_that_ended_asks_to_sign_in_and_goes_on(page, store):
+    page.go("#/users")
+    page.run("sessionStorage.setItem('godwit-session', JSON.stringify({"
+             "...JSON.parse(sessionStorage.getItem('godwit-session')),"
+             "token: 'old'}))")
+    page.driver.refresh()
+    page.sees("Your session has expired")
+    page.heard_refusal(400)
+    page.fill(**dict(zip(("access", "secret"), store.credentials)))
+    page.press("Sign in")
+    page.sees("Users and groups")
+
+
+def test_a_server_that_went_is_told_and_found_again(page, store):
+    store.kill9()
+    page.go("#/overview")
+    page.sees("This server does not respond.")
+    store.start()
+    page.press("Try again")
+    page.sees("The store is healthy.")
+    page.complaints()  # of connections
+
+
+# ---- what others stored ----
+
+PAYLOADS = ["<img src=x onerror=window.hurt=1>", "<script>window.hurt=1</script>",
+            "\"><svg onload=window.hurt=1>", "javascript:window.hurt=1",
+            "' onmouseover='window.hurt=1", "${window.hurt=1}", "a/<b>b</b>/c",
+            "..%2f..%2f-%2fstatus", "%00", "\u202egnp.exe"]
+
+
+def test_an_answer_that_does_not_end_is_told_and_asked_for_again(page):
+    page.run("""
+        const asked = window.fetch, patience = AbortSignal.timeout;
+        AbortSignal.timeout = () => patience.call(AbortSignal, 50);
+        window.fetch = async (url, options) => new Response(new ReadableStream({
+            start: (body) => options.signal.addEventListener("abort",
+                () => body.error(options.signal.reason)) }));
+        window.restore = () => {
+            AbortSignal.timeout = patience;
+            window.fetch = asked;
+        };""")
+    page.go("#/events")
+    page.sees("This server does not respond.")
+    page.run("restore()")
+    page.press("Try again")
+    page.until(lambda: "does not respond" not in page.text())
+
+
+def test_what_others_stored_does_nothing(page, store):
+    """Names, metadata and tags of objects, and objects that are pages."""
+    s3 = store.client()
+    s3.create_bucket(Bucket="hostile")
+    page_of = b"<!doctype html><script>window.hurt=1;parent.hurt=1</script><h1>hi</h1>"
+    picture = (b'<svg xmlns="http://www.w3.org/2000/svg"><script>window.hurt=1'
+               b"</script></svg>")
+    for payload in PAYLOADS:
+        s3.put_object(Bucket="hostile", Key=payload, Body=page_of,
+                      ContentType="text/html",
+                      Metadata={"note": payload.encode("ascii", "ignore").decode()})
+    s3.put_object(Bucket="hostile", Key="a.svg", Body=picture,
+                  ContentType="image/svg+xml")
+    page.go("#/objects/hostile")
+    shown = page.text("table")
+    for payload in PAYLOADS:
+        assert payload.split("/")[0] in shown, payload
+    for key in [*PAYLOADS, "a.svg"]:
+        page.go(f"#/object/hostile/{urllib.parse.quote(key, safe='')}")
+        page.sees("hurt=1", "pre")
+    s3.put_bucket_lifecycle_configuration(Bucket="hostile", LifecycleConfiguration={
+        "Rules": [{"ID": PAYLOADS[0], "Status": "Enabled", "Filter": {"Prefix": ""},
+                   "Expiration": {"Days": 9}}]})
+    page.go("#/calendar/hostile")
+    page.press("Show not protected")
+    page.sees(f"by rule \u201c{PAYLOADS[0]}\u201d", ".scroll")
+    assert page.run("return window.hurt") is None
+    assert page.run("return document.querySelectorAll('script').length") == 1
+
+
+def test_a_stored_page_has_an_origin_of_its_own(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="site")
+    s3.put_object(Bucket="site", Key="a.html", ContentType="text/html", Body=b"""
+        <title>?</title><script>
+        try { document.title = "read " + sessionStorage.length; }
+        catch (error) { document.title = "refused"; }</script>""")
+    link = s3.generate_presigned_url("get_object", {"Bucket": "site", "Key": "a.html"})
+    page.driver.get(link)
+    page.until(lambda: page.driver.title != "?")
+    assert page.driver.title == "refused"
+    page.driver.get(f"{store.endpoint}/-/console")
+    page.find("nav#menu")
+    assert "Content-Security-Policy" not in urllib.request.urlopen(link).headers

@@ -1,0 +1,39 @@
+"""Goal: the pages of a device and of its group show how far it has got with a parcel.
+
+Method: a real browser, and a simulated device that reports.
+"""
+import json
+
+from rig.console import browser as browser_module
+from rig.edge.edge_device import AGE, Device, edge, tls_server
+from rig.edge.edge_updates import Owner
+
+
+def test_the_pages_show_a_parcel(tmp_path):
+    (tmp_path / "files").mkdir()
+    (tmp_path / "files/<b>model").write_bytes(bytes(100))
+    with browser_module.own_network(), tls_server() as s:
+        for bucket in "sensors", "releases":
+            s.client().create_bucket(Bucket=bucket)
+        edge(s, "group", "cams", "--bucket", "sensors", "--recipient", AGE)
+        serial = json.loads(edge(
+            s, "send", "--group", "cams", "--json", "--key", Owner(tmp_path).path, "--store",
+            "s3://releases/", "--folder", str(tmp_path / "files")))["parcel"]["serial"]
+        device = Device(s, "cam1", "sensors", "--group", "cams")
+        assert device.ask("POST", "report", json.dumps(
+            {"parcel": "downloading", "parcel_serial": serial, "parcel_missing": 60}))[0] == 204
+        device.close()
+        assert "downloading 40%" in edge(s, "send", "--group", "cams")
+        page = browser_module.Browser(s.endpoint)
+        try:
+            page.sign_in(*s.credentials)
+            page.find("nav#menu")
+            page.go("#/devices/cam1")
+            page.sees("downloading 40%")
+            page.sees(f"{serial}, offered to 100%")
+            page.go("#/device-groups/cams")
+            page.sees("<b>model (100")
+            page.sees("downloading 40%")
+            assert page.complaints() == []
+        finally:
+            page.close()

@@ -1,0 +1,320 @@
+"""Goal: lines from growing files, syslog and commands reach the store, redacted
+and, from files, exactly once; a device keeps to its data budget.
+
+Method: agents at a real store that opens what they seal.
+"""
+import json
+import logging.handlers
+import os
+import re
+import shutil
+import socket
+import subprocess
+import time
+import urllib.parse
+
+import pytest
+
+from rig.edge import edge_agent
+from rig.edge import edge_at_store
+from rig.edge import edge_device
+from rig import util
+from rig.edge.edge_agent import EDGE
+from rig.edge.edge_device import AGE
+
+CLOCK = "noon"  # for tests/run.py: the data budget begins anew at midnight
+KIB = 1024
+store = edge_at_store.store
+
+
+@pytest.fixture
+def make_device(tmp_path, store):
+    devices = []
+
+    def make(*flags):
+        devices.append(edge_agent.Device(tmp_path, store, *flags, seal="cluster"))
+        return devices[-1]
+
+    yield make
+    for d in devices:
+        d.kill()
+
+
+def stored(device, name):
+    """The lines of a source in the store, without the time of their arrival."""
+    device.ask("POST", "/-/flush")
+    lines = []
+    for key in sorted(device.versions(name + "/"), key=lambda k: k[-16:]):
+        body = device.store.boto.get_object(
+            Bucket="sensors", Key=device.key(key))["Body"].read()
+        lines += map(json.loads, body.splitlines())
+    assert all(line.pop("time") for line in lines)
+    return lines
+
+
+def wait_for(device, name, count):
+    lines = []
+
+    def arrived():
+        lines[:] = stored(device, name)
+        return len(lines) >= count
+
+    util.eventually(arrived, timeout=120, every=0.3)
+    return lines
+
+
+def append(path, text):
+    with open(path, "ab") as file:
+        file.write(text if isinstance(text, bytes) else text.encode())
+
+
+def set_policy(device, tmp_path, policy):
+    (tmp_path / "policy").write_text(json.dumps(policy))
+    version = int(edge_device.edge(device.store, "policy", device.name, "--set",
+                                   str(tmp_path / "policy")).split()[-1])
+    util.eventually(lambda: device.ask("POST", "/-/flush") and
+                    device.status()["policy_version"] == version, timeout=120)
+
+
+def test_a_file_is_followed_through_rotations_and_kills(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    append(f"{log}.9", "from long ago\n")
+    os.utime(f"{log}.9", (1, 1))
+    d = make_device("--tail", f"app={log}", "--lines-count", "2")
+    wanted = []
+
+    def write(path, *words):
+        append(path, "".join(word + "\n" for word in words))
+        wanted.extend({"line": word} for word in words)
+
+    def check():
+        assert wait_for(d, "app", len(wanted)) == wanted
+
+    write(log, "one", "two", "three")
+    check()
+    os.rename(log, f"{log}.1")  # the writer goes on in the old file for a while
+    write(f"{log}.1", "late")
+    append(f"{log}.1", "no newline")
+    wanted.append({"line": "no newline"})
+    write(log, "four")
+    check()
+    write(log, "five")
+    shutil.copy(log, f"{log}.2")  # as logrotate's copytruncate
+    os.truncate(log, 0)
+    write(log, "six, which is longer than the file was")
+    check()
+    d.kill()
+    for number, word in (3, "seven"), (4, "eight"):
+        write(log, word)
+        os.rename(log, f"{log}.{number}")
+        os.utime(f"{log}.{number}", (0, time.time() + number))
+    append(tmp_path / "private", "not a log\n")
+    os.symlink(tmp_path / "private", f"{log}.5")
+    write(log, "nine")
+    d.start()
+    check()
+
+
+def rotate(log, pattern):
+    for number in range(5, -1, -1):
+        old = log.with_name(pattern.format(number)) if number else log
+        if old.exists():
+            old.rename(log.with_name(pattern.format(number + 1)))
+
+
+@pytest.mark.parametrize("pattern", ("app.log.{}", "app.{}.log"))
+def test_each_line_arrives_once_when_the_clock_goes_back(make_device, tmp_path, pattern):
+    log, wanted = tmp_path / "app.log", []
+
+    def write(word, second):
+        rotate(log, pattern)
+        append(tmp_path / "new", word + "\n")
+        os.utime(tmp_path / "new", (second, second))
+        os.rename(tmp_path / "new", log)
+        append(tmp_path / "app-2.log", "of another program\n")
+        wanted.append({"line": word})
+
+    write("one", 9000)
+    d = make_device("--tail", f"app={log}", "--lines-count", "1")
+    assert wait_for(d, "app", 1) == wanted
+    write("two", 9100)
+    assert wait_for(d, "app", 2) == wanted
+    d.kill()
+    for word, second in ("three", 9200), ("four", 1000), ("five", 1100):
+        write(word, second)
+    d.start()
+    assert wait_for(d, "app", 5) == wanted
+    write("six", 1200)
+    assert wait_for(d, "app", 6) == wanted
+
+
+def test_holes_are_not_sent(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    wanted = [{"line": "x" * 10000}] * 10
+    with open(log, "wb", buffering=0) as writer:  # as in "program > app.log"
+        writer.write((b"x" * 10000 + b"\n") * 10)
+        d = make_device("--tail", f"app={log}", "--lines-count", "1")
+        assert wait_for(d, "app", 10) == wanted
+        shutil.copy(log, f"{log}.1")
+        os.truncate(log, 0)
+        writer.write(b"one\n" + bytes(70000) + b"two\n")
+        writer.truncate(1 << 20)  # room that the writer fills later
+        wanted += [{"line": "one"}, {"line": "two"}]
+        assert wait_for(d, "app", 12) == wanted
+        writer.write(b"three\n")
+        assert wait_for(d, "app", 13) == wanted + [{"line": "three"}]
+
+
+def test_a_copy_that_is_older_than_the_last_line_is_found(make_device, tmp_path):
+    """The log grew between logrotate's copying and its truncating."""
+    log = tmp_path / "app.log"
+    append(log, "one\n")
+    d = make_device("--tail", f"app={log}", "--lines-count", "1")
+    wait_for(d, "app", 1)
+    d.kill()
+    append(f"{log}.1", "one\ntwo\n")
+    os.utime(f"{log}.1", (0, os.stat(log).st_mtime - 1))
+    log.write_text("three\n")
+    d.start()
+    assert wait_for(d, "app", 3) == [{"line": word} for word in ("one", "two", "three")]
+
+
+def test_a_full_spool_and_kills_cost_a_file_no_line(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    wanted = [{"n": n} for n in range(300)]
+    append(log, "".join(json.dumps(line) + "\n" for line in wanted))
+    d = make_device("--tail", f"f={log}", "--lines-count", "20",
+                    "--max-objects", "2", "--hours", util.distant_hours())
+    util.eventually(lambda: "lines are waiting" in d.text(), timeout=120)
+    d.flags = d.flags[:4]
+    for _ in range(4):
+        d.kill()
+        d.start()
+    assert wait_for(d, "f", 300) == wanted
+
+
+def test_syslog_by_udp_tcp_and_a_socket(make_device, tmp_path):
+    path = str(tmp_path / "s")
+    d = make_device("--syslog", "udp://127.0.0.1:0", "--syslog",
+                    "tcp://127.0.0.1:0", "--syslog", path)
+    udp, tcp = (("127.0.0.1", int(port)) for port in
+                re.findall(r'for syslog".*port=(\d+)', d.text()))
+    with socket.socket(type=socket.SOCK_DGRAM) as s:
+        s.sendto(b'<165>1 2003-10-11T22:14:15Z box app 7 ID47 [a b="c"] hi', udp)
+    assert wait_for(d, "syslog", 1) == [{
+        "facility": 20, "severity": 5, "timestamp": "2003-10-11T22:14:15Z",
+        "host": "box", "app": "app", "procid": "7", "msgid": "ID47",
+        "data": '[a b="c"]', "message": "hi"}]
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s:
+        s.sendto(b"<13>su: \xff", path)
+    wait_for(d, "syslog", 2)
+    with socket.create_connection(tcp) as s:
+        for piece in b"7 <1>a", b"\nbc<2>plain\n2000", b"3 <3>" + b"x" * 20000:
+            s.sendall(piece)
+        s.sendall(b"<4>last")
+    lines = wait_for(d, "syslog", 7)[1:]
+    assert [line["message"] for line in lines] == [
+        "su: %FF", "a\nbc", "plain", "x" * 16381, "x" * 3619, "last"]
+    assert [line.get("split") for line in lines[3:]] == [True, True, None]
+
+
+def test_syslog_as_real_senders_write_it(make_device, tmp_path):
+    path = str(tmp_path / "s")
+    d = make_device("--syslog", path, "--syslog", "tcp://127.0.0.1:0")
+    port = int(re.findall(r'for syslog".*port=(\d+)', d.text())[0])
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    for form in [], ["--rfc3164"]:
+        util.run(util.need("logger"), "-u", path, "-t", "app", "--id=7", *form,
+                 '{"gps":1,"a":2}')
+    local, remote = wait_for(d, "syslog", 2)
+    assert local.pop("timestamp") and remote.pop("timestamp") and remote.pop("host")
+    assert local == remote == {"facility": 1, "severity": 5, "app": "app", "procid": "7",
+                               "message": '{"a":2}'}
+    python = logging.handlers.SysLogHandler(("127.0.0.1", port), socktype=socket.SOCK_STREAM)
+    for text in "one", "two\n  lines", 'app: @cee: {"gps": 1}', "a\0b":
+        python.emit(logging.makeLogRecord({"msg": text, "levelname": "INFO"}))
+    assert [line["message"] for line in wait_for(d, "syslog", 6)[2:]] == [
+        "one", "two\n  lines", "app: @cee: {}", "a%00b"]
+    python.close()
+
+
+def test_lines_keep_their_bytes(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device("--tail", f"f={log}", "--command", r"c@1h=printf '\344%%\n'")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})  # it parses each record again
+    lines = ["5% Tür".encode("latin-1"), "あい".encode("shift_jis"), "Tür".encode("utf-16"),
+             b"10AB\x1d21CD 5%", b"\1" * 16384, bytes(range(11, 256))]
+    append(log, b"\n".join(lines) + b"\n")
+    got = wait_for(d, "f", len(lines))
+    assert got[0] == {"line": "5%25 T%FCr", "encoding": "percent"}
+    assert got[3] == {"line": "10AB\x1d21CD 5%"}
+    assert [urllib.parse.unquote_to_bytes(line["line"]) if "encoding" in line
+            else line["line"].encode() for line in got] == lines
+    assert wait_for(d, "c", 1) == [{"line": "%E4%25", "encoding": "percent"}]
+
+
+def test_commands_run_for_ever_or_on_a_timer(make_device):
+    d = make_device("--command", "long=echo one; echo '{\"a\":2}'; "
+                    "while echo; do sleep 1; done", "--lines-wait", "100ms",
+                    "--command", "tick@500ms=printf '{\\n \"t\": 1\\n}\\n'; exit 3")
+    util.eventually(lambda: d.versions("long/"), timeout=120)  # without a flush
+    assert wait_for(d, "long", 2) == [{"line": "one"}, {"a": 2}]
+    assert wait_for(d, "tick", 2)[:2] == [{"t": 1}] * 2
+    assert re.search(r'a command failed.*tick.*exit status 3', d.text())
+
+
+def test_lines_are_redacted_one_by_one(make_device, tmp_path):
+    log, path = tmp_path / "app.log", str(tmp_path / "s")
+    d = make_device("--tail", f"f={log}", "--syslog", path)
+    set_policy(d, tmp_path, {"redact": {"json": ["gps", "host"]}})
+    append(log, '{"gps":1,"a":1}\n{"gps":2,"a\n[{"gps":3}]\n'
+           + '{"x":"' + "x" * 20000 + '","gps":4}\n  "gps": 6,\nplain\n')
+    assert wait_for(d, "f", 3) == [{"a": 1}, {"line": "[{}]"}, {"line": "plain"}]
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as s:
+        s.sendto(b'<8>1 - box - - - - {"gps":5,"b":1}', path)
+    assert wait_for(d, "syslog", 1) == [
+        {"facility": 1, "severity": 0, "message": '{"b":1}'}]
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"], "unreadable": "refuse"}})
+    append(log, 'plain\n{"c":1}\n')
+    assert wait_for(d, "f", 4)[3:] == [{"c": 1}]
+    status = d.status()
+    assert (status["rejected_objects"], status["unredacted_objects"]) == (5, 1)
+
+
+@pytest.mark.parametrize("flags, reason", [
+    (("--tail", "a=relative"), "absolute path"),
+    (("--tail", "/no/name"), "must begin with a name"),
+    (("--tail", "a=/x", "--command", "a=true"), "another source is named a"),
+    (("--command", "a@1ms=true"), "100ms to 30d"),
+    (("--syslog", "514"), "udp://ADDR:PORT"),
+    (("--syslog", "udp://192.0.2.1:0"), "--syslog-remote"),
+])
+def test_wrong_sources_are_refused(tmp_path, flags, reason):
+    out = subprocess.run([EDGE, "run", "--data", tmp_path,
+                          "--recipient", AGE, *flags],
+                         capture_output=True, text=True, timeout=60)
+    assert out.returncode == 2 and reason in out.stderr
+
+
+def test_the_end_of_the_data_budget_is_for_alarms(make_device, tmp_path):
+    d = make_device()
+    month = time.gmtime().tm_mon
+    set_policy(d, tmp_path, {"data_budget": {
+        "month": "512KiB", "reserved": 50, "priority": 8}})
+    for i in range(8):
+        d.give(f"reading{i}", util.blob(60 * KIB, i))
+    util.eventually(lambda: d.status().get("data_budget") or
+                    time.gmtime().tm_mon != month, timeout=120)
+    d.kill()
+    d.start()
+    d.give("alarm", b"!", x_godwit_class="8")
+    util.eventually(lambda: "alarm" in d.versions(), timeout=120)
+    d.give("clip", util.blob(600 * KIB), x_godwit_class="8")
+    util.eventually(lambda: d.status().get("data_budget") == "used up" or
+                    time.gmtime().tm_mon != month, timeout=120)
+    status, versions = d.status(), d.versions()
+    if time.gmtime().tm_mon == month:
+        assert status["data_month"] < 580 * KIB
+        assert len(versions) <= 6 and "clip" not in versions
+    d.flush()  # the owner's word counts more
+    assert len(d.versions()) == 10

@@ -1,0 +1,154 @@
+"""Goal: S3 programs on a device work unchanged: their checksums are checked, their
+large files go in parts, and their headers arrive at the store.
+
+Method: boto3, rclone and plain requests at an agent.
+"""
+import base64
+import hashlib
+import io
+import os
+import re
+import zlib
+
+import boto3
+import boto3.s3.transfer
+
+from rig.edge import edge_agent
+from rig.edge import edge_at_store
+from rig.edge import edge_device
+from rig import util
+
+MIB = 1 << 20
+make_agent = edge_agent.make_agent
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+
+
+def b64(digest):
+    return base64.b64encode(digest).decode()
+
+
+def test_checksums_are_checked(make_agent):
+    a = make_agent()
+    body = b"123456789"
+    sums = {name: hashlib.new(name, body).digest()
+            for name in ("md5", "sha1", "sha256", "sha512")}
+    sums["crc32"] = zlib.crc32(body).to_bytes(4, "big")
+    sums["crc32c"] = edge_device.crc32c(body).to_bytes(4, "big")
+    sums["crc64nvme"] = bytes.fromhex("ae8b14860a799888")  # its check value
+    rows = [("x-amz-checksum-" + name, b64(digest), b"BadDigest")
+            for name, digest in sums.items()]
+    rows.append(("x-amz-content-sha256", sums["sha256"].hex(),
+                 b"XAmzContentSHA256Mismatch"))
+    for header, value, error in rows:
+        assert a.ask("PUT", "/bucket/good", body, {header: value})[0] == 200
+        status, text, _ = a.ask("PUT", "/bucket/bad", b"123456780",
+                                {header: value})
+        assert status == 400 and error in text and header.encode() in text
+        status, text, _ = a.ask("PUT", "/bucket/bad", body, {header: "AA=="})
+        assert status == 400 and header.encode() in text
+    assert a.ask("PUT", "/bucket/bad", body,
+                 {"x-amz-checksum-xxhash3": b64(bytes(8))})[0] == 501
+    assert a.keys("bucket") == ["good"]
+
+
+def test_boto3_and_rclone_upload_in_parts(make_agent, tmp_path):
+    a = make_agent("--local-read")
+    url = f"http://127.0.0.1:{a.port}"
+    marker = b"never plain on the disk "
+    body = marker + util.blob(6 * MIB) + marker
+    boto3.client(
+        "s3", endpoint_url=url, aws_access_key_id="x",
+        aws_secret_access_key="y", region_name="us-east-1").upload_fileobj(
+            io.BytesIO(body), "bucket", "boto", {"Metadata": {"unit": "C"}},
+            Config=boto3.s3.transfer.TransferConfig(multipart_threshold=MIB))
+    (tmp_path / "rclone").write_bytes(body)
+    util.run(util.need("rclone"), "copy", "--config", "/dev/null",
+             "--s3-provider", "Other", "--s3-endpoint", url,
+             "--s3-no-check-bucket", "--s3-no-head", "--no-check-dest",
+             "--s3-upload-cutoff", "1M", str(tmp_path / "rclone"), ":s3:bucket",
+             env={"PATH": os.environ["PATH"], "HOME": str(tmp_path)})
+    for key in "rclone", "boto":
+        status, got, fields = a.ask("GET", "/bucket/" + key)
+        assert status == 200 and got == body
+    assert fields["x-amz-meta-unit"] == "C"
+    assert marker not in a.spool()
+    assert a.status()["rejected_objects"] == 0
+
+
+class Upload:
+    def __init__(self, agent, key):
+        self.agent = agent
+        text = agent.ask("POST", f"/bucket/{key}?uploads")[1].decode()
+        self.path = f"/bucket/{key}?uploadId=" + re.search(
+            "<UploadId>(.*)</UploadId>", text)[1]
+
+    def part(self, number, body):
+        return self.agent.ask("PUT", f"{self.path}&partNumber={number}", body)[0]
+
+    def complete(self, parts, headers=None):
+        """Gives the ETag, or the code of the error."""
+        xml = "".join(f"<Part><ETag>&#34;{hashlib.md5(body).hexdigest()}&#34;"
+                      f"</ETag><PartNumber>{number}</PartNumber></Part>"
+                      for number, body in parts)
+        text = self.agent.ask(
+            "POST", self.path,
+            f"<CompleteMultipartUpload>{xml}</CompleteMultipartUpload>",
+            headers)[1].decode()
+        return re.search(r"<(?:Code>|ETag>&quot;)([\w-]+)", text)[1]
+
+
+def test_an_upload_is_made_of_the_parts_that_are_named(make_agent):
+    a = make_agent("--local-read")
+    u = Upload(a, "k")
+    for number, body in (7, b"old"), (2, b"a"), (5, b"x"), (7, b"b"), (9, b""):
+        assert u.part(number, body) == 200
+    assert u.part(0, b"x") == u.part(10001, b"x") == 400
+    assert u.complete([]) == "InvalidArgument"
+    assert u.complete([(7, b"old")]) == u.complete([(3, b"")]) == "InvalidPart"
+    assert u.complete([(7, b"b"), (2, b"a")]) == "InvalidPartOrder"
+    assert a.keys("bucket") == []
+    parts = [(2, b"a"), (7, b"b"), (9, b"")]
+    assert u.complete(parts) == hashlib.md5(b"".join(
+        hashlib.md5(body).digest() for _, body in parts)).hexdigest() + "-3"
+    assert a.ask("GET", "/bucket/k")[1] == b"ab"
+    assert u.complete(parts) == "NoSuchUpload"
+    u = Upload(a, "wrong")
+    assert u.part(1, b"a") == 200
+    assert u.complete([(1, b"a")], {
+        "x-amz-checksum-type": "FULL_OBJECT",
+        "x-amz-checksum-crc32": b64(bytes(4))}) == "BadDigest"
+    a.kill()
+    a.start()
+    assert a.keys("bucket") == ["k"]
+
+
+def test_an_abort_or_a_restart_frees_the_room_of_parts(make_agent):
+    a = make_agent("--max-bytes", "4MiB")
+    for restart in False, True, False:
+        u = Upload(a, "k")
+        assert [u.part(n, bytes(5 * MIB // 2)) for n in (1, 2)] == [200, 507]
+        if restart:
+            a.kill()
+            a.start()
+        else:
+            assert a.ask("DELETE", u.path)[0] == 204
+        assert u.part(1, b"x") == 404
+
+
+def test_headers_arrive_at_the_store(make_device):
+    d = make_device(seal="cluster")
+    headers = {"cache-control": "max-age=60", "content-encoding": "gzip",
+               "content-disposition": 'attachment; filename="a b"',
+               "content-language": "de",
+               "expires": "Thu, 01 Jan 2032 00:00:00 GMT"}
+    sent = {"empty": b"", "small": b"x", "large": util.blob(MIB)}
+    for name, body in sent.items():
+        d.give(name, body, **headers)
+        d.give(name + "-plain", body[:1])
+    d.flush()
+    assert len(d.versions()) == sum(d.versions().values()) == 6
+    for name, body in sent.items():
+        o = d.store.boto.get_object(Bucket="sensors", Key=d.key(name))
+        assert o["Body"].read() == body
+        assert headers.items() <= o["ResponseMetadata"]["HTTPHeaders"].items()

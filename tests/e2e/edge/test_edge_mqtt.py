@@ -1,0 +1,302 @@
+"""An agent that subscribes to a broker: each message becomes an object, also when
+either is killed, and a repeat becomes none.
+
+The broker is Debian's mosquitto, and for the moment between an object's commit
+and its PUBACK one of our own, written from the standard.
+"""
+import re
+import socket
+import subprocess
+import threading
+
+import pytest
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.x509.oid import ExtendedKeyUsageOID
+
+from rig.edge import edge_agent
+from rig.edge import edge_gateway
+from rig.edge import edge_device
+from rig.edge import odd_server
+from rig import util
+from rig.edge.edge_mqtt import Broker, Wire, listening
+
+odd = odd_server.odd  # a fixture
+
+
+@pytest.fixture
+def broker(tmp_path):
+    b = Broker(tmp_path)
+    yield b
+    b.stop()
+
+
+@pytest.fixture
+def make_agent(tmp_path):
+    agents = []
+
+    def make(port, *flags, scheme="mqtt", folder=tmp_path):
+        login = tmp_path / "login"
+        login.write_bytes(b"\xef\xbb\xbfedge \r\nsecret\r\n")
+        agents.append(edge_agent.Agent(
+            folder, "--mqtt", f"{scheme}://127.0.0.1:{port}", "--mqtt-topic",
+            "sensors/#", "--mqtt-login-file", str(login), "--local-read",
+            *flags))
+        util.eventually(lambda: agents[-1].status()["mqtt"] == "up")
+        return agents[-1]
+
+    yield make
+    for a in agents:
+        a.kill()
+
+
+def bodies(agent):
+    return sorted(agent.ask("GET", f"/inbox/{key}")[1].decode()
+                  for key in agent.keys("inbox"))
+
+
+def test_messages_become_objects(broker, make_agent):
+    broker.publish("sensors/kept", ["before"], "-r")
+    a = make_agent(broker.port, "--prefix", "mqtt/")
+    broker.publish("sensors/7/temp", ["21.5", "21.5", "22"])
+    broker.publish("other", ["x"])
+    util.eventually(lambda: a.status()["mqtt_taken"] == 3)
+    assert bodies(a) == ["21.5", "21.5", "22"]
+    for key in a.keys("inbox"):
+        assert re.fullmatch(r"mqtt/sensors/7/temp/20\d{6}T\d{6}\.\d{3}Z-"
+                            "[0-9a-f]{12}", key)
+    assert a.status()["mqtt_refused"] == 0
+
+
+@pytest.mark.parametrize("quality", ["0", "1"])
+def test_a_key_tells_nothing_of_its_message(broker, make_agent, quality):
+    a = make_agent(broker.port)
+    broker.publish("sensors/door", ["open"] * 4, "-q", quality)
+    util.eventually(lambda: a.status()["mqtt_taken"] == 4)
+    sums = {key.rpartition("-")[2][4:12] for key in a.keys("inbox")}
+    assert len(sums) == 4 and f"{edge_device.crc32c(b'open'):08x}" not in sums
+
+
+def test_a_removed_topic_is_no_longer_collected(broker, make_agent):
+    a = make_agent(broker.port, "--mqtt-topic", "+/private")
+    a.kill()
+    broker.publish("cabin/private", ["queued"])
+    broker.publish("sensors/private", ["one"])
+    a.flags[a.flags.index("+/private")] = "meters/#"
+    a.start()
+    util.eventually(lambda: a.status()["mqtt"] == "up")
+    broker.publish("cabin/private", ["later"])
+    broker.publish("meters/fuel", ["two"])
+    util.eventually(lambda: "two" in bodies(a))
+    assert bodies(a) == ["one", "two"]
+
+
+def test_two_agents_of_one_host_have_a_session_each(broker, make_agent, tmp_path):
+    first = make_agent(broker.port)
+    first.kill()
+    (tmp_path / "second").mkdir()
+    second = make_agent(broker.port, folder=tmp_path / "second")
+    broker.publish("sensors/a", ["one"])
+    util.eventually(lambda: bodies(second) == ["one"])
+    first.start()
+    util.eventually(lambda: bodies(first) == ["one"])
+
+
+def test_an_upgraded_agent_keeps_its_session(broker, make_agent, tmp_path):
+    a = make_agent(broker.port, "--mqtt-client", f"godwit-edge-{socket.gethostname()}")
+    broker.publish("sensors/a", ["one"])
+    util.eventually(lambda: bodies(a) == ["one"])
+    a.kill()
+    broker.publish("sensors/a", ["two"])
+    next(tmp_path.rglob("mqtt-session")).unlink()
+    at = a.flags.index("--mqtt-client")
+    del a.flags[at:at + 2]
+    a.start()
+    util.eventually(lambda: "two" in bodies(a))
+
+
+def test_none_is_lost_when_either_is_killed(broker, make_agent):
+    a = make_agent(broker.port)
+    sent = []
+    for i in range(4):
+        lines = [f"{i}-{k}" for k in range(300)]
+        sent += lines
+        publisher = subprocess.Popen(
+            [util.need("mosquitto_pub"), "-p", str(broker.port), "-u", "edge",
+             "-P", "secret", "-q", "1", "-t", "sensors/x", "-l"],
+            stdin=subprocess.PIPE)
+        try:
+            publisher.stdin.write("\n".join(lines).encode())
+            publisher.stdin.close()
+            a.kill()
+            assert publisher.wait(60) == 0
+        finally:
+            publisher.kill()
+        if i == 2:
+            broker.stop()
+            broker.start()
+        a.start()
+    util.eventually(lambda: len(a.keys("inbox")) >= len(sent))
+    util.eventually(lambda: a.status()["mqtt"] == "up")
+    assert len(a.keys("inbox")) == len(sent)
+
+
+def test_messages_come_by_tls_from_whom_we_believe(tmp_path, make_agent):
+    ca = edge_gateway.Ca(tmp_path)
+    cert = ca.server()
+    b = Broker(tmp_path, f"certfile {cert}", f"keyfile {cert}")
+    try:
+        a = make_agent(b.port, "--mqtt-ca", ca.path, scheme="mqtts")
+        long = "x" * 300_000  # records of TLS are of 16 KiB
+        b.publish("sensors/a", [long, "b"], "--cafile", ca.path)
+        util.eventually(lambda: a.status()["mqtt_taken"] == 2)
+        assert bodies(a) == ["b", long]
+        a.kill()
+        b.publish("sensors/a", [str(i) for i in range(500)], "--cafile",
+                  ca.path)
+        a.start()  # acknowledges as much as comes at once
+        util.eventually(lambda: len(a.keys("inbox")) == 502)
+        a.kill()
+        a.flags[a.flags.index(ca.path)] = edge_gateway.Ca(tmp_path).path
+        a.start()
+        util.eventually(lambda: "no messages" in a.text())
+        assert a.status()["mqtt"] == "down"
+        assert "not signed by the trusted CA" in a.text()
+    finally:
+        b.stop()
+
+
+@pytest.mark.parametrize("new_key", [
+    lambda: ec.generate_private_key(ec.SECP256R1()),
+    lambda: rsa.generate_private_key(65537, 2048)], ids=["curve", "rsa"])
+def test_a_broker_knows_its_devices_by_certificate(tmp_path, make_agent, new_key):
+    ca = edge_gateway.Ca(tmp_path)
+    cert, key = ca.server(), new_key()
+    own, secret = tmp_path / "own.pem", tmp_path / "own.key"
+    own.write_bytes(edge_gateway.pem(ca.build(
+        "dev42", key.public_key(), purpose=ExtendedKeyUsageOID.CLIENT_AUTH)))
+    secret.write_bytes(edge_gateway.key_pem(key))
+    flags = "--mqtt-cert", str(own), "--mqtt-key", str(secret)
+    b = Broker(tmp_path, f"certfile {cert}", f"keyfile {cert}",
+               f"cafile {ca.path}", "require_certificate true",
+               "use_identity_as_username true")
+    try:
+        a = make_agent(b.port, "--mqtt-ca", ca.path, *flags, scheme="mqtts")
+        b.publish("sensors/a", ["b"], "--cafile", ca.path, "--cert", str(own),
+                  "--key", str(secret))
+        util.eventually(lambda: a.status()["mqtt_taken"] == 1)
+        a.kill()
+        for flag in flags:
+            a.flags.remove(flag)
+        a.start()
+        util.eventually(lambda: "no messages" in a.text())
+        assert a.status()["mqtt"] == "down"
+    finally:
+        b.stop()
+
+
+def test_bad_settings_are_named(tmp_path):
+    for i, (flags, word) in enumerate((
+            (["--mqtt", "mqtt://127.0.0.1"], "--mqtt-topic"),
+            (["--mqtt", "http://x", "--mqtt-topic", "a"], "--mqtt http://x"),
+            (["--mqtt", "mqtt://example.org", "--mqtt-topic", "a"],
+             "--insecure"),
+            (["--mqtt", "mqtts://example.org", "--mqtt-topic", "a",
+              "--mqtt-ca", "/dev/null"], "/dev/null"),
+            (["--mqtt", "mqtt://127.0.0.1", "--mqtt-topic", "a#"], "a#"),
+            (["--mqtt", "mqtt://127.0.0.1", "--mqtt-topic", "a",
+              "--mqtt-cert", "x"], "--mqtt-key"))):
+        folder = tmp_path / str(i)
+        folder.mkdir()
+        with pytest.raises(RuntimeError, match=re.escape(word)):
+            edge_agent.Agent(folder, *flags).kill()
+
+
+def accept(listener, wires):
+    """A thread that appends the next connection."""
+    thread = threading.Thread(target=lambda: wires.append(Wire(listener)),
+                              daemon=True)
+    thread.start()
+    return thread
+
+
+def test_a_repeat_is_taken_once(make_agent, tmp_path):
+    with listening() as listener:
+        port = listener.getsockname()[1]
+        wires = []
+        first = accept(listener, wires)
+        a = make_agent(port)
+        first.join()
+        wires[0].publish(1, b"a")
+        wires[0].publish(2, b"a")
+        assert [wires[0].acknowledged(), wires[0].acknowledged()] == [1, 2]
+        # It did not hear that: the link is cut, then the agent is killed.
+        wires[0].socket.close()
+        w = Wire(listener)
+        w.publish(1, b"a", again=True)
+        w.publish(2, b"other", again=True)  # this one was lost on its way
+        assert [w.acknowledged(), w.acknowledged()] == [1, 2]
+        a.kill()
+        w.socket.close()
+        again = accept(listener, wires)
+        a.start()
+        again.join()
+        wires[1].publish(2, b"other", again=True)
+        wires[1].publish(2, b"other")
+        assert [wires[1].acknowledged(), wires[1].acknowledged()] == [2, 2]
+        assert len(a.keys("inbox")) == 4
+        # What is no MQTT ends the connection, and no more.
+        wires[1].socket.sendall(b"\x34\x05\0\x01ab\0")
+        assert wires[1].socket.recv(1) == b""
+        util.eventually(lambda: "QoS" in a.text())
+
+
+def test_acknowledgements_come_in_the_order_of_the_messages(make_agent):
+    """A retained message is left alone at once: it waits for the one before."""
+    with listening() as listener:
+        wires = []
+        first = accept(listener, wires)
+        a = make_agent(listener.getsockname()[1])
+        first.join()
+        wires[0].socket.sendall(b"".join(
+            kind + b"\x0e\0\x09sensors/a\0" + bytes([number]) + b"x"
+            for number, kind in enumerate((b"\x32", b"\x33", b"\x32"), 1)))
+        assert [wires[0].acknowledged() for _ in range(3)] == [1, 2, 3]
+        assert a.status()["mqtt_taken"] == 2
+
+
+def test_equal_messages_without_numbers_are_objects_each(make_agent):
+    with listening() as listener:
+        wires = []
+        first = accept(listener, wires)
+        a = make_agent(listener.getsockname()[1])
+        first.join()
+        wires[0].socket.sendall(b"\x30\x0d\0\x09sensors/aok" * 50)
+        util.eventually(lambda: a.status()["mqtt_taken"] == 50)
+        assert len(a.keys("inbox")) == 50
+
+
+def test_what_came_as_new_is_no_repeat(make_agent, tmp_path, odd):  # noqa: F811
+    """The broker gives the number 1 to whatever it sends; the second message
+    finds no room, and comes again when the first was delivered."""
+    keys = tmp_path / "keys"
+    keys.write_text("A\nS\n")
+    with listening() as listener:
+        wires = []
+        first = accept(listener, wires)
+        a = make_agent(listener.getsockname()[1], "--max-objects", "1",
+                       "--s3-endpoint", odd, "--bucket", "inbox",
+                       "--access-key-file", str(keys), "--hours",
+                       util.distant_hours())
+        first.join()
+        wires[0].publish(1, b"ok")
+        assert wires[0].acknowledged() == 1
+        wires[0].publish(1, b"ok")
+        assert wires[0].socket.recv(1) == b""
+        assert a.command("flush").returncode == 0
+        w = Wire(listener)
+        w.publish(1, b"ok", again=True)
+        assert w.acknowledged() == 1
+        util.eventually(lambda: a.status()["accepted_objects"] == 2)
+        w.publish(1, b"ok", again=True)
+        assert w.acknowledged() == 1
+        assert a.status()["mqtt_repeated"] == 1

@@ -1,0 +1,462 @@
+"""Goal: `godwit readings` gives exactly the readings that devices sent, keeps its
+folder equal to the store, and refuses what would lose or leak data.
+
+Method: real agents deliver in every seal mode, and DuckDB and pyarrow read the files.
+For other hours and for odd contents, the tests store the objects themselves.
+"""
+import base64
+import calendar
+import csv
+import io
+import itertools
+import json
+import os
+import pty
+import signal
+import subprocess
+import tarfile
+import time
+
+import pytest
+
+from rig.edge import edge_at_store
+from rig.storage import power_cut
+from rig.edge import readers
+from rig.edge.edge_policy import give
+from rig.server import GODWIT, environment
+from rig.util import eventually
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+
+NINE = calendar.timegm((2020, 3, 4, 9, 0, 0)) * 1000
+HOUR = 3600000
+_numbers = itertools.count()
+
+
+def iso(ms):
+    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(ms // 1000)) + f".{ms % 1000:03}Z"
+
+
+def gathered(value, ms=NINE):
+    return json.dumps({"time": iso(ms), "key": "t/1", "value": value}) + "\n"
+
+
+def without(rows, *names):
+    return [{k: v for k, v in row.items() if k not in names} for row in rows]
+
+
+def members(rows):
+    return without(rows, "time", "received", "device", "key")
+
+
+def requests(store, operation):
+    return sum(count for name, count in store.metrics().items()
+               if name.startswith("godwit_requests_total") and f'"{operation}"' in name)
+
+
+class Place:
+    """A prefix of the store, and a folder for its table."""
+
+    def __init__(self, store, tmp_path, prefix=None):
+        self.store, self.folder = store, tmp_path / "table"
+        self.prefix = prefix or f"place{next(_numbers)}/"
+        self.url = f"s3://sensors/{self.prefix}"
+        keys = store.credentials
+        self.env = environment(GODWIT_ENDPOINT=store.endpoint, GODWIT_CA_BUNDLE=store.tls_ca,
+                               AWS_ACCESS_KEY_ID=keys[0], AWS_SECRET_ACCESS_KEY=keys[1])
+
+    def name(self, ms, stem="t/"):
+        stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(ms // 1000))
+        return f"{self.prefix}{stem}{stamp}-{next(_numbers):010}.jsonl"
+
+    def put(self, body, ms=NINE, stem="t/"):
+        key = self.name(ms, stem)
+        self.store.boto.put_object(Bucket="sensors", Key=key, Body=body)
+        return key
+
+    def delete(self, key):
+        self.store.boto.delete_object(Bucket="sensors", Key=key)
+
+    def command(self, *words):
+        return [GODWIT, "readings", self.url, *map(str, words)]
+
+    def run(self, *words, status=0, env=None):
+        done = subprocess.run(self.command(*words), env={**self.env, **(env or {})},
+                              stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
+        assert status is None or done.returncode == status, done.stderr
+        return done
+
+    def printed(self, *words):
+        return [json.loads(line) for line in self.run(*words).stdout.splitlines()]
+
+    def update(self, *words, **more):
+        """Returns what it says."""
+        return self.run("--output", self.folder, *words, **more).stderr.decode()
+
+    def hours(self):
+        return sorted(path.name[9:11] for path in self.folder.glob("*.parquet"))
+
+    def rows(self):
+        return readers.rows(self.folder)
+
+    def values(self):
+        return [row["value"] for row in readers.arrow_rows(self.folder)]
+
+
+@pytest.fixture
+def place(store, tmp_path):
+    return Place(store, tmp_path)
+
+
+class Owner:
+    def __init__(self, path):
+        self.key = str(path)
+        self.recipient = subprocess.run([GODWIT, "identity", "create", "--output", self.key],
+                                        check=True, capture_output=True,
+                                        text=True).stdout.split()[-1]
+
+    def seal(self, text, *more):
+        return subprocess.run([GODWIT, "seal", "-r", self.recipient, "--output", "-", "-", *more],
+                              input=text.encode(), check=True, capture_output=True).stdout
+
+
+# From real agents.
+
+@pytest.mark.parametrize("mode", ["end-to-end", "zstd", "names", "age", "cluster"])
+def test_the_table_has_exactly_what_a_device_sent(make_device, store, tmp_path, mode):
+    key, log = str(tmp_path / "owner.key"), tmp_path / "app.log"
+    names = ["--names", key] if mode == "names" else []
+    log.write_bytes(b'started\n{"key": "k", "value": 5}\n')
+    began = time.time() * 1000 - 1
+    d = make_device("--tail", f"app={log}", rights=names,
+                    seal=mode if mode in ("age", "cluster") else "end-to-end")
+    give(d, {"zstd": mode == "zstd", "gather": [{"prefix": "t/", "count": 7, "wait": "24h"}]})
+    sent = [{"n": i, "celsius": i / 7 - 1, "open": i % 3 == 0, "room": f"Küche {i % 2}"}
+            for i in range(20)]
+    for i, reading in enumerate(sent):
+        d.give(f"t/{i}", json.dumps(reading).encode())
+    for body in b"21.5", b"ON", b"\xff\x00":
+        d.give("t/bare", body)
+    d.give("picture.jpg", b"not a reading")
+    place = Place(store, tmp_path, d.key(""))
+    keys = [*names, *([] if mode == "cluster" else ["--identity", key])]
+
+    def delivered():
+        d.flush()
+        return len(place.printed(*keys)) == 25
+    eventually(delivered)
+    # Whichever hour comes first, these are the columns.
+    columns = ("n:double", "celsius:double", "open:boolean", "room:text", "value:double",
+               "text:text", "base64:text")
+    place.update(*keys, "--since", "24h", *(f"--column={c}" for c in columns))
+    rows = sorted(place.rows(), key=lambda row: row["key"] != "app")
+    expected = [{"key": "app", "line": "started"},
+                {"key": "app", "value": 5, "rest": {"key": "k"}},
+                *({"key": f"t/{i}", **reading} for i, reading in enumerate(sent)),
+                {"key": "t/bare", "value": 21.5}, {"key": "t/bare", "text": "ON"},
+                {"key": "t/bare", "base64": "/wA="}]
+    assert without(rows, "time", "received", "device") == expected
+    assert {row["device"] for row in rows} == {d.name}
+    for row in rows:  # a listing has whole seconds
+        assert began <= row["time"] < row["received"] + 1000 <= time.time() * 1000 + 1000
+    assert sorted(place.printed(*keys), key=lambda row: row["key"] != "app") == [
+        {**row, "time": iso(row["time"]), "received": iso(row["received"])} for row in rows]
+    assert {path.stat().st_mode & 0o777 for path in place.folder.iterdir()} == {0o600}
+    if mode == "names":
+        place.url = "s3://sensors"
+        assert "--names opens such names" in place.run("--until", "2001-01-01 00:00").stderr.decode()
+
+
+def test_one_person_is_found_and_erased(make_device, store, tmp_path):
+    d = make_device("--reveal-subject", "person")
+    give(d, {"gather": [{"subject": "person", "wait": "24h"}]})
+    d.give("a", '{"n": 1, "person": 17}')
+    d.give("a", '{"n": 2, "meta_unit": "own"}', x_amz_meta_person="17", x_amz_meta_unit="C")
+    d.give("a", '{"n": 3, "person": 18}')
+    d.flush()
+    place = Place(store, tmp_path, d.key(""))
+    key = "--identity", d.owner
+    assert members(place.printed(*key, "--where", "person=17")) == [
+        {"n": 1, "person": 17},
+        {"n": 2, "meta_unit": "own", "meta_person": "17", "meta_unit_": "C"}]
+    place.update(*key)
+    assert sorted(row["n"] for row in place.rows()) == [1, 2, 3]
+    store.cli("erase", "s3://sensors", "--subject", "person=17", "--reason", "asked", "--wait",
+              "--ca", store.tls_ca)
+    place.update(*key)
+    assert [row["n"] for row in place.rows()] == [3]
+
+
+# The folder follows the store.
+
+def test_only_changed_hours_are_fetched_and_empty_ones_go(place, store):
+    keys = [place.put(gathered(i, NINE + i * HOUR), NINE + i * HOUR) for i in range(3)]
+    assert "wrote 3 readings in 3 files" in place.update()
+    (place.folder / "notes.parquet.txt").write_text("mine")
+    before = requests(store, "GetObject")
+    assert before > 0
+    assert "wrote 0 readings in 0 files; 3 unchanged" in place.update()
+    assert requests(store, "GetObject") == before
+    place.put(gathered(7), NINE + 1000)  # late
+    place.delete(keys[1])
+    assert "wrote 2 readings in 1 file; 1 unchanged, 1 removed" in place.update()
+    assert (place.hours(), place.values()) == (["09", "11"], [0, 7, 2])
+    store.boto.put_object(Bucket="sensors", Key=keys[0], Body=gathered(5))
+    os.truncate(place.folder / "20200304T11.parquet", 300)
+    place.update()
+    assert place.values() == [5, 7, 2]
+    place.update("--where", "value=7.0")
+    assert (place.hours(), members(place.rows())) == (["09", "11"], [{"value": 7}])
+    place.update("--since", "2020-03-04 11:59Z")
+    assert place.values() == [2]
+    place.update("--until", "2020-03-04 11:00Z")
+    assert place.values() == [5, 7]
+    assert sorted(os.listdir(place.folder)) == [
+        "20200304T09.parquet", "_columns.json", "notes.parquet.txt"]
+
+
+def test_a_filter_that_matches_nothing_fetches_once(place, store):
+    place.put(gathered({"a": 1}))
+    place.update("--where", "a=2")
+    before = requests(store, "GetObject")
+    place.update("--where", "a=2")
+    assert requests(store, "GetObject") == before and place.rows() == []
+    place.put(gathered({"a": 2}), NINE + HOUR)
+    place.update("--where", "a=2")
+    assert members(place.rows()) == [{"a": 2}]
+
+
+def test_the_listing_skips_old_names_but_no_folder(place, store):
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for i in range(1005):
+            tar.addfile(tarfile.TarInfo(place.name(i * 1000, "")))  # in 1970
+        for i in range(1500):
+            tar.addfile(tarfile.TarInfo(place.name(NINE - (i + 1) * HOUR, "")))
+    store.boto.put_object(Bucket="sensors", Key=place.prefix + "tar", Body=archive.getvalue(),
+                          Metadata={"snowball-auto-extract": "true"})
+    for value, stem in enumerate(("2/", "2020/", "", "temp")):
+        place.put(gathered(value), stem=stem)
+    before = requests(store, "ListObjectsV2")
+    assert [row["value"] for row in place.printed("--since", iso(NINE))] == [0, 1, 2, 3]
+    assert requests(store, "ListObjectsV2") == before + 3
+
+
+def test_every_keeps_the_folder_current_and_to_itself(place):
+    first = place.put(gathered(1))
+    with subprocess.Popen(place.command("--output", place.folder, "--every", "1s"),
+                          env=place.env, stderr=subprocess.DEVNULL) as running:
+        try:
+            eventually(lambda: place.hours() == ["09"])
+            assert "in use by another run" in place.update(status=1)
+            place.put(gathered(2), NINE + HOUR)
+            place.delete(first)
+            eventually(lambda: place.hours() == ["10"])
+        finally:
+            running.terminate()
+    assert running.returncode == -signal.SIGTERM and place.values() == [2]
+
+
+def test_a_file_is_whole_or_absent_after_a_cut_at_any_write(place, tmp_path):
+    library = power_cut.build_library(tmp_path)
+    for i in range(2):
+        place.put(gathered(i), NINE + i * HOUR)
+    for step in itertools.count(1):
+        place.folder = tmp_path / f"table{step}"
+        cut = power_cut.PowerCut(library, str(tmp_path / "cut"), str(place.folder))
+        cut.arm(step)
+        status = place.run("--output", place.folder, status=None, env=cut.env).returncode
+        if status == 0:
+            break
+        assert status == -signal.SIGKILL
+        cut.lose_unsynced(place.folder, lambda: True)
+        assert place.values() == list(range(len(place.hours())))
+        place.update()
+        assert place.values() == [0, 1] and len(os.listdir(place.folder)) == 3
+    assert step > 10
+    place.put(gathered(2))
+    cut.arm("fail")
+    assert "Input/output error" in place.update(status=1, env=cut.env)
+    assert ".godwit-part" not in os.listdir(place.folder)
+
+
+# Columns.
+
+def test_what_fits_no_column_goes_into_rest(place):
+    odd = {"Time": 1, "device": "x", "T": 2, "": 3, "gps": {"a": [1]}, "id": 2**53 + 1, "z": None}
+    place.put(gathered({"t": "error"}) + gathered({"t": 1.5, **odd}) + gathered({"t": -2**53}))
+    place.put(gathered({"t": None, "new": True}) + gathered([1]), NINE + HOUR)
+    said = place.update()
+    assert '10 values went into the column rest, from "t", "Time"' in said
+    assert members(place.rows()) == [
+        {"rest": {"t": "error"}}, {"t": 1.5, "rest": odd}, {"t": -2**53},
+        {"rest": {"new": True}}, {"rest": {"value": [1]}}]
+    assert "in 2 files" in place.update("--column", "new:boolean", "--column", "id:integer",
+                                        "--column", "t:text")
+    assert "2 unchanged" in place.update()
+    rows = place.rows()
+    assert (rows[0]["t"], rows[1]["id"], rows[1]["rest"]["t"], rows[3]["new"]) == (
+        "error", 2**53 + 1, 1.5, True)
+    assert "clashes with the column new" in place.update("--column", "NEW:text", status=2)
+
+
+def test_any_line_becomes_a_row(place):
+    place.put(b'plain\n\n\xff\n{"a": 1, "a": 2}\n{"time": 5}\n'
+              b'{"time": "2020-03-04T10:00:00.5+01:00", "x": 1e999}\n7', stem="app/")
+    place.update()
+    rows = place.rows()
+    assert members(rows) == [
+        {"line": "plain"}, {"base64": base64.b64encode(b"\xff").decode()},
+        {"line": '{"a": 1, "a": 2}'}, {"rest": {"time": 5}},
+        {"rest": {"time": "2020-03-04T10:00:00.5+01:00", "x": float("inf")}}, {"value": 7}]
+    assert [row["time"] - NINE for row in rows] == [0, 0, 0, 0, 500, 0]
+    assert {(row["key"], row.get("device")) for row in rows} == {("app", None)}
+
+
+def test_a_wide_table_and_several_row_groups(place, tmp_path):
+    owner = Owner(tmp_path / "key")
+    wide = {f"c{i}": i for i in range(300)}
+    place.put(owner.seal(gathered({"text": "", **wide})))
+    large = owner.seal("".join(gathered({"text": "x" * 900000}, NINE + i) for i in range(4)),
+                       "--compress")
+    for _ in range(5):
+        place.put(large, NINE + HOUR)
+    place.update("--identity", owner.key)
+    first, second = sorted(place.folder.glob("*.parquet"))
+    row, = readers.parquet().ParquetFile(first).read().drop_columns(["time", "received"]).to_pylist()
+    assert len(row) == 254
+    assert {k: v for k, v in {**row, **json.loads(row["rest"])}.items() if k[0] == "c"} == wide
+    assert readers.parquet().ParquetFile(second).metadata.num_row_groups == 2
+    assert readers.sql(f"SELECT count(*) AS n, min(length(text)) AS size FROM '{second}' "
+                       f"WHERE time >= '{iso(NINE + 3)}'") == [{"n": 5, "size": 900000}]
+    assert "2 unchanged" in place.update("--identity", owner.key)
+
+
+# Printing.
+
+def test_printing_keeps_to_the_period_and_the_conditions(place):
+    place.put("".join(gathered({"n": i, "on": i < 3, "who": f"p{i % 2}"}, NINE + i * 60000)
+                      for i in range(5)))
+
+    def numbers(*words):
+        return [row["n"] for row in place.printed(*words)]
+    assert numbers("--since", iso(NINE + 60000), "--until", iso(NINE + 180000)) == [1, 2]
+    assert numbers("--where", "who=p0", "--where", "on=true", "--where", "key=t/1") == [0, 2]
+    assert numbers("--where", "device=x") == numbers("--since", "10m") == []
+
+
+def test_csv_has_no_formula_and_a_terminal_gets_no_control(place):
+    texts = {"=1+1": "'=1+1", " @a": "' @a", "+1": "'+1", "-x": "'-x", "\tx": "'\tx",
+             "a;=b": "a;'=b", "a\n-b": "a\n'-b", "＝a": "'＝a", 'a,"b"': 'a,"b"',
+             "a\x1b[2J\x9b": "a\x1b[2J\x9b"}
+    place.put("".join(gathered({"=name": text, "n": -0.1 - 0.2}) for text in texts))
+    out = place.run("--format", "csv").stdout.decode()
+    rows = list(csv.DictReader(io.StringIO(out, newline="")))
+    assert [row["'=name"] for row in rows] == list(texts.values())
+    assert {(row["time"], float(row["n"])) for row in rows} == {(iso(NINE), -0.1 - 0.2)}
+    for form in "csv", "jsonl":
+        ours, theirs = pty.openpty()
+        subprocess.run(place.command("--format", form, "--where", "n=-0.30000000000000004"),
+                       env=place.env, stdout=theirs, check=True, timeout=120)
+        os.write(theirs, b"END")
+        shown = b""
+        while not shown.endswith(b"END"):
+            shown += os.read(ours, 65536)
+        os.close(ours)
+        os.close(theirs)
+        assert b"[2J" in shown and b"\x1b" not in shown and b"\xc2\x9b" not in shown
+
+
+# Refusals.
+
+def test_an_unreadable_object_fails_its_hour_alone(place, store, tmp_path):
+    owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
+    key = "--identity", owner.key
+    sealed = owner.seal(gathered(1))
+    place.put(sealed)
+    place.put(owner.seal(gathered(2)), NINE + HOUR)
+    assert "it is sealed: give its key with --identity" in place.update(status=1)
+    place.update(*key)
+    bad = {"not sealed": gathered(3), "not encrypted for this identity": other.seal(gathered(4)),
+           "": sealed[:-1] + bytes([sealed[-1] ^ 1]), "truncated": sealed[:110],
+           "more than 4194304 bytes": owner.seal("1" * (5 << 20), "--compress")}
+    for reason, body in bad.items():
+        name = place.put(body, stem="\x1b[2J/")
+        said = place.update(*key, status=1)
+        assert name.replace("\x1b", "?") in said and reason in said and "1 of 2 hours" in said
+        assert place.values() == [2]
+        assert "skipped 1 unreadable object" in place.update(*key, "--skip-unreadable")
+        assert place.values() == [1, 2]
+        place.delete(name)
+    place.put(other.seal(gathered(4)))
+    place.update(*key, "--skip-unreadable")
+    before = requests(store, "GetObject")
+    assert "skipped 1 unreadable object" in place.update(*key, "--skip-unreadable")
+    assert requests(store, "GetObject") == before
+    with open(owner.key, "a") as both, open(other.key) as second:
+        both.write(second.read())
+    place.update(*key, "--skip-unreadable")
+    assert place.values() == [1, 4, 2]
+
+
+def test_a_wrong_key_is_never_a_success(place, tmp_path):
+    owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
+    place.put(owner.seal(gathered(1)))
+    place.update("--identity", owner.key)
+    place.put(owner.seal(gathered(2)))
+    assert "0 unchanged, 1 removed" in place.update("--identity", other.key, status=1)
+    for _ in range(2):
+        assert "no object could be opened" in place.update("--identity", other.key,
+                                                           "--skip-unreadable", status=1)
+    place.update("--identity", owner.key)
+    assert place.values() == [1, 2]
+
+
+def test_an_empty_answer_comes_with_a_hint(place, tmp_path):
+    place.put(gathered(1))
+    assert b"no reading matches --where" in place.run("--where", "vlaue=1").stderr
+    assert b"omit --names" in place.run("--names", Owner(tmp_path / "key").key).stderr
+
+
+def test_a_period_may_be_whole_days(place):
+    place.put(gathered(1))
+    day = iso(NINE)[:10]
+    for words, count in ((("--since", day, "--until", "2099-01-01"), 1), (("--until", day), 0)):
+        assert len(place.run(*words, env={"TZ": "UTC"}).stdout.splitlines()) == count
+
+
+def test_a_mistake_costs_no_file(place, tmp_path):
+    place.put(gathered(1))
+    place.folder.mkdir()
+    (place.folder / "20190101T00.parquet").write_text("mine")
+    assert "is not empty and has no _columns.json" in place.update(status=2)
+    (place.folder / "20190101T00.parquet").unlink()
+    url, place.url = place.url, place.url + "typo/"
+    assert "found no object named TIME-ID.jsonl" in place.update()
+    place.url = url
+    place.update()
+    assert "another place" in place.update("--names", Owner(tmp_path / "key").key, status=2)
+    assert "list s3://sensors" in place.update(status=1, env={"AWS_SECRET_ACCESS_KEY": "wrong"})
+    place.url += "typo/"
+    assert f"another place, {url}" in place.update(status=2)
+    assert place.values() == [1]
+
+
+@pytest.mark.parametrize("words, reason", [
+    ("--output s3://sensors/out/", "must be a local folder"),
+    ("--output out --format csv", "omit it to print"),
+    ("--format parquet", "needs --output"),
+    ("--format xls", "expected jsonl, csv or parquet"),
+    ("--every 1m", "needs --output"),
+    ("--output out --every 5ms", "at least 1s"),
+    ("--output out --where a>=1", "only equality"),
+    ("--where time=1", "--since and --until"),
+    ("--output out --column a:float", "--column a:float: expected NAME:TYPE"),
+    ("--output out --column time:text", "clashes with the column time"),
+    ("--since yesterday", "--since yesterday: expected a time"),
+    ("--since 1h --until 2h", "--since must be before --until")])
+def test_bad_options_are_explained(tmp_path, words, reason):
+    done = subprocess.run([GODWIT, "readings", "s3://sensors/", *words.split()], cwd=tmp_path,
+                          env=environment(), capture_output=True, text=True)
+    assert (done.returncode, os.listdir(tmp_path)) == (2, []) and reason in done.stderr

@@ -1,0 +1,102 @@
+"""Goal: a person's data is exported and erased wholly, or the commands say what is missing.
+
+Method: an agent at a real store whose bucket keeps versions.
+"""
+import concurrent.futures
+import json
+
+from rig.edge import edge_at_store
+from rig import util
+from rig.edge.edge_policy import give
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+
+
+def run(store, *arguments):
+    return store.cli(*map(str, arguments), "--ca", store.tls_ca, check=False)
+
+
+def test_readings_are_exported_and_erased(store, make_device, tmp_path):
+    policy = tmp_path / "policy.json"
+    policy.write_text('{"version": 1, "bucket": "sensors", "subject": "person"}')
+    assert run(store, "policy", "apply", policy).returncode == 0
+    d = make_device("--reveal-subject", "person")
+    give(d, {"gather": [{"subject": "person", "wait": "24h"}]})
+    for person in 17, 170, 17, None:
+        d.give("r", json.dumps({"person": person}))
+    d.flush()
+    for body in b"", b"new":
+        store.boto.put_object(Bucket="sensors", Key="x/../note", Body=body,
+                              Metadata={"person": "17"}, Tagging="a=b")
+
+    def export(name, *flags):
+        return run(store, "cp", "-r", "--subject", "17", *flags, "s3://sensors", tmp_path / name)
+
+    out = export("all", "--identity", d.owner)
+    assert out.returncode == 0, out.stderr
+    index = [json.loads(line) for line in (tmp_path / "all/index.jsonl").read_text().splitlines()]
+    readings, *notes = [(tmp_path / "all" / v["file"]).read_bytes() for v in index]
+    assert [json.loads(r)["value"] for r in readings.splitlines()] == [{"person": 17}] * 2
+    assert notes == [b"new", b""] and index[2]["tags"] == "a=b"
+    assert {v["headers"]["x-amz-meta-person"] for v in index} == {"17"}
+    assert b"not empty" in export("all").stderr
+    run_key = tmp_path / "other.key"
+    store.cli("identity", "create", "--output", str(run_key))
+    assert export("wrong", "--identity", run_key).returncode == 1
+    assert not (tmp_path / "wrong/index.jsonl").exists()
+    assert run(store, "cp", "-r", "--where", "meta.person = 170", "s3://sensors",
+               tmp_path / "where").returncode == 0
+    assert len(list((tmp_path / "where" / d.name).iterdir())) == 1
+
+    d.give("r", '{"person": 17}')  # it waits on the device
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        erase = pool.submit(run, store, "erase", "s3://sensors", "--subject", "17",
+                            "--wait-for-devices")
+        util.eventually(lambda: d.name.encode() in run(store, "erase", "show", "1").stdout)
+        util.eventually(lambda: d.flush() or erase.done())
+    assert erase.result().stdout == b"erasure 1\nerasure 2\n", erase.result().stderr
+    assert [json.loads(d.read(n)[0])["value"]["person"] for n in d.versions()] == [170, None]
+    assert b"no object has this subject" in export("none").stderr
+
+    give(d, {"gather": [{"wait": "24h"}]})
+    d.give("r", '{"person": 17}')
+    d.flush()
+    assert b"not sorted" in export("unsorted").stderr
+    assert b"Not erased: 1 objects of gathered" in run(store, "erase", "show", "2").stdout
+
+
+def test_an_export_takes_two_pages_without_versioning(store, tmp_path):
+    store.boto.create_bucket(Bucket="pages")
+    store.boto.put_object(Bucket="pages", Key="k 0", Body=b"x", Metadata={"who": "a=b"})
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda i: store.boto.copy_object(
+            Bucket="pages", Key=f"k {i}", CopySource="pages/k 0"), range(1, 1002)))
+    out = run(store, "cp", "-r", "--subject", "who=a=b", "s3://pages", tmp_path / "out")
+    assert b"exported 1002 versions" in out.stderr
+    assert run(store, "cp", "-r", "--subject", "a", "s3://pages", tmp_path / "no").returncode == 2
+
+
+def test_what_may_be_of_the_person_is_reported(store, make_device):
+    def counted():
+        found = run(store, "erase", "s3://sensors", "--subject", "who=17", "--dry-run", "--json")
+        return json.loads(found.stdout).get("unsorted_versions", 0)
+
+    d = make_device("--reveal-subject", "who")
+    give(d, {"gather": [{"subject": "who", "wait": "24h"}]})
+    before = counted()
+    for nobody in '{"who": null, "note": "who knows"}', "21.5", "no JSON":
+        d.give("r", nobody)
+    d.flush()
+    assert counted() == before
+    for number, body in enumerate((
+            '{"who": 17, "t": NaN}', '\ufeff{"who": 17}', '[{"who": 17}]', '{"Who": 17}',
+            '{"who": 18}\n{"who": 17}', '{"at": {"who": 17}}',
+            json.dumps({"who": True, "p": "x" * 5000}), json.dumps({"who": 17, "p": "x" * 70000}))):
+        d.give("r", body.encode())
+        d.flush()
+        assert counted() == before + number + 1, body[:40]
+
+    run(store, "edge", "revoke", d.name)
+    said = run(store, "erase", "s3://sensors", "--subject", "who=17", "--wait").stderr
+    assert b"1 revoked devices may hold data" in said

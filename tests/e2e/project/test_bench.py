@@ -1,0 +1,119 @@
+"""Goal: the pages of bench/run.sh say what was measured, and what was not.
+Method: their tables from rounds that are written down here, and one short run."""
+import os
+import subprocess
+import sys
+import threading
+import time
+from types import SimpleNamespace
+
+import pytest
+
+from rig import ROOT
+from rig.server import GODWIT, environment
+
+sys.path.insert(1, os.path.join(ROOT, "bench"))
+
+import of_peers  # noqa: E402
+import peers  # noqa: E402
+import threads  # noqa: E402
+
+
+def rounds(*rates):
+    return [rate and {"ops_per_s": rate} for rate in rates]
+
+
+def test_a_ratio_is_the_median_of_the_rounds_ratios():
+    case, *others = of_peers.CASES
+    got = {**{(c, "Godwit"): [] for c in others},
+           (case, "Godwit"): rounds(100, 10, 80, 7),
+           (case, "MinIO"): rounds(10, 5, 20, None),  # which failed once
+           (case, "SeaweedFS"): rounds(50, 20, 160, 14),
+           (case, "nginx"): rounds(0, 0, 0, 0)}
+    assert of_peers.ratio(got, case, "nginx") is None
+    assert of_peers.ratio(got, case, "MinIO") == 4
+    assert of_peers.ratio(got, case, "MinIO", "SeaweedFS") == 0.5
+    assert of_peers.ratio(got, case, "nobody") is None
+    running = [peers.Godwit, peers.MinIO, peers.SeaweedFS, peers.Nginx]
+    lines = of_peers.ratios(got, running[1:])
+    assert lines[0].endswith("| to MinIO | to SeaweedFS | to nginx |")
+    assert f"| {case} | 4.00 | 0.50 | - |" in lines
+    assert lines[3].endswith("| - | - | - |")
+    judged = []
+    of_peers.judge(SimpleNamespace(figure=lambda *row: judged.append(row)), got,
+                   running)
+    assert judged == [(f"{case} without TLS, to the fastest other store", 0.5, 10)]
+    assert of_peers.readme_lines(got, running)[-2] == (
+        "| durable at the answer (Godwit: data and metadata) | "
+        f"{peers.MinIO.syncs} | nothing | nothing |")
+
+
+def test_the_readme_has_the_figures_of_the_last_run(tmp):
+    path = os.path.join(tmp, "README.md")
+    start, end = of_peers.README_MARKS
+    with open(path, "w") as file:
+        file.write(f"before\n{start}\nold\n{end}\nafter\n")
+    for _ in range(2):
+        of_peers.write_readme(path, ["| new |", ""])
+    with open(path) as file:
+        assert file.read() == f"before\n{start}\n| new |\n\n{end}\nafter\n"
+
+
+def test_who_is_not_there_is_said_to_be_missing(tmp, monkeypatch):
+    monkeypatch.setenv("PATH", tmp)
+    monkeypatch.setattr(of_peers, "KINDS", [peers.MinIO, peers.SeaweedFS])
+    running, missing = of_peers.start(os.path.join(tmp, "peers"))
+    assert running == []
+    assert [line.split()[0] for line in missing] == ["MinIO", "SeaweedFS"]
+    assert all("no `" in line for line in missing)
+
+
+@pytest.mark.parametrize("https", (False, True))
+def test_peers_are_measured_by_turns(tmp, monkeypatch, https):
+    monkeypatch.setattr(of_peers, "KINDS", [peers.Godwit, peers.Nginx])
+    monkeypatch.setattr(of_peers, "CASES", {
+        c: of_peers.CASES[c] for c in ("PUT 4 KiB", "GET 4 KiB",
+                                       "LIST 1,000 keys")})
+    tls = peers.Certificate(os.path.join(tmp, "certificate")) if https else None
+    running, missing = of_peers.start(os.path.join(tmp, "peers"), tls)
+    try:
+        got = of_peers.measure(running, 2, 0.05)
+    finally:
+        for peer in running:
+            peer.stop()
+    assert len(running) + len(missing) == 2
+    for case in of_peers.CASES:
+        assert len(got[case, "Godwit"]) == 2
+        assert all(r["ops_per_s"] >= 0 and "server_cpu_us_per_op" in r
+                   for r in got[case, "Godwit"]), got
+    page = "\n".join(of_peers.tables(got, running))
+    assert "| PUT 4 KiB |" in page and "99th percentile" in page
+
+
+def test_the_busiest_thread_limits_the_cores():
+    kinds = {"http": [4.0, 4.0], "apply": [2.0], "worker": [1.0, 1.0]}
+    assert threads.total(kinds) == 12
+    assert threads.cores(kinds) == 6
+    stop = threading.Event()
+
+    def work():
+        while not stop.is_set():
+            pass
+    watch = threads.Watch([os.getpid()])
+    thread = threading.Thread(target=work)
+    thread.start()
+    try:
+        while threads.total(watch.used()) < 0.05:
+            time.sleep(0.01)
+    finally:
+        stop.set()
+        thread.join()
+
+
+@pytest.mark.parametrize("name", ("peer", "PEERS"))
+def test_a_figure_that_is_not_known_is_refused(name):
+    wrong = subprocess.run([os.path.join(ROOT, "bench/run.sh"), name],
+                           stdin=subprocess.DEVNULL, capture_output=True,
+                           text=True, env=environment(GODWIT=GODWIT))
+    assert wrong.returncode != 0
+    assert name in wrong.stderr and "peers-cluster" in wrong.stderr

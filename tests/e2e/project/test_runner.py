@@ -1,0 +1,71 @@
+"""The runner of all tests says of a program that hangs where it hangs, and ends.
+It also runs programs at another date.
+
+Method: tests/run.py with a test whose thread never ends, as after an assertion
+that failed before the thread was told to.
+"""
+import os
+import subprocess
+import sys
+import time
+
+from rig import ROOT
+
+RUN = os.path.join(ROOT, "tests/run.py")
+
+
+def test_a_program_that_hangs_is_a_failure(tmp_path):
+    test = tmp_path / "test_hangs.py"
+    test.write_text("import threading\n\n"
+                    "def work_for_ever():\n"
+                    "    threading.Event().wait()\n\n"
+                    "def test_it():\n"
+                    "    threading.Thread(target=work_for_ever).start()\n")
+    done = subprocess.run([sys.executable, RUN, "--hung-seconds", "5",
+                           str(test)], text=True, capture_output=True,
+                          timeout=60)
+    assert done.returncode == 1
+    assert "in work_for_ever" in done.stdout
+    assert done.stdout.endswith("1 passed, 1 failed\n"), done.stdout
+
+
+def test_a_program_inherits_nothing_from_the_one_before(tmp_path):
+    """All come from one launcher. The second one crashes, which counts as a failure."""
+    for name, end in ("a", "pass"), ("b", "os.kill(os.getpid(), 9)"), ("c", "pass"):
+        (tmp_path / f"test_{name}.py").write_text(f"""
+import os, sys, tempfile
+
+def test_it():
+    assert "TOUCHED" not in os.environ and not hasattr(os, "touched")
+    os.environ["TOUCHED"] = os.touched = "yes"
+    assert tempfile.gettempdir() == os.environ["TMPDIR"]
+    assert os.getcwd() == sys.path[0] == os.path.dirname(__file__)
+    {end}
+""")
+    done = subprocess.run([sys.executable, RUN, "--jobs", "1", *sorted(tmp_path.glob("test_*.py"))],
+                          text=True, capture_output=True)
+    assert done.stdout.endswith("2 passed, 1 failed\n"), done.stdout + done.stderr
+
+
+def test_programs_run_at_another_date(tmp_path):
+    """So do their children and their files, and sleeping still works."""
+    ahead = time.time() + 3653 * 86400
+    for name, first_line, error in (("ahead", "", f"seen - {ahead}"),
+                                    ("fixed", 'CLOCK = "2001-09-09T01:46:40Z"', "seen - 1e9"),
+                                    ("noon", 'CLOCK = "noon"', "seen % 86400 - 12 * 3600")):
+        (tmp_path / f"test_{name}.py").write_text(f"""{first_line}
+import os, subprocess, time
+
+def test_it(tmp_path):
+    time.sleep(0.01)
+    file = tmp_path / "file"
+    file.write_text("new")
+    child = int(subprocess.check_output(["date", "+%s"]))
+    for seen in time.time(), child, file.stat().st_mtime:
+        assert abs({error}) < 3600
+    os.utime(file, (5, 7))
+    assert file.stat().st_mtime == 7
+""")
+    done = subprocess.run([sys.executable, RUN, *tmp_path.glob("test_*.py")], text=True,
+                          capture_output=True, env={**os.environ, "DAYS_AHEAD": "3653"})
+    assert done.stdout.endswith("3 passed, 0 failed\n"), done.stdout + done.stderr

@@ -1,0 +1,225 @@
+"""Goal: a replica has the lock, the hold and the kind of encryption of its source. Holds,
+bypasses and erasures arrive in an order that works, and a receipt waits for the other
+site's backlog.
+
+Method: two stores, of which the second acts as a Godwit and as a plain S3 store.
+"""
+import datetime
+import json
+import os
+import time
+
+import pytest
+
+from rig.remotes.link_ends import Ends
+from rig.remotes.site_history import PairHistory, history_of, replicas_of, wall_clock
+from rig.util import eventually
+
+BYPASS = {"BypassGovernanceRetention": True}
+
+each_remote = pytest.mark.parametrize("remote", ["godwit", "plain"])
+
+
+@pytest.fixture(scope="module")
+def ends():
+    made = Ends()
+    yield made
+    made.close()
+
+
+def year(number):
+    return datetime.datetime(number, 1, 1, tzinfo=datetime.timezone.utc)
+
+
+def governed(number):
+    return {"ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": year(number)}
+
+
+def retain(end, version, number, mode="GOVERNANCE", **more):
+    retention = {"Mode": mode, "RetainUntilDate": year(number)} if number else {}
+    end.s3.put_object_retention(**version, Retention=retention, **more)
+
+
+def retention_of(end, key):
+    head = end.head(key)
+    return head.get("ObjectLockMode"), head.get("ObjectLockRetainUntilDate")
+
+
+def settle(here, there):
+    for end in (here, there, here):
+        end.drain()
+
+
+def test_the_defaults_of_the_destination_change_no_replica(ends, tmp):
+    here, there = ends.new_bucket()
+    here.cli("kms", "create", "near")
+    there.s3.put_object_lock_configuration(**there.bucket, ObjectLockConfiguration={
+        "ObjectLockEnabled": "Enabled",
+        "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 9}}})
+    there.s3.put_bucket_encryption(**there.bucket, ServerSideEncryptionConfiguration={
+        "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
+    here.link("godwit")
+    kinds = {"bare": {}, "locked": {**governed(2099), "ObjectLockLegalHoldStatus": "ON"},
+             "s3": {"ServerSideEncryption": "AES256"},
+             "kms": {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "near"}}
+    for key, how in kinds.items():
+        here.put(key, **how)
+        here.upload(key + "-parts", **how)
+    here.drain()
+
+    def facts(end, key):
+        return {name: value for name, value in end.head(key).items()
+                if name.startswith(("ObjectLock", "ServerSideEncryption"))}
+
+    for key in here.keys():
+        assert facts(there, key) == facts(here, key), key
+    there.put("own")
+    assert len(facts(there, "own")) == 3
+
+    with open(os.path.join(tmp, "policy.json"), "w") as file:
+        json.dump({"version": 1, "bucket": there.bucket["Bucket"], "rules": [
+            {"name": "secret", "privacy": {"sealing": "at-rest"}}]}, file)
+    there.cli("policy", "apply", file.name)
+    here.put("required")
+    here.drain()
+    assert facts(there, "required") == {"ServerSideEncryption": "AES256"}
+
+
+def test_only_who_may_replicate_escapes_the_default_encryption(ends):
+    _, there = ends.new_bucket()
+    name = there.bucket["Bucket"]
+    there.s3.put_bucket_encryption(**there.bucket, ServerSideEncryptionConfiguration={
+        "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}}]})
+    there.s3.put_bucket_policy(**there.bucket, Policy=json.dumps({"Statement": [{
+        "Effect": "Deny", "Principal": "*", "Resource": f"arn:aws:s3:::{name}/*",
+        "Action": "s3:ReplicateObject"}]}))
+    assert there.server.raw().request("POST", name, "k", query={"uploads": ""}, headers={
+        "x-amz-godwit-replica": "5/2/3000"}).status == 403
+
+
+@each_remote
+@pytest.mark.parametrize("flags", [("--removals",), ()], ids=["removals", "no-removals"])
+def test_a_hold_is_lifted_before_the_removal(ends, remote, flags):
+    here, there = ends.new_bucket()
+    here.link(remote, *flags)
+    version = here.put("k", ObjectLockLegalHoldStatus="ON")
+    here.drain()
+    with here.backlog():
+        here.s3.put_object_legal_hold(**version, LegalHold={"Status": "OFF"})
+        here.s3.delete_object(**version)
+    here.drain()
+    assert [there.head(key)["ObjectLockLegalHoldStatus"] for key in there.keys()] == (
+        [] if flags else ["OFF"])
+
+
+@each_remote
+def test_bypasses_of_governance_mode_arrive(ends, remote):
+    here, there = ends.new_bucket()
+    here.link(remote, "--removals")
+    deleted, shortened, freed, both = (
+        here.put(key, **governed(2100)) for key in ("deleted", "shortened", "freed", "both"))
+    here.drain()
+    with here.backlog():
+        here.s3.delete_object(**deleted, **BYPASS)
+        retain(here, shortened, 2099, **BYPASS)
+        retain(here, freed, None, **BYPASS)
+        retain(here, both, None, **BYPASS)
+        here.s3.delete_object(**both)
+    here.drain()
+    assert {key: retention_of(there, key) for key in there.keys()} == {
+        "freed": (None, None), "shortened": ("GOVERNANCE", year(2099))}
+
+
+@each_remote
+def test_a_lock_of_the_remote_stops_one_removal_and_no_other(ends, remote):
+    """The bypass was not needed here, so it is not passed on."""
+    here, there = ends.new_bucket()
+    here.link(remote, "--removals")
+    versions = [here.put("k", b"%d" % n) for n in range(4)]
+    here.drain()
+    oldest = {**versions[0], "VersionId": there.rows()[-1]["VersionId"]}
+    retain(there, oldest, 2099)
+    with here.backlog():
+        here.put("k", b"new")
+        for version in versions[:3]:
+            here.s3.delete_object(**version, **BYPASS)
+    here.drain(left=1)
+    here.s3.delete_object(**versions[3])
+    here.drain(left=1)
+    assert [row["Size"] for row in there.rows()] == [3, 1]
+    eventually(lambda: here.state()["failed"] == 1, timeout=120)
+
+
+def test_a_later_change_of_a_retention_outlasts_a_bypass(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit", "--both")
+    early, late, strict = (here.put(key, **governed(2100)) for key in ("early", "late", "strict"))
+    settle(here, there)
+    with here.backlog(), there.backlog():
+        retain(there, early, 2101)
+        retain(there, strict, 2100, "COMPLIANCE", **BYPASS)
+        time.sleep(0.01)  # stamps count milliseconds
+        for version in (early, late, strict):
+            retain(here, version, 2099, **BYPASS)
+        time.sleep(0.01)
+        retain(there, late, 2101)
+    settle(here, there)
+    for end in (here, there):
+        assert [retention_of(end, key) for key in ("early", "late", "strict")] == [
+            ("GOVERNANCE", year(2099)), ("GOVERNANCE", year(2101)), ("COMPLIANCE", year(2100))]
+
+
+def test_an_erasure_covers_the_backlog_of_the_other_site(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit", "--both")
+    settle(here, there)
+    ann = {"Metadata": {"person": "ann"}}
+    with here.backlog():
+        here.put("whole", **ann)
+        here.upload("parts", **ann)
+        here.put("other", Metadata={"person": "bob"})
+        replicas = there.erase(f"s3://{there.bucket['Bucket']}", "--subject", "person=ann")
+        here.put("later", **ann)
+        assert replicas() == "pending"
+    settle(here, there)
+    # On a busy machine a version may be on its way for longer than it preceded the erasure.
+    late = set(there.keys()) - {"later", "other"}
+    assert {"later", "other"} <= set(there.keys()) and here.keys() == there.keys()
+    assert replicas() == ("incomplete" if late else "confirmed")
+
+
+def test_a_replica_is_erased_by_its_age_or_named_by_the_receipt(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit", "--both")
+    settle(here, there)
+    name = there.bucket["Bucket"]
+    there.put("k")
+    replicas = there.erase(f"s3://{name}/k")
+
+    def arrive(number, **headers):
+        return there.server.raw().request("PUT", name, "k", body=b"x", headers={
+            "x-amz-godwit-replica": f"5/{number}/3000", **headers}).status
+
+    assert [arrive(2, **{"x-amz-godwit-age": age}) for age in ("old", "86400000")] == [400, 412]
+    settle(there, here)
+    assert (there.keys(), replicas()) == ([], "confirmed")
+    here.lines["godwit"].down = True
+    assert replicas() == "pending"
+    here.lines["godwit"].down = False
+    assert arrive(3) == 200
+    settle(there, here)
+    assert (there.keys(), replicas()) == (["k"], "incomplete")
+
+
+def test_a_receipt_allows_for_a_clock_that_is_ahead(tmp):
+    """The replica is dated after the erasure, but not by the clock of the other site."""
+    if wall_clock.why_not():
+        pytest.skip(wall_clock.why_not())
+    with history_of(PairHistory, 1, tmp) as history:
+        behind = history.sites[0]
+        number = behind.admin("POST", "erasures", {"bucket": "shared", "key": "k"})["id"]
+        erasure = behind.admin("GET", "erasures", {"id": str(number)})["erasures"][0]
+        assert behind.server.raw().request("PUT", "shared", "k", body=b"x", headers={
+            "x-amz-godwit-replica": f"5/2/{erasure['created_ms'] + 60_000}"}).status == 200
+        history.settle()
+        assert replicas_of(behind, number) == "incomplete"

@@ -1,0 +1,141 @@
+"""Goal: an erasure's receipt confirms only what is known, and names each destination that
+may still hold replicas.
+
+Method: two stores. Links are removed or led elsewhere, and the remote is restored.
+"""
+import os
+import re
+import time
+
+import pytest
+
+from rig.remotes.link_ends import Ends, restore
+
+LEFT = "replicas_may_remain"
+
+
+@pytest.fixture(scope="module")
+def ends():
+    made = Ends()
+    yield made
+    made.close()
+
+
+def place_of(there, line="godwit"):
+    return f"http://127.0.0.1:{there.lines[line].port}/{there.bucket['Bucket']}"
+
+
+def erase(end, key, *flags):
+    """Returns what the receipt says once the link has sent all that it owes."""
+    receipt = end.erase(f"s3://{end.bucket['Bucket']}/{key}", *flags)
+    end.drain()
+    return receipt(), receipt(LEFT)
+
+
+def test_a_receipt_names_the_destination_of_a_removed_link(ends, tmp):
+    here, there = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    here.put("early")
+    unlinked = here.erase(f"s3://{name}/early")
+    here.link("godwit")
+    for key in "ann", "bob", "cat":
+        here.put(key)
+    here.drain()
+    assert erase(here, "cat") == ("confirmed", [])
+    here.cli("link", "rm", name)
+    receipt = here.erase(f"s3://{name}/ann")
+    assert (receipt(), receipt(LEFT)) == ("unknown", [place_of(there)])
+    assert (unlinked(), unlinked(LEFT)) == ("none", [])
+
+    there.s3.create_bucket(Bucket="second", ObjectLockEnabledForBucket=True)
+    here.link("godwit/second")
+    assert erase(here, "bob") == ("unknown", [place_of(there)])
+    assert there.keys() == ["ann", "bob"]
+    with open(os.path.join(tmp, "receipt"), "wb") as file:
+        file.write(here.cli("receipt", "get", str(receipt("id"))).stdout)
+    assert place_of(there).encode() in here.cli("receipt", "verify", file.name).stdout
+
+
+def test_a_receipt_names_the_old_address_of_a_remote(ends):
+    here, there = ends.new_bucket()
+
+    def point_at(line):
+        here.cli("remote", "add", "moving", "--url", f"http://127.0.0.1:{there.lines[line].port}",
+                 "--access-key", there.server.credentials[0], "--accept", "ids,times",
+                 "--secret-file", os.path.join(here.server.data, "other-secret"))
+
+    point_at("godwit")
+    here.link("moving")
+    here.put("ann")
+    here.drain()
+    point_at("plain")
+    assert place_of(there) in erase(here, "ann")[1]
+
+
+def test_an_erasure_reaches_what_an_earlier_link_has_sent_to_the_same_bucket(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    here.put("ann")
+    here.drain()
+    here.cli("link", "rm", here.bucket["Bucket"])
+    here.link("godwit", "--prefix", "other/")
+    assert (erase(here, "ann"), there.keys()) == (("confirmed", []), [])
+
+
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_a_receipt_finds_the_replica_of_a_deleted_version(ends, remote):
+    here, there = ends.new_bucket()
+    here.link(remote)
+    deleted = here.put("ann/1")
+    for key in "ann/1", "ann/", "ann/10":
+        here.put(key)
+    here.drain()
+    here.s3.delete_object(**deleted)
+    assert erase(here, "ann/") == ("confirmed", [])
+    for what in ("ann/1",), ("ann/", "--recursive"):
+        assert erase(here, *what) == ("incomplete", [place_of(there, remote)])
+    there.s3.delete_object(**{**deleted, "VersionId": there.rows()[0]["VersionId"]})
+    assert erase(here, "ann/", "--recursive") == ("confirmed", [])
+
+
+def test_a_receipt_notices_that_the_remote_was_restored(ends, tmp_path):
+    here, there = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    here.link("godwit")
+    here.put("ann")
+    here.put("bob", Metadata={"person": "bob"})
+    here.drain()
+    there.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    by_key = here.erase(f"s3://{name}/ann")
+    by_subject = here.erase(f"s3://{name}", "--subject", "person=bob")
+    here.drain()
+    assert (by_key(), by_subject()) == ("confirmed", "confirmed")
+    there.lines["godwit"].down = True
+    try:
+        assert (by_key(), by_subject()) == ("unknown", "unknown")
+    finally:
+        there.lines["godwit"].down = False
+    restore(there.server, tmp_path / "backup")
+    assert there.keys() == ["ann", "bob"]
+    assert (by_key(), by_subject()) == ("incomplete", "unknown")
+    assert by_key(LEFT) == by_subject(LEFT) == [place_of(there)]
+    there.erase(f"s3://{name}/ann")
+    assert by_key() == "confirmed"
+
+
+def test_a_receipt_allows_for_a_lead_that_the_date_does_not_show(ends, monkeypatch):
+    """The header Date has whole seconds. Here it shows none of the lead."""
+    here, there = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    here.link("godwit", "--both")
+    there.drain()
+    here.put("k")
+    receipt = here.erase(f"s3://{name}/k")
+    ahead_ms = int(time.time() + 60) * 1000
+    assert here.server.raw().request("PUT", name, "k", body=b"x", headers={
+        "x-amz-godwit-replica": f"5/2/{ahead_ms}"}).status == 200
+    for end in here, there, here:
+        end.drain()
+    monkeypatch.setattr(there.lines["godwit"], "change", lambda answer: re.sub(
+        rb"(x-godwit-clock: )(\d+)", lambda m: b"%s%d" % (m[1], int(m[2]) + 600_000), answer))
+    assert receipt() == "incomplete"

@@ -1,0 +1,209 @@
+"""Goal: after `godwit move --users`, the keys of MinIO's users work here and allow
+what they allowed there, and never more.
+
+Method: minio-export/ is what `mc admin cluster iam export` wrote for a MinIO
+RELEASE.2025-01-20 with made-up users. ON_MINIO is what that server let them do.
+"""
+import json
+import os
+import shutil
+
+import pytest
+from botocore.exceptions import ClientError
+
+from rig import ROOT
+
+EXPORT = os.path.join(ROOT, "tests/rig/access/minio-export")
+READS = "get get-version list list-versions"
+# With photos/NAME/x, with photos/other and with logs/l.
+ON_MINIO = {
+    "alice": (f"{READS} put", "", ""),
+    "bob": (f"{READS} tags put",) * 2 + (f"{READS} tags put delete delete-version",),
+    "carol": ("get get-version",) * 3,
+    "dave": ("", "", ""),  # disabled
+    "erin": (f"{READS} put", "", ""),  # by a group
+    "frank": ("", "", ""),  # whose group is disabled
+}
+
+
+def may(ask, **words):
+    try:
+        ask(**words)
+    except ClientError as error:
+        assert error.response["ResponseMetadata"]["HTTPStatusCode"] == 403, error
+        return False
+    return True
+
+
+def rights(root, user, bucket, key):
+    at = {"Bucket": bucket, "Key": key}
+    version = {**at, "VersionId": root.put_object(**at, Body=b"1")["VersionId"]}
+    below = {"Bucket": bucket, "Prefix": key}
+    can = {"get": may(user.get_object, **at),
+           "get-version": may(user.get_object, **version),
+           "list": may(user.list_objects_v2, **below),
+           "list-versions": may(user.list_object_versions, **below),
+           "tags": may(user.get_object_tagging, **at),
+           "put": may(user.put_object, **at, Body=b"2"),
+           "delete": may(user.delete_object, **at),
+           "delete-version": may(user.delete_object, **version)}
+    return " ".join(what for what in can if can[what])
+
+
+def move(server, folder, *words, status=1):
+    """What it says of each group, user and key."""
+    done = server.cli("move", "--users", folder, *words, check=False)
+    assert done.returncode == status, done.stdout + done.stderr
+    return dict(line[6:].split(": ", 1) for line in done.stdout.decode().splitlines())
+
+
+def users(server):
+    listed = json.loads(server.cli("user", "list", "--json").stdout)["users"]
+    return sorted(user["name"] for user in listed)
+
+
+@pytest.fixture
+def export(tmp):
+    """A copy, and a function that changes one of its files."""
+    folder = shutil.copytree(EXPORT, os.path.join(tmp, "export", "iam-assets"))
+
+    def change(name, **members):
+        path = os.path.join(folder, f"{name}.json")
+        with open(path) as file:
+            document = json.load(file)
+        with open(path, "w") as file:
+            json.dump({**document, **members}, file)
+    return folder, change
+
+
+def test_users_may_do_what_they_may_on_minio(make_server):
+    server = make_server()
+    root = server.client()
+    for bucket in ("photos", "logs"):
+        root.create_bucket(Bucket=bucket)
+        root.put_bucket_versioning(Bucket=bucket,
+                                   VersioningConfiguration={"Status": "Enabled"})
+    assert move(server, EXPORT, "--check")["alice"] == "missing"
+    assert users(server) == []
+
+    said = move(server, EXPORT)
+    for name, allowed in ON_MINIO.items():
+        user = server.client(name, f"secret-of-{name}")
+        assert tuple(rights(root, user, *at) for at in (
+            ("photos", f"{name}/x"), ("photos", "other"), ("logs", "l"))) == allowed, name
+        assert may(user.create_bucket, Bucket=f"of-{name}") == (name == "bob")
+    service = server.client("BOBSERVICE0000000001", "secret-of-service-1")
+    assert rights(root, service, "photos", "other") == ON_MINIO["bob"][1]
+    narrow = server.client("BOBSERVICE0000000002", "secret-of-service-2")
+    assert rights(root, narrow, "photos", "other") == "get get-version"
+    assert rights(root, narrow, "logs", "l") == ""
+    assert {"bob", "BOBSERVICE0000000001", "BOBSERVICE0000000002"} <= set(
+        server.cli("key", "list", "bob").stdout.decode().split()[::3])
+
+    assert said["bob"] == said["editors"] == "moved"
+    assert "without its MinIO admin permissions" in said["carol"]
+    for name in ("dave", "former", "BOBSERVICE0000000004"):
+        assert "disabled" in said[name]
+    assert "its group former was not moved" in said["frank"]
+    assert "its user minioroot was not moved" in said["ROOTSERVICE000000001"]
+
+
+def test_a_service_account_keeps_its_expiry(make_server, export):
+    folder, change = export
+    server = make_server()
+    key = {"parent": "bob", "secretKey": "secret-of-service", "status": "on"}
+    change("svcaccts", LATER={**key, "expiration": "2100-01-01T00:00:00Z"},
+           EARLIER={**key, "expiration": "2020-01-01T00:00:00Z"},
+           FOREIGN={**key, "sessionPolicy": statement(Effect="Allow", NotAction="s3:Put*")})
+    said = move(server, folder)
+    assert said["LATER"] == "moved" and "has expired" in said["EARLIER"]
+    assert "not moved: policy: the policy uses NotAction" in said["FOREIGN"]
+    keys = json.loads(server.cli("key", "ls", "bob", "--json").stdout)["keys"]
+    expiry = {key["access_key"]: key["expires_ms"] for key in keys}
+    assert expiry["LATER"] == 4102444800000 and not {"EARLIER", "FOREIGN"} & set(expiry)
+
+
+def test_a_file_of_the_export_may_be_large(server, export):
+    folder, change = export
+    own = statement(Effect="Allow", Action="s3:GetObject", Sid="x" * 300)
+    change("svcaccts", **{f"MANY{i:016}": {"parent": "bob", "secretKey": "s" * 40, "status": "on",
+                                           "sessionPolicy": own} for i in range(8000)})
+    assert os.path.getsize(f"{folder}/svcaccts.json") > 2 << 20
+    said = move(server, folder, "--check")
+    assert [said[key] for key in said if key.startswith("MANY")] == ["missing"] * 8000
+
+
+def test_a_second_move_adds_what_is_new_and_changes_nothing(make_server, export):
+    folder, change = export
+    server = make_server()
+    change("groups", former={"status": "disabled", "members": []})
+    with open(os.path.join(folder, "svcaccts.json"), "w") as file:
+        file.write("{}")
+    move(server, os.path.dirname(folder), status=0)
+    frank = server.client("frank", "secret-of-frank")  # who has no policy
+    assert not may(frank.create_bucket, Bucket="his")
+    server.cli("user", "policy", "alice", "--policy", "readonly")
+    with open(os.path.join(folder, "policies.json")) as file:
+        home = json.load(file)["home"]
+    home["Statement"][0]["Action"].reverse()  # MinIO writes them in any order
+    change("policies", home=home)
+    change("users", grace={"secretKey": "secret-of-grace", "status": "enabled"})
+    move(server, folder, "--check")
+    said = move(server, folder, status=0)
+    assert said["grace"] == "moved"
+    assert said["alice"] == said["editors"] == "here already"
+    assert b"s3:Get*" in server.cli("user", "show", "alice").stdout
+    move(server, folder, "--check", status=0)
+
+
+def statement(**members):
+    return {"Version": "2012-10-17", "Statement": [
+        {"Resource": ["arn:aws:s3:::*"], **members}]}
+
+
+def test_nobody_is_moved_without_what_restricts_them(make_server, export):
+    folder, change = export
+    server = make_server()
+    server.cli("user", "add", "alice")
+    change("policies",
+           keep=statement(Effect="Deny", Action=["s3:*"], Condition={
+               "StringEquals": {"aws:groups": ["editors"]}}),
+           ops=statement(Effect="Allow", NotAction=["s3:PutObject"]),
+           star=statement(Effect="Allow", Action="*", Resource="*"))
+    change("users", grace={"secretKey": "secret-of-grace", "status": "enabled"},
+           heidi={"secretKey": "secret with blanks", "status": "enabled"})
+    change("groups", former={"status": "disabled", "members": []})
+    change("user_mappings", frank={"policy": "readwrite,gone"}, grace={"policy": "star"})
+    said = move(server, folder)
+    assert "exists here, with different keys" in said["alice"]
+    assert "policy keep: the policy uses aws:groups" in said["editors"]
+    assert "its group editors was not moved" in said["bob"]
+    assert "its user bob was not moved" in said["BOBSERVICE0000000001"]
+    assert "policy ops: the policy uses NotAction" in said["carol"]
+    assert "policy gone: the policy is missing from MinIO's export" in said["frank"]
+    assert "secret key" in said["heidi"]
+    assert users(server) == ["alice", "grace"]
+    assert may(server.client("grace", "secret-of-grace").create_bucket, Bucket="hers")
+    assert server.cli("user", "list", check=False, env={
+        "AWS_ACCESS_KEY_ID": "grace",
+        "AWS_SECRET_ACCESS_KEY": "secret-of-grace"}).returncode == 1
+
+
+@pytest.mark.parametrize("text, reason", [
+    (None, "No such file"), ("[]", "is not a JSON object"), ('{"a":', "groups.json: ")])
+def test_a_damaged_export_moves_nobody(server, export, text, reason):
+    path = os.path.join(export[0], "groups.json")
+    os.unlink(path)
+    if text is not None:
+        with open(path, "w") as file:
+            file.write(text)
+    done = server.cli("move", "--users", export[0], check=False)
+    assert done.returncode == 2 and path in done.stderr.decode()
+    assert reason in done.stderr.decode()
+    assert users(server) == []
+
+
+def test_an_export_that_is_still_packed_is_refused(server, export):
+    packed = shutil.make_archive(export[0], "zip", export[0])
+    done = server.cli("move", "--users", packed, check=False)
+    assert done.returncode == 2 and b"unzip the export" in done.stderr

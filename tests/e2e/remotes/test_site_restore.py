@@ -1,0 +1,44 @@
+"""Goal: a site that was restored fetches the users, keys and settings that it has lost,
+and raises an alarm for as long as it cannot.
+
+Method: three sites, so that the group is full, each behind a line that can go down.
+"""
+from rig.storage.mistakes import alarms
+from rig.server import run_godwit
+from rig.remotes.site_group import Site, settle, wait_until_synced
+from rig.access.users import KEYS, code
+from rig.util import eventually
+
+
+def test_a_restored_site_catches_up_or_says_that_it_cannot(make_server, tmp_path):
+    p, q, r = sites = [Site(make_server()) for _ in range(3)]
+    backup = str(tmp_path / "backup")
+    p.s3.create_bucket(Bucket="shared")
+    p.cli("user", "add", "alice", "--access-key", KEYS["alice"][0],
+          "--secret-key", KEYS["alice"][1])
+    q.join(p)
+    settle(p, q)
+    r.join(p)
+    settle(*sites)
+    q.cli("catalogue", "backup", "--output", backup)
+    p.s3.put_bucket_lifecycle_configuration(Bucket="shared", LifecycleConfiguration={
+        "Rules": [{"ID": "later", "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 9}}]})
+    p.cli("user", "rm", "alice")
+    r.cli("user", "add", "bob")
+    latest = settle(*sites)
+
+    q.server.stop()
+    done = run_godwit("catalogue", "restore", "--data", q.server.data, "--from", backup, "--force")
+    assert done.returncode == 0, done
+    p.line.down = r.line.down = True
+    q.server.start()
+    eventually(lambda: "site-behind" in alarms(q.server), what="the alarm")
+
+    p.line.down = r.line.down = False
+    wait_until_synced(*sites)
+    assert [site.content() for site in sites] == [latest] * 3
+    assert code(q.server.client(*KEYS["alice"]).list_buckets) == "InvalidAccessKeyId"
+    assert q.s3.get_bucket_lifecycle_configuration(Bucket="shared")["Rules"][0]["ID"] == "later"
+    eventually(lambda: "site-behind" not in alarms(q.server), timeout=120, what="the alarm's end")
+    for site in sites:
+        site.line.close()

@@ -1,0 +1,48 @@
+"""Goal: the admin API names a member of a request that is misspelt or has the wrong
+type.
+
+Method: signed requests to one server.
+"""
+import json
+
+import pytest
+
+from rig.server import Server
+
+TARGET = {"name": "hook", "url": "https://hook.invalid/"}
+
+
+@pytest.fixture(scope="module")
+def store():
+    s = Server()
+    yield s
+    s.close()
+
+
+def post(store, path, body):
+    return store.raw().request("POST", path="/-/" + path, body=json.dumps(body).encode())
+
+
+@pytest.mark.parametrize("path", [
+    "users", "keys", "events", "remotes", "remotes/ca", "site", "providers/rules",
+    "providers/test", "devices", "devices/groups"])
+def test_a_misspelt_member_is_named(store, path):
+    reply = post(store, path, {"nmae": "a"})
+    assert reply.status == 400 and b"nmae" in reply.body
+    reply = post(store, path, [])
+    assert reply.status == 400 and b"must be a JSON object" in reply.body
+
+
+@pytest.mark.parametrize("path, member", [
+    ("events", "room"), ("remotes", "users"), ("site", "own_ca"),
+    ("providers/test", "user")])
+def test_a_member_of_the_wrong_type_is_named(store, path, member):
+    reply = post(store, path, {member: ["a"]})
+    assert reply.status == 400 and f"{member}: must be".encode() in reply.body
+
+
+@pytest.mark.parametrize("room, taken", [(5, 5), ("6", 6), (None, 100000)])
+def test_what_releases_accepted_is_accepted(store, room, taken):
+    assert post(store, "events", {**TARGET, "room": room}).status == 200
+    listed = json.loads(store.raw().request("GET", path="/-/events").body)
+    assert listed["targets"][0]["room"] == taken

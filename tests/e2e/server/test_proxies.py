@@ -1,0 +1,122 @@
+"""Goal: a server believes X-Forwarded-For and X-Forwarded-Proto only from the
+proxies that it was told to trust; `mc admin` learns why it does not work.
+
+Method: a bucket's policy lets one address read, or only clients of HTTPS. The
+test is the proxy itself, from 127.0.0.1.
+"""
+import http.client
+import json
+import os
+import re
+
+import pytest
+
+from rig import ROOT
+from rig.nginx import nginx
+from rig.server import Server, run_godwit
+
+CLIENT = "192.0.2.7"
+
+
+def guarded(store):
+    """Anybody may read "near" from CLIENT, and "secure" by HTTPS."""
+    s3 = store.client()
+    s3.create_bucket(Bucket="guarded")
+    conditions = {"near": {"IpAddress": {"aws:SourceIp": [
+        CLIENT, "2001:db8::/32", "127.0.0.7"]}},
+                  "secure": {"Bool": {"aws:SecureTransport": "true"}}}
+    for key in conditions:
+        s3.put_object(Bucket="guarded", Key=key, Body=b"1")
+    s3.put_bucket_policy(Bucket="guarded", Policy=json.dumps({"Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
+         "Resource": f"arn:aws:s3:::guarded/{key}", "Condition": condition}
+        for key, condition in conditions.items()]}))
+
+
+def get(store, key, name, *values):
+    connection = store.raw().connect()
+    connection.putrequest("GET", f"/guarded/{key}")
+    for value in values:
+        connection.putheader(name, value)
+    connection.endheaders()
+    status = connection.getresponse().status
+    connection.close()
+    return status
+
+
+@pytest.fixture(scope="module")
+def behind():
+    store = Server(flags=["--trusted-proxy", "127.0.0.1",
+                          "--trusted-proxy", "10.1.0.0/16"])
+    try:
+        guarded(store)
+        yield store
+    finally:
+        store.close()
+
+
+@pytest.mark.parametrize("lines, status", [
+    ([], 403), ([""], 403), ([CLIENT], 200), (["2001:db8::1"], 200),
+    ([f"::ffff:{CLIENT}"], 200),
+    ([f"{CLIENT}, 10.1.2.3"], 200),  # through two trusted proxies
+    ([CLIENT, "10.1.2.3"], 200),
+    ([f"{CLIENT}, 10.2.2.3"], 403),  # 10.2.2.3 only claims to be a proxy
+    ([CLIENT, "10.2.2.3"], 403),
+    ([f"nonsense,,{CLIENT} ,"], 200),  # what the client wrote is not read
+    (["unknown"], 400), ([f"{CLIENT}/32"], 400), (["1" * 300], 400)])
+def test_the_address_is_the_last_that_is_no_trusted_proxy(behind, lines, status):
+    assert get(behind, "near", "X-Forwarded-For", *lines) == status
+
+
+@pytest.mark.parametrize("lines, status", [
+    ([], 403), (["https"], 200), (["http"], 403), (["https, http"], 403)])
+def test_the_scheme_is_what_the_proxy_says(behind, lines, status):
+    assert get(behind, "secure", "X-Forwarded-Proto", *lines) == status
+
+
+def test_nginx_as_the_manual_sets_it_up(behind, tmp):
+    with open(os.path.join(ROOT, "docs/APPS.md"),
+              encoding="utf-8") as file:
+        shown = re.search(r"    ignore_invalid.*?\n    }\n", file.read(), re.S)[0]
+    shown = shown.replace("location /", "location /guarded").replace(
+        "9000", str(behind.port))
+
+    def status(source, **headers):
+        connection = http.client.HTTPConnection("127.0.0.1", port, 60, (source, 0))
+        connection.request("GET", "/guarded/near", headers=headers)
+        reply = connection.getresponse()
+        connection.close()
+        return reply.status
+
+    with nginx(tmp, behind, more=shown) as port:
+        assert status("127.0.0.7") == 200
+        assert status("127.0.0.8", **{"X-Forwarded-For": "127.0.0.7"}) == 403
+        s3 = behind.client(endpoint=f"http://127.0.0.1:{port}")
+        s3.put_object(Bucket="guarded", Key="a//b +", Body=b"1", Metadata={"a_b": "2"})
+        assert s3.head_object(Bucket="guarded", Key="a//b +")["Metadata"] == {"a_b": "2"}
+
+
+@pytest.mark.parametrize("flags", [(), ("--trusted-proxy", "10.1.0.0/16")])
+def test_nobody_else_is_believed(make_server, flags):
+    store = make_server(*flags)
+    guarded(store)
+    assert get(store, "near", "X-Forwarded-For", CLIENT) == 403
+    assert get(store, "near", "X-Forwarded-For", "unknown") == 403
+    assert get(store, "secure", "X-Forwarded-Proto", "https") == 403
+
+
+def test_a_proxy_is_named_by_its_address(tmp):
+    done = run_godwit("server", "--data", tmp, "--trusted-proxy", "nginx")
+    assert done.returncode == 2
+    assert 'trusted-proxy: "nginx" is not an IP address' in done.stderr
+
+
+def test_mc_admin_is_told_what_to_use(s3, raw):
+    agent = [("User-Agent", "MinIO (linux; amd64) madmin-go/3.0.70 mc/2025")]
+    reply = raw.get("minio", "admin/v3/info", headers=agent)
+    assert (reply.status, reply.code) == (501, "NotImplemented")
+    assert b"admin API" in reply.body and b"/-/console" in reply.body
+    assert b"--minio-admin" in reply.body
+    s3.create_bucket(Bucket="minio")
+    s3.put_object(Bucket="minio", Key="admin/v3/info", Body=b"an object")
+    assert raw.get("minio", "admin/v3/info").body == b"an object"

@@ -1,0 +1,54 @@
+"""nginx as it comes, for tests that have one in front of a store."""
+import contextlib
+import os
+import socket
+import subprocess
+
+from rig.server import environment, free_port
+from rig.util import eventually, need
+
+
+@contextlib.contextmanager
+def nginx(folder, store, listen="", more="", host="$http_host"):
+    """Gives its port on 127.0.0.1. @listen: what follows that; @more: what else
+    its block "server" has; @host: what the store gets for a Host."""
+    folder = str(folder)
+    port = free_port()
+    scheme = "https" if store.tls_ca else "http"
+    with open(f"{folder}/nginx.conf", "w") as file:
+        file.write(f"""
+            {"user root;" if os.getuid() == 0 else ""}
+            daemon off; pid {folder}/pid; error_log {folder}/error.log info;
+            events {{}}
+            http {{
+                access_log off; client_max_body_size 0;
+                client_body_temp_path {folder}/body;
+                proxy_temp_path {folder}/proxy;
+                fastcgi_temp_path {folder}/fastcgi;
+                uwsgi_temp_path {folder}/uwsgi; scgi_temp_path {folder}/scgi;
+                upstream store {{ server 127.0.0.1:{store.port};
+                                  server 127.0.0.1:{store.port}; }}
+                server {{
+                    listen 127.0.0.1:{port} {listen}; {more}
+                    location / {{ proxy_pass {scheme}://store;
+                                  proxy_set_header Host {host}; }}
+                }}
+            }}""")
+    process = subprocess.Popen(
+        [need("nginx"), "-p", folder, "-e", f"{folder}/error.log", "-c",
+         f"{folder}/nginx.conf"], env=environment(), stderr=subprocess.DEVNULL)
+
+    def answers():
+        assert process.poll() is None, open(f"{folder}/error.log").read()
+        try:
+            socket.create_connection(("127.0.0.1", port), 5).close()
+            return True
+        except ConnectionRefusedError:
+            return False
+
+    try:
+        eventually(answers)
+        yield port
+    finally:
+        process.terminate()
+        process.wait(20)

@@ -1,0 +1,163 @@
+"""The interface of the programs as a set of lines, each of which names one thing that a
+script or a dashboard may rely on:
+
+    command godwit key rotate
+    flag godwit key --old-for
+    metric godwit_drive_up gauge             label godwit_drive_up drive
+    route GET /-/explain                     parameter GET /-/explain bucket
+    json one: status: .catalogue.term number
+
+The running programs are those of released.py.
+"""
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import yaml
+
+from rig import server as server_module
+from rig.releases.released import GOLDEN, MEMBERS, Estate
+from rig.util import eventually, run
+
+RECORD = GOLDEN / "interface-0.2.0.txt"
+# Commands that are run with --json, by server.
+QUESTIONS = {
+    "one": [
+        "status", "clock", "job ls", "usage", "limit ls", "class ls", "bucket show packed",
+        "explain s3://plain/large", "explain s3://small/0", "explain s3://tiers/remote",
+        "explain --lost s3://plain", "find s3://plain size>0", "account ls", "user ls",
+        "user list", "key rotate SPAREKEY0001", "key ls", "key list lab", "key add lab --expires 1d",
+        "group ls", "provider ls", "kms ls", "kms root", "event ls",
+        "erase ls", "erase show 1", "erase s3://plain --recursive --dry-run", "audit ls",
+        "audit level", "policy show records", "policy explain s3://records/ledger",
+        "policy dry-run records.json", "remote ls", "link ls", "move status far", "edge ls",
+        "edge groups", "edge show probe", "edge update --group field",
+        "edge enroll spare --group field"],
+    "c1": ["status", "clock", "node list", "drive list", "site ls", "usage",
+           "explain s3://spread/large", "bench put --duration 20ms --concurrency 1"],
+}
+SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
+TWINS = {"ls": "list", "rm": "remove", "add": "create"}
+TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
+         float: "number"}
+
+
+def _flags(program: str, text: str) -> Iterator[str]:
+    for negation, name in re.findall(r"^  --(\[no-\])?([\w-]+)", text, re.M):
+        yield f"flag {program} --{name}"
+        if negation:
+            yield f"flag {program} --no-{name}"
+    for letter in re.findall(r"\s(-\w)\s+for\s+short", text):
+        yield f"flag {program} {letter}"
+
+
+def _takes(name: str, verb: str) -> bool:
+    """Does the command get as far as its work? Its server is never there."""
+    data = [] if name == "identity" else ["--data", os.devnull]
+    tries = (run(server_module.GODWIT, name, verb, *rest, *data, check=False)
+             for rest in ([], ["name"]))
+    return any(done.returncode == 0 or f"{os.devnull}/control" in done.stdout for done in tries)
+
+
+def command_line(estate: Estate) -> Iterator[str]:
+    """What the programs' help lists, and the other spellings of its verbs that work."""
+    for name in re.findall(r"^  (\w+)  ", run(server_module.GODWIT, "help").stdout, re.M):
+        text = run(server_module.GODWIT, name, "--help", check=False).stdout
+        yield f"command godwit {name}"
+        yield from _flags(f"godwit {name}", text)
+        for usage in re.findall(rf"^ *(?:usage|or): godwit {name} (.*)", text, re.M):
+            for word in re.split(r"[][| ]+", re.sub(r"\[options.*?]", "", usage)):
+                if re.fullmatch(r"[a-z][a-z-]*", word):
+                    yield f"command godwit {name} {word}"
+                    if word in TWINS and _takes(name, TWINS[word]):
+                        yield f"command godwit {name} {TWINS[word]}"
+    text = run(estate.edge, "--help").stdout
+    yield from (f"command godwit-edge {name}" for name in re.findall(r"^  (\w+)  ", text, re.M))
+    yield from _flags("godwit-edge", text)
+
+
+def routes(openapi: str) -> Iterator[str]:
+    """test_openapi.py checks that the document has the routes that are served."""
+    document = yaml.safe_load(openapi)
+    for path, methods in document["paths"].items():
+        for method, operation in methods.items():
+            yield f"route {method.upper()} {path}"
+            for parameter in operation.get("parameters", ()):
+                if "$ref" in parameter:
+                    parameter = document["components"]["parameters"][
+                        parameter["$ref"].rpartition("/")[2]]
+                yield f"parameter {method.upper()} {path} {parameter['name']}"
+
+
+def metrics(estate: Estate) -> Iterator[str]:
+    pages = [estate.raw(name).request("GET", path="/-/metrics") for name in ("one", *MEMBERS)]
+    text = b"".join(page.body for page in [*pages, estate.to_agent("GET", "/-/metrics")]).decode()
+    yield from (f"metric {line}" for line in re.findall(r"^# TYPE (.*)", text, re.M))
+    for name, labels in re.findall(r"^(\w+)(?:\{(.*)\})? ", text, re.M):
+        yield f"series {name}"
+        yield from (f"label {name} {label}" for label in re.findall(r'(\w+)="[^"]*"', labels))
+
+
+def counter_names(estate: Estate) -> Iterator[str]:
+    """Some counters appear only after a rare event, so their names are read from the
+    programs' files."""
+    for path in server_module.GODWIT, estate.edge:
+        for name in re.findall(rb"\0(godwit_\w+_total)(?=\0)", pathlib.Path(path).read_bytes()):
+            yield f"counter {name.decode()}"
+
+
+def _members(value: Any, path: str) -> Iterator[str]:
+    if isinstance(value, list):
+        for item in value:
+            yield from _members(item, path + "[]")
+    elif isinstance(value, dict):
+        for name, member in value.items():
+            yield f"{path}.{name}" + ("" if member is None else f" {TYPES[type(member)]}")
+            yield from _members(member, f"{path}.{name}")
+
+
+def _json(question: str, text: str) -> Iterator[str]:
+    """@text is one document, or one on each line. Anything else has no members."""
+    while text := text.lstrip():
+        try:
+            value, end = json.JSONDecoder().raw_decode(text)
+        except ValueError:
+            return
+        yield from _members(value, f"json {question}: ")
+        text = text[end:]
+
+
+def answers(estate: Estate, openapi: str) -> Iterator[str]:
+    """The members in the answers to QUESTIONS, and to each GET of the admin API."""
+    paths = [line.split()[2] for line in routes(openapi) if line.startswith("route GET")]
+    for name, lines in QUESTIONS.items():
+        for line in lines:
+            yield from _json(f"{name}: {line}", estate.attempt(name, line + " --json").stdout)
+    for path in paths:
+        reply = estate.raw("c1" if path == "/-/tokens" else "one").request(
+            "GET", path=path, query={"detail": ""} if path == "/-/health" else {})
+        if reply.status == 200 and "json" in reply.headers.get("content-type", ""):
+            yield from _json(f"GET {path}", reply.body.decode())
+    yield from _json("simulate", estate.cli("one", SIMULATION))
+    yield from _json("godwit-edge status", estate.device("status --json"))
+
+
+def start(estate: Estate) -> None:
+    estate.start(*estate.servers)
+    estate.start_agent()
+    estate.device("flush")
+    eventually(lambda: estate.attempt("c1", "status").returncode == 0, timeout=120)
+
+
+def observe(estate: Estate, openapi: str) -> set[str]:
+    """Call start() first. @openapi is the text of docs/openapi.yaml."""
+    lines = {*command_line(estate), *routes(openapi), *answers(estate, openapi),
+             *metrics(estate), *counter_names(estate)}
+    # A member that was null in the record may have any type.
+    return lines | {line.rpartition(" ")[0] for line in lines
+                    if line.startswith("json") and line.rpartition(" ")[2] in TYPES.values()}

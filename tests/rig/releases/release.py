@@ -1,0 +1,86 @@
+"""The programs of each release, built from its commit once and then kept.
+
+That needs the commit, which a shallow clone has not, and for release 0.1.0 libraft 0.15
+of Debian 12. Tests take a build without optimization, which compiles in half the time.
+"""
+from __future__ import annotations
+
+import dataclasses
+import fcntl
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+
+from rig import ROOT
+from rig.server import environment
+
+CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME")
+                     or os.path.expanduser("~/.cache"), "godwit")
+# A fault of release 0.1.0: a request that arrives just as a stop ends makes
+# libmicrohttpd abort the process. All that was acknowledged is durable by then.
+ABORTS_AT_STOP = "MHD_stop_daemon() called while we have suspended connections"
+# Settings of a make that runs the tests are not those of the release.
+OF_MAKE = ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "MAKEOVERRIDES")
+
+
+def _succeeds(*command: str) -> bool:
+    try:
+        return subprocess.run(command, cwd=ROOT, stdin=subprocess.DEVNULL,
+                              capture_output=True).returncode == 0
+    except FileNotFoundError:
+        return False
+
+
+@dataclasses.dataclass(frozen=True)
+class Release:
+    name: str
+    commit: str
+    format: int  # its program format (meta/format.h)
+
+    def why_not(self) -> str | None:
+        """Why the release cannot run here, or None."""
+        if self is V0_1 and not _succeeds("pkg-config", "--max-version=0.15.99", "raft"):
+            return "libraft-dev 0.15 (Debian 12) is missing"
+        if not _succeeds("git", "cat-file", "-e", f"{self.commit}^{{commit}}"):
+            return f"the clone has no commit {self.commit}: git fetch --unshallow"
+        return None
+
+    def program(self, name: str = "godwit", optimization: str = "-O0") -> str:
+        """Returns the path of its program @name. Whoever comes first builds it, and
+        others wait."""
+        path = os.path.join(CACHE, self.commit + optimization, name)
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path + ".lock", "w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if not os.path.exists(path):
+                _build(self.commit, f"build/{name}", optimization, path)
+        return path
+
+
+V0_1 = Release("0.1.0", "d6e6513", 2)
+V0_2 = Release("0.2.0", "ab8f28d", 8)
+
+
+def _build(commit: str, target: str, optimization: str, path: str) -> None:
+    env = {name: value for name, value in environment().items()
+           if name not in OF_MAKE}
+    with tempfile.TemporaryDirectory(prefix="godwit-release.") as folder:
+        archive = os.path.join(folder, "source.tar")
+        subprocess.run(["git", "archive", "-o", archive, f"{commit}:"],
+                       cwd=ROOT, check=True)
+        subprocess.run(["tar", "xf", archive], cwd=folder, check=True)
+        done = subprocess.run(
+            ["make", "-s", f"-j{os.cpu_count()}", "WARN=-w", f"CFLAGS={optimization}",
+             target], cwd=folder, env=env, stdin=subprocess.DEVNULL,
+            capture_output=True, text=True)
+        assert done.returncode == 0, done.stderr[-4000:]
+        shutil.copy(os.path.join(folder, target), path + ".new")
+        os.rename(path + ".new", path)
+
+
+def aborted_at_stop(path: str, status: int | None, log: str) -> bool:
+    """Is the program at @path release 0.1.0, and did it end by that fault?"""
+    return (path.startswith(os.path.join(CACHE, V0_1.commit))
+            and status == -signal.SIGABRT and ABORTS_AT_STOP in log)

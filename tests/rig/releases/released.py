@@ -1,0 +1,173 @@
+"""The stores and the device in tests/golden/release-0.2.0.tar.xz: how to start them, and
+how to ask what they hold. tests/golden/make_release_0_2.py asks the release, and the
+tests ask the present programs the same.
+
+    one      a single server with TLS; the device delivers to it
+    far      the remote of `one`, for replication, a storage class and a move
+    c1..c3   a cluster with two partitions
+    twin     a single server in a site group with the cluster
+"""
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+from collections.abc import Iterator
+from typing import Any
+
+from rig import ROOT
+from rig import server as server_module
+from rig.s3.s3http import S3
+from rig.server import Server, environment, run_godwit
+from rig.util import eventually, exclusive, md5, run
+
+GOLDEN = ROOT / "tests/golden"
+ARCHIVE = GOLDEN / "release-0.2.0.tar.xz"
+# The catalogues and the device remember these ports. The system hands out none of them.
+PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925}
+CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
+HOOK_PORT, AGENT_PORT, CLOSED_PORT = 21940, 21941, 21942
+MEMBERS = tuple(CLUSTER_PORTS)
+
+BUCKET_SETTINGS = ("acl", "cors", "encryption", "inventory", "lifecycle", "notification",
+                   "object-lock", "policy", "replication", "tagging", "versioning", "website")
+# These headers of a reply say nothing of the object, or change when a backlog is sent.
+PASSING_HEADERS = {"date", "server", "connection", "x-amz-request-id", "x-amz-id-2",
+                   "x-amz-replication-status"}
+PASSING_MEMBERS = {"now_ms", "used_ms", "checked_ms", "source"}
+
+
+class Estate:
+    """All programs over the folders in @folder. None is started yet."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+        self.agent: subprocess.Popen[bytes] | None = None
+        self.edge = os.environ.get("GODWIT_EDGE") or os.path.join(
+            os.path.dirname(server_module.GODWIT), "godwit-edge")
+        self.servers = {name: self._server(name) for name in PORTS}
+
+    def _server(self, name: str) -> Server:
+        flags, ca = ["--name", name, "--partitions", "2" if name in MEMBERS else "0"], None
+        if name == "one":
+            flags += ["--tls", "auto", "--drives", "10", "--website-domain", "pages.test",
+                      "--bucket-metrics", "20", "--device-metrics", "20"]
+            ca = str(self.folder / "one/identity/ca.crt")
+        if name in MEMBERS:
+            flags += ["--cluster", f"127.0.0.1:{CLUSTER_PORTS[name]}", "--zone", f"zone-{name}",
+                      "--drives", "2"]
+        return Server(str(self.folder / name), flags, port=PORTS[name], tls_ca=ca, start=False)
+
+    def __getitem__(self, name: str) -> Server:
+        return self.servers[name]
+
+    def start(self, *names: str) -> None:
+        """Starts those of the servers that do not run, all at once."""
+        stopped = [self[name] for name in names if self[name].process is None]
+        for server in stopped:
+            if server in (self["c2"], self["c3"]):
+                server.env = dict(zip(("GODWIT_ACCESS_KEY_ID", "GODWIT_SECRET_ACCESS_KEY"),
+                                      self["c1"].credentials))
+            server.start(wait=False)
+        for server in stopped:
+            server.wait_ready()
+
+    def raw(self, name: str, keys: list[str] | None = None) -> S3:
+        """A client of a server, by default with root's keys."""
+        keys = keys or self[name].credentials
+        return S3("127.0.0.1", PORTS[name], *keys, ca=self[name].tls_ca)
+
+    def attempt(self, name: str, line: str) -> subprocess.CompletedProcess[str]:
+        """Runs `godwit LINE` in the folder, as root of a server."""
+        access, secret = self[name].credentials
+        return run_godwit(*line.split(), cwd=self.folder, env={
+            "GODWIT_ENDPOINT": self[name].endpoint, "GODWIT_CA_BUNDLE": self[name].tls_ca or "",
+            "AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret})
+
+    def cli(self, name: str, line: str) -> str:
+        done = self.attempt(name, line)
+        assert done.returncode == 0, f"{line}: {done.stdout}{done.stderr}"
+        return done.stdout
+
+    def ask(self, name: str, line: str) -> Any:
+        return json.loads(self.cli(name, line + " --json"))
+
+    def listing(self, name: str, line: str) -> Any:
+        """Like ask, but without the members that change by themselves."""
+        return json.loads(self.cli(name, line + " --json"), object_hook=lambda members: {
+            key: value for key, value in members.items() if key not in PASSING_MEMBERS})
+
+    def drives_of(self, path: str) -> set[int]:
+        """The drives of `one` that have the shards of an object."""
+        return {shard["drive"] for chunk in self.ask("one", f"explain s3://{path}")["chunks"]
+                for shard in chunk["shards"]}
+
+    def device(self, line: str, data: str = "device") -> str:
+        return run(self.edge, *line.split(), "--data", data, cwd=self.folder,
+                   env=environment()).stdout
+
+    def start_agent(self) -> None:
+        self.agent = agent = subprocess.Popen(
+            [self.edge, "run", "--data", "device", "--listen", f"127.0.0.1:{AGENT_PORT}"],
+            cwd=self.folder, env=environment(), stdin=subprocess.DEVNULL)
+
+        def is_ready() -> bool:
+            assert agent.poll() is None
+            with contextlib.suppress(OSError):
+                return self.to_agent("GET", "/-/ready").status == 200
+            return False
+        eventually(is_ready, timeout=60)
+
+    def to_agent(self, method: str, path: str, body: bytes = b"") -> Any:
+        return S3("127.0.0.1", AGENT_PORT, "", "").request(method, path=path, body=body, sign=False)
+
+    def stop_agent(self) -> None:
+        if self.agent is not None:
+            self.agent.terminate()
+            self.agent.wait()
+            self.agent = None
+
+    def contents(self, name: str, *buckets: str) -> dict[str, Any]:
+        """The settings of a server's @buckets (by default all), and every version with its
+        headers, its tags and the MD5 of its bytes."""
+        raw, found = self.raw(name), {}
+        with contextlib.closing(raw.connect()) as connection:
+            def get(bucket: str | None, key: str | None = None, **query: str) -> Any:
+                return raw.request("GET", bucket, key, query, connection=connection)
+
+            for bucket in buckets or [e.text for e in get(None).xml.iter("Name")]:
+                for setting in BUCKET_SETTINGS:
+                    reply = get(bucket, **{setting: ""})
+                    found[f"{bucket}?{setting}"] = reply.code or reply.body.decode()
+                listing = get(bucket, versions="").xml
+                assert listing.findtext("IsTruncated") == "false"
+                for entry in (e for e in listing if e.tag in ("Version", "DeleteMarker")):
+                    key, version = entry.findtext("Key"), entry.findtext("VersionId")
+                    facts = {e.tag: e.text for e in entry.iter() if len(e) == 0}
+                    if entry.tag == "Version":
+                        reply = get(bucket, key, versionId=version)
+                        facts |= {header: value for header, value in reply.headers.items()
+                                  if header not in PASSING_HEADERS}
+                        facts |= {"status": reply.status, "md5": md5(reply.body)}
+                    if "x-amz-tagging-count" in facts:
+                        facts["tags"] = get(bucket, key, versionId=version, tagging="").body.decode()
+                    found[f"{bucket}/{key} {version}"] = facts
+        return found
+
+
+@contextlib.contextmanager
+def estate(folder: pathlib.Path) -> Iterator[Estate]:
+    """Only one at a time can have the ports. Every server must end well."""
+    with exclusive("release-0.2.0"), contextlib.ExitStack() as stack:
+        made = Estate(folder)
+        for server in made.servers.values():
+            stack.callback(server.close)
+        stack.callback(made.stop_agent)
+        yield made
+
+
+def unpacked(folder: pathlib.Path) -> contextlib.AbstractContextManager[Estate]:
+    run("tar", "--no-same-owner", "-xf", str(ARCHIVE), cwd=folder)
+    return estate(folder)
