@@ -1,4 +1,4 @@
-# Images of the server and of the agent, compiled from this tree (docs/CONTAINERS.md):
+# Images of the server and of the agent, compiled from this tree (docs/start/CONTAINERS.md):
 #
 #     docker build -t godwit .
 #     docker build -t godwit-edge --target edge .

@@ -1,4 +1,4 @@
-# One server (docs/CONTAINERS.md). packaging/container/cluster.yaml has three and a device.
+# One server (docs/start/CONTAINERS.md). packaging/container/cluster.yaml has three and a device.
 name: godwit
 
 services:

@@ -4,7 +4,7 @@
  * is in doubt, and clears the alarm when the doubt is gone. `godwit status` of
  * every server in the cluster, /-/health, the metric godwit_alarms and the
  * console all show it. Alarms live in memory, so a module raises them again
- * after a start. docs/ALARMS.md lists the kinds.
+ * after a start. docs/reference/ALARMS.md lists the kinds.
  *
  * Threads: any.
  */

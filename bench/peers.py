@@ -191,7 +191,7 @@ class Godwit(Peer):
     name = "Godwit"
     install = "make"
     syncs = "data and metadata"
-    source = "promise P1 in docs/ARCHITECTURE.md"
+    source = "promise P1 in docs/internals/ARCHITECTURE.md"
     keeps = "4+2 over six folders; small ones once, in the catalogue"
 
     def __init__(self, folder: str, tls: Certificate | None = None) -> None:

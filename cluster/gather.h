@@ -12,7 +12,7 @@
  * that member.
  *
  * The secret's file is read at each use, so it can be replaced at any time.
- * docs/WIRE.md, "Joining", gives the messages.
+ * docs/internals/WIRE.md, "Joining", gives the messages.
  *
  * Threads: any.
  */

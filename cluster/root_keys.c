@@ -1,7 +1,7 @@
 /* Carries root keys (crypto/root_key.h) between servers: a new one before it
  * replaces the old one, and the current ones to a server that has lost them.
- * It also asks for the round of their shares. docs/WIRE.md describes the
- * requests.
+ * It also asks for the round of their shares. docs/internals/WIRE.md describes
+ * the requests.
  */
 #include <stdlib.h>
 #include <string.h>

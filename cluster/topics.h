@@ -17,7 +17,7 @@
 
 struct cluster;
 
-/* The numbers are sent to other servers (docs/WIRE.md). */
+/* The numbers are sent to other servers (docs/internals/WIRE.md). */
 enum topic_id { TOPIC_TRACE, TOPIC_SUPPORT, TOPIC_TRAFFIC, TOPICS };
 
 struct topic {

@@ -20,7 +20,7 @@ const startOf = (ms, date) => {
 const sum = (list) => list.length > 0 && [count(list.length),
   h("small", {}, ` (${size(list.reduce((n, v) => n + v.bytes, 0))})`)];
 
-// A page of versions, each with what keeps it and what ends it: docs/S3.md.
+// A page of versions, each with what keeps it and what ends it: docs/reference/S3.md.
 export const calendar = async (bucket, prefix, token, signal) =>
   (await send("GET", pathOf(bucket), { signal, query: { calendar: "", prefix,
     "continuation-token": token } })).json();

@@ -1,4 +1,4 @@
-// The data policy of a bucket (docs/POLICY.md): retention, encryption and where data may be
+// The data policy of a bucket (docs/operate/POLICY.md): retention, encryption and where data may be
 // stored. The server's dry run shows the effect of a change before it is saved.
 
 import { admin } from "./api.js";

@@ -82,7 +82,7 @@ export const SEARCHES = {
     return { ...page, objects: page.objects.filter((o) => contains(place, o, words)) };
   }, after),
   prefix: (place, words, after) => list({ ...place, prefix: place.prefix + words }, after),
-  // See "Finding objects" in docs/S3.md.
+  // See "Finding objects" in docs/reference/S3.md.
   expression: ({ bucket, prefix, signal }, query, after) => gather(async (next) =>
     (await send("GET", pathOf(bucket), { signal, query: {
       query, prefix, "max-keys": PAGE, "continuation-token": next } })).json(), after),

@@ -11,7 +11,7 @@ const FILE_MAX = 32 << 20;
 const DEPTH_MAX = 32; // of indentation
 const PDF = "application/pdf";
 
-// The first bytes of an envelope or an age file (docs/SEAL.md).
+// The first bytes of an envelope or an age file (docs/internals/SEAL.md).
 const SEALED = /^(GWSE\x01[\0\x01]|age-encryption\.org\/v1\n)/;
 
 /** @type {[string, RegExp][]} The first bytes of each type of file. */

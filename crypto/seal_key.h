@@ -32,7 +32,7 @@
  *                     "godwit seal 1 segment", and the associated data is
  *                     bytes 0-7 of this header
  *
- * docs/SEAL.md has the exact format and test vectors. Devices use
+ * docs/internals/SEAL.md has the exact format and test vectors. Devices use
  * ChaCha20-Poly1305 by default, because in mbedtls it is faster than AES (346
  * against 234 MB/s). A recipient is an X25519 public key, and an identity is
  * the matching private key. Both are written in the text form that the age tool

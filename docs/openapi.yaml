@@ -3,7 +3,7 @@ info:
   title: Godwit, all below /-/
   version: 0.3.0
   description: |
-    What the command line and the console ask beside S3. S3 itself is in docs/S3.md.
+    What the command line and the console ask beside S3. S3 itself is in docs/reference/S3.md.
 
     Requests are signed as those of S3 are (Signature Version 4, service s3), by root, by a
     user whose policy allows `godwit:` and the operation (the operationId here, as in
@@ -24,7 +24,7 @@ tags:
   - {name: audit}
   - {name: erasures}
   - {name: devices}
-  - {name: device itself, description: "By the device's certificate over TLS: docs/EDGE.md"}
+  - {name: device itself, description: "By the device's certificate over TLS: docs/start/EDGE.md"}
 
 paths:
   /-/live:
@@ -642,7 +642,7 @@ paths:
       summary: Targets of events, and what waits for them
       responses:
         "200":
-          description: "docs/EVENTS.md"
+          description: "docs/operate/EVENTS.md"
           content:
             application/json:
               schema:
@@ -663,10 +663,10 @@ paths:
               required: [name, url]
               properties:
                 name: {type: string, maxLength: 64}
-                url: {type: string, maxLength: 1024, description: "An HTTP endpoint or a message broker: docs/EVENTS.md"}
+                url: {type: string, maxLength: 1024, description: "An HTTP endpoint or a message broker: docs/operate/EVENTS.md"}
                 secret: {type: string, minLength: 16, maxLength: 256, description: "Signs the messages; without it one that is there keeps its own"}
                 password: {type: string, maxLength: 1024, description: "For a broker. If omitted, it is kept while scheme, user and hosts stay the same; an empty one removes it"}
-                users: {type: string, maxLength: 4096, description: "Who may send events to it (docs/ACCESS.md), separated by commas, or *. If omitted, an existing target keeps its users"}
+                users: {type: string, maxLength: 4096, description: "Who may send events to it (docs/reference/ACCESS.md), separated by commas, or *. If omitted, an existing target keeps its users"}
                 room: {type: integer, minimum: 1, maximum: 10000000, default: 100000}
       responses:
         "200":
@@ -698,7 +698,7 @@ paths:
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
         "200":
-          description: "docs/EVENTS.md"
+          description: "docs/operate/EVENTS.md"
           content:
             application/json:
               schema:
@@ -764,7 +764,7 @@ paths:
       summary: OpenID Connect providers and LDAP directories, with their rules
       responses:
         "200":
-          description: "docs/SIGNIN.md"
+          description: "docs/operate/SIGNIN.md"
           content:
             application/json:
               schema:
@@ -861,7 +861,7 @@ paths:
       summary: Other stores, to which buckets may be linked
       responses:
         "200":
-          description: "docs/LINKS.md"
+          description: "docs/operate/LINKS.md"
           content:
             application/json:
               schema:
@@ -886,7 +886,7 @@ paths:
                 region: {type: string, maxLength: 63}
                 access_key: {type: string, maxLength: 128}
                 secret: {type: string, maxLength: 128}
-                users: {type: string, maxLength: 4096, description: "Who may replicate to it (docs/ACCESS.md), separated by commas, or *"}
+                users: {type: string, maxLength: 4096, description: "Who may replicate to it (docs/reference/ACCESS.md), separated by commas, or *"}
                 accept: {type: string, description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
                 ca: {type: string, description: "The only CA certificates to trust for it, as PEM of up to 32 KiB. Empty: the system's. Absent: as before"}
       responses:
@@ -956,7 +956,7 @@ paths:
       summary: Linked buckets, and what they still owe
       responses:
         "200":
-          description: "docs/LINKS.md"
+          description: "docs/operate/LINKS.md"
           content:
             application/json:
               schema:
@@ -992,7 +992,7 @@ paths:
       summary: Buckets that are being moved in from other stores
       responses:
         "200":
-          description: "docs/MOVE.md"
+          description: "docs/start/MOVE.md"
           content:
             application/json:
               schema:
@@ -1072,7 +1072,7 @@ paths:
       summary: List the storage classes
       responses:
         "200":
-          description: "docs/CLASSES.md"
+          description: "docs/operate/CLASSES.md"
           content:
             application/json:
               schema:
@@ -1165,7 +1165,7 @@ paths:
         - {name: alone, in: query, description: "Report only on this cluster", schema: {type: boolean}}
       responses:
         "200":
-          description: "docs/LINKS.md"
+          description: "docs/operate/LINKS.md"
           content:
             application/json:
               schema:
@@ -1231,7 +1231,7 @@ paths:
         - {name: stored, in: query, description: "For a site of the group that catches up, and not for a join", schema: {type: boolean}}
       responses:
         "200":
-          description: "docs/WIRE.md"
+          description: "docs/internals/WIRE.md"
           content:
             application/octet-stream: {}
         "412": {$ref: "#/components/responses/Error"}
@@ -1266,7 +1266,7 @@ paths:
       summary: What each bucket and account holds, and its limits
       responses:
         "200":
-          description: "Both lists are sorted by name; see docs/LIMITS.md"
+          description: "Both lists are sorted by name; see docs/operate/LIMITS.md"
           content:
             application/json:
               schema:
@@ -1486,8 +1486,8 @@ paths:
             is "not erased" if the bucket was ever moved in from another store, "none" if it never
             was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
             "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
-            docs/LINKS.md explains its members replicas and replicas_may_remain, and
-            docs/ERASE.md its member catalogue_copies_may_remain. The receipt for a subject has the
+            docs/operate/LINKS.md explains its members replicas and replicas_may_remain, and
+            docs/operate/ERASE.md its member catalogue_copies_may_remain. The receipt for a subject has the
             member left, as in AdminErasures but without names.
           content:
             application/jose: {}
@@ -1608,7 +1608,7 @@ paths:
     post:
       operationId: AdminDevicePolicy
       tags: [devices]
-      summary: Set the policy of one device, of a group or of all devices (docs/EDGE.md)
+      summary: Set the policy of one device, of a group or of all devices (docs/start/EDGE.md)
       parameters:
         - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
@@ -2245,7 +2245,7 @@ components:
       properties:
         allowed: {type: boolean}
         conditional: {type: boolean, description: Another request can get the other answer}
-        rule: {type: string, description: docs/ACCESS.md lists the rules}
+        rule: {type: string, description: docs/reference/ACCESS.md lists the rules}
         statement: {type: string, description: "The statement of a policy that decided, or \"\""}
     AccessRight:
       type: object
@@ -2399,7 +2399,7 @@ components:
         check: {$ref: "#/components/schemas/LinkCheck"}
     LinkCheck:
       type: object
-      description: "The counts are those of the last check that has ended; docs/LINKS.md explains them"
+      description: "The counts are those of the last check that has ended; docs/operate/LINKS.md explains them"
       required: [number, state, progress, trouble, store, ended_ms, compared, sent, different, withheld, ended, pending, uncompared, hidden, only_there]
       properties:
         number: {type: integer, description: "Of the latest check; 0: none has started"}

@@ -2,7 +2,7 @@
  *
  * One thread, one loop: requests and watched folders put objects into the
  * intake; before the loop waits, all that came is made durable by one write and
- * acknowledged. docs/EDGE.md tells the whole.
+ * acknowledged. docs/start/EDGE.md tells the whole.
  *
  * DATA: lock (while an agent runs), socket, spool/, and when it is enrolled,
  * identity/ (edge-agent/link/device_id.h), sync.json and with --cache cache/;

@@ -4,9 +4,9 @@
  *
  * The server uses this code to validate the URL when an event target is
  * defined. The sender program, which publishes the events, uses the same code.
- * docs/EVENTS.md lists the paths and options of each broker. A URL must not
- * contain a password, because URLs are displayed. Error messages never quote a
- * part of the URL that could be a password.
+ * docs/operate/EVENTS.md lists the paths and options of each broker. A URL must
+ * not contain a password, because URLs are displayed. Error messages never
+ * quote a part of the URL that could be a password.
  *
  * Pure functions. Threads: any.
  */

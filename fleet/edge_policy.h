@@ -1,9 +1,9 @@
 /* edge_policy.h: the settings that an operator sends to a device.
  *
  * The operator writes a JSON object of at most EDGE_POLICY_MAX bytes;
- * docs/EDGE.md lists its fields. For an omitted field the device keeps its own
- * setting. A policy with an unknown field is refused, because a device must not
- * apply only part of a policy. The error names the field.
+ * docs/start/EDGE.md lists its fields. For an omitted field the device keeps
+ * its own setting. A policy with an unknown field is refused, because a device
+ * must not apply only part of a policy. The error names the field.
  *
  * The policy is sent in a document that the cluster's CA has signed:
  *

@@ -5,7 +5,7 @@
  * is applied to SQLite in one transaction, which also stores the entry's index.
  * Only then are the commands acknowledged. A read sees every write that was
  * acknowledged before it began (read-after-write and list-after-write
- * consistency: promise P2 in docs/ARCHITECTURE.md).
+ * consistency: promise P2 in docs/internals/ARCHITECTURE.md).
  *
  * The table of current versions holds neither noncurrent versions nor the
  * contents of small objects; those are in separate tables. A listing or a GET

@@ -1,8 +1,9 @@
 /* Remembers which shards of a drive were found damaged, until they are written
  * again or deleted.
  *
- * The mark is in the index. The file "damaged" (docs/DISK.md) repeats the keys,
- * because a scrub may take weeks to find the same damage again after a restart.
+ * The mark is in the index. The file "damaged" (docs/internals/DISK.md) repeats
+ * the keys, because a scrub may take weeks to find the same damage again after
+ * a restart.
  */
 #include "node/shard_store_private.h"
 

@@ -1,8 +1,8 @@
 /* drive_identity.h: the file that says which drive a folder is.
  *
- * The file "drive" in the folder, 64 bytes (docs/DISK.md), written once. It is
- * held open and locked while the drive is in use, so that no two processes
- * serve one folder.
+ * The file "drive" in the folder, 64 bytes (docs/internals/DISK.md), written
+ * once. It is held open and locked while the drive is in use, so that no two
+ * processes serve one folder.
  *
  * Threads: none of its own.
  */

@@ -1,9 +1,10 @@
 /* drive_note.h: a small record that a drive keeps for the layers above it.
  *
  * The file "history" in the drive's folder has two slots, which are written in
- * place, so that a full disk can still take a new note (docs/DISK.md). A slot
- * is rewritten without a sync as often as the note changes. After a sync the
- * other slot takes its turn, so a power cut always leaves one whole.
+ * place, so that a full disk can still take a new note
+ * (docs/internals/DISK.md). A slot is rewritten without a sync as often as the
+ * note changes. After a sync the other slot takes its turn, so a power cut
+ * always leaves one whole.
  *
  * Threads: one at a time.
  */

@@ -1,7 +1,7 @@
 /* segment.h: the formats of a segment: header, records, footer.
  *
- * docs/DISK.md gives each by offset with its numbered validity conditions;
- * this file encodes and decodes them and has no I/O of its own.
+ * docs/internals/DISK.md gives each by offset with its numbered validity
+ * conditions; this file encodes and decodes them and has no I/O of its own.
  *
  *     0        header block (SEGMENT_UNIT bytes)
  *     4096     records, each at a multiple of SEGMENT_UNIT, back to back

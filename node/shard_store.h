@@ -1,8 +1,8 @@
 /* shard_store.h: stores the shards of one drive.
  *
- * A drive is a folder of log-structured segments (docs/DISK.md). Puts and
- * deletes are queued. One writer thread writes all waiting requests with one
- * pwritev and one fdatasync, and then calls their done(). Reads run on the
+ * A drive is a folder of log-structured segments (docs/internals/DISK.md). Puts
+ * and deletes are queued. One writer thread writes all waiting requests with
+ * one pwritev and one fdatasync, and then calls their done(). Reads run on the
  * drive's reader threads, and check every 64 KiB block that they touch. The
  * caller owns a request, and must keep it valid until done() is called. done()
  * runs on a thread of the drive and must not block.

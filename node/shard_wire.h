@@ -2,8 +2,8 @@
  *
  * A request is a NET_SHARD frame whose type field gives the operation (enum
  * shard_verb). A message has a head, which holds its fields. PUT requests and
- * GET replies also have a body, which holds the shard's bytes. docs/WIRE.md,
- * "Shard protocol", gives the layout.
+ * GET replies also have a body, which holds the shard's bytes.
+ * docs/internals/WIRE.md, "Shard protocol", gives the layout.
  *
  * Each head ends with a CRC32C of itself. The head also contains the CRC32C of
  * the body, which the sender computes and the receiver checks. Unlike the

@@ -4,7 +4,7 @@
  * with a footer, it overwrites everything except the current records, the
  * headers of dead records, and the footer. A segment that is still being
  * written is ended first. A segment that cannot be accounted for is compacted
- * instead. docs/DISK.md explains why this is safe in a crash.
+ * instead. docs/internals/DISK.md explains why this is safe in a crash.
  */
 #include "node/shard_store_private.h"
 

@@ -1,6 +1,6 @@
 /* object_mend.h: automatically rebuilds shards that drives have lost. This
- * helps to keep two promises in docs/ARCHITECTURE.md: objects survive the loss
- * of drives (P3), and damaged blocks are rebuilt (P5).
+ * helps to keep two promises in docs/internals/ARCHITECTURE.md: objects survive
+ * the loss of drives (P3), and damaged blocks are rebuilt (P5).
  *
  * Shards need rebuilding if a drive comes back empty, if it missed writes while
  * it was down, or if a scrub finds damage. Only the manifests say which shards

@@ -1,7 +1,7 @@
 /* decision.h: decides whether a principal may do an action on a resource.
  *
- * Every permission in Godwit comes from `decide`. docs/ACCESS.md states the
- * rules, and how they differ from AWS's.
+ * Every permission in Godwit comes from `decide`. docs/reference/ACCESS.md
+ * states the rules, and how they differ from AWS's.
  *
  * Source: AWS IAM User Guide, "Policy evaluation logic"; S3 User Guide, "How
  * Amazon S3 authorizes a request". Pure functions. Threads: any.

@@ -18,7 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define OBJECT_RECIPIENT 8 /* bytes of a recipient's id, docs/SEAL.md */
+#define OBJECT_RECIPIENT \
+    8 /* bytes of a recipient's id, docs/internals/SEAL.md */
 #define OBJECT_ENVELOPE "godwit-envelope"
 #define OBJECT_ENVELOPE_AGE "age"
 #define OBJECT_PURPOSE "x-amz-meta-purpose"

@@ -8,9 +8,9 @@
  *          "retention":{"minimum":"10y", "mode":"compliance"},
  *          "privacy":{"sealing":"cluster"}}]}
  *
- * docs/POLICY.md explains the fields, and docs/policy.schema.json is the
- * schema. Unknown fields are refused, because enforcing only part of a policy
- * would be unsafe.
+ * docs/operate/POLICY.md explains the fields, and docs/policy.schema.json is
+ * the schema. Unknown fields are refused, because enforcing only part of a
+ * policy would be unsafe.
  *
  * All rules whose prefix matches a key apply, and for each setting the
  * strictest value wins. So the order of the rules does not matter, and adding a
@@ -111,7 +111,8 @@ struct store_rule {
     /* An upload must name one of these purposes, unless the list is empty. */
     struct store_words purposes;
     /* True if object keys must be encrypted. This applies to the part of each
-     * key that follows the rule's prefix (a sealed name, see docs/SEAL.md). */
+     * key that follows the rule's prefix (a sealed name, see
+     * docs/internals/SEAL.md). */
     bool names_sealed;
     enum store_telling telling;
     /* When a version reaches the age @recode_ms, it is rewritten with the

@@ -1,7 +1,7 @@
 /* options.h: the settings of `godwit server`.
  *
  * One table in options.c drives the parsing of flags and configuration files,
- * --help, the man page and docs/CONFIG.md.
+ * --help, the man page and docs/reference/CONFIG.md.
  */
 #ifndef GODWIT_STORE_OPTIONS_H
 #define GODWIT_STORE_OPTIONS_H

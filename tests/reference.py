@@ -73,7 +73,7 @@ def agent_page(edge: str) -> str:
     text = output(edge, "help")
     commands = text.split("Commands:\n\n")[1].split("\n\n")[0]
     return (f"# Commands and options of `godwit-edge`\n\n{MADE}\n\n"
-            f"[EDGE.md](EDGE.md) explains the agent.\n\n```\n{commands}\n```\n\n"
+            f"[EDGE.md](../start/EDGE.md) explains the agent.\n\n```\n{commands}\n```\n\n"
             f"{VALUES}\n\n{option_list(text)}")
 
 
@@ -134,7 +134,7 @@ def metrics_page(godwit: str) -> str:
     metrics = dict(registered()) | dict(described(served(godwit)))
     return (f"# Metrics\n\n{MADE}\n\nEach server has these at `/-/metrics`, in the format of "
             "Prometheus. Some appear only once their feature\nis in use. "
-            "[MONITOR.md](MONITOR.md#alerts) has alert rules. The gauges `godwit_device_*` and\n"
+            "[MONITOR.md](../operate/MONITOR.md#alerts) has alert rules. The gauges `godwit_device_*` and\n"
             "`godwit_device_group_*` give the figures of each device and each group of devices.\n\n"
             "| metric | type | meaning |\n|---|---|---|\n" +
             "".join(f"| `{name}` | {kind} | {words} |\n"
@@ -143,16 +143,16 @@ def metrics_page(godwit: str) -> str:
 
 def help_pages(build: str) -> dict[str, str]:
     server = server_page(f"{build}/godwit")
-    return {"docs/CONFIG.md": server,
+    return {"docs/reference/CONFIG.md": server,
             "packaging/helm/godwit/options.txt": "".join(
                 f"{name}\n" for name in re.findall(r"^- `--([^ `]+)", server, re.M)),
-            "docs/COMMANDS.md": commands_page(f"{build}/godwit"),
-            "docs/AGENT.md": agent_page(f"{build}/godwit-edge")}
+            "docs/reference/COMMANDS.md": commands_page(f"{build}/godwit"),
+            "docs/reference/AGENT.md": agent_page(f"{build}/godwit-edge")}
 
 
 def main() -> None:
     build = os.path.abspath(sys.argv[1] if sys.argv[1:] else ROOT / "build")
-    pages = help_pages(build) | {"docs/METRICS.md": metrics_page(f"{build}/godwit")}
+    pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit")}
     for path, text in pages.items():
         (ROOT / path).write_text(text, encoding="utf-8")
 

@@ -27,7 +27,7 @@ GODWIT = os.path.join(ROOT, "build", "godwit")
 SECONDS = float(sys.argv[1]) if len(sys.argv) > 1 else 3
 ROUNDS = int(sys.argv[2]) if len(sys.argv) > 2 else 5
 FLUSH_MS = 2  # eMMC and SD cards take 1 to 10
-SEGMENT = 1 << 20  # docs/DISK.md: a segment of the spool
+SEGMENT = 1 << 20  # docs/internals/DISK.md: a segment of the spool
 
 
 def run(*args, preload=""):

@@ -325,7 +325,7 @@ const struct cli_command cli_policy = {
     "apply|dry-run|diff|check FILE | show|rm BUCKET | explain "
     "s3://BUCKET/KEY | template " POLICY_TEMPLATE_NAMES " BUCKET",
     "manage a bucket's rules for retention, sealing and residency",
-    "A policy is a JSON document that names its bucket; docs/POLICY.md "
+    "A policy is a JSON document that names its bucket; docs/operate/POLICY.md "
     "describes it. The store enforces it against every client. check validates "
     "a file without a server. dry-run shows the file's effect on existing "
     "objects and changes nothing. diff compares the file with the current "

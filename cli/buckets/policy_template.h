@@ -1,5 +1,5 @@
-/* policy_template.h: ready-made rules for a bucket (docs/POLICY.md), which
- * `godwit policy template` prints as a starting point.
+/* policy_template.h: ready-made rules for a bucket (docs/operate/POLICY.md),
+ * which `godwit policy template` prints as a starting point.
  *
  * Threads: any.
  */

@@ -665,7 +665,7 @@ const struct cli_command cli_edge = {
     "group and keeps its prefix; without --group, it takes the device out of "
     "its group.\n\n"
     "policy DEVICE --set FILE (or --group NAME, or --all) controls buffering, "
-    "delivery and redaction (docs/EDGE.md). The policy is signed by the "
+    "delivery and redaction (docs/start/EDGE.md). The policy is signed by the "
     "cluster's CA, and reaches a device with its next report. show says which "
     "version the device follows, or why it refused one. After clear, a device "
     "follows its group's policy, or its own options.\n\n"
@@ -673,12 +673,12 @@ const struct cli_command cli_edge = {
     "public key for the devices' --update-key. sign PROGRAM makes a release "
     "file. Neither needs a server. update --group NAME offers an uploaded "
     "release to a --share of the group, and shows the progress "
-    "(docs/UPDATES.md).\n\n"
+    "(docs/start/UPDATES.md).\n\n"
     "send --group NAME --key FILE gives the group's devices the files of a "
     "--folder, new --recipient keys or both, in a parcel signed with that key. "
     "An omitted part is kept from the previous parcel. Without --key, it shows "
     "which device has what; with only --share, it repeats the offer "
-    "(docs/PARCELS.md).",
+    "(docs/start/PARCELS.md).",
     table,
     CLI_ACT(act, struct edge_options, 1, 3),
     CLI_OTHER_NAMES("limit", "uses"),

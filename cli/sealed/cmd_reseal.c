@@ -447,7 +447,7 @@ const struct cli_command cli_reseal = {
     "The exit status is 0 only if every sealed version at that place has the "
     "new recipients. Replicas, backups, sealed names and objects that are "
     "still "
-    "on devices may need the old key even then (docs/SEAL.md).",
+    "on devices may need the old key even then (docs/internals/SEAL.md).",
     table,
     CLI_ACT(act, struct options, 1, 1),
 };

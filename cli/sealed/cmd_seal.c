@@ -371,8 +371,8 @@ const struct cli_command cli_seal = {
     "seal a file so that only its recipients can open it",
     "Encrypt FILE ('-' is standard input) to recipients created by godwit "
     "identity or age-keygen. The sealed file can be stored anywhere: it "
-    "reveals only its length and its recipients' ids. docs/SEAL.md describes "
-    "the format; with --age it is a standard age file.",
+    "reveals only its length and its recipients' ids. docs/internals/SEAL.md "
+    "describes the format; with --age it is a standard age file.",
     seal_table,
     CLI_ACT(act_seal, struct seal_options, 1, 1),
 };

@@ -21,8 +21,8 @@
 #define OBJECT_KEY_MAX 1024 /* S3: without its bucket */
 
 /* To seal a root takes a millisecond and more. So when segments of the spool
- * fill fast, some have the same; but not for long (docs/SEAL.md, S3), and an
- * opener walks few links. */
+ * fill fast, some have the same; but not for long (docs/internals/SEAL.md, S3),
+ * and an opener walks few links. */
 #define ROOT_MS 60000
 #define ROOT_LINKS 2048
 

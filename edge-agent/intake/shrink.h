@@ -1,9 +1,9 @@
 /* shrink.h: zstd before sealing, where it pays.
  *
- * What is shrunk is one zstd frame with a checksum (docs/SEAL.md, flag bit 0).
- * It pays when it is shorter by a sixteenth at least; of a long text its first
- * run tells. A level and a window for small devices: some 300 KiB of memory for
- * each text that comes in runs, and for all whole ones.
+ * What is shrunk is one zstd frame with a checksum (docs/internals/SEAL.md,
+ * flag bit 0). It pays when it is shorter by a sixteenth at least; of a long
+ * text its first run tells. A level and a window for small devices: some 300
+ * KiB of memory for each text that comes in runs, and for all whole ones.
  *
  * Source: RFC 8878. Threads: one at a time.
  */

@@ -2,8 +2,8 @@
  *
  * The broker keeps a session by its client identifier, with every subscription
  * that was ever made. So DATA/mqtt-session has the identifier, and the filters
- * that the agent has used (docs/DISK.md). It also has a secret, with which the
- * names of messages hide their checksums.
+ * that the agent has used (docs/internals/DISK.md). It also has a secret, with
+ * which the names of messages hide their checksums.
  *
  * Threads: the agent's loop.
  */

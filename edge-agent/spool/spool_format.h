@@ -2,7 +2,7 @@
  *
  * A segment is SPOOL_SEGMENT bytes, or half as many. It is zeroed once when its
  * file is made, reused for ever, and never truncated. Numbers are
- * little-endian. docs/DISK.md has the full description.
+ * little-endian. docs/internals/DISK.md has the full description.
  *
  *     head     at 0, of the first round's write
  *              0  4  "GWSS"

@@ -6,8 +6,8 @@
  *
  * The cursor cannot pass an object that stays, so a start would hold again all
  * that was delivered after it. To prevent that, the list of held ids is saved
- * after the cursor while any object is refused (docs/DISK.md). A lost list only
- * causes repeated deliveries.
+ * after the cursor while any object is refused (docs/internals/DISK.md). A lost
+ * list only causes repeated deliveries.
  *
  * Threads: the agent's loop.
  */

@@ -8,7 +8,7 @@
  * signature and digest were checked again, so a torn or damaged file is never
  * executed. The launcher (launcher.h) writes the state only while no agent
  * runs. The two may be of different versions, so the file's format must stay
- * as docs/DISK.md describes it.
+ * as docs/internals/DISK.md describes it.
  *
  *     none or failed -> downloading -> trial -> none, and next becomes current
  *                            \-----------\----> failed

@@ -1,8 +1,8 @@
 /* envelope.h: objects that came sealed, to whom.
  *
- * What begins as an envelope (docs/SEAL.md) or a file of age has an attr that
- * says so (policy/object_facts.h), for policies that want nothing else. It is
- * what the bytes say of themselves: only opening them proves it.
+ * What begins as an envelope (docs/internals/SEAL.md) or a file of age has an
+ * attr that says so (policy/object_facts.h), for policies that want nothing
+ * else. It is what the bytes say of themselves: only opening them proves it.
  *
  * Threads: any; the second may wait for drives.
  */

@@ -9,7 +9,8 @@
  *     value       a word, or anything in " or ' (a \ keeps what follows)
  *
  * Which fields there are, and what they are compared with, stands in
- * docs/S3.md. A comparison with what an object does not have is false, also !=.
+ * docs/reference/S3.md. A comparison with what an object does not have is
+ * false, also !=.
  *
  * Threads: an expression is never changed once read; any may judge by it.
  */

@@ -3,7 +3,7 @@
  *
  * New versions come by PutObject or CompleteMultipartUpload, with the header of
  * replica_name.h. All other changes come by POST /BUCKET/KEY?godwit-replica,
- * which s3_replica answers (docs/WIRE.md).
+ * which s3_replica answers (docs/internals/WIRE.md).
  *
  * Threads: a worker's.
  */

@@ -1,5 +1,5 @@
 /* Answers the requests that another Godwit makes when it checks its link to a
- * bucket here (docs/WIRE.md). */
+ * bucket here (docs/internals/WIRE.md). */
 #include "base/err.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_replica.h"

@@ -1,5 +1,5 @@
 /* s3_reseal.h: requests that replace the bytes of a version in place, so that
- * its owner can seal it to other recipients (docs/WIRE.md).
+ * its owner can seal it to other recipients (docs/internals/WIRE.md).
  *
  * The server cannot open either the old or the new bytes. So it cannot tell
  * whether they hold the same text, and treats the change like a deletion and a

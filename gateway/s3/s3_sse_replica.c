@@ -1,5 +1,5 @@
 /* Accepts replicas of SSE-C objects. Neither store has the client's key, so the
- * bytes arrive encrypted and are stored unchanged (docs/WIRE.md). */
+ * bytes arrive encrypted and are stored unchanged (docs/internals/WIRE.md). */
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_replica.h"

@@ -4,7 +4,7 @@
  * FIELD_LIST follows a struct, and names its members in the order in which the
  * log has them. Most FIELD_* macros take the member, then its lowest and
  * highest value or length, and then any of .optional, .role, .valid and .format
- * (struct field). docs/DISK.md gives the encoding.
+ * (struct field). docs/internals/DISK.md gives the encoding.
  *
  * Decoding copies no bytes, so a decoded struct points into the encoding.
  *

@@ -2,7 +2,8 @@
  *
  * One process has one writer, on the apply thread, and a few readers. They use
  * WAL mode with synchronous=NORMAL: a power cut may lose the last commits,
- * which are then replayed from the Raft log. docs/DISK.md gives the schema.
+ * which are then replayed from the Raft log. docs/internals/DISK.md gives the
+ * schema.
  *
  * Threads: a connection belongs to one thread at a time.
  */

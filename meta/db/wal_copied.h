@@ -5,7 +5,7 @@
  * then lay old pages over a newer database. Every page has a good checksum, but
  * the rows are wrong. So each checkpoint records its extent in a small file
  * beside the database (-checkpoint), and the WAL is compared with that record
- * before SQLite sees it. docs/DISK.md has the format.
+ * before SQLite sees it. docs/internals/DISK.md has the format.
  *
  * Threads: one at a time for a database.
  */

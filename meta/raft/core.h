@@ -94,7 +94,7 @@ struct raft_vote;
 /* In flight to one member, unless a single entry has more. */
 #define RAFT_CORE_FLIGHT_ENTRIES 1024
 #define RAFT_CORE_FLIGHT_BYTES ((size_t)16 << 20)
-/* In one message: its frame has room for 17 MiB (docs/WIRE.md). */
+/* In one message: its frame has room for 17 MiB (docs/internals/WIRE.md). */
 #define RAFT_CORE_BATCH_BYTES ((size_t)4 << 20)
 /* Not yet committed; what is proposed above it is refused. */
 #define RAFT_CORE_OPEN_BYTES ((size_t)64 << 20)

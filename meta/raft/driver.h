@@ -43,8 +43,9 @@ struct raft_io {
      * be left out if the message is large. */
     void (*send)(void *arg, uint64_t to, const struct buf *message,
                  const struct buf *note);
-    /* Ask @to for its term (docs/WIRE.md, CONFIRM); raft_driver_confirmed with
-     * the answer. What is asked answers raft_core_see's read_term. */
+    /* Ask @to for its term (docs/internals/WIRE.md, CONFIRM);
+     * raft_driver_confirmed with the answer. What is asked answers
+     * raft_core_see's read_term. */
     void (*confirm)(void *arg, uint64_t to, uint64_t term, uint64_t round);
     /* Have @to commit a new entry, and then ask it for a read index. Pass that
      * index to raft_driver_target. After a failure the core asks again. */

@@ -12,7 +12,7 @@
  * the log, nor is what follows it. A damaged record of which it can be told
  * that it was acknowledged is ERR_CORRUPT with file and offset: one that a
  * later segment counts on, or that is followed by records of a later append.
- * docs/DISK.md gives the bytes.
+ * docs/internals/DISK.md gives the bytes.
  *
  * Threads: there MUST NOT be more than one thread in a raft_log at any time,
  * but for raft_log_prepare, _forgot, _bytes, _segments and _spares, which any

@@ -15,11 +15,11 @@
  *     6 STAND      u64 term; u64 index and u64 term of the last entry
  *
  * Release 0.1 reads and writes the same. CONFIRM and CONFIRMED are no messages
- * there but a question of their own (docs/WIRE.md, service 3), which the
- * network asks and answers. So are ASK_TARGET and TARGET.
+ * there but a question of their own (docs/internals/WIRE.md, service 3), which
+ * the network asks and answers. So are ASK_TARGET and TARGET.
  *
  * A message may come with a note, which travels where releases before 0.3 do
- * not look (docs/WIRE.md). Later releases may add to its end.
+ * not look (docs/internals/WIRE.md). Later releases may add to its end.
  *
  *     u64 forgot; u64 admitted; u64 target; u64 term, u64 index and u64 term of
  *     that entry, as held; terms (raft_terms.h)

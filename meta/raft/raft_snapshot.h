@@ -1,5 +1,6 @@
 /* raft_snapshot.h: the file of a Raft snapshot: up to which index the database
- * holds the log, and who the members were. docs/DISK.md gives the bytes.
+ * holds the log, and who the members were. docs/internals/DISK.md gives the
+ * bytes.
  *
  * Threads: any.
  */

@@ -3,7 +3,8 @@
  *
  * They are collected when the catalogue is set aside, and wait in a file for
  * the server's next start (store/erase/erase_again.h). So they survive if the
- * operator removes the old catalogue first. docs/DISK.md has the file's bytes.
+ * operator removes the old catalogue first. docs/internals/DISK.md has the
+ * file's bytes.
  *
  * Threads: one.
  */

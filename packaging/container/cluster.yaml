@@ -1,4 +1,4 @@
-# Three servers and a device, on one machine (docs/CONTAINERS.md).
+# Three servers and a device, on one machine (docs/start/CONTAINERS.md).
 name: godwit-cluster
 
 x-godwit: &godwit

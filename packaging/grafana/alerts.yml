@@ -11,7 +11,7 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
             Check the process and the machine. See "Lose a drive or a server" in
-            docs/FAILURES.md.
+            docs/operate/FAILURES.md.
       - alert: GodwitNotReady
         expr: godwit_ready == 0
         for: 2m
@@ -29,7 +29,7 @@ groups:
           summary: "{{ $labels.instance }} has raised {{ $value }} alarms"
           description: >-
             The server keeps data or refuses access because something does not fit.
-            `godwit status` says what to do, and docs/ALARMS.md explains each alarm.
+            `godwit status` says what to do, and docs/reference/ALARMS.md explains each alarm.
       - alert: GodwitNoLeader
         expr: godwit_catalogue_leader_known == 0
         for: 30s
@@ -38,7 +38,7 @@ groups:
           summary: "{{ $labels.instance }} knows of no leader: nothing can be written"
           description: >-
             Bring the missing voters back, or repair the network between them. If they are
-            permanently lost, see "Recover" in docs/FAILURES.md.
+            permanently lost, see "Recover" in docs/operate/FAILURES.md.
       - alert: GodwitServersSilent
         expr: max(godwit_cluster_servers_silent) > 0
         for: 2m
@@ -84,7 +84,7 @@ groups:
           summary: "drive {{ $labels.drive }} of {{ $labels.instance }} has failed"
           description: >-
             `godwit status` shows the reason. Mount a new disk with an empty folder at that
-            drive's path (docs/FAILURES.md).
+            drive's path (docs/operate/FAILURES.md).
       - alert: GodwitDriveFull
         expr: godwit_drive_full == 1
         for: 5m
@@ -134,7 +134,7 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value }} chunks that cannot be read: too many shards are gone"
           description: >-
             Bring the missing drives and servers back. If that is impossible, see "Lose a
-            drive or a server" in docs/FAILURES.md.
+            drive or a server" in docs/operate/FAILURES.md.
       - alert: GodwitRepairStands
         expr: godwit_repairs_waiting > 0 and increase(godwit_shards_repaired_total[30m]) == 0
         for: 30m
@@ -159,7 +159,7 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }}, or the store's time, is wrong"
           description: >-
-            See "A wrong clock" in docs/MONITOR.md.
+            See "A wrong clock" in docs/operate/MONITOR.md.
       - alert: GodwitErrors
         expr: >-
           sum by (instance) (rate(godwit_requests_total{outcome="server_error"}[5m]))
@@ -187,7 +187,7 @@ groups:
         annotations:
           summary: "{{ $value }} events were refused as invalid, and set aside"
           description: >-
-            `godwit event ls` names the target. See "Refused events" in docs/EVENTS.md.
+            `godwit event ls` names the target. See "Refused events" in docs/operate/EVENTS.md.
       - alert: GodwitEventsLost
         expr: delta(godwit_events_lost[10m]) > 0
         labels: {severity: warning}
@@ -202,7 +202,7 @@ groups:
         annotations:
           summary: "replication to another store is {{ $value }} s behind"
           description: >-
-            `godwit link ls` shows the reason. Godwit keeps trying. See docs/LINKS.md.
+            `godwit link ls` shows the reason. Godwit keeps trying. See docs/operate/LINKS.md.
       - alert: GodwitLinkRefused
         expr: max(godwit_link_failed) > 0
         for: 5m
@@ -210,7 +210,7 @@ groups:
         annotations:
           summary: "{{ $value }} changes are refused by another store (godwit link ls)"
           description: >-
-            `godwit link ls` shows the reason. Godwit keeps trying. See docs/LINKS.md.
+            `godwit link ls` shows the reason. Godwit keeps trying. See docs/operate/LINKS.md.
       - alert: GodwitLinkDiffers
         expr: max(godwit_link_different) > 0
         for: 5m
@@ -218,7 +218,7 @@ groups:
         annotations:
           summary: "a check has left {{ $value }} versions missing or different at another store"
           description: >-
-            The server's log names them. See "What a check leaves to you" in docs/LINKS.md.
+            The server's log names them. See "What a check leaves to you" in docs/operate/LINKS.md.
       - alert: GodwitSiteUnsettled
         expr: max(godwit_site_unsettled) > 0
         for: 15m
@@ -234,7 +234,7 @@ groups:
         annotations:
           summary: "a remote has lost or damaged {{ $value }} objects or parts (godwit class ls)"
           description: >-
-            `godwit explain --lost` names the objects. See docs/CLASSES.md.
+            `godwit explain --lost` names the objects. See docs/operate/CLASSES.md.
       - alert: GodwitCatalogueCopyBehind
         expr: max(godwit_catalogue_copy_age_seconds) > 30
         for: 2m
@@ -242,7 +242,7 @@ groups:
         annotations:
           summary: "the followed copy of the catalogue is {{ $value | humanizeDuration }} behind"
           description: >-
-            `godwit status` shows the reason. See docs/BACKUP.md.
+            `godwit status` shows the reason. See docs/operate/BACKUP.md.
       - alert: GodwitMoveFailing
         expr: max(godwit_move_failed) > 0
         for: 15m
@@ -250,7 +250,7 @@ groups:
         annotations:
           summary: "a move from another store has {{ $value }} failures (godwit move status)"
           description: >-
-            `godwit move status` shows the reasons. See docs/MOVE.md.
+            `godwit move status` shows the reasons. See docs/start/MOVE.md.
       - alert: GodwitLimitNear
         expr: max(godwit_limit_warnings) > 0
         for: 5m
@@ -259,7 +259,7 @@ groups:
           summary: "{{ $value }} buckets or accounts are near their limit (godwit limit ls)"
           description: >-
             `godwit limit ls` names the bucket or account. Delete objects or raise the
-            limit. See docs/LIMITS.md.
+            limit. See docs/operate/LIMITS.md.
       - alert: GodwitDevicesOverdue
         expr: max(godwit_devices_overdue) > 0
         for: 5m

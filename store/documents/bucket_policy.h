@@ -1,4 +1,4 @@
-/* bucket_policy.h: access to a bucket's parsed policy (docs/POLICY.md).
+/* bucket_policy.h: access to a bucket's parsed policy (docs/operate/POLICY.md).
  *
  * Threads: any.
  */

@@ -7,7 +7,7 @@
  *     x-amz-godwit-replica: SITE/NUMBER/MILLISECONDS
  *
  * A second header carries the S3 version id, which the replica keeps.
- * docs/WIRE.md describes the requests that carry these headers.
+ * docs/internals/WIRE.md describes the requests that carry these headers.
  *
  * Pure functions. Threads: any.
  */

@@ -1,7 +1,7 @@
 /* s3_inventory.h: the inventory configurations of a bucket.
  *
  * A bucket's configurations are all stored in its record META_RECORD_INVENTORY,
- * ordered by id. docs/DISK.md gives the record's format.
+ * ordered by id. docs/internals/DISK.md gives the record's format.
  *
  * Source: AWS S3 API Reference, PutBucketInventoryConfiguration.
  * Pure functions. Threads: any.

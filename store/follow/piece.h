@@ -4,7 +4,7 @@
  * one run of one server writes, and in which no object ever changes. It has a
  * base of each partition, the log entries after these, and a head that is
  * written when the bases are complete. Each object, or *piece*, has a plain
- * label and encrypted contents. docs/DISK.md has the bytes.
+ * label and encrypted contents. docs/internals/DISK.md has the bytes.
  *
  * Pure functions, except that piece_seal draws a salt. Threads: any.
  */

@@ -40,7 +40,7 @@ static const struct alarm_kind alarms[TROUBLES] = {
                  "The last check of a link has left differences between the "
                  "bucket and its remote.",
                  "The server's log names the versions. Settle them as "
-                 "docs/LINKS.md describes, and run godwit link check."},
+                 "docs/operate/LINKS.md describes, and run godwit link check."},
     [UNCHECKED] = {"link-unchecked",
                    "A linked bucket cannot be compared with its remote.",
                    "Remove the cause that godwit link ls shows. The check is "

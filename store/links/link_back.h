@@ -2,7 +2,7 @@
  *
  * Only the other store knows where its remotes lead. So rules that are sent to
  * it name this bucket's site in the place of a remote, and it refuses them if
- * its bucket is linked to another site (docs/WIRE.md).
+ * its bucket is linked to another site (docs/internals/WIRE.md).
  *
  * Threads: any that is allowed to block.
  */

@@ -4,7 +4,8 @@
  * The job link_checks does the work on the leader. It deletes nothing and
  * sends no bytes itself: it only adds rows to the link's queue. A check goes
  * through the stages below, and keeps its state in a record of the bucket
- * (docs/DISK.md). The record holds no key, because no erasure would wipe it.
+ * (docs/internals/DISK.md). The record holds no key, because no erasure would
+ * wipe it.
  *
  * Threads: any that is allowed to block.
  */

@@ -3,8 +3,8 @@
  *
  * Replicas stay where they are when a link is removed, or when it or its remote
  * is led elsewhere. An erasure's receipt must name those destinations. So the
- * sender notes each in a record of the bucket (docs/DISK.md) before it sends
- * anything there.
+ * sender notes each in a record of the bucket (docs/internals/DISK.md) before
+ * it sends anything there.
  *
  * Threads: any that is allowed to block.
  */

@@ -1,5 +1,6 @@
 /* link_fate.h: tells the check of another Godwit (link_check.h) what has become
- * of a version that this bucket does not list. docs/WIRE.md has the requests.
+ * of a version that this bucket does not list. docs/internals/WIRE.md has the
+ * requests.
  *
  * Threads: any that is allowed to block.
  */

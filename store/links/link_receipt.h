@@ -13,7 +13,7 @@
 struct meta_erase;
 
 struct link_receipt {
-    const char *replicas; /* docs/LINKS.md has the values */
+    const char *replicas; /* docs/operate/LINKS.md has the values */
     struct link_destinations may_remain;
 };
 

@@ -1,5 +1,5 @@
 /* Sends changes to another Godwit, which keeps the names and times of versions
- * and ignores what it already has (docs/WIRE.md). */
+ * and ignores what it already has (docs/internals/WIRE.md). */
 #include <stdio.h>
 #include <string.h>
 

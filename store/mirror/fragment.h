@@ -1,5 +1,5 @@
-/* fragment.h: the names and bytes of the mirror's files. docs/DISK.md has them
- * by offset.
+/* fragment.h: the names and bytes of the mirror's files. docs/internals/DISK.md
+ * has them by offset.
  *
  * A *stream* is a sequence of frames. Each frame is encrypted, and then
  * erasure-coded into n parts, of which any k give it back. A *fragment* is a

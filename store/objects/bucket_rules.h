@@ -17,8 +17,8 @@
 #include "meta/command/command.h"
 
 #define RULES_KEEP_MS 1000
-/* Whether new buckets compress their objects by default. See docs/DECISIONS.md,
- * "Compression". */
+/* Whether new buckets compress their objects by default. See
+ * docs/internals/DECISIONS.md, "Compression". */
 #define RULES_COMPRESS false
 
 struct bucket_rules;

@@ -4,7 +4,7 @@
  * another S3 store (a *remote*). A class on the drives has its own erasure
  * code, and may be restricted to some zones or to drives with a given label.
  * The location of a class never changes. The catalogue holds each class as a
- * JSON document (docs/DISK.md).
+ * JSON document (docs/internals/DISK.md).
  *
  * Threads: any. Reading may block unless @local is true.
  */

@@ -8,8 +8,8 @@
  * point that the catalogue lacks stays on the drive until an operator gives it
  * up, so that the right catalogue is recognized if it comes back.
  *
- * The marks are the drive's note (node/shard_store.h); docs/DISK.md has the
- * bytes.
+ * The marks are the drive's note (node/shard_store.h); docs/internals/DISK.md
+ * has the bytes.
  *
  * Pure functions. Threads: any.
  */

@@ -10,8 +10,8 @@
  * 3. The joining cluster stores the list of sites, in one catalogue command.
  *
  * Before step 3, no user, bucket or object has changed at any site. After step
- * 3, the job "sites" completes the join, even if servers crash. docs/WIRE.md
- * describes the requests.
+ * 3, the job "sites" completes the join, even if servers crash.
+ * docs/internals/WIRE.md describes the requests.
  *
  * Functions return ERR_PRECONDITION or ERR_BAD_INPUT with a message for the
  * operator, or an error of the catalogue.

@@ -1,9 +1,9 @@
 /* author.h: the principal who configured a task, and what it may do now.
  *
  * An author is stored with its configuration (config_author in
- * store/documents/config_judge.h), in the form that docs/DISK.md gives. It has
- * the present rights of its user, role or account. The policy of its session,
- * and the address and protocol of its request, still count.
+ * store/documents/config_judge.h), in the form that docs/internals/DISK.md
+ * gives. It has the present rights of its user, role or account. The policy of
+ * its session, and the address and protocol of its request, still count.
  *
  * Threads: any that is allowed to block.
  */

@@ -2,8 +2,8 @@
  *
  * A *task* is a configuration that acts after its request has ended. Its author
  * (author.h) must be allowed to do the same directly, both when the task is
- * stored and whenever it acts. docs/ACCESS.md states the rules. Tasks from
- * before format 9, and the links of a site group, have no author.
+ * stored and whenever it acts. docs/reference/ACCESS.md states the rules. Tasks
+ * from before format 9, and the links of a site group, have no author.
  *
  * Threads: any that is allowed to block.
  */

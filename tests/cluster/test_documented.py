@@ -194,7 +194,7 @@ def test_edge(machines, tmp_path):
     assert json.loads(m.sh("godwit-edge status --json"))["objects"] == 0
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         f.write('{"version": 1, "rate": 1000000}')
-    with open(os.path.join(ROOT, "docs/EDGE.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs/start/EDGE.md"), encoding="utf-8") as f:
         shown = re.search(r"\n    (\{\n(?:    .*\n|\n)*?    \})\n", f.read())
     if shown:  # the document's own example
         with open(os.path.join(m.folder, "policy.json"), "w") as f:
@@ -620,7 +620,7 @@ def test_links(machines):
     keys = secrets(m, "there/credentials")
     with open(os.path.join(m.folder, "secret"), "w") as f:
         f.write(keys["aws_secret_access_key"])
-    with open(os.path.join(ROOT, "docs/LINKS.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs/operate/LINKS.md"), encoding="utf-8") as f:
         shown = re.search(r"\n    (\{\"Role.*?\}\]\})\n", f.read(), re.S)
     with open(os.path.join(m.folder, "rules.json"), "w") as f:
         f.write(shown.group(1))
@@ -687,7 +687,7 @@ def test_websites(machines):
     ready(m, "--data D")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.use_aws("http://127.0.0.1:9000")
-    with open(os.path.join(ROOT, "docs/S3.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs/reference/S3.md"), encoding="utf-8") as f:
         shown = re.search(r"\n    (\{\"Statement\": .*?\}\]\})\n", f.read(), re.S)
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         f.write(shown.group(1))

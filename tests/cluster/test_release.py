@@ -1,5 +1,5 @@
 """Goal: a cluster of each release is upgraded server by server under load, and
-back as long as that is promised (docs/UPGRADE.md); and while servers of both
+back as long as that is promised (docs/operate/UPGRADE.md); and while servers of both
 programs are in it, everything that servers do with each other works between
 them. Method: the release, built from its commit; a history of clients at all
 gateways, judged by linear.py; clients behind a load balancer."""

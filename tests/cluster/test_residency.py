@@ -1,7 +1,7 @@
 """Goal: what a bucket's policy keeps in some zones never stands elsewhere, and
 what was there before moves; P7.
 
-Method: the example of docs/POLICY.md over servers in three zones; where each
+Method: the example of docs/operate/POLICY.md over servers in three zones; where each
 shard lies is asked of the store (godwit explain), also while a server is down.
 """
 import json

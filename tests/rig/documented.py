@@ -76,7 +76,7 @@ class Documents:
     def __init__(self):
         self.commands, self.texts = {}, {}
         for path in [os.path.join(ROOT, "README.md"),
-                     *sorted(glob.glob(os.path.join(ROOT, "docs/*.md")))]:
+                     *sorted(glob.glob(os.path.join(ROOT, "docs/*/*.md")))]:
             with open(path, encoding="utf-8") as f:
                 text = f.read()
             self.texts[os.path.basename(path)] = text

@@ -159,7 +159,7 @@ bool sim_draw_change(struct sim_member *m, struct sim_change *out)
 
 /* ---- what comes to it ---- */
 
-/* Service 3, CONFIRM (docs/WIRE.md). */
+/* Service 3, CONFIRM (docs/internals/WIRE.md). */
 static bool is_asked_for_term(struct sim_member *m, const struct sim_event *e)
 {
     uint8_t answer[SIM_TERM_BYTES];

@@ -3,7 +3,7 @@
 
     tests/soak/link_upgrade.py --old PATH
 
-PATH is a godwit of format 7, such as that of the commit in docs/DISK.md. Three servers
+PATH is a godwit of format 7, such as that of the commit in docs/internals/DISK.md. Three servers
 of it are replaced one by one, while clients write to them and to the other store. Then
 the two form a site group, and the cluster's leader is killed. Each time both must end
 with the same versions, and ids that were given out must stay valid.

@@ -1,6 +1,6 @@
-/* Buckets of a catalogue in partitions (docs/ARCHITECTURE.md): their shadows in
- * other partitions than the first, and in the first the ticket of who deletes
- * one.
+/* Buckets of a catalogue in partitions (docs/internals/ARCHITECTURE.md): their
+ * shadows in other partitions than the first, and in the first the ticket of
+ * who deletes one.
  *
  * Both stand in bucket_config as kind 0, which no bucket is told: the ticket
  * with its bucket, and with bucket 0 the revision that the shadows are of. In

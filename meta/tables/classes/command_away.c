@@ -6,7 +6,7 @@
 #include "meta/tables/events/event.h"
 #include "meta/tables/objects/command_object.h"
 
-/* Of a manifest: docs/DISK.md. */
+/* Of a manifest: docs/internals/DISK.md. */
 #define VERSION 4
 #define NO_GROUP UINT32_MAX
 #define FLAG_SEALED 1

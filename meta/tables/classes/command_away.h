@@ -1,10 +1,11 @@
 /* command_away.h: bytes that are stored in a remote store, and storage classes.
  *
  * The data of an object or part is *away* if it is in a remote store. Its
- * manifest then uses version 4 of the manifest encoding (docs/DISK.md), and
- * names an object in the remote's bucket instead of chunks on the drives.
- * Commands accept such manifests once the cluster has reached the data format
- * META_FORMAT_AWAY. Data in a remote store has one of two forms:
+ * manifest then uses version 4 of the manifest encoding
+ * (docs/internals/DISK.md), and names an object in the remote's bucket instead
+ * of chunks on the drives. Commands accept such manifests once the cluster has
+ * reached the data format META_FORMAT_AWAY. Data in a remote store has one of
+ * two forms:
  *
  *   plain    The bytes are a range of an object that somebody else stored.
  *            This store never deletes them from the remote.

@@ -4,7 +4,7 @@
  * at the start of the bucket's META_CONFIG_NOTIFICATION value. The catalogue
  * evaluates them when it applies a change. An event is recorded in the same
  * transaction as its change, and is kept until its target has accepted it.
- * docs/DISK.md gives both encodings.
+ * docs/internals/DISK.md gives both encodings.
  *
  * Threads: any.
  */

@@ -1,6 +1,6 @@
 #include "meta/tables/objects/command_bundle.h"
 
-/* Of a manifest: docs/DISK.md. */
+/* Of a manifest: docs/internals/DISK.md. */
 #define VERSION 3
 #define SLICE_AT 28
 #define SHIFT_AT 44

@@ -1,6 +1,6 @@
 /* command_reseal.h: commands that give a version other bytes in place.
  *
- * The owner of a sealed object (docs/SEAL.md) uses them to change its
+ * The owner of a sealed object (docs/internals/SEAL.md) uses them to change its
  * recipients. The version gets a new body, size, ETag and attrs. It keeps its
  * id, time, place among the versions, tags and locks, so no rule's date moves.
  * There is no event. The old bytes become garbage unless a copy shares them.

@@ -5,8 +5,8 @@
  * a bucket of a remote. Each change to a linked bucket's versions adds a row to
  * a replication *queue*, in the same transaction. Until the remote has
  * confirmed the change, the change is *owed* and its row stays in the queue
- * (docs/DISK.md). A *walk* scans the bucket for versions that existed before
- * the bucket was linked.
+ * (docs/internals/DISK.md). A *walk* scans the bucket for versions that existed
+ * before the bucket was linked.
  *
  * When three sites replicate to each other, a bucket has two queues, so that
  * each of the two other sites confirms a change separately.

@@ -1,4 +1,4 @@
-# docs/CONTAINERS.md explains the chart. No value is a secret.
+# docs/start/CONTAINERS.md explains the chart. No value is a secret.
 
 # The name that podman gives the image. Replace it with the name in your registry.
 image: localhost/godwit
@@ -39,7 +39,7 @@ tls:
   names: []  # further host names and addresses for that certificate, beside ingress.hosts
   existingSecret: ""  # your own certificate, as tls.crt and tls.key, for the names in it
 
-# Further options of `godwit server` (docs/CONFIG.md). Repeat an option with a list.
+# Further options of `godwit server` (docs/reference/CONFIG.md). Repeat an option with a list.
 options:
   memory: 256MiB
   stop-delay: 10s

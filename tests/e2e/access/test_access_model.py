@@ -1,4 +1,4 @@
-"""Goal: the server allows what docs/ACCESS.md allows, and nothing else.
+"""Goal: the server allows what docs/reference/ACCESS.md allows, and nothing else.
 
 Method: seeded worlds (access_world.py) send every operation (access_calls.py) to a
 server and to a model of the docs (access_model.py). tests/soak/access_worlds.py runs

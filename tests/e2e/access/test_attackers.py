@@ -1,4 +1,4 @@
-"""Goal: every "cannot" of docs/SECURITY.md names a test that exists. The claims that no other
+"""Goal: every "cannot" of docs/reference/SECURITY.md names a test that exists. The claims that no other
 file tests are tested here.
 
 Method: one store with TLS, a user, and a plain, an encrypted and a sealed object.
@@ -25,7 +25,7 @@ MARKS = {kind: f"needle-of-the-{kind}-object".encode() for kind in ("plain", "en
 
 
 def test_each_claim_names_a_test_that_exists():
-    page = (ROOT / "docs/SECURITY.md").read_text()
+    page = (ROOT / "docs/reference/SECURITY.md").read_text()
     rows = re.search(r"\| An attacker with .*\n.*\n((?:\|.*\n)+)", page)[1].splitlines()
     assert len(rows) > 10
     for row in rows:

@@ -2,7 +2,7 @@
 else (M4), needs no provider to start (M2), and can end a session at once (M6).
 
 Method: requests as MinIO's clients and the console send them, with a provider on
-this machine. For docs/SIGNIN.md its tokens have the claims of each real provider.
+this machine. For docs/operate/SIGNIN.md its tokens have the claims of each real provider.
 """
 import contextlib
 import json
@@ -313,7 +313,7 @@ def test_the_server_starts_while_the_provider_hangs(store, raw, corp):
     assert session(raw, corp, groups=["readers"]).may() == "get"
 
 
-# ---- docs/SIGNIN.md ----
+# ---- docs/operate/SIGNIN.md ----
 
 @pytest.fixture
 def issuer():

@@ -1,7 +1,7 @@
 """Goal: after its enrolment, no server can make a device seal for somebody else.
 
 Method: a fake gateway, which has the CA's key, changes its answers. A real store shows
-what an operator sees. docs/SECURITY.md names these tests.
+what an operator sees. docs/reference/SECURITY.md names these tests.
 """
 import json
 import pathlib

@@ -1,6 +1,6 @@
 """Goal: what was allowed, denied and changed stands in the audit log, as far as
 its level says; nothing of it can be removed or changed unseen, and a crash
-loses no more than docs/AUDIT.md says. Method: boto3 with good and bad keys;
+loses no more than docs/operate/AUDIT.md says. Method: boto3 with good and bad keys;
 the chain of an export is computed here from the fields of its lines."""
 import concurrent.futures
 import hashlib

@@ -1,5 +1,5 @@
 """Goal: what a bucket's policy demands is kept, and told; P7. Method: the
-examples of docs/POLICY.md, each run as it stands there, by a clock that moves;
+examples of docs/operate/POLICY.md, each run as it stands there, by a clock that moves;
 documents that the parser and the published schema must judge alike."""
 import json
 import os

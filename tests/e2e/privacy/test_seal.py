@@ -1,6 +1,6 @@
 """Goal: what is sealed comes back through a store for its recipients, and for
 nobody else. Method: godwit identity, seal, open, cp and cat against a running
-server; age and a reader of docs/SEAL.md in Python as second opinions."""
+server; age and a reader of docs/internals/SEAL.md in Python as second opinions."""
 import os
 import shutil
 import stat

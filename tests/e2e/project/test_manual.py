@@ -1,4 +1,5 @@
-"""Goal: the manual's links lead somewhere, and its reference pages are those of the programs."""
+"""Goal: the manual's links lead somewhere, every page that a message or a comment names exists,
+and the reference pages are those of the programs."""
 import glob
 import os
 import re
@@ -11,13 +12,13 @@ from rig.server import GODWIT
 import reference
 from reference import read
 
-MANUAL = sorted(glob.glob("docs/*.md", root_dir=ROOT))
+MANUAL = sorted(glob.glob("docs/*/*.md", root_dir=ROOT))
 
 
 def test_the_pages_of_commands_and_options_are_current():
     for path, text in reference.help_pages(os.path.dirname(GODWIT)).items():
         assert text == read(path), f"{path} is out of date: run tests/reference.py"
-    assert re.findall(r"^- `--([^ `]+)", read("docs/CONFIG.md"), re.M) == \
+    assert re.findall(r"^- `--([^ `]+)", read("docs/reference/CONFIG.md"), re.M) == \
         re.findall(r'\bROW\("([^"]+)"', read("store/options.c"))
 
 
@@ -25,14 +26,39 @@ def test_the_page_of_metrics_is_current():
     """A server may not show all its metrics yet, so the page can have more."""
     lines = set(reference.metrics_page(GODWIT).splitlines())
     assert len(lines) > 50
-    assert lines <= set(read("docs/METRICS.md").splitlines()), "run tests/reference.py"
+    assert lines <= set(read("docs/reference/METRICS.md").splitlines()), "run tests/reference.py"
 
 
-def test_the_readme_lists_every_page():
-    assert [page for page in MANUAL if f"({page})" not in read("README.md")] == []
+def test_the_readme_lists_every_page_in_the_group_of_its_folder():
+    listed = []
+    for group, rows in re.findall(r"^\| (\w+) \| \|\n((?:\|.*\n)+)", read("README.md"), re.M):
+        listed += re.findall(rf"\((docs/{group}/\w+\.md)\)", rows)
+    assert sorted(listed) == MANUAL
+    assert glob.glob("docs/*.md", root_dir=ROOT) == []
 
 
-@pytest.mark.parametrize("page", ["README.md", "CONTRIBUTING.md", *MANUAL])
+def texts_of_the_tree():
+    """Each file's text, with the pieces of a C string, or of a comment, joined."""
+    folders = re.search(r"^FOLDERS := (.*)", read("Makefile"), re.M)[1].split()
+    paths = [path for folder in (*folders, "console", "packaging", "docs", "bench")
+             for path in (ROOT / folder).rglob("*")]
+    for path in (*paths, *ROOT.iterdir()):
+        if path.is_file() and path.suffix not in (".png", ".pyc"):
+            text = path.read_text(encoding="utf-8", errors="replace")
+            yield path.relative_to(ROOT), re.sub(r"\n +(\* )?", " ", re.sub(r'"\n\s*"', "", text))
+
+
+def test_every_page_that_is_named_exists():
+    """With its folder, or by its name alone."""
+    pages = {*MANUAL, *map(os.path.basename, MANUAL), "README.md", "CONTRIBUTING.md"}
+    named = [(str(path), page) for path, text in texts_of_the_tree()
+             for page in re.findall(r"\bdocs/[\w/]+\.md|(?<![\w/])[A-Z][A-Z0-9]+\.md", text)]
+    assert len(named) > 300
+    assert [(path, page) for path, page in named if page not in pages] == []
+
+
+@pytest.mark.parametrize("page", ["README.md", "CONTRIBUTING.md", *MANUAL,
+                                  *sorted(glob.glob("bench/results/*.md", root_dir=ROOT))])
 def test_links_lead_somewhere(page):
     for path, anchor in re.findall(r"\]\(([^):#]*)#?([^):]*)\)", read(page)):
         target = os.path.join(os.path.dirname(page), path) if path else page

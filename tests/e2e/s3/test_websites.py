@@ -240,7 +240,7 @@ def test_awscli_makes_a_website(store, s3, site, tmp):
 
 
 def test_behind_nginx_with_tls(store, s3, tmp_path):
-    """As docs/S3.md has it: any host is a bucket, and redirects stay https."""
+    """As docs/reference/S3.md has it: any host is a bucket, and redirects stay https."""
     make_site(s3, "shop.test", PLAIN)
     run(need("openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt",
         "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=shop.test",

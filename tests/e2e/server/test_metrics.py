@@ -63,7 +63,7 @@ def test_every_alert_says_what_to_do():
     for rule in group["rules"]:
         advice = rule["annotations"]["description"]
         assert advice.endswith("."), rule["alert"]
-        for heading, page in re.findall(r'(?:"([^"]+)" in )?docs/(\w+\.md)', advice):
+        for heading, page in re.findall(r'(?:"([^"]+)" in )?docs/([\w/]+\.md)', advice):
             assert f"# {heading}" in read(ROOT, "docs", page), rule["alert"]
 
 

@@ -1,4 +1,4 @@
-"""Who may do what, according to docs/ACCESS.md, ACCOUNTS.md and S3.md.
+"""Who may do what, according to docs/reference/ACCESS.md, ACCOUNTS.md and S3.md.
 
 This model is written from those pages and from AWS's "Policy evaluation logic", and
 not from the server's code. Keep it so: change the docs first. The step numbers are

@@ -112,7 +112,7 @@ def failure(store, *arguments):
 
 
 def run_section(store, heading, url, folder, **files):
-    """Runs a section of docs/SIGNIN.md with @url as its provider's, and gives the
+    """Runs a section of docs/operate/SIGNIN.md with @url as its provider's, and gives the
     last output. @files are written first; "_" in their names stands for "."."""
     for name, text in files.items():
         (folder / name.replace("_", ".")).write_text(text)

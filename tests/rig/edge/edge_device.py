@@ -1,4 +1,4 @@
-"""A device, as docs/WIRE.md and fleet/batch.h have it, by Python's libraries:
+"""A device, as docs/internals/WIRE.md and fleet/batch.h have it, by Python's libraries:
 what it encodes and checks shares no code with the store.
 
     with tls_server() as s:

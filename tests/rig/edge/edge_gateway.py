@@ -225,7 +225,7 @@ class Gateway:
             "settings": self.settings}).encode())
 
     def order_policy(self, version, policy, device="dev1", ca=None, **more):
-        """A policy in the settings, signed as docs/WIRE.md has it."""
+        """A policy in the settings, signed as docs/internals/WIRE.md has it."""
         document = json.dumps({"device": device, "version": version,
                                "policy": policy, **more})
         signature = (ca or self.ca).key.sign(

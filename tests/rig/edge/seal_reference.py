@@ -1,4 +1,4 @@
-"""Opens envelopes as docs/SEAL.md has it, apart from the C code.
+"""Opens envelopes as docs/internals/SEAL.md has it, apart from the C code.
 
 Written from the page alone, on python3-cryptography: a second opinion on the
 format. open_envelope(private key, envelope) gives (flags, text).

@@ -1,10 +1,10 @@
 /* test_wire.c: little-endian encoding and bounded decoding.
  *
- * Goal: bytes are as docs/WIRE.md counts on them, and no cut or lying input
- * makes a reader look past its end.
- * Method: one message with every kind of field: written and read back, then
- * read again at each shorter length from memory of just that length (so that
- * the sanitizer sees a step too far), then with lengths that lie.
+ * Goal: bytes are as docs/internals/WIRE.md counts on them, and no cut or lying
+ * input makes a reader look past its end. Method: one message with every kind
+ * of field: written and read back, then read again at each shorter length from
+ * memory of just that length (so that the sanitizer sees a step too far), then
+ * with lengths that lie.
  */
 #include <setjmp.h>
 #include <stdarg.h>

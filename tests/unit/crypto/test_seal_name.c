@@ -3,8 +3,8 @@
  * Goal: a name opens for its key alone and where it was put; whole folders are
  * prefixes; nothing of a name is seen but its length and where it is the same.
  * Method: paths of all shapes there and back; each character replaced,
- * components moved; fixed vectors that docs/SEAL.md shows. Linked twice, see
- * test_prim.c.
+ * components moved; fixed vectors that docs/internals/SEAL.md shows. Linked
+ * twice, see test_prim.c.
  */
 #include <setjmp.h>
 #include <stdarg.h>

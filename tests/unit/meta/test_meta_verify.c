@@ -1,9 +1,9 @@
 /* test_meta_verify.c: defects of the catalogue are found.
  *
- * Goal: each invariant of docs/DISK.md, "The database", that is broken is
- * reported, with the row; a sound database is not.
- * Method: one sound database with something of everything; each statement below
- * breaks it in one way, and is rolled back.
+ * Goal: each invariant of docs/internals/DISK.md, "The database", that is
+ * broken is reported, with the row; a sound database is not. Method: one sound
+ * database with something of everything; each statement below breaks it in one
+ * way, and is rolled back.
  */
 #include <fcntl.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
-/* Goal: the formats of a segment are what docs/DISK.md says, and no bytes,
- * whatever they are, make the decoders read beyond them or take as a record
- * what is none.
+/* Goal: the formats of a segment are what docs/internals/DISK.md says, and no
+ * bytes, whatever they are, make the decoders read beyond them or take as a
+ * record what is none.
  *
  * Method: a segment is built in memory, compared with the golden file of the
  * version byte for byte, decoded and built again; then bytes are changed one

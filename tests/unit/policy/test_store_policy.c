@@ -299,7 +299,8 @@ static void each_sealing_is_what_it_says(void **state)
     assert_true(takes("\"sealing\":\"end-to-end\"", &age));
 }
 
-/* Its id, as docs/SEAL.md has it: the first bytes of SHA-256(public key). */
+/* Its id, as docs/internals/SEAL.md has it: the first bytes of SHA-256(public
+ * key). */
 static void an_envelope_is_for_those_that_are_named(void **state)
 {
     const char *to =

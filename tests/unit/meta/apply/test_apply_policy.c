@@ -24,7 +24,7 @@
 
 #define DAY ((uint64_t)86400000)
 #define NOW (100 * DAY)
-#define SEALED "OguiaAZ4vTASMVdhx75LPaU" /* docs/SEAL.md */
+#define SEALED "OguiaAZ4vTASMVdhx75LPaU" /* docs/internals/SEAL.md */
 #define RESIDENT                                                              \
     "{\"version\":1,\"bucket\":\"clinic\",\"residency\":{\"data\":[\"eu\"]}," \
     "\"rules\":[{\"name\":\"a\"}]}"
