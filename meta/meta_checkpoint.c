@@ -211,7 +211,8 @@ int meta_sync_applied(struct meta *m, struct err *err)
 
 /* One damaged frame makes SQLite drop the rest of the WAL at the next start. So
  * the entries that the log is about to forget go into the database file itself,
- * unless a long read is in the way. */
+ * unless a long read is in the way. A commit may meet this checkpoint just when
+ * all of the WAL is copied; meta_wal.h says why that is safe. */
 int meta_make_durable(void *arg, uint64_t index, struct err *err)
 {
     struct meta *m = arg;

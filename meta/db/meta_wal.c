@@ -8,7 +8,10 @@
 #include "base/mem.h"
 #include "meta/db/page_sum.h"
 
-#define WRITE_LOCK 1u /* in SQLite's set of locks */
+/* SQLite's locks, a bit each ("WAL-mode File Format", 2.1.3). */
+#define WRITE_LOCK 0x01u
+#define CHECKPOINT_LOCK 0x02u
+#define RESET_LOCKS 0xf0u /* read marks 1 to 4; only a reset takes all four */
 /* The index, in 32-bit words (SQLite, "WAL-mode File Format", 2.1 and 2.2). */
 #define INDEX_LAST_FRAME 4 /* mxFrame */
 #define INDEX_SALT 8
@@ -150,6 +153,30 @@ static bool is_free(const struct meta_wal *w, const struct meta_wal_locks *own,
     return !other_has && !(alone && others_read);
 }
 
+/* Keeps a checkpoint and another connection's reset of the WAL apart, which
+ * SQLite up to 3.51.2 does not ("The WAL-reset bug" in its page about the WAL).
+ * There, a checkpoint reads how long the WAL is, a commit begins the WAL anew,
+ * and the checkpoint then records that many frames of the new WAL as copied.
+ * They never reach the database.
+ *
+ * A checkpoint holds its lock from before that reading to its end, and a reset
+ * holds its locks while it changes the index. Whichever comes second is told
+ * SQLITE_BUSY, which harms neither: the commit appends to the WAL, as it does
+ * beside a reader, and the checkpoint had nothing to copy, because only a WAL
+ * that is wholly copied is reset. */
+static bool meets_reset(const struct meta_wal *w,
+                        const struct meta_wal_locks *own, unsigned wanted)
+{
+    unsigned others = 0;
+
+    for (int i = 0; i < SQLITE_SHM_NLOCK; i++) {
+        others |= (unsigned)w->taken[i] << i;
+    }
+    others &= ~own->alone;
+    return (wanted == RESET_LOCKS && (others & CHECKPOINT_LOCK) != 0) ||
+           (wanted == CHECKPOINT_LOCK && (others & RESET_LOCKS) == RESET_LOCKS);
+}
+
 int meta_wal_lock(struct meta_wal *w, struct meta_wal_locks *own, int at, int n,
                   int flags)
 {
@@ -161,6 +188,10 @@ int meta_wal_lock(struct meta_wal *w, struct meta_wal_locks *own, int at, int n,
         meta_wal_write_frames(w); /* of what was rolled back */
     }
     pthread_mutex_lock(&w->mutex);
+    if ((flags & SQLITE_SHM_LOCK) && alone &&
+        meets_reset(w, own, ((1u << n) - 1) << at)) {
+        rc = SQLITE_BUSY;
+    }
     for (int i = at; i < at + n; i++) {
         if ((flags & SQLITE_SHM_LOCK) && !is_free(w, own, i, alone)) {
             rc = SQLITE_BUSY;

@@ -3,6 +3,8 @@
  * The index of the WAL is in memory. SQLite would keep it in a file beside the
  * database (-shm), for other processes; there are none (the folder is locked),
  * and on a disk that is full or read-only that file could not be made.
+ * INVARIANT: no connection resets the WAL while another runs a checkpoint, so
+ * any connection may run one at any time (meets_reset in meta_wal.c).
  *
  * Writes to the WAL that the disk refuses, because it is full or read-only, are
  * held in memory and read from there. So the apply thread goes on with all that

@@ -315,6 +315,87 @@ static void frames_of_a_rollback_harm_no_later_ones(void **state)
     world_close(&w);
 }
 
+/* ---- SQLite's "WAL-reset bug" ---- */
+
+static struct world *interrupted;
+
+/* A checkpoint calls this just after it has read the header of the index. */
+static int commit_meanwhile(sqlite3_file *f, sqlite3_int64 at, void *p)
+{
+    struct world *w = interrupted;
+
+    (void)f;
+    (void)at;
+    (void)p;
+    interrupted = NULL;
+    if (w != NULL) {
+        add(w, 1);
+    }
+    return SQLITE_OK;
+}
+
+/* All of the WAL is copied, so the commit would like to begin it anew. */
+static void a_commit_at_the_start_of_a_checkpoint_is_not_lost(void **state)
+{
+    const sqlite3_io_methods *methods;
+    sqlite3_io_methods interrupting;
+    sqlite3_file *file = NULL;
+    struct world w;
+
+    (void)state;
+    world_init(&w);
+    add(&w, 20);
+    assert_int_equal(checkpoint(&w), SQLITE_OK);
+
+    sqlite3_file_control(w.reader.sqlite, "main", SQLITE_FCNTL_FILE_POINTER,
+                         &file);
+    methods = file->pMethods;
+    interrupting = *methods;
+    interrupting.iVersion = 3;
+    interrupting.xUnfetch = commit_meanwhile;
+    file->pMethods = &interrupting;
+    interrupted = &w;
+    assert_int_equal(checkpoint(&w), SQLITE_OK);
+    file->pMethods = methods;
+    assert_null(interrupted);
+
+    add(&w, 40);
+    assert_int_equal(checkpoint(&w), SQLITE_OK);
+    add(&w, 1);
+    assert_int_equal(count(&w.reader), 62);
+    assert_int_equal(count_after_a_crash(&w), 62);
+    world_close(&w);
+}
+
+static void a_checkpoint_and_a_reset_exclude_each_other(void **state)
+{
+    enum { CHECKPOINT = 1, READ_MARKS = 4, READ_MARK_COUNT = 4 };
+    const int take = SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE;
+    const int give = SQLITE_SHM_UNLOCK | SQLITE_SHM_EXCLUSIVE;
+    struct meta_wal *w = meta_wal_get("none", 4);
+    struct meta_wal_locks keeper = {0}, writer = {0};
+
+    (void)state;
+    assert_int_equal(
+        meta_wal_lock(w, &writer, READ_MARKS, READ_MARK_COUNT, take),
+        SQLITE_OK);
+    assert_int_equal(meta_wal_lock(w, &keeper, CHECKPOINT, 1, take),
+                     SQLITE_BUSY);
+    meta_wal_lock(w, &writer, READ_MARKS, READ_MARK_COUNT, give);
+
+    assert_int_equal(meta_wal_lock(w, &keeper, CHECKPOINT, 1, take), SQLITE_OK);
+    assert_int_equal(
+        meta_wal_lock(w, &writer, READ_MARKS, READ_MARK_COUNT, take),
+        SQLITE_BUSY);
+    /* A reader may still set its mark, and the checkpoint itself may reset. */
+    assert_int_equal(meta_wal_lock(w, &writer, READ_MARKS, 1, take), SQLITE_OK);
+    meta_wal_lock(w, &writer, READ_MARKS, 1, give);
+    assert_int_equal(
+        meta_wal_lock(w, &keeper, READ_MARKS, READ_MARK_COUNT, take),
+        SQLITE_OK);
+    meta_wal_release(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +408,8 @@ int main(void)
         cmocka_unit_test(a_reader_sees_no_commit_that_came_later),
         cmocka_unit_test(what_is_held_is_found_by_any_name_of_the_folder),
         cmocka_unit_test(the_reserve_is_given_in_pieces_and_grows_back),
+        cmocka_unit_test(a_commit_at_the_start_of_a_checkpoint_is_not_lost),
+        cmocka_unit_test(a_checkpoint_and_a_reset_exclude_each_other),
     };
 
     return cmocka_run_group_tests(tests, full_disk_register, NULL);
