@@ -239,7 +239,7 @@ static int cmd_get(const struct agent_config *c, char **args, int count,
         }
         if (to != stdout) {
             fclose(to);
-            if (code != 0) {
+            if (code != 0 && !fs_is_stream(args[1])) {
                 unlink(args[1]);
             }
         }

@@ -149,7 +149,7 @@ static int seal_key_of(const struct copy *c, struct copy_pair *i,
 static int copy_single(struct copy *c, const char *from, const char *to,
                        struct err *err)
 {
-    struct copy_pair i = {.size_unknown = true};
+    struct copy_pair i = {.size_unknown = true, .is_named = true};
     int rc = 0;
 
     if (from[0] == '\0') {

@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "base/err.h"
+#include "base/fs.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/files/export.h"
@@ -121,12 +122,8 @@ static int copy_down(const struct copy *c, const struct copy_pair *i,
                      struct err *err)
 {
     struct download_options o = download_options(c);
-    int rc;
+    int rc = download_make_folders(i->to, err);
 
-    if (strcmp(i->to, "-") == 0) {
-        return download_stream(&o, c->from.bucket, i->from, STDOUT_FILENO, err);
-    }
-    rc = download_make_folders(i->to, err);
     return rc != 0 ? rc
                    : download_file(&o, c->from.bucket, i->from, i->to, err);
 }
@@ -266,6 +263,22 @@ static bool is_secret(const struct copy *c, const char *path)
            stat(path, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
+/* A stream holds no copy that would allow a move to remove its source. And a
+ * key from a listing must not choose one: a pipe would block, and a device
+ * might be a disk. */
+static int check_stream(const struct copy *c, const struct copy_pair *i,
+                        struct err *err)
+{
+    if (c->direction != COPY_DOWN || !c->o->clobber ||
+        (i->is_named && !c->o->move) || !fs_is_stream(i->to)) {
+        return 0;
+    }
+    return err_set(err, ERR_DENIED,
+                   "%s: not written: it " FS_IS_STREAM
+                   "; only godwit cp of a single object writes there",
+                   i->to);
+}
+
 /* ERR_EXISTS: it is there, and is not to be replaced. */
 static int make_copy(struct copy *c, const struct copy_pair *i,
                      unsigned parallel, struct err *err)
@@ -282,7 +295,8 @@ static int make_copy(struct copy *c, const struct copy_pair *i,
         (rc = target_check_key(c->target, i->to, err)) != 0) {
         return rc;
     }
-    if ((rc = copy_check_move(c, i, err)) != 0) {
+    if ((rc = check_stream(c, i, err)) != 0 ||
+        (rc = copy_check_move(c, i, err)) != 0) {
         return rc;
     }
     rc = c->outcome->dry_run ? pretend(c, i, err)

@@ -52,6 +52,7 @@ struct copy_pair {
     char *to;   /* key or path */
     uint64_t size;
     bool size_unknown;
+    bool is_named;   /* on the command line, and not found in a listing */
     bool goes_first; /* in a move, before all that do not */
     char *plain; /* a file's name is that of this key, too; NULL: of no other */
     /* Of a source that is an object; @etag is NULL if it was not looked at. */

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/check.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
@@ -29,8 +28,8 @@ struct job {
     const char *bucket;
     const char *key;
     const char *path;
-    int fd;          /* of the part file; -1 before the answer */
-    char *part_path; /* NULL for a stream */
+    int fd; /* of the part file; -1 before the answer */
+    char *part_path;
     char *etag;
     char *crc;     /* CRC64NVME of the whole object; NULL: none */
     uint64_t have; /* bytes that were there */
@@ -276,47 +275,51 @@ const char *download_name(const char *relative, char **path)
     return NULL;
 }
 
-/* ---- opened on the way ---- */
+/* ---- in one pass: to a stream, or opened on the way ---- */
 
-struct opening {
-    struct unseal *unseal;
+struct pass {
+    struct whole_file out;
+    struct unseal *unseal; /* NULL: as stored */
     struct progress *progress;
 };
 
-static int on_sealed(void *arg, const void *p, size_t len, struct err *err)
+static int on_pass(void *arg, const void *p, size_t len, struct err *err)
 {
-    struct opening *o = arg;
-    int rc = unseal_update(o->unseal, p, len, err);
+    struct pass *pass = arg;
+    int rc = pass->unseal != NULL ? unseal_update(pass->unseal, p, len, err)
+                                  : whole_file_write(&pass->out, p, len, err);
 
-    if (rc == 0 && o->progress != NULL) {
-        progress_add(o->progress, (int64_t)len);
+    if (rc == 0 && pass->progress != NULL) {
+        progress_add(pass->progress, (int64_t)len);
     }
     return rc;
 }
 
-static int download_opened(const struct download_options *o, const char *bucket,
-                           const char *key, const char *path, struct err *err)
+static int download_in_one_pass(const struct download_options *o,
+                                const char *bucket, const char *key,
+                                const char *path, struct err *err)
 {
-    struct opening opening = {.progress = o->progress};
+    struct pass pass = {.progress = o->progress};
     struct s3_get g = {
-        .bucket = bucket, .key = key, .sink = on_sealed, .arg = &opening};
-    struct whole_file out;
-    int rc = whole_file_open(path, &out, err);
+        .bucket = bucket, .key = key, .sink = on_pass, .arg = &pass};
+    int rc = whole_file_open(path, &pass.out, err);
 
     if (rc != 0) {
         return rc;
     }
-    opening.unseal = unseal_new(o->identities, whole_file_write, &out);
-    rc = s3_client_get_object(o->client, &g, err);
-    if (rc == 0) {
-        rc = unseal_final(opening.unseal, err);
+    if (o->identities != NULL) {
+        pass.unseal = unseal_new(o->identities, whole_file_write, &pass.out);
     }
-    unseal_free(opening.unseal);
+    rc = s3_client_get_object(o->client, &g, err);
+    if (pass.unseal != NULL) {
+        rc = rc == 0 ? unseal_final(pass.unseal, err) : rc;
+        unseal_free(pass.unseal);
+    }
     if (rc != 0) {
-        whole_file_abort(&out);
+        whole_file_abort(&pass.out);
         return rc;
     }
-    return whole_file_commit(&out, err);
+    return whole_file_commit(&pass.out, err);
 }
 
 int download_file(const struct download_options *o, const char *bucket,
@@ -327,6 +330,9 @@ int download_file(const struct download_options *o, const char *bucket,
     struct stat there;
     int rc;
 
+    if (strcmp(path, "-") == 0) {
+        return download_in_one_pass(o, bucket, key, path, err);
+    }
     if (o->no_clobber && stat(path, &there) == 0) {
         return S_ISDIR(there.st_mode)
                    ? err_set(err, ERR_BAD_INPUT, "%s: is a folder", path)
@@ -335,8 +341,8 @@ int download_file(const struct download_options *o, const char *bucket,
     if (lstat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
         return err_set(err, ERR_IO, "%s: is a folder", path);
     }
-    if (o->identities != NULL) {
-        return download_opened(o, bucket, key, path, err);
+    if (o->identities != NULL || fs_is_stream(path)) {
+        return download_in_one_pass(o, bucket, key, path, err);
     }
     rc = fetch(&j, err);
     if (rc == 0) {
@@ -362,18 +368,4 @@ int download_file(const struct download_options *o, const char *bucket,
     free(j.etag);
     free(j.crc);
     return rc;
-}
-
-int download_stream(const struct download_options *o, const char *bucket,
-                    const char *key, int fd, struct err *err)
-{
-    struct job j = {.o = o, .fd = fd};
-    struct s3_get g = {
-        .bucket = bucket, .key = key, .sink = on_bytes, .arg = &j};
-
-    if (o->identities != NULL) {
-        CHECK(fd == STDOUT_FILENO);
-        return download_opened(o, bucket, key, "-", err);
-    }
-    return s3_client_get_object(o->client, &g, err);
 }

@@ -33,12 +33,9 @@ struct download_options {
     const struct unseal_identities *identities;
 };
 
+/* @path may also be a stream (whole_file.h), which is written to directly. */
 int download_file(const struct download_options *o, const char *bucket,
                   const char *key, const char *path, struct err *err);
-
-/* To @fd, such as standard output. */
-int download_stream(const struct download_options *o, const char *bucket,
-                    const char *key, int fd, struct err *err);
 
 /* Name of the part file; free(). */
 char *download_part_path(const char *endpoint, const char *bucket,

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/fs.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "cli/transfer/download.h"
@@ -50,22 +51,45 @@ void whole_file_inherit(int fd, const char *path, unsigned more)
     (void)fchmod(fd, mode); /* some file systems have no modes */
 }
 
-int whole_file_open(const char *path, struct whole_file *out, struct err *err)
+/* Standard output is shared, not opened anew: a socket cannot be, and a file
+ * would be written at a place of its own. */
+static int open_stream(const char *path)
 {
-    struct whole_file f = {.fd = STDOUT_FILENO};
+    struct stat st, out;
 
     if (strcmp(path, "-") != 0) {
+        if (stat(path, &st) != 0) {
+            return -1;
+        }
+        if (fstat(STDOUT_FILENO, &out) != 0 || out.st_dev != st.st_dev ||
+            out.st_ino != st.st_ino) {
+            return open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC |
+                                  (S_ISREG(st.st_mode) ? O_APPEND : 0));
+        }
+    }
+    return fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+}
+
+int whole_file_open(const char *path, struct whole_file *out, struct err *err)
+{
+    struct whole_file f = {.part = NULL};
+
+    if (strcmp(path, "-") == 0 || fs_is_stream(path)) {
+        f.fd = open_stream(path);
+    } else {
         f.part = mem_printf("%s.%016llx" DOWNLOAD_SUFFIX, path,
                             (unsigned long long)rng_u64());
         f.fd = open(f.part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-        if (f.fd < 0) {
-            int rc = err_errno(err, "%s", f.part);
-            free(f.part);
-            return rc;
-        }
+    }
+    if (f.fd < 0) {
+        int rc = err_errno(err, "%s", f.part != NULL ? f.part : path);
+        free(f.part);
+        return rc;
+    }
+    if (f.part != NULL) {
         whole_file_inherit(f.fd, path, 0);
     }
-    f.path = mem_strdup(path);
+    f.path = mem_strdup(strcmp(path, "-") != 0 ? path : "standard output");
     *out = f;
     return 0;
 }
@@ -73,41 +97,34 @@ int whole_file_open(const char *path, struct whole_file *out, struct err *err)
 int whole_file_write(void *file, const void *p, size_t len, struct err *err)
 {
     struct whole_file *f = file;
-    const char *at = p;
 
-    while (len > 0) {
-        ssize_t n = write(f->fd, at, len);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0) {
-            return err_errno(err, "write to %s",
-                             f->part != NULL ? f->path : "standard output");
-        }
-        at += n;
-        len -= (size_t)n;
-    }
-    return 0;
+    return fs_write_all(f->fd, p, len) == 0
+               ? 0
+               : err_errno(err, "write to %s", f->path);
 }
 
 static void end(struct whole_file *f)
 {
+    close(f->fd);
     free(f->path);
     free(f->part);
     *f = (struct whole_file){.fd = -1};
 }
 
+/* A disk may refuse only at a sync what was written. */
 int whole_file_commit(struct whole_file *f, struct err *err)
 {
+    struct stat st;
     int rc = 0;
 
     if (f->part != NULL) {
-        /* The disk may refuse only now what was written. */
         if (fdatasync(f->fd) != 0 || rename(f->part, f->path) != 0) {
             rc = err_errno(err, "%s", f->path);
             unlink(f->part);
         }
-        close(f->fd);
+    } else if (fstat(f->fd, &st) == 0 && S_ISBLK(st.st_mode) &&
+               fdatasync(f->fd) != 0) {
+        rc = err_errno(err, "%s", f->path);
     }
     end(f);
     return rc;
@@ -116,7 +133,6 @@ int whole_file_commit(struct whole_file *f, struct err *err)
 void whole_file_abort(struct whole_file *f)
 {
     if (f->part != NULL) {
-        close(f->fd);
         unlink(f->part);
     }
     end(f);
