@@ -1,12 +1,18 @@
 #include "base/workers.h"
 
 #include <pthread.h>
+#include <sched.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "base/check.h"
 #include "base/mem.h"
 
 struct workers {
+    /* Calls of workers_run that have queued their work and have not yet
+     * signalled. That work may end first, and its end may lead to workers_free.
+     */
+    atomic_uint signalling;
     pthread_mutex_t mutex; /* guards all below */
     pthread_cond_t cond;
     struct list_node queue;
@@ -71,6 +77,9 @@ void workers_free(struct workers *w)
         pthread_join(w->ids[i], NULL);
     }
     CHECK(list_empty(&w->queue));
+    while (atomic_load(&w->signalling) > 0) {
+        sched_yield();
+    }
     pthread_cond_destroy(&w->cond);
     pthread_mutex_destroy(&w->mutex);
     free(w);
@@ -95,10 +104,12 @@ bool workers_run(struct workers *w, struct work *work)
     if (ok) {
         list_push(&w->queue, &work->node);
         w->queued++;
+        atomic_fetch_add(&w->signalling, 1);
     }
     pthread_mutex_unlock(&w->mutex);
     if (ok) { /* not before: who wakes up wants the mutex */
         pthread_cond_signal(&w->cond);
+        atomic_fetch_sub(&w->signalling, 1);
     }
     return ok;
 }

@@ -217,6 +217,38 @@ static void free_of_nothing_is_nothing(void **state)
     workers_free(workers_new("idle", 2, 1));
 }
 
+struct handed {
+    struct workers *workers;
+    struct gate gate;
+};
+
+static void *hand_over(void *arg)
+{
+    struct handed *h = arg;
+
+    return workers_run(h->workers, &h->gate.work) ? h : NULL;
+}
+
+/* ThreadSanitizer sees it if the end overtakes the call that gave the job. */
+static void workers_may_end_as_soon_as_their_job_has_run(void **state)
+{
+    (void)state;
+    for (int i = 0; i < JOBS; i++) {
+        struct handed h = {.workers = workers_new("test", 1, 1)};
+        pthread_t giver;
+        void *given;
+
+        gate_init(&h.gate);
+        latch_signal(&h.gate.open);
+        assert_int_equal(pthread_create(&giver, NULL, hand_over, &h), 0);
+        latch_wait(&h.gate.entered, 1, LONG_MS);
+        workers_free(h.workers);
+        assert_int_equal(pthread_join(giver, &given), 0);
+        assert_non_null(given);
+        gate_close(&h.gate);
+    }
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
