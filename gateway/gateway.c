@@ -66,7 +66,7 @@ static void warn_of_devices(const struct gateway *g)
     free(devices);
 }
 
-static int start_http(struct gateway *g, struct err *err)
+static int open_http(struct gateway *g, struct err *err)
 {
     const char *scheme;
     int rc = 0;
@@ -86,7 +86,7 @@ static int start_http(struct gateway *g, struct err *err)
     admin_history_begin(g->store);
     admin_serve_support(g->store);
     admin_trace_open(g);
-    rc = http_start(g, &g->http, err);
+    rc = http_open(g, &g->http, err);
     if (rc != 0) {
         return rc;
     }
@@ -130,21 +130,20 @@ int gateway_start(const struct server_options *options, struct gateway **out,
     g->domain = options->domain != NULL ? options->domain : "";
     rc = store_open(g->store, err);
     if (rc == 0) {
-        rc = start_http(g, err);
+        rc = open_http(g, err);
     }
     if (rc == 0) {
         rc = control_write(g, err);
     }
     if (rc != 0) {
-        if (g->http != NULL) {
-            http_stop(g->http, 0);
-        }
+        http_close(g->http);
         signin_free(g->signin);
         close_tls(g);
         store_end(g->store);
         gateway_free(g);
         return rc;
     }
+    http_start(g->http);
     warn_of_devices(g);
     store_begin(g->store, g->endpoint);
     if (g->tls != NULL) {

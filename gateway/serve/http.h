@@ -14,7 +14,7 @@
  * suspends its connection. That costs three system calls, but the library would
  * otherwise call the handler in a busy loop.
  *
- * Threads: the thread that starts the gateway calls http_start and http_stop;
+ * Threads: the thread that starts the gateway opens, starts and stops;
  * any may call the rest.
  */
 #ifndef GODWIT_GATEWAY_HTTP_H
@@ -33,8 +33,13 @@ struct server_options;
 
 /* Can the addresses of @o be listened on? Asked before anything is opened. */
 int http_check_address(const struct server_options *o, struct err *err);
-/* Start the I/O loops on @g->store->options->listen. */
-int http_start(struct gateway *g, struct http **out, struct err *err);
+/* Listens on @g->store->options->listen. Connections wait until http_start. */
+int http_open(struct gateway *g, struct http **out, struct err *err);
+/* Closes what was never started. @h may be NULL. */
+void http_close(struct http *h);
+/* Starts the I/O loops. They read the struct gateway without a lock, so it must
+ * be complete. */
+void http_start(struct http *h);
 /* Stop accepting, give requests at hand @grace_ms to end, close. */
 void http_stop(struct http *h, uint64_t grace_ms);
 /* The address that is listened on, "127.0.0.1:9000"; borrowed. @admin: for what

@@ -366,8 +366,11 @@ static int start_for_devices(struct http *h, struct err *err)
     return rc;
 }
 
-static void http_free(struct http *h)
+void http_close(struct http *h)
 {
+    if (h == NULL) {
+        return;
+    }
     workers_free(h->device_workers);
     workers_free(h->backlog_workers);
     for (unsigned i = 0; i < h->started; i++) {
@@ -404,7 +407,7 @@ static struct gate *new_gate(const struct server_options *o,
     return gate_new(room, (unsigned)o->connections_per_ip);
 }
 
-int http_start(struct gateway *g, struct http **out, struct err *err)
+int http_open(struct gateway *g, struct http **out, struct err *err)
 {
     const struct server_options *o = g->store->options;
     struct http *h = mem_alloc(sizeof *h);
@@ -434,18 +437,22 @@ int http_start(struct gateway *g, struct http **out, struct err *err)
         rc = start_admin(h, err);
     }
     if (rc != 0) {
-        http_free(h);
+        http_close(h);
         return rc;
     }
     h->takers = h->count;
     h->count = h->started;
+    *out = h;
+    return 0;
+}
+
+void http_start(struct http *h)
+{
     for (unsigned i = 0; i < h->count; i++) {
         struct http_loop *l = h->loops[i];
         CHECK(pthread_create(&l->thread, NULL, loop_main, l) == 0);
         pthread_setname_np(l->thread, l->is_devices ? "device-http" : "http");
     }
-    *out = h;
-    return 0;
 }
 
 const char *http_address(const struct http *h, bool admin)
@@ -508,9 +515,6 @@ static void on_stop(struct loop_call *call)
 
 void http_stop(struct http *h, uint64_t grace_ms)
 {
-    if (h == NULL) {
-        return;
-    }
     pthread_mutex_lock(&h->turn_mutex);
     h->takers = 0;
     pthread_mutex_unlock(&h->turn_mutex);
@@ -523,5 +527,5 @@ void http_stop(struct http *h, uint64_t grace_ms)
     for (unsigned i = 0; i < h->count; i++) {
         pthread_join(h->loops[i]->thread, NULL);
     }
-    http_free(h);
+    http_close(h);
 }
