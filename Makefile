@@ -399,6 +399,7 @@ lint: deps ## C: warnings, clang-format, layers, cppcheck; the rest: tests/lint.
 	$(Q)tests/lint.sh
 	$(Q)clang-format --dry-run -Werror $(C_FILES)
 	$(Q)tests/layers.sh
+	$(Q)tests/calls.py $(LINT_BUILD)
 	$(Q)tests/rooms.py base crypto erasure net node object meta cluster store edge-agent gateway cli
 	@mkdir -p $(CPPCHECK_CACHE)
 	$(Q)cppcheck --quiet --std=c11 --enable=warning,performance,portability \

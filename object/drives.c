@@ -227,7 +227,7 @@ const char *drives_path(const struct drives *d, size_t i)
     return shard_store_path(d->places[i].store);
 }
 
-struct shard_store *drives_store(const struct drives *d, size_t i)
+static struct shard_store *drives_store(const struct drives *d, size_t i)
 {
     CHECK(i < d->count);
     return d->places[i].store;
@@ -257,6 +257,28 @@ bool drives_holds(struct drives *d, size_t i, const struct shard_key *key)
 
     CHECK(i < d->count);
     return shard_store_stat(d->places[i].store, key, &info);
+}
+
+bool drives_works(struct drives *d, size_t i)
+{
+    return shard_store_state(drives_store(d, i)) != DRIVE_FAILED;
+}
+
+bool drives_note(struct drives *d, size_t i, struct shard_note *out,
+                 struct buf *bytes)
+{
+    return shard_store_note(drives_store(d, i), out, bytes);
+}
+
+void drives_set_note(struct drives *d, size_t i, uint64_t attachment,
+                     const struct buf *bytes, bool sync)
+{
+    shard_store_set_note(drives_store(d, i), attachment, bytes, sync);
+}
+
+void drives_peek(const char *path, struct drive_peek *out, struct buf *note)
+{
+    drive_peek(path, out, note);
 }
 
 void drives_wipe(struct drives *d)

@@ -19,6 +19,9 @@ struct peers;
 
 #define DRIVES_MAX 64
 
+/* Like drive_peek: looks into the folder @path, which need not be open. */
+void drives_peek(const char *path, struct drive_peek *out, struct buf *note);
+
 /* Opens @count drives; @count may be 0. The drive in the folder @paths[i] gets
  * the id @ids[i], or the id i if @ids is NULL. A drive whose id is
  * PLACEMENT_NO_DRIVE is skipped, and can be opened later with drives_add. All
@@ -55,14 +58,19 @@ size_t drives_count(const struct drives *d);
 bool drives_has(const struct drives *d, const char *path);
 struct peers *drives_peers(struct drives *d); /* borrowed */
 const char *drives_path(const struct drives *d, size_t i);
-struct shard_store *drives_store(const struct drives *d,
-                                 size_t i); /* borrowed */
 uint16_t drives_id(const struct drives *d, size_t i);
 void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out);
 /* Like shard_store_list, for the @i-th drive. */
 size_t drives_list(struct drives *d, size_t i, const struct shard_key *after,
                    struct shard_info *out, size_t max);
 bool drives_holds(struct drives *d, size_t i, const struct shard_key *key);
+/* Returns false if the @i-th drive has failed. */
+bool drives_works(struct drives *d, size_t i);
+/* Like shard_store_note and shard_store_set_note, for the @i-th drive. */
+bool drives_note(struct drives *d, size_t i, struct shard_note *out,
+                 struct buf *bytes);
+void drives_set_note(struct drives *d, size_t i, uint64_t attachment,
+                     const struct buf *bytes, bool sync);
 /* Starts shard_store_wipe on all drives. */
 void drives_wipe(struct drives *d);
 /* Like shard_store_wipe_ended, for the @i-th drive. A drive that has been

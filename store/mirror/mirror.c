@@ -373,9 +373,7 @@ static bool is_due(struct mirror *m)
     bool due = m->looked_ms == 0 || clock_mono_ms() >= m->looked_ms + LOOK_MS;
 
     for (size_t i = 0; i < m->drive_count && !due; i++) {
-        struct shard_store *drive = drives_store(m->store->drives, i);
-        due =
-            (shard_store_state(drive) != DRIVE_FAILED) != (m->working >> i & 1);
+        due = drives_works(m->store->drives, i) != (m->working >> i & 1);
     }
     for (unsigned i = 0; i < m->part_count && !due && is_kept(m); i++) {
         due = mirror_part_is_urgent(&m->parts[i]);

@@ -215,7 +215,7 @@ static struct meta_point *read_seen(const struct stopped *s, size_t *count)
         struct drive_peek drive;
         struct buf note = {0};
         struct marks marks;
-        drive_peek(paths.items[i], &drive, &note);
+        drives_peek(paths.items[i], &drive, &note);
         marks_decode(&note, false, &marks);
         seen = mem_realloc(seen, (*count + marks.count + 1) * sizeof *seen);
         for (size_t n = 0; n < marks.count; n++) {

@@ -189,7 +189,7 @@ void drive_set_held(const struct store *store, struct cluster_held *out)
     *out = (struct cluster_held){.may_lack = store->options->accept_new_drives};
     for (size_t i = 0; i < p.count && i < CLUSTER_DRIVES_MAX; i++) {
         struct drive_peek drive;
-        drive_peek(p.items[i], &drive, NULL);
+        drives_peek(p.items[i], &drive, NULL);
         out->ids[i] = drive.is_drive ? drive.id : DRIVE_ORDER_NONE;
         if (drive.is_drive) {
             out->any = true;
@@ -228,7 +228,7 @@ int drive_set_check_catalogue(const struct store *store, struct err *err)
 
     for (size_t i = 0; i < p.count && rc == 0 && !(named && there); i++) {
         struct drive_peek drive;
-        drive_peek(p.items[i], &drive, NULL);
+        drives_peek(p.items[i], &drive, NULL);
         /* A first start makes its drives just before its catalogue. */
         if (!there && (drive.used || (drive.is_drive && !named))) {
             rc = refuse_catalogue(data, p.items[i], err);
@@ -271,7 +271,7 @@ static int check_path(const char *before, const struct drive_folder *f,
     if (is_same_folder(before, f->path)) {
         return 0;
     }
-    drive_peek(before, &old, NULL);
+    drives_peek(before, &old, NULL);
     left_out = old.is_drive && find_folder(given, before) == DRIVE_ORDER_NONE;
     /* Disks may have changed their mount points, an empty one among them. */
     if (f->peek.is_empty && (f->last_place == DRIVE_ORDER_NONE || left_out)) {
@@ -304,7 +304,7 @@ static int arrange(struct store *store, const struct drive_places *places,
         add(&given, resolve(o->data, folder_of(o, i)));
         folders[i].path = given.items[i];
         folders[i].last_place = find_folder(before, given.items[i]);
-        drive_peek(given.items[i], &folders[i].peek, NULL);
+        drives_peek(given.items[i], &folders[i].peek, NULL);
     }
     rc = drive_order_decide(places, folders, given.count, &order, err);
     for (size_t i = 0; i < given.count && rc == 0; i++) {
@@ -368,7 +368,7 @@ int drive_set_check_empty(const struct store *store, size_t had, size_t max,
 
     for (size_t i = 0; i < p.count && i < had; i++) {
         struct drive_peek drive;
-        drive_peek(p.items[i], &drive, NULL);
+        drives_peek(p.items[i], &drive, NULL);
         /* Where a disk is known to be missing, no new drive is made. */
         if (drive.is_empty &&
             mounts_judge(o->data, p.items[i], NULL, NULL) == 0) {

@@ -260,7 +260,7 @@ static bool was_unmirrored(const struct store *store)
         struct drive_peek drive;
         struct buf note = {0};
         struct marks marks;
-        drive_peek(own.items[i], &drive, &note);
+        drives_peek(own.items[i], &drive, &note);
         marks_decode(&note, false, &marks);
         was = was || marks.unmirrored;
         marks_free(&marks);

@@ -288,7 +288,7 @@ static void ask_drives(struct drives *drives, struct meta_witness *out)
         struct shard_note note;
         struct buf bytes = {0};
         struct marks marks;
-        shard_store_note(drives_store(drives, i), &note, &bytes);
+        drives_note(drives, i, &note, &bytes);
         marks_decode(&bytes, true, &marks);
         marks_witness(&marks, out);
         marks_free(&marks);

@@ -97,11 +97,10 @@ static int compare(struct meta *meta, struct marks *marks, struct err *err)
 /* Reads the marks of drive @i, unless they are known. */
 static int read_marks(struct witness *w, size_t i, struct err *err)
 {
-    struct shard_store *drive = drives_store(w->store->drives, i);
     struct seen_drive *d = &w->drives[i];
     struct shard_note note;
     struct buf bytes = {0};
-    bool works = shard_store_note(drive, &note, &bytes);
+    bool works = drives_note(w->store->drives, i, &note, &bytes);
     int rc = 0;
 
     if (!works || note.attachment != d->attachment) {
@@ -171,8 +170,7 @@ static void write_marks(struct witness *w, size_t i, bool last)
         marks_advance(&d->marks, w->now, meta_partitions(w->store->meta));
     if (d->changed || (d->unsynced && sync)) {
         marks_encode(&d->marks, &bytes);
-        shard_store_set_note(drives_store(w->store->drives, i), d->attachment,
-                             &bytes, sync);
+        drives_set_note(w->store->drives, i, d->attachment, &bytes, sync);
         buf_free(&bytes);
         d->changed = false;
         d->unsynced = !sync;
