@@ -25,11 +25,22 @@ CFLAGS ?= -O2 -g
 # compiler.
 WERROR ?=
 WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
-        -Wconversion -Wno-sign-conversion -Wvla -Werror=implicit-function-declaration
+        -Wconversion -Wno-sign-conversion -Wvla -Wimplicit-fallthrough \
+        -Werror=format-security -Werror=implicit-function-declaration
 CPPFLAGS += -I. -I$(B) -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -DGODWIT_VERSION='"$(VERSION)"'
+# Every build is hardened, whatever CFLAGS and LDFLAGS say, except one with sanitizers:
+# hardening would hide faults from them. The compiler is asked once, and only if it is
+# needed. The C library checks calls only in optimized code.
+OPTIMIZES = $(filter-out -O0,$(lastword $(filter -O%,$(CFLAGS))))
+FORTIFY = $(if $(OPTIMIZES),-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
+HARDEN = $(eval HARDEN := $(shell packaging/hardening.sh $(CC)) $(FORTIFY))$(HARDEN)
+HARDEN_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
+# gcc's UBSan writes its reports to a file only if it is linked into the program. There,
+# the sanitizers also come before any library that a test preloads.
+SAN_LINK := -fsanitize=$(SAN) $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan -static-libtsan)
 ALL_CFLAGS = -std=c11 $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
-             $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all)
-LDFLAGS += -pthread $(if $(SAN),-fsanitize=$(SAN))
+             $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all,$(HARDEN))
+ALL_LDFLAGS = $(LDFLAGS) -pthread $(if $(SAN),$(SAN_LINK),$(HARDEN_LINK))
 LIBS_base := -lm
 LIBS_crypto := -lssl -lcrypto -lisal -lxxhash -largon2
 LIBS_erasure := -lisal
@@ -91,12 +102,12 @@ all: $(B)/godwit $(B)/godwit-edge ## build build/godwit, build/godwit-edge (defa
 
 $(B)/godwit: $(B)/cli/main.o $(call link_archives,cli)
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $< $(call link_archives,cli) $(call link_libs,cli)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
 # The agent's own crypto is mbedtls: neither libcrypto nor any server code.
 $(B)/godwit-edge: $(B)/edge-agent/main.o $(call link_archives,edge-agent)
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $< $(call link_archives,edge-agent) $(call link_libs,edge-agent)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,edge-agent)
 
 # The programs that send events to brokers. Each links one broker's library, which
 # the server itself never needs.
@@ -113,7 +124,7 @@ events: deps-events ## install the brokers' libraries, and build build/godwit-se
 events-built: $(SENDERS)
 $(SENDERS): $(B)/godwit-send-%: $(B)/events/send/%.o $(B)/events/send/main.o $(call link_archives,events)
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(SEND_LIBS_$*) $(call link_libs,events)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(SEND_LIBS_$*) $(call link_libs,events)
 
 deps-events:
 	$(Q)packaging/deps.sh build events
@@ -134,8 +145,8 @@ edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godw
 	$(Q)$(MAKE) --no-print-directory -f packaging/edge/libs.mk \
 	    OUT=$(STATIC) HOST=$(GNU_$(ARCH)) Q=$(Q)
 	$(Q)$(MAKE) --no-print-directory CC=$(STATIC)/bin/musl-gcc SAN= B=$(STATIC)/obj \
-	    CFLAGS="-O2 -ffunction-sections -fdata-sections -fno-pie" \
-	    LDFLAGS="-static -Wl,--gc-sections" LIBS_crypto_mbed=-lmbedtls \
+	    CFLAGS="-O2 -ffunction-sections -fdata-sections" \
+	    LDFLAGS=-Wl,--gc-sections LIBS_crypto_mbed=-lmbedtls \
 	    $(STATIC)/obj/godwit-edge
 	$(Q)$(GNU_$(ARCH))-strip -o $(STATIC)/godwit-edge $(STATIC)/obj/godwit-edge
 	@stat -c '%n: %s bytes' $(STATIC)/godwit-edge
@@ -170,7 +181,7 @@ $(B)/libcrypto_mbed.a: $(call objs,crypto/mbed) $(MBED:%=$(B)/crypto/%.o)
 	@rm -f $@
 	$(Q)ar rcs $@ $^
 
-$(B)/%.o: %.c Makefile
+$(B)/%.o: %.c Makefile packaging/hardening.sh
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
 	$(Q)$(CC) $(CPPFLAGS) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
@@ -205,7 +216,7 @@ TESTLIB_OBJ := $(call objs,tests/lib)
 define unit_rules
 $(filter $(B)/tests/unit/$(1)/%,$(UNIT_BIN)): %: %.o $(TESTLIB_OBJ) $(call link_archives,$(1))
 	@echo "  LD    $$@"
-	$$(Q)$$(CC) $$(LDFLAGS) -o $$@ $$(WHOLE) $$^ $(call link_libs,$(1)) -lcmocka -lcrypto
+	$$(Q)$$(CC) $$(ALL_LDFLAGS) -o $$@ $$(WHOLE) $$^ $(call link_libs,$(1)) -lcmocka -lcrypto
 endef
 $(foreach f,$(FOLDERS),$(eval $(call unit_rules,$(f))))
 # These look for SQL statements, also in files that they do not call.
@@ -216,7 +227,7 @@ MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key 
 UNIT_BIN += $(MBED_UNIT)
 $(MBED_UNIT): %_mbed: %.o $(B)/tests/lib/temp_dir.o $(B)/libcrypto_mbed.a $(B)/libbase.a
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(MBED_LIBS) $(LIBS_base) -lcmocka
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(MBED_LIBS) $(LIBS_base) -lcmocka
 
 # As many jobs as processors, unless the caller has said how many.
 JOBS = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
@@ -256,7 +267,7 @@ $(B)/tests/format-next.o: meta/format.c Makefile
 	    $(ALL_CFLAGS) -c -o $@ $<
 $(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(call link_archives,cli)
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(call link_libs,cli)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
 # The simulator of the catalogue's log: real members on a network and disks that
 # are not. `make test-all` runs new seeds for SIM_SECONDS.
@@ -268,7 +279,7 @@ sim-breaks: $(B)/sim ## for each rule of Raft: does the simulator see when it is
 
 $(B)/sim: $(call objs,tests/sim) $(call link_archives,meta)
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(call link_libs,meta)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,meta)
 
 QUICK_TESTS := $(shell grep '^tests/' tests/quick.txt)
 
@@ -365,11 +376,11 @@ tools: $(BENCH_BIN) # so that they go on being built
 .SECONDARY: $(patsubst %.c,$(B)/%.o,$(wildcard bench/*.c))
 $(B)/bench/%: $(B)/bench/%.o $(call link_archives,cli)
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(call link_libs,cli)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
 $(B)/bench/edge/%: $(B)/bench/edge/%.o $(B)/libbase.a
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(LIBS_base)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS_base)
 
 .PHONY: bench-edge
 bench-edge: all edge-static $(B)/bench/edge/bench_edge ## measure the agent; writes bench/results/edge.md
@@ -378,7 +389,7 @@ bench-edge: all edge-static $(B)/bench/edge/bench_edge ## measure the agent; wri
 
 $(B)/bench/bench_seal_mbed: $(B)/bench/bench_seal.o $(B)/libcrypto_mbed.a $(B)/libbase.a
 	@echo "  LD    $@"
-	$(Q)$(CC) $(LDFLAGS) -o $@ $^ $(MBED_LIBS) $(LIBS_base)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(MBED_LIBS) $(LIBS_base)
 
 bench: deps duckdb all $(BENCH_BIN) ## measure the figures; writes bench/results/
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit bench/run.sh

@@ -442,6 +442,11 @@ def bench_consensus():
         ROUNDS, DEFAULTS)
 
 
+def bench_hardening():
+    import of_hardening
+    of_hardening.measure(Result("hardening", "The cost of the hardened build"), ROUNDS, DEFAULTS)
+
+
 def bench_checksums():
     import of_checksums
     from rig.releases import release
@@ -662,7 +667,8 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "links": bench_links, "fleet": bench_fleet,
            "moves": bench_moves, "ceilings": bench_ceilings,
            "readings": bench_readings, "growth": bench_growth,
-           "sync": bench_sync, "checksums": bench_checksums}
+           "sync": bench_sync, "checksums": bench_checksums,
+           "hardening": bench_hardening}
 
 
 def main():

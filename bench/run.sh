@@ -4,7 +4,7 @@
 #
 # NAME: codec small large memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves peers peers-cluster
-# ceilings growth readings sync checksums fleet;
+# ceilings growth readings sync checksums hardening fleet;
 # none: all of them.
 # Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.

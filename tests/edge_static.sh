@@ -18,9 +18,11 @@ dir=$(mktemp -d /tmp/godwit-edge-static.XXXXXX)
 trap 'rm -rf "$dir"' EXIT
 printf '#!/bin/sh\nexec %s "%s" "$@"\n' "$qemu" "$edge" >"$dir/godwit-edge"
 chmod +x "$dir/godwit-edge"
+HARDENED=$(dirname "$edge")/obj/godwit-edge
+export HARDENED
 # How much is taken between two kills depends on the processor.
 cd "$(dirname "$0")"
 GODWIT_EDGE=$dir/godwit-edge ./run.py e2e/edge/test_edge_agent.py \
     e2e/edge/test_edge_enroll.py e2e/edge/test_edge_sync.py \
-    e2e/edge/test_edge_policy.py e2e/edge/test_edge_s3.py \
+    e2e/edge/test_edge_policy.py e2e/edge/test_edge_s3.py e2e/project/test_hardening.py \
     ${qemu:+-- -k "not kill_9_under_load and not kills_lose_nothing"}

@@ -1,11 +1,13 @@
 # The libraries of the static agent, small, from Debian's sources: musl, mbedtls
 # as packaging/edge/mbedtls_config.h wants it, and zstd. `make edge-static` calls
 # this with HOST, as in HOST-gcc, and OUT, a folder that gets include/, lib/ and
-# bin/musl-gcc, a compiler that takes these instead of the system's.
+# bin/musl-gcc, a compiler that takes these instead of the system's. Its programs are
+# static, and yet the kernel loads them at a random address.
 SRC := build-static-src
 MAKEOVERRIDES := # ARCH= and CFLAGS= are not musl's
+HARDEN := $(shell packaging/hardening.sh $(HOST)-gcc)
 CFLAGS := -O2 -ffunction-sections -fdata-sections -fomit-frame-pointer \
-          -fno-asynchronous-unwind-tables -fno-pie -w
+          -fno-asynchronous-unwind-tables $(HARDEN) -w
 FLAGS_mbedtls := -I$(SRC)/mbedtls/library
 # Without inlining a third of the size, and no slower at level 1.
 FLAGS_libzstd := -DZSTD_LEGACY_SUPPORT=0 -DZSTD_DISABLE_ASM -DDYNAMIC_BMI2=0 \
@@ -23,13 +25,20 @@ ZSTD := $(call objs,libzstd/lib/common/*.c) $(call objs,libzstd/lib/*compress/*.
 libs: $(OUT)/lib/libmbedtls.a $(OUT)/lib/libzstd.a
 	@:
 
-$(OUT)/bin/musl-gcc: $(SRC)/musl/debian/changelog
+# musl starts before there is a stack to protect, and knows which of its files must do
+# without that. It gets no other option, because those it would apply to all.
+$(OUT)/bin/musl-gcc: $(SRC)/musl/debian/changelog packaging/edge/libs.mk packaging/hardening.sh
 	@echo "  MUSL  $(OUT)"
+	@rm -rf $(OUT)/musl
 	@mkdir -p $(OUT)/musl
 	$(Q)cd $(OUT)/musl && $(abspath $(SRC))/musl/configure --disable-shared \
 	    --enable-wrapper=gcc --prefix=$(abspath $(OUT)) --target=$(HOST) \
-	    CC=$(HOST)-gcc CFLAGS=-w >configure.log
+	    CC=$(HOST)-gcc CFLAGS="-w -fPIE -fstack-protector-strong" >configure.log
 	$(Q)$(MAKE) -C $(OUT)/musl install >$(OUT)/musl/make.log
+	$(Q)sed -i -e 's|/Scrt1\.o|/rcrt1.o|' \
+	    -e 's|^-dynamic-linker [^ ]*|-static -pie --no-dynamic-linker -z text|' \
+	    $(OUT)/lib/musl-gcc.specs
+	@touch $@
 
 # The headers go where that compiler looks, with our configuration among them.
 HEADERS := $(OUT)/include/mbedtls/config.h
