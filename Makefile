@@ -100,12 +100,16 @@ objs = $(patsubst %.c,$(B)/%.o,$(call srcs,$(1)))
 .PHONY: all
 all: $(B)/godwit $(B)/godwit-edge ## build build/godwit, build/godwit-edge (default)
 
-$(B)/godwit: $(B)/cli/main.o $(call link_archives,cli)
+# With sanitizers, a program knows a folder for their reports (tests/sanitized.c).
+SANITIZED := $(if $(SAN),$(B)/tests/sanitized.o)
+$(B)/tests/sanitized.o: private CPPFLAGS += -DSANITIZER_REPORTS='"$(abspath $(B))/reports"'
+
+$(B)/godwit: $(B)/cli/main.o $(SANITIZED) $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
 # The agent's own crypto is mbedtls: neither libcrypto nor any server code.
-$(B)/godwit-edge: $(B)/edge-agent/main.o $(call link_archives,edge-agent)
+$(B)/godwit-edge: $(B)/edge-agent/main.o $(SANITIZED) $(call link_archives,edge-agent)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,edge-agent)
 
@@ -122,7 +126,8 @@ SEND_LIBS_postgres := -lpq
 events: deps-events ## install the brokers' libraries, and build build/godwit-send-*
 	$(Q)$(MAKE) --no-print-directory events-built
 events-built: $(SENDERS)
-$(SENDERS): $(B)/godwit-send-%: $(B)/events/send/%.o $(B)/events/send/main.o $(call link_archives,events)
+$(SENDERS): $(B)/godwit-send-%: $(B)/events/send/%.o $(B)/events/send/main.o $(SANITIZED) \
+    $(call link_archives,events)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(SEND_LIBS_$*) $(call link_libs,events)
 
@@ -234,7 +239,8 @@ JOBS = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
 # tests/run.py runs unit tests, files of Python tests and the simulator from one
 # queue. One file, or one test: tests/run.py tests/e2e/server/test_tls.py -- -k name
-RUN_TESTS = GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/run.py
+run_tests = GODWIT=$(CURDIR)/$(1)/godwit $(PYTHON) tests/run.py
+RUN_TESTS = $(call run_tests,$(B))
 E2E_TESTS := $(sort $(wildcard tests/e2e/test_*.py tests/e2e/*/test_*.py))
 CLUSTER_TESTS := $(sort $(wildcard tests/cluster/test_*.py))
 PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS)
@@ -265,7 +271,7 @@ $(B)/tests/format-next.o: meta/format.c Makefile
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=10 \
 	    $(ALL_CFLAGS) -c -o $@ $<
-$(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(call link_archives,cli)
+$(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(SANITIZED) $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
@@ -288,30 +294,43 @@ test: ## install what is missing, build, run the tests of every part: ten minute
 	$(Q)$(MAKE) --no-print-directory $(JOBS) quick-built
 
 test-all: deps deps-readers ## all tests: also sanitizers, a browser, brokers, upgrades and the simulator
-	$(Q)$(MAKE) --no-print-directory $(JOBS) UNIT_SAN=$(or $(SAN),address$(comma)undefined) \
+	$(Q)$(MAKE) --no-print-directory $(JOBS) TEST_SAN=$(or $(SAN),address$(comma)undefined) \
 	    all-built
 
 # What `make test` leaves out, for CI.
 test-rest: deps deps-readers
 	$(Q)$(MAKE) --no-print-directory $(JOBS) rest-built
 
-# With UNIT_SAN the unit tests run under those sanitizers, in a build of their own.
-UNIT_SAN ?= $(SAN)
-UNIT_B = $(if $(filter-out $(SAN),$(UNIT_SAN)),build-$(subst $(comma),-,$(UNIT_SAN)),$(B))
-UNIT_TESTS = $(UNIT_BIN:$(B)/%=$(UNIT_B)/%)
-units: all
-	$(Q)$(MAKE) --no-print-directory SAN=$(UNIT_SAN) B=$(UNIT_B) \
-	    $(if $(UNIT_SAN),CFLAGS="-Og -g1" WERROR=) unit-built
+# With TEST_SAN, the unit tests and the programs that the quick tests start run under
+# those sanitizers, in a build of their own.
+TEST_SAN ?= $(SAN)
+TEST_B = $(if $(filter-out $(SAN),$(TEST_SAN)),build-$(subst $(comma),-,$(TEST_SAN)),$(B))
+SAN_CFLAGS := CFLAGS="-Og -g1" WERROR=
+UNIT_TESTS = $(UNIT_BIN:$(B)/%=$(TEST_B)/%)
+units:
+	$(Q)$(MAKE) --no-print-directory SAN=$(TEST_SAN) B=$(TEST_B) $(if $(TEST_SAN),$(SAN_CFLAGS)) \
+	    all unit-built
 tools: all $(SENDERS) $(B)/sim $(B)/tests/godwit-next
 
 quick-built: units
-	$(Q)$(RUN_TESTS) $(UNIT_TESTS) $(QUICK_TESTS)
+	$(Q)$(call run_tests,$(TEST_B)) $(UNIT_TESTS) $(QUICK_TESTS)
 rest-built: tools
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim \
 	    $(filter-out $(QUICK_TESTS),$(PYTHON_TESTS))
 all-built: tools
 	$(Q)$(MAKE) --no-print-directory units
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim $(UNIT_TESTS) $(PYTHON_TESTS)
+
+# Each of the three runs takes place, whatever the others find.
+.PHONY: sanitize sanitize-built
+sanitize: deps deps-readers ## all tests of the programs under ASan and UBSan, then under TSan; each fuzzer briefly
+	$(Q)failed=; for san in address,undefined thread; do \
+	    $(MAKE) --no-print-directory $(JOBS) SAN=$$san $(SAN_CFLAGS) sanitize-built || \
+	    failed="$$failed $$san"; done; \
+	$(MAKE) --no-print-directory $(JOBS) fuzz FUZZ_SECONDS=5 || failed="$$failed fuzzers"; \
+	echo "sanitize: $${failed:+failed:}$${failed:-no report}"; [ -z "$$failed" ]
+sanitize-built: all $(SENDERS) $(B)/tests/godwit-next
+	$(Q)$(RUN_TESTS) $(PYTHON_TESTS)
 
 # Fuzzers: tests/fuzz/fuzz_<name>.c with libFuzzer, FUZZ_SECONDS each.
 FUZZ := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))

@@ -17,6 +17,8 @@ as do the unit tests of node/. They show that a disk works too, and that the loo
 what the system has cached of a disk, which it does not do for /dev/shm.
 
 GODWIT names the server's binary for the Python tests (default: build/godwit).
+If the programs were built with sanitizers, a report from any process is a failure of the
+test program that started it. The reports are kept in the folder reports beside GODWIT.
 With UNDER="qemu-aarch64-static" or UNDER="$PWD/tests/stall.py 50 300", that
 command runs each test program.
 With DAYS_AHEAD=3653 each test program and its children run ten years from now. A file
@@ -46,13 +48,14 @@ import xml.etree.ElementTree as tree
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
 import preloaded  # noqa: E402
-from rig import wall_clock  # noqa: E402
+from rig import sanitizers, wall_clock  # noqa: E402
 
 COSTS = os.path.join(HERE, "costs.txt")
 LONGEST = 12
 # What a failed program printed last.
 TAIL_BYTES = 12000
 REASON_CHARACTERS = 800
+REPORTS_SHOWN = 2
 MEMORY = "/dev/shm"
 MEMORY_BYTES = 6 << 30  # no program takes more than 1.5 GiB, most 0.2
 # No program takes a third of this on a busy machine.
@@ -151,9 +154,21 @@ def start_time(path: str) -> float | None:
     return now if days else None
 
 
+def reports_of(folder: str) -> str:
+    """Beside the scratch @folder, which other users may not enter."""
+    return f"{folder}.reports"
+
+
+def count_reports(result: Result, reports: list[str]) -> Result:
+    result.failed += bool(reports)
+    result.output += "".join(reports[:REPORTS_SHOWN])
+    result.reasons += sorted({sanitizers.summary(report) for report in reports})
+    return result
+
+
 def environment(path: str, folder: str, **more: str) -> dict[str, str]:
     """The variables of a test program that may write to @folder."""
-    env = dict(os.environ, TMPDIR=folder, **more)
+    env = dict(os.environ, TMPDIR=folder, **more) | sanitizers.reporting_to(reports_of(folder))
     env.pop("DAYS_AHEAD", None)  # a runner that a test starts is ahead already
     env.pop("COUNTS", None)
     when = start_time(path)
@@ -316,12 +331,18 @@ def main() -> int:
             return run_simulator(path, options.sim_seconds,
                                  options.hung_seconds)
         with scratch(path) as folder:
+            sanitizers.make_folder(reports_of(folder))
             if path.endswith(".py"):
-                return run_python(path, folder, pytest_arguments,
-                                  options.hung_seconds)
-            return run_unit(os.path.abspath(path), folder,
-                            options.hung_seconds)
+                result = run_python(path, folder, pytest_arguments, options.hung_seconds)
+            else:
+                result = run_unit(os.path.abspath(path), folder, options.hung_seconds)
+            reports = sanitizers.collect(reports_of(folder), kept, os.path.basename(path))
+            os.rmdir(reports_of(folder))
+            return count_reports(result, reports)
 
+    kept = os.path.join(os.path.dirname(os.environ["GODWIT"]), "reports")
+    if sanitizers.built_into(os.environ["GODWIT"]):
+        sanitizers.make_folder(kept)
     remove_orphans()
     costs = read_costs()
     tests = options.tests
@@ -336,6 +357,9 @@ def main() -> int:
                 [pool.submit(run, path) for path in queue]):
             results.append(done.result())
             show(results[-1], len(results), len(queue))
+    if strays := sanitizers.collect(kept, kept, "unknown"):
+        results.append(count_reports(Result("processes with an environment of their own"), strays))
+        show(results[-1], len(queue), len(queue))
     if options.write_costs:
         write_costs(results)
     return 0 if summary(results, time.monotonic() - started) else 1

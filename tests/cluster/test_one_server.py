@@ -126,8 +126,6 @@ def test_connections_cut_in_the_middle(server, note):
 def test_a_wall_clock_that_jumps(note, tmp_path):
     """Minutes ahead and back, less than a signature may be off: what came
     later is later, whatever the clock says."""
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     clock = wall_clock.WallClock(str(tmp_path))
     s = server_module.Server(flags=FLAGS, env=clock.env())
     try:
@@ -153,7 +151,7 @@ def test_a_wall_clock_that_jumps(note, tmp_path):
 def test_readers_that_go_away_leave_nothing_behind(server):
     """A GET whose client resets while the drives are read. Found by the
     relay and the leak sanitizer; each left 256 KiB."""
-    if wall_clock.why_not():
+    if server_module.SANITIZED:
         pytest.skip("a sanitizer has its own figures, and finds it itself")
     s3 = server.raw()
     assert s3.request("PUT", "gone").status == 200

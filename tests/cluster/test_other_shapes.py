@@ -62,8 +62,6 @@ def test_two_of_five_dead_and_the_rest_goes_on(note, request):
 def test_servers_whose_clocks_differ(note, tmp_path):
     """By ten minutes, and one that jumps: order does not come from
     clocks."""
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     clocks = [wall_clock.WallClock(str(tmp_path)) for _ in range(3)]
     clocks[1].set(400)
     clocks[2].set(-400)
@@ -82,8 +80,6 @@ def test_servers_whose_clocks_differ(note, tmp_path):
 
 def test_one_clock_far_ahead_does_not_make_the_time(note, tmp_path):
     """Retention goes by what a majority has on its clocks."""
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     clocks = [wall_clock.WallClock(str(tmp_path)) for _ in range(3)]
     clocks[1].set(800)
     clocks[2].set(-400)
@@ -115,8 +111,6 @@ def test_one_clock_far_ahead_does_not_make_the_time(note, tmp_path):
 def test_a_lock_holds_after_all_clocks_were_ahead(tmp_path):
     """The time follows a majority back; a lock of five minutes would else be
     over when it is put."""
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     clocks = [wall_clock.WallClock(str(tmp_path)) for _ in range(3)]
     for clock in clocks:
         clock.set(800)

@@ -4,8 +4,6 @@ Method: two simulated devices report to a server whose clock the test moves.
 """
 import json
 
-import pytest
-
 from rig.edge import edge_device
 from rig import util
 from rig import wall_clock
@@ -14,7 +12,6 @@ from rig.server import Server
 HOUR = 3600
 
 
-@pytest.mark.skipif(wall_clock.why_not() is not None, reason="the clock cannot be moved")
 def test_each_device_is_overdue_by_its_own_habit(tmp_path):
     clock = wall_clock.WallClock(tmp_path)
     data = tmp_path / "data"

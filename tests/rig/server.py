@@ -15,11 +15,13 @@ import urllib.request
 import boto3
 import botocore.config
 
-from rig import ROOT
+from rig import ROOT, sanitizers
 from rig.ports import free_port
 from rig.s3.s3http import S3
 
 GODWIT = os.environ.get("GODWIT") or os.path.join(ROOT, "build/godwit")
+# Such a program's memory is mostly the sanitizer's.
+SANITIZED = sanitizers.built_into(GODWIT)
 # Segments small enough that a store of tests takes little of the disk.
 SEGMENT = "4MiB"
 # The whole suite can run with a catalogue in partitions: PARTITIONS=8.

@@ -144,7 +144,7 @@ def need(program):
 
 def same_clock():
     """The variables that give a child with an environment of its own this process's date."""
-    return {name: os.environ[name] for name in ("LD_PRELOAD", "CLOCK_SHIM_SECONDS", "ASAN_OPTIONS")
+    return {name: os.environ[name] for name in ("LD_PRELOAD", "CLOCK_SHIM_SECONDS")
             if name in os.environ}
 
 

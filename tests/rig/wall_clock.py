@@ -16,15 +16,6 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 LIBRARY = "clock_shim.so"
 
 
-def why_not():
-    """Why the server's clock cannot be moved, or None."""
-    from rig.server import GODWIT  # needs boto3, which the unit tests do without
-    with open(GODWIT, "rb") as file:
-        if b"__asan_init" in file.read():
-            return "a sanitizer does not let another library come first"
-    return None
-
-
 def library(folder):
     """Builds the library in @folder unless it is there, and returns its path."""
     path = os.path.join(folder, LIBRARY)
@@ -42,8 +33,7 @@ def at_date(path, when):
               if not each.endswith(LIBRARY)]
     real = time.time() - int(os.environ.get("CLOCK_SHIM_SECONDS", 0))
     return {"LD_PRELOAD": " ".join([path, *others]),
-            "CLOCK_SHIM_SECONDS": str(round(when - real)),
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+            "CLOCK_SHIM_SECONDS": str(round(when - real))}
 
 
 class WallClock:

@@ -11,7 +11,7 @@ import os
 import pytest
 
 from rig.access.minio_admin import Admin
-from rig.server import GODWIT, Server, free_port
+from rig.server import Server, free_port
 from rig.util import preload, run
 
 EMPTY = hashlib.sha256().hexdigest()
@@ -188,9 +188,6 @@ def test_a_narrowed_key_of_root_changes_no_rights(store, root):
 
 
 def test_no_key_is_made_if_the_reply_cannot_be_encrypted(make_server, tmp_path):
-    with open(GODWIT, "rb") as file:
-        if b"__asan_init" in file.read():
-            pytest.skip("a sanitizer does not let another library come first")
     library = str(tmp_path / "failing_argon2.so")
     run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "failing_argon2.c"))

@@ -380,8 +380,6 @@ def test_multipart_and_streams_by_a_session(store):
 # ---- when it ends ----
 
 def test_a_session_ends_at_its_time(tmp):
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     clock = wall_clock.WallClock(tmp)
     s = Server(env=clock.env())
     try:

@@ -10,7 +10,7 @@ from rig.edge.edge_device import (REPEATED, STORED, Device, Item, edge, encode,
 from rig.server import Server, environment, free_port, run_godwit
 from rig.storage.traces import files_with, keys_in_catalogue
 from rig.util import blob, etag, eventually, refused
-from rig.wall_clock import WallClock, why_not
+from rig.wall_clock import WallClock
 
 
 @pytest.fixture(scope="module")
@@ -158,8 +158,6 @@ def test_what_is_erased_is_gone_from_all_partitions(make_server, tmp_path):
 
 
 def test_no_clock_says_what_was_there_in_any_partition(make_server, tmp_path):
-    if why_not():
-        pytest.skip(why_not())
     clock = WallClock(str(tmp_path))
     s = make_server("--partitions", "5", env=clock.env())
     s3 = s.client()

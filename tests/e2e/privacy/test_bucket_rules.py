@@ -13,7 +13,6 @@ import pytest
 from rig.s3.policy_example import DOCS, example
 from rig.server import run_godwit
 from rig.util import eventually, refused
-from rig.wall_clock import why_not
 from rig.year import Year
 
 SSE = {"ServerSideEncryption": "AES256"}
@@ -153,8 +152,6 @@ class Store(Year):
 
 @pytest.fixture(scope="module")
 def store(tmp_path_factory):
-    if why_not():
-        pytest.skip(why_not())
     s = Store(str(tmp_path_factory.mktemp("policy")))
     yield s
     s.server.close()
@@ -472,8 +469,6 @@ def test_no_readable_name_comes_in(s3, server, bucket, tmp_path):
 
 @pytest.fixture
 def archive(tmp_path):
-    if why_not():
-        pytest.skip(why_not())
     s = Store(str(tmp_path), "--drives", "6", "--segment-bytes", "16MiB")
     s.request("PUT", "archive")
     yield s

@@ -24,7 +24,7 @@ from rig.s3.s3http import S3
 from rig.server import PARTITIONS, run_godwit
 from rig.storage.traces import files_with, keys_in_catalogue
 from rig.util import blob, eventually
-from rig.wall_clock import WallClock, why_not
+from rig.wall_clock import WallClock
 
 SEALED = {"ServerSideEncryption": "AES256"}
 
@@ -396,8 +396,6 @@ def test_who_may_ask(store, s3, bucket, tmp_path):
 # ---- what was there ----
 
 def test_no_clock_says_what_was_there(tmp_path):
-    if why_not():
-        pytest.skip(why_not())
     from rig import server as server_module
     clock = WallClock(str(tmp_path))
     store = server_module.Server(env=clock.env())

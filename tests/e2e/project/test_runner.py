@@ -1,5 +1,5 @@
 """The runner of all tests says of a program that hangs where it hangs, and ends.
-It also runs programs at another date.
+It also runs programs at another date, and notices what a sanitizer reports.
 
 Method: tests/run.py with a test whose thread never ends, as after an assertion
 that failed before the thread was told to.
@@ -8,6 +8,8 @@ import os
 import subprocess
 import sys
 import time
+
+import pytest
 
 from rig import ROOT
 
@@ -69,3 +71,38 @@ def test_it(tmp_path):
     done = subprocess.run([sys.executable, RUN, *tmp_path.glob("test_*.py")], text=True,
                           capture_output=True, env={**os.environ, "DAYS_AHEAD": "3653"})
     assert done.stdout.endswith("3 passed, 0 failed\n"), done.stdout + done.stderr
+
+
+FAULTS = {"address,undefined": {"heap-use-after-free": "char *p = malloc(1); free(p); return *p;",
+                                "signed integer overflow": "return 0x7fffffff + argc;",
+                                "leaked": "for (; argc < 9; argc++) kept = malloc(9); return 0;"},
+          "thread": {"data race": "pthread_t t; pthread_create(&t, 0, race, 0); race(0); "
+                                  "return pthread_join(t, 0);"}}
+
+
+@pytest.mark.parametrize("env", ("None", "{}"))
+@pytest.mark.parametrize("kinds, fault", [(k, f) for k in FAULTS for f in FAULTS[k]])
+def test_a_report_of_any_child_is_a_failure(tmp_path, kinds, fault, env):
+    """The test itself looks neither at the child's status nor at its output."""
+    (tmp_path / "faulty.c").write_text(f"""
+#include <pthread.h>
+#include <stdlib.h>
+#include <unistd.h>
+void *kept;
+void *race(void *arg) {{ for (int i = 0; i < 50; i++) {{ kept = arg; usleep(1000); }} return 0; }}
+int main(int argc, char **argv) {{ {FAULTS[kinds][fault]} }}
+""")
+    subprocess.run(["gcc", f"-fsanitize={kinds}", "-static-libasan", "-static-libubsan",
+                    "-static-libtsan", f'-DSANITIZER_REPORTS="{tmp_path}/reports"', "-o", "faulty",
+                    "faulty.c", ROOT / "tests/sanitized.c"], cwd=tmp_path, check=True)
+    (tmp_path / "test_careless.py").write_text(f"""import subprocess
+
+def test_it():
+    subprocess.run(["./faulty"], env={env}, stderr=subprocess.DEVNULL)
+""")
+    done = subprocess.run([sys.executable, RUN, tmp_path / "test_careless.py"], text=True,
+                          capture_output=True, env={**os.environ, "GODWIT": f"{tmp_path}/faulty"})
+    assert done.returncode == 1 and done.stdout.endswith("1 passed, 1 failed\n"), done.stdout
+    assert fault in done.stdout
+    [kept] = (tmp_path / "reports").iterdir()
+    assert fault in kept.read_text()

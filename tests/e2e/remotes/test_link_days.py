@@ -10,10 +10,7 @@ import pytest
 
 from rig.remotes.minio_stand_in import StandIn
 from rig.util import distant_hours, eventually
-from rig.wall_clock import why_not
 from rig.year import Year
-
-pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
 
 @pytest.fixture

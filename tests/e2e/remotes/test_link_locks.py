@@ -12,7 +12,7 @@ import time
 import pytest
 
 from rig.remotes.link_ends import Ends
-from rig.remotes.site_history import PairHistory, history_of, replicas_of, wall_clock
+from rig.remotes.site_history import PairHistory, history_of, replicas_of
 from rig.util import eventually
 
 BYPASS = {"BypassGovernanceRetention": True}
@@ -213,8 +213,6 @@ def test_a_replica_is_erased_by_its_age_or_named_by_the_receipt(ends):
 
 def test_a_receipt_allows_for_a_clock_that_is_ahead(tmp):
     """The replica is dated after the erasure, but not by the clock of the other site."""
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     with history_of(PairHistory, 1, tmp) as history:
         behind = history.sites[0]
         number = behind.admin("POST", "erasures", {"bucket": "shared", "key": "k"})["id"]

@@ -474,8 +474,6 @@ def test_bytes_in_a_remote_storage_class_are_replicated_too(make_server, tmp):
 
 def test_an_upload_may_take_longer_than_a_signature_lasts(make_server, tmp):
     """Both clocks jump by an hour while the line holds the answer to the first part."""
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     clock = wall_clock.WallClock(tmp)
     pair = Pair(lambda: make_server("--part-min", "1", env=clock.env()), tmp)
     pair.add()

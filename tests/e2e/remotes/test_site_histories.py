@@ -4,13 +4,11 @@ tests/soak/site_histories.py tries longer ones, with other seeds.
 """
 import pytest
 
-from rig.remotes.site_history import GroupHistory, PairHistory, history_of, wall_clock
+from rig.remotes.site_history import GroupHistory, PairHistory, history_of
 
 
 @pytest.mark.parametrize("kind", [GroupHistory, PairHistory], ids=["group", "pair"])
 def test_sites_end_equal(kind, tmp):
-    if wall_clock.why_not():
-        pytest.skip(wall_clock.why_not())
     with history_of(kind, 1, tmp) as history:
         for _ in range(60):
             history.step()

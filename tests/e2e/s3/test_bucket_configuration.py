@@ -12,7 +12,6 @@ import pytest
 from rig.s3.raw_requests import form_body, post_form
 from rig.s3.sigv4 import uri_encode
 from rig.util import blob, etag, eventually, md5, need, refused, run
-from rig.wall_clock import why_not
 from rig.year import Year
 
 CLOCK = "noon"  # for tests/run.py: lifecycle rules count days from midnight
@@ -531,8 +530,6 @@ def test_answers_tell_when_an_object_expires(s3, raw, bucket):
 
 @pytest.fixture
 def year(tmp):
-    if why_not():
-        pytest.skip(why_not())
     y = Year(tmp)
     yield y
     y.server.close()

@@ -12,12 +12,10 @@ from email.utils import parsedate_to_datetime
 import pytest
 from rig.util import eventually
 from rig.server import Server
-from rig.wall_clock import WallClock, why_not
+from rig.wall_clock import WallClock
 from rig.year import Year
 
 DAY = 86400
-
-pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ import pytest
 
 from rig.nginx import nginx
 from rig.s3.s3http import head_bytes
-from rig.server import GODWIT, Server
+from rig.server import Server
 from rig.s3.sigv4 import UNSIGNED
 from rig.util import MIB, blob, eventually, need, preload, run
 
@@ -309,9 +309,6 @@ def test_who_connects_while_it_stops_does_not_wait(make_server):
 
 def test_a_request_that_comes_as_it_stops_ends_nothing(tmp_path, make_server):
     """One that a worker would have, on a connection that was idle."""
-    with open(GODWIT, "rb") as file:
-        if b"__asan_init" in file.read():
-            pytest.skip("a sanitizer does not let another library come first")
     library, slow = str(tmp_path / "slow_loop.so"), tmp_path / "slow"
     run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
         os.path.join(os.path.dirname(__file__), "slow_loop.c"))

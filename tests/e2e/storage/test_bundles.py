@@ -17,7 +17,6 @@ from rig.storage.sharing import (SIZES, check_all, chunk_of, explain, leave_one,
                                  one_shared_chunk, put_all, put_until_shared, some)
 from rig.together import GROUP
 from rig.util import blob, etag, eventually
-from rig.wall_clock import why_not
 from rig.year import Year
 
 THREADS = 24
@@ -193,7 +192,6 @@ def year(tmp_path):
     store.server.close()
 
 
-@pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 def test_deleted_bytes_are_released_within_a_week(year):
     """Their chunk is rewritten though less than half of it was deleted."""
     s = year.server

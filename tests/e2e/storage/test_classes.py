@@ -27,7 +27,6 @@ from rig.server import PARTITIONS, run_godwit
 from rig.storage.traces import files_with
 from rig.util import MIB, blob, eventually, refused
 from rig.remotes.vault import Vault
-from rig.wall_clock import why_not
 from rig.year import Year
 
 CLOCK = "noon"  # for tests/run.py: transitions and restored copies count days from midnight
@@ -492,7 +491,6 @@ def test_a_frozen_object_is_read_after_its_restore(store, vault, tiering):
     store.verify()
 
 
-@pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 def test_transitions_and_restored_copies_follow_the_calendar(tmp, vault):
     year, receiver = Year(tmp), Receiver()
 

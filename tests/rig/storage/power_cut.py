@@ -5,17 +5,12 @@ import shutil
 import struct
 import subprocess
 
-import pytest
-
-from rig.server import GODWIT
 from rig.util import preload
 
 RECORD = struct.Struct("=QQQ")
 
 
 def build_library(folder):
-    if b"__asan_init" in pathlib.Path(GODWIT).read_bytes():
-        pytest.skip("a sanitizer does not let another library come first")
     library = f"{folder}/power_cut.so"
     subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
                     pathlib.Path(__file__).with_suffix(".c")], check=True)
