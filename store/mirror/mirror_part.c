@@ -1,6 +1,7 @@
 /* One partition's base and journals: when they are written anew, and how. */
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -9,6 +10,7 @@
 #include "meta/tables/erasures/meta_erase.h"
 #include "store/mirror/chain.h"
 #include "store/mirror/mirror_private.h"
+#include "store/mirror/part_action.h"
 
 #define MIB ((uint64_t)1 << 20)
 #define FRAME_BYTES MIB
@@ -27,6 +29,7 @@
 
 static unsigned number_of(const struct mirror *m, const struct mirror_part *p)
 {
+    CHECK(p >= m->parts && p < m->parts + m->part_count);
     return (unsigned)(p - m->parts);
 }
 
@@ -198,6 +201,8 @@ static int write_base(struct mirror *m, struct mirror_part *p,
     rc = rc == 0 ? stream_finish(w, err) : rc;
     stream_state(w, &state);
     if (rc == 0) {
+        /* From now on older bases may go. */
+        CHECK(t->head.name.sequence > p->base.name.sequence);
         p->base = t->head;
         p->torn = p->renamed = false;
         *err = state.why;
@@ -315,52 +320,95 @@ static void note_attempt(struct mirror_part *p, uint64_t began_ms,
     }
 }
 
-bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief)
+static struct part_facts find_facts(struct mirror *m, struct mirror_part *p,
+                                    bool brief, uint64_t now_ms,
+                                    struct journal_state *journal)
 {
-    uint64_t now = clock_mono_ms();
-    struct journal_state journal;
+    /* This comes first: once the switch is seen, the state is the new one's. */
+    bool switching = !journal_switched(p->journal, 0);
     struct meta_stats stats;
     struct holdings h;
-    bool faulty;
 
-    if (p->resume.index != 0) {
-        p->torn |= begin_journal(m, p, &p->resume, NULL) != 0;
-        p->resume.index = 0;
-        if (!p->torn) {
-            journal_switched(p->journal, SWITCH_LOOK_MS);
-            return true;
-        }
+    journal_state(p->journal, journal);
+    meta_stats(p->meta, &stats);
+    h = find_holdings(m, p, journal);
+    return (struct part_facts){
+        .resumes = p->resume.index != 0,
+        .switching = switching,
+        .faulty = is_flawed(p, journal) || h.lacks_fragments,
+        .outgrown = is_outgrown(m, p, &h, stats.database_bytes),
+        .erased = has_erased_data(p) && now_ms >= p->rested_ms,
+        .large = stats.database_bytes > BRIEF_BYTES,
+        .announced = p->torn,
+        .brief = brief,
+        .backs_off = now_ms<p->retry_ms, .journal_full = journal->stream.bytes>
+            JOURNAL_BYTES};
+}
+
+/* ---- acting ---- */
+
+/* Returns false if the chain is torn, and needs a new base after all. */
+static bool resume(struct mirror *m, struct mirror_part *p)
+{
+    CHECK(p->base.name.sequence != 0);
+    p->torn |= begin_journal(m, p, &p->resume, NULL) != 0;
+    p->resume.index = 0;
+    if (p->torn) {
         await_switch(m, p, NULL);
-    }
-    if (!journal_switched(p->journal, 0)) {
         return false;
     }
-    journal_state(p->journal, &journal);
-    meta_stats(p->meta, &stats);
-    h = find_holdings(m, p, &journal);
-    faulty = is_flawed(p, &journal) || h.lacks_fragments;
-    if (faulty && !p->torn && stats.database_bytes > BRIEF_BYTES) {
-        p->torn = true; /* the next base takes long, so status says so first */
-        return true;
+    journal_switched(p->journal, SWITCH_LOOK_MS);
+    return true;
+}
+
+/* An attempt may succeed, and its journal fail only afterwards. */
+static void explain_delay(struct mirror_part *p, const struct part_facts *f,
+                          const struct journal_state *journal)
+{
+    if (f->faulty && p->failures > 0 && p->trouble.text[0] == '\0' &&
+        journal->flawed > p->base.name.sequence) {
+        p->trouble = journal->flaw;
     }
-    if (faulty && p->failures > 0 && p->trouble.text[0] == '\0' &&
-        journal.flawed > p->base.name.sequence) {
-        p->trouble = journal.flaw;
-    }
-    if (faulty || is_outgrown(m, p, &h, stats.database_bytes) ||
-        (has_erased_data(p) && now >= p->rested_ms)) {
-        if (now >= p->retry_ms &&
-            !(brief && stats.database_bytes > BRIEF_BYTES)) {
+}
+
+static void forget_failures(struct mirror_part *p)
+{
+    p->failures = 0;
+    p->retry_ms = 0;
+    p->trouble.text[0] = '\0';
+}
+
+bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief)
+{
+    uint64_t now_ms = clock_mono_ms();
+    struct journal_state journal;
+    const struct part_facts f = find_facts(m, p, brief, now_ms, &journal);
+
+    switch (part_action_of(&f)) {
+        case PART_RESUME:
+            return resume(m, p) || mirror_part_keep(m, p, brief);
+        case PART_AWAIT_JOURNAL:
+            return false;
+        case PART_ANNOUNCE:
+            p->torn = true;
+            return true;
+        case PART_RENEW:
             p->trouble.text[0] = '\0';
             renew(m, p, &p->trouble);
-            note_attempt(p, now, faulty && p->base.name.sequence != 0);
+            note_attempt(p, now_ms, f.faulty && p->base.name.sequence != 0);
             return true;
-        }
-    } else {
-        p->failures = 0;
-        p->retry_ms = 0;
-        p->trouble.text[0] = '\0';
+        case PART_POSTPONE:
+            explain_delay(p, &f, &journal);
+            return false;
+        case PART_BRIDGE_JOURNAL:
+            explain_delay(p, &f, &journal);
+            return begin_journal(m, p, NULL, NULL) == 0;
+        case PART_NEXT_JOURNAL:
+            forget_failures(p);
+            return begin_journal(m, p, NULL, NULL) == 0;
+        case PART_REST:
+            forget_failures(p);
+            break;
     }
-    return journal.stream.bytes > JOURNAL_BYTES && now >= p->retry_ms &&
-           begin_journal(m, p, NULL, NULL) == 0;
+    return false;
 }
