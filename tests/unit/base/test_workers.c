@@ -259,6 +259,7 @@ int main(void)
         cmocka_unit_test(jobs_may_free_themselves),
         cmocka_unit_test(threads_carry_the_name),
         cmocka_unit_test(free_of_nothing_is_nothing),
+        cmocka_unit_test(workers_may_end_as_soon_as_their_job_has_run),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
