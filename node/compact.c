@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/deletion.h"
 #include "base/mem.h"
 
 /* Space that may stay dead, beside a share of what lives. */
@@ -436,6 +437,31 @@ static int release(struct shard_store *s, struct segment *g)
     return 0;
 }
 
+/* Every shard that @g has must be deleted, or have a newer record. Both the
+ * index and the segment's count of live bytes must say so. */
+static int check_empty(struct shard_store *s, struct segment *g,
+                       const struct segment_contents *all)
+{
+    uint32_t live = 0;
+    bool failed, is_empty;
+
+    pthread_mutex_lock(&s->mutex);
+    for (uint32_t i = 0; i < all->count; i++) {
+        live += all->entries[i].type == RECORD_SHARD &&
+                volume_is_current(s->volume, g, &all->entries[i]);
+    }
+    is_empty = live == 0 && g->live_bytes == 0;
+    failed = s->state == DRIVE_FAILED;
+    pthread_mutex_unlock(&s->mutex);
+    if (!is_empty && !failed) {
+        deletion_refuse(
+            DELETER_COMPACTION, shard_store_drive(s),
+            "%s: segment %u was emptied, but still counts as in use", s->path,
+            g->number);
+    }
+    return is_empty ? 0 : ERR_IO;
+}
+
 static int empty(struct copies *c, struct segment *g, struct err *err)
 {
     struct shard_store *s = c->s;
@@ -459,6 +485,9 @@ static int empty(struct copies *c, struct segment *g, struct err *err)
         if (rest) {
             status = move_leftovers(c, g);
         }
+    }
+    if (status == 0) {
+        status = check_empty(s, g, &all);
     }
     free(all.entries);
     return status;

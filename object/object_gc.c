@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/deletion.h"
 #include "base/err.h"
 #include "base/latch.h"
 #include "base/mem.h"
@@ -222,7 +223,7 @@ bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes)
 
 struct orphan_walk {
     struct object_store *store;
-    bool (*known)(void *arg, uint64_t hi, uint64_t lo);
+    enum object_run (*known)(void *arg, uint64_t hi, uint64_t lo);
     void *arg;
     uint64_t before_ms;
     uint64_t hi, lo; /* the run judged last */
@@ -245,7 +246,7 @@ static void see_shard(struct orphan_walk *w, const struct shard_info *shard)
         w->hi = key->hi;
         w->lo = lo;
         w->orphan = !object_put_in_flight(w->store, key->hi, lo) &&
-                    !w->known(w->arg, key->hi, lo);
+                    w->known(w->arg, key->hi, lo) == OBJECT_RUN_UNKNOWN;
     }
     w->found.all_shards++;
     if (!w->orphan) {
@@ -299,26 +300,55 @@ static bool search_drive(struct orphan_walk *w, struct shard_store *store)
     return works && is_attached(w, store);
 }
 
-static uint64_t delete_found(const struct orphan_walk *w,
-                             struct shard_store *store)
+/* Returns true if @key's run is still an orphan. A run that has become known
+ * belongs to a put that ended without a trace, and was committed later than
+ * orphan-age allows for (object_gc.h). */
+static bool is_still_orphan(struct orphan_walk *w, const struct shard_key *key)
+{
+    uint64_t lo = key->lo & ~MANIFEST_CHUNK_LO_MASK;
+    enum object_run run;
+
+    if (w->judged && w->hi == key->hi && w->lo == lo) {
+        return w->orphan;
+    }
+    run = w->known(w->arg, key->hi, lo);
+    if (run == OBJECT_RUN_KNOWN) {
+        deletion_refuse(DELETER_ORPHANS, w->found.drive,
+                        "the run %016llx%016llx on drive %u was taken for an "
+                        "orphan, but the catalogue knows it",
+                        (unsigned long long)key->hi, (unsigned long long)lo,
+                        w->found.drive);
+    }
+    w->judged = true;
+    w->hi = key->hi;
+    w->lo = lo;
+    w->orphan = run == OBJECT_RUN_UNKNOWN;
+    return w->orphan;
+}
+
+static uint64_t delete_found(struct orphan_walk *w, struct shard_store *store)
 {
     struct deletes *d = deletes_new(w->store);
     uint64_t count = 0;
 
+    w->judged = false;
     for (size_t at = 0;
          at < w->old.len && is_usable(w) && is_attached(w, store);
          at += sizeof(struct shard_key)) {
         struct shard_key key;
         memcpy(&key, w->old.data + at, sizeof key);
-        d = deletes_add(d, w->found.drive, &key);
-        count++;
+        if (is_still_orphan(w, &key)) {
+            d = deletes_add(d, w->found.drive, &key);
+            count++;
+        }
     }
     deletes_unref(deletes_flush(d));
     return count;
 }
 
 uint64_t object_collect_orphans(
-    struct object_store *s, bool (*known)(void *arg, uint64_t hi, uint64_t lo),
+    struct object_store *s,
+    enum object_run (*known)(void *arg, uint64_t hi, uint64_t lo),
     bool (*may_delete)(void *arg, const struct object_orphans *found),
     void *arg)
 {

@@ -75,14 +75,23 @@ struct object_orphans {
     uint64_t all_shards; /* of the drive, orphans or not */
 };
 
+/* What the catalogue says of a run. */
+enum object_run {
+    OBJECT_RUN_UNKNOWN, /* nothing refers to it, and no server is writing it */
+    OBJECT_RUN_KNOWN,
+    OBJECT_RUN_UNSURE, /* there was no answer */
+};
+
 /* Searches each local drive for orphans, and returns how many shards it
  * deleted. For each shard whose put is not open here, it asks @known whether
  * the catalogue refers to the shard's run. @known receives the shard's chunk id
  * with the low 24 bits of "lo" cleared (manifest.h). When a whole drive has
  * been searched, its orphans that are older than orphan_age_ms are deleted if
- * @may_delete agrees. */
+ * @may_delete agrees. A search takes long, so @known is asked once more just
+ * before a run is deleted. */
 uint64_t object_collect_orphans(
-    struct object_store *s, bool (*known)(void *arg, uint64_t hi, uint64_t lo),
+    struct object_store *s,
+    enum object_run (*known)(void *arg, uint64_t hi, uint64_t lo),
     bool (*may_delete)(void *arg, const struct object_orphans *found),
     void *arg);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/deletion.h"
 #include "base/err.h"
 #include "base/latch.h"
 #include "base/mem.h"
@@ -253,7 +254,7 @@ struct settle {
     void *arg;
     uint16_t drive;
     uint64_t strays;
-    bool keep;
+    bool (*may_delete)(void *arg);
     bool blind; /* nobody can say what arrives */
     size_t count;
     struct object_arrival arrivals[OBJECT_ARRIVALS_MAX];
@@ -368,6 +369,25 @@ static bool may_settle(struct settle *w, bool *asked)
     return !w->blind;
 }
 
+/* The copy on drive @to has just been verified, which took time. */
+static void delete_stray(struct settle *w, const struct shard_info *info,
+                         uint16_t to)
+{
+    struct peers *peers = w->store->options.peers;
+
+    if (w->may_delete != NULL && !w->may_delete(w->arg)) {
+        return;
+    }
+    if (peers_store(peers, to) == peers_store(peers, w->drive)) {
+        deletion_refuse(DELETER_STRAYS, w->drive,
+                        "the drives %u and %u are one, so the copy that was "
+                        "verified is the only one",
+                        w->drive, to);
+    } else if (other_home(w, info) == to) {
+        object_forget_shard(w->store, w->drive, &info->key);
+    }
+}
+
 static void settle_page(struct settle *w, const struct shard_info *page,
                         size_t n)
 {
@@ -385,8 +405,8 @@ static void settle_page(struct settle *w, const struct shard_info *page,
             continue;
         }
         w->strays++;
-        if (may && hand_on(w, &page[i], to) && !w->keep) {
-            object_forget_shard(w->store, w->drive, &page[i].key);
+        if (may && hand_on(w, &page[i], to)) {
+            delete_stray(w, &page[i], to);
         }
     }
 }
@@ -407,7 +427,7 @@ static void settle_drive(struct settle *w, struct shard_store *store)
     free(page);
 }
 
-uint64_t object_settle(struct object_store *s, bool keep,
+uint64_t object_settle(struct object_store *s, bool (*may_delete)(void *arg),
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),
                        void *arg)
@@ -417,7 +437,7 @@ uint64_t object_settle(struct object_store *s, bool keep,
     uint64_t strays;
 
     w->store = s;
-    w->keep = keep;
+    w->may_delete = may_delete;
     w->ask = ask;
     w->arg = arg;
     for (size_t i = 0; peers_at(s->options.peers, i, &w->drive, &store); i++) {

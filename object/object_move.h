@@ -77,9 +77,11 @@ struct object_arrival {
  * the function deletes anything, it calls @ask. The callback must store the
  * moves in progress in @out (at most OBJECT_ARRIVALS_MAX). It must also update
  * the local layout to include all completed moves. If @ask returns false, the
- * strays are kept. @ask may be NULL if slots never move between drives. With
- * @keep, the strays are copied but not deleted. */
-uint64_t object_settle(struct object_store *s, bool keep,
+ * strays are kept. @ask may be NULL if slots never move between drives.
+ *
+ * @may_delete is asked just before each deletion, unless it is NULL. If it
+ * returns false, the stray has been copied, but stays. */
+uint64_t object_settle(struct object_store *s, bool (*may_delete)(void *arg),
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),
                        void *arg);

@@ -783,6 +783,13 @@ static void undo(struct object_put *p)
     }
 }
 
+void object_put_run(const struct object_put *p, uint64_t *hi, uint64_t *lo)
+{
+    CHECK_OBJ(p, PUT_MAGIC);
+    *hi = p->manifest.id_hi;
+    *lo = p->manifest.id_lo;
+}
+
 void object_put_close(struct object_put *p, int stored)
 {
     CHECK_OBJ(p, PUT_MAGIC);

@@ -86,6 +86,9 @@ int object_put_write_summed(struct object_put *p, void *buffer,
 int object_put_commit(struct object_put *p, uint64_t bytes,
                       struct buf *manifest, struct err *err);
 
+/* Gives the two halves of the id of the put's run (manifest.h). */
+void object_put_run(const struct object_put *p, uint64_t *hi, uint64_t *lo);
+
 /* Frees a committed put. @stored says whether to keep its shards. Pass a
  * nonzero value if the manifest was stored in the catalogue, or if the outcome
  * is unknown. Pass 0, which deletes the shards, only if the manifest will

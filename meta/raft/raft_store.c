@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/deletion.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/log.h"
@@ -318,22 +319,53 @@ void raft_store_cut(struct raft_store *s, uint64_t index)
 
 /* ---- snapshots ---- */
 
-static int drop_run(struct job *j, struct err *err)
+/* Does the snapshot's file, as a start would find it, cover the log up to @cut?
+ */
+static int check_covered(const struct raft_store *s, uint64_t cut,
+                         struct err *err)
 {
-    return raft_log_cut(j->store->log, j->cut, err);
-}
+    struct raft_base base;
+    int rc = raft_snapshot_read(s->snapshot_path, &base, err);
 
-static void put_told(struct job *j)
-{
-    if (j->store->driver != NULL) {
-        raft_driver_put(j->store->driver, j->status == 0);
+    if (rc != 0) {
+        return rc;
     }
+    if (base.index < cut) {
+        rc = err_set(err, ERR_CORRUPT,
+                     "%s: covers the entries only up to %llu, not up to %llu",
+                     s->snapshot_path, (unsigned long long)base.index,
+                     (unsigned long long)cut);
+    }
+    raft_base_close(&base);
+    return rc;
 }
 
 static void install_told(struct job *j)
 {
     if (tells(j)) {
         raft_driver_installed(j->store->driver);
+    }
+}
+
+static int drop_run(struct job *j, struct err *err)
+{
+    struct raft_store *s = j->store;
+    int rc = check_covered(s, j->cut, err);
+
+    if (rc == 0) {
+        deletion_succeed(DELETER_RAFT_LOG, (uintptr_t)s);
+        return raft_log_cut(s->log, j->cut, err);
+    }
+    deletion_refuse(DELETER_RAFT_LOG, (uintptr_t)s, "%s", err->text);
+    /* The next snapshot cuts these entries too. But entries that follow the
+     * leader's snapshot cannot be appended to the old log. */
+    return j->done == install_told ? rc : 0;
+}
+
+static void put_told(struct job *j)
+{
+    if (j->store->driver != NULL) {
+        raft_driver_put(j->store->driver, j->status == 0);
     }
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/alarm.h"
 #include "base/clock.h"
+#include "base/deletion.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -83,6 +84,15 @@ static int delete_pieces(struct s3_client *client,
     if (!command_away_decode(row->manifest, row->manifest_len, &a)) {
         return err_set(err, ERR_CORRUPT, "a manifest is damaged");
     }
+    /* The keys come from the manifest, but it is the row that is unused. */
+    if (row->state != META_AWAY_DOOMED ||
+        memcmp(a.id, row->id, META_AWAY_ID) != 0) {
+        deletion_refuse(DELETER_REMOTE_GARBAGE, 0,
+                        "the catalogue's record of unused data in the class %s "
+                        "describes other data",
+                        a.place);
+        return err_set(err, ERR_CORRUPT, "a manifest is that of other data");
+    }
     for (uint64_t i = 0; i < away_pieces(&a) && rc == 0; i++) {
         char *key = away_piece_key(&a, i);
         rc = away_delete_key(client, a.bucket, key, err);
@@ -103,6 +113,10 @@ static int delete_batch(struct sweep *s, struct s3_client *client,
     int rc = meta_away_unused(one, place, META_AWAY_DOOMED, UINT64_MAX, BATCH,
                               &rows, &count, err);
 
+    /* A sweep can take hours, and deletion may have been paused meanwhile. */
+    if (rc == 0 && count > 0 && !store_may_delete(s->store, err)) {
+        rc = ERR_PRECONDITION;
+    }
     for (size_t i = 0;
          i < count && (rc == 0 || rc == ERR_DENIED) && job_goes_on(s->job);
          i++) {

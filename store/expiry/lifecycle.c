@@ -283,7 +283,8 @@ static bool walk_stops(void *arg)
     struct store *store = w->lifecycle->store;
 
     return !job_goes_on(w->lifecycle->job) || !store_leads(store) ||
-           !bucket_still_has(store, w->bucket, kinds, 3);
+           !bucket_still_has(store, w->bucket, kinds, 3) ||
+           !store_may_delete(store, NULL);
 }
 
 static void walk_begins(void *arg, uint64_t total)

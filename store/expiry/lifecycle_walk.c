@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/deletion.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -77,12 +78,31 @@ static int propose(struct round *r, struct buf *command,
 
 /* ---- versions that are due ---- */
 
+/* That the bucket still has these rules, and that deletion is not paused, is
+ * asked by propose. */
+static int check_due(const struct round *r, struct err *err)
+{
+    bool ends =
+        s3_lifecycle_ends(r->w->rules) || store_policy_ends(r->w->policy);
+
+    for (size_t i = 0; i < r->due_count; i++) {
+        if (!ends || r->due[i].due_ms > r->now_ms) {
+            deletion_refuse(DELETER_EXPIRY, 0,
+                            "no rule of the bucket %s has ended a version that "
+                            "was chosen",
+                            r->w->bucket->name);
+            return err_set(err, ERR_CORRUPT, "a version is not due");
+        }
+    }
+    return 0;
+}
+
 static int flush_due(struct round *r, struct err *err)
 {
     struct buf command = {0};
-    int rc = 0;
+    int rc = check_due(r, err);
 
-    if (r->due_count > 0) {
+    if (rc == 0 && r->due_count > 0) {
         COMMAND(&command, EXPIRE, .bucket = bytes_of(r->w->bucket->name),
                 .items = COMMAND_LIST(r->due, r->due_count),
                 .time_ms = store_date_ms(r->w->store));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -353,6 +354,7 @@ static int remove_page(struct place *p, const struct s3_versions *page,
 
 int place_remove(struct place *p, const char *chain, struct err *err)
 {
+    CHECK(chain[0] != '\0'); /* which would be every chain */
     for (int pass = 0; pass < REMOVE_PASSES; pass++) {
         struct removal r = {.first = pass == 0};
         int rc = walk(p, chain, true, remove_page, &r, err);

@@ -6,6 +6,7 @@
 #include "base/alarm.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/deletion.h"
 #include "base/latch.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -193,6 +194,7 @@ static struct mirror_line line_of(const struct mirror_part *p)
                                     .erasing = erased > clean};
     }
     return (struct mirror_line){.base = p->base.name.sequence,
+                                .k = p->base.k,
                                 .own = p->own,
                                 .journal = journal.stream.name.sequence,
                                 .erasing = erased > clean};
@@ -233,6 +235,43 @@ static void doom_free(struct doom *d)
     listing_free(&d->on_removed_drives);
 }
 
+/* Takes out of @doomed what the drives show no replacement for, and returns how
+ * many streams that were. */
+static size_t spare_unreplaced(struct mirror *m,
+                               const struct mirror_facts *facts,
+                               struct listing *doomed)
+{
+    size_t count = doomed->count;
+
+    if (count == 0 || !is_kept(m)) { /* then nothing is meant to replace them */
+        return 0;
+    }
+    mirror_look(m, NULL, NULL); /* another thread may have written the files */
+    doomed->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (!plan_is_unreplaced(&m->listing, facts, m->removed,
+                                &doomed->items[i])) {
+            doomed->items[doomed->count++] = doomed->items[i];
+        }
+    }
+    return count - doomed->count;
+}
+
+static void destroy(struct mirror *m, const struct mirror_facts *facts,
+                    struct doom *doom)
+{
+    if (spare_unreplaced(m, facts, &doom->streams) > 0) {
+        deletion_refuse(DELETER_MIRROR, 0,
+                        "an old copy is due to go, but too few drives show the "
+                        "newer one");
+    } else {
+        deletion_succeed(DELETER_MIRROR, 0);
+    }
+    if (!is_empty(doom)) {
+        mirror_look(m, give_doom, doom);
+    }
+}
+
 static void destroy_old(struct mirror *m)
 {
     uint64_t delay_ms = m->store->options->gc_delay_ms;
@@ -254,6 +293,7 @@ static void destroy_old(struct mirror *m)
     }
     pthread_mutex_lock(&m->files_mutex);
     facts.files = (struct mirror_line){.base = m->files_head.name.sequence,
+                                       .k = m->files_head.k,
                                        .own = m->files_own};
     plan(m, &facts, &doom);
     pthread_mutex_unlock(&m->files_mutex);
@@ -262,9 +302,7 @@ static void destroy_old(struct mirror *m)
         facts.may_delete = false;
         plan(m, &facts, &doom);
     }
-    if (!is_empty(&doom)) {
-        mirror_look(m, give_doom, &doom);
-    }
+    destroy(m, &facts, &doom);
     doom_free(&doom);
     free(lines);
 }

@@ -201,8 +201,6 @@ static int write_base(struct mirror *m, struct mirror_part *p,
     rc = rc == 0 ? stream_finish(w, err) : rc;
     stream_state(w, &state);
     if (rc == 0) {
-        /* From now on older bases may go. */
-        CHECK(t->head.name.sequence > p->base.name.sequence);
         p->base = t->head;
         p->torn = p->renamed = false;
         *err = state.why;

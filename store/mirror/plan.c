@@ -189,3 +189,26 @@ void plan_doomed(const struct listing *all, const struct mirror_facts *facts,
         }
     }
 }
+
+bool plan_is_unreplaced(const struct listing *all,
+                        const struct mirror_facts *facts, uint64_t removed,
+                        const struct listed *s)
+{
+    const struct mirror_line *line;
+
+    if (s->finished == 0 || s->name.kind == STREAM_KEY ||
+        s->name.partition >= facts->partition_count) {
+        return false;
+    }
+    line = is_logged(s) ? &facts->partitions[s->name.partition] : &facts->files;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct listed *base = &all->items[i];
+        if (base->name.sequence == line->base &&
+            base->name.partition == s->name.partition &&
+            (unsigned)__builtin_popcountll(base->finished & ~removed) >=
+                line->k) {
+            return false;
+        }
+    }
+    return s->name.sequence < line->base;
+}

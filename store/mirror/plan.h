@@ -49,6 +49,7 @@ struct mirror_line {
     uint64_t base; /* the sequence of the stream that is in force, or 0 */
     /* Streams before this sequence may have what the catalogue lacks. */
     uint64_t own;
+    unsigned k;       /* so many fragments bring that stream back */
     uint64_t journal; /* the one that is being written, or 0 */
     bool erasing;
 };
@@ -70,5 +71,11 @@ struct mirror_facts {
 /* Adds to @out the streams of @all that are no longer needed. */
 void plan_doomed(const struct listing *all, const struct mirror_facts *facts,
                  struct listing *out);
+/* A second opinion on plan_doomed, by the fragments that the drives have
+ * listed. Returns true if @s is older than the stream in force, and that one
+ * could not be read without the drives @removed. */
+bool plan_is_unreplaced(const struct listing *all,
+                        const struct mirror_facts *facts, uint64_t removed,
+                        const struct listed *s);
 
 #endif

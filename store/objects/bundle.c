@@ -24,6 +24,7 @@
 #include "object/manifest.h"
 #include "object/object_put.h"
 #include "object/object_store.h"
+#include "store/objects/run_end.h"
 #include "store/store.h"
 
 /* Each writer takes a worker, and a server has this many by default. */
@@ -406,7 +407,7 @@ void bundle_close(struct bundle *b, uint32_t len, bool stored)
     if (atomic_fetch_sub(&b->refs, 1) > 1) {
         return;
     }
-    object_put_close(b->put, atomic_load(&b->stored));
+    run_end_put(b->store, b->put, atomic_load(&b->stored));
     if (atomic_load(&b->stored) && atomic_load(&b->refused) > 0) {
         note_hole(b);
     } else {

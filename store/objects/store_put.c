@@ -15,6 +15,7 @@
 #include "object/object_store.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/bundle.h"
+#include "store/objects/run_end.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
@@ -353,7 +354,7 @@ void store_put_close(struct store_put *p, bool stored)
         bundle_close(p->body.bundle, p->body.len, stored);
     }
     if (p->committed) {
-        object_put_close(p->put, stored);
+        run_end_put(p->store, p->put, stored);
     } else if (p->put != NULL) {
         object_put_abort(p->put);
     }

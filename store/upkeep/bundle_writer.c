@@ -24,6 +24,7 @@
 #include "object/object_store.h"
 #include "store/jobs/job.h"
 #include "store/objects/bundle_fill.h"
+#include "store/objects/run_end.h"
 #include "store/store.h"
 
 #define BUFFER_WAIT_MS 30000
@@ -159,7 +160,7 @@ static int write_it(struct bundle_writer *w, struct err *err)
     if (rc == 0) {
         rc = name_it(w, &run, err);
     }
-    object_put_close(put, rc == 0 || rc == ERR_UNKNOWN);
+    run_end_put(w->store, put, rc == 0 || rc == ERR_UNKNOWN);
     buf_free(&run);
     w->work->advanced = w->work->advanced || rc == 0;
     metric_add(moved_metric(), rc == 0 ? w->fill.count : 0);

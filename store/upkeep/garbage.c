@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -10,12 +11,14 @@
 #include "meta/tables/erasures/meta_purge.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/meta_bundle.h"
+#include "meta/tables/objects/meta_runs.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
 #include "object/object_index.h"
 #include "store/jobs/job.h"
 #include "store/jobs/timekeeper.h"
 #include "store/objects/bundle_fill.h"
+#include "store/objects/run_end.h"
 #include "store/store.h"
 
 #define BATCH 1000
@@ -30,26 +33,41 @@ static struct metric *runs_metric(void)
                           "chunks were removed from the drives.");
 }
 
-/* Deletes the shards of the @count @rows, which are at most TOGETHER. */
-static void delete_runs(struct store *store, const struct meta_garbage *rows,
-                        size_t count)
+/* Deletes the shards of the @count @rows, which are at most TOGETHER. The list
+ * of garbage and the runs' counts of references must agree; if they do not, the
+ * catalogue cannot be trusted, and collection stops. */
+static int delete_runs(struct store *store, const struct meta_garbage *rows,
+                       size_t count, struct err *err)
 {
     struct manifest runs[TOGETHER];
+    struct meta_run ids[TOGETHER];
     size_t good = 0;
+    int rc;
 
+    CHECK(count <= TOGETHER);
     for (size_t i = 0; i < count; i++) {
-        struct err err = {{0}};
-        if (manifest_decode(rows[i].manifest, rows[i].manifest_len, &runs[good],
-                            &err) != 0) {
-            log_errf(LOG_WARN, "garbage", "%s", err.text);
-        } else if (runs[good++].slice.bytes > 0) {
-            object_index_delete(store->objects, &runs[good - 1]);
+        struct manifest *m = &runs[good];
+        struct err why = {{0}};
+        if (manifest_decode(rows[i].manifest, rows[i].manifest_len, m, &why) !=
+            0) {
+            log_errf(LOG_WARN, "garbage", "%s", why.text);
+        } else {
+            ids[good++] = (struct meta_run){.hi = m->id_hi, .lo = m->id_lo};
         }
     }
-    object_delete_runs(store->objects, runs, good);
+    rc = run_end_check(store, DELETER_GARBAGE, ids, good, err);
+    for (size_t i = 0; i < good && rc == 0; i++) {
+        if (runs[i].slice.bytes > 0) {
+            object_index_delete(store->objects, &runs[i]);
+        }
+    }
+    if (rc == 0) {
+        object_delete_runs(store->objects, runs, good);
+    }
     while (good > 0) {
         manifest_free(&runs[--good]);
     }
+    return rc;
 }
 
 /* Collects and frees the @count @rows, which are at most BATCH. */
@@ -63,8 +81,8 @@ static int collect(struct store *store, struct job *job,
 
     while (rc == 0 && done < count && job_goes_on(job)) {
         size_t n = count - done < TOGETHER ? count - done : TOGETHER;
-        delete_runs(store, rows + done, n);
-        done += n;
+        rc = delete_runs(store, rows + done, n, err);
+        done += rc == 0 ? n : 0;
     }
     for (size_t i = 0; i < count; i++) {
         ids[i] = rows[i].id;
@@ -72,11 +90,13 @@ static int collect(struct store *store, struct job *job,
     }
     free(rows);
     if (done > 0) {
+        int status;
         COMMAND(&command, GARBAGE_DONE, .ids = COMMAND_LIST(ids, done));
-        rc = meta_propose_wait(store->meta, &command, NULL, err);
+        status = meta_propose_wait(store->meta, &command, NULL, err);
         buf_free(&command);
+        metric_add(runs_metric(), status == 0 ? done : 0);
+        rc = status != 0 ? status : rc;
     }
-    metric_add(runs_metric(), rc == 0 ? done : 0);
     return rc == 0 && done < count ? ERR_CLOSED : rc;
 }
 

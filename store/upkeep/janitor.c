@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/deletion.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -44,29 +45,46 @@ static void complain(const char *what, int rc, const struct err *err)
     }
 }
 
+static void abort_upload(struct janitor *j, const struct meta_upload *upload,
+                         uint64_t now_ms)
+{
+    struct store *store = j->store;
+    struct buf command = {0};
+
+    if (!job_goes_on(j->job) || !store_may_delete(store, NULL)) {
+        return;
+    }
+    if (upload->created_ms > now_ms - store->options->upload_expiry_ms) {
+        deletion_refuse(
+            DELETER_EXPIRY, 0,
+            "an upload in the bucket %s is listed as abandoned, but "
+            "is younger than --upload-expiry",
+            upload->bucket);
+        return;
+    }
+    COMMAND(&command, UPLOAD_ABORT, .bucket = bytes_of(upload->bucket),
+            .key = bytes_of(upload->key), .upload = upload->id,
+            .time_ms = now_ms);
+    if (meta_propose_wait(store->meta, &command, NULL, NULL) == 0) {
+        metric_add(j->uploads_aborted, 1);
+    }
+    buf_free(&command);
+}
+
 static void abort_old_uploads(struct janitor *j)
 {
     struct store *store = j->store;
     uint64_t now = timekeeper_now_ms(store);
     struct meta_upload *uploads = NULL;
     size_t count = 0;
-    struct err err = {{0}};
 
     if (now < store->options->upload_expiry_ms ||
         meta_uploads_older(store->meta, now - store->options->upload_expiry_ms,
-                           BATCH, &uploads, &count, &err) != 0) {
+                           BATCH, &uploads, &count, NULL) != 0) {
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        struct buf command = {0};
-        COMMAND(&command, UPLOAD_ABORT, .bucket = bytes_of(uploads[i].bucket),
-                .key = bytes_of(uploads[i].key), .upload = uploads[i].id,
-                .time_ms = now);
-        if (job_goes_on(j->job) &&
-            meta_propose_wait(store->meta, &command, NULL, &err) == 0) {
-            metric_add(j->uploads_aborted, 1);
-        }
-        buf_free(&command);
+        abort_upload(j, &uploads[i], now);
         meta_upload_free(&uploads[i]);
     }
     free(uploads);

@@ -31,7 +31,7 @@ static int find_run(struct store *store, struct meta_run *run)
                                  : meta_runs_find(store->meta, run, 1, NULL);
 }
 
-static bool is_known(void *arg, uint64_t hi, uint64_t lo)
+static enum object_run ask_catalogue(void *arg, uint64_t hi, uint64_t lo)
 {
     struct orphans *o = arg;
     struct meta_run run = {.hi = hi, .lo = lo};
@@ -40,7 +40,10 @@ static bool is_known(void *arg, uint64_t hi, uint64_t lo)
      * could take as long. */
     o->unsure =
         o->unsure || !job_goes_on(o->job) || find_run(o->store, &run) != 0;
-    return run.known || o->unsure;
+    if (o->unsure) {
+        return OBJECT_RUN_UNSURE;
+    }
+    return run.known ? OBJECT_RUN_KNOWN : OBJECT_RUN_UNKNOWN;
 }
 
 static bool may_delete(void *arg, const struct object_orphans *found)
@@ -58,7 +61,7 @@ uint64_t orphans_collect(struct store *store, struct job *job)
     struct orphans o = {.store = store, .job = job};
 
     return meta_runs_forgotten(store->meta, &o.forgotten, NULL) == 0
-               ? object_collect_orphans(store->objects, is_known, may_delete,
-                                        &o)
+               ? object_collect_orphans(store->objects, ask_catalogue,
+                                        may_delete, &o)
                : 0;
 }

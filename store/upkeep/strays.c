@@ -23,6 +23,7 @@ struct strays {
     uint64_t look_at_ms;
     uint32_t settled_epoch; /* of the layout that has no strays here */
     uint32_t moved_epoch;   /* for layout_move */
+    bool keeps;             /* deletion was found paused during this search */
 };
 
 static uint32_t epoch_of(struct store *store)
@@ -47,6 +48,15 @@ static bool ask_arrivals(void *arg, struct object_arrival *out, size_t *count)
            cluster_follow_now(store->cluster, NULL) == 0;
 }
 
+/* A catalogue that is put back may look for the strays where they are. */
+static bool may_delete(void *arg)
+{
+    struct strays *w = arg;
+
+    w->keeps = w->keeps || !store_may_delete(w->store, NULL);
+    return !w->keeps;
+}
+
 /* Looked for while there are some since the layout changed, and now and then
  * @anyway: who still knew an older layout may have put some here. */
 static void settle(struct strays *w, bool anyway)
@@ -54,7 +64,6 @@ static void settle(struct strays *w, bool anyway)
     struct store *store = w->store;
     uint64_t strays;
     uint32_t own;
-    bool keep;
 
     if ((!anyway && epoch_of(store) == w->settled_epoch) ||
         (store->cluster != NULL &&
@@ -62,11 +71,10 @@ static void settle(struct strays *w, bool anyway)
         return;
     }
     own = epoch_of(store);
-    /* A catalogue that is put back may look for them where they are. */
-    keep = !store_may_delete(store, NULL);
-    strays = object_settle(store->objects, keep, ask_arrivals, w);
-    w->settled_epoch = strays == 0 || keep ? own : UINT32_MAX;
-    if (strays > 0 && !keep) {
+    w->keeps = !store_may_delete(store, NULL);
+    strays = object_settle(store->objects, may_delete, ask_arrivals, w);
+    w->settled_epoch = strays == 0 || w->keeps ? own : UINT32_MAX;
+    if (strays > 0 && !w->keeps) {
         log_errf(LOG_INFO, "strays",
                  "%llu shards were moved to their assigned drives",
                  (unsigned long long)strays);

@@ -15,7 +15,9 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/shard_store_private.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/refusals.h"
 #include "tests/lib/shard_wait.h"
 
 #define MIB ((uint64_t)1 << 20)
@@ -288,6 +290,32 @@ static void quiet(const char *line, void *arg)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_segment_stays_while_it_counts_as_in_use(void **state)
+{
+    struct segment *g = NULL;
+
+    (void)state;
+    put(0, 0);
+    reopen(); /* which ends the segment */
+    pthread_mutex_lock(&store->mutex);
+    for (uint32_t i = 0; i < store->volume->segment_count; i++) {
+        struct segment *each = store->volume->segments[i];
+        g = each != NULL && each->live_bytes > 0 ? each : g;
+    }
+    assert_non_null(g);
+    g->live_bytes++; /* as if it had a shard that the index lacks */
+    pthread_mutex_unlock(&store->mutex);
+    for (unsigned pass = 1; pass < 40; pass++) {
+        put(0, pass);
+    }
+    shard_store_compact_now(store);
+    assert_int_equal(refusals("Compaction: fake: segment"), 1);
+    pthread_mutex_lock(&store->mutex);
+    assert_int_not_equal(g->state, SEGMENT_FREE);
+    pthread_mutex_unlock(&store->mutex);
+    check(0, 39);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -298,6 +326,7 @@ int main(void)
         TEST(many_restarts_do_not_leave_many_segments),
         TEST(a_damaged_shard_is_reported_and_stays_listed),
         TEST(gets_go_on_while_segments_are_emptied),
+        TEST(a_segment_stays_while_it_counts_as_in_use),
     };
 
     log_capture(quiet, NULL);

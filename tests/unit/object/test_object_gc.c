@@ -17,6 +17,7 @@
 
 #include "base/rng.h"
 #include "tests/lib/object_world.h"
+#include "tests/lib/refusals.h"
 
 static int setup(void **state)
 {
@@ -85,7 +86,7 @@ static void forget_all(struct catalogue *c)
     }
 }
 
-static bool known(void *arg, uint64_t hi, uint64_t lo)
+static enum object_run known(void *arg, uint64_t hi, uint64_t lo)
 {
     struct catalogue *c = arg;
 
@@ -94,10 +95,10 @@ static bool known(void *arg, uint64_t hi, uint64_t lo)
     assert_false(hi == c->refused_hi && lo == c->refused_lo);
     for (unsigned i = 0; i < c->count; i++) {
         if (c->runs[i].id_hi == hi && c->runs[i].id_lo == lo) {
-            return true;
+            return OBJECT_RUN_KNOWN;
         }
     }
-    return false;
+    return OBJECT_RUN_UNKNOWN;
 }
 
 static void what_a_lost_drive_kept_is_collected_when_it_is_back(void **state)
@@ -279,7 +280,7 @@ struct putter {
     bool stop;
 };
 
-static bool known_to_putter(void *arg, uint64_t hi, uint64_t lo)
+static enum object_run known_to_putter(void *arg, uint64_t hi, uint64_t lo)
 {
     struct putter *p = arg;
     bool found;
@@ -287,7 +288,7 @@ static bool known_to_putter(void *arg, uint64_t hi, uint64_t lo)
     pthread_mutex_lock(&p->mutex);
     found = known(&p->c, hi, lo);
     pthread_mutex_unlock(&p->mutex);
-    return found;
+    return found ? OBJECT_RUN_KNOWN : OBJECT_RUN_UNKNOWN;
 }
 
 static void *collect_all_the_time(void *arg)
@@ -536,6 +537,45 @@ static void a_store_that_is_left_waits_for_no_drive(void **state)
     world_close(w);
 }
 
+static enum object_run answer;
+
+static enum object_run as_answered(void *arg, uint64_t hi, uint64_t lo)
+{
+    (void)arg;
+    (void)hi;
+    (void)lo;
+    return answer;
+}
+
+/* Between the search of the first drive and its deletions. */
+static bool change_the_answer(void *arg, const struct object_orphans *found)
+{
+    (void)found;
+    answer = *(enum object_run *)arg;
+    return true;
+}
+
+static void a_run_that_becomes_known_during_a_search_stays(void **state)
+{
+    enum object_run later[] = {OBJECT_RUN_UNSURE, OBJECT_RUN_KNOWN};
+    struct world *w = *state;
+    struct buf manifest = {0};
+
+    world_open(w, 0);
+    assert_int_equal(world_put(w, 1, 2 * MIB, MIB, &manifest, NULL), 0);
+    clock_sleep_ms(5); /* older than an age of 0 */
+    for (unsigned i = 0; i < 2; i++) {
+        answer = OBJECT_RUN_UNKNOWN;
+        assert_int_equal(object_collect_orphans(w->objects, as_answered,
+                                                change_the_answer, &later[i]),
+                         0);
+        assert_int_equal(world_shards(w), 12);
+        assert_int_equal(refusals("The search for orphans"), i);
+    }
+    buf_free(&manifest);
+    world_close(w);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -552,6 +592,7 @@ int main(void)
         TEST(verify_tells_drives_that_do_not_answer),
         TEST(verify_fills_an_empty_drive),
         TEST(a_store_that_is_left_waits_for_no_drive),
+        TEST(a_run_that_becomes_known_during_a_search_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

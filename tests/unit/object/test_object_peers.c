@@ -230,12 +230,12 @@ static void verify_looks_at_drives_of_all_servers(void **state)
     buf_free(&manifest);
 }
 
-static bool none_is_known(void *arg, uint64_t hi, uint64_t lo)
+static enum object_run none_is_known(void *arg, uint64_t hi, uint64_t lo)
 {
     (void)arg;
     (void)hi;
     (void)lo;
-    return false;
+    return OBJECT_RUN_UNKNOWN;
 }
 
 static void orphans_are_each_servers_own_care(void **state)

@@ -148,17 +148,17 @@ static void shards_of_lost_drives_go_to_others_and_come_home(void **state)
     fake_disk_fail(w->disks[4], 0, ERR_IO, true);
     assert_int_equal(world_put(w, 1, 3 * MIB, MIB, &manifest, NULL), 0);
     assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
-    strays = object_settle(w->objects, false, NULL, NULL);
+    strays = object_settle(w->objects, NULL, NULL, NULL);
     assert_true(strays >= 3); /* of each chunk one at least; they stay */
     fake_disk_fail(w->disks[1], -1, 0, false);
     fake_disk_fail(w->disks[4], -1, 0, false);
     world_await(w, 1, DRIVE_UP);
     world_await(w, 4, DRIVE_UP);
-    for (int i = 0; i < 100 && object_settle(w->objects, false, NULL, NULL) > 0;
+    for (int i = 0; i < 100 && object_settle(w->objects, NULL, NULL, NULL) > 0;
          i++) {
         clock_sleep_ms(20); /* deletes are not waited for */
     }
-    assert_int_equal(object_settle(w->objects, false, NULL, NULL), 0);
+    assert_int_equal(object_settle(w->objects, NULL, NULL, NULL), 0);
     assert_true(world_heals(w, &manifest));
     assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
     buf_free(&manifest);
@@ -206,14 +206,14 @@ static void what_is_being_copied_to_a_drive_is_no_stray(void **state)
                                       go_on, NULL, &copied, NULL),
                      0);
     assert_int_equal(copied.shards, 1);
-    assert_int_equal(object_settle(w->objects, false, tell_arrivals, &a), 0);
+    assert_int_equal(object_settle(w->objects, NULL, tell_arrivals, &a), 0);
     a.known = false; /* then it is one, and stays */
-    assert_int_equal(object_settle(w->objects, false, tell_arrivals, &a), 1);
-    assert_int_equal(object_settle(w->objects, false, tell_arrivals, &a), 1);
+    assert_int_equal(object_settle(w->objects, NULL, tell_arrivals, &a), 1);
+    assert_int_equal(object_settle(w->objects, NULL, tell_arrivals, &a), 1);
     assert_int_equal(world_shards(w), before + 1);
     a.known = true;
     a.one.slot = 2; /* it was given up */
-    while (object_settle(w->objects, false, tell_arrivals, &a) > 0) {
+    while (object_settle(w->objects, NULL, tell_arrivals, &a) > 0) {
         clock_sleep_ms(20);
     }
     assert_int_equal(world_shards(w), before);
@@ -249,11 +249,11 @@ static void a_stray_goes_only_when_its_home_has_a_good_copy(void **state)
                      ERR_CORRUPT);
     /* Its home takes no writes: the good copy stays. */
     fake_disk_fail(w->disks[home], 0, ERR_FULL, true);
-    assert_int_equal(object_settle(w->objects, false, NULL, NULL), 1);
+    assert_int_equal(object_settle(w->objects, NULL, NULL, NULL), 1);
     assert_int_equal(shard_store_verify(w->stores[other], &key, NULL), 0);
     fake_disk_fail(w->disks[home], -1, 0, false);
     world_await(w, home, DRIVE_UP);
-    while (object_settle(w->objects, false, NULL, NULL) > 0) {
+    while (object_settle(w->objects, NULL, NULL, NULL) > 0) {
         clock_sleep_ms(20); /* deletes are not waited for */
     }
     assert_int_equal(world_shards(w), before);
@@ -282,9 +282,9 @@ static void a_stray_whose_home_hangs_is_waited_for_in_time(void **state)
                          go_on, NULL, &copied, NULL),
         0);
     world_hold_reads(1u << home);
-    assert_int_equal(object_settle(w->objects, false, NULL, NULL), 1);
+    assert_int_equal(object_settle(w->objects, NULL, NULL, NULL), 1);
     world_hold_reads(0);
-    while (object_settle(w->objects, false, NULL, NULL) > 0) {
+    while (object_settle(w->objects, NULL, NULL, NULL) > 0) {
         clock_sleep_ms(20); /* deletes are not waited for */
     }
     assert_int_equal(world_defects(w, &manifest), 0);
@@ -619,6 +619,37 @@ static void puts_are_by_the_policy_that_they_name(void **state)
     world_close(w);
 }
 
+static bool count_and_refuse(void *arg)
+{
+    ++*(unsigned *)arg;
+    return false;
+}
+
+static void a_stray_stays_if_deletion_is_paused_meanwhile(void **state)
+{
+    struct world *w = *state;
+    struct buf manifest = {0};
+    struct object_copied copied;
+    struct manifest m;
+    unsigned asked = 0;
+
+    world_open(w, 0);
+    assert_int_equal(world_put(w, 1, 2 * MIB, MIB, &manifest, NULL), 0);
+    assert_int_equal(manifest_decode(manifest.data, manifest.len, &m, NULL), 0);
+    assert_int_equal(
+        object_copy_slot(w->objects, m.group, 0, world_drive_of(w, &m, 0),
+                         world_drive_of(w, &m, 1), go_on, NULL, &copied, NULL),
+        0);
+    assert_int_equal(object_settle(w->objects, count_and_refuse, NULL, &asked),
+                     2);
+    assert_int_equal(asked, 2);
+    world_reopen(w, 0); /* which waits for deletes */
+    assert_int_equal(world_shards(w), 12 + 2);
+    manifest_free(&m);
+    buf_free(&manifest);
+    world_close(w);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -643,6 +674,7 @@ int main(void)
         TEST(a_put_that_the_catalogue_refused_leaves_nothing),
         TEST(groups_with_all_drives_up_are_preferred),
         TEST(puts_are_by_the_policy_that_they_name),
+        TEST(a_stray_stays_if_deletion_is_paused_meanwhile),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -431,11 +431,12 @@ static void a_deleted_run_leaves_no_shard(void **state)
     buf_free(&m);
 }
 
-static bool known_is(void *arg, uint64_t hi, uint64_t lo)
+static enum object_run known_is(void *arg, uint64_t hi, uint64_t lo)
 {
     const uint64_t *known = arg;
 
-    return hi == known[0] && lo == known[1];
+    return hi == known[0] && lo == known[1] ? OBJECT_RUN_KNOWN
+                                            : OBJECT_RUN_UNKNOWN;
 }
 
 static bool agrees(void *arg, const struct object_orphans *found)

@@ -337,6 +337,34 @@ static void shares_go_only_when_nothing_needs_them(void **state)
     assert_left("Kkkbf", &facts, "Kkkbf");
 }
 
+static void an_old_copy_stays_while_the_new_one_cannot_be_read(void **state)
+{
+    const struct mirror_line line = {.base = at(3), .k = 4};
+    const struct mirror_facts facts = {.partitions = &line,
+                                       .partition_count = 1,
+                                       .files = {.base = at(6), .k = 4}};
+    struct listed s[] = {
+        {{.kind = STREAM_BASE, .sequence = at(1)}, .finished = 0x3f},
+        {{.kind = STREAM_JOURNAL, .sequence = at(2)}, .finished = 0x3f},
+        {{.kind = STREAM_BASE, .sequence = at(3)}, .finished = 0x0f},
+        {{.kind = STREAM_BASE, .sequence = at(2)}, .unfinished = 0x3f},
+        {{.kind = STREAM_FILES, .sequence = at(5)}, .finished = 0x3f},
+    };
+    const struct listing all = {s, sizeof s / sizeof s[0]};
+
+    (void)state;
+    for (size_t old = 0; old < 2; old++) {
+        assert_false(plan_is_unreplaced(&all, &facts, 0x30, &s[old]));
+        assert_true(plan_is_unreplaced(&all, &facts, 0x01, &s[old]));
+    }
+    assert_true(
+        plan_is_unreplaced(&all, &facts, 0, &s[4])); /* none is listed */
+    s[2].finished = 0x07;
+    s[2].unfinished = 0x38;
+    assert_true(plan_is_unreplaced(&all, &facts, 0, &s[0]));
+    assert_false(plan_is_unreplaced(&all, &facts, 0, &s[3])); /* of no use */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -349,6 +377,7 @@ int main(void)
         cmocka_unit_test(the_code_fits_the_drives_and_the_size_its_bound),
         cmocka_unit_test(a_base_goes_only_after_a_newer_one),
         cmocka_unit_test(shares_go_only_when_nothing_needs_them),
+        cmocka_unit_test(an_old_copy_stays_while_the_new_one_cannot_be_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

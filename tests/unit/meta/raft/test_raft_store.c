@@ -31,6 +31,7 @@
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_store.h"
 #include "tests/lib/power_files.h"
+#include "tests/lib/refusals.h"
 #include "tests/lib/temp_dir.h"
 
 struct life {
@@ -380,6 +381,28 @@ static void a_disk_that_refuses_ends_the_process(void **state)
     assert_int_equal(exit_of(then_vote, 2), META_STOP_EXIT);
 }
 
+static void the_log_is_cut_no_further_than_its_snapshot_reaches(void **state)
+{
+    char *dir = temp_dir_new();
+    struct raft_base b;
+    struct life l;
+
+    (void)state;
+    must_open(&l, dir);
+    append(&l, 9999, 1); /* 2..10000, in several files */
+    life_close(&l);
+    must_open(&l, dir);
+    make_base(&b, 7);
+    raft_store_put(l.store, &b, 9000);
+    raft_base_close(&b);
+    life_close(&l);
+    assert_int_equal(refusals("only up to 7, not up to 9000"), 1);
+    must_open(&l, dir);
+    expect_entries(&l, 8, 10000);
+    life_close(&l);
+    temp_dir_free(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -392,6 +415,7 @@ int main(void)
             a_snapshot_of_another_member_takes_the_place_of_the_log),
         cmocka_unit_test(a_damaged_snapshot_is_refused_at_every_byte),
         cmocka_unit_test(a_disk_that_refuses_ends_the_process),
+        cmocka_unit_test(the_log_is_cut_no_further_than_its_snapshot_reaches),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
