@@ -1,6 +1,7 @@
 #!/bin/sh
 # Lint Python (pyflakes), shell (shellcheck) and the console's JavaScript (tsc, by
-# its JSDoc types), and refuse imports of test files. usage: lint.sh
+# its JSDoc types), and refuse imports of test files and crowded folders.
+# usage: lint.sh
 #
 # tests/lint-later.txt names files that have findings. They are let pass until
 # somebody rewrites them for another reason; no file may be added to the list,
@@ -23,6 +24,14 @@ scripts() {
 # No file is exempt from this rule, not even those of tests/lint-later.txt.
 if sources '*.py' | xargs grep -HnE '^\s*(from|import) +([A-Za-z0-9_., ]*[., ])?test_'; then
     echo "These lines import a test file. Move the shared code into a fixture module."
+    exit 1
+fi
+
+# A folder with more files than this needs rooms. Seeds of fuzzers are data.
+crowded=$(sources cli store tests ':!tests/fuzz/seeds' | sed 's|/[^/]*$||' | sort | uniq -c |
+    awk '$1 > 60 { print $2 ": has " $1 " files, and may have 60" }')
+if [ -n "$crowded" ]; then
+    echo "$crowded"
     exit 1
 fi
 

@@ -1,9 +1,12 @@
 #!/usr/bin/python3
-"""Refuse circles between the rooms of a folder. usage: rooms.py FOLDER...
+"""Check the order of the rooms of a folder. usage: rooms.py FOLDER...
 
 A room is a folder in a folder. Rooms may include the headers that stand at the
 top, and each other, in one direction only, also by way of others: a header at the
 top may include a room that includes none of those headers.
+
+In the folders of ORDERED, a room may include only rooms that stand above it in the
+map of ARCHITECTURE.md. The map must have every room.
 
 The files in meta/tables stand together by subject, but depend on each other by
 layer. Each counts as part of the room that has the shared code of its layer.
@@ -17,6 +20,8 @@ import re
 import sys
 
 TOP_HEADERS = "its top-level headers"
+MAP = "docs/internals/ARCHITECTURE.md"
+ORDERED = ("store", "cli")
 
 
 def room_of(path: str) -> str:
@@ -68,6 +73,23 @@ def find_circle(uses: dict[str, dict[str, str]]) -> list[str]:
     return []
 
 
+def mapped_rooms(folder: str) -> list[str]:
+    with open(MAP, encoding="utf-8") as file:
+        lines = re.search(rf"^    {folder}/ .*\n((?:      .*\n)*)", file.read(), re.M)
+    assert lines, f"{MAP} lacks {folder}/"
+    return [f"{folder}/{room}" for room in re.findall(r"^      ([\w-]+)/", lines[1], re.M)]
+
+
+def against_the_map(folder: str, uses: dict[str, dict[str, str]]) -> list[str]:
+    order = mapped_rooms(folder)
+    rooms = {path.rstrip("/") for path in glob.glob(f"{folder}/*/")}
+    return ([f"{room}: is either in the tree or in the map of {MAP}, but not in both"
+             for room in sorted(rooms ^ set(order))] +
+            [f"{example}, but {other} stands below {room} in {MAP}"
+             for i, room in enumerate(order) for other, example in uses[room].items()
+             if other in order[i:]])
+
+
 def main() -> int:
     bad = 0
     for folder in sys.argv[1:]:
@@ -79,6 +101,9 @@ def main() -> int:
             print(f"{folder}: its rooms include each other in a circle:")
             for room, other in zip(circle, circle[1:]):
                 print(f"  {uses[room][other]}")
+        for fault in against_the_map(folder, uses) if folder in ORDERED else []:
+            bad = 1
+            print(fault)
     return bad
 
 
