@@ -122,6 +122,26 @@ static int spare_take(struct raft_log *l, uint64_t *id, char *path,
     return ready ? 0 : make_zeroed(l, path, l->segment_bytes, err);
 }
 
+/* The file of spare @id, which has @bytes, joins the list or is removed. A file
+ * that is in neither place would never be wiped or used again. */
+static int spare_give(struct raft_log *l, uint64_t id, uint64_t bytes,
+                      struct err *err)
+{
+    char path[RAFT_LOG_PATH_MAX];
+    bool fits;
+
+    pthread_mutex_lock(&l->mutex);
+    fits = bytes == l->segment_bytes && l->spare_count < RAFT_LOG_SPARES_MAX;
+    if (fits) {
+        l->spares[l->spare_count++] = id;
+    }
+    pthread_mutex_unlock(&l->mutex);
+    raft_log_spare_path(l, id, path);
+    return fits || l->files->unlink(l->files->data, path) == 0
+               ? 0
+               : err_errno(err, "%s: unlink", path);
+}
+
 int raft_log_prepare(struct raft_log *l, struct err *err)
 {
     char path[RAFT_LOG_PATH_MAX];
@@ -141,24 +161,13 @@ int raft_log_prepare(struct raft_log *l, struct err *err)
     }
     raft_log_spare_path(l, id, path);
     rc = make_zeroed(l, path, l->segment_bytes, err);
+    if (rc == 0) {
+        rc = spare_give(l, id, l->segment_bytes, err);
+    }
     pthread_mutex_lock(&l->mutex);
     l->preparing = false;
-    if (rc == 0 && l->spare_count < RAFT_LOG_SPARES_MAX) {
-        l->spares[l->spare_count++] = id;
-    } else if (rc == 0) {
-        l->files->unlink(l->files->data, path);
-    }
     pthread_mutex_unlock(&l->mutex);
     return rc;
-}
-
-static void spare_give(struct raft_log *l, uint64_t id)
-{
-    pthread_mutex_lock(&l->mutex);
-    if (l->spare_count < RAFT_LOG_SPARES_MAX) {
-        l->spares[l->spare_count++] = id;
-    }
-    pthread_mutex_unlock(&l->mutex);
 }
 
 /* A segment's file is no longer needed: keep it as a spare or remove it. What
@@ -171,12 +180,10 @@ static int recycle(struct raft_log *l, const struct raft_log_segment *g,
     char to[RAFT_LOG_PATH_MAX];
     bool forget = g->sequence <= l->forget;
     uint64_t id;
-    bool keep;
     int rc = 0;
 
     raft_log_segment_path(l, g->sequence, from);
     pthread_mutex_lock(&l->mutex);
-    keep = g->bytes == l->segment_bytes && l->spare_count < RAFT_LOG_SPARES_MAX;
     id = l->spare_next++;
     pthread_mutex_unlock(&l->mutex);
     raft_log_spare_path(l, id, to);
@@ -189,16 +196,11 @@ static int recycle(struct raft_log *l, const struct raft_log_segment *g,
     if (rc == 0 && forget) {
         rc = write_zeros(l, to, 0, g->bytes, err);
     }
-    if (rc == 0 && !keep && l->files->unlink(l->files->data, to) != 0) {
-        rc = err_errno(err, "%s: unlink", to);
-    }
-    if (rc == 0 && keep) {
-        spare_give(l, id);
-    }
-    return rc;
+    return rc == 0 ? spare_give(l, id, g->bytes, err) : rc;
 }
 
-/* What spares were recycled may have is written over. */
+/* What spares were recycled may have is written over. They stay in the list
+ * meanwhile: only this thread takes from it, and the keeper adds only zeros. */
 static int wipe_spares(struct raft_log *l, struct err *err)
 {
     uint64_t ids[RAFT_LOG_SPARES_MAX];
@@ -209,14 +211,10 @@ static int wipe_spares(struct raft_log *l, struct err *err)
     pthread_mutex_lock(&l->mutex);
     count = l->spare_count;
     memcpy(ids, l->spares, count * sizeof ids[0]);
-    l->spare_count = 0;
     pthread_mutex_unlock(&l->mutex);
     for (size_t i = 0; i < count && rc == 0; i++) {
         raft_log_spare_path(l, ids[i], path);
         rc = write_zeros(l, path, 0, l->segment_bytes, err);
-        if (rc == 0) {
-            spare_give(l, ids[i]);
-        }
     }
     return rc;
 }
@@ -321,9 +319,7 @@ static int begin_segment(struct raft_log *l, uint64_t first,
         rc = err_errno(err, "%s: rename", from);
     }
     if (rc != 0) {
-        if (g.bytes == l->segment_bytes) {
-            spare_give(l, id);
-        }
+        spare_give(l, id, g.bytes, NULL);
         return rc;
     }
     rc = raft_log_sync_dir(l, err);

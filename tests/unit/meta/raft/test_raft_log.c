@@ -5,6 +5,7 @@
  * Method: a model of what was acknowledged beside the log; one golden file.
  */
 #include <dirent.h>
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <cmocka.h>
 
@@ -327,6 +329,82 @@ static void the_golden_file_is_written_and_read_the_same(void **state)
     buf_free(&have);
 }
 
+/* ---- spares ---- */
+
+static struct raft_log *kept; /* whose keeper is at work beside the writer */
+static int failures_left;     /* of syncs, for lack of room */
+
+static int sync_beside_keeper(void *data, int fd)
+{
+    struct raft_log *l = kept;
+
+    kept = NULL;
+    if (l != NULL) {
+        assert_int_equal(raft_log_prepare(l, NULL), 0);
+    }
+    kept = l;
+    if (failures_left > 0 && --failures_left == 0) {
+        errno = ENOSPC;
+        return -1;
+    }
+    return raft_log_files_posix.fdatasync(data, fd);
+}
+
+static uint64_t bytes_in(const char *dir)
+{
+    DIR *d = opendir(dir);
+    struct dirent *e;
+    struct stat st;
+    uint64_t bytes = 0;
+
+    while ((e = readdir(d)) != NULL) {
+        assert_int_equal(fstatat(dirfd(d), e->d_name, &st, 0), 0);
+        bytes += S_ISREG(st.st_mode) && st.st_size >= SEGMENT
+                     ? (uint64_t)st.st_size
+                     : 0;
+    }
+    closedir(d);
+    return bytes;
+}
+
+/* Each round is an erasure, in which another sync finds the disk full. */
+static void no_file_of_the_log_is_lost_from_view(void **state)
+{
+    struct raft_log_files files = raft_log_files_posix;
+    char *dir = temp_dir_new();
+    struct model *m = model_new();
+    struct raft_log *l;
+    struct seen s;
+
+    (void)state;
+    files.fdatasync = sync_beside_keeper;
+    assert_int_equal(open_log(dir, &files, m, 0, &s, &l, NULL), 0);
+    for (int round = 0; round < 5; round++) {
+        uint64_t first = m->last + 1;
+        for (unsigned i = 0; i < 50; i++) {
+            assert_int_equal(append(l, m, 1, 4000, m->last, NULL), 0);
+        }
+        assert_int_equal(raft_log_cut(l, m->last - 1, NULL), 0);
+        assert_int_equal(raft_log_spares(l), RAFT_LOG_SPARES_MAX);
+        kept = round % 2 == 0 ? l : NULL;
+        failures_left = round;
+        if (raft_log_forget(l, NULL) != 0) {
+            assert_int_equal(raft_log_forget(l, NULL), 0);
+        }
+        failures_left = 0;
+        assert_int_equal(raft_log_cut(l, m->last, NULL), 0);
+        kept = NULL;
+        assert_true(raft_log_forgot(l));
+        assert_int_equal(bytes_in(dir), raft_log_bytes(l));
+        for (uint64_t i = first; i <= m->last; i++) {
+            assert_false(is_on_disk(dir, m, i));
+        }
+    }
+    raft_log_close(l);
+    free(m);
+    temp_dir_free(dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +418,7 @@ int main(void)
         cmocka_unit_test(term_and_vote_survive_and_alternate),
         cmocka_unit_test(one_damaged_slot_gives_the_other_and_two_are_reported),
         cmocka_unit_test(the_golden_file_is_written_and_read_the_same),
+        cmocka_unit_test(no_file_of_the_log_is_lost_from_view),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
