@@ -132,10 +132,11 @@ static void put_info(uint8_t *p, const struct shard_info *i)
 static int take_info(const uint8_t *p, enum shard_verb verb,
                      struct shard_info *out, struct err *err)
 {
-    int rc = take_key(p, verb, &out->key, err);
+    int rc;
 
-    out->group = load_u32(p + KEY);
-    out->length = load_u32(p + KEY + 4);
+    *out = (struct shard_info){.group = load_u32(p + KEY),
+                               .length = load_u32(p + KEY + 4)};
+    rc = take_key(p, verb, &out->key, err);
     if (rc == 0 && (out->length < 1 || out->length > SHARD_BYTES_MAX)) {
         rc = bad(verb, "length", out->length, err);
     }

@@ -344,6 +344,9 @@ static void a_page_of_shards_comes_back(void **state)
         in[i] =
             (struct shard_info){{i, ~(uint64_t)i, (uint8_t)i}, i, i + 1, false};
     }
+    for (unsigned i = 0; i < SHARD_LIST_MAX; i++) {
+        out[i].damaged = true; /* which no message says */
+    }
     shard_page_encode(&l, &b);
     assert_int_equal(
         shard_page_decode(b.data, b.len, out, SHARD_LIST_MAX, &back, NULL), 0);
@@ -354,6 +357,7 @@ static void a_page_of_shards_comes_back(void **state)
         assert_true(out[i].key.hi == i && out[i].key.lo == ~(uint64_t)i);
         assert_int_equal(out[i].length, i + 1);
         assert_int_equal(out[i].group, i);
+        assert_false(out[i].damaged);
     }
     /* More than there is room for. */
     assert_int_equal(
