@@ -3,7 +3,7 @@
 
 usage: tests/reference.py [BUILD]
 
-Run it after you change an option, a help text or a metric.
+Run it after you change an option, a help text, a metric, or a command or table of the catalogue.
 """
 from __future__ import annotations
 
@@ -16,6 +16,8 @@ import sys
 import tempfile
 import urllib.request
 from collections.abc import Iterator
+
+import reference_catalogue
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 MADE = "<!-- Made by tests/reference.py. -->"
@@ -150,9 +152,14 @@ def help_pages(build: str) -> dict[str, str]:
             "docs/reference/AGENT.md": agent_page(f"{build}/godwit-edge")}
 
 
+def catalogue_page() -> str:
+    return reference_catalogue.page(MADE)
+
+
 def main() -> None:
     build = os.path.abspath(sys.argv[1] if sys.argv[1:] else ROOT / "build")
-    pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit")}
+    pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit"),
+                                 "docs/internals/CATALOGUE.md": catalogue_page()}
     for path, text in pages.items():
         (ROOT / path).write_text(text, encoding="utf-8")
 

@@ -12,6 +12,8 @@
  *
  * A number is never used again, and a released row never changes, because all
  * servers must apply a command alike. New behaviour needs another command.
+ *
+ * After a change, tests/reference.py rewrites docs/internals/CATALOGUE.md.
  */
 #ifndef GODWIT_META_COMMAND_TABLE_H
 #define GODWIT_META_COMMAND_TABLE_H

@@ -2,8 +2,8 @@
  *
  * One process has one writer, on the apply thread, and a few readers. They use
  * WAL mode with synchronous=NORMAL: a power cut may lose the last commits,
- * which are then replayed from the Raft log. docs/internals/DISK.md gives the
- * schema.
+ * which are then replayed from the Raft log. docs/internals/CATALOGUE.md gives
+ * the schema, and docs/internals/DISK.md what it means.
  *
  * Threads: a connection belongs to one thread at a time.
  */

@@ -29,6 +29,11 @@ def test_the_page_of_metrics_is_current():
     assert lines <= set(read("docs/reference/METRICS.md").splitlines()), "run tests/reference.py"
 
 
+def test_the_page_of_the_catalogue_is_current():
+    assert reference.catalogue_page() == read("docs/internals/CATALOGUE.md"), \
+        "run tests/reference.py"
+
+
 def test_the_readme_lists_every_page_in_the_group_of_its_folder():
     listed = []
     for group, rows in re.findall(r"^\| (\w+) \| \|\n((?:\|.*\n)+)", read("README.md"), re.M):
