@@ -1,5 +1,5 @@
 """Goal: the manual's links lead somewhere, every page that a message or a comment names exists,
-and the reference pages are those of the programs."""
+the reference pages are those of the programs, and the pages state the present."""
 import glob
 import os
 import re
@@ -40,6 +40,20 @@ def test_the_readme_lists_every_page_in_the_group_of_its_folder():
         listed += re.findall(rf"\((docs/{group}/\w+\.md)\)", rows)
     assert sorted(listed) == MANUAL
     assert glob.glob("docs/*.md", root_dir=ROOT) == []
+
+
+def test_only_the_pages_of_upgrades_and_formats_name_an_earlier_release():
+    """The other pages state the present. The row of one alarm repeats the server's own advice,
+    which names a release."""
+    present = re.search(r"^VERSION :?= (\S+)", read("Makefile"), re.M)[1]
+    releases = re.findall(r"^\| (\d+\.\d+\.\d+) \| [^\[]", read("docs/operate/UPGRADE.md"), re.M)
+    earlier = "|".join(map(re.escape, releases[:releases.index(present)]))
+    assert earlier
+    allowed = ("UPGRADE.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
+    assert [(page, line) for page in ("README.md", *MANUAL) if os.path.basename(page) not in allowed
+            for line in read(page).splitlines()
+            if re.search(rf"(?<![\d.])({earlier})(?!\.?\d)", line)
+            and not line.startswith("| `site-behind` |")] == []
 
 
 def texts_of_the_tree():
