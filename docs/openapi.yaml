@@ -1992,6 +1992,7 @@ components:
           properties:
             leader: {type: integer, description: "Number of the server that leads; 0: none is known"}
             leaderless_ms: {type: integer, description: "For so long no leader was heard; elections take less than 5 seconds"}
+            copying: {type: string, description: "How far this server has come with a copy of another's catalogue; empty if it is taking none"}
             database_free_bytes: {type: integer, description: "Of database_bytes, what deleted rows have left"}
             shrinking: {type: boolean, description: "Is that being given back?"}
             checksums: {type: boolean, description: "Whether every page of this server's database has a checksum"}

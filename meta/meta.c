@@ -609,6 +609,9 @@ static void add_stats(struct meta_groups *groups, struct meta_stats *out)
         if (s.forgot_ms > out->forgot_ms) {
             out->forgot_ms = s.forgot_ms;
         }
+        if (out->copying[0] == '\0') {
+            memcpy(out->copying, s.copying, sizeof s.copying);
+        }
         out->entries += s.entries;
         out->log_bytes += s.log_bytes;
         out->database_bytes += s.database_bytes;
@@ -651,6 +654,7 @@ void meta_stats(struct meta *m, struct meta_stats *out)
         .checksums = m->has_sums,
         .commands = m->shown_commands,
         .entries = m->shown_entries};
+    memcpy(out->copying, m->copying, sizeof m->copying);
     meta_shrink_stats(m->shrink, out);
     pthread_mutex_unlock(&m->apply_mutex);
     pthread_mutex_lock(&m->queue_mutex);

@@ -498,6 +498,8 @@ uint64_t meta_verify(struct meta *m,
  * meta_room.h describes which writes are refused in each state. */
 enum meta_room { META_ROOM, META_ROOM_LOW, META_ROOM_NONE };
 
+#define META_COPYING_MAX 160
+
 struct meta_stats {
     /* Says how full the catalogue's disk is. If the partitions report different
      * states, this is the worst of them. */
@@ -514,6 +516,9 @@ struct meta_stats {
      * empty or rolled back, or 0. With several partitions, it is the longest
      * such time. */
     uint64_t forgot_ms;
+    /* How far this server has come with a copy of another's database, as a
+     * sentence; "" if it is taking none. */
+    char copying[META_COPYING_MAX];
     uint64_t buckets, objects, uploads, garbage; /* rows */
     uint64_t commands;                           /* applied since start */
     uint64_t entries;                            /* log entries since start */

@@ -1,6 +1,7 @@
 #include "meta/meta_copy.h"
 
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/db/db_files.h"
@@ -26,8 +28,8 @@
 #define PIECE_BYTES ((size_t)1 << 20)
 #define OPEN_TIMEOUT_MS 600000 /* a large database takes its time */
 #define READ_TIMEOUT_MS 20000
-#define KEEP_MS 60000  /* since a piece of it was asked for */
-#define TAKER_MS 10000 /* without a step further: it is not waited for */
+#define KEEP_MS 60000      /* since a piece of it was asked for */
+#define LOG_EVERY_MS 10000 /* of progress */
 #define HEAD_BYTES 56
 
 /* What this member gives. The keeper's. */
@@ -48,6 +50,7 @@ struct meta_copy {
     uint32_t from;  /* whom ... */
     uint64_t index; /* ... to ask for a copy of at least this */
     bool fetched;   /* the database is that far */
+    uint64_t logged_ms;
     uint64_t part_id, part_bytes,
         part_applied; /* what in_path has of a copy that broke off */
     struct work wipe_work;
@@ -58,8 +61,6 @@ struct meta_copy {
     bool fetching, wiping;
     uint64_t wipe_to, wiped; /* indexes, as erased */
     unsigned serving;
-    uint32_t taker; /* who took a copy last and has not caught up; 0: none */
-    uint64_t taker_at, taker_heard_ms;
 };
 
 struct copy_job {
@@ -264,9 +265,6 @@ void meta_copy_serve(struct meta_copy *c, struct net_request *r)
     j->copy = c;
     j->request = r;
     c->serving++;
-    c->taker = r->server;
-    c->taker_at = 0;
-    c->taker_heard_ms = clock_mono_ms();
     if (!workers_run(c->m->keeper, &j->work)) {
         c->serving--;
         free(j);
@@ -275,26 +273,36 @@ void meta_copy_serve(struct meta_copy *c, struct net_request *r)
     }
 }
 
-void meta_copy_tick(struct meta_copy *c)
-{
-    const struct raft_core *core = raft_driver_core(c->m->driver);
-    uint64_t index = c->taker != 0 ? raft_core_match(core, c->taker) : 0;
+/* ---- fetching ---- */
 
-    if (index > c->taker_at) {
-        c->taker_at = index;
-        c->taker_heard_ms = clock_mono_ms();
-        if (index >= meta_trailing_after(c->m, meta_raft(c->m).last, 2)) {
-            c->taker = 0;
-        }
+/* Says in `status` how far the copy has come, and now and then in the log. */
+__attribute__((format(printf, 2, 3))) static void show(struct meta_copy *c,
+                                                       const char *fmt, ...)
+{
+    char text[META_COPYING_MAX];
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    pthread_mutex_lock(&c->m->apply_mutex);
+    memcpy(c->m->copying, text, sizeof text);
+    pthread_mutex_unlock(&c->m->apply_mutex);
+    if (text[0] != '\0' && clock_mono_ms() - c->logged_ms >= LOG_EVERY_MS) {
+        c->logged_ms = clock_mono_ms();
+        log_errf(LOG_INFO, "catalogue: taking a copy", "partition %u: %s",
+                 c->m->partition, text);
     }
 }
 
-bool meta_copy_holds(const struct meta_copy *c)
+static void show_download(struct meta_copy *c, uint32_t from, uint64_t at,
+                          uint64_t size)
 {
-    return c->taker != 0 && clock_mono_ms() - c->taker_heard_ms < TAKER_MS;
-}
+    char done[TEXT_SIZE_MAX], all[TEXT_SIZE_MAX];
 
-/* ---- fetching ---- */
+    show(c, "downloading a copy of the catalogue from server %u: %s of %s",
+         from, text_size_human(at, done), text_size_human(size, all));
+}
 
 static int ask(struct meta_copy *c, uint32_t from, struct net_call *call,
                uint8_t type, const void *head, size_t len, uint64_t timeout_ms,
@@ -329,6 +337,7 @@ static int fetch_pieces(struct meta_copy *c, uint32_t from,
         struct net_call call;
         uint8_t head[16];
         size_t n;
+        show_download(c, from, at, s->size);
         store_u64(head, s->id);
         store_u64(head + 8, at);
         rc = ask(c, from, &call, META_COPY_READ, head, sizeof head,
@@ -430,6 +439,8 @@ static int download(struct meta_copy *c, uint32_t from, const struct source *s,
     rc = fetch_pieces(c, from, s, fd, err);
     if (rc == 0) {
         c->part_id = 0; /* all is there */
+        c->logged_ms = 0;
+        show(c, "checking the copy of the catalogue from server %u", from);
         rc = fsync(fd) == 0 ? 0 : err_errno(err, "%s: fsync", c->in_path);
     }
     close(fd);
@@ -441,10 +452,13 @@ static int fetch(struct meta_copy *c, uint32_t from, uint64_t index,
                  uint64_t *applied, struct err *err)
 {
     struct source s = {0};
-    int rc = open_remote(c, from, index, &s, err);
+    int rc;
 
+    show(c, "waiting for server %u to make a copy of the catalogue", from);
+    rc = open_remote(c, from, index, &s, err);
     rc = rc == 0 ? download(c, from, &s, err) : rc;
     rc = rc == 0 ? verify(c, &s, err) : rc;
+    show(c, "%s", "");
     if (rc == 0) {
         *applied = s.applied;
     } else if (c->part_id == 0) {

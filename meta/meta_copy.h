@@ -21,10 +21,10 @@
  * A copy serves all who ask within a minute of the last piece, so one that
  * broke off goes on where it was.
  *
- * While it is fetched, others write: the leader's log keeps what came since (no
- * snapshot is taken) until the member has caught up, or gets no further. Else
- * it would need another copy each time, for as long as there is load. Threads:
- * the keeper, but for what says otherwise.
+ * While it is fetched, others write. The leader's log keeps what came since for
+ * as long as the member answers, up to a bound (meta_lead.c).
+ *
+ * Threads: the keeper, but for what says otherwise.
  */
 #ifndef GODWIT_META_META_COPY_H
 #define GODWIT_META_META_COPY_H
@@ -49,10 +49,6 @@ void meta_copy_fetch(struct meta_copy *c, uint32_t from, uint64_t index);
  * leaves it at @path. ERR_CORRUPT: that member's database is damaged. */
 int meta_copy_take(struct meta_copy *c, uint32_t from, uint64_t index,
                    const char *path, struct err *err);
-/* Each tick: how far has the member come that took a copy? Loop. */
-void meta_copy_tick(struct meta_copy *c);
-/* Leading: does a member that took a copy still need the log? Loop. */
-bool meta_copy_holds(const struct meta_copy *c);
 /* Is no copy left that is from before @index, where a pass of erasure ended? If
  * one is, it is wiped soon; but one that another member is fetching only when
  * that has all of it. Loop. */

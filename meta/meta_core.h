@@ -144,8 +144,9 @@ struct meta {
     bool holding;        /* the log for a member that catches up: meta_copy.h */
     bool many_files;     /* of the log, from earlier starts */
     uint64_t forgetting; /* index: the log was told to forget what is before */
-    bool erasing;        /* snapshots leave nothing behind */
-    uint64_t aside_ms;   /* a catalogue that was set aside was seen; 0: none */
+    uint64_t forget_upto; /* the log's last entry at that time */
+    bool erasing;         /* snapshots leave only what a member still lacks */
+    uint64_t aside_ms;    /* a catalogue that was set aside was seen; 0: none */
     struct loop_call close_call;
     struct loop_timer close_timer;
     bool raft_closed;
@@ -172,6 +173,7 @@ struct meta {
     atomic_bool stalled;
     uint64_t dropped; /* index of the last entry not applied for that */
     bool has_sums;    /* the database has checksums */
+    char copying[META_COPYING_MAX]; /* as in struct meta_stats */
     struct meta_feed feed;
     struct meta_state shown;
     uint64_t shown_commands, shown_entries;
@@ -247,10 +249,9 @@ void meta_propose_up_to(struct meta *m, struct meta_proposal *p,
 
 /* ---- meta_lead.c ---- */
 
-/* Returns the index after which a snapshot at @last keeps the log, if it may
- * keep only one @share-th of what it does. */
-uint64_t meta_trailing_after(const struct meta *m, uint64_t last,
-                             unsigned share);
+/* Returns the index up to which all members that answer have the log, or
+ * UINT64_MAX if this member does not lead or none answers. */
+uint64_t meta_spread_upto(const struct meta *m);
 /* Take a snapshot of all that is committed, unless one is being taken. */
 void meta_take_snapshot(struct meta *m);
 

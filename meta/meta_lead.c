@@ -30,7 +30,11 @@
 #define SNAPSHOT_BYTES (16u << 20) /* entries kept in memory until then */
 #define SNAPSHOT_IDLE_BYTES (1u << 20)   /* ... by a store with nothing to do */
 #define SNAPSHOT_HELD_BYTES (256u << 20) /* ... while a member catches up */
-#define SNAPSHOT_SEGMENTS 2              /* each start begins a file */
+/* A member that has been silent for so long is not waited for: by a snapshot
+ * while it catches up after a copy, and by an erasure. */
+#define COPIER_SILENT_MS 10000
+#define MEMBER_SILENT_MS 2000
+#define SNAPSHOT_SEGMENTS 2 /* each start begins a file */
 #define IDLE_TICKS 10
 
 struct raft_core_view meta_raft(const struct meta *m)
@@ -443,8 +447,10 @@ static const struct raft_io io = {.now_ms = io_now,
 
 /* ---- snapshots ---- */
 
-uint64_t meta_trailing_after(const struct meta *m, uint64_t last,
-                             unsigned share)
+/* Returns the index after which a snapshot at @last keeps the log, if it may
+ * keep only one @share-th of what it does. */
+static uint64_t trailing_after(const struct meta *m, uint64_t last,
+                               unsigned share)
 {
     const struct raft_core *core = raft_driver_core(m->driver);
     uint64_t index = last, bytes = 0;
@@ -459,13 +465,36 @@ uint64_t meta_trailing_after(const struct meta *m, uint64_t last,
     return index;
 }
 
+uint64_t meta_spread_upto(const struct meta *m)
+{
+    const struct raft_core *core = raft_driver_core(m->driver);
+    uint64_t any = raft_core_slowest(core, MEMBER_SILENT_MS, false);
+    uint64_t copier = raft_core_slowest(core, COPIER_SILENT_MS, true);
+
+    return any < copier ? any : copier;
+}
+
+/* A member that takes a copy goes on from the snapshot that it was offered. If
+ * the log were cut meanwhile, it would need another copy, and so on for as long
+ * as clients write. */
+static void check_holding(struct meta *m)
+{
+    uint64_t slowest =
+        raft_core_slowest(raft_driver_core(m->driver), COPIER_SILENT_MS, true);
+
+    m->holding = slowest != UINT64_MAX &&
+                 slowest < trailing_after(m, meta_raft(m).last, 2);
+}
+
 void meta_take_snapshot(struct meta *m)
 {
-    uint64_t cut = m->net != NULL && !m->erasing
-                       ? meta_trailing_after(m, m->given, 1)
-                       : m->given;
+    uint64_t cut = m->net != NULL ? trailing_after(m, m->given, 1) : m->given;
+    uint64_t spread = meta_spread_upto(m);
     uint8_t data[RAFT_BASE_DATA];
 
+    if (m->erasing && spread > cut) {
+        cut = spread < m->given ? spread : m->given;
+    }
     store_u64(data, DB_FORMAT);
     store_u64(data + 8, m->given);
     if (!meta_repair_needs_log(m) &&
@@ -533,9 +562,8 @@ static void on_tick(struct loop_timer *t)
         meta_show_members(m);
         refuse_late(m);
         meta_net_tick(m->net_calls);
-        meta_copy_tick(m->copy);
     }
-    m->holding = m->net != NULL && m->leading && meta_copy_holds(m->copy);
+    check_holding(m);
     m->idle_ticks++;
     meta_post_pump(m);
     meta_check_erased(m);

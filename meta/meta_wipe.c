@@ -165,12 +165,17 @@ void meta_check_erased(struct meta *m)
     }
     if (m->forgetting == 0) {
         m->forgetting = erased;
+        m->forget_upto = raft_store_last(m->store);
         raft_store_forget(m->store);
         return;
     }
     if (!raft_store_forgot(m->store)) {
-        m->erasing = true;
-        meta_take_snapshot(m);
+        /* A member that answers is spared a copy of the database. The receipt
+         * must wait for it anyway. */
+        m->erasing = !m->holding && meta_spread_upto(m) >= m->forget_upto;
+        if (m->erasing) {
+            meta_take_snapshot(m);
+        }
         return;
     }
     m->erasing = false;

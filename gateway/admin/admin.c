@@ -58,10 +58,16 @@ const char *admin_unready(struct store *store)
 void admin_ready(struct request *r)
 {
     const char *reason = admin_unready(r->store);
+    struct meta_stats s;
 
     reply(r, reason == NULL ? 200 : 503);
     reply_header(r, "Content-Type", "text/plain");
     buf_printf(&r->reply_body, "%s\n", reason == NULL ? "ready" : reason);
+    if (reason != NULL) {
+        meta_stats(r->store->meta, &s);
+        buf_printf(&r->reply_body, s.copying[0] != '\0' ? "%s\n" : "%s",
+                   s.copying);
+    }
     request_done(r);
 }
 
@@ -156,6 +162,7 @@ static void catalogue_json(struct json_writer *w, struct meta *m)
     json_write_u64(w, "term", s.term);
     json_write_u64(w, "leader", s.leader_server);
     json_write_u64(w, "leaderless_ms", s.leaderless_ms);
+    json_write_text(w, "copying", s.copying);
     json_write_u64(w, "buckets", s.buckets);
     json_write_u64(w, "objects", s.objects);
     json_write_u64(w, "uploads", s.uploads);

@@ -502,11 +502,19 @@ void raft_core_vote(const struct raft_core *c, struct raft_vote *out)
     raft_terms_keep(&out->terms, c->commit);
 }
 
-uint64_t raft_core_match(const struct raft_core *c, uint64_t server)
+uint64_t raft_core_slowest(const struct raft_core *c, uint64_t within_ms,
+                           bool after_snapshot)
 {
-    const struct core_peer *p = find_peer(c->peers, c->peer_count, server);
+    uint64_t lowest = UINT64_MAX;
 
-    return c->state == RAFT_LEADER && p != NULL ? p->match : 0;
+    for (size_t i = 0; i < c->peer_count && c->state == RAFT_LEADER; i++) {
+        const struct core_peer *p = &c->peers[i];
+        if (p->gets && p->answered && c->now - p->answered_ms < within_ms &&
+            (p->needed_snapshot || !after_snapshot) && p->match < lowest) {
+            lowest = p->match;
+        }
+    }
+    return lowest;
 }
 
 struct raft_entry *raft_core_entry(const struct raft_core *c, uint64_t index)

@@ -235,8 +235,11 @@ void raft_core_see(const struct raft_core *c, struct raft_core_view *out);
 void raft_core_vote(const struct raft_core *c, struct raft_vote *out);
 /* The newest in the log. */
 const struct raft_servers *raft_core_servers(const struct raft_core *c);
-/* Leading: up to where has @server stored the log? 0: it is not known. */
-uint64_t raft_core_match(const struct raft_core *c, uint64_t server);
+/* Leading: up to where have all members stored the log that have answered
+ * within @within_ms? UINT64_MAX if there is none. With @after_snapshot, only
+ * those count that needed a snapshot, and have not caught up since. */
+uint64_t raft_core_slowest(const struct raft_core *c, uint64_t within_ms,
+                           bool after_snapshot);
 /* NULL: it is not in memory. */
 struct raft_entry *raft_core_entry(const struct raft_core *c, uint64_t index);
 /* The term of the entry at @index, which may be the one before the first in

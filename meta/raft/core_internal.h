@@ -35,6 +35,10 @@ struct core_peer {
     uint64_t sure; /* what is in flight began behind this */
     uint64_t heard_ms, sent_ms;
     uint64_t snapshot_ms;
+    /* In this term, and even if it has forgotten; only raft_core_slowest asks.
+     */
+    bool answered, needed_snapshot;
+    uint64_t answered_ms;
     uint64_t round;        /* the last that it confirmed */
     uint64_t told;         /* the commit index that it was last sent */
     struct raft_held held; /* kept from one term to the next */

@@ -117,6 +117,10 @@ static struct core_peer *answered(struct raft_core *c,
     if (p->forgot == 0 || p->forgot == p->abstains) {
         p->heard_ms = c->now;
     }
+    p->answered = true;
+    p->answered_ms = c->now;
+    p->needed_snapshot = p->state == CORE_SNAPSHOT ||
+                         (p->needed_snapshot && p->match < c->commit);
     return p;
 }
 

@@ -49,6 +49,7 @@ class Member:
     """One server. It keeps its machine, ports and folder over restarts."""
 
     def __init__(self, cluster, number, zone, host=None, clock=None):
+        self.env = {}  # further variables of its server
         self.cluster = cluster
         self.number = number
         self.zone = zone
@@ -102,7 +103,7 @@ class Member:
         """Start, and do not wait."""
         assert self.process is None or not self.process.alive()
         env = server_module.environment(
-            **self.keys, **(self.clock.env() if self.clock else {}))
+            **self.keys, **self.env, **(self.clock.env() if self.clock else {}))
         self.process = self.host.spawn(self.command(join, token),
                                        self.log_path, env)
         return self

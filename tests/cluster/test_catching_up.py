@@ -1,0 +1,65 @@
+"""Goal: a new server needs one copy of the catalogue, however long that takes and whatever clients
+do meanwhile, and says how far it has come.
+
+Method: held_copy.c holds the copy up, as if it were large. An erasure is the quickest way to make
+the leader want to cut its log.
+"""
+import json
+import pathlib
+import subprocess
+import urllib.error
+
+import pytest
+
+from rig.cluster.cluster import Cluster, why_not
+from rig.util import eventually, preload
+
+pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
+CHECKING = "checking the copy of the catalogue from server 1"
+
+
+def readiness(member):
+    try:
+        return member.open("/-/ready", 5).read().decode()
+    except urllib.error.HTTPError as refusal:
+        return refusal.read().decode()
+    except OSError:
+        return ""
+
+
+def erase(member, key, *more):
+    assert member.raw().put("bkt", key, b"seven b").status == 200
+    done = member.cli("erase", f"s3://bkt/{key}", *more)
+    assert done.returncode == 0, done
+    eventually(lambda: member.raw().get("bkt", key).status == 404)
+
+
+def test_one_copy_is_enough(tmp_path):
+    library, hold = tmp_path / "held_copy.so", tmp_path / "hold"
+    subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+                    pathlib.Path(__file__).with_name("held_copy.c")], check=True)
+    with Cluster(1, flags=["--orphan-age", "0s"]) as c:
+        [leader] = c.members
+        assert leader.raw().request("PUT", "bkt").status == 200
+        erase(leader, "before", "--wait")
+        hold.touch()
+        new = c.add("new")
+        new.env = {"LD_PRELOAD": preload(library), "GODWIT_TEST_HOLD": str(hold)}
+        new.spawn(leader.peer_address, leader.token())
+        try:
+            eventually(lambda: readiness(new) == f"starting\n{CHECKING}\n", timeout=120)
+            assert CHECKING in new.log(1000)
+            assert f"Catalogue  {CHECKING}" in new.cli("status", "--data", new.data).stdout
+            erase(leader, "meanwhile")
+            for i in range(300):
+                assert leader.raw().put("bkt", f"k{i}", b"x").status == 200
+            eventually(lambda: json.loads(leader.cli("erase", "show", "2", "--json").stdout)
+                       ["erasures"][0]["state"] != "running")
+        finally:
+            hold.unlink()
+        new.wait_ready(120)
+        assert new.raw().get("bkt", "k299").body == b"x"
+        assert new.status()["catalogue"]["copying"] == ""
+        assert new.log(1000).count("copy taken") == 1
+        erase(new, "after", "--wait")
+        assert new.log(1000).count("copy taken") == 1
