@@ -7,6 +7,10 @@
 #include "base/mem.h"
 
 #define LEAF_MAX 256
+/* A leaf's memory follows its count in steps of so many entries. Interleaved
+ * uploads and deletions leave leaves half empty, and that would double the
+ * index. */
+#define LEAF_STEP 8
 
 struct leaf {
     unsigned count; /* 1..cap, but 0 in the only leaf of an empty index */
@@ -77,6 +81,16 @@ void shard_index_free(struct shard_index *x)
     free(x);
 }
 
+size_t shard_index_bytes(const struct shard_index *x)
+{
+    size_t bytes = x->leaf_cap * sizeof *x->leaves;
+
+    for (size_t i = 0; i < x->leaf_count; i++) {
+        bytes += x->leaves[i].cap * sizeof(struct index_entry);
+    }
+    return bytes;
+}
+
 size_t shard_index_count(const struct shard_index *x)
 {
     return x->count;
@@ -123,6 +137,13 @@ struct index_entry *shard_index_find(struct shard_index *x,
     return seek(x, key, &p) ? &x->leaves[p.leaf].entries[p.at] : NULL;
 }
 
+/* Gives @l room for @count entries, and for less than a step more. */
+static void fit(struct leaf *l, unsigned count)
+{
+    l->cap = (unsigned)mem_round_up(count, LEAF_STEP);
+    l->entries = mem_realloc(l->entries, l->cap * sizeof *l->entries);
+}
+
 /* Cut a full leaf in two; @p follows its entry. */
 static void split(struct shard_index *x, struct place *p)
 {
@@ -143,12 +164,13 @@ static void split(struct shard_index *x, struct place *p)
     memmove(right + 1, right,
             (x->leaf_count - p->leaf - 1) * sizeof *x->leaves);
     x->leaf_count++;
-    right->cap = LEAF_MAX;
+    *right = (struct leaf){.count = 0};
+    fit(right, l->count - keep);
     right->count = l->count - keep;
-    right->entries = mem_calloc(right->cap, sizeof *right->entries);
     memcpy(right->entries, l->entries + keep,
            right->count * sizeof *right->entries);
     l->count = keep;
+    fit(l, keep);
     if (p->at > keep) {
         p->leaf++;
         p->at -= keep;
@@ -171,8 +193,7 @@ struct index_entry *shard_index_insert(struct shard_index *x,
         l = &x->leaves[p.leaf];
     }
     if (l->count == l->cap) {
-        l->cap = l->cap == 0 ? 8 : l->cap * 2;
-        l->entries = mem_realloc(l->entries, l->cap * sizeof *l->entries);
+        fit(l, l->count + 1);
     }
     e = &l->entries[p.at];
     memmove(e + 1, e, (l->count - p.at) * sizeof *e);
@@ -203,6 +224,8 @@ void shard_index_remove(struct shard_index *x, const struct shard_key *key)
         free(l->entries);
         memmove(l, l + 1, (x->leaf_count - p.leaf - 1) * sizeof *l);
         x->leaf_count--;
+    } else if (l->count > 0 && l->cap - l->count >= 2 * LEAF_STEP) {
+        fit(l, l->count);
     }
 }
 

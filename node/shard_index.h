@@ -45,6 +45,8 @@ _Static_assert(sizeof(struct index_entry) == 40, "memory for each shard");
 struct shard_index *shard_index_new(void);
 void shard_index_free(struct shard_index *x);
 
+/* The memory that it has asked for. */
+size_t shard_index_bytes(const struct shard_index *x);
 size_t shard_index_count(const struct shard_index *x);
 
 /* Entries are borrowed until the next insert or remove. */

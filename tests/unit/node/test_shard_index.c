@@ -156,6 +156,35 @@ static void slots_of_a_chunk_stand_in_order(void **state)
     assert_int_equal(shard_key_compare(&b, &b), 0);
 }
 
+/* The uploads that run at a time have neighbouring ids, and write in turns. */
+static void interleaved_uploads_take_at_most_45_bytes_a_shard(void **state)
+{
+    static const unsigned uploads[] = {1, 10, 32, 100};
+    enum { SHARDS = 64000, CHUNKS = 20 };
+
+    (void)state;
+    for (size_t u = 0; u < sizeof uploads / sizeof uploads[0]; u++) {
+        struct shard_index *x = shard_index_new();
+        unsigned wave = uploads[u] * CHUNKS;
+        for (unsigned i = 0; i < SHARDS; i++) {
+            shard_index_insert(x,
+                               &(struct shard_key){
+                                   .hi = i / wave * uploads[u] + i % uploads[u],
+                                   .lo = i % wave / uploads[u]});
+        }
+        assert_int_equal(shard_index_count(x), SHARDS);
+        assert_true(shard_index_bytes(x) <= 43 * SHARDS); /* malloc adds some */
+        for (unsigned i = 0; i < SHARDS; i++) {
+            if (i / CHUNKS % 3 != 0) { /* two of three objects are deleted */
+                shard_index_remove(
+                    x, &(struct shard_key){.hi = i / CHUNKS, .lo = i % CHUNKS});
+            }
+        }
+        assert_true(shard_index_bytes(x) <= 50 * shard_index_count(x));
+        shard_index_free(x);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +192,7 @@ int main(void)
         cmocka_unit_test(keys_in_order_fill_their_leaves),
         cmocka_unit_test(after_gives_the_next_key_be_it_there_or_not),
         cmocka_unit_test(slots_of_a_chunk_stand_in_order),
+        cmocka_unit_test(interleaved_uploads_take_at_most_45_bytes_a_shard),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
