@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/drive_identity.h"
 
 #define WINDOW_BYTES ((size_t)1 << 20)
+#define LOG_EVERY_MS 10000 /* of progress */
 #define NUMBER_MAX ((uint32_t)1 << 24)
 
 /* A file read through a window of aligned bytes. */
@@ -17,6 +19,7 @@ struct window {
     const struct drive_ops *ops;
     struct drive_file *file;
     uint8_t *bytes;
+    size_t room; /* so much is read at a time */
     uint64_t begin;
     size_t len;
     unsigned errors;
@@ -26,6 +29,7 @@ struct recovery {
     const struct drive_ops *ops;
     struct volume *v;
     bool tolerate;
+    uint64_t logged_ms;
 };
 
 static bool window_fill(struct window *w, uint64_t begin, size_t len)
@@ -47,11 +51,10 @@ static const uint8_t *window_read(void *arg, uint64_t offset, size_t len)
     uint64_t begin = offset & ~(uint64_t)(SEGMENT_UNIT - 1);
     size_t need = mem_round_up(offset - begin + len, SEGMENT_UNIT);
 
-    CHECK(len <= SHARD_BLOCK);
+    CHECK(len <= SHARD_BLOCK && need <= w->room);
     if (offset < w->begin || offset + len > w->begin + w->len) {
         w->len = 0;
-        if (!window_fill(w, begin, WINDOW_BYTES) &&
-            !window_fill(w, begin, need)) {
+        if (!window_fill(w, begin, w->room) && !window_fill(w, begin, need)) {
             w->errors++;
             return NULL;
         }
@@ -63,17 +66,17 @@ static const uint8_t *window_read(void *arg, uint64_t offset, size_t len)
 }
 
 static int window_open(struct window *w, const struct drive_ops *ops,
-                       struct drive_file *file, struct err *err)
+                       struct drive_file *file, size_t room, struct err *err)
 {
-    *w = (struct window){.ops = ops, .file = file};
-    w->bytes = mem_pages(WINDOW_BYTES);
+    *w = (struct window){.ops = ops, .file = file, .room = room};
+    w->bytes = mem_pages(room);
     return w->bytes == NULL ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
                             : 0;
 }
 
 static void window_close(struct window *w)
 {
-    mem_pages_free(w->bytes, WINDOW_BYTES);
+    mem_pages_free(w->bytes, w->room);
 }
 
 int recovery_read_footer(const struct drive_ops *ops, struct drive_file *file,
@@ -172,7 +175,7 @@ int recovery_scan(const struct drive_ops *ops, struct drive_file *file,
     struct segment_source source = {
         .read = window_read, .arg = &w, .size_bytes = file_bytes};
     struct gathered g = {.out = out};
-    int status = window_open(&w, ops, file, err);
+    int status = window_open(&w, ops, file, WINDOW_BYTES, err);
 
     if (status != 0) {
         return status;
@@ -219,7 +222,7 @@ static int read_header(struct recovery *r, struct segment *g,
 {
     struct window w;
     const uint8_t *p;
-    int status = window_open(&w, r->ops, file, err);
+    int status = window_open(&w, r->ops, file, SEGMENT_UNIT, err);
 
     if (status != 0) {
         return status;
@@ -437,6 +440,17 @@ static int by_sequence(const void *a, const void *b)
     return p < q ? -1 : p > q;
 }
 
+static void log_progress(struct recovery *r, const char *what, uint32_t done,
+                         uint32_t count)
+{
+    if (clock_mono_ms() - r->logged_ms >= LOG_EVERY_MS) {
+        r->logged_ms = clock_mono_ms();
+        log_errf(LOG_INFO, "opening a drive",
+                 "%s: read the %s of %u of %u segments", r->v->dir, what, done,
+                 count);
+    }
+}
+
 static int load_all(struct recovery *r, struct err *err)
 {
     struct volume *v = r->v;
@@ -449,6 +463,7 @@ static int load_all(struct recovery *r, struct err *err)
         if (g == NULL) {
             continue;
         }
+        log_progress(r, "headers", i, v->segment_count);
         status = probe_segment(r, g, err);
         if (g->header.sequence >= v->next_sequence && g->state != SEGMENT_BAD) {
             v->next_sequence = g->header.sequence + 1;
@@ -461,6 +476,7 @@ static int load_all(struct recovery *r, struct err *err)
     }
     qsort(order, count, sizeof *order, by_sequence);
     for (uint32_t i = 0; i < count && status == 0; i++) {
+        log_progress(r, "footers", i, count);
         status = load_segment(r, order[i], err);
     }
     free(order);
@@ -489,7 +505,8 @@ int recovery_open(const struct drive_ops *ops, const char *dir, uint16_t drive,
                   const uint8_t cluster[16], bool tolerate, struct volume **out,
                   bool *made, struct err *err)
 {
-    struct recovery r = {.ops = ops, .tolerate = tolerate};
+    struct recovery r = {
+        .ops = ops, .tolerate = tolerate, .logged_ms = clock_mono_ms()};
     struct drive_file *lock;
     int status =
         drive_identity_open(ops, dir, drive, cluster, &lock, made, err);

@@ -1,5 +1,6 @@
 #include "object/drives.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,40 +82,109 @@ static struct place *place_of(struct drives *d, uint16_t id)
     return NULL;
 }
 
-/* @permit: PLACEMENT_NO_DRIVE, or @id. */
-static int add(struct drives *d, const char *path, uint16_t id, uint16_t permit,
-               const struct shard_store_options *shared, struct err *err)
-{
-    struct place *p = &d->places[d->count];
-    struct shard_store_options o = *shared;
-    int rc;
+/* A drive on its way into its place. */
+struct opening {
+    struct place *place;
+    struct shard_store_options options;
+    pthread_t thread;
+    bool has_thread;
+    int status;
+    struct err err;
+};
 
-    if (d->count == DRIVES_MAX) {
+/* @permit: PLACEMENT_NO_DRIVE, or @id. */
+static int prepare(struct drives *d, size_t i, const char *path, uint16_t id,
+                   uint16_t permit, const struct shard_store_options *shared,
+                   struct opening *out, struct err *err)
+{
+    struct place *p;
+
+    if (i >= DRIVES_MAX) {
         return err_set(err, ERR_BAD_INPUT,
                        "drive: a server may have at most %d drives",
                        DRIVES_MAX);
     }
-    o.path = path;
-    o.drive = id;
-    o.may_make = judge_empty;
-    o.arg = p;
+    p = &d->places[i];
     p->drives = d;
     p->may_make = shared->may_make;
     p->arg = shared->arg;
     atomic_store(&p->permit, permit);
-    rc = shard_store_open(&o, &p->store, err);
-    if (rc != 0) {
-        return err_wrap(err, rc, "drive %s", path);
-    }
-    peers_add(d->peers, p->store, id);
-    d->count++;
+    *out = (struct opening){.place = p, .options = *shared};
+    out->options.path = path;
+    out->options.drive = id;
+    out->options.may_make = judge_empty;
+    out->options.arg = p;
     return 0;
+}
+
+static void *open_place(void *opening)
+{
+    struct opening *o = opening;
+
+    o->status = shard_store_open(&o->options, &o->place->store, &o->err);
+    return NULL;
+}
+
+static int outcome_of(const struct opening *o, struct err *err)
+{
+    return o->status == 0 ? 0
+                          : err_set(err, o->status, "drive %s: %s",
+                                    o->options.path, o->err.text);
+}
+
+/* Opening a full drive takes minutes, so those that have shards are opened side
+ * by side. The others follow, so that a start that is refused makes no drive of
+ * a folder behind the fault. */
+static int open_all(struct opening *all, size_t count, struct err *err)
+{
+    int rc = 0;
+
+    for (struct opening *o = all; o < all + count; o++) {
+        struct drive_peek found;
+        drive_peek(o->options.path, &found, NULL);
+        o->has_thread = found.used && found.id == o->options.drive &&
+                        pthread_create(&o->thread, NULL, open_place, o) == 0;
+    }
+    for (struct opening *o = all; o < all + count; o++) {
+        if (o->has_thread) {
+            pthread_join(o->thread, NULL);
+            rc = rc == 0 ? outcome_of(o, err) : rc;
+        }
+    }
+    for (struct opening *o = all; o < all + count && rc == 0; o++) {
+        if (!o->has_thread) {
+            open_place(o);
+            rc = outcome_of(o, err);
+        }
+    }
+    return rc;
+}
+
+/* Takes the @count drives in, all or none. */
+static int add_all(struct drives *d, struct opening *all, size_t count,
+                   struct err *err)
+{
+    int rc = open_all(all, count, err);
+
+    for (struct opening *o = all; o < all + count; o++) {
+        if (rc == 0) {
+            peers_add(d->peers, o->place->store, o->options.drive);
+            d->count++;
+        } else {
+            shard_store_close(o->place->store);
+            o->place->store = NULL;
+        }
+    }
+    return rc;
 }
 
 int drives_add(struct drives *d, const char *path, uint16_t id,
                const struct shard_store_options *shared, struct err *err)
 {
-    return add(d, path, id, id, shared, err);
+    struct opening o;
+    int rc = prepare(d, d->count, path, id, id, shared, &o, err);
+
+    return rc == 0 ? add_all(d, &o, 1, err) : rc;
 }
 
 int drives_open(const char *const *paths, const uint16_t *ids, size_t count,
@@ -122,19 +192,25 @@ int drives_open(const char *const *paths, const uint16_t *ids, size_t count,
                 struct drives **out, struct err *err)
 {
     struct drives *d = mem_alloc(sizeof *d);
+    struct opening *all = mem_calloc(count + 1, sizeof *all);
+    size_t wanted = 0;
+    int rc = 0;
 
     d->alone = ids == NULL;
     d->peers = peers_new();
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && rc == 0; i++) {
         uint16_t id = ids != NULL ? ids[i] : (uint16_t)i;
-        int rc = id == PLACEMENT_NO_DRIVE
-                     ? 0
-                     : add(d, paths[i], id, ask ? PLACEMENT_NO_DRIVE : id,
-                           shared, err);
-        if (rc != 0) {
-            drives_close(d);
-            return rc;
+        if (id != PLACEMENT_NO_DRIVE) {
+            rc = prepare(d, wanted, paths[i], id, ask ? PLACEMENT_NO_DRIVE : id,
+                         shared, &all[wanted], err);
+            wanted++;
         }
+    }
+    rc = rc == 0 ? add_all(d, all, wanted, err) : rc;
+    free(all);
+    if (rc != 0) {
+        drives_close(d);
+        return rc;
     }
     *out = d;
     return 0;

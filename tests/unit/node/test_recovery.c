@@ -424,6 +424,56 @@ static void quiet(const char *line, void *arg)
     (void)arg;
 }
 
+static const struct drive_ops *uncounted;
+static uint64_t bytes_read;
+
+static int count_read(void *data, struct drive_file *file,
+                      const struct iovec *iov, int count, uint64_t offset,
+                      size_t *got, struct err *err)
+{
+    int rc = uncounted->read(data, file, iov, count, offset, got, err);
+
+    bytes_read += rc == 0 ? *got : 0;
+    return rc;
+}
+
+/* The header, the trailer and the entries. */
+static void a_start_reads_three_pages_of_each_segment(void **state)
+{
+    enum { SHARD_BYTES = 300 << 10, PER_SEGMENT = 3 };
+    uint8_t *bytes = mem_pages(SHARD_BYTES);
+
+    (void)state;
+    for (unsigned segments = 5; segments <= 50; segments *= 10) {
+        struct fake_disk *d = fake_disk_new(1);
+        struct drive_ops ops = *(uncounted = fake_disk_ops(d));
+        struct shard_store_options o = {
+            .path = "fake", .segment_bytes = 1 << 20, .ops = uncounted};
+        struct shard_store *s;
+        struct volume *v;
+        bool made;
+
+        assert_int_equal(shard_store_open(&o, &s, NULL), 0);
+        for (unsigned i = 0; i < segments * PER_SEGMENT; i++) {
+            assert_int_equal(shard_put_wait(s, (struct shard_key){.lo = i},
+                                            bytes, SHARD_BYTES, NULL),
+                             0);
+        }
+        shard_store_close(s);
+        ops.read = count_read;
+        bytes_read = 0;
+        assert_int_equal(
+            recovery_open(&ops, "fake", 0, o.cluster, false, &v, &made, NULL),
+            0);
+        assert_int_equal(shard_index_count(v->index), segments * PER_SEGMENT);
+        assert_in_range(bytes_read, 1,
+                        (v->segment_count + 1) * 3 * SEGMENT_UNIT);
+        volume_free(v);
+        fake_disk_free(d);
+    }
+    mem_pages_free(bytes, SHARD_BYTES);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -431,6 +481,7 @@ int main(void)
         cmocka_unit_test(any_one_call_may_fail),
         cmocka_unit_test(any_one_call_may_find_the_disk_full),
         cmocka_unit_test(the_disk_may_stay_full_from_any_call_on),
+        cmocka_unit_test(a_start_reads_three_pages_of_each_segment),
     };
 
     log_capture(quiet, NULL);
