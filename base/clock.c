@@ -73,6 +73,14 @@ uint64_t clock_real_ms(void)
     return current->real_ms(current->data);
 }
 
+uint64_t clock_worked_us(void)
+{
+    struct timespec t = {0};
+
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
 uint64_t clock_mono_us(void)
 {
     return current->mono_us(current->data);

@@ -43,6 +43,9 @@ uint64_t clock_real_ms(void);
 uint64_t clock_mono_ms(void);
 uint64_t clock_mono_us(void);
 uint64_t clock_elapsed_ms(void);
+/* The processor time that the calling thread has used. clock_use does not
+ * replace it. */
+uint64_t clock_worked_us(void);
 void clock_sleep_ms(uint64_t ms);
 
 /* clock_vouch_ms returns the wall-clock time, but limits forward jumps, because

@@ -94,6 +94,7 @@ struct store {
      * of one of these jobs. */
     struct jobs *jobs;
     struct eraser *eraser;
+    atomic_bool purge_awaits_orphans; /* so their search must not rest */
     struct event_sender *events;
     struct recode *recode;
     /* When timekeeper_tell_soon last sent this server's time to the

@@ -73,6 +73,6 @@ int admin_job(struct request *r, struct err *err)
             err, ERR_BAD_INPUT,
             "name: %s cannot be paused, because requests depend on it", name);
     }
-    job_pause(job, strcmp(paused, "true") == 0);
+    jobs_pause(r->store->jobs, job, strcmp(paused, "true") == 0);
     return 0;
 }

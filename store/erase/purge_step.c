@@ -265,6 +265,7 @@ static int await_unknown(struct purge_step *p, size_t i, uint16_t drive,
     int rc = 0;
 
     while (rc == 0 && (more || u->count > 0)) {
+        atomic_store(&p->store->purge_awaits_orphans, u->count > 0);
         if (u->count > 0) {
             rc = purge_step_wait(p, waiting) ? sift(p, i, u, err) : ERR_CLOSED;
         } else {
@@ -273,6 +274,7 @@ static int await_unknown(struct purge_step *p, size_t i, uint16_t drive,
             rc = more ? 0 : rc;
         }
     }
+    atomic_store(&p->store->purge_awaits_orphans, false);
     free(waiting);
     free(u);
     return rc;

@@ -44,6 +44,9 @@ struct job_kind {
     enum job_place place;
     /* True if the job cannot be paused, because requests rely on it. */
     bool always;
+    /* If this is set, pausing or resuming that job does the same to this one.
+     */
+    const struct job_kind *pauses_with;
     /* If this is set and returns false, the next round waits, and the job is
      * shown as paused. */
     bool (*may_run)(void *store);

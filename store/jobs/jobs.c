@@ -83,3 +83,12 @@ struct job *jobs_find(const struct jobs *jobs, const char *name)
     }
     return NULL;
 }
+
+void jobs_pause(const struct jobs *jobs, const struct job *job, bool paused)
+{
+    for (size_t i = 0; i < KINDS; i++) {
+        if (jobs->job[i] == job || kinds[i]->pauses_with == job_kind(job)) {
+            job_pause(jobs->job[i], paused);
+        }
+    }
+}

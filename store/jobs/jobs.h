@@ -19,6 +19,7 @@ struct jobs;
 /* All jobs, in the order in which they are displayed. */
 #define JOBS(X)    \
     X(janitor)     \
+    X(orphans)     \
     X(witness)     \
     X(mirror)      \
     X(strays)      \
@@ -74,5 +75,7 @@ void jobs_stop(struct jobs *jobs);
 struct job *jobs_at(const struct jobs *jobs, size_t i);
 /* Returns the job called @name, or NULL. */
 struct job *jobs_find(const struct jobs *jobs, const char *name);
+/* Like job_pause, for @job and the jobs that pause with it. */
+void jobs_pause(const struct jobs *jobs, const struct job *job, bool paused);
 
 #endif

@@ -1,7 +1,7 @@
-/* Background work of one server: garbage, abandoned uploads, orphans and idle
+/* Background work of one server: garbage, abandoned uploads and idle
  * memory. One thread; garbage every gc_interval_ms. In a cluster
  * garbage and uploads are seen to where the catalogue is led, the rest by each
- * server for its own drives.
+ * server.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -14,17 +14,14 @@
 #include "base/pool.h"
 #include "meta/meta.h"
 #include "meta/tables/objects/command_object.h"
-#include "object/object_gc.h"
 #include "store/identity/access.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/root_change.h"
 #include "store/store.h"
 #include "store/upkeep/garbage.h"
-#include "store/upkeep/orphans.h"
 
 #define BATCH 1000
-#define ORPHANS_EVERY_MS ((uint64_t)60000)
 #define UPLOADS_EVERY_MS ((uint64_t)60000)
 #define BUCKETS_EVERY_MS ((uint64_t)30000)
 #define ROUND_EVERY_MS ((uint64_t)500)
@@ -32,9 +29,9 @@
 struct janitor {
     struct store *store;
     struct job *job;
-    uint64_t garbage_at_ms, orphans_at_ms, uploads_at_ms;
+    uint64_t garbage_at_ms, uploads_at_ms;
     uint64_t buckets_at_ms;
-    struct metric *uploads_aborted, *orphan_shards;
+    struct metric *uploads_aborted;
 };
 
 /* Log that @what failed with @rc, unless that is 0 or the stop's doing. */
@@ -126,16 +123,6 @@ static void round_of(struct janitor *j)
         abort_old_uploads(j);
         j->uploads_at_ms = now + at_most(UPLOADS_EVERY_MS, o->upload_expiry_ms);
     }
-    if (job_goes_on(j->job) && now >= j->orphans_at_ms) {
-        uint64_t n = orphans_collect(j->store, j->job);
-        metric_add(j->orphan_shards, n);
-        if (n > 0) {
-            log_errf(LOG_INFO, "orphans", "%llu shards collected",
-                     (unsigned long long)n);
-        }
-        j->orphans_at_ms =
-            now + at_most(ORPHANS_EVERY_MS, o->orphan_age_ms + 1);
-    }
     root_change_end(j->store);
     if (pool_used(j->store->pool) == 0) {
         pool_trim(j->store->pool);
@@ -160,9 +147,6 @@ static void *janitor_open(void *arg, struct job *job)
     j->uploads_aborted = metric_counter(
         "godwit_uploads_expired_total", NULL,
         "Unfinished multipart uploads aborted because of their age.");
-    j->orphan_shards =
-        metric_counter("godwit_orphan_shards_total", NULL,
-                       "Unreferenced shards that were collected.");
     return j;
 }
 

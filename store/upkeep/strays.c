@@ -13,8 +13,8 @@
 #include "store/jobs/jobs.h"
 #include "store/open/layout_move.h"
 #include "store/store.h"
+#include "store/upkeep/search_pace.h"
 
-#define LOOK_EVERY_MS ((uint64_t)60000)
 #define ROUND_EVERY_MS ((uint64_t)2000)
 
 struct strays {
@@ -62,7 +62,7 @@ static bool may_delete(void *arg)
 static void settle(struct strays *w, bool anyway)
 {
     struct store *store = w->store;
-    uint64_t strays;
+    uint64_t strays, began_us;
     uint32_t own;
 
     if ((!anyway && epoch_of(store) == w->settled_epoch) ||
@@ -72,7 +72,13 @@ static void settle(struct strays *w, bool anyway)
     }
     own = epoch_of(store);
     w->keeps = !store_may_delete(store, NULL);
+    began_us = clock_worked_us();
     strays = object_settle(store->objects, may_delete, ask_arrivals, w);
+    if (strays == 0) {
+        w->look_at_ms =
+            clock_mono_ms() + search_pace_ms(store->options->orphan_age_ms,
+                                             clock_worked_us() - began_us);
+    }
     w->settled_epoch = strays == 0 || w->keeps ? own : UINT32_MAX;
     if (strays > 0 && !w->keeps) {
         log_errf(LOG_INFO, "strays",
@@ -95,8 +101,8 @@ static uint64_t strays_round(void *state)
     uint64_t now = clock_mono_ms(), age = w->store->options->orphan_age_ms;
     bool anyway = now >= w->look_at_ms;
 
-    if (anyway) { /* as often as for orphans */
-        w->look_at_ms = now + (age < LOOK_EVERY_MS ? age + 1 : LOOK_EVERY_MS);
+    if (anyway) {
+        w->look_at_ms = now + search_pace_ms(age, 0);
         w->moved_epoch = 0;
     }
     if (w->store->cluster == NULL &&

@@ -79,7 +79,7 @@ def test_a_restore_can_be_undone(partitioned):
     s.s3.put_bucket_lifecycle_configuration(Bucket="bkt", LifecycleConfiguration={
         "Rules": [{"Status": "Enabled", "Filter": {},
                    "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
-    let_jobs_run(s, ("janitor", "lifecycle"))
+    let_jobs_run(s, ("janitor", "orphans", "lifecycle"))
     assert alarms(s) >= {"catalogue-restored", "shards-kept"}
     assert shards(s) == 36 and s.raw().get("bkt", "old1").status == 200
     s.kill9()
@@ -176,7 +176,7 @@ def test_resume_lets_rules_and_garbage_collection_run(store):
         Bucket="bkt", LifecycleConfiguration={"Rules": [{
             "Status": "Enabled", "Filter": {},
             "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
-    let_jobs_run(store.restart(), ("janitor", "lifecycle"))
+    let_jobs_run(store.restart(), ("janitor", "orphans", "lifecycle"))
     assert status(store)["catalogue"]["uploads"] == 1 and shards(store) == 36
     assert store.cli("status", check=False).returncode == 1
     store.cli("catalogue", "resume", "--yes")

@@ -53,6 +53,17 @@ def test_a_paused_job_does_nothing_until_it_is_resumed(store):
     eventually(lambda: garbage() == 0)
 
 
+def test_the_search_for_orphans_pauses_alone_or_with_the_janitor(store):
+    def paused():
+        return {name for name, job in jobs(store).items() if job["state"] == "paused"}
+
+    for name, expected in (("janitor", {"janitor", "orphans"}), ("orphans", {"orphans"})):
+        store.cli("job", "pause", name)
+        eventually(lambda: paused() == expected)
+        store.cli("job", "resume", name)
+        eventually(lambda: paused() == set())
+
+
 class Gate(Receiver):
     """Answers a message when the gate is open."""
 

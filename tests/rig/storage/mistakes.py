@@ -51,7 +51,7 @@ def shards(server):
     return sum(drive["shards"] for drive in status(server)["drives"])
 
 
-def let_jobs_run(server, names=("janitor",), timeout=30):
+def let_jobs_run(server, names=("janitor", "orphans"), timeout=30):
     """Waits until the jobs have had whole rounds."""
     def rounds():
         return {job["name"]: job["rounds"] for job in status(server)["jobs"]}
