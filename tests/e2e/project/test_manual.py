@@ -52,8 +52,7 @@ def test_only_the_pages_of_upgrades_and_formats_name_an_earlier_release():
     allowed = ("UPGRADE.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
     assert [(page, line) for page in ("README.md", *MANUAL) if os.path.basename(page) not in allowed
             for line in read(page).splitlines()
-            if re.search(rf"(?<![\d.])({earlier})(?!\.?\d)", line)
-            and not line.startswith("| `site-behind` |")] == []
+            if re.search(rf"(?<![\d.])({earlier})(?!\.?\d)", line)] == []
 
 
 def texts_of_the_tree():
