@@ -17,6 +17,7 @@ from rig.cluster import cluster as cluster_module
 from rig import server as server_module
 from rig.cluster.cluster import Cluster
 from rig.cluster.history import judge
+from rig.server import SANITIZED
 from rig.util import eventually
 
 pytestmark = pytest.mark.skipif(
@@ -269,7 +270,7 @@ def test_a_crowd_of_silent_strangers_goes_away(two):
                 socks.append(crowd.enter_context(
                     connected(two.members[0], 5)))
         unharmed(two)
-        assert rss_bytes(two.members[0]) - before < 32 << 20
+        assert SANITIZED or rss_bytes(two.members[0]) - before < 32 << 20
 
         def gone():
             left = 0

@@ -11,6 +11,7 @@ import pytest
 from rig.s3.raw_requests import put_head
 from rig.s3.s3http import head_bytes, read_all, read_reply
 from rig.s3.sigv4 import STREAMING_UNSIGNED_TRAILER, UNSIGNED
+from rig.server import SANITIZED
 from rig.util import MIB, blob, content_md5, error_field, etag, eventually
 
 BODY = b"0123456789" * 100
@@ -324,7 +325,7 @@ def test_malformed_xml(server, raw, bucket, what):
                           "InvalidRequest"), reply
     assert b"root:" not in reply.body
     assert time.monotonic() - started < 10
-    assert server.rss_bytes() - rss < 64 * MIB
+    assert SANITIZED or server.rss_bytes() - rss < 64 * MIB
     assert raw.get(bucket, "k").body == b"stays"
 
 
