@@ -15,16 +15,18 @@ import json
 import os
 import pathlib
 import re
+import time
 from collections.abc import Iterator
 from typing import Any
 
 import yaml
 
+from rig import ROOT
 from rig import server as server_module
-from rig.releases.released import GOLDEN, MEMBERS, Estate
+from rig.releases.release import Release
+from rig.releases.released import GOLDEN, MEMBERS, Estate, unpacked
 from rig.util import eventually, run
 
-RECORD = GOLDEN / "interface-0.2.0.txt"
 # Commands that are run with --json, by server.
 QUESTIONS = {
     "one": [
@@ -45,6 +47,10 @@ SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}
 TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
          float: "number"}
+
+
+def record(release: Release) -> pathlib.Path:
+    return GOLDEN / f"interface-{release.name}.txt"
 
 
 def _flags(program: str, text: str) -> Iterator[str]:
@@ -161,3 +167,16 @@ def observe(estate: Estate, openapi: str) -> set[str]:
     # A member that was null in the record may have any type.
     return lines | {line.rpartition(" ")[0] for line in lines
                     if line.startswith("json") and line.rpartition(" ")[2] in TYPES.values()}
+
+
+def check(release: Release, folder: pathlib.Path) -> None:
+    """Asserts that the present programs have every line of the record of @release."""
+    missing = set(record(release).read_text().splitlines())
+    assert len(missing) > 3000
+    with unpacked(release, folder) as estate:
+        start(estate)
+        # Some metrics and members appear only once a background job has run.
+        end = time.monotonic() + 60
+        while missing and time.monotonic() < end:
+            missing -= observe(estate, (ROOT / "docs/openapi.yaml").read_text())
+    assert not missing, "\n".join(["These are gone:", *sorted(missing)])

@@ -61,6 +61,7 @@ class Release:
 
 V0_1 = Release("0.1.0", "d6e6513", 2)
 V0_2 = Release("0.2.0", "ab8f28d", 8)
+RELEASES = (V0_1, V0_2)
 
 
 def _build(commit: str, target: str, optimization: str, path: str) -> None:

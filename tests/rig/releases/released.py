@@ -1,6 +1,6 @@
-"""The stores and the device in tests/golden/release-0.2.0.tar.xz: how to start them, and
-how to ask what they hold. tests/golden/make_release_0_2.py asks the release, and the
-tests ask the present programs the same.
+"""The stores and the device in tests/golden/release-VERSION.tar.xz, from 0.2.0 on: how to
+start them, and how to ask what they hold. tests/golden/make_release.py asks the release, and
+the tests ask the present programs the same.
 
     one      a single server with TLS; the device delivers to it
     far      the remote of `one`, for replication, a storage class and a move
@@ -19,12 +19,12 @@ from typing import Any
 
 from rig import ROOT
 from rig import server as server_module
+from rig.releases.release import Release
 from rig.s3.s3http import S3
 from rig.server import Server, environment, run_godwit
 from rig.util import eventually, exclusive, md5, run
 
 GOLDEN = ROOT / "tests/golden"
-ARCHIVE = GOLDEN / "release-0.2.0.tar.xz"
 # The catalogues and the device remember these ports. The system hands out none of them.
 PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925}
 CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
@@ -39,10 +39,15 @@ PASSING_HEADERS = {"date", "server", "connection", "x-amz-request-id", "x-amz-id
 PASSING_MEMBERS = {"now_ms", "used_ms", "checked_ms", "source"}
 
 
-class Estate:
-    """All programs over the folders in @folder. None is started yet."""
+def archive(release: Release) -> pathlib.Path:
+    return GOLDEN / f"release-{release.name}.tar.xz"
 
-    def __init__(self, folder: pathlib.Path) -> None:
+
+class Estate:
+    """All programs over the folders of @release in @folder. None is started yet."""
+
+    def __init__(self, release: Release, folder: pathlib.Path) -> None:
+        self.release = release
         self.folder = folder
         self.agent: subprocess.Popen[bytes] | None = None
         self.edge = os.environ.get("GODWIT_EDGE") or os.path.join(
@@ -158,16 +163,17 @@ class Estate:
 
 
 @contextlib.contextmanager
-def estate(folder: pathlib.Path) -> Iterator[Estate]:
-    """Only one at a time can have the ports. Every server must end well."""
+def estate(release: Release, folder: pathlib.Path) -> Iterator[Estate]:
+    """Only one at a time can have the ports, which all releases since 0.2.0 share. Every
+    server must end well."""
     with exclusive("release-0.2.0"), contextlib.ExitStack() as stack:
-        made = Estate(folder)
+        made = Estate(release, folder)
         for server in made.servers.values():
             stack.callback(server.close)
         stack.callback(made.stop_agent)
         yield made
 
 
-def unpacked(folder: pathlib.Path) -> contextlib.AbstractContextManager[Estate]:
-    run("tar", "--no-same-owner", "-xf", str(ARCHIVE), cwd=folder)
-    return estate(folder)
+def unpacked(release: Release, folder: pathlib.Path) -> contextlib.AbstractContextManager[Estate]:
+    run("tar", "--no-same-owner", "-xf", str(archive(release)), cwd=folder)
+    return estate(release, folder)

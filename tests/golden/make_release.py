@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Make release-0.2.0.tar.xz and interface-0.2.0.txt with the programs of that release.
+"""Make release-VERSION.tar.xz and interface-VERSION.txt with the programs of that release.
 
-usage: tests/golden/make_release_0_2.py
+usage: tests/golden/make_release.py VERSION      (0.2.0 or later)
 
-It builds the release from its commit, uses each feature of the program formats 3 to 8,
+It builds the release from its commit, uses each feature of its program formats from 3 on,
 and leaves work unfinished: a replication backlog, waiting events, an open upload, a move
 and a device's spool. expect.json in the archive has what the release said of it all.
 
@@ -29,7 +29,7 @@ from rig.releases import interface  # noqa: E402
 from rig.releases import released  # noqa: E402
 from rig import server  # noqa: E402
 from rig.access.issuer import Issuer  # noqa: E402
-from rig.releases.release import V0_2  # noqa: E402
+from rig.releases.release import RELEASES, Release  # noqa: E402
 from rig.releases.released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, PORTS, Estate  # noqa: E402
 from rig.access.signin import Session, by_token  # noqa: E402
 from rig.together import put_together  # noqa: E402
@@ -299,43 +299,46 @@ def fill(e: Estate) -> None:
     (e.folder / "expect.json").write_text(json.dumps(expect, indent=1))
 
 
-def pack(folder: pathlib.Path) -> None:
+def pack(release: Release, folder: pathlib.Path) -> None:
     """The zeros of the files become holes, which take no time to unpack."""
     names = [*PORTS, "device", "backup", "expect.json", "owner.key", "receipt", "records.json"]
     for path in folder.rglob("*"):
         if path.is_file():
             run("fallocate", "--dig-holes", str(path), check=path.stat().st_size > 0)
     run("tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
-        "-I", "xz -9e", "-cf", str(released.ARCHIVE), *names, cwd=folder, timeout=900)
+        "-I", "xz -9e", "-cf", str(released.archive(release)), *names, cwd=folder, timeout=900)
 
 
-def record_interface(folder: pathlib.Path) -> None:
+def record_interface(release: Release, folder: pathlib.Path) -> None:
     """It keeps the lines that are there each time, not those of a passing state."""
-    openapi = run("git", "show", f"{V0_2.commit}:docs/openapi.yaml", cwd=TESTS).stdout
+    openapi = run("git", "show", f"{release.commit}:docs/openapi.yaml", cwd=TESTS).stdout
     seen = []
     for attempt in range(3):
         (folder / str(attempt)).mkdir()
-        with released.unpacked(folder / str(attempt)) as e:
+        with released.unpacked(release, folder / str(attempt)) as e:
             interface.start(e)
             seen.append(interface.observe(e, openapi))
     # Only a file system on a disk counts the bytes that are written.
     lines = {line for line in set.intersection(*seen) if "server_written_per_byte" not in line}
     lines -= {line.rpartition(" ")[0] for line in lines if line.startswith("json")}
-    interface.RECORD.write_text("".join(line + "\n" for line in sorted(lines)))
+    interface.record(release).write_text("".join(line + "\n" for line in sorted(lines)))
 
 
 def main() -> None:
-    server.GODWIT = V0_2.program()
-    os.environ["GODWIT_EDGE"] = V0_2.program("godwit-edge")
-    V0_2.program("godwit-send-nats")
+    release = next((r for r in RELEASES if r.format >= 8 and sys.argv[1:] == [r.name]), None)
+    if release is None:
+        sys.exit(__doc__)
+    server.GODWIT = release.program()
+    os.environ["GODWIT_EDGE"] = release.program("godwit-edge")
+    release.program("godwit-send-nats")
     with tempfile.TemporaryDirectory() as name:
-        with released.estate(pathlib.Path(name)) as e:
+        with released.estate(release, pathlib.Path(name)) as e:
             fill(e)
-        pack(pathlib.Path(name))
+        pack(release, pathlib.Path(name))
     with tempfile.TemporaryDirectory() as name:
-        record_interface(pathlib.Path(name))
+        record_interface(release, pathlib.Path(name))
     soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=1)
-    print(f'Set CLOCK = "{soon:%Y-%m-%dT%H:%M}:00Z" in tests/e2e/test_release_0_2*.py.')
+    print(f'Set CLOCK = "{soon:%Y-%m-%dT%H:%M}:00Z" in its files in tests/e2e/releases.')
 
 
 if __name__ == "__main__":

@@ -1,0 +1,216 @@
+"""The tests of a release's archive (released.py). The file of a release has the archive's
+CLOCK, and a class for each class here whose data that release stored:
+
+    class TestStores(stored.Stores):
+        release = V0_2
+"""
+import json
+import shutil
+import time
+
+import pytest
+
+from rig.events.receiver import Receiver
+from rig.releases import released
+from rig.releases.released import MEMBERS
+from rig.storage.traces import catalogue_files_with, stored_secrets
+from rig.util import eventually, md5
+
+
+def as_recorded(now, then):
+    """Returns @now without the members that the release did not have."""
+    if isinstance(now, dict) and isinstance(then, dict):
+        return {name: as_recorded(now[name], then[name]) for name in now if name in then}
+    if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
+        return [as_recorded(*pair) for pair in zip(now, then)]
+    return now
+
+
+def check_contents(now, then):
+    assert sorted(now) == sorted(then)
+    for path, facts in then.items():
+        assert as_recorded(now[path], facts) == facts, path
+
+
+def check_buckets(estate, expect, *buckets):
+    """These buckets of `one` are as the release left them."""
+    check_contents(estate.contents("one", *buckets), {
+        path: facts for path, facts in expect["contents"]["one"].items()
+        if path.replace("?", "/").partition("/")[0] in buckets})
+
+
+def recorded(estate):
+    """Returns what the release said of its stores."""
+    expect = json.loads((estate.folder / "expect.json").read_text())
+    assert 0 < time.time() - expect["made"] < 86400, "CLOCK must be shortly after the archive's time"
+    return expect
+
+
+class Stores:
+    """What every release since 0.2.0 has stored. The present programs start over one copy.
+    The first tests only read, and the later ones build on them."""
+
+    @pytest.fixture(scope="class")
+    def estate(self, tmp_path_factory):
+        with released.unpacked(self.release, tmp_path_factory.mktemp("release")) as e:
+            for name, server in e.servers.items():  # even a reader may change a database's files
+                shutil.copytree(f"{server.data}/meta", e.folder / "before" / name / "meta")
+            e.start(*e.servers)
+            yield e
+
+    @pytest.fixture(scope="class")
+    def expect(self, estate):
+        return recorded(estate)
+
+    @pytest.mark.parametrize("name", ["one", "twin", *MEMBERS])
+    def test_every_bucket_and_version_is_there(self, estate, expect, name):
+        check_contents(estate.contents(name), expect["contents"]["c2" if name in MEMBERS else name])
+
+    def test_users_keys_classes_devices_and_usage_are_listed_as_before(self, estate, expect):
+        for name, listings in expect["listings"].items():
+            for line, then in listings.items():
+                assert as_recorded(estate.listing(name, line), then) == then, f"{name}: {line}"
+
+    def test_the_audit_logs_and_a_receipt_are_proved(self, estate, expect):
+        for name, lines in expect["audit"].items():
+            then = [json.loads(line) for line in lines]
+            now = [json.loads(line) for line in estate.cli(name, "audit ls --json").splitlines()]
+            assert as_recorded(now[:len(then)], then) == then
+            estate.cli(name, "audit verify")
+        estate.cli("one", f"receipt verify receipt --key {expect['receipt_key']}")
+
+    @pytest.mark.parametrize("name", ["one", "twin", *MEMBERS])
+    def test_no_file_of_the_catalogue_keeps_a_plain_secret(self, estate, expect, name):
+        before = estate.folder / "before" / name
+        secrets = [secret for _, secret in expect["keys"].values()]
+        if estate.release.format < 9:
+            secrets = stored_secrets(before).values()
+            assert catalogue_files_with(before, secrets)
+        eventually(lambda: estate.ask(name, "kms root")["secrets"]["clean"], timeout=120)
+        assert catalogue_files_with(estate[name].data, secrets) == set()
+
+    def test_each_key_has_its_rights(self, estate, expect):
+        def codes(who, bucket, key):
+            raw = estate.raw("one", expect["keys"][who])
+            return raw.get(bucket, key).code, raw.put(bucket, "by-" + who).code
+
+        denied = "AccessDenied"
+        assert codes("lab", "lab", "result") == (None, None)
+        assert codes("lab", "plain", "1") == (denied, denied)
+        assert codes("ada", "lab", "result") == codes("narrow", "lab", "result") == (None, denied)
+        assert codes("grace", "plain", "1") == (denied, None)
+        assert codes("person", "plain", "1") == codes("spare", "plain", "1") == (None, denied)
+        assert codes("expired", "lab", "result") == ("InvalidAccessKeyId",) * 2
+        for name in "c3", "twin":
+            assert estate.raw(name, expect["keys"]["shop"]).request("GET").status == 200
+
+    def test_limits_and_retention_hold(self, estate, expect):
+        lab, root = estate.raw("one", expect["keys"]["lab"]), estate.raw("one")
+        assert lab.put("lab", "more", bytes(401)).code == "QuotaExceeded"
+        assert lab.put("lab", "more", bytes(400)).status == 200
+        assert estate.raw("c3").put("spread", "more", bytes(700_000)).code == "QuotaExceeded"
+        version = root.head("records", "ledger").headers["x-amz-version-id"]
+        reply = root.request("DELETE", "records", "ledger", {"versionId": version})
+        assert reply.code == "AccessDenied"
+
+    def test_the_website_is_served(self, estate):
+        raw = estate.raw("one")
+        page = raw.request("GET", path="/", host="pages.pages.test", sign=False)
+        assert (page.status, page.body) == (200, raw.get("pages", "index.html").body)
+
+    def test_the_open_upload_is_completed(self, estate, expect):
+        s3, upload = estate["one"].client(), expect["upload"]
+        s3.complete_multipart_upload(
+            Bucket="plain", Key="unfinished", UploadId=upload["id"],
+            MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": upload["etag"]}]})
+        assert md5(estate.raw("one").get("plain", "unfinished").body) == upload["md5"]
+
+    def test_classes_keep_their_drives_and_their_remote(self, estate):
+        assert estate.drives_of("tiers/labelled") == {6, 7, 8, 9}
+        assert estate.ask("one", "explain s3://tiers/remote")["away"][0]["bucket"] == "vault"
+        assert estate.raw("one").put("tiers", "new", bytes(200_000)).status == 200
+        assert estate.drives_of("tiers/new") == set(range(6))
+
+    def test_the_backlog_of_the_link_is_sent(self, estate):
+        def versions(name):
+            """A replica has the id of its original."""
+            return {path: [facts.get(what) for what in ("md5", "tags", "IsLatest")]
+                    for path, facts in estate.contents(name, "linked").items() if "?" not in path}
+        assert len(versions("one")) == 4
+        eventually(lambda: versions("far") == versions("one"), timeout=120)
+
+    def test_the_move_still_follows_its_old_store(self, estate):
+        assert estate.raw("far").put("moved", "late", b"late").status == 200
+        estate.cli("one", "move start far moved")
+        eventually(lambda: estate.raw("one").get("moved", "late").body == b"late", timeout=120)
+
+    def test_the_sites_still_exchange_objects(self, estate):
+        for source, target in ("twin", "c1"), ("c2", "twin"):
+            assert estate.raw(source).put("spread", "new-at-" + source, b"new").status == 200
+            eventually(lambda: estate.raw(target).get("spread", "new-at-" + source).body == b"new",
+                       timeout=120)
+        eventually(lambda: estate.attempt("c2", "status").returncode == 0, timeout=120,
+                   what="a status without anything to do")
+
+    def test_waiting_events_arrive_in_order(self, estate, expect):
+        def keys():
+            return list(dict.fromkeys(record["s3"]["object"]["key"] for *_, body in hook.messages
+                                      for record in json.loads(body).get("Records", ())))
+        hook = Receiver(released.HOOK_PORT)
+        try:
+            estate["one"].restart()  # so that it tries again at once
+            hook.wait(lambda: len(keys()) >= len(expect["events"]))
+        finally:
+            hook.stop()
+        assert keys() == expect["events"]
+        waiting = {t["name"]: t["waiting"] for t in estate.ask("one", "event ls")["targets"]}
+        assert waiting["bus"] == expect["waiting"]["bus"] > 0
+
+    def test_the_device_delivers_its_spool_exactly_once(self, estate, expect):
+        def opened(key):
+            return estate.cli("one", f"cat --identity owner.key s3://sensors/{key}")
+
+        estate.device("verify")
+        estate.start_agent()
+        estate.device("flush")
+        estate.stop_agent()
+        for name, text in expect["device"].items():
+            assert opened(f"field/probe/{name}") == text
+        gathered = [key for key in estate.raw("one").list_keys("sensors") if "/heat/" in key]
+        assert sorted(json.loads(line)["value"]["n"] for key in gathered
+                      for line in opened(key).splitlines()) == expect["readings"]
+        estate.device(f"enroll --gateway {estate['one'].endpoint} --code {expect['code']} "
+                      "--name second", data="second")
+
+    def test_a_shared_chunk_is_rewritten_when_it_is_mostly_empty(self, estate):
+        def chunk(key):
+            return estate.ask("one", f"explain s3://small/{key}")["chunks"][0]
+
+        raw = estate.raw("one")
+        body, before = raw.get("small", "0").body, chunk("0")
+        assert "slice_bytes" in before
+        for key in range(2, 8):
+            assert raw.delete("small", str(key)).status == 204
+        eventually(lambda: chunk("0")["id"] != before["id"], timeout=120)
+        assert raw.get("small", "0").body == body
+
+    def test_the_stores_are_sound_afterwards(self, estate):
+        for name in "one", "twin", "far":
+            assert estate[name].stop() == 0
+            estate[name].verify()
+
+    def test_the_backup_of_the_catalogue_is_restored(self, estate, expect):
+        """It names the shared chunk that was rewritten since."""
+        estate["one"].stop()
+        dry_run = estate.cli("one", "catalogue restore --data one --from backup --dry-run")
+        assert "SPAREKEY0001" not in dry_run, "only the stored form of its secret has changed"
+        shutil.rmtree(estate.folder / "one/meta")
+        estate.cli("one", "catalogue restore --data one --from backup")
+        estate.start("far", "one")
+        eventually(lambda: json.loads(estate.attempt("one", "status --json").stdout)
+                   ["catalogue"]["checksums"])
+        check_buckets(estate, expect, "small", "tiers", "packed", "linked")
+        # The mirror from before the restore stays until then.
+        eventually(lambda: estate.attempt("one", "catalogue resume --yes").returncode == 0, timeout=120)
+        eventually(lambda: estate.ask("one", "kms root")["secrets"]["clean"], timeout=120)
+        assert catalogue_files_with(estate["one"].data, ["secret-of-spare"]) == set()
