@@ -10,6 +10,7 @@ import shutil
 import pytest
 
 from rig.cluster.cluster import Cluster, persist
+from rig.cluster.mirrored_cluster import await_shares, restore, three_mirrored
 from rig.storage.mirrored import fragments
 from rig.storage.mistakes import alarms, assert_has, fill, replace_folder
 from rig.server import run_godwit
@@ -20,32 +21,8 @@ SSE = {"x-amz-server-side-encryption": "AES256"}
 
 @pytest.fixture
 def three():
-    with Cluster(3, flags=("--partitions", "2"), start=False) as c:
-        for m in c.members:
-            m.drives = [f"{m.folder}/drive{i}" for i in range(2)]
-            m.more = options("--drive", m.drives)
-        c.start()
-        assert c.raw(0).request("PUT", "bkt").status == 200
+    with three_mirrored() as c:
         yield c
-
-
-def options(name, folders):
-    return [word for folder in folders for word in (name, folder)]
-
-
-def await_shares(members, other_than=None):
-    """Waits until the drives have one share each, all of one round, and returns its name."""
-    def agreed():
-        found = {tuple(fragments(drive, "key")) for m in members for drive in m.drives}
-        names = found.pop()
-        return not found and len(names) == 1 and names[0] != other_than and names[0]
-
-    return eventually(agreed, timeout=90, what="shares of one round")
-
-
-def restore(m, others, *more):
-    return run_godwit("catalogue", "restore", "--data", m.data, "--from-drives", *m.more,
-                      *options("--other-drive", others), *more)
 
 
 def test_all_data_folders_and_two_drives_are_lost(three):
