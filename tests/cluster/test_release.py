@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+import shutil
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -16,22 +17,24 @@ import pytest
 from rig.cluster import cluster as cluster_module
 from rig.cluster.cluster import Cluster, Member
 from rig.cluster.history import first_write_after, gap, judge
-from rig.releases.release import V0_1, V0_2, Release
+from rig.cluster.mirrored_cluster import await_shares, restore, three_mirrored
+from rig.releases.release import RELEASES, V0_1, V0_2, V0_3, Release
 from rig.s3.s3http import S3
 from rig.server import GODWIT
+from rig.storage.mistakes import assert_has, fill
 from rig.storage.traces import catalogue_files_with, stored_secrets
-from rig.cluster.upgrading import Balancer, replace, version_of
+from rig.cluster.upgrading import PRESENT_FORMAT, Balancer, replace, version_of
 from rig.util import blob, eventually
 
 pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
                                 reason=str(cluster_module.why_not()))
 
 
-def only(old: Release) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("old", [old], ids=[old.name])
+def only(*releases: Release) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("old", releases, ids=lambda old: old.name)
 
 
-@pytest.fixture(params=[V0_1, V0_2], ids=lambda old: old.name)
+@pytest.fixture(params=RELEASES, ids=lambda old: old.name)
 def old(request: pytest.FixtureRequest) -> Release:
     return request.param
 
@@ -53,9 +56,13 @@ def three(released: str) -> Iterator[Cluster]:
         yield c
 
 
-def upgraded(member: Member, old: Release) -> list[bool]:
-    """As @member has it, which servers no longer run the release?"""
-    return [each != old.format for each in version_of(member)[1]]
+def await_upgraded(c: Cluster, old: Release, witness: Member, *which: bool) -> None:
+    """Waits until @witness knows which servers no longer run the release. If the release has
+    the present format, only the servers' own versions tell."""
+    formats = [PRESENT_FORMAT if upgraded else old.format for upgraded in which]
+    eventually(lambda: version_of(witness)[1] == formats)
+    if old.format == PRESENT_FORMAT:
+        assert tuple(version_of(m)[0] != old.name for m in c.members) == which
 
 
 def test_a_cluster_is_upgraded_and_nobody_notices(
@@ -69,16 +76,16 @@ def test_a_cluster_is_upgraded_and_nobody_notices(
     with Balancer(three.members, repeats=old is V0_1) as balancer:
         for member in (first, second):
             replace(load, member, GODWIT)
-        eventually(lambda: upgraded(first, old) == [True, True, False])
+        await_upgraded(three, old, first, True, True, False)
         if old is V0_1:  # It could not read a layout with labels.
             eventually(lambda: "until all servers are upgraded" in
                        first.cli("drive", "label", "hdd", "0").stderr)
         for member in (second, first):
             replace(load, member, released)
-        eventually(lambda: upgraded(third, old) == [False, False, False])
+        await_upgraded(three, old, third, False, False, False)
         for member in three.members:
             replace(load, member, GODWIT)
-        eventually(lambda: upgraded(first, old) == [True, True, True])
+        await_upgraded(three, old, first, True, True, True)
         load.wait_acked(200)
     ended = time.monotonic()
     leader = three.leader()
@@ -93,6 +100,9 @@ def test_a_cluster_is_upgraded_and_nobody_notices(
          "s; after kill -9 of the leader: "
          f"{first_write_after(history, killed):.2f} s")
 
+    if old.format == PRESENT_FORMAT:  # Nothing shuts the release out.
+        three.settle()
+        return
     third.stop()
     third.program = released
     third.may_end = True
@@ -295,7 +305,7 @@ def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
     eventually(lambda: usage() == (True, 5))
 
 
-@only(V0_2)
+@only(V0_2, V0_3)
 def test_what_the_release_could_do_works_in_a_mixed_cluster(
         three: Cluster, released: str) -> None:
     """An upgraded leader takes the commands, and is then downgraded. All copies of the
@@ -327,3 +337,27 @@ def test_what_the_release_could_do_works_in_a_mixed_cluster(
         assert (reply.body, reply.headers["x-amz-storage-class"]) == (body, "COLD")
         assert member.raw().put("kept", "second", b"").status == 403
         run(member, "audit", "verify")
+
+
+@only(V0_3)
+def test_a_cluster_is_recovered_from_the_drives_of_the_release(released: str) -> None:
+    """All data folders are lost. The release's archive has no mirror of a cluster, because
+    that would double its size."""
+    with three_mirrored(released) as c:
+        first, *others = c.members
+        await_shares(c.members)
+        bodies = fill(first, "tiny", 4, 600) | fill(
+            first, "encrypted", 2, headers={"x-amz-server-side-encryption": "AES256"})
+        c.settle()
+        c.kill_all()
+        for member in c.members:
+            shutil.rmtree(member.data)
+            member.program = GODWIT
+        done = restore(first, [drive for m in others for drive in m.drives], "--yes")
+        assert done.returncode == 0, done.stdout + done.stderr
+        first.start()
+        for member in others:
+            member.start(first.peer_address, first.token())
+        eventually(lambda: first.cli("catalogue", "resume", "--yes").returncode == 0, timeout=90)
+        c.settle(timeout=120)
+        assert_has(others[0], bodies)

@@ -12,12 +12,12 @@ from rig.cluster import cluster as cluster_module
 from rig import server as server_module
 from rig.cluster.cluster import ACCESS, SECRET, Cluster
 from rig.cluster.history import Wire, judge
-from rig.cluster.upgrading import Balancer, replace, version_of
+from rig.cluster.upgrading import PRESENT_FORMAT, Balancer, replace, version_of
 from rig.util import eventually
 
 NEXT = os.path.join(os.path.dirname(server_module.GODWIT),
                     "tests/godwit-next")
-OLD, NEW = 9, 10  # formats of the two (meta/format.c, Makefile)
+OLD, NEW = PRESENT_FORMAT, PRESENT_FORMAT + 1  # formats of the two (Makefile)
 pytestmark = [
     pytest.mark.skipif(cluster_module.why_not() is not None,
                        reason=str(cluster_module.why_not())),

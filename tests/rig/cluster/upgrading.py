@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from rig.cluster.history import Load
     from rig.s3.s3http import Reply
 
+PRESENT_FORMAT = 9  # the program format of build/godwit (meta/format.c)
+
 
 class Balancer:
     """Sends requests to servers that say they are ready, and asks them again
