@@ -7,6 +7,9 @@ It builds the release from its commit, uses each feature of its program formats 
 and leaves work unfinished: a replication backlog, waiting events, an open upload, a move
 and a device's spool. expect.json in the archive has what the release said of it all.
 
+An encrypted copy of a catalogue takes 0.5 to 1 MB that cannot be packed. So the archive has
+one backup, one followed copy and one mirror, all of the server `one`.
+
 Both files are records. Make them again only to cover more, never to make a test pass.
 """
 from __future__ import annotations
@@ -15,6 +18,7 @@ import datetime
 import json
 import os
 import pathlib
+import shutil
 import signal
 import sys
 import tempfile
@@ -29,6 +33,7 @@ from rig.releases import interface  # noqa: E402
 from rig.releases import released  # noqa: E402
 from rig import server  # noqa: E402
 from rig.access.issuer import Issuer  # noqa: E402
+from rig.events.receiver import Receiver  # noqa: E402
 from rig.releases.release import RELEASES, Release  # noqa: E402
 from rig.releases.released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, PORTS, Estate  # noqa: E402
 from rig.access.signin import Session, by_token  # noqa: E402
@@ -239,6 +244,94 @@ def device(e: Estate, expect: Expect) -> None:
     e.start("one")
 
 
+def tasks(e: Estate, expect: Expect) -> None:
+    """Notifications of two authors. One event was refused, one is held because its author
+    may no longer use the target, and one waits."""
+    hook = Receiver(released.TEAM_PORT)
+    try:
+        for user in "ann", "bob":
+            expect["keys"][user] = keys_of(
+                e.ask("one", f"user add {user} --account root --attach readwrite"))
+        expect["team_secret"] = json.loads(e.allow_team("/ann,/bob"))["secret"]
+        for user in "ann", "bob":
+            bucket(e, "one", f"of-{user}")
+            e["one"].client(*expect["keys"][user]).put_bucket_notification_configuration(
+                Bucket=f"of-{user}", SkipDestinationValidation=True, NotificationConfiguration={
+                    "QueueConfigurations": [{"QueueArn": "arn:aws:sqs:::team",
+                                             "Events": ["s3:ObjectCreated:*"]}]})
+        eventually(lambda: e.target("team")["waiting"] == 0)  # the test events
+        hook.script = [422] * 100
+        put(e, "one", "of-ann/refused")
+        eventually(lambda: e.target("team")["refused"] == 1, timeout=60)
+    finally:
+        hook.stop()
+    e["one"].restart()  # This ends its connection to the receiver.
+    e.allow_team("/ann")
+    put(e, "one", "of-bob/held")
+    put(e, "one", "of-ann/waiting")
+    eventually(lambda: e.target("team")["held"] == 1, timeout=120)
+
+
+def camera(e: Estate, expect: Expect) -> None:
+    """A parcel gave it files and a new recipient, and a second parcel waits for it. The
+    store has refused one of its objects, and taken a later one."""
+    def send(files: dict[str, str], options: str) -> dict[str, str]:
+        (e.folder / "files").mkdir(exist_ok=True)
+        for name, text in files.items():
+            (e.folder / "files" / name).write_text(text)
+        e.cli("one", f"edge send --group cams --key parcel.key --folder files {options}")
+        return files
+
+    for name in "pictures", "parcels":
+        bucket(e, "one", name)
+    first, second = (e.cli("one", f"identity create --output {name}.key").split()[-1]
+                     for name in ("retired", "renewed"))
+    key = next(word for word in e.cli("one", "edge keygen parcel.key").split()
+               if word.startswith("gwu1"))
+    (e.folder / "camera.conf").write_text(f"update-key = {key}\n")
+    (e.folder / "received").mkdir()
+    e.cli("one", f"edge group cams --bucket pictures --prefix cams/ --recipient {first}")
+    code = e.cli("one", "edge enroll --group cams --uses 1").split()[-1]
+    e.device(f"enroll --gateway {e['one'].endpoint} --code {code} --name camera", "camera")
+    files = send({"model": "first model", "labels": "godwit"},
+                 f"--store s3://parcels/ --recipient {second}")
+    e["one"].client().put_bucket_policy(Bucket="pictures", Policy=json.dumps({
+        "Version": "2012-10-17", "Statement": [
+            {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject",
+             "Resource": "arn:aws:s3:::pictures/*/refused"}]}))
+    e.start_camera()
+    e.device("flush", "camera")
+    eventually(lambda: e.received() == files, timeout=60)
+    for name in "refused", "taken":
+        assert e.to_agent("PUT", f"/pictures/cams/camera/{name}", name.encode()).status == 200
+    eventually(lambda: "cams/camera/taken" in e.raw("one").list_keys("pictures")
+               and json.loads(e.device("status --json", "camera"))["set_aside_objects"], timeout=60)
+    e.stop_agent()
+    expect["parcels"] = [files, send(files | {"model": "second model"}, "")]
+
+
+def remote_with_ca(e: Estate, expect: Expect) -> None:
+    """`far` trusts `one` by a CA of that remote. The catalogue from before is kept."""
+    assert e["far"].stop() == 0
+    shutil.copytree(e.folder / "far/meta", e.folder / "earlier")
+    e.start("far")
+    e.cli("far", f"remote add one --url {e['one'].endpoint} {secret_of(e, 'one')} "
+                 f"--remote-ca {e['one'].tls_ca}")
+    for name in "one", "far":
+        bucket(e, name, "returned", versioned=True)
+    e.cli("far", "link add returned one")
+
+
+def followed_copy(e: Estate, expect: Expect) -> None:
+    """An object is only in the changes that follow the copy's base."""
+    bucket(e, "far", "copies")
+    e.cli("one", "catalogue follow far/copies/one")
+    eventually(lambda: e.ask("one", "catalogue follow")["follow"]["state"] == "following", timeout=60)
+    put(e, "one", "packed/after-the-base", 6000)
+    time.sleep(10)  # The copy is at most that far behind.
+    assert any("/log-" in key for key in e.raw("far").list_keys("copies"))
+
+
 def cluster(e: Estate, expect: Expect) -> None:
     e.start("c1")
     for name in MEMBERS[1:]:
@@ -276,7 +369,13 @@ def backlog(e: Estate, expect: Expect) -> None:
 
 def fill(e: Estate) -> None:
     expect: Expect = {}
-    one = e["one"]
+    one, steps = e["one"], [objects, bucket_settings, remotes, device, cluster]
+    listings = dict(LISTINGS)
+    if e.release.format >= 9:
+        steps += [tasks, camera, remote_with_ca, followed_copy]
+        listings["one"] = [*LISTINGS["one"], "account kind", "event refused team"]
+        for name in "far", "twin", *MEMBERS:
+            e[name].flags += ["--catalogue-mirror", "off"]
     flags, ca = one.flags, one.tls_ca
     one.flags, one.tls_ca = [flag for flag in flags if flag not in ("--tls", "auto")], None
     e.start("one", "far", "twin")
@@ -285,14 +384,14 @@ def fill(e: Estate) -> None:
     assert one.stop() == 0
     one.flags, one.tls_ca = [*flags, "--lifecycle-interval", "200ms"], ca
     e.start("one")
-    for step in objects, bucket_settings, remotes, device, cluster:
+    for step in steps:
         step(e, expect)
     contents = expect["contents"] = {name: e.contents(name) for name in ("one", "c2", "twin")}
     backlog(e, expect)
     contents["one"] = ({path: facts for path, facts in contents["one"].items()
                         if not path.startswith("linked/")} | e.contents("one", "linked"))
     expect["listings"] = {name: {line: e.listing(name, line) for line in lines}
-                          for name, lines in LISTINGS.items()}
+                          for name, lines in listings.items()}
     expect["audit"] = {name: e.cli(name, "audit ls --json").splitlines() for name in ("one", "c2")}
     e.cli("one", "catalogue backup --output backup")
     expect["made"] = time.time()
@@ -302,6 +401,8 @@ def fill(e: Estate) -> None:
 def pack(release: Release, folder: pathlib.Path) -> None:
     """The zeros of the files become holes, which take no time to unpack."""
     names = [*PORTS, "device", "backup", "expect.json", "owner.key", "receipt", "records.json"]
+    if release.format >= 9:
+        names += ["earlier", "camera", "camera.conf", "received", "retired.key", "renewed.key"]
     for path in folder.rglob("*"):
         if path.is_file():
             run("fallocate", "--dig-holes", str(path), check=path.stat().st_size > 0)

@@ -6,6 +6,12 @@ the tests ask the present programs the same.
     far      the remote of `one`, for replication, a storage class and a move
     c1..c3   a cluster with two partitions
     twin     a single server in a site group with the cluster
+    device   an agent with a backlog
+
+From program format 9 on there are also:
+
+    camera   an agent that takes parcels into the folder `received`
+    earlier  the catalogue of `far` at an earlier time
 """
 from __future__ import annotations
 
@@ -28,7 +34,7 @@ GOLDEN = ROOT / "tests/golden"
 # The catalogues and the device remember these ports. The system hands out none of them.
 PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925}
 CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
-HOOK_PORT, AGENT_PORT, CLOSED_PORT = 21940, 21941, 21942
+HOOK_PORT, AGENT_PORT, CLOSED_PORT, TEAM_PORT = 21940, 21941, 21942, 21943
 MEMBERS = tuple(CLUSTER_PORTS)
 
 BUCKET_SETTINGS = ("acl", "cors", "encryption", "inventory", "lifecycle", "notification",
@@ -60,6 +66,8 @@ class Estate:
             flags += ["--tls", "auto", "--drives", "10", "--website-domain", "pages.test",
                       "--bucket-metrics", "20", "--device-metrics", "20"]
             ca = str(self.folder / "one/identity/ca.crt")
+        if name == "far" and self.release.format >= 9:  # Parity of ciphertext cannot be packed.
+            flags += ["--drives", "2", "--ec", "1+1", "--segment-bytes", "9MiB"]
         if name in MEMBERS:
             flags += ["--cluster", f"127.0.0.1:{CLUSTER_PORTS[name]}", "--zone", f"zone-{name}",
                       "--drives", "2"]
@@ -113,9 +121,9 @@ class Estate:
         return run(self.edge, *line.split(), "--data", data, cwd=self.folder,
                    env=environment()).stdout
 
-    def start_agent(self) -> None:
+    def start_agent(self, data: str = "device", *flags: str) -> None:
         self.agent = agent = subprocess.Popen(
-            [self.edge, "run", "--data", "device", "--listen", f"127.0.0.1:{AGENT_PORT}"],
+            [self.edge, "run", "--data", data, "--listen", f"127.0.0.1:{AGENT_PORT}", *flags],
             cwd=self.folder, env=environment(), stdin=subprocess.DEVNULL)
 
         def is_ready() -> bool:
@@ -124,6 +132,25 @@ class Estate:
                 return self.to_agent("GET", "/-/ready").status == 200
             return False
         eventually(is_ready, timeout=60)
+
+    def start_camera(self) -> None:
+        self.start_agent("camera", "--config", "camera.conf", "--receive", str(self.folder / "received"))
+
+    def received(self) -> dict[str, str]:
+        """The files of the camera's parcel. It has none while one parcel replaces another."""
+        with contextlib.suppress(FileNotFoundError):
+            return {path.name: path.read_text()
+                    for path in (self.folder / "received/current").resolve().iterdir()}
+        return {}
+
+    def target(self, name: str) -> Any:
+        """What `one` says of an event target."""
+        return next(t for t in self.ask("one", "event ls")["targets"] if t["name"] == name)
+
+    def allow_team(self, users: str) -> str:
+        """Sets who may send to the event target `team` of `one`."""
+        return self.cli("one", f"event target add team --url http://127.0.0.1:{TEAM_PORT}/ "
+                               f"--users {users} --json")
 
     def to_agent(self, method: str, path: str, body: bytes = b"") -> Any:
         return S3("127.0.0.1", AGENT_PORT, "", "").request(method, path=path, body=body, sign=False)

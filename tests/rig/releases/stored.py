@@ -4,7 +4,9 @@ CLOCK, and a class for each class here whose data that release stored:
     class TestStores(stored.Stores):
         release = V0_2
 """
+import hmac
 import json
+import re
 import shutil
 import time
 
@@ -14,7 +16,7 @@ from rig.events.receiver import Receiver
 from rig.releases import released
 from rig.releases.released import MEMBERS
 from rig.storage.traces import catalogue_files_with, stored_secrets
-from rig.util import eventually, md5
+from rig.util import eventually, md5, run
 
 
 def as_recorded(now, then):
@@ -214,3 +216,116 @@ class Stores:
         eventually(lambda: estate.attempt("one", "catalogue resume --yes").returncode == 0, timeout=120)
         eventually(lambda: estate.ask("one", "kms root")["secrets"]["clean"], timeout=120)
         assert catalogue_files_with(estate["one"].data, ["secret-of-spare"]) == set()
+
+
+def remove_all_but_the_drives(folder):
+    for path in folder.iterdir():
+        if path.name != "drives":
+            run("rm", "-r", str(path))
+
+
+class Format9:
+    """What releases store since program format 9. Each test has a new copy of the archive,
+    so that it meets the files as the release wrote them."""
+
+    @pytest.fixture
+    def estate(self, tmp_path):
+        with released.unpacked(self.release, tmp_path) as e:
+            yield e
+        shutil.rmtree(tmp_path)
+
+    @pytest.fixture
+    def expect(self, estate):
+        return recorded(estate)
+
+    def test_a_lost_data_folder_comes_back_from_the_drives(self, estate, expect):
+        """Two drives have lost their fragments and their shares of the root key, too."""
+        data = estate.folder / "one"
+        files = {name: (data / name).read_bytes()
+                 for name in ("master.key", "credentials", "identity/ca.crt")}
+        remove_all_but_the_drives(data)
+        for base in sorted(data.glob("drives/*/catalogue/base-*"))[:2]:
+            shutil.rmtree(base.parent)
+        assert len(list(data.glob("drives/*/catalogue/base-*"))) == 4
+        estate.start("far", "one")
+        assert {name: (data / name).read_bytes() for name in files} == files
+        check_contents(estate.contents("one"), expect["contents"]["one"])
+        assert estate.raw("one", expect["keys"]["ada"]).get("lab", "result").status == 200
+
+    def test_the_followed_copy_is_restored(self, estate, expect):
+        data = estate.folder / "one"
+        for folder in data / "meta", *data.glob("drives/*/catalogue"):
+            shutil.rmtree(folder)
+        estate.start("far")
+        estate.cli("far", "catalogue restore --data one --from s3://copies/one")
+        estate.start("one")
+        assert estate.raw("one").head("packed", "after-the-base").status == 200
+        check_buckets(estate, expect, "packed", "plain", "small", "tiers")
+
+    def test_a_changed_byte_fails_the_checksum_of_its_page(self, estate, expect):
+        """The database stays well-formed. The mirror then replaces it."""
+        estate["one"].verify()
+        path = estate.folder / "one/meta/catalogue.db"
+        sound = path.read_bytes()
+        assert b"image/x-test" in sound
+        path.write_bytes(sound.replace(b"image/x-test", b"image/x-best"))
+        done = estate["one"].verify(check=False)
+        assert done.returncode != 0 and b"checksum" in done.stdout, done.stdout
+        estate.cli("one", "catalogue restore --data one --from-drives --force")
+        estate.start("one")
+        check_buckets(estate, expect, "plain")
+
+    def test_the_drives_notice_a_catalogue_that_was_rolled_back(self, estate):
+        meta = estate.folder / "far/meta"
+        shutil.rmtree(meta)
+        (estate.folder / "earlier").rename(meta)
+        estate.start("far")
+        raw = estate.raw("far")
+        assert raw.get("moved", "twice").status == 200
+        reply = raw.put("moved", "new", b"new")
+        assert reply.status == 503 and b"older" in reply.body, reply
+
+    def test_a_remote_is_trusted_by_its_own_ca(self, estate):
+        estate.start("one", "far")
+        assert estate.raw("far").put("returned", "new", b"new").status == 200
+        eventually(lambda: estate.raw("one").get("returned", "new").body == b"new", timeout=120)
+
+    def test_events_follow_their_authors_and_are_signed_with_the_stored_secret(self, estate, expect):
+        def arrived(*keys):
+            hook.wait(lambda: keys[-1] in (key for _, key in hook.names()), timeout=120)
+            assert tuple(dict.fromkeys(key for _, key in hook.names())) == keys
+
+        hook = Receiver(released.TEAM_PORT)
+        try:
+            estate.start("one")
+            arrived("waiting")
+            assert estate.raw("one").put("of-bob", "also-held", b"").status == 200
+            eventually(lambda: estate.target("team")["held"] == 2, timeout=120)
+            estate.cli("one", "event retry team all")
+            arrived("waiting", "refused")
+            estate.allow_team("/ann,/bob")
+            arrived("waiting", "refused", "held", "also-held")
+        finally:
+            hook.stop()
+        for *_, headers, body in hook.messages:
+            seconds, mac = re.fullmatch(r"t=(\d+),v1=(\w+)", headers["x-godwit-signature"]).groups()
+            assert mac == hmac.new(expect["team_secret"].encode(), f"{seconds}.".encode() + body,
+                                   "sha256").hexdigest()
+
+    def test_a_device_keeps_its_parcel_and_its_refused_object(self, estate, expect):
+        """It seals a new object before it can ask the server for the parcel's recipient."""
+        def opened(name, identity):
+            return estate.attempt(
+                "one", f"cat --identity {identity}.key s3://pictures/cams/camera/{name}").stdout
+
+        estate.start_camera()
+        assert estate.to_agent("PUT", "/pictures/cams/camera/new", b"new").status == 200
+        assert estate.received() == expect["parcels"][0]
+        estate.stop_agent()
+        estate.start("one")
+        estate["one"].client().delete_bucket_policy(Bucket="pictures")
+        estate.start_camera()
+        estate.device("flush", "camera")
+        for name in "refused", "taken", "new":
+            assert (opened(name, "renewed"), opened(name, "retired")) == (name, "")
+        eventually(lambda: estate.received() == expect["parcels"][1], timeout=120)
