@@ -27,8 +27,9 @@ from rig.releases.release import Release
 from rig.releases.released import GOLDEN, MEMBERS, Estate, unpacked
 from rig.util import eventually, run
 
-# Commands that are run with --json, by server.
-QUESTIONS = {
+# Commands that are run with --json, by the program format of the first release that is asked
+# them, and by server.
+QUESTIONS = {8: {
     "one": [
         "status", "clock", "job ls", "usage", "limit ls", "class ls", "bucket show packed",
         "explain s3://plain/large", "explain s3://small/0", "explain s3://tiers/remote",
@@ -42,7 +43,21 @@ QUESTIONS = {
         "edge enroll spare --group field"],
     "c1": ["status", "clock", "node list", "drive list", "site ls", "usage",
            "explain s3://spread/large", "bench put --duration 20ms --concurrency 1"],
-}
+}, 9: {
+    "one": [
+        "version", "help", "ls", "ls s3://plain --summary", "ls s3://linked --versions",
+        "ls s3://sensors", "stat s3://plain/large", "cat s3://plain/1", "du s3://plain",
+        "share s3://plain/1", "bucket ls", "mb asked", "cp records.json s3://asked/a",
+        "mv s3://asked/a s3://asked/b", "sync s3://pages s3://asked/c", "rm s3://asked --recursive",
+        "rb asked", "account kind", "access who s3://lab/result",
+        "access can lab/ada s3:GetObject s3://lab/result", "event refused team",
+        "catalogue follow", "link check linked", "class check VAULT", "audit verify",
+        "receipt get 1", "receipt key", "edge send --group cams", "edge show camera",
+        "readings --identity owner.key s3://sensors/field/probe/heat/",
+        "support"],
+    "far": ["remote ls"],
+    "c1": ["token add", "token ls"],
+}}
 SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}
 TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
@@ -77,7 +92,7 @@ def command_line(estate: Estate) -> Iterator[str]:
         yield f"command godwit {name}"
         yield from _flags(f"godwit {name}", text)
         for usage in re.findall(rf"^ *(?:usage|or): godwit {name} (.*)", text, re.M):
-            for word in re.split(r"[][| ]+", re.sub(r"\[options.*?]", "", usage)):
+            for word in re.split(r"[][| ]+", re.sub(r"\[options.*?]|\(the same as .*", "", usage)):
                 if re.fullmatch(r"[a-z][a-z-]*", word):
                     yield f"command godwit {name} {word}"
                     if word in TWINS and _takes(name, TWINS[word]):
@@ -140,10 +155,12 @@ def _json(question: str, text: str) -> Iterator[str]:
 
 def answers(estate: Estate, openapi: str) -> Iterator[str]:
     """The members in the answers to QUESTIONS, and to each GET of the admin API."""
-    paths = [line.split()[2] for line in routes(openapi) if line.startswith("route GET")]
-    for name, lines in QUESTIONS.items():
-        for line in lines:
-            yield from _json(f"{name}: {line}", estate.attempt(name, line + " --json").stdout)
+    paths = [line.split()[2] for line in routes(openapi) if line.startswith("route GET")
+             and line != "route GET /-/trace"]  # That one waits for requests.
+    for since, questions in QUESTIONS.items():
+        for name, lines in questions.items() if since <= estate.release.format else ():
+            for line in lines:
+                yield from _json(f"{name}: {line}", estate.attempt(name, line + " --json").stdout)
     for path in paths:
         reply = estate.raw("c1" if path == "/-/tokens" else "one").request(
             "GET", path=path, query={"detail": ""} if path == "/-/health" else {})
