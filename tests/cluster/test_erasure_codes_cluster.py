@@ -78,9 +78,12 @@ def test_recoding_goes_on_under_a_new_leader():
                for i in range(24)}
         for key, want in put.items():
             assert c.raw(0).put("bkt", key, want).status == 200
+        leader = c.leader()
+        others = [member for member in c.live() if member is not leader]
+        for member in others:  # or the next leader might finish before it is looked at
+            assert member.cli("job", "pause", "recode").returncode == 0
         done = c.live()[0].cli("bucket", "set", "bkt", "--ec", "1+1")
         assert done.returncode == 0, done.stderr
-        leader = c.leader()
 
         def under_way():
             recoding = leader.status()["recoding"]
@@ -88,13 +91,14 @@ def test_recoding_goes_on_under_a_new_leader():
                 "runs_recoded"] >= 3
         until(under_way)
         leader.kill9()
-        others = c.live()
 
         def some(member):
             return sum(policies(member, "bkt", key) == {"1+1"} for key in put)
         until(lambda: others[0].raw().get("bkt", "k00").status == 200)
         before = some(others[0])
         assert 3 <= before < len(put), before
+        for member in others:
+            assert member.cli("job", "resume", "recode").returncode == 0
         leader.start()
 
         def through():
