@@ -183,9 +183,9 @@ def test_the_database_gives_back_what_deleted_rows_left(make_server):
     fill_and_delete(s, 8000)
     assert raw.put("bkt", "k", b"left").status == 200
     # If it shrank in the middle of the deletes, up to 16 MiB are free again, which
-    # is too little for another time unless somebody asks.
-    wait_until(lambda c: c["database_bytes"] < 18 << 20 and not c["shrinking"],
-               s)
+    # is too little for another time unless somebody asks. The WAL has grown again, too.
+    wait_until(lambda c: "the database has shrunk" in s.log(1000) and not c["shrinking"]
+               and c["database_free_bytes"] <= 16 << 20, s)
     assert b"is shrinking" in s.cli("catalogue", "shrink").stdout
     wait_until(lambda c: c["database_bytes"] < 10 << 20 and not c["shrinking"],
                s)
