@@ -190,8 +190,8 @@ static bool print_layout(const struct json_node *layout)
     bool whole = answer_u64(layout, "degraded?") == 0 &&
                  answer_u64(layout, "lost?") == 0;
 
-    answer_print(
-        layout,
+    answer_print_if(
+        layout, "groups?",
         "Layout     {groups?:n} placement groups; the data {survives?}\n");
     if (!whole) {
         answer_print(layout,
@@ -264,6 +264,8 @@ static void print_mirror(const struct json_node *mirror)
                                  "can replace a lost data folder"
                : strcmp(state, "no-key") == 0 ? "this server has no root key"
                                               : "this server has no drives");
+    } else if (state[0] != '\0' && answer_u64(mirror, "needed") == 0) {
+        printf("Mirror     has not begun yet\n");
     } else if (state[0] != '\0') {
         answer_print(
             mirror,

@@ -49,7 +49,9 @@ def test_one_copy_is_enough(tmp_path):
         try:
             eventually(lambda: readiness(new) == f"starting\n{CHECKING}\n", timeout=120)
             assert CHECKING in new.log(1000)
-            assert f"Catalogue  {CHECKING}" in new.cli("status", "--data", new.data).stdout
+            shown = new.cli("status", "--data", new.data).stdout
+            assert f"Catalogue  {CHECKING}" in shown and "Mirror     has not begun yet" in shown
+            assert "0 placement groups" not in shown
             erase(leader, "meanwhile")
             for i in range(300):
                 assert leader.raw().put("bkt", f"k{i}", b"x").status == 200
