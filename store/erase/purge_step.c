@@ -259,7 +259,8 @@ static int await_unknown(struct purge_step *p, size_t i, uint16_t drive,
         .store = p->store, .job = p->job, .found = add_unknown, .arg = u};
     char *waiting = mem_printf(
         "drive %u has shards that the catalogue does not know: an upload is "
-        "running, or they are orphans, which are deleted after --orphan-age",
+        "running, or they are orphans, which the job orphans deletes after "
+        "--orphan-age",
         (unsigned)drive);
     bool more = true;
     int rc = 0;
