@@ -2,14 +2,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -18,9 +16,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
-
-#define LINKS_MAX 40   /* that Linux follows in one path */
-#define PROC_FS 0x9fa0 /* the type of /proc, from statfs(2) */
+#include "base/special.h"
 
 #define READ_STEP 65536
 #define REWRITE_STEP ((size_t)1 << 20)
@@ -207,37 +203,6 @@ err_after_open:
     return rc;
 }
 
-/* Is @path, or a name that its links lead through, in /proc? */
-static bool leads_to_proc(const char *path, unsigned links)
-{
-    char *parent = parent_of(path), *next;
-    char target[PATH_MAX];
-    struct statfs fs;
-    bool does = statfs(parent, &fs) == 0 && fs.f_type == PROC_FS;
-    ssize_t len = readlink(path, target, sizeof target - 1);
-
-    if (!does && len > 0 && links < LINKS_MAX) {
-        target[len] = '\0';
-        next = target[0] == '/' ? mem_strdup(target)
-                                : mem_printf("%s/%s", parent, target);
-        does = leads_to_proc(next, links + 1);
-        free(next);
-    }
-    free(parent);
-    return does;
-}
-
-bool fs_is_stream(const char *path)
-{
-    struct stat st;
-
-    if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
-        return !S_ISDIR(st.st_mode);
-    }
-    return lstat(path, &st) == 0 && S_ISLNK(st.st_mode) &&
-           leads_to_proc(path, 0);
-}
-
 static int replace(const char *path, const void *p, size_t len, mode_t mode,
                    struct err *err)
 {
@@ -264,8 +229,8 @@ done:
 int fs_write(const char *path, const void *p, size_t len, mode_t mode,
              struct err *err)
 {
-    return fs_is_stream(path)
-               ? err_set(err, ERR_BAD_INPUT, "%s: " FS_IS_STREAM, path)
+    return special_is(path)
+               ? err_set(err, ERR_BAD_INPUT, "%s: " SPECIAL_IS, path)
                : replace(path, p, len, mode, err);
 }
 

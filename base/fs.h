@@ -27,14 +27,9 @@ int fs_read(const char *path, size_t size_max, struct buf *out,
 /* Writes all @len bytes. Returns 0, or -1 with errno set. */
 int fs_write_all(int fd, const void *p, size_t len);
 
-/* Returns true if @path leads to a device, a pipe or a socket, or to a
- * descriptor of a process, as /dev/stdout does. Other programs rely on such a
- * name, so it may be written to, but never replaced or removed. */
-bool fs_is_stream(const char *path);
-#define FS_IS_STREAM "is a device, a pipe or an open descriptor"
-
 /* Replaces @path atomically and durably: it writes and syncs a temporary file,
- * renames it, and syncs the folder. Returns ERR_BAD_INPUT for a stream. */
+ * renames it, and syncs the folder. Returns ERR_BAD_INPUT for a special file
+ * (special.h). */
 int fs_write(const char *path, const void *p, size_t len, mode_t mode,
              struct err *err);
 

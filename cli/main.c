@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/special.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"
@@ -267,6 +268,7 @@ int main(int argc, char **argv)
 {
     int code;
 
+    special_begin();
     signal(SIGPIPE, SIG_IGN); /* a write says EPIPE */
     code = dispatch(argc - 1, argv + 1);
     /* Output that did not arrive is a failure, as for a full disk. */

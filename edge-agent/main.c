@@ -13,6 +13,7 @@
 #include "base/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/special.h"
 #include "base/text.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/link/device_id.h"
@@ -222,11 +223,22 @@ static int cmd_put(const struct agent_config *c, char **args, int count,
     return code;
 }
 
+static FILE *open_output(const char *path)
+{
+    int fd;
+
+    if (!special_is(path)) {
+        return fopen(path, "wb");
+    }
+    fd = special_open(path);
+    return fd >= 0 ? fdopen(fd, "wb") : NULL;
+}
+
 static int cmd_get(const struct agent_config *c, char **args, int count,
                    struct err *err)
 {
     struct ask a = {.method = "GET", .body_fd = -1};
-    FILE *to = count > 1 ? fopen(args[1], "wb") : stdout;
+    FILE *to = count > 1 ? open_output(args[1]) : stdout;
     char *path = path_of(c, args[0], "");
     int code;
 
@@ -239,7 +251,7 @@ static int cmd_get(const struct agent_config *c, char **args, int count,
         }
         if (to != stdout) {
             fclose(to);
-            if (code != 0 && !fs_is_stream(args[1])) {
+            if (code != 0 && !special_is(args[1])) {
                 unlink(args[1]);
             }
         }
@@ -704,6 +716,7 @@ int main(int argc, char **argv)
 {
     const char *name = argc > 1 ? argv[1] : "";
 
+    special_begin();
     if (strcmp(name, "--version") == 0 || strcmp(name, "version") == 0) {
         printf("godwit-edge %s (commit %s)\n", GODWIT_VERSION, GODWIT_COMMIT);
         return OK;

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/special.h"
 #include "base/text.h"
 #include "cli/files/copy_command.h"
 #include "cli/frame/progress.h"
@@ -95,12 +96,13 @@ static int examine_file(const struct copy *c, struct copy_pair *i,
     if (S_ISDIR(st.st_mode)) {
         return err_set(err, ERR_BAD_INPUT, "%s: is a folder; use -r", i->from);
     }
+    if (c->o->move && special_is(i->from)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is not a regular file; use godwit cp", i->from);
+    }
     if (S_ISREG(st.st_mode)) {
         i->size = (uint64_t)st.st_size;
         i->size_unknown = false;
-    } else if (c->o->move) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: is not a regular file; use godwit cp", i->from);
     }
     return 0;
 }
@@ -333,7 +335,7 @@ static int check_words(const struct options *o, char *const *names, int count,
         }
         free(last);
     }
-    if (rc == 0 && o->c.common.json && strcmp(target, "-") == 0) {
+    if (rc == 0 && o->c.common.json && special_is_output(target)) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "--json: cannot be used when TARGET is standard output");
     }

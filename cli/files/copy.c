@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/special.h"
 #include "base/text.h"
 #include "cli/files/export.h"
 #include "cli/frame/cli.h"
@@ -263,18 +264,18 @@ static bool is_secret(const struct copy *c, const char *path)
            stat(path, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
-/* A stream holds no copy that would allow a move to remove its source. And a
- * key from a listing must not choose one: a pipe would block, and a device
- * might be a disk. */
-static int check_stream(const struct copy *c, const struct copy_pair *i,
-                        struct err *err)
+/* A special file holds no copy that would allow a move to remove its source.
+ * And a key from a listing must not choose one: a pipe would block, and a
+ * device might be a disk. */
+static int check_special(const struct copy *c, const struct copy_pair *i,
+                         struct err *err)
 {
     if (c->direction != COPY_DOWN || !c->o->clobber ||
-        (i->is_named && !c->o->move) || !fs_is_stream(i->to)) {
+        (i->is_named && !c->o->move) || !special_is(i->to)) {
         return 0;
     }
     return err_set(err, ERR_DENIED,
-                   "%s: not written: it " FS_IS_STREAM
+                   "%s: not written: it " SPECIAL_IS
                    "; only godwit cp of a single object writes there",
                    i->to);
 }
@@ -295,7 +296,7 @@ static int make_copy(struct copy *c, const struct copy_pair *i,
         (rc = target_check_key(c->target, i->to, err)) != 0) {
         return rc;
     }
-    if ((rc = check_stream(c, i, err)) != 0 ||
+    if ((rc = check_special(c, i, err)) != 0 ||
         (rc = copy_check_move(c, i, err)) != 0) {
         return rc;
     }

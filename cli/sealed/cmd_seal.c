@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/special.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
@@ -76,7 +77,7 @@ static int open_input(const char *path, int *fd, struct err *err)
 
 static int check_output(bool json, const char *to, struct err *err)
 {
-    return json && strcmp(to, "-") == 0
+    return json && special_is_output(to)
                ? err_set(err, ERR_BAD_INPUT,
                          "--json: the bytes would go to standard output too; "
                          "give --output FILE")

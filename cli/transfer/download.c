@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/special.h"
 #include "base/text.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/unseal.h"
@@ -275,7 +276,7 @@ const char *download_name(const char *relative, char **path)
     return NULL;
 }
 
-/* ---- in one pass: to a stream, or opened on the way ---- */
+/* ---- in one pass: to a special file, or opened on the way ---- */
 
 struct pass {
     struct whole_file out;
@@ -341,7 +342,7 @@ int download_file(const struct download_options *o, const char *bucket,
     if (lstat(path, &there) == 0 && S_ISDIR(there.st_mode)) {
         return err_set(err, ERR_IO, "%s: is a folder", path);
     }
-    if (o->identities != NULL || fs_is_stream(path)) {
+    if (o->identities != NULL || special_is(path)) {
         return download_in_one_pass(o, bucket, key, path, err);
     }
     rc = fetch(&j, err);

@@ -33,7 +33,8 @@ struct download_options {
     const struct unseal_identities *identities;
 };
 
-/* @path may also be a stream (whole_file.h), which is written to directly. */
+/* @path may also be a special file (whole_file.h), which is written to
+ * directly. */
 int download_file(const struct download_options *o, const char *bucket,
                   const char *key, const char *path, struct err *err);
 

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/special.h"
 #include "cli/frame/outcome.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/filter.h"
@@ -140,6 +141,9 @@ int folder_remove(const char *path, const struct folder_file *seen,
 
     if (rc != 0) {
         return rc;
+    }
+    if (special_is(path)) {
+        return err_set(err, ERR_DENIED, "%s: " SPECIAL_IS, path);
     }
     /* Removing another name of a file changes its ctime too. */
     if (now.inode != seen->inode || now.size != seen->size ||

@@ -13,6 +13,7 @@
 #include "base/fs.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "base/special.h"
 #include "cli/transfer/download.h"
 
 #define ACL "system.posix_acl_access"
@@ -51,31 +52,12 @@ void whole_file_inherit(int fd, const char *path, unsigned more)
     (void)fchmod(fd, mode); /* some file systems have no modes */
 }
 
-/* Standard output is shared, not opened anew: a socket cannot be, and a file
- * would be written at a place of its own. */
-static int open_stream(const char *path)
-{
-    struct stat st, out;
-
-    if (strcmp(path, "-") != 0) {
-        if (stat(path, &st) != 0) {
-            return -1;
-        }
-        if (fstat(STDOUT_FILENO, &out) != 0 || out.st_dev != st.st_dev ||
-            out.st_ino != st.st_ino) {
-            return open(path, O_WRONLY | O_NOCTTY | O_CLOEXEC |
-                                  (S_ISREG(st.st_mode) ? O_APPEND : 0));
-        }
-    }
-    return fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
-}
-
 int whole_file_open(const char *path, struct whole_file *out, struct err *err)
 {
     struct whole_file f = {.part = NULL};
 
-    if (strcmp(path, "-") == 0 || fs_is_stream(path)) {
-        f.fd = open_stream(path);
+    if (strcmp(path, "-") == 0 || special_is(path)) {
+        f.fd = special_open(path);
     } else {
         f.part = mem_printf("%s.%016llx" DOWNLOAD_SUFFIX, path,
                             (unsigned long long)rng_u64());

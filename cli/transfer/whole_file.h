@@ -1,8 +1,8 @@
 /* whole_file.h: a file that gets its name when it is whole.
  *
  * Bytes go to NAME.<16 hex>.godwit-part beside it; commit renames, abort
- * removes. A stream (fs_is_stream) is written to directly, and keeps what it
- * has got. So is "-", which is standard output.
+ * removes. A special file (base/special.h) is written to directly, and keeps
+ * what it has got. So is "-", which is standard output.
  *
  * Threads: one at a time.
  */
@@ -16,7 +16,7 @@ struct err;
 struct whole_file {
     int fd;
     char *path;
-    char *part; /* NULL for a stream */
+    char *part; /* NULL for a special file */
 };
 
 int whole_file_open(const char *path, struct whole_file *out, struct err *err);

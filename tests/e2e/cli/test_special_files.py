@@ -89,6 +89,43 @@ def test_a_link_to_a_closed_descriptor_stays(server, url, tmp_path):
     assert (tmp_path / "closed").is_symlink()
 
 
+def in_shell(server, folder, line):
+    access, secret = server.credentials
+    return subprocess.run(["sh", "-c", f'"$0" {line}', GODWIT], cwd=folder, capture_output=True,
+                          env=environment(GODWIT_ENDPOINT=server.endpoint, AWS_ACCESS_KEY_ID=access,
+                                          AWS_SECRET_ACCESS_KEY=secret))
+
+
+@pytest.mark.parametrize("line", ("seal -r {recipient} --output fd/3 text", "cp {url} fd/0 <text",
+                                  "cp {url} fd/1 >&-", "cat {url} >&-"))
+def test_a_descriptor_must_have_been_given_for_writing(server, url, tmp_path, line):
+    """The command's own input gets the number 3, and a socket of its own would get 1."""
+    (tmp_path / "fd").symlink_to("/proc/self/fd")
+    (tmp_path / "text").write_bytes(b"precious")
+    recipient = run_godwit("identity", "create", "--output", f"{tmp_path}/identity").stdout.strip()
+    failed = in_shell(server, tmp_path, line.format(url=url, recipient=recipient))
+    assert failed.returncode == 1 and b"Bad file descriptor" in failed.stderr
+    assert (tmp_path / "text").read_bytes() == b"precious"
+
+
+def test_another_descriptor_is_written_where_it_stands(server, url, tmp_path):
+    (tmp_path / "fd").symlink_to("/proc/self/fd")
+    (tmp_path / "text").write_bytes(b"first\n")
+    assert in_shell(server, tmp_path, f"cp {url} fd/7 7>>text").returncode == 0
+    assert (tmp_path / "text").read_bytes() == b"first\n" + TEXT
+    mixed = in_shell(server, tmp_path, f"cp --json {url} fd/1")
+    assert mixed.returncode == 2 and TEXT not in mixed.stdout
+
+
+@pytest.mark.parametrize("source", ("dev/stdin", "-r dev"))
+def test_a_move_removes_no_link_to_a_descriptor(server, bucket, tmp_path, source):
+    (tmp_path / "dev").mkdir()
+    (tmp_path / "dev/stdin").symlink_to("/proc/self/fd/0")
+    (tmp_path / "text").write_bytes(TEXT)
+    assert in_shell(server, tmp_path, f"mv {source} s3://{bucket}/ <text").returncode != 0
+    assert (tmp_path / "dev/stdin").is_symlink()
+
+
 def test_what_is_sealed_or_opened_goes_into_a_pipe(server, bucket, pipe, tmp_path):
     path, read = pipe
     identity, sealed = str(tmp_path / "identity"), tmp_path / "sealed"
@@ -120,6 +157,15 @@ def test_a_listed_key_does_not_choose_a_pipe(server, s3, bucket, url, pipe, tmp_
     assert refused.returncode == 1 and b"device, a pipe" in refused.stderr
     assert read() == b"" and (tmp_path / "other").read_bytes() == TEXT
     assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == TEXT
+
+
+def test_the_agent_keeps_what_standard_output_holds(tmp_path):
+    (tmp_path / "stdout").symlink_to("/proc/self/fd/1")
+    (tmp_path / "log").write_bytes(TEXT)
+    with open(tmp_path / "log", "ab") as log:
+        subprocess.run([EDGE, "get", "--data", tmp_path / "no-agent", "box/k", tmp_path / "stdout"],
+                       stdout=log, stderr=subprocess.DEVNULL)
+    assert (tmp_path / "log").read_bytes() == TEXT and (tmp_path / "stdout").is_symlink()
 
 
 def test_a_failed_get_of_the_agent_leaves_a_pipe(pipe, tmp_path):
