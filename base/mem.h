@@ -13,6 +13,14 @@
 
 #include <stddef.h>
 
+/* The hardened build zeroes local variables. This exempts a large one on the
+ * path of every request, whose parts are each written before they are read. */
+#if __has_attribute(uninitialized)
+#define MEM_UNZEROED __attribute__((uninitialized))
+#else
+#define MEM_UNZEROED
+#endif
+
 #define MEM_PAGE 4096 /* alignment and unit of O_DIRECT */
 
 /* Returns zeroed memory, which the caller frees with free(). */

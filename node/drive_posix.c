@@ -240,7 +240,7 @@ static int posix_write(void *data, struct drive_file *file,
                        const struct iovec *iov, int count, uint64_t offset,
                        struct err *err)
 {
-    struct iovec left[DRIVE_IOV_MAX];
+    MEM_UNZEROED struct iovec left[DRIVE_IOV_MAX];
     ssize_t n;
 
     (void)data;
@@ -267,7 +267,7 @@ static int posix_read(void *data, struct drive_file *file,
                       const struct iovec *iov, int count, uint64_t offset,
                       size_t *got, struct err *err)
 {
-    struct iovec left[DRIVE_IOV_MAX];
+    MEM_UNZEROED struct iovec left[DRIVE_IOV_MAX];
     size_t total = 0;
     ssize_t n;
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "store/identity/access.h"
 #include "store/identity/session.h"
@@ -187,7 +188,7 @@ struct decision access_judge(const struct store *store,
     const struct decision_resource what = resource_of(q);
     size_t given = q->keys != NULL ? q->keys->count : 0;
     struct decision d;
-    struct context c;
+    MEM_UNZEROED struct context c;
 
     if (!decision_needs_context(&who, &what) && !q->all_keys) {
         return decide(&who, &q->action, &what, NULL);
