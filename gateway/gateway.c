@@ -143,9 +143,10 @@ int gateway_start(const struct server_options *options, struct gateway **out,
         gateway_free(g);
         return rc;
     }
+    store_connect(g->store, g->endpoint);
     http_start(g->http);
     warn_of_devices(g);
-    store_begin(g->store, g->endpoint);
+    store_begin(g->store);
     if (g->tls != NULL) {
         tls_auto_start(g->tls);
     }

@@ -177,11 +177,17 @@ static void stop_opener(struct store *store)
     pthread_join(store->opener, NULL);
 }
 
-void store_begin(struct store *store, const char *endpoint)
+void store_connect(struct store *store, const char *endpoint)
 {
     if (store->options->cluster != NULL) {
         rates_listen(store);
         store_start_member(store, endpoint);
+    }
+}
+
+void store_begin(struct store *store)
+{
+    if (store->options->cluster != NULL) {
         CHECK(pthread_create(&store->opener, NULL, opener_main, store) == 0);
         pthread_setname_np(store->opener, "opener");
     } else {

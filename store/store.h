@@ -4,7 +4,8 @@
  * The store contains no HTTP code. gateway/ serves it over HTTP, and background
  * jobs use it directly. Its functions are called in this order:
  *
- *     store_new -> store_open -> store_begin -> store_leave -> store_end
+ *     store_new -> store_open -> store_connect -> store_begin -> store_leave
+ *     -> store_end
  *
  * Threads: one thread writes the struct at startup and shutdown; in between,
  * any may read it.
@@ -108,11 +109,14 @@ void store_free(struct store *store);
  * credentials. In a cluster, @store->objects is opened later, once the
  * catalogue is readable. After a failure, call store_end to clean up. */
 int store_open(struct store *store, struct err *err);
+/* In a cluster, starts talking to the other servers, and announces that this
+ * server serves S3 at @endpoint. No request may be handled before. It does not
+ * block. */
+void store_connect(struct store *store, const char *endpoint);
 /* Makes the store ready for requests. In a cluster, the function returns before
  * the store is ready: it starts a thread that waits for the catalogue and then
- * completes the startup. It also announces to the other servers that this
- * server serves S3 at @endpoint. */
-void store_begin(struct store *store, const char *endpoint);
+ * completes the startup. */
+void store_begin(struct store *store);
 /* Prepares the store for shutdown. Call it after the last request has finished.
  * From then on, no operation waits for other servers. */
 void store_leave(struct store *store);
