@@ -152,7 +152,7 @@ static bool sets_storage(const struct options *o)
 
 static bool sets_any(const struct options *o)
 {
-    const struct bucket_words none = {NULL};
+    const struct bucket_words none = {0};
 
     return sets_storage(o) || memcmp(&o->words, &none, sizeof none) != 0;
 }
