@@ -186,7 +186,6 @@ class Machine:
         log = os.path.join(self.folder, f"log-{self.started}")
         process = Process(self._argv("exec " + command), log, self.env,
                           self.folder)
-        process.log = log
         self.host.processes.append(process)
         return process
 

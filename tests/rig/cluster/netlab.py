@@ -77,6 +77,7 @@ class Process:
     """A program on a host. Dies with the tests."""
 
     def __init__(self, argv, log_path, env=None, cwd=None):
+        self.log = log_path
         with open(log_path, "ab") as log:
             self.popen = subprocess.Popen(
                 argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
