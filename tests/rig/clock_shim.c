@@ -121,6 +121,14 @@ static int is_installed(const char *path)
 STATS()
 STATS(64)
 
+/* The ThreadSanitizer of clang 14 turns fstat64 into this older call. */
+int __fxstat64(int version, int fd, struct stat64 *st);
+int __fxstat64(int version, int fd, struct stat64 *st)
+{
+    (void)version;
+    return fstatat64(fd, "", st, AT_EMPTY_PATH);
+}
+
 static int set_times(int fd, const char *path, const struct timespec *times,
                      int flags)
 {
