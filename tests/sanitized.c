@@ -21,7 +21,8 @@ const char *__ubsan_default_options(void)
     return OPTIONS ":print_stacktrace=1";
 }
 
+/* A server that is slow to stop exits by design without joining its threads. */
 const char *__tsan_default_options(void)
 {
-    return OPTIONS ":second_deadlock_stack=1";
+    return OPTIONS ":second_deadlock_stack=1:report_thread_leaks=0";
 }
