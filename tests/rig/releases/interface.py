@@ -128,7 +128,7 @@ def counter_names(estate: Estate) -> Iterator[str]:
     """Some counters appear only after a rare event, so their names are read from the
     programs' files."""
     for path in server_module.GODWIT, estate.edge:
-        for name in re.findall(rb"\0(godwit_\w+_total)(?=\0)", pathlib.Path(path).read_bytes()):
+        for name in re.findall(rb"(godwit_\w+_total)(?=\0)", pathlib.Path(path).read_bytes()):
             yield f"counter {name.decode()}"
 
 
