@@ -10,6 +10,7 @@
 const char *__asan_default_options(void);
 const char *__ubsan_default_options(void);
 const char *__tsan_default_options(void);
+const char *__tsan_default_suppressions(void);
 
 const char *__asan_default_options(void)
 {
@@ -25,4 +26,11 @@ const char *__ubsan_default_options(void)
 const char *__tsan_default_options(void)
 {
     return OPTIONS ":second_deadlock_stack=1:report_thread_leaks=0";
+}
+
+/* When a connection breaks, the reading thread of libnats 3.4 uses it without
+ * the lock that its writers hold. Only godwit-send-nats has such a thread. */
+const char *__tsan_default_suppressions(void)
+{
+    return "race:natsThread_Create\n";
 }

@@ -11,11 +11,19 @@ VARIABLES = ("ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS")
 
 
 @functools.cache
-def built_into(program: str) -> bool:
+def _has_symbol(program: str, name: bytes) -> bool:
     if not os.path.exists(program):
         return False
     with open(program, "rb") as file:
-        return b"__tsan_default_options" in file.read()  # of tests/sanitized.c
+        return name in file.read()
+
+
+def built_into(program: str) -> bool:
+    return _has_symbol(program, b"__tsan_default_options")  # of tests/sanitized.c
+
+
+def watches_threads(program: str) -> bool:
+    return _has_symbol(program, b"__tsan_init")
 
 
 def make_folder(path: str) -> None:

@@ -14,6 +14,7 @@ import signal
 
 import pytest
 
+from rig import sanitizers
 from rig import server as server_module
 from rig.events.broker_mocks import MockAmqp, MockKafka
 from rig.events.brokers import (PASSWORD, USER, Flow, Mosquitto, Nats, Postgres, Redis,
@@ -34,6 +35,8 @@ def delivers(server, name, url, messages):
     flow.remove()
 
 
+@pytest.mark.skipif(sanitizers.watches_threads(server_module.GODWIT),
+                    reason="TSan crashes in the C11 threads that librdkafka starts")
 def test_kafka(server):
     with MockKafka() as kafka:
         url = f"kafka://{kafka.address}"
