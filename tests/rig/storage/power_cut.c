@@ -127,7 +127,9 @@ static void remember(const struct file *f, off_t at, size_t len)
     record[2] = n > 0 ? (uint64_t)n : 0;
     undo_path(&f->stat, path);
     out = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-    REAL(write)(out, record, 3 * sizeof *record + record[2]);
+    if (REAL(write)(out, record, 3 * sizeof *record + record[2]) < 0) {
+        perror("power_cut: cannot record what a cut would undo");
+    }
     close(out);
     close(in);
     free(record);

@@ -90,6 +90,13 @@ static void pages_say_no_instead_of_stopping(void **state)
     assert_null(mem_pages(SIZE_MAX)); /* rounds up past the end */
 }
 
+/* So that it is mem_calloc that ends the child, and no sanitizer's report. */
+const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+    return "allocator_may_return_null=1";
+}
+
 static void small_memory_that_is_missing_stops_the_process(void **state)
 {
     int status;
