@@ -2,7 +2,8 @@
  *
  * It must not crash, what it takes must keep the bounds of the header, local
  * groups among them, and must encode to the very same bytes; each of its chunks
- * has a codec.
+ * has a codec. A manifest of data at a remote decodes to its local copy alone,
+ * which may be missing, so it does not encode to the same bytes.
  */
 #include <stdint.h>
 #include <string.h>
@@ -12,6 +13,8 @@
 #include "base/err.h"
 #include "erasure/codec.h"
 #include "object/manifest.h"
+
+enum { VERSION_REMOTE = 4 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -23,6 +26,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (manifest_decode(data, size, &m, &err) != 0) {
         CHECK(err.text[0] != '\0');
+        return 0;
+    }
+    int remote = data[0] == VERSION_REMOTE;
+    if (remote && m.count == 0) {
+        manifest_free(&m);
         return 0;
     }
     CHECK(ec_policy_is_valid(m.policy));
@@ -38,8 +46,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     CHECK(manifest_bytes(&m) >= m.count);
     manifest_encode(&m, &again);
-    CHECK(again.len == size);
-    CHECK(memcmp(again.data, data, size) == 0);
+    CHECK(remote || again.len == size);
+    CHECK(remote || memcmp(again.data, data, size) == 0);
     buf_free(&again);
     manifest_free(&m);
     return 0;
