@@ -444,7 +444,7 @@ static int confirm_keep(const struct options *o, uint64_t keep_ms,
 {
     char words[TYPED_WORDS_MAX], question[TYPED_WORDS_MAX + 64];
     struct answer now = {0};
-    bool ask = keep_ms != 0 && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+    bool ask = keep_ms != 0 && cli_is_typed();
 
     if (ask && cli_ask(&o->common, "GET", PATH, STRINGS("state", ""), &now,
                        err) == 0) {

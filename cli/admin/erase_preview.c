@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/check.h"
@@ -152,8 +151,7 @@ int erase_look_first(const struct erase_selection *s, struct err *err)
 
     if (rc == 0 && is_empty(found.root)) {
         rc = judge_empty(s, err);
-    } else if (rc == 0 && warn_of_beyond(s, found.root) &&
-               isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 &&
+    } else if (rc == 0 && warn_of_beyond(s, found.root) && cli_is_typed() &&
                !cli_confirm("Erase those too?")) {
         rc = err_set(err, ERR_PRECONDITION, "nothing was erased");
     }

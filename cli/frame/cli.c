@@ -648,6 +648,16 @@ char *cli_time(uint64_t time_ms, char out[40])
     return out;
 }
 
+/* A terminal is no evidence, because scripts inherit one. But only a shell with
+ * job control gives a command the foreground to itself. The command of ssh -t
+ * or docker run -t has it too, but leads its session. And sudo and the init
+ * process of a container do not pass on the variable _, which a shell sets. */
+bool cli_is_typed(void)
+{
+    return tcgetpgrp(STDIN_FILENO) == getpid() && getsid(0) != getpid() &&
+           getenv("_") != NULL && isatty(STDERR_FILENO) == 1;
+}
+
 bool cli_confirm(const char *question)
 {
     char line[16];

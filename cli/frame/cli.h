@@ -263,6 +263,10 @@ char *cli_time(uint64_t time_ms, char out[40]);
 /* Removes the spaces around the commas of @list, which may be NULL. */
 void cli_tidy_list(char *list);
 
+/* Did a person type this command at a shell? A command that was released
+ * without a question may ask only then, lest a script wait for ever. */
+bool cli_is_typed(void);
+
 /* Asks a question; returns true if the answer begins with y. */
 bool cli_confirm(const char *question);
 

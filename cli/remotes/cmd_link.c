@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/backoff.h"
 #include "base/clock.h"
@@ -260,7 +259,7 @@ static int replace_rules(const struct options *o, struct s3_client *client,
         fputs(WARNING "this drops the link's filter, and sends all objects\n",
               stderr);
     }
-    if ((ends || widens) && isatty(STDIN_FILENO) == 1 &&
+    if ((ends || widens) && cli_is_typed() &&
         !cli_confirm("Replace the link?")) {
         rc = err_set(err, ERR_PRECONDITION, "the link was not changed");
     }

@@ -82,8 +82,7 @@ static int check_output(bool json, const char *output, const char *to,
                         struct err *err)
 {
     if (output == NULL && strcmp(to, "-") != 0 && !fs_lacks(to) &&
-        isatty(STDIN_FILENO) && isatty(STDERR_FILENO) &&
-        !cli_confirm("The output file exists. Replace it?")) {
+        cli_is_typed() && !cli_confirm("The output file exists. Replace it?")) {
         return err_set(err, ERR_EXISTS,
                        "%s: not replaced; name another file with --output", to);
     }

@@ -2,13 +2,11 @@
 
 Method: the spellings that people mean in another way than the store reads them."""
 import json
-import os
-import pty
-import subprocess
 
 import pytest
 
-from rig.server import GODWIT, environment
+from rig.server import GODWIT
+from rig.terminal import on_terminal
 from rig.util import eventually
 
 
@@ -56,18 +54,9 @@ def test_other_periods_are_repeated(make_server, tmp):
 
 def declined(server, *words):
     """Answers no on a terminal, and returns what was shown."""
-    keyboard, terminal = pty.openpty()
-    os.write(keyboard, b"n\n")
-    done = subprocess.run(
-        [GODWIT, *words], stdin=terminal, stderr=terminal, timeout=120,
-        env=environment(GODWIT_ENDPOINT=server.endpoint, AWS_SHARED_CREDENTIALS_FILE=server.credentials_path))
-    assert done.returncode != 0
-    os.write(terminal, b"\0")  # a terminal passes its output on in pieces
-    shown = b""
-    while not shown.endswith(b"\0"):
-        shown += os.read(keyboard, 4096)
-    os.close(keyboard)
-    os.close(terminal)
+    status, shown = on_terminal(b"n\n", [GODWIT, *words], GODWIT_ENDPOINT=server.endpoint,
+                                AWS_SHARED_CREDENTIALS_FILE=server.credentials_path)
+    assert status != 0
     return shown
 
 

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 from rig.edge import seal_reference
 from rig.server import GODWIT
+from rig.terminal import UNATTENDED, on_terminal
 from rig.util import MIB, blob
 
 needs_age = pytest.mark.skipif(shutil.which("age") is None,
@@ -226,14 +227,7 @@ def test_seal_replaces_no_identity(tmp, key):
 
 def test_a_person_is_asked_before_an_unnamed_file_is_replaced(tmp, key):
     def on_a_terminal(typed, *args):
-        keyboard, terminal = os.openpty()
-        try:
-            os.write(keyboard, typed)
-            return subprocess.run([GODWIT, *args], stdin=terminal, stderr=terminal,
-                                  check=False).returncode
-        finally:
-            os.close(keyboard)
-            os.close(terminal)
+        return on_terminal(typed, [GODWIT, *args])[0]
 
     path, to = key
     plain = write(tmp, "plain", b"first")
@@ -246,6 +240,10 @@ def test_a_person_is_asked_before_an_unnamed_file_is_replaced(tmp, key):
                 lambda: on_a_terminal(b"n\n", *reopen, "--output", plain)):
         write(tmp, "plain", b"edited")
         assert run() == 0 and read(plain) == b"first"
+    for name, how in UNATTENDED.items():
+        write(tmp, "plain", b"edited")
+        status, shown = on_terminal(b"n\n", [GODWIT, *reopen], how)
+        assert (status, read(plain)) == (0, b"first") and b"[y/N]" not in shown, name
 
 
 def test_wrong_questions_are_answered(tmp, key):

@@ -3,15 +3,13 @@
 Method: two stores, with a new bucket for each test.
 """
 import datetime
-import os
-import pty
-import subprocess
 
 import pytest
 
 from rig.events.receiver import Receiver
 from rig.remotes.link_ends import Ends, restore
 from rig.server import GODWIT
+from rig.terminal import on_terminal
 
 
 @pytest.fixture(scope="module")
@@ -104,14 +102,10 @@ def test_a_late_replica_has_a_lower_sequencer_than_the_current_version(ends):
 
 def test_a_terminal_is_asked_before_a_link_loses_its_filter_or_its_destination(ends):
     def add(answer, *words):
-        keyboard, terminal = pty.openpty()
-        os.write(keyboard, answer)
-        done = subprocess.run([GODWIT, "link", "add", here.bucket["Bucket"], *words, "--data",
-                               here.server.data], stdin=terminal, capture_output=True, timeout=120)
-        os.close(keyboard)
-        os.close(terminal)
+        status, shown = on_terminal(answer, [GODWIT, "link", "add", here.bucket["Bucket"], *words,
+                                             "--data", here.server.data])
         link = here.s3.get_bucket_replication(**here.bucket)["ReplicationConfiguration"]["Rules"][0]
-        return (done.returncode, b"[y/N]" in done.stderr, link["Filter"].get("Prefix", ""),
+        return (status, b"[y/N]" in shown, link["Filter"].get("Prefix", ""),
                 link["Destination"]["Bucket"].split(":")[3])
 
     here, _ = ends.new_bucket()
