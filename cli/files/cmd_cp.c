@@ -155,6 +155,12 @@ static int copy_single(struct copy *c, const char *from, const char *to,
             "s3://%s is not an object; use -r to %s the whole bucket",
             c->from.bucket, c->o->move ? "move" : "copy");
     }
+    if (c->direction != COPY_DOWN && strcmp(name_last(to), ".") == 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "s3://%s/%s: the object would be called \".\"; leave "
+                       "out the dot to keep the source's name",
+                       c->to.bucket, to);
+    }
     if (!filter_selects(c->o->filter, name_last(from))) {
         return 0;
     }

@@ -195,6 +195,13 @@ static bool insists_on_encryption(const struct copy *c)
     return c->o->exact || c->target->wish == TARGET_WISH_SOURCE;
 }
 
+static bool may_be_about_encryption(int refusal, const struct err *why)
+{
+    return (refusal == ERR_UNSUPPORTED || refusal == ERR_DENIED ||
+            refusal == ERR_BAD_INPUT) &&
+           strstr(why->text, "QuotaExceeded: ") == NULL;
+}
+
 /* A target may lack encryption, or its policy may demand another kind. */
 static int copy_across(struct copy *c, const struct copy_pair *i,
                        unsigned parallel, struct err *err)
@@ -205,8 +212,7 @@ static int copy_across(struct copy *c, const struct copy_pair *i,
     struct err why = *err;
     int rc;
 
-    if (!asked || (refusal != ERR_UNSUPPORTED && refusal != ERR_DENIED &&
-                   refusal != ERR_BAD_INPUT)) {
+    if (!asked || !may_be_about_encryption(refusal, &why)) {
         return refusal;
     }
     if (insists_on_encryption(c)) {

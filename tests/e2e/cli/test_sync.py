@@ -72,6 +72,14 @@ def t(server, bucket, tmp):
 
 # ---- what is copied ----
 
+def test_a_dot_is_not_taken_for_the_name_of_a_copy(t):
+    t.write("a")
+    t.put("b")
+    t.fails(2, "leave out the dot", "mv", t.dir / "a", f"{t.url}/.")
+    t.fails(2, "leave out the dot", "mv", f"{t.url}/b", f"{t.url}/p/.")
+    assert (t.files(), t.keys()) == (["a"], ["b"])
+
+
 def test_sync_up_copies_only_what_changed(t):
     t.write("a", "d/b", "d/ä +&")
     assert t.run("sync", t.dir, f"{t.url}/p") == ["copy p/a", "copy p/d/b", "copy p/d/ä +&"]
@@ -239,6 +247,12 @@ def test_only_cp_goes_on_if_the_target_refuses_encryption(t, e, proxy):
         assert e.copied(*words, *far, code=1, told="--encryption target") == "none missing missing"
     assert t.keys() == ["p/kms", "p/s3"]
     assert e.copied("mv", "-r", "--encryption", "target", *far) == "missing none none"
+
+
+def test_a_full_target_is_no_reason_to_do_without_encryption(t, e):
+    t.server.cli("limit", "set", f"s3://{e.bucket}", "--bytes", "1MiB")
+    said = t.fails(1, "QuotaExceeded", "mv", f"{t.url}/p/s3", f"s3://{e.bucket}/")
+    assert "--encryption" not in said and "p/s3" in t.keys()
 
 
 def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, proxy):
