@@ -282,6 +282,25 @@ static void print_periods(const struct cli_options *o,
     buf_free(&words);
 }
 
+/* A file replaces the whole policy, and so can end a hold by mistake. */
+static void warn_of_holds(const struct cli_options *o,
+                          const struct store_policy *new)
+{
+    struct answer a = {0};
+
+    cli_ask(o, "GET", PATH, STRINGS("bucket", new->bucket), &a, NULL);
+    ANSWER_EACH (r, a.root, "policy.rules?") {
+        const char *prefix = answer_text(r, "prefix?");
+        struct store_care care;
+        store_policy_care(new, prefix, strlen(prefix), &care);
+        if (answer_bool(r, "retention.hold?") && care.hold_by == NULL) {
+            fprintf(stderr, "warning: this ends a hold: %.*s\n",
+                    (int)r->raw_len, r->raw);
+        }
+    }
+    answer_free(&a);
+}
+
 /* Read here first: an error names the file. */
 static int with_file(const struct cli_options *o, const char *verb,
                      const char *path, struct err *err)
@@ -297,6 +316,7 @@ static int with_file(const struct cli_options *o, const char *verb,
     if (rc == 0 && strcmp(verb, "check") == 0) {
         result_texts(o->json, STRINGS("file", path, "bucket", policy->bucket));
     } else if (rc == 0) {
+        warn_of_holds(o, policy);
         rc = strcmp(verb, "diff") == 0 ? diff(o, &file, policy->bucket, err)
              : strcmp(verb, "dry-run") == 0
                  ? dry_run(o, &file, err)
