@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "gateway/access/s3_acl.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/http/request.h"
@@ -21,7 +22,6 @@
 #define SSE "x-amz-server-side-encryption"
 #define METADATA "x-amz-meta-"
 #define NO_ENCRYPTION S3_ATTRS_DECLARED "no-encryption"
-#define DAY_MS 86400000
 #define DECLARING_FORMAT 10 /* older servers would keep the attrs for ever */
 
 /* ---- values ----
@@ -107,7 +107,7 @@ void s3_values_retention(struct buf *v, enum meta_lock_mode mode,
             mode == META_LOCK_GOVERNANCE ? "GOVERNANCE" : "COMPLIANCE");
         s3_values_add(v, KEY_LOCK_UNTIL, text_iso8601(until_ms, date));
         snprintf(days, sizeof days, "%lld",
-                 (long long)(until_ms - now_ms) / DAY_MS);
+                 (long long)(until_ms - now_ms) / (long long)DAY_MS);
         s3_values_add(v, KEY_LOCK_DAYS, days);
     }
 }
