@@ -532,4 +532,5 @@ const struct cli_command cli_audit = {
     "elsewhere and compare them. export - writes to standard output.",
     table,
     CLI_ACT(act, struct options, 1, 2),
+    .strict = true,
 };

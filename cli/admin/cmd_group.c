@@ -105,7 +105,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
             : o->policy != NULL || o->clear ? put(o, name, true, err)
                                             : show(o, name, err);
     } else if (strcmp(argv[1], "add") == 0 && rest == 3) {
-        rc = ask(o, "POST", name, user, err);
+        rc = o->policy == NULL
+                 ? ask(o, "POST", name, user, err)
+                 : err_set(err, ERR_BAD_INPUT, "give either USER or --policy");
     } else if (strcmp(argv[1], "rm") == 0 && rest >= 2) {
         rc = ask(o, "DELETE", name, user, err);
     } else {
@@ -128,4 +130,5 @@ const struct cli_command cli_group = {
     "with --clear. Changes take effect at once on every server.",
     table,
     CLI_ACT(act, struct options, 1, 3),
+    .strict = true,
 };

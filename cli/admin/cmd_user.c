@@ -401,7 +401,10 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
         rc = err_set(err, ERR_BAD_INPUT,
                      "--attach and --detach need the name of a policy");
     } else if (strcmp(argv[1], "add") == 0 && rest == 2) {
-        rc = add(o, USERS, NULL, "name", argv[2], err);
+        /* A colleague of this name would get what lists of names give root. */
+        rc = o->account == NULL && strcmp(argv[2], "root") == 0
+                 ? err_set(err, ERR_BAD_INPUT, "name: is reserved for root")
+                 : add(o, USERS, NULL, "name", argv[2], err);
     } else if (names_have(STRINGS("list", "ls"), argv[1]) && rest == 1) {
         rc = list_users(o, strcmp(argv[1], "ls") == 0 ? LIST_USERS : LIST_FIRST,
                         err);
@@ -494,6 +497,7 @@ const struct cli_command cli_account = {
     account_table,
     CLI_ACT(act_account, struct options, 1, 3),
     KEY_NAMES,
+    .strict = true,
 };
 
 const struct cli_command cli_user = {
@@ -515,6 +519,7 @@ const struct cli_command cli_user = {
     CLI_ACT(act_user, struct options, 1, 2),
     .unlisted = "list", /* scripts may read its released columns */
     KEY_NAMES,
+    .strict = true,
 };
 
 const struct cli_command cli_key = {
@@ -530,4 +535,5 @@ const struct cli_command cli_key = {
     CLI_ACT(act_key, struct options, 1, 2),
     .unlisted = "list", /* scripts may read its released columns */
     KEY_NAMES,
+    .strict = true,
 };

@@ -116,8 +116,8 @@ static int judge_empty(const struct erase_selection *s, struct err *err)
     if (!s->is_prefix && s->key[0] != '\0') {
         return err_set(
             err, ERR_NOT_FOUND,
-            "%s: nothing there. To wipe what is left of a deleted object, "
-            "erase a prefix that has no objects, with --recursive",
+            "%s: nothing there has exactly this key. Add --recursive to erase "
+            "a prefix, or to wipe what is left of deleted objects",
             s->target);
     }
     fputs("warning: no stored object matches, so none is erased\n", stderr);

@@ -1,5 +1,6 @@
 #include "cli/frame/cli.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -182,6 +183,23 @@ static int check_strays(const struct cli_command *c, char **argv, int rest,
     return 0;
 }
 
+static int check_strict(const struct cli_command *c, const char *options,
+                        const char *verb, struct err *err)
+{
+    for (const struct config_row *r = c->table; r->key != NULL; r++) {
+        const void *value = options + r->offset;
+        size_t len = strcspn(r->help, ":");
+        if (islower((unsigned char)r->help[0]) &&
+            memmem(r->help, len, verb, strlen(verb)) == NULL &&
+            (r->type == CONFIG_BOOL ? *(const bool *)value
+                                    : *(void *const *)value != NULL)) {
+            return err_set(err, ERR_BAD_INPUT, "--%s: works only with %.*s",
+                           r->key, (int)len, r->help);
+        }
+    }
+    return 0;
+}
+
 static const char *const awscli_names[] = {"endpoint-url", "endpoint",
                                            "ca-bundle", "ca", NULL};
 
@@ -266,7 +284,9 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     config_init(c->table, options);
     if (cli_flags(c, options, argc, argv, rest, &err) != 0 ||
         (!ended && check_strays(c, argv, *rest, &err) != 0) ||
-        verbs_respell(c->usage, c->unlisted, argv + 1, *rest, &err) != 0) {
+        verbs_respell(c->usage, c->unlisted, argv + 1, *rest, &err) != 0 ||
+        (c->strict && *rest > 0 &&
+         check_strict(c, options, argv[1], &err) != 0)) {
         fprintf(stderr, "godwit %s: %s\n", c->name, err.text);
     } else if (*rest < rest_min || *rest > rest_max) {
         fprintf(stderr, "godwit %s: too %s arguments\n", c->name,

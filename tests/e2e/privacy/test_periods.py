@@ -119,3 +119,42 @@ def test_a_selector_that_matches_nothing(server, s3, bucket, people):
     assert "no stored object matches" in said(server, "erase", f"{people}/bob/", "--recursive").stderr
     assert len(keys(s3, bucket)) == 3
     assert "warning" not in said(server, "erase", people, "--subject", "person=17").stderr
+
+
+def test_an_option_of_another_subcommand_is_refused(server, tmp):
+    server.cli("user", "add", "twin", "--access-key", "TWINKEY", "--secret-key", "twin-secret-key")
+    server.cli("user", "add", "twin", "--account", "root")
+    server.cli("group", "add", "twins")
+    for line, why in (("user rm twin --account root", "--account: works only with add"),
+                      ("user rm /twin --detach readonly", "works only with policy"),
+                      ("account remove twin --policy readonly", "works only with add"),
+                      ("key rm TWINKEY --old-for 7d", "works only with rotate"),
+                      ("group rm twins --clear", "works only with policy"),
+                      ("group add twins twin --policy readonly", "either USER or --policy"),
+                      (f"audit export {tmp}/log --bucket pay", "works only with ls"),
+                      ("audit level none --user twin", "works only with ls"),
+                      ("erase cancel 1 --dry-run", "has no --dry-run")):
+        refused = said(server, *line.split(), check=False)
+        assert refused.returncode == 2 and why in refused.stderr, line
+    assert "TWINKEY" in said(server, "key", "ls", "twin").stdout
+
+
+def test_no_colleague_is_called_root(server):
+    assert "reserved for root" in said(server, "user", "add", "root", check=False).stderr
+
+
+def test_a_policy_that_ends_a_hold_says_so(server, bucket, tmp):
+    def holding(prefix):
+        with open(f"{tmp}/hold.json", "w") as file:
+            json.dump({"version": 1, "bucket": bucket, "rules": [
+                {"name": "court", "prefix": prefix, "retention": {"hold": True}}]}, file)
+        return file.name
+
+    for wider in "gate/1/", "gate/":
+        assert said(server, "policy", "apply", holding(wider)).stderr == ""
+    for verb in "dry-run", "apply":
+        warning = said(server, "policy", verb, holding("door/")).stderr
+        assert "this ends a hold" in warning and '"gate/"' in warning
+    assert "door/" in said(server, "policy", "show", bucket).stdout
+    missing = said(server, "policy", "apply", holding("door/"), "--endpoint", "no url", check=False)
+    assert missing.returncode > 0 and "hold" not in missing.stderr
