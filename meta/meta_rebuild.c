@@ -320,6 +320,24 @@ static int sync_parent(const char *dir, struct err *err)
     return rc;
 }
 
+/* A mount point cannot be renamed. A link can, but the old catalogue would stay
+ * where no erasure looks for it. */
+static int check_movable(const char *dir, struct err *err)
+{
+    struct statx st;
+
+    if (statx(AT_FDCWD, dir, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) == 0 &&
+        ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
+         (S_ISLNK(st.stx_mode) && fs_has(dir, CATALOGUE_FILE)))) {
+        return err_set(err, ERR_PRECONDITION,
+                       "%s: is a link or a mount point, which cannot be set "
+                       "aside: first move its files into a plain folder of "
+                       "that name",
+                       dir);
+    }
+    return 0;
+}
+
 /* @from becomes @dir's .aside-N. */
 static int set_aside(const char *from, const char *dir, char **aside,
                      struct err *err)
@@ -403,8 +421,11 @@ int meta_set_aside(const char *dir, unsigned partitions, char **aside,
                    struct err *err)
 {
     struct survey s = {.partitions = partitions};
-    int rc;
+    int rc = check_movable(dir, err);
 
+    if (rc != 0) {
+        return rc;
+    }
     survey_add(&s, dir);
     rc = keep_erasures(dir, &s, err);
     survey_free(&s);
@@ -815,7 +836,8 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
     r->log_unread = 0;
     r->behind = false;
     r->exists = !fs_lacks(db);
-    rc = make_folder(m->dir, r->dir, err);
+    rc = r->dry_run ? 0 : check_movable(r->dir, err);
+    rc = rc == 0 ? make_folder(m->dir, r->dir, err) : rc;
     if (rc == 0 && (rc = build(r, m, err)) != 0) {
         remove_made(m->dir, r->partitions);
     }
