@@ -17,7 +17,7 @@ struct visit {
     size_t first_erasure;
     uint64_t by_policy;
     struct losses losses;
-    bool foreign, continues;
+    bool foreign, empty, continues;
     struct err trouble; /* the first */
 };
 
@@ -37,6 +37,7 @@ static void compare(struct survey *s, struct visit *v, unsigned partition,
 
     if (partition == 0) {
         v->foreign = made != NULL && !survivor_is_related(old, made);
+        v->empty = old->apply.state.applied == 0;
     }
     if (v->foreign) {
         return;
@@ -132,8 +133,8 @@ static void report(struct survey *s, const struct visit *v)
         buf_printf(&s->report, "%s cannot be read in full: %s\n", v->name,
                    v->trouble.text);
     } else if (v->foreign) {
-        buf_printf(&s->report, "%s is the catalogue of another store\n",
-                   v->name);
+        buf_printf(&s->report, "%s is %s\n", v->name,
+                   v->empty ? "empty" : "the catalogue of another store");
     } else if (v->dir != s->newest) {
         s->found_current = s->found_current || v->continues;
     }

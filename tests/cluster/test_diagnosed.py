@@ -99,7 +99,7 @@ def test_the_empty_catalogue_after_a_rejoin_is_no_way_back(tmp_path):
                           *options("--other-drive", [drive for m in others for drive in m.drives]))
         assert commands(advice) == ["catalogue restore"], advice
         done = run_godwit(*advice["next"][0]["run"][1:])
-        assert done.returncode == 0, (advice, done)
+        assert done.returncode == 0 and "another store" not in done.stdout, (advice, done)
 
 
 def test_the_only_voter_of_two_servers_loses_its_data_folder():
