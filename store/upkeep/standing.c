@@ -48,7 +48,8 @@ static const struct alarm_kind held_alarm = {
     "this is the live store, run godwit catalogue resume --live, and what has "
     "waited is sent."};
 
-static atomic_bool is_drill, is_live; /* at the last standing_look */
+static atomic_bool is_drill;      /* at the last standing_look */
+static atomic_bool drives_marked; /* as those of the live store */
 
 /* ---- DATA/home ---- */
 
@@ -248,7 +249,8 @@ void standing_look(struct store *store)
         return;
     }
     atomic_store(&is_drill, s == STANDING_DRILL);
-    if (!atomic_exchange(&is_live, s == STANDING_LIVE) && s == STANDING_LIVE) {
+    if (!atomic_exchange(&drives_marked, s == STANDING_LIVE) &&
+        s == STANDING_LIVE) {
         standing_visit_drives(store, true, NULL);
     }
     if (s == STANDING_LIVE || is_surely_alone(store)) {
@@ -260,6 +262,11 @@ void standing_look(struct store *store)
                     "and wait.",
                     words[s].why);
     }
+}
+
+void standing_meet_drive(void)
+{
+    atomic_store(&drives_marked, false);
 }
 
 bool standing_is_drill(void)

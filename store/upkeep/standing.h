@@ -35,6 +35,8 @@ int standing_begin(struct store *store, struct err *err);
 void standing_look(struct store *store);
 /* Returns what that has last found. An event loop may call it. */
 bool standing_is_drill(void);
+/* A drive has arrived, so the live store's next look visits the drives. */
+void standing_meet_drive(void);
 
 /* With @adopt, records on this server's drives that they serve its data folder.
  * Without, it fails if one serves another data folder, and is not a copy. */

@@ -110,6 +110,7 @@ static int read_marks(struct witness *w, size_t i, struct err *err)
         *d = (struct seen_drive){0};
     }
     if (works && d->attachment == 0) {
+        standing_meet_drive();
         marks_decode(&bytes, note.was_empty, &d->marks);
         rc = compare(w->store->meta, &d->marks, err);
         if (rc == 0 && bytes.len == 0) {
