@@ -510,6 +510,11 @@ static int recover(struct options *o, struct err *err)
                   "never run again with their old catalogues.",
                   err);
 
+    for (size_t i = 0; i < o->other_drive.count && rc == 0; i++) {
+        if (access(o->other_drive.items[i], F_OK) != 0) {
+            rc = err_errno(err, "other-drive: %s", o->other_drive.items[i]);
+        }
+    }
     if (rc == 0) {
         store_sight(&server, &o->other_drive, &o->sight);
         rc = store_catalogue_rebuild(&server, &r, err);

@@ -425,7 +425,11 @@ static void advise_stopped(struct findings *f)
         return;
     }
     if (outdated) {
-        conclude(f, "outdated", "The other servers have a restored catalogue.");
+        conclude(
+            f, "outdated",
+            "Another server has a restored or recovered catalogue, which may "
+            "lack writes that this one has. If that was a mistake, undo it "
+            "there instead, by putting its DATA/meta.aside-N back.");
     } else if (helped && s->state == SIGHT_SOUND) {
         conclude(f, "stopped",
                  "The server is stopped. Its catalogue is sound.");

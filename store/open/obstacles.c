@@ -89,6 +89,13 @@ int store_obstacle(const struct server_options *o, const struct sight *sight,
                       "back, or pass the option that provides it. The cause");
     } else if (credentials_check(o->data, err) != 0) {
         rc = is_unreadable(file, err) ? ERR_IO : ERR_PRECONDITION;
+    } else if (!sight->member && o->drive.count > 0) {
+        /* The mirror bears the loss of as many drives as the objects do. */
+        size_t spare =
+            files->k != 0 ? (size_t)(files->n - files->k) : o->drive.count - 1;
+        rc = drive_set_check_empty(
+            &(struct store){.options = o, .roles = CLUSTER_ROLES_ALL},
+            o->drive.count, spare, err);
     }
     free(file);
     free(key);

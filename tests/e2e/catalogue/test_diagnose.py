@@ -83,6 +83,9 @@ def test_recover_does_not_drop_a_newer_mirror(s, tmp):
     refused = run_godwit("catalogue", "recover", "--yes", "--data", s.data)
     assert refused.returncode == 1 and asides(s.data) == []
     assert f"entry {own['entry']}," in refused.stderr and f"entry {mirror['entry']}," in refused.stderr
+    refused = run_godwit("catalogue", "recover", "--yes", "--accept-loss", "--data", s.data,
+                         "--other-drive", f"{tmp}/typo")
+    assert "typo: No such file" in refused.stderr and asides(s.data) == []
     assert status(s.start())["mirror"]["restores"] == "newer"
     assert heal(s) == ["catalogue restore", "catalogue resume"]
     assert_has(s, bodies)
@@ -235,6 +238,15 @@ def test_the_advice_names_what_a_start_would_refuse(s, tmp):
     assert "node rm" in said(diagnose("--data", f"{tmp}/lost", "--cluster", "127.0.0.1:1"))
 
 
+def test_the_advice_names_more_empty_drives_than_a_start_takes(s):
+    await_one_base(s)
+    s.stop()
+    for count, drive in enumerate(s.drives[:3], 1):
+        shutil.rmtree(drive)
+        os.mkdir(drive)
+        assert ("--accept-new-drives" in said(diagnose(*usual(s)))) == (count == 3)
+
+
 def test_what_may_not_be_read_is_not_lost(s, tmp):
     await_one_base(s)
     roll_back(s, tmp)
@@ -282,6 +294,15 @@ def test_a_drill_is_refused_on_the_drives_of_its_original(s, tmp):
         drill.drives = s.drives
         with pytest.raises(AssertionError, match="the live store's own drive"):
             drill.start()
+
+
+def test_a_drive_that_is_replaced_under_the_server_is_marked_as_its_own(s):
+    home = s.drives[0] + "/home"
+    eventually(lambda: os.path.exists(home), timeout=90)
+    with frozen(s):
+        os.rename(s.drives[0], s.drives[0] + ".failed")
+        os.mkdir(s.drives[0])
+    eventually(lambda: os.path.exists(home), timeout=45)
 
 
 def test_a_damaged_file_is_not_called_sound(s):
@@ -369,3 +390,18 @@ def test_no_drive_is_called_missing_when_all_answer(s):
     s.start()
     advice = eventually(lambda: (now := diagnose(*usual(s)))["state"] == "lost" and now, timeout=90)
     assert "all drives answer" in said(advice)
+
+
+def test_a_catalogue_behind_a_link_is_not_left_behind(s, tmp):
+    """An erasure waits for DATA/meta.aside-N, but would not see what a removed link led to."""
+    await_one_base(s)
+    s.stop()
+    os.rename(s.data + "/meta", tmp + "/elsewhere")
+    os.symlink(tmp + "/elsewhere", s.data + "/meta")
+    restore = "catalogue", "restore", "--from-drives", "--force", "--data", s.data
+    assert "is a link or a mount point" in run_godwit(*restore).stderr
+    assert glob.glob(glob.escape(s.data) + "/meta.*") == []
+    assert run_godwit(*restore, "--dry-run").returncode == 0
+    os.remove(s.data + "/meta")
+    os.rename(tmp + "/elsewhere", s.data + "/meta")
+    assert run_godwit(*restore).returncode == 0
