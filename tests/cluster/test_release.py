@@ -23,7 +23,7 @@ from rig.s3.s3http import S3
 from rig.server import GODWIT
 from rig.storage.mistakes import assert_has, fill
 from rig.storage.traces import catalogue_files_with, stored_secrets
-from rig.cluster.upgrading import PRESENT_FORMAT, Balancer, replace, version_of
+from rig.cluster.upgrading import PAUSE, PRESENT_FORMAT, Balancer, replace, version_of
 from rig.util import blob, eventually
 
 pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
@@ -71,7 +71,7 @@ def test_a_cluster_is_upgraded_and_nobody_notices(
     """Two go forth and back again, then all go forth."""
     first, second, third = three.members
     first.raw().request("PUT", "balanced")
-    load = three.load().start()
+    load = three.load(pause=PAUSE).start()
     began = time.monotonic()
     with Balancer(three.members, repeats=old is V0_1) as balancer:
         for member in (first, second):
@@ -151,7 +151,7 @@ def test_one_leads_servers_of_the_other(
     for member in three.members:
         if member is not leader:
             run_with(member, other)
-    load = three.load().start()
+    load = three.load(pause=PAUSE).start()
     for _ in range(2):
         leader = leads(three, one)
         follower = next(m for m in three.members if m is not leader)
@@ -206,7 +206,7 @@ def test_who_was_away_takes_a_copy_of_the_other(
     away = next(m for m in three.members if m is not three.leader())
     there = [m for m in three.members if m is not away]
     away.stop()
-    load = three.load(members=there).start()
+    load = three.load(members=there, pause=PAUSE).start()
     load.wait_acked(200)
     forget_the_log(there)
     for member in there:

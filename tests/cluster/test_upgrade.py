@@ -12,7 +12,7 @@ from rig.cluster import cluster as cluster_module
 from rig import server as server_module
 from rig.cluster.cluster import ACCESS, SECRET, Cluster
 from rig.cluster.history import Wire, judge
-from rig.cluster.upgrading import PRESENT_FORMAT, Balancer, replace, version_of
+from rig.cluster.upgrading import PAUSE, PRESENT_FORMAT, Balancer, replace, version_of
 from rig.util import eventually
 
 NEXT = os.path.join(os.path.dirname(server_module.GODWIT),
@@ -31,7 +31,7 @@ def test_an_upgrade_that_nobody_notices(note):
         first, second, third = c.members
         first.raw().request("PUT", "balanced")
         present = version_of(first)[0]
-        load = c.load().start()
+        load = c.load(pause=PAUSE).start()
         with Balancer(c.members) as balancer:
             for member in (first, second):
                 replace(load, member, NEXT)

@@ -16,6 +16,9 @@ if TYPE_CHECKING:
     from rig.s3.s3http import Reply
 
 PRESENT_FORMAT = 10  # the program format of build/godwit (meta/format.c)
+# Seconds between two turns of a client. An upgrade is mostly waiting, and clients that never
+# pause would take a core for all of it.
+PAUSE = 0.05
 
 
 class Balancer:
@@ -60,7 +63,7 @@ class Balancer:
     def _client(self, number: int) -> None:
         wires = {m: Wire(ACCESS, SECRET, 30) for m in self.members}
         turn = 0
-        while not self.ending.is_set():
+        while not self.ending.wait(PAUSE):
             body = blob(5000 + turn, f"{number}/{turn}")
             path = f"/balanced/{number}"
             for method, sent in (("PUT", body), ("GET", b"")):
