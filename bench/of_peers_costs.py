@@ -31,6 +31,13 @@ This is the server's time in ms for each operation of one curl. The large object
 and the GET on a new or resumed connection is for 1 KiB. curl offers the curves that the system's
 openssl.cnf names, unless a row says otherwise. If that file puts a costly curve first, the two
 rows differ, and Godwit spends a round trip to ask for X25519.
+
+The ratios for the large object depend on the machine, because most of the work is the same in
+both stores. In a profile of Godwit on an AMD EPYC (`perf record -e cpu-clock`), a PUT spends 45%
+of its time on the MD5 of the ETag, 19% in the kernel, 13% in GnuTLS, and 11% on CRCs and parity.
+A cached GET spends 48% in the kernel, 28% in GnuTLS, 9% on copies, and 4% on CRCs. So the ratios
+approach 1 where MD5, the cipher or the kernel's copies are slow beside the rest. Machines have
+given 0.75 to 0.98 for the PUT, and 0.79 to 0.88 for the cached GET.
 """
 
 
