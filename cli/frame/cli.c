@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "cli/frame/verbs.h"
@@ -183,16 +184,33 @@ static int check_strays(const struct cli_command *c, char **argv, int rest,
     return 0;
 }
 
+/* Is it a flag, a text or a list that has no default, and was given? */
+static bool is_given(const struct config_row *r, const char *options)
+{
+    const void *value = options + r->offset;
+
+    if (r->deflt != NULL) {
+        return false;
+    }
+    if (r->type == CONFIG_STRING || r->type == CONFIG_LIST) {
+        return *(void *const *)value != NULL;
+    }
+    return r->type == CONFIG_BOOL && *(const bool *)value;
+}
+
+/* Refuses an option whose help begins with other subcommands than @verb, like
+ * "add, set:", where ignoring it would remove or grant more than was meant. */
 static int check_strict(const struct cli_command *c, const char *options,
                         const char *verb, struct err *err)
 {
+    bool lists = names_have(STRINGS("ls", "list"), verb);
+    bool removes = strcmp(verb, "rm") == 0 && verbs_has(c->usage, verb);
+
     for (const struct config_row *r = c->table; r->key != NULL; r++) {
-        const void *value = options + r->offset;
         size_t len = strcspn(r->help, ":");
-        if (islower((unsigned char)r->help[0]) &&
-            memmem(r->help, len, verb, strlen(verb)) == NULL &&
-            (r->type == CONFIG_BOOL ? *(const bool *)value
-                                    : *(void *const *)value != NULL)) {
+        if ((removes || (c->strict && !lists)) && is_given(r, options) &&
+            islower((unsigned char)r->help[0]) && r->help[len] == ':' &&
+            memmem(r->help, len, verb, strlen(verb)) == NULL) {
             return err_set(err, ERR_BAD_INPUT, "--%s: works only with %.*s",
                            r->key, (int)len, r->help);
         }
@@ -285,8 +303,7 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     if (cli_flags(c, options, argc, argv, rest, &err) != 0 ||
         (!ended && check_strays(c, argv, *rest, &err) != 0) ||
         verbs_respell(c->usage, c->unlisted, argv + 1, *rest, &err) != 0 ||
-        (c->strict && *rest > 0 &&
-         check_strict(c, options, argv[1], &err) != 0)) {
+        (*rest > 0 && check_strict(c, options, argv[1], &err) != 0)) {
         fprintf(stderr, "godwit %s: %s\n", c->name, err.text);
     } else if (*rest < rest_min || *rest > rest_max) {
         fprintf(stderr, "godwit %s: too %s arguments\n", c->name,

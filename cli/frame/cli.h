@@ -41,8 +41,8 @@ struct cli_command {
     const char *unlisted;
     /* Pairs of another name for an option and its key, ending in NULL. */
     const char *const *other_names;
-    /* If an option's help begins like "add, set:", other subcommands refuse it.
-     * Such an option must be a flag, a text or a list, without a default. */
+    /* rm always refuses an option whose help begins with other subcommands,
+     * like "add, set:". With this, all subcommands but ls do. */
     bool strict;
 };
 

@@ -133,10 +133,12 @@ def test_an_option_of_another_subcommand_is_refused(server, tmp):
                       ("group add twins twin --policy readonly", "either USER or --policy"),
                       (f"audit export {tmp}/log --bucket pay", "works only with ls"),
                       ("audit level none --user twin", "works only with ls"),
+                      ("link rm pay --prefix a/", "works only with add"),
+                      ("edge rm gate --all", "works only with policy"),
                       ("erase cancel 1 --dry-run", "has no --dry-run")):
         refused = said(server, *line.split(), check=False)
         assert refused.returncode == 2 and why in refused.stderr, line
-    assert "TWINKEY" in said(server, "key", "ls", "twin").stdout
+    assert "TWINKEY" in said(server, "key", "ls", "twin", "--old-for", "7d").stdout
 
 
 def test_no_colleague_is_called_root(server):
