@@ -321,15 +321,13 @@ static int load(struct shard_store *s, struct segment *g,
                 struct segment_contents *out, struct err *err)
 {
     struct drive_file *file;
-    char name[SEGMENT_NAME_MAX];
     unsigned errors;
     int status;
 
-    segment_name(g->number, name);
     status =
-        s->ops->open(s->ops->data, s->path, name, DRIVE_DIRECT, &file, err);
+        s->ops->open(s->ops->data, s->path, g->name, DRIVE_DIRECT, &file, err);
     if (status != 0) {
-        return err_wrap(err, status, "%s", name);
+        return err_wrap(err, status, "%s", g->name);
     }
     status =
         recovery_read_footer(s->ops, file, &g->header, g->file_bytes, out, err);
@@ -397,17 +395,15 @@ static int set_free(struct shard_store *s, struct segment *g, struct err *err)
     const struct drive_ops *ops = s->ops;
     struct iovec iov = {.iov_len = SEGMENT_UNIT};
     struct drive_file *file;
-    char name[SEGMENT_NAME_MAX];
     int status = footer_cache_forget(s->volume->cache, g->number, err);
 
     if (status != 0) {
         return status;
     }
-    segment_name(g->number, name);
-    status = ops->open(ops->data, s->path, name, DRIVE_WRITE | DRIVE_DIRECT,
+    status = ops->open(ops->data, s->path, g->name, DRIVE_WRITE | DRIVE_DIRECT,
                        &file, err);
     if (status != 0) {
-        return err_wrap(err, status, "%s", name);
+        return err_wrap(err, status, "%s", g->name);
     }
     iov.iov_base = mem_pages(iov.iov_len);
     CHECK(iov.iov_base != NULL);
@@ -419,7 +415,7 @@ static int set_free(struct shard_store *s, struct segment *g, struct err *err)
     }
     mem_pages_free(iov.iov_base, iov.iov_len);
     ops->close(ops->data, file);
-    return status == 0 ? 0 : err_wrap(err, status, "%s", name);
+    return status == 0 ? 0 : err_wrap(err, status, "%s", g->name);
 }
 
 /* Wait for the gets that read there, then put it on the free list. */

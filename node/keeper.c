@@ -198,15 +198,13 @@ static int write_footer(struct shard_store *s, struct segment *g,
     const struct drive_ops *ops = s->ops;
     uint64_t place = footer_place(g, file_bytes);
     struct iovec iov = {.iov_len = segment_footer_bytes(g->count)};
-    char name[SEGMENT_NAME_MAX];
     int status = 0;
 
-    segment_name(g->number, name);
     if (g->writer == NULL) {
-        status = ops->open(ops->data, s->path, name, DRIVE_WRITE | DRIVE_DIRECT,
-                           &g->writer, err);
+        status = ops->open(ops->data, s->path, g->name,
+                           DRIVE_WRITE | DRIVE_DIRECT, &g->writer, err);
         if (status != 0) {
-            return err_wrap(err, status, "%s", name);
+            return err_wrap(err, status, "%s", g->name);
         }
     }
     iov.iov_base = mem_pages(iov.iov_len);
@@ -226,7 +224,7 @@ static int write_footer(struct shard_store *s, struct segment *g,
         status = ops->sync(ops->data, g->writer, err);
     }
     mem_pages_free(iov.iov_base, iov.iov_len);
-    return status == 0 ? 0 : err_wrap(err, status, "footer of %s", name);
+    return status == 0 ? 0 : err_wrap(err, status, "footer of %s", g->name);
 }
 
 void keeper_seal_retired(struct shard_store *s)
@@ -285,20 +283,18 @@ int keeper_confirm(struct shard_store *s, struct segment *g, struct err *err)
     return status;
 }
 
-static int watch_segment(struct shard_store *s, uint32_t number, uint64_t bytes,
-                         struct err *err)
+static int watch_segment(struct shard_store *s, const struct segment *g,
+                         uint64_t bytes, struct err *err)
 {
-    char name[SEGMENT_NAME_MAX];
     struct drive_file *file;
     int status;
 
-    segment_name(number, name);
-    status = s->ops->open(s->ops->data, s->path, name, 0, &file, err);
+    status = s->ops->open(s->ops->data, s->path, g->name, 0, &file, err);
     if (status == 0) {
         status = store_check_length(s, file, bytes, err);
         s->ops->close(s->ops->data, file);
     }
-    return status == 0 ? 0 : err_wrap(err, status, "%s", name);
+    return status == 0 ? 0 : err_wrap(err, status, "%s", g->name);
 }
 
 /* Checks that the next few segment files still hold their records. If one does
@@ -325,7 +321,7 @@ static int watch_segments(struct shard_store *s, struct err *err)
             left -= !g->unconfirmed;
             pthread_mutex_unlock(&s->mutex);
             status = g->unconfirmed ? recovery_confirm(v, g, err)
-                                    : watch_segment(s, g->number, bytes, err);
+                                    : watch_segment(s, g, bytes, err);
             pthread_mutex_lock(&s->mutex);
         }
     }

@@ -241,7 +241,6 @@ int recovery_confirm(const struct volume *v, struct segment *g, struct err *err)
 {
     const struct drive_ops *ops = v->ops;
     struct drive_file *file;
-    char name[SEGMENT_NAME_MAX];
     struct window w;
     uint64_t bytes = 0;
     int status;
@@ -249,10 +248,9 @@ int recovery_confirm(const struct volume *v, struct segment *g, struct err *err)
     if (!g->unconfirmed) {
         return 0;
     }
-    segment_name(g->number, name);
-    status = ops->open(ops->data, v->dir, name, DRIVE_DIRECT, &file, err);
+    status = ops->open(ops->data, v->dir, g->name, DRIVE_DIRECT, &file, err);
     if (status != 0) {
-        return err_wrap(err, status, "%s", name);
+        return err_wrap(err, status, "%s", g->name);
     }
     status = ops->size(ops->data, file, &bytes, err);
     if (status == 0 && bytes / SEGMENT_UNIT != g->file_bytes / SEGMENT_UNIT) {
@@ -270,9 +268,9 @@ int recovery_confirm(const struct volume *v, struct segment *g, struct err *err)
         log_line(LOG_WARN,
                  "a segment's header or footer is damaged, so its shards will "
                  "be moved",
-                 "path", v->dir, "file", name, NULL);
+                 "path", v->dir, "file", g->name, NULL);
     }
-    return status == 0 ? 0 : err_wrap(err, status, "%s", name);
+    return status == 0 ? 0 : err_wrap(err, status, "%s", g->name);
 }
 
 /* The header is damaged: its sequence and salt stand also in the footer and in
@@ -350,12 +348,10 @@ static int probe_segment(struct recovery *r, struct segment *g, struct err *err)
 {
     const struct drive_ops *ops = r->ops;
     struct drive_file *file;
-    char name[SEGMENT_NAME_MAX];
     int status;
 
-    segment_name(g->number, name);
-    status = ops->open(ops->data, r->v->dir, name, DRIVE_DIRECT | DRIVE_FRESH,
-                       &file, err);
+    status = ops->open(ops->data, r->v->dir, g->name,
+                       DRIVE_DIRECT | DRIVE_FRESH, &file, err);
     if (status != 0) {
         return status;
     }
@@ -370,9 +366,9 @@ static int probe_segment(struct recovery *r, struct segment *g, struct err *err)
         log_line(LOG_WARN,
                  "segment ignored: its header is damaged or belongs to another "
                  "drive",
-                 "path", r->v->dir, "file", name, NULL);
+                 "path", r->v->dir, "file", g->name, NULL);
     }
-    return status == 0 ? 0 : err_wrap(err, status, "%s", name);
+    return status == 0 ? 0 : err_wrap(err, status, "%s", g->name);
 }
 
 /* Write what can be read of the file from @at up to @end again, in its place.
@@ -458,14 +454,13 @@ static void retire_scanned(struct volume *v, struct segment *g,
     list_push(&v->retired, &g->node);
 }
 
-static int scan_segment(struct recovery *r, struct segment *g, const char *name,
-                        struct err *err)
+static int scan_segment(struct recovery *r, struct segment *g, struct err *err)
 {
     const struct drive_ops *ops = r->ops;
     struct segment_contents c = {0};
     struct drive_file *file;
     unsigned errors = 0;
-    int status = ops->open(ops->data, r->v->dir, name,
+    int status = ops->open(ops->data, r->v->dir, g->name,
                            DRIVE_DIRECT | DRIVE_FRESH, &file, err);
 
     if (status != 0) {
@@ -479,7 +474,7 @@ static int scan_segment(struct recovery *r, struct segment *g, const char *name,
                          errors);
     }
     if (status == 0) {
-        status = make_safe(r, name, c.tail, err);
+        status = make_safe(r, g->name, c.tail, err);
     }
     if (status == 0) {
         g->tail = c.tail;
@@ -508,11 +503,9 @@ static int read_segment(struct recovery *r, struct segment *g, struct err *err)
     const struct drive_ops *ops = r->ops;
     struct segment_contents c = {0};
     struct drive_file *file;
-    char name[SEGMENT_NAME_MAX];
     int status;
 
-    segment_name(g->number, name);
-    status = ops->open(ops->data, r->v->dir, name, DRIVE_DIRECT, &file, err);
+    status = ops->open(ops->data, r->v->dir, g->name, DRIVE_DIRECT, &file, err);
     if (status == 0) {
         status =
             recovery_read_footer(ops, file, &g->header, g->file_bytes, &c, err);
@@ -524,9 +517,9 @@ static int read_segment(struct recovery *r, struct segment *g, struct err *err)
         add_to_cache(r, g, &c);
         free(c.entries);
     } else if (status == ERR_CORRUPT || (status == ERR_IO && r->tolerate)) {
-        status = scan_segment(r, g, name, err);
+        status = scan_segment(r, g, err);
     }
-    return status == 0 ? 0 : err_wrap(err, status, "%s", name);
+    return status == 0 ? 0 : err_wrap(err, status, "%s", g->name);
 }
 
 static int confirm(struct recovery *r, struct segment *g, struct err *err)

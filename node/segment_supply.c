@@ -112,7 +112,6 @@ static int grow(struct shard_store *s, uint64_t end, bool inner,
     uint64_t from = g->file_bytes;
     uint64_t to = from + supply_step(s);
     bool in_bulk = s->batch_bytes >= s->bulk_bytes;
-    char name[SEGMENT_NAME_MAX];
     int status;
 
     to = to < end ? mem_round_up(end, SEGMENT_UNIT) : to;
@@ -122,7 +121,6 @@ static int grow(struct shard_store *s, uint64_t end, bool inner,
     status = check_space(s, to - from, inner, err);
     if (status == 0) {
         pthread_mutex_unlock(&s->mutex);
-        segment_name(g->number, name);
         status = store_check_length(s, g->writer, from, err);
         if (status == 0) {
             status = extend(s, g->writer, from, to, in_bulk, err);
@@ -131,7 +129,7 @@ static int grow(struct shard_store *s, uint64_t end, bool inner,
             s->ops->truncate(s->ops->data, g->writer, from, NULL);
         }
         if (status != 0) {
-            err_wrap(err, status, "drive %u: %s", (unsigned)s->drive, name);
+            err_wrap(err, status, "drive %u: %s", (unsigned)s->drive, g->name);
         }
         pthread_mutex_lock(&s->mutex);
     }
@@ -197,7 +195,6 @@ static int make_segment(struct shard_store *s, bool inner, struct err *err)
     struct volume *v = s->volume;
     uint64_t bytes = supply_step(s);
     bool in_bulk = s->batch_bytes >= s->bulk_bytes;
-    char name[SEGMENT_NAME_MAX];
     struct segment *g;
     int status = check_space(s, bytes, inner, err);
 
@@ -206,10 +203,9 @@ static int make_segment(struct shard_store *s, bool inner, struct err *err)
     }
     g = volume_add_segment(v, volume_unused_number(v));
     pthread_mutex_unlock(&s->mutex);
-    segment_name(g->number, name);
-    status = make_file(s, name, bytes, in_bulk, err);
+    status = make_file(s, g->name, bytes, in_bulk, err);
     if (status != 0) {
-        err_wrap(err, status, "drive %u: %s", (unsigned)s->drive, name);
+        err_wrap(err, status, "drive %u: %s", (unsigned)s->drive, g->name);
     }
     pthread_mutex_lock(&s->mutex);
     if (status != 0) {
@@ -324,14 +320,12 @@ void *supply_main(void *arg)
 
 int supply_remove(struct shard_store *s, struct segment *g, struct err *err)
 {
-    char name[SEGMENT_NAME_MAX];
     int status;
 
     list_remove(&g->node);
     s->volume->free_count--;
-    segment_name(g->number, name);
     pthread_mutex_unlock(&s->mutex);
-    status = s->ops->unlink(s->ops->data, s->path, name, err);
+    status = s->ops->unlink(s->ops->data, s->path, g->name, err);
     pthread_mutex_lock(&s->mutex);
     if (status == 0) {
         volume_drop_segment(s->volume, g);

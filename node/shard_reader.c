@@ -119,7 +119,6 @@ static int open_reader(struct shard_store *s, struct segment *g,
                        struct drive_file **out, struct err *err)
 {
     struct drive_file *file;
-    char name[SEGMENT_NAME_MAX];
     int status;
 
     pthread_mutex_lock(&s->mutex);
@@ -128,8 +127,7 @@ static int open_reader(struct shard_store *s, struct segment *g,
     if (*out != NULL) {
         return 0;
     }
-    segment_name(g->number, name);
-    status = s->ops->open(s->ops->data, s->path, name, 0, &file, err);
+    status = s->ops->open(s->ops->data, s->path, g->name, 0, &file, err);
     if (status != 0) {
         return status;
     }
@@ -571,7 +569,6 @@ int reader_read_record(struct shard_store *s, struct segment *g,
     struct found f = {.g = g, .e = *e};
     uint64_t offset = (uint64_t)e->unit * SEGMENT_UNIT;
     struct drive_file *file;
-    char name[SEGMENT_NAME_MAX];
     struct iovec iov;
     int status;
 
@@ -581,13 +578,12 @@ int reader_read_record(struct shard_store *s, struct segment *g,
     if (out->pages == NULL) {
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
-    segment_name(g->number, name);
     status =
-        s->ops->open(s->ops->data, s->path, name, DRIVE_DIRECT, &file, err);
+        s->ops->open(s->ops->data, s->path, g->name, DRIVE_DIRECT, &file, err);
     if (status != 0) {
         record_bytes_free(out);
         return err_wrap(err, store_is_fatal(status) ? ERR_IO : status, "%s",
-                        name);
+                        g->name);
     }
     iov = (struct iovec){out->pages, out->span};
     status = reader_read_all(s, file, &iov, 1, offset, err);
@@ -598,7 +594,7 @@ int reader_read_record(struct shard_store *s, struct segment *g,
     if (status != 0) {
         record_bytes_free(out);
         return err_wrap(err, store_is_fatal(status) ? ERR_IO : status, "%s",
-                        name);
+                        g->name);
     }
     out->header_good =
         record_header_decode(out->pages, record_header_bytes(e->length),

@@ -133,7 +133,6 @@ static int activate(struct shard_store *s, struct err *err)
 {
     struct volume *v = s->volume;
     struct segment *g = volume_pop_free(v);
-    char name[SEGMENT_NAME_MAX];
     int status;
 
     g->header = (struct segment_header){
@@ -145,11 +144,10 @@ static int activate(struct shard_store *s, struct err *err)
     };
     memcpy(g->header.cluster, s->cluster, 16);
     pthread_mutex_unlock(&s->mutex);
-    segment_name(g->number, name);
-    status = s->ops->open(s->ops->data, v->dir, name,
+    status = s->ops->open(s->ops->data, v->dir, g->name,
                           DRIVE_WRITE | DRIVE_DIRECT, &g->writer, err);
     if (status != 0) {
-        err_wrap(err, status, "%s", name);
+        err_wrap(err, status, "%s", g->name);
     }
     pthread_mutex_lock(&s->mutex);
     if (status != 0) {
@@ -717,9 +715,7 @@ static void commit(struct batch *b, int status, struct err *err)
         /* Parts of the batch may be there: nothing may follow them here. */
         writer_retire(s);
     } else {
-        char name[SEGMENT_NAME_MAX];
-        segment_name(b->g->number, name);
-        err_wrap(err, ERR_IO, "%s", name);
+        err_wrap(err, ERR_IO, "%s", b->g->name);
         store_fail_locked(s, err);
         status = store_failed(s, err);
     }

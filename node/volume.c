@@ -85,6 +85,7 @@ struct segment *volume_add_segment(struct volume *v, uint32_t number)
     v->segments[number] = g;
     v->file_count++;
     g->number = number;
+    segment_name(number, g->name);
     g->state = SEGMENT_FREE;
     list_init(&g->node);
     return g;

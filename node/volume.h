@@ -39,8 +39,11 @@ enum segment_state {
     SEGMENT_BAD,     /* cannot be read; left alone */
 };
 
+#define SEGMENT_NAME_MAX 16
+
 struct segment {
     uint32_t number;
+    char name[SEGMENT_NAME_MAX]; /* of its file */
     enum segment_state state;
     struct segment_header header;  /* of the current use */
     uint64_t file_bytes;           /* all of it written before */
@@ -110,7 +113,6 @@ struct volume *volume_new(const struct drive_ops *ops, const char *dir,
 void volume_free(struct volume *v);
 
 /* "%08x.seg" */
-#define SEGMENT_NAME_MAX 16
 void segment_name(uint32_t number, char out[SEGMENT_NAME_MAX]);
 
 /* A number that has no file, and a segment of a number; FREE, not on the free

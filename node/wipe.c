@@ -168,14 +168,12 @@ static int wipe_sealed(struct shard_store *s, struct segment *g,
 {
     const struct drive_ops *ops = s->ops;
     struct wiping w = {.s = s, .g = g, .window = mem_pages(WINDOW_BYTES)};
-    char name[SEGMENT_NAME_MAX];
     int status;
 
     if (w.window == NULL) {
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
-    segment_name(g->number, name);
-    status = ops->open(ops->data, s->path, name, DRIVE_WRITE | DRIVE_DIRECT,
+    status = ops->open(ops->data, s->path, g->name, DRIVE_WRITE | DRIVE_DIRECT,
                        &w.file, err);
     status = status == 0 ? plan(&w, err) : status;
     status = status == 0 ? wipe_gaps(&w, err) : status;
