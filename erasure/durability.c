@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -44,7 +45,7 @@ struct sim {
     size_t dead_count;
     struct gap *gaps; /* of each slot of each group */
     struct job *jobs;
-    size_t job_count, job_room;
+    size_t job_count;
     uint32_t *missing;  /* of each group, a mask of slots */
     double *changed_at; /* since then it is so */
     double now, plan_at;
@@ -161,10 +162,7 @@ static void rebuild(struct sim *s, uint32_t group, uint8_t slot)
 {
     struct drive *d = &s->drives[s->map.groups[group].slots[slot]];
 
-    if (s->job_count == s->job_room) {
-        s->job_room = 2 * s->job_room + 64;
-        s->jobs = mem_realloc(s->jobs, s->job_room * sizeof *s->jobs);
-    }
+    s->jobs = array_grow(s->jobs, s->job_count, sizeof *s->jobs);
     d->busy_until =
         fmax(d->busy_until, s->now) + s->slot_bytes / s->in->rebuild_bytes_s;
     gap_of(s, group, slot)->done_at = d->busy_until;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -149,7 +150,6 @@ struct planner {
     struct map_state *st;
     uint32_t *was;
     struct map_plan *plan;
-    size_t room; /* in plan->moves */
 };
 
 enum urgency { URGENCY_LOST, URGENCY_DRAINING, URGENCY_REST };
@@ -207,7 +207,6 @@ static uint32_t *place_the_rest(struct planner *p, size_t *count)
 {
     uint32_t refs = p->st->groups * p->st->slots;
     uint32_t *rest = NULL;
-    size_t room = 0;
 
     *count = 0;
     for (uint32_t ref = 0; ref < refs; ref++) {
@@ -215,10 +214,7 @@ static uint32_t *place_the_rest(struct planner *p, size_t *count)
         if (p->st->at[ref] != MAP_NO_NUMBER) {
             continue;
         }
-        if (*count == room) {
-            room = room == 0 ? 64 : room * 2;
-            rest = mem_realloc(rest, room * sizeof rest[0]);
-        }
+        rest = array_grow(rest, *count, sizeof *rest);
         rest[(*count)++] = ref;
         d = state_neediest(p->st, ref);
         if (d != MAP_NO_NUMBER) {
@@ -235,10 +231,7 @@ static void add_move(struct planner *p, const struct map_move *move,
 {
     struct map_plan *plan = p->plan;
 
-    if (plan->count == p->room) {
-        p->room = p->room == 0 ? 64 : p->room * 2;
-        plan->moves = mem_realloc(plan->moves, p->room * sizeof plan->moves[0]);
-    }
+    plan->moves = array_grow(plan->moves, plan->count, sizeof *move);
     plan->moves[plan->count++] = *move;
     plan->evacuated += urgency != URGENCY_REST;
     plan->waves = move->wave >= plan->waves ? move->wave + 1 : plan->waves;

@@ -1,3 +1,4 @@
+#include "base/array.h"
 #include "node/shard_store_private.h"
 
 #include <stdatomic.h>
@@ -149,6 +150,14 @@ static void copy_done(struct shard_copy *copy, int status)
     pthread_mutex_unlock(&c->s->mutex);
 }
 
+static void copies_drop(struct copies *c)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        record_bytes_free(&c->bytes[i]);
+    }
+    c->count = 0;
+}
+
 /* Send what was gathered through the writer and wait. */
 static int copies_flush(struct copies *c, bool paced)
 {
@@ -172,24 +181,13 @@ static int copies_flush(struct copies *c, bool paced)
     }
     paced = paced && s->state == DRIVE_UP && !s->compact_asked;
     pthread_mutex_unlock(&s->mutex);
-    for (unsigned i = 0; i < c->count; i++) {
-        record_bytes_free(&c->bytes[i]);
-    }
-    c->count = 0;
+    copies_drop(c);
     c->total = 0;
     if (status == 0 && paced &&
         !keeper_pause(s, total * 1000 / s->compact_bytes_per_s)) {
         status = ERR_CLOSED;
     }
     return status;
-}
-
-static void copies_drop(struct copies *c)
-{
-    for (unsigned i = 0; i < c->count; i++) {
-        record_bytes_free(&c->bytes[i]);
-    }
-    c->count = 0;
 }
 
 static bool is_current(struct shard_store *s, struct segment *g,
@@ -342,7 +340,6 @@ static int load(struct shard_store *s, struct segment *g,
 struct leftovers {
     uint32_t number;
     struct segment_contents *out;
-    uint32_t cap;
 };
 
 static bool add_leftover(void *arg, struct index_entry *x)
@@ -353,10 +350,7 @@ static bool add_leftover(void *arg, struct index_entry *x)
     if (x->segment != l->number) {
         return true;
     }
-    if (c->count == l->cap) {
-        l->cap = l->cap == 0 ? 64 : l->cap * 2;
-        c->entries = mem_realloc(c->entries, l->cap * sizeof *c->entries);
-    }
+    c->entries = array_grow(c->entries, c->count, sizeof *c->entries);
     c->entries[c->count++] = (struct segment_entry){
         .key = index_entry_key(x),
         .type = x->state == INDEX_LIVE ? RECORD_SHARD : RECORD_TOMBSTONES,

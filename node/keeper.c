@@ -267,7 +267,7 @@ void keeper_seal_retired(struct shard_store *s)
         }
         free(g->entries);
         g->entries = NULL;
-        g->count = g->cap = 0;
+        g->count = 0;
         pthread_mutex_lock(&s->mutex);
     }
     pthread_mutex_unlock(&s->mutex);

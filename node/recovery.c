@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -162,20 +163,11 @@ done:
     return status;
 }
 
-struct gathered {
-    struct segment_contents *out;
-    uint32_t cap;
-};
-
 static void gather(void *arg, const struct segment_entry *e)
 {
-    struct gathered *g = arg;
-    struct segment_contents *c = g->out;
+    struct segment_contents *c = arg;
 
-    if (c->count == g->cap) {
-        g->cap = g->cap == 0 ? 64 : g->cap * 2;
-        c->entries = mem_realloc(c->entries, g->cap * sizeof *c->entries);
-    }
+    c->entries = array_grow(c->entries, c->count, sizeof *e);
     c->entries[c->count++] = *e;
 }
 
@@ -187,7 +179,6 @@ int recovery_scan(const struct drive_ops *ops, struct drive_file *file,
     struct window w;
     struct segment_source source = {
         .read = window_read, .arg = &w, .size_bytes = file_bytes};
-    struct gathered g = {.out = out};
     int status = window_open(&w, ops, file, WINDOW_BYTES, err);
 
     if (status != 0) {
@@ -195,7 +186,7 @@ int recovery_scan(const struct drive_ops *ops, struct drive_file *file,
     }
     *out = (struct segment_contents){0};
     out->tail =
-        segment_scan(&source, header->sequence, header->salt, gather, &g);
+        segment_scan(&source, header->sequence, header->salt, gather, out);
     *errors = w.errors;
     window_close(&w);
     return 0;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/mem.h"
 
@@ -120,10 +121,7 @@ struct segment *volume_pop_free(struct volume *v)
 
 void segment_add_entry(struct segment *g, const struct segment_entry *e)
 {
-    if (g->count == g->cap) {
-        g->cap = g->cap == 0 ? 64 : g->cap * 2;
-        g->entries = mem_realloc(g->entries, g->cap * sizeof *g->entries);
-    }
+    g->entries = array_grow(g->entries, g->count, sizeof *e);
     g->entries[g->count++] = *e;
 }
 
@@ -195,11 +193,7 @@ bool volume_mark_damaged(struct volume *v, const struct shard_key *key)
     }
     x->damaged = true;
     v->damaged++;
-    if (v->unsaved_count == v->unsaved_cap) {
-        v->unsaved_cap = v->unsaved_cap == 0 ? 16 : v->unsaved_cap * 2;
-        v->unsaved =
-            mem_realloc(v->unsaved, v->unsaved_cap * sizeof *v->unsaved);
-    }
+    v->unsaved = array_grow(v->unsaved, v->unsaved_count, sizeof *key);
     v->unsaved[v->unsaved_count++] = *key;
     return true;
 }

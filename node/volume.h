@@ -61,7 +61,6 @@ struct segment {
     uint64_t last_get;             /* turn of the last one, to close readers */
     struct segment_entry *entries; /* of ACTIVE and RETIRED */
     uint32_t count;
-    uint32_t cap;
     struct list_node node; /* in free_segments or retired */
 };
 
@@ -96,7 +95,7 @@ struct volume {
     uint64_t damaged;    /* shards that are marked as damaged */
     /* The keys that were marked, but are not yet in the file of damage.c. */
     struct shard_key *unsaved;
-    size_t unsaved_count, unsaved_cap;
+    size_t unsaved_count;
     bool has_damage_file;
     unsigned bad_segments;
     unsigned open_readers;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -83,7 +84,6 @@ struct object_put {
     _Atomic enum put_state state;
     atomic_bool doubted; /* object_doubt_puts */
     struct manifest manifest;
-    uint32_t capacity;                            /* of manifest.chunks */
     uint32_t block_capacity;                      /* of manifest.blocks */
     struct chunk_write *in_flight[IN_FLIGHT_MAX]; /* oldest first */
     unsigned in_flight_count;
@@ -669,10 +669,7 @@ static void add_to_manifest(struct object_put *p, uint64_t crc64,
 {
     struct manifest *m = &p->manifest;
 
-    if (m->count == p->capacity) {
-        p->capacity = p->capacity > 0 ? p->capacity * 2 : 4;
-        m->chunks = mem_realloc(m->chunks, p->capacity * sizeof m->chunks[0]);
-    }
+    m->chunks = array_grow(m->chunks, m->count, sizeof m->chunks[0]);
     m->chunks[m->count++] =
         (struct manifest_chunk){bytes, crc64, plain, m->block_count};
     m->shift = plain > 0 ? PACK_SHIFT : m->shift;
