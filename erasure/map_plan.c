@@ -226,14 +226,12 @@ static uint32_t *place_the_rest(struct planner *p, size_t *count)
     return rest;
 }
 
-static void add_move(struct planner *p, const struct map_move *move,
-                     enum urgency urgency)
+static void add_move(struct planner *p, const struct map_move *move)
 {
     struct map_plan *plan = p->plan;
 
     plan->moves = array_grow(plan->moves, plan->count, sizeof *move);
     plan->moves[plan->count++] = *move;
-    plan->evacuated += urgency != URGENCY_REST;
     plan->waves = move->wave >= plan->waves ? move->wave + 1 : plan->waves;
 }
 
@@ -300,13 +298,11 @@ static void plan_group(struct planner *p, uint32_t group)
             }
             to = match(p, from, coming, comes);
             add_move(
-                p,
-                &(struct map_move){.group = group,
-                                   .slot = (uint8_t)leaving[i],
-                                   .from = from,
-                                   .to = p->st->shares.drives[coming[to]].id,
-                                   .wave = wave},
-                urgency);
+                p, &(struct map_move){.group = group,
+                                      .slot = (uint8_t)leaving[i],
+                                      .from = from,
+                                      .to = p->st->shares.drives[coming[to]].id,
+                                      .wave = wave});
             coming[to] = coming[--comes];
             any = true;
             wave += urgency != URGENCY_LOST;

@@ -50,9 +50,6 @@ struct map_plan {
     struct map_move *moves;
     size_t count;
     uint32_t waves;
-    /* The number of moves that take a slot off a draining, lost or unknown
-     * drive. */
-    size_t evacuated;
     /* These two fields measure the problems that the plan could not fix.
      * @homeless is the number of slots that must move but cannot, because no
      * other drive can take them. @uneven measures the remaining imbalance. It

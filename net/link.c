@@ -72,9 +72,6 @@ static void flight_done(struct link *l, struct flight *f, int status,
     if (err != NULL) {
         c->err = *err;
     }
-    if (status != 0) {
-        atomic_fetch_add(&l->net->failed, 1);
-    }
     c->done(c);
 }
 

@@ -262,12 +262,10 @@ static int reach(const struct op *op, struct link **out, struct err *err)
     return peer_link(op->net, op->peer, op->slot, out, err);
 }
 
-static void done_now(struct net *n, struct net_call *c, int status,
-                     const struct err *why)
+static void done_now(struct net_call *c, int status, const struct err *why)
 {
     c->status = status;
     c->err = *why;
-    atomic_fetch_add(&n->failed, 1);
     c->done(c);
 }
 
@@ -307,11 +305,11 @@ static void on_call(struct loop_call *call)
     int rc = reach(op, &l, &why);
 
     if (rc != 0) {
-        done_now(op->net, c, rc, &why);
+        done_now(c, rc, &why);
     } else if (l->out_bytes + c->head_len + c->body_len > NET_QUEUE_MAX) {
         err_set(&why, 0, "server %u: too much data is queued for it",
                 op->server);
-        done_now(op->net, c, ERR_BUSY, &why);
+        done_now(c, ERR_BUSY, &why);
     } else {
         send_call(l, c);
     }
@@ -371,14 +369,6 @@ static bool post(struct op *op, unsigned slot, void (*fn)(struct loop_call *))
     return false;
 }
 
-static void call_closed(struct net *n, struct net_call *c)
-{
-    struct err why;
-
-    err_set(&why, 0, "the cluster port is closed");
-    done_now(n, c, ERR_CLOSED, &why);
-}
-
 static void begin_call(struct net *n, struct op *op, struct net_call *c)
 {
     CHECK(c->head_len <= NET_HEAD_MAX && c->body_len <= NET_BODY_MAX);
@@ -390,7 +380,7 @@ static void begin_call(struct net *n, struct op *op, struct net_call *c)
     op->ask = c;
     atomic_fetch_add(&n->calls, 1);
     if (!post(op, slot_of(n, c->service, c->stream), on_call)) {
-        call_closed(n, c);
+        done_now(c, ERR_CLOSED, &(struct err){"the cluster port is closed"});
     }
 }
 
@@ -669,7 +659,6 @@ void net_stats(struct net *n, struct net_stats *out)
                               .strangers = atomic_load(&n->strangers),
                               .links_lost = atomic_load(&n->links_lost),
                               .calls = atomic_load(&n->calls),
-                              .calls_failed = atomic_load(&n->failed),
                               .served = atomic_load(&n->served),
                               .refused = atomic_load(&n->refused),
                               .bytes_in = atomic_load(&n->bytes_in),

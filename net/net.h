@@ -230,7 +230,7 @@ struct net_stats {
     uint64_t links, strangers;
     /* Connections to other servers that have ended after they were used. */
     uint64_t links_lost;
-    uint64_t calls, calls_failed, served, refused;
+    uint64_t calls, served, refused;
     uint64_t bytes_in, bytes_out; /* plaintext bytes, without TLS overhead */
 };
 void net_stats(struct net *n, struct net_stats *out);

@@ -205,7 +205,7 @@ struct net {
         void (*fn)(void *arg, struct net_request *r);
         void *arg;
     } services[NET_SERVICES];
-    atomic_uint_least64_t calls, failed, served, refused, bytes_in, bytes_out;
+    atomic_uint_least64_t calls, served, refused, bytes_in, bytes_out;
     atomic_uint links_open, strangers;
     atomic_uint_least64_t links_lost;
 

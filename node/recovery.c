@@ -353,7 +353,6 @@ static int probe_segment(struct recovery *r, struct segment *g, struct err *err)
     }
     ops->close(ops->data, file);
     if (g->state == SEGMENT_BAD) {
-        r->v->bad_segments++;
         log_line(LOG_WARN,
                  "segment ignored: its header is damaged or belongs to another "
                  "drive",

@@ -34,7 +34,7 @@ struct shard_server {
     atomic_size_t put_bytes; /* that wait for drives */
     atomic_size_t drive_bytes[COUNTERS];
     atomic_size_t background_bytes;
-    atomic_ullong served, failed, refused;
+    atomic_ullong refused;
 
     pthread_mutex_t mutex; /* guards all below */
     pthread_cond_t cond;
@@ -80,11 +80,6 @@ static void refuse(struct shard_server *s, struct net_request *r, int status,
 {
     atomic_fetch_add(&s->refused, 1);
     answer(s, r, status, err, NULL, 0);
-}
-
-static void count(struct shard_server *s, int status)
-{
-    atomic_fetch_add(status == 0 ? &s->served : &s->failed, 1);
 }
 
 /* False when the server stops. */
@@ -156,7 +151,6 @@ static void on_put(struct shard_put *put, int status, const struct err *err)
     struct task *t = LIST_OF(put, struct task, put);
 
     CHECK_OBJ(t, TASK_MAGIC);
-    count(t->server, status);
     count_out(t->server, &t->ask);
     answer(t->server, t->request, status, err, NULL, 0);
     task_free(t);
@@ -191,7 +185,6 @@ static void on_deleted(struct shard_delete *del, int status,
     struct task *t = LIST_OF(del, struct task, del);
 
     CHECK_OBJ(t, TASK_MAGIC);
-    count(t->server, status);
     answer(t->server, t->request, status, err, NULL, 0);
     task_free(t);
 }
@@ -269,7 +262,6 @@ static void on_got(struct shard_get *get, int status, const struct err *err)
     struct shard_server *s = t->server;
 
     CHECK_OBJ(t, TASK_MAGIC);
-    count(s, status);
     if (status == 0) {
         send_bytes(t);
     } else {
@@ -335,7 +327,6 @@ static void run_verify(struct work *w)
         rc = err_set(&err, ERR_NOT_FOUND, "drive %u: no such shard",
                      (unsigned)t->ask.drive);
     }
-    count(s, rc);
     shard_info_encode(SHARD_VERIFY, &info, head);
     answer(s, t->request, rc, &err, head, known ? sizeof head : 0);
     task_free(t);
@@ -402,7 +393,6 @@ static void all_stats(struct shard_server *s, struct net_request *r)
     shard_stats_encode(all, n, &head);
     net_reply(s->net, r, 0, NULL, head.data, head.len, &knows, sizeof knows,
               NULL, NULL);
-    count(s, 0);
     buf_free(&head);
     free(all);
 }
@@ -430,10 +420,7 @@ static int begin(struct task *t, bool *ended, struct err *err)
             rc = list_shards(t, err);
             break;
     }
-    if (rc == 0) {
-        count(t->server, 0);
-        *ended = true;
-    }
+    *ended = true;
     return rc;
 }
 
@@ -537,9 +524,7 @@ void shard_server_free(struct shard_server *s)
     free(s);
 }
 
-void shard_server_stats(struct shard_server *s, struct shard_server_stats *out)
+uint64_t shard_server_refused(struct shard_server *s)
 {
-    out->served = atomic_load(&s->served);
-    out->failed = atomic_load(&s->failed);
-    out->refused = atomic_load(&s->refused);
+    return atomic_load(&s->refused);
 }

@@ -56,12 +56,7 @@ void shard_server_stop(struct shard_server *s);
  * that were being sent. */
 void shard_server_free(struct shard_server *s);
 
-struct shard_server_stats {
-    uint64_t served; /* succeeded */
-    uint64_t failed; /* requests for which the drive returned an error */
-    /* Requests that were rejected before they reached the drive. */
-    uint64_t refused;
-};
-void shard_server_stats(struct shard_server *s, struct shard_server_stats *out);
+/* Counts the requests that were rejected before they reached a drive. */
+uint64_t shard_server_refused(struct shard_server *s);
 
 #endif

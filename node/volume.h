@@ -97,7 +97,6 @@ struct volume {
     struct shard_key *unsaved;
     size_t unsaved_count;
     bool has_damage_file;
-    unsigned bad_segments;
     unsigned open_readers;
     uint64_t get_turn;
     struct wipe wipe;

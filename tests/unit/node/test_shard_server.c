@@ -307,7 +307,6 @@ static void wrong_bytes_on_the_way_are_refused_and_not_stored(void **state)
 {
     struct shard_ask a = {
         .verb = SHARD_PUT, .drive = 20, .key = {4, 4, 4}, .length = 1000};
-    struct shard_server_stats stats;
     struct shard_info info;
     struct err err;
 
@@ -319,8 +318,7 @@ static void wrong_bytes_on_the_way_are_refused_and_not_stored(void **state)
     assert_int_equal(ask(&a, bytes, 999, &err), ERR_BAD_INPUT);
     assert_int_equal(ask(&a, NULL, 0, &err), ERR_BAD_INPUT);
     assert_false(shard_store_stat(far.stores[0], &a.key, &info));
-    shard_server_stats(far.shards, &stats);
-    assert_int_equal(stats.refused, 3);
+    assert_int_equal(shard_server_refused(far.shards), 3);
     /* And the right ones are taken. */
     assert_int_equal(ask(&a, bytes, 1000, &err), 0);
     assert_true(shard_store_stat(far.stores[0], &a.key, &info));
@@ -410,7 +408,6 @@ static void what_comes_after_its_deadline_is_not_begun(void **state)
         .verb = SHARD_PUT, .drive = 20, .key = {4, 4, 5}, .length = 1000};
     uint8_t head[SHARD_ASK_BYTES_MAX];
     struct net_call c = {.service = NET_SHARD, .type = SHARD_PUT};
-    struct shard_server_stats stats = {0};
     struct shard_info info;
 
     (void)state;
@@ -419,14 +416,13 @@ static void what_comes_after_its_deadline_is_not_begun(void **state)
     c.head_len = shard_ask_encode(&a, head);
     c.body = bytes;
     c.body_len = 1000;
-    for (int i = 0; i < 1000 && stats.refused == 0; i++) {
+    for (int i = 0; i < 1000 && shard_server_refused(far.shards) == 0; i++) {
         c.timeout_ms = 0;
         assert_int_equal(net_call_wait(near.net, 2, &c), ERR_TIMEOUT);
         buf_free(&c.reply_head);
         buf_free(&c.reply_body);
-        shard_server_stats(far.shards, &stats);
     }
-    assert_true(stats.refused > 0);
+    assert_true(shard_server_refused(far.shards) > 0);
     assert_false(shard_store_stat(far.stores[0], &a.key, &info));
 }
 
