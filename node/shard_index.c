@@ -25,7 +25,6 @@ struct shard_index {
     struct leaf *leaves; /* in key order; at least one */
     size_t leaf_count;
     size_t leaf_cap;
-    size_t count;
 };
 
 struct place {
@@ -88,11 +87,6 @@ void shard_index_free(struct shard_index *x)
 size_t shard_index_bytes(const struct shard_index *x)
 {
     return x->leaf_cap * sizeof *x->leaves + x->leaf_count * LEAF_BYTES;
-}
-
-size_t shard_index_count(const struct shard_index *x)
-{
-    return x->count;
 }
 
 /* Where @key stands or would stand; true when it is there. */
@@ -234,7 +228,6 @@ struct index_entry *shard_index_insert(struct shard_index *x,
                               .segment = INDEX_NOWHERE};
     l->first_hi = l->entries[0].hi;
     l->count++;
-    x->count++;
     return e;
 }
 
@@ -252,7 +245,6 @@ void shard_index_remove(struct shard_index *x, const struct shard_key *key)
             (l->count - p.at - 1) * sizeof *l->entries);
     l->first_hi = l->entries[0].hi;
     l->count--;
-    x->count--;
     r = run_around(x, p.leaf);
     if (l->count == 0 || leaves_needed(&r) < r.leaves) {
         share(x, &r);

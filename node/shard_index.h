@@ -52,7 +52,6 @@ void shard_index_free(struct shard_index *x);
 
 /* The memory that it has asked for. */
 size_t shard_index_bytes(const struct shard_index *x);
-size_t shard_index_count(const struct shard_index *x);
 
 /* Entries are borrowed until the next insert or remove. */
 struct index_entry *shard_index_find(struct shard_index *x,

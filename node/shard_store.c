@@ -433,14 +433,3 @@ void shard_store_on_bad(struct shard_store *s,
     s->on_bad_arg = arg;
     pthread_mutex_unlock(&s->mutex);
 }
-
-void shard_store_compact_now(struct shard_store *s)
-{
-    pthread_mutex_lock(&s->mutex);
-    s->compact_asked = true;
-    pthread_cond_broadcast(&s->keeper_cond);
-    while (s->compact_asked && s->state != DRIVE_FAILED && !s->keeper_stop) {
-        pthread_cond_wait(&s->quiet_cond, &s->mutex);
-    }
-    pthread_mutex_unlock(&s->mutex);
-}

@@ -274,9 +274,4 @@ void shard_store_wipe(struct shard_store *s);
 bool shard_store_wipe_ended(struct shard_store *s, int *status,
                             struct err *err);
 
-/* Compacts the drive's segments now, and waits until that is done. It reclaims
- * as much space as background compaction would on an idle drive. It is meant
- * for tests and tools. */
-void shard_store_compact_now(struct shard_store *s);
-
 #endif

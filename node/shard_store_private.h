@@ -128,7 +128,7 @@ struct shard_store {
     int refusal;       /* its error, if that ends shard_store_open */
     atomic_uint steps; /* of its progress; needs no lock */
     bool keeper_stop;
-    bool compact_asked;         /* by shard_store_compact_now */
+    bool compact_asked;         /* by a test, which waits for it */
     uint64_t copied_in_vain_ms; /* when compaction last found no room; or 0 */
     uint64_t choose_at_ms;      /* when compaction next looks at all segments */
     unsigned failed_opens;      /* in a row */

@@ -18,6 +18,7 @@
 #include "node/shard_store_private.h"
 #include "tests/lib/fake_disk.h"
 #include "tests/lib/refusals.h"
+#include "tests/lib/shard_inside.h"
 #include "tests/lib/shard_wait.h"
 
 #define MIB ((uint64_t)1 << 20)

@@ -18,6 +18,7 @@
 #include "node/footer_table.h"
 #include "node/recovery.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/shard_inside.h"
 #include "tests/lib/shard_wait.h"
 
 #define TABLE FOOTER_CACHE_TABLE_NAME

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/shard_inside.h"
 #include "tests/lib/shard_wait.h"
 
 #define MIB ((uint64_t)1 << 20)

@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "node/recovery.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/shard_inside.h"
 #include "tests/lib/shard_wait.h"
 
 #define KEYS 24

@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "node/shard_index.h"
+#include "tests/lib/shard_inside.h"
 
 static bool take_first(void *arg, struct index_entry *e)
 {

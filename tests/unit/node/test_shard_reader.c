@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "node/drive.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/shard_inside.h"
 #include "tests/lib/shard_wait.h"
 
 #define MIB ((uint64_t)1 << 20)

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "node/volume.h"
+#include "tests/lib/shard_inside.h"
 
 #define LENGTH 5000u
 #define SPAN 8192u
