@@ -361,7 +361,8 @@ static void probe(struct shard_store *s)
     s->probe_ms = clock_mono_ms();
 }
 
-void keeper_housekeeping(struct shard_store *s)
+/* Look at the folder if a second passed since; footers that wait. */
+static void keeper_housekeeping(struct shard_store *s)
 {
     probe(s);
     keeper_seal_retired(s);

@@ -324,7 +324,7 @@ void peers_put(struct peers *p, uint16_t drive, struct shard_put *put)
     } else if (s != NULL) {
         shard_store_put(s, put);
     } else {
-        p->remote->put(&route, put);
+        shard_client_put(&route, put);
     }
 }
 
@@ -340,7 +340,7 @@ void peers_get(struct peers *p, uint16_t drive, struct shard_get *get)
     } else if (s != NULL) {
         shard_store_get(s, get);
     } else {
-        p->remote->get(&route, get);
+        shard_client_get(&route, get);
     }
 }
 
@@ -363,7 +363,7 @@ void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del)
     } else if (s != NULL) {
         shard_store_delete(s, del);
     } else {
-        p->remote->del(&route, del);
+        shard_client_delete(&route, del);
     }
 }
 
@@ -395,7 +395,7 @@ int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
     int rc = look_up_to_ask(p, drive, &s, &route, err);
 
     if (rc == 0 && s == NULL) {
-        rc = p->remote->info(&route, SHARD_STAT, key, out, err);
+        rc = shard_client_info(&route, SHARD_STAT, key, out, err);
     } else if (rc == 0 && !shard_store_stat(s, key, out)) {
         rc = no_shard(drive, err);
     }
@@ -410,7 +410,7 @@ int peers_verify(struct peers *p, uint16_t drive, const struct shard_key *key,
     int rc = look_up_to_ask(p, drive, &s, &route, err);
 
     if (rc == 0 && s == NULL) {
-        return p->remote->info(&route, SHARD_VERIFY, key, out, err);
+        return shard_client_info(&route, SHARD_VERIFY, key, out, err);
     }
     if (rc == 0) {
         *out = (struct shard_info){.key = *key};
@@ -459,7 +459,7 @@ int peers_list(struct peers *p, uint16_t drive, uint32_t group,
         return rc;
     }
     if (s == NULL) {
-        return p->remote->list(&route, group, after, shards, max, out, err);
+        return shard_client_list(&route, group, after, shards, max, out, err);
     }
     if (group != SHARD_ANY_GROUP) {
         look_for_group(s, group, after, max, &page);

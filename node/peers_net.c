@@ -133,20 +133,11 @@ static void *refresh_main(void *arg)
     return NULL;
 }
 
-static const struct peers_remote remote = {
-    .put = shard_client_put,
-    .get = shard_client_get,
-    .del = shard_client_delete,
-    .info = shard_client_info,
-    .list = shard_client_list,
-};
-
 void peers_use_net(struct peers *p, struct net *n,
                    const struct peers_net_options *options)
 {
     CHECK(n != NULL);
     CHECK(atomic_load(&p->net) == NULL);
-    p->remote = &remote;
     p->timeout_ms =
         options->timeout_ms != 0 ? options->timeout_ms : PEERS_TIMEOUT_MS;
     p->refresh_ms =

@@ -40,23 +40,9 @@ struct peer {
     struct shard_store_stats stats; /* what its server said; peers' mutex */
 };
 
-/* The verbs asked of other servers: shard_client.h, by peers_use_net. */
-struct peers_remote {
-    void (*put)(const struct shard_route *r, struct shard_put *put);
-    void (*get)(const struct shard_route *r, struct shard_get *get);
-    void (*del)(const struct shard_route *r, struct shard_delete *del);
-    int (*info)(const struct shard_route *r, enum shard_verb verb,
-                const struct shard_key *key, struct shard_info *out,
-                struct err *err);
-    int (*list)(const struct shard_route *r, uint32_t group,
-                const struct shard_key *after, struct shard_info *shards,
-                uint16_t max, struct shard_page *out, struct err *err);
-};
-
 struct peers {
     _Atomic(struct peer *) *table; /* by drive id */
-    const struct peers_remote *remote;
-    _Atomic(struct net *) net; /* NULL: no other servers are asked */
+    _Atomic(struct net *) net;     /* NULL: no other servers are asked */
     uint64_t timeout_ms, refresh_ms, lost_ms;
 
     pthread_mutex_t mutex; /* guards all below */

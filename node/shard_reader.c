@@ -489,7 +489,7 @@ void reader_free_spares(struct shard_store *s)
     }
 }
 
-bool reader_get_now(struct shard_store *s, const struct shard_get *get)
+bool shard_store_get_now(struct shard_store *s, const struct shard_get *get)
 {
     struct found f;
     bool good = false;

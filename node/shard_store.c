@@ -280,11 +280,6 @@ void shard_store_get(struct shard_store *s, struct shard_get *g)
     }
 }
 
-bool shard_store_get_now(struct shard_store *s, const struct shard_get *g)
-{
-    return reader_get_now(s, g);
-}
-
 struct listing {
     struct shard_info *out;
     size_t max;

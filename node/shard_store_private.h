@@ -202,8 +202,6 @@ void keeper_seal_retired(struct shard_store *s);
  * sealed segment. If the file is another one, the drive fails, and is opened
  * again without the cache. */
 int keeper_confirm(struct shard_store *s, struct segment *g, struct err *err);
-/* Look at the folder if a second passed since; footers that wait. */
-void keeper_housekeeping(struct shard_store *s);
 /* Sleep, with housekeeping, until @ms passed or the keeper must end or the
  * drive failed; false then. */
 bool keeper_pause(struct shard_store *s, uint64_t ms);
@@ -227,8 +225,6 @@ void reader_answer(struct reader *r, struct shard_get *get);
 int reader_read_all(struct shard_store *s, struct drive_file *file,
                     const struct iovec *iov, int count, uint64_t offset,
                     struct err *err);
-/* shard_store_get_now. */
-bool reader_get_now(struct shard_store *s, const struct shard_get *get);
 /* Keeper, lock held: waits for the gets that are reading @g now, but not for
  * later ones. */
 void reader_wait_for_gets(struct shard_store *s, struct segment *g);
