@@ -171,19 +171,25 @@ static int corrupt(struct reader *r, const struct found *f, const char *what,
                    (unsigned)f->e.unit, what);
 }
 
+size_t bytes_of_iov(const struct iovec *iov, int count)
+{
+    size_t bytes = 0;
+
+    for (int i = 0; i < count; i++) {
+        bytes += iov[i].iov_len;
+    }
+    return bytes;
+}
+
 int reader_read_all(struct shard_store *s, struct drive_file *file,
                     const struct iovec *iov, int count, uint64_t offset,
                     struct err *err)
 {
-    size_t want = 0;
     size_t got = 0;
     int status =
         s->ops->read(s->ops->data, file, iov, count, offset, &got, err);
 
-    for (int i = 0; i < count; i++) {
-        want += iov[i].iov_len;
-    }
-    if (status == 0 && got < want) {
+    if (status == 0 && got < bytes_of_iov(iov, count)) {
         status = err_set(err, ERR_CORRUPT, "the file has become shorter");
     }
     return status;
@@ -195,16 +201,13 @@ static int read_for(struct reader *r, struct drive_file *file,
                     struct err *err)
 {
     const struct drive_ops *ops = r->s->ops;
-    size_t got, want = 0;
+    size_t got, want = bytes_of_iov(iov, count);
 
     if (r->sweep != NULL) {
         return sweep_read(r->sweep, file, iov, count, offset, err);
     }
     if (!r->now) {
         return reader_read_all(r->s, file, iov, count, offset, err);
-    }
-    for (int i = 0; i < count; i++) {
-        want += iov[i].iov_len;
     }
     return ops->read_now(ops->data, file, iov, count, offset, &got) == 0 &&
                    got == want
@@ -569,7 +572,6 @@ int reader_read_record(struct shard_store *s, struct segment *g,
     struct found f = {.g = g, .e = *e};
     uint64_t offset = (uint64_t)e->unit * SEGMENT_UNIT;
     struct drive_file *file;
-    struct iovec iov;
     int status;
 
     memset(out, 0, sizeof *out);
@@ -580,17 +582,14 @@ int reader_read_record(struct shard_store *s, struct segment *g,
     }
     status =
         s->ops->open(s->ops->data, s->path, g->name, DRIVE_DIRECT, &file, err);
-    if (status != 0) {
-        record_bytes_free(out);
-        return err_wrap(err, store_is_fatal(status) ? ERR_IO : status, "%s",
-                        g->name);
+    if (status == 0) {
+        struct iovec iov = {out->pages, out->span};
+
+        if (reader_read_all(s, file, &iov, 1, offset, err) != 0) {
+            status = read_piecewise(s, file, offset, out);
+        }
+        s->ops->close(s->ops->data, file);
     }
-    iov = (struct iovec){out->pages, out->span};
-    status = reader_read_all(s, file, &iov, 1, offset, err);
-    if (status != 0) {
-        status = read_piecewise(s, file, offset, out);
-    }
-    s->ops->close(s->ops->data, file);
     if (status != 0) {
         record_bytes_free(out);
         return err_wrap(err, store_is_fatal(status) ? ERR_IO : status, "%s",

@@ -221,6 +221,7 @@ struct reader *reader_new(struct shard_store *s, struct sweep *sweep);
 void reader_free(struct reader *r);
 /* Lock held but let go: serves a get that was queued, and calls its done(). */
 void reader_answer(struct reader *r, struct shard_get *get);
+size_t bytes_of_iov(const struct iovec *iov, int count);
 /* Fills all of @iov; a file that is too short gives ERR_CORRUPT. */
 int reader_read_all(struct shard_store *s, struct drive_file *file,
                     const struct iovec *iov, int count, uint64_t offset,

@@ -69,16 +69,6 @@ static void count_read(struct sweep *w, uint64_t took_us)
     w->has_turn = w->has_turn && w->waited_us > 0;
 }
 
-static size_t bytes_of_iov(const struct iovec *iov, int count)
-{
-    size_t bytes = 0;
-
-    for (int i = 0; i < count; i++) {
-        bytes += iov[i].iov_len;
-    }
-    return bytes;
-}
-
 static int read_piece(struct sweep *w, struct drive_file *file,
                       const struct iovec *iov, int count, uint64_t offset,
                       struct err *err)
