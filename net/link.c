@@ -753,18 +753,11 @@ struct link *link_accept(struct net *n, int fd)
 /* Returns a socket that is connecting, or -1. */
 static int dial_socket(const struct dial *d, struct err *err)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
     struct addrinfo *found = NULL;
-    const char *colon = strrchr(d->numeric, ':');
-    bool brackets = d->numeric[0] == '[';
-    char *host;
-    int fd, rc;
+    int rc =
+        net_names_find(d->numeric, AI_NUMERICHOST | AI_NUMERICSERV, &found);
+    int fd;
 
-    host = mem_strndup(d->numeric + brackets,
-                       (size_t)(colon - d->numeric) - 2 * brackets);
-    rc = getaddrinfo(host, colon + 1, &hints, &found);
-    free(host);
     if (rc != 0) {
         err_set(err, 0, "%s: %s", d->address, gai_strerror(rc));
         return -1;

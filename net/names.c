@@ -14,25 +14,30 @@
 #define LOOKUPS_MAX 1024
 #define AGAIN_MS 1000 /* after one that failed */
 
+int net_names_find(const char *address, int flags, struct addrinfo **found)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
+    const char *colon = strrchr(address, ':');
+    bool brackets = address[0] == '[';
+    char *name = mem_strndup(address + brackets,
+                             (size_t)(colon - address) - 2 * brackets);
+    int rc = getaddrinfo(name, colon + 1, &hints, found);
+
+    free(name);
+    return rc;
+}
+
 static int resolve(const char *address, int flags, char **numeric,
                    struct err *err)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_NUMERICSERV | flags};
     struct addrinfo *found = NULL;
-    const char *colon = strrchr(address, ':');
-    bool brackets = address[0] == '[';
     char host[NI_MAXHOST], port[NI_MAXSERV];
-    char *name;
     int rc;
 
-    if (colon == NULL) {
+    if (strchr(address, ':') == NULL) {
         return err_set(err, ERR_BAD_INPUT, "%s is not ADDR:PORT", address);
     }
-    name = mem_strndup(address + brackets,
-                       (size_t)(colon - address) - 2 * brackets);
-    rc = getaddrinfo(name, colon + 1, &hints, &found);
-    free(name);
+    rc = net_names_find(address, AI_NUMERICSERV | flags, &found);
     if (rc == 0) {
         rc = getnameinfo(found->ai_addr, found->ai_addrlen, host, sizeof host,
                          port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV);

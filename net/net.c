@@ -491,25 +491,17 @@ static void on_accepted(struct acceptor *a, const struct accepted *c, bool full)
 
 static int listen_on(struct net *n, const char *where, struct err *err)
 {
-    const char *colon = strrchr(where, ':');
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_PASSIVE};
     struct addrinfo *found = NULL;
     struct sockaddr_storage got;
     socklen_t len = sizeof got;
     char host[NI_MAXHOST], port[NI_MAXSERV];
-    bool brackets = where[0] == '[';
     int on = 1, rc;
-    char *name;
 
-    if (colon == NULL) {
+    if (strchr(where, ':') == NULL) {
         return err_set(err, ERR_BAD_INPUT, "cluster: %s is not ADDR:PORT",
                        where);
     }
-    name =
-        mem_strndup(where + brackets, (size_t)(colon - where) - 2 * brackets);
-    rc = getaddrinfo(name, colon + 1, &hints, &found);
-    free(name);
+    rc = net_names_find(where, AI_PASSIVE, &found);
     if (rc != 0) {
         return err_set(err, ERR_BAD_INPUT, "cluster: %s: %s", where,
                        gai_strerror(rc));

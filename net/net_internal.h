@@ -222,6 +222,10 @@ struct net {
 
 /* ---- names.c ---- */
 
+struct addrinfo;
+
+/* getaddrinfo for "HOST:PORT" or "[HOST]:PORT"; @address must have a colon. */
+int net_names_find(const char *address, int flags, struct addrinfo **found);
 /* "ADDR:PORT" in numbers, by the system's resolver; free(). ERR_BAD_INPUT,
  * ERR_UNAVAILABLE. */
 int net_names_resolve(const char *address, char **numeric, struct err *err);
