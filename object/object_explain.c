@@ -26,10 +26,9 @@ static void explain_chunk(
     void (*fn)(void *arg, const struct object_shard *shard), void *arg)
 {
     struct chunk_ref chunk = object_chunk_ref(m, index);
-    struct chunk_shape shape = geometry_shape(m->policy, chunk.bytes);
 
-    for (unsigned i = 0; i < (unsigned)shape.pieces + shape.m; i++) {
-        unsigned slot = shard_slot(&shape, i);
+    for (unsigned i = 0; i < shape_shards(&chunk.shape); i++) {
+        unsigned slot = shard_slot(&chunk.shape, i);
         struct shard_key key = chunk_key(&chunk, slot);
         struct object_shard shard = {
             .chunk = index,
@@ -45,7 +44,7 @@ static void explain_chunk(
             .slot = (uint8_t)slot,
             .parity = slot >= m->policy.k,
             .drive = object_drive(s, &chunk, slot),
-            .bytes = geometry_shard_bytes(&shape, slot)};
+            .bytes = geometry_shard_bytes(&chunk.shape, slot)};
         shard.state = look(s, shard.drive, &key);
         fn(arg, &shard);
     }
@@ -71,12 +70,12 @@ int object_explain(struct object_store *s, const void *manifest, size_t len,
 
 /* Shards of the chunk that are where they belong. */
 static uint32_t found(struct object_store *s, const struct chunk_ref *chunk,
-                      const struct chunk_shape *shape, bool *silent)
+                      bool *silent)
 {
     uint32_t have = 0;
 
-    for (unsigned i = 0; i < (unsigned)shape->pieces + shape->m; i++) {
-        unsigned slot = shard_slot(shape, i);
+    for (unsigned i = 0; i < shape_shards(&chunk->shape); i++) {
+        unsigned slot = shard_slot(&chunk->shape, i);
         struct shard_key key = chunk_key(chunk, slot);
         enum object_shard_state state =
             look(s, object_drive(s, chunk, slot), &key);
@@ -89,13 +88,12 @@ static uint32_t found(struct object_store *s, const struct chunk_ref *chunk,
 static int check_chunk(struct object_store *s, const struct chunk_ref *chunk,
                        bool *silent, struct err *err)
 {
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
-    uint32_t all = (1u << ((unsigned)shape.pieces + shape.m)) - 1, read;
+    uint32_t all = (1u << shape_shards(&chunk->shape)) - 1, read;
     bool away = false;
     uint8_t *bytes;
     int rc;
 
-    if (codec_plan(codec_of(&shape), found(s, chunk, &shape, &away), all, &read,
+    if (codec_plan(codec_of(&chunk->shape), found(s, chunk, &away), all, &read,
                    NULL) == 0) {
         return 0;
     }

@@ -160,13 +160,9 @@ static struct deletes *delete_run(struct deletes *d, const struct manifest *m)
 {
     for (uint32_t i = 0; i < m->count; i++) {
         struct chunk_ref chunk = object_chunk_ref(m, i);
-        struct chunk_shape shape = geometry_shape(m->policy, chunk.bytes);
-        uint32_t slots = 0;
-        for (unsigned n = 0; n < (unsigned)shape.pieces + shape.m; n++) {
-            slots |= 1u << shard_slot(&shape, n);
-        }
+
         object_repair_forget(d->store, chunk.id_hi, chunk.id_lo);
-        d = delete_slots(d, &chunk, slots);
+        d = delete_slots(d, &chunk, shape_slots(&chunk.shape));
     }
     return d;
 }
@@ -205,12 +201,11 @@ static bool is_short(const struct shard_store_stats *d, uint64_t reserve_bytes)
 bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes)
 {
     struct peers *peers = s->options.peers;
-    size_t room = peers_all(peers, NULL, 0);
-    struct peer_info *all = mem_calloc(room + 1, sizeof *all);
-    size_t count = peers_all(peers, all, room);
+    size_t count;
+    struct peer_info *all = object_all_drives(s, &count);
     bool any = false;
 
-    for (size_t i = 0; i < count && i < room && !any; i++) {
+    for (size_t i = 0; i < count && !any; i++) {
         struct shard_store_stats stats;
         any = peers_stats(peers, all[i].drive, &stats) &&
               is_short(&stats, reserve_bytes);
@@ -400,13 +395,6 @@ struct verify {
     uint64_t defects;
 };
 
-static uint32_t slot_bytes(const struct chunk_ref *chunk, unsigned slot)
-{
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
-
-    return geometry_shard_bytes(&shape, slot);
-}
-
 /* Read a shard past the system's cache, once the drive is known to answer:
  * that read has no deadline where the drive is. */
 static int check_shard(struct object_store *s, const struct chunk_ref *chunk,
@@ -429,7 +417,7 @@ static int check_shard(struct object_store *s, const struct chunk_ref *chunk,
         return rc;
     }
     rc = peers_verify(s->options.peers, drive, &key, &info, err);
-    if (rc == 0 && info.length != slot_bytes(chunk, slot)) {
+    if (rc == 0 && info.length != geometry_shard_bytes(&chunk->shape, slot)) {
         rc = err_set(err, ERR_CORRUPT,
                      "drive %u: the shard has an unexpected size of %u bytes",
                      (unsigned)drive, info.length);
@@ -473,13 +461,12 @@ static bool is_elsewhere(struct object_store *s, const struct chunk_ref *chunk,
 
 static void verify_chunk(struct verify *v, const struct chunk_ref *chunk)
 {
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
-    unsigned count = (unsigned)shape.pieces + shape.m;
+    unsigned count = shape_shards(&chunk->shape);
     uint32_t good = 0, bad = 0; /* shards; slots */
     uint32_t read;
 
     for (unsigned i = 0; i < count; i++) {
-        unsigned slot = shard_slot(&shape, i);
+        unsigned slot = shard_slot(&chunk->shape, i);
         if (is_elsewhere(v->store, chunk, slot) ||
             verify_shard(v, chunk, slot)) {
             good |= 1u << i;
@@ -487,8 +474,8 @@ static void verify_chunk(struct verify *v, const struct chunk_ref *chunk)
             bad |= 1u << slot;
         }
     }
-    if (codec_plan(codec_of(&shape), good, (1u << count) - 1, &read, NULL) !=
-        0) {
+    if (codec_plan(codec_of(&chunk->shape), good, (1u << count) - 1, &read,
+                   NULL) != 0) {
         struct shard_key key = chunk_key(chunk, 0);
         v->defects++;
         v->report(v->arg, OBJECT_CHUNK_LOST, &key, 0, "");

@@ -305,10 +305,10 @@ static uint32_t next_blocks(const struct object_get *g,
 
 /* [@at, @at + @max) of the chunk, to the end of the piece; gives how many. */
 static uint32_t read_now(const struct object_get *g,
-                         const struct chunk_ref *chunk,
-                         const struct chunk_shape *shape, uint32_t at,
+                         const struct chunk_ref *chunk, uint32_t at,
                          uint32_t max, bool unchecked, uint8_t *out)
 {
+    const struct chunk_shape *shape = &chunk->shape;
     unsigned slot = shard_slot(shape, at / shape->piece_bytes);
     uint32_t begin = at % shape->piece_bytes;
     uint32_t left = shape->piece_bytes - begin;
@@ -342,7 +342,6 @@ static bool has_checksum(const struct object_get *g, uint32_t n,
 size_t object_get_now(struct object_get *g, void *out, size_t max)
 {
     struct pack_shape packed;
-    struct chunk_shape shape;
     struct chunk_ref chunk;
     uint32_t want, n = 1, done = 0;
     uint64_t crc64;
@@ -354,15 +353,14 @@ size_t object_get_now(struct object_get *g, void *out, size_t max)
         return 0;
     }
     chunk = object_chunk_ref(&g->manifest, g->at.chunk);
-    shape = geometry_shape(chunk.policy, chunk.bytes);
-    want = next_blocks(g, &shape, max);
+    want = next_blocks(g, &chunk.shape, max);
     whole = has_checksum(g, want, &crc64);
     if (g->whole_slice && !whole) {
         return 0;
     }
     while (done < want && n > 0) {
-        n = read_now(g, &chunk, &shape, g->at.in_chunk + done, want - done,
-                     whole, (uint8_t *)out + done);
+        n = read_now(g, &chunk, g->at.in_chunk + done, want - done, whole,
+                     (uint8_t *)out + done);
         done += n;
     }
     if (whole && (done < want || crc64nvme(0, out, want) != crc64)) {

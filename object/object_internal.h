@@ -37,7 +37,7 @@ struct repair;
 
 /* One chunk, as much of it as finding and checking it needs. */
 struct chunk_ref {
-    struct ec_policy policy;
+    struct chunk_shape shape;
     uint32_t group;
     uint64_t id_hi;
     uint64_t id_lo; /* with the chunk's index */
@@ -141,6 +141,10 @@ static inline struct shard_key chunk_key(const struct chunk_ref *c,
     return (struct shard_key){c->id_hi, c->id_lo, (uint8_t)slot};
 }
 
+static inline unsigned shape_shards(const struct chunk_shape *shape)
+{
+    return (unsigned)shape->pieces + shape->m;
+}
 /* Slots of codec shard i (data then parity) and back: a short chunk leaves
  * slots pieces..k-1 empty. */
 static inline unsigned shard_slot(const struct chunk_shape *shape, unsigned i)

@@ -475,11 +475,10 @@ static bool wait_for_queue(struct object_store *s, size_t enough,
 static uint32_t wanting_slots(struct object_store *s,
                               const struct chunk_ref *chunk)
 {
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
     uint32_t slots = 0;
 
-    for (unsigned n = 0; n < (unsigned)shape.pieces + shape.m; n++) {
-        unsigned slot = shard_slot(&shape, n);
+    for (unsigned n = 0; n < shape_shards(&chunk->shape); n++) {
+        unsigned slot = shard_slot(&chunk->shape, n);
         slots |= is_wanting(s->mend, chunk, slot) ? 1u << slot : 0;
     }
     return slots;

@@ -59,7 +59,6 @@ struct shard_write {
 struct chunk_write {
     struct object_store *store;
     struct chunk_ref ref;
-    struct chunk_shape shape;
     uint8_t *buffer; /* until all have answered */
     size_t buffer_bytes;
     struct object_bytes wide; /* instead of a buffer that is too small */
@@ -250,8 +249,9 @@ static void answer(struct shard_write *shard, int status, const char *why)
 static uint16_t substitute(struct shard_write *shard, bool late)
 {
     struct chunk_write *w = shard->chunk;
-    unsigned spare = geometry_write_quorum(&w->shape) - w->shape.pieces;
-    unsigned max = w->shape.l > 0 || spare == 0 ? 1 : w->shape.m / spare;
+    unsigned spare = geometry_write_quorum(&w->ref.shape) - w->ref.shape.pieces;
+    unsigned max =
+        w->ref.shape.l > 0 || spare == 0 ? 1 : w->ref.shape.m / spare;
     uint16_t used[WRITES_MAX * GEOMETRY_M_MAX];
     size_t count = 0;
 
@@ -272,8 +272,8 @@ static uint16_t substitute(struct shard_write *shard, bool late)
  * as many shards must be left as there are pieces. Lock held. */
 static bool is_safe(const struct chunk_write *w, bool hoped)
 {
-    unsigned quorum = geometry_write_quorum(&w->shape);
-    unsigned spare = quorum - w->shape.pieces;
+    unsigned quorum = geometry_write_quorum(&w->ref.shape);
+    unsigned spare = quorum - w->ref.shape.pieces;
     unsigned on[WRITES_MAX] = {0}; /* shards of a drive, at its first write */
     unsigned left = 0, fullest;
     uint32_t slots = 0;
@@ -306,7 +306,7 @@ static bool is_safe(const struct chunk_write *w, bool hoped)
         left -= on[fullest];
         on[fullest] = 0;
     }
-    return w->shape.l == 0 && left >= w->shape.pieces;
+    return w->ref.shape.l == 0 && left >= w->ref.shape.pieces;
 }
 
 static void on_stored(struct shard_put *put, int status, const struct err *err);
@@ -409,7 +409,7 @@ static void on_stored(struct shard_put *put, int status, const struct err *err)
 /* Parity behind the data; data padded with zeros to whole pieces. */
 static void encode(struct chunk_write *w, uint8_t *shards[])
 {
-    const struct chunk_shape *shape = &w->shape;
+    const struct chunk_shape *shape = &w->ref.shape;
     size_t s = shape->piece_bytes;
     size_t padded = s * shape->pieces;
     const uint8_t *data[GEOMETRY_K_MAX];
@@ -435,7 +435,7 @@ static void encode(struct chunk_write *w, uint8_t *shards[])
  * other drives at once, too. */
 static void choose_for_hung(struct chunk_write *w)
 {
-    unsigned spare = w->sent - geometry_write_quorum(&w->shape);
+    unsigned spare = w->sent - geometry_write_quorum(&w->ref.shape);
     uint32_t slow = 0;
 
     for (unsigned i = 0; i < w->sent; i++) {
@@ -457,7 +457,7 @@ static void choose_for_hung(struct chunk_write *w)
 static void send_shards(struct chunk_write *w)
 {
     struct object_store *s = w->store;
-    unsigned count = (unsigned)w->shape.pieces + w->shape.m;
+    unsigned count = shape_shards(&w->ref.shape);
     uint8_t *shards[GEOMETRY_SLOTS_MAX];
     bool skip[WRITES_MAX];
 
@@ -466,14 +466,14 @@ static void send_shards(struct chunk_write *w)
     w->refs = 1 + count;
     for (unsigned i = 0; i < count; i++) {
         struct shard_write *shard = &w->shards[i];
-        shard->slot = shard_slot(&w->shape, i);
+        shard->slot = shard_slot(&w->ref.shape, i);
         shard->chunk = w;
         shard->drive = object_drive(s, &w->ref, shard->slot);
         shard->put = (struct shard_put){
             .key = chunk_key(&w->ref, shard->slot),
             .group = w->ref.group,
             .data = shards[i],
-            .length = geometry_shard_bytes(&w->shape, shard->slot),
+            .length = geometry_shard_bytes(&w->ref.shape, shard->slot),
             .frees = w->frees,
             .done = on_stored,
         };
@@ -534,7 +534,7 @@ static void wait_for_drives(struct chunk_write *w)
 static int explain(struct chunk_write *w, unsigned quorum, struct err *err)
 {
     struct buf why = {0};
-    unsigned count = (unsigned)w->shape.pieces + w->shape.m;
+    unsigned count = shape_shards(&w->ref.shape);
     int rc = w->full > 0 && w->full == w->answered - count_bits(w->stored)
                  ? ERR_FULL
                  : ERR_UNAVAILABLE;
@@ -579,7 +579,7 @@ static void drop_handoffs(struct chunk_write *w)
  * repaired unless the chunk is @unwanted. */
 static int settle(struct chunk_write *w, bool unwanted, struct err *err)
 {
-    unsigned quorum = geometry_write_quorum(&w->shape);
+    unsigned quorum = geometry_write_quorum(&w->ref.shape);
     uint32_t missed = 0;
     int rc = 0;
 
@@ -589,7 +589,7 @@ static int settle(struct chunk_write *w, bool unwanted, struct err *err)
     if (!is_safe(w, false)) {
         rc = explain(w, quorum, err);
     } else {
-        missed = shape_slots(&w->shape) & ~w->own;
+        missed = shape_slots(&w->ref.shape) & ~w->own;
     }
     if (rc != 0 || unwanted) {
         drop_handoffs(w);
@@ -761,7 +761,6 @@ int object_put_write_summed(struct object_put *p, void *buffer,
         crc64 != NULL && plain == 0 ? *crc64 : crc64nvme(0, w->buffer, bytes),
         bytes, plain);
     w->ref = object_chunk_ref(&p->manifest, p->manifest.count - 1);
-    w->shape = geometry_shape(w->ref.policy, w->ref.bytes);
     send_shards(w);
     p->in_flight[p->in_flight_count++] = w;
     return 0;

@@ -55,7 +55,6 @@ struct rescue {
 struct chunk_read {
     struct object_store *store;
     struct chunk_ref chunk;
-    struct chunk_shape shape;
     uint32_t offset, length;    /* within the chunk */
     unsigned first, last;       /* pieces that the range touches */
     struct object_bytes window; /* length bytes, in the chunk's order */
@@ -114,7 +113,8 @@ static void on_fetched(struct shard_get *get, int status, const struct err *err)
 
 static uint16_t drive_of(const struct chunk_read *r, unsigned shard)
 {
-    return object_drive(r->store, &r->chunk, shard_slot(&r->shape, shard));
+    return object_drive(r->store, &r->chunk,
+                        shard_slot(&r->chunk.shape, shard));
 }
 
 static bool is_hung(const struct chunk_read *r, unsigned shard)
@@ -124,7 +124,8 @@ static bool is_hung(const struct chunk_read *r, unsigned shard)
 
 static uint32_t shard_bytes(const struct chunk_read *r, unsigned shard)
 {
-    return geometry_shard_bytes(&r->shape, shard_slot(&r->shape, shard));
+    return geometry_shard_bytes(&r->chunk.shape,
+                                shard_slot(&r->chunk.shape, shard));
 }
 
 /* An answer without a question. */
@@ -147,7 +148,7 @@ static void ask(struct chunk_read *r, struct fetch *f, unsigned shard)
     f->asked = true;
     f->read = r;
     f->get = (struct shard_get){
-        .key = chunk_key(&r->chunk, shard_slot(&r->shape, shard)),
+        .key = chunk_key(&r->chunk, shard_slot(&r->chunk.shape, shard)),
         .offset = f->begin,
         .length = f->end - f->begin,
         .out = f->data,
@@ -163,7 +164,7 @@ static void ask(struct chunk_read *r, struct fetch *f, unsigned shard)
 
 static void ask_pieces(struct chunk_read *r)
 {
-    uint32_t s = r->shape.piece_bytes;
+    uint32_t s = r->chunk.shape.piece_bytes;
     uint8_t *data = r->window.p;
 
     for (unsigned i = r->first; i <= r->last; i++) {
@@ -187,7 +188,6 @@ static void ask_pieces(struct chunk_read *r)
 
 static struct chunk_read *read_new(struct object_store *s,
                                    const struct chunk_ref *chunk,
-                                   const struct chunk_shape *shape,
                                    uint32_t window_bytes, bool only_pool)
 {
     struct chunk_read *r;
@@ -199,7 +199,6 @@ static struct chunk_read *read_new(struct object_store *s,
     r = mem_alloc(sizeof *r);
     r->store = s;
     r->chunk = *chunk;
-    r->shape = *shape;
     r->window = window;
     r->refs = 1;
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
@@ -212,8 +211,7 @@ struct chunk_read *object_read_start(struct object_store *s,
                                      uint32_t offset, uint32_t length,
                                      bool only_pool)
 {
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
-    struct chunk_read *r = read_new(s, chunk, &shape, length, only_pool);
+    struct chunk_read *r = read_new(s, chunk, length, only_pool);
 
     CHECK(length > 0);
     CHECK(offset < chunk->bytes && length <= chunk->bytes - offset);
@@ -222,8 +220,8 @@ struct chunk_read *object_read_start(struct object_store *s,
     }
     r->offset = offset;
     r->length = length;
-    r->first = offset / shape.piece_bytes;
-    r->last = (offset + length - 1) / shape.piece_bytes;
+    r->first = offset / chunk->shape.piece_bytes;
+    r->last = (offset + length - 1) / chunk->shape.piece_bytes;
     ask_pieces(r);
     return r;
 }
@@ -268,9 +266,9 @@ static uint32_t sources(const struct chunk_read *r)
 {
     uint32_t have = 0;
 
-    for (unsigned i = 0; i < (unsigned)r->shape.pieces + r->shape.m; i++) {
+    for (unsigned i = 0; i < shape_shards(&r->chunk.shape); i++) {
         if (is_good(&r->rescue->fetches[i]) ||
-            (i < r->shape.pieces && covers(r, &r->pieces[i], i))) {
+            (i < r->chunk.shape.pieces && covers(r, &r->pieces[i], i))) {
             have |= 1u << i;
         }
     }
@@ -339,7 +337,7 @@ static bool is_worth_asking(const struct chunk_read *r, unsigned shard)
     if (x->fetches[shard].asked) {
         return false;
     }
-    if (shard >= r->shape.pieces || !r->pieces[shard].asked) {
+    if (shard >= r->chunk.shape.pieces || !r->pieces[shard].asked) {
         return true;
     }
     f = &r->pieces[shard];
@@ -352,7 +350,7 @@ static uint32_t worth_asking(const struct chunk_read *r, bool hung)
 {
     uint32_t mask = 0;
 
-    for (unsigned i = 0; i < (unsigned)r->shape.pieces + r->shape.m; i++) {
+    for (unsigned i = 0; i < shape_shards(&r->chunk.shape); i++) {
         if (is_worth_asking(r, i) && is_hung(r, i) == hung) {
             mask |= 1u << i;
         }
@@ -365,7 +363,7 @@ static uint32_t worth_asking(const struct chunk_read *r, bool hung)
 static bool suffices(const struct chunk_read *r, uint32_t can, uint32_t bad,
                      uint32_t *use)
 {
-    if (codec_plan(codec_of(&r->shape), can, bad, use, NULL) != 0) {
+    if (codec_plan(codec_of(&r->chunk.shape), can, bad, use, NULL) != 0) {
         return false;
     }
     *use |= bad & can;
@@ -413,7 +411,7 @@ static uint16_t asked_drive(const struct chunk_read *r, unsigned shard)
 {
     const struct fetch *f = &r->rescue->fetches[shard];
 
-    if (!f->asked && shard < r->shape.pieces) {
+    if (!f->asked && shard < r->chunk.shape.pieces) {
         f = &r->pieces[shard];
     }
     return f->asked ? f->drive : PLACEMENT_NO_DRIVE;
@@ -426,7 +424,7 @@ static uint16_t asked_drive(const struct chunk_read *r, unsigned shard)
 static bool ask_strays(struct chunk_read *r, const struct rescue_view *v)
 {
     struct rescue *x = r->rescue;
-    uint32_t rest = ((1u << (r->shape.pieces + r->shape.m)) - 1) & ~v->have;
+    uint32_t rest = ((1u << shape_shards(&r->chunk.shape)) - 1) & ~v->have;
     bool found = false;
 
     if (x->looked) {
@@ -437,7 +435,7 @@ static bool ask_strays(struct chunk_read *r, const struct rescue_view *v)
     for (; rest != 0; rest &= rest - 1) {
         unsigned shard = (unsigned)__builtin_ctz(rest);
         struct shard_key key =
-            chunk_key(&r->chunk, shard_slot(&r->shape, shard));
+            chunk_key(&r->chunk, shard_slot(&r->chunk.shape, shard));
         uint16_t drive =
             object_find_stray(r->store, &key, asked_drive(r, shard));
         if (drive != PLACEMENT_NO_DRIVE) {
@@ -456,14 +454,15 @@ static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
         r->err.text[0] != '\0' ? r->err.text : "no answer in time";
     int count = __builtin_popcount(have);
 
-    if (count >= r->shape.pieces) { /* of local groups: not the right ones */
+    if (count >=
+        r->chunk.shape.pieces) { /* of local groups: not the right ones */
         return err_set(err, rc,
                        "%d shards can be read, but this combination of shards "
                        "cannot reconstruct the chunk: %s",
                        count, why);
     }
     return err_set(err, rc, "only %d of the %u required shards can be read: %s",
-                   count, r->shape.pieces, why);
+                   count, r->chunk.shape.pieces, why);
 }
 
 /* Ask and wait until nothing is bad any more or enough is at hand to decode:
@@ -564,7 +563,7 @@ static int make_bytes(const struct chunk_read *r, uint8_t *const *inputs,
         shards[i] = inputs[i] != NULL ? inputs[i] + skip : NULL;
     }
     shards[shard] = out;
-    return codec_rebuild(codec_of(&r->shape), end - begin, shards, use,
+    return codec_rebuild(codec_of(&r->chunk.shape), end - begin, shards, use,
                          1u << shard, err);
 }
 
@@ -597,7 +596,7 @@ static int rescue(struct chunk_read *r, uint32_t bad, uint64_t deadline,
     uint32_t use;
     int rc;
 
-    x->begin = r->shape.piece_bytes;
+    x->begin = r->chunk.shape.piece_bytes;
     for (unsigned i = r->first; i <= r->last; i++) {
         const struct fetch *f = &r->pieces[i];
         if (bad >> i & 1) {
@@ -677,7 +676,7 @@ static uint32_t repairs_of(struct chunk_read *r, struct fetch *f,
         return 0;
     }
     return f->status == ERR_NOT_FOUND || f->status == ERR_CORRUPT
-               ? 1u << shard_slot(&r->shape, shard)
+               ? 1u << shard_slot(&r->chunk.shape, shard)
                : 0;
 }
 
@@ -796,9 +795,8 @@ int object_read_chunk(struct object_store *s, const struct chunk_ref *chunk,
 int object_probe_shard(struct object_store *s, const struct chunk_ref *chunk,
                        unsigned slot, struct err *err)
 {
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
-    unsigned shard = slot_shard(&shape, slot);
-    struct chunk_read *r = read_new(s, chunk, &shape, shape.piece_bytes, false);
+    unsigned shard = slot_shard(&chunk->shape, slot);
+    struct chunk_read *r = read_new(s, chunk, chunk->shape.piece_bytes, false);
     uint64_t now = clock_mono_ms();
     uint64_t deadline = now + s->options.get_timeout_ms;
     struct rescue *x;

@@ -40,7 +40,6 @@ enum stage { PROBING, READING, WRITING, ENDED };
 struct rebuild {
     struct object_store *store;
     struct chunk_ref chunk;
-    struct chunk_shape shape;
     enum stage stage;
     uint64_t asked_ms; /* the requests that are open */
     uint64_t took_ms;  /* until the last of them that was answered */
@@ -60,27 +59,28 @@ struct rebuild {
 
 static uint32_t all_shards(const struct rebuild *b)
 {
-    return (1u << (b->shape.pieces + b->shape.m)) - 1;
+    return (1u << shape_shards(&b->chunk.shape)) - 1;
 }
 
 static uint32_t all_pieces(const struct rebuild *b)
 {
-    return (1u << b->shape.pieces) - 1;
+    return (1u << b->chunk.shape.pieces) - 1;
 }
 
 static uint32_t slot_bit(const struct rebuild *b, unsigned i)
 {
-    return 1u << shard_slot(&b->shape, i);
+    return 1u << shard_slot(&b->chunk.shape, i);
 }
 
 static uint32_t bytes_of_shard(const struct rebuild *b, unsigned i)
 {
-    return geometry_shard_bytes(&b->shape, shard_slot(&b->shape, i));
+    return geometry_shard_bytes(&b->chunk.shape,
+                                shard_slot(&b->chunk.shape, i));
 }
 
 static uint16_t drive_of(const struct rebuild *b, unsigned i)
 {
-    return object_drive(b->store, &b->chunk, shard_slot(&b->shape, i));
+    return object_drive(b->store, &b->chunk, shard_slot(&b->chunk.shape, i));
 }
 
 /* ---- requests ---- */
@@ -150,7 +150,7 @@ static int make_room(struct rebuild *b, uint32_t mask, struct err *err)
         uint32_t bytes = bytes_of_shard(b, i);
         x->store = b->store;
         atomic_store(&x->refs, 1);
-        x->data_bytes = b->shape.piece_bytes;
+        x->data_bytes = b->chunk.shape.piece_bytes;
         x->data = mem_pages_present(x->data_bytes);
         if (x->data == NULL) {
             return err_set(err, ERR_NOMEM, "no memory for a repair");
@@ -175,7 +175,8 @@ static void ask(struct rebuild *b, uint32_t mask)
     b->took_ms = 0;
     EACH_BIT (i, mask) {
         struct shard *x = b->shards[i];
-        struct shard_key key = chunk_key(&b->chunk, shard_slot(&b->shape, i));
+        struct shard_key key =
+            chunk_key(&b->chunk, shard_slot(&b->chunk.shape, i));
         x->drive = drive_of(b, i);
         atomic_fetch_add(&x->refs, 1);
         atomic_fetch_add(&s->pending, 1);
@@ -302,7 +303,7 @@ static struct sources find_sources(const struct rebuild *b)
  * it takes. */
 static bool plan(const struct rebuild *b, uint32_t can, uint32_t *use)
 {
-    const struct codec *codec = codec_of(&b->shape);
+    const struct codec *codec = codec_of(&b->chunk.shape);
 
     return codec_plan(codec, can, b->missing, use, NULL) == 0;
 }
@@ -335,8 +336,9 @@ static int read_whole(struct rebuild *b, struct err *err)
     if (rc == 0) {
         rc = make_room(b, all_pieces(b), err);
     }
-    for (unsigned i = 0; rc == 0 && i < b->shape.pieces; i++) {
-        memcpy(b->shards[i]->data, data + (size_t)i * b->shape.piece_bytes,
+    for (unsigned i = 0; rc == 0 && i < b->chunk.shape.pieces; i++) {
+        memcpy(b->shards[i]->data,
+               data + (size_t)i * b->chunk.shape.piece_bytes,
                bytes_of_shard(b, i));
         b->have |= 1u << i;
     }
@@ -365,7 +367,7 @@ static int check_chunk(const struct rebuild *b, struct err *err)
  * checksum is checked too, unless only local groups were read. */
 static int write_missing(struct rebuild *b, struct err *err)
 {
-    const struct codec *codec = codec_of(&b->shape);
+    const struct codec *codec = codec_of(&b->chunk.shape);
     uint8_t *data[GEOMETRY_SLOTS_MAX] = {NULL};
     uint32_t use;
     bool whole = codec_plan(codec, b->have, all_pieces(b), &use, NULL) == 0;
@@ -378,7 +380,8 @@ static int write_missing(struct rebuild *b, struct err *err)
     EACH_BIT (i, b->have | make) {
         data[i] = b->shards[i]->data;
     }
-    rc = codec_rebuild(codec, b->shape.piece_bytes, data, b->have, make, err);
+    rc = codec_rebuild(codec, b->chunk.shape.piece_bytes, data, b->have, make,
+                       err);
     if (rc == 0 && whole) {
         rc = check_chunk(b, err);
     }
@@ -431,8 +434,8 @@ static uint32_t shards_of(const struct rebuild *b, uint32_t slots)
 {
     uint32_t mask = 0;
 
-    EACH_BIT (slot, slots & shape_slots(&b->shape)) {
-        mask |= 1u << slot_shard(&b->shape, slot);
+    EACH_BIT (slot, slots & shape_slots(&b->chunk.shape)) {
+        mask |= 1u << slot_shard(&b->chunk.shape, slot);
     }
     return mask;
 }
@@ -446,7 +449,6 @@ struct rebuild *rebuild_start(struct object_store *s,
     CHECK((missing & doubted) == 0);
     b->store = s;
     b->chunk = *chunk;
-    b->shape = geometry_shape(chunk->policy, chunk->bytes);
     b->missing = shards_of(b, missing);
     fail_unless_zero(b, read_shards(b, shards_of(b, doubted), &b->result.err));
     return b;
@@ -480,7 +482,7 @@ bool rebuild_step(struct rebuild *b, bool wanted)
 
 void rebuild_add_load(const struct rebuild *b, struct rebuild_load *load)
 {
-    size_t piece = mem_round_up(b->shape.piece_bytes, MEM_PAGE);
+    size_t piece = mem_round_up(b->chunk.shape.piece_bytes, MEM_PAGE);
 
     if (b->stalled) {
         return;
@@ -490,7 +492,7 @@ void rebuild_add_load(const struct rebuild *b, struct rebuild_load *load)
         load->bytes += piece * (size_t)__builtin_popcount(b->open);
         load->write_bytes += piece * (size_t)__builtin_popcount(b->open);
     } else { /* what it will have read, and a shard that it makes */
-        load->bytes += piece * (b->shape.pieces + 1u);
+        load->bytes += piece * (b->chunk.shape.pieces + 1u);
     }
 }
 

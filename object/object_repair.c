@@ -141,11 +141,10 @@ static void dequeue(struct object_store *s, struct repair *r)
 uint32_t object_away_slots(struct object_store *s,
                            const struct chunk_ref *chunk)
 {
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
     uint32_t away = 0;
 
-    for (unsigned n = 0; n < (unsigned)shape.pieces + shape.m; n++) {
-        unsigned slot = shard_slot(&shape, n);
+    for (unsigned n = 0; n < shape_shards(&chunk->shape); n++) {
+        unsigned slot = shard_slot(&chunk->shape, n);
         enum peer_state state =
             peers_state(s->options.peers, object_drive(s, chunk, slot));
         away |= state != PEER_UP && state != PEER_FULL ? 1u << slot : 0;
@@ -245,9 +244,7 @@ void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
 void object_repair_suspect(struct object_store *s,
                            const struct chunk_ref *chunk)
 {
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
-
-    queue(s, chunk, shape_slots(&shape), true);
+    queue(s, chunk, shape_slots(&chunk->shape), true);
 }
 
 static void add_owed(const struct repair *r, uint32_t missed, uint32_t *slots,
@@ -367,13 +364,6 @@ static enum shard_need shard_need(struct object_store *s,
     /* A read of a damaged shard might get a good copy from the cache. */
     return rc == ERR_NOT_FOUND || (rc == 0 && info.damaged) ? SHARD_MISSING
                                                             : SHARD_DOUBTED;
-}
-
-static uint32_t shard_bytes(const struct chunk_ref *chunk, unsigned slot)
-{
-    struct chunk_shape shape = geometry_shape(chunk->policy, chunk->bytes);
-
-    return geometry_shard_bytes(&shape, slot);
 }
 
 static bool has_local_slot(struct object_store *s, const struct repair *r)
@@ -524,7 +514,7 @@ static void begin(struct object_store *s, struct repair *r,
         enum shard_need need = shard_need(s, r, slot);
         slots[need] |= 1u << slot;
         if (need == SHARD_MISSING || need == SHARD_DOUBTED) {
-            bytes += shard_bytes(&r->chunk, slot);
+            bytes += geometry_shard_bytes(&r->chunk.shape, slot);
         }
     }
     pthread_mutex_lock(&s->mutex);

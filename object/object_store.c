@@ -313,7 +313,7 @@ struct chunk_ref object_chunk_ref(const struct manifest *m, uint32_t chunk)
 {
     CHECK(chunk < m->count);
     return (struct chunk_ref){
-        .policy = m->policy,
+        .shape = geometry_shape(m->policy, m->chunks[chunk].bytes),
         .group = m->group,
         .id_hi = m->id_hi,
         .id_lo = m->id_lo + chunk,

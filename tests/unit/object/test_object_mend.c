@@ -361,7 +361,9 @@ static void what_misses_one_does_not_hold_up_what_misses_two(void **state)
 {
     enum { MANY = 2000 };
     struct world *w = *state;
-    struct chunk_ref chunk = {.policy = {.k = 4, .m = 2}, .bytes = 1000};
+    struct chunk_ref chunk = {
+        .shape = geometry_shape((struct ec_policy){4, 2, 0}, 1000),
+        .bytes = 1000};
     struct buf one = {0}, two = {0}, whole = {0};
 
     world_open(w, 0);
@@ -440,7 +442,9 @@ static void a_walk_for_the_worst_may_come_between(void **state)
 {
     enum { MANY = 2000 };
     struct world *w = *state;
-    struct chunk_ref chunk = {.policy = {.k = 4, .m = 2}, .bytes = 1000};
+    struct chunk_ref chunk = {
+        .shape = geometry_shape((struct ec_policy){4, 2, 0}, 1000),
+        .bytes = 1000};
     struct buf one = {0}, two = {0};
     struct between between = {.w = w, .worse = &two};
 
@@ -469,7 +473,9 @@ static void a_wait_for_the_queue_can_be_ended(void **state)
 {
     enum { MANY = 2000 };
     struct world *w = *state;
-    struct chunk_ref chunk = {.policy = {.k = 4, .m = 2}, .bytes = 1000};
+    struct chunk_ref chunk = {
+        .shape = geometry_shape((struct ec_policy){4, 2, 0}, 1000),
+        .bytes = 1000};
     struct buf manifest = {0};
     unsigned times = 0;
 
@@ -490,7 +496,9 @@ static void what_waits_for_a_dead_drive_holds_up_nothing(void **state)
 {
     enum { MANY = 12000 }; /* more than any walk lets the queue have */
     struct world *w = *state;
-    struct chunk_ref chunk = {.policy = {.k = 4, .m = 2}, .bytes = MIB};
+    struct chunk_ref chunk = {
+        .shape = geometry_shape((struct ec_policy){4, 2, 0}, MIB),
+        .bytes = MIB};
     struct buf runs[2] = {{0}};
     struct manifest m[2];
 
@@ -719,7 +727,9 @@ static void slots_that_were_copied_are_unchecked(void **state)
 static void dropped_repairs_are_looked_for_once_there_is_room(void **state)
 {
     struct world *w = *state;
-    struct chunk_ref chunk = {.policy = {.k = 4, .m = 2}, .bytes = MIB};
+    struct chunk_ref chunk = {
+        .shape = geometry_shape((struct ec_policy){4, 2, 0}, MIB),
+        .bytes = MIB};
     uint64_t mishaps;
 
     open_checked(w);

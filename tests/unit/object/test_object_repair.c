@@ -275,7 +275,9 @@ static void what_is_late_keeps_no_pace(void **state)
 static void the_queue_is_bounded_and_counts_what_it_drops(void **state)
 {
     struct world *w = *state;
-    struct chunk_ref chunk = {.policy = {.k = 4, .m = 2}, .bytes = 1000};
+    struct chunk_ref chunk = {
+        .shape = geometry_shape((struct ec_policy){4, 2, 0}, 1000),
+        .bytes = 1000};
 
     world_open(w, 0x3f); /* no drive: all wait */
     for (uint32_t i = 0; i < OBJECT_REPAIRS_MAX + 10; i++) {
@@ -302,7 +304,9 @@ static void what_waits_for_a_drive_takes_no_room_from_others(void **state)
 {
     struct world *w = *state;
     struct manifest m;
-    struct chunk_ref good, chunk = {.policy = {.k = 4, .m = 2}, .bytes = MIB};
+    struct chunk_ref good,
+        chunk = {.shape = geometry_shape((struct ec_policy){4, 2, 0}, MIB),
+                 .bytes = MIB};
     unsigned away = 0, slot;
 
     world_open(w, 0);
