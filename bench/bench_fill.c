@@ -73,7 +73,8 @@ static void write_chunk(struct store *store, struct manifest *out)
     for (size_t i = 0; i < SHARERS; i++) {
         memcpy(chunk + i * CONTENT_BYTES, CONTENT, CONTENT_BYTES);
     }
-    must(object_put_write(put, chunk, CHUNK_BYTES, CHUNK_BYTES, &err), &err);
+    must(object_put_write(put, chunk, CHUNK_BYTES, CHUNK_BYTES, NULL, &err),
+         &err);
     must(object_put_commit(put, CHUNK_BYTES, &manifest, &err), &err);
     must(manifest_decode(manifest.data, manifest.len, out, &err), &err);
     object_put_close(put, 1);

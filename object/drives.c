@@ -300,16 +300,15 @@ struct peers *drives_peers(struct drives *d)
     return d->peers;
 }
 
-const char *drives_path(const struct drives *d, size_t i)
-{
-    CHECK(i < d->count);
-    return shard_store_path(d->places[i].store);
-}
-
 static struct shard_store *drives_store(const struct drives *d, size_t i)
 {
     CHECK(i < d->count);
     return d->places[i].store;
+}
+
+const char *drives_path(const struct drives *d, size_t i)
+{
+    return shard_store_path(drives_store(d, i));
 }
 
 uint16_t drives_id(const struct drives *d, size_t i)
@@ -319,8 +318,7 @@ uint16_t drives_id(const struct drives *d, size_t i)
 
 void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out)
 {
-    CHECK(i < d->count);
-    shard_store_stats(d->places[i].store, out);
+    shard_store_stats(drives_store(d, i), out);
 }
 
 uint64_t drives_index_bytes(struct drives *d)
@@ -336,16 +334,14 @@ uint64_t drives_index_bytes(struct drives *d)
 size_t drives_list(struct drives *d, size_t i, const struct shard_key *after,
                    struct shard_info *out, size_t max)
 {
-    CHECK(i < d->count);
-    return shard_store_list(d->places[i].store, after, out, max);
+    return shard_store_list(drives_store(d, i), after, out, max);
 }
 
 bool drives_holds(struct drives *d, size_t i, const struct shard_key *key)
 {
     struct shard_info info;
 
-    CHECK(i < d->count);
-    return shard_store_stat(d->places[i].store, key, &info);
+    return shard_store_stat(drives_store(d, i), key, &info);
 }
 
 bool drives_works(struct drives *d, size_t i)
@@ -388,10 +384,8 @@ void drives_wipe(struct drives *d)
 
 bool drives_wipe_ended(struct drives *d, size_t i, int *status, struct err *err)
 {
-    bool ended;
+    bool ended = shard_store_wipe_ended(drives_store(d, i), status, err);
 
-    CHECK(i < d->count);
-    ended = shard_store_wipe_ended(d->places[i].store, status, err);
     if (ended && drives_removed(d, i)) {
         *status = 0;
     }

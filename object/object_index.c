@@ -85,14 +85,6 @@ static unsigned slots_of(const struct manifest *m)
     return (unsigned)m->policy.k + m->policy.m;
 }
 
-static bool answers(struct object_store *s, uint16_t drive)
-{
-    enum peer_state state = peers_state(s->options.peers, drive);
-
-    return (state == PEER_UP || state == PEER_FULL) &&
-           !drive_is_hung(s->pulse, drive, PULSE_WRITE);
-}
-
 bool object_is_index(const struct shard_key *key)
 {
     return (key->lo & MANIFEST_CHUNK_LO_MASK) == MANIFEST_CHUNK_LO_MASK;
@@ -109,7 +101,7 @@ bool object_index_put(struct object_store *s, const struct manifest *m,
     for (unsigned slot = 0; slot < slots_of(m) && r->count <= copies.m;
          slot++) {
         uint16_t drive = object_group_drive(s, m->group, slot);
-        if (answers(s, drive)) {
+        if (object_drive_answers(s, drive, PULSE_WRITE)) {
             struct shard_put *put = &requests_add(r)->put;
             *put = (struct shard_put){.key = key_of(m, slot),
                                       .group = m->group,
@@ -156,7 +148,9 @@ void object_index_delete(struct object_store *s, const struct manifest *m)
     for (unsigned slot = 0; slot < slots_of(m); slot++) {
         uint16_t drive = object_group_drive(s, m->group, slot);
         struct shard_key key = key_of(m, slot);
-        if (answers(s, drive)) { /* otherwise a copy stays, as an orphan */
+        if (object_drive_answers(
+                s, drive,
+                PULSE_WRITE)) { /* otherwise a copy stays, as an orphan */
             object_forget_shard(s, drive, &key);
         }
     }

@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "erasure/geometry.h"
 #include "node/shard_store.h"
+#include "object/drive_pulse.h"
 #include "object/hedge.h"
 #include "object/lost.h"
 #include "object/manifest.h"
@@ -23,7 +24,6 @@
 #include "object/turns.h"
 
 struct chunk_read;
-struct drive_pulse;
 struct err;
 struct object_mend;
 struct packers;
@@ -133,6 +133,9 @@ bool object_pace(struct object_store *s, uint64_t bytes,
                  bool (*go_on)(void *arg, uint64_t bytes), void *arg);
 /* Up, and answering. */
 bool object_drive_is_well(struct object_store *s, uint16_t drive);
+/* The same, but it may be full. */
+bool object_drive_answers(struct object_store *s, uint16_t drive,
+                          enum pulse_verb verb);
 /* Every drive that is known, of this server and others; free(). */
 struct peer_info *object_all_drives(struct object_store *s, size_t *count);
 static inline struct shard_key chunk_key(const struct chunk_ref *c,

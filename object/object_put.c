@@ -711,14 +711,7 @@ static int widen(struct object_put *p, void *buffer, size_t buffer_bytes,
 }
 
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
-                     uint32_t bytes, struct err *err)
-{
-    return object_put_write_summed(p, buffer, buffer_for, bytes, NULL, err);
-}
-
-int object_put_write_summed(struct object_put *p, void *buffer,
-                            uint32_t buffer_for, uint32_t bytes,
-                            const uint64_t *crc64, struct err *err)
+                     uint32_t bytes, const uint64_t *crc64, struct err *err)
 {
     size_t buffer_bytes = object_buffer_bytes(p->store, buffer_for);
     struct object_bytes wide;

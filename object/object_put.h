@@ -72,15 +72,13 @@ struct object_put *object_put_open_as(struct object_store *s,
  * - ERR_UNAVAILABLE if this server knows no placement groups for the realm in
  *   the put's options;
  * - ERR_LIMIT if the put already has MANIFEST_CHUNKS_MAX chunks;
- * - ERR_NOMEM if there is no memory. */
+ * - ERR_NOMEM if there is no memory.
+ *
+ * The caller may pass the CRC64NVME of the chunk in *@crc64, so that it need
+ * not be computed again. It still is if the chunk is compressed, or if @crc64
+ * is NULL. */
 int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
-                     uint32_t bytes, struct err *err);
-/* Like object_put_write, but the caller may pass the CRC64NVME of the chunk in
- * *@crc64, so that the CRC need not be computed again. The function still
- * computes the CRC if @crc64 is NULL, or if it compresses the chunk. */
-int object_put_write_summed(struct object_put *p, void *buffer,
-                            uint32_t buffer_for, uint32_t bytes,
-                            const uint64_t *crc64, struct err *err);
+                     uint32_t bytes, const uint64_t *crc64, struct err *err);
 
 /* Waits until every chunk has its write quorum on stable media, then appends
  * the encoded manifest to @manifest. At least one chunk must have been written.

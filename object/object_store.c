@@ -357,6 +357,12 @@ bool object_drive_is_well(struct object_store *s, uint16_t drive)
            !drive_is_hung(s->pulse, drive, PULSE_WRITE);
 }
 
+bool object_drive_answers(struct object_store *s, uint16_t drive,
+                          enum pulse_verb verb)
+{
+    return is_there(s, drive) && !drive_is_hung(s->pulse, drive, verb);
+}
+
 struct peer_info *object_all_drives(struct object_store *s, size_t *count)
 {
     size_t room = peers_all(s->options.peers, NULL, 0);

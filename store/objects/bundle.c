@@ -111,7 +111,7 @@ static int write_chunk(struct store *store, struct list_node *group,
     if (chunk == NULL) {
         return err_set(err, ERR_BUSY, "no buffer is free");
     }
-    rc = object_put_write(put, chunk, room, fill->bytes, err);
+    rc = object_put_write(put, chunk, room, fill->bytes, NULL, err);
     if (rc != 0) {
         pool_put(store->pool, chunk, object_buffer_bytes(store->objects, room));
         return rc;

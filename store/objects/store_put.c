@@ -148,7 +148,7 @@ int store_put_chunk(struct store_put *p, uint8_t *chunk, uint32_t room,
         p->body.crc64 = crc64 != NULL ? &p->held_crc64 : NULL;
         p->body.len = stored;
     } else {
-        rc = object_put_write_summed(p->put, chunk, room, stored, crc64, err);
+        rc = object_put_write(p->put, chunk, room, stored, crc64, err);
     }
     p->added += rc == 0 ? len : 0;
     return rc;
@@ -214,8 +214,8 @@ static int commit_alone(struct store_put *p, uint64_t bytes,
         return 0;
     }
     if (p->held != NULL) {
-        rc = object_put_write_summed(p->put, p->held, p->held_room, p->body.len,
-                                     p->body.crc64, err);
+        rc = object_put_write(p->put, p->held, p->held_room, p->body.len,
+                              p->body.crc64, err);
         p->held = rc == 0 ? NULL : p->held;
     }
     if (rc == 0) {

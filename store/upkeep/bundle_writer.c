@@ -145,7 +145,8 @@ static int write_it(struct bundle_writer *w, struct err *err)
     struct buf run = {0};
     int rc;
 
-    rc = object_put_write(put, w->chunk, BUNDLE_BYTES_MAX, w->fill.bytes, err);
+    rc = object_put_write(put, w->chunk, BUNDLE_BYTES_MAX, w->fill.bytes, NULL,
+                          err);
     if (rc == 0) {
         w->chunk = NULL; /* taken */
         rc = object_put_commit(put, w->fill.bytes, &run, err);

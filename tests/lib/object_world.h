@@ -269,7 +269,7 @@ static inline int world_write(struct world *w, struct object_put *p,
         return err_set(err, ERR_BUSY, "the pool is empty");
     }
     world_fill(seed, at, b, n);
-    rc = object_put_write(p, b, chunk, n, err);
+    rc = object_put_write(p, b, chunk, n, NULL, err);
     if (rc != 0) {
         pool_put(w->pool, b, bytes);
     }

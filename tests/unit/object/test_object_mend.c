@@ -767,7 +767,7 @@ static void a_put_that_was_open_during_a_walk_checks_itself(void **state)
     put = object_put_open(w->objects);
     chunk = pool_get(w->pool, object_buffer_bytes(w->objects, MIB));
     memset(chunk, 7, MIB);
-    assert_int_equal(object_put_write(put, chunk, MIB, MIB, NULL), 0);
+    assert_int_equal(object_put_write(put, chunk, MIB, MIB, NULL, NULL), 0);
     object_mend_request(w->objects);
     assert_true(object_mend_wanted(w->objects));
     object_mend_ended(w->objects, true);

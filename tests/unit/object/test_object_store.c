@@ -139,7 +139,8 @@ static struct object_put *write_bytes(struct world *w, uint64_t seed,
             b[i] = byte_at(seed, at + i);
         }
         assert_int_equal(
-            object_put_write(p, b, (uint32_t)chunk, (uint32_t)n, NULL), 0);
+            object_put_write(p, b, (uint32_t)chunk, (uint32_t)n, NULL, NULL),
+            0);
         at += n;
     }
     return p;
