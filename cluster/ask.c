@@ -10,7 +10,7 @@ struct answer_job {
     struct work work;
     struct cluster *c;
     struct net_request *request;
-    cluster_answer_fn fn;
+    cluster_answer_fn *fn;
 };
 
 static void answer_in_worker(struct work *w)
@@ -33,7 +33,7 @@ static void answer_in_worker(struct work *w)
 }
 
 void cluster_answer(struct cluster *c, struct net_request *r,
-                    cluster_answer_fn fn)
+                    cluster_answer_fn *fn)
 {
     struct answer_job *j = mem_alloc(sizeof *j);
 
@@ -49,7 +49,7 @@ void cluster_answer(struct cluster *c, struct net_request *r,
 }
 
 void cluster_answer_server(struct cluster *c, struct net_request *r,
-                           cluster_answer_fn fn)
+                           cluster_answer_fn *fn)
 {
     if (r->server == 0) {
         net_reply(c->net, r, ERR_DENIED,

@@ -29,8 +29,8 @@ const struct ca_cert *cluster_ca(const struct cluster *c)
     return ca_certs_newest(&c->ca);
 }
 
-static int give(struct cluster *c, struct net_request *r, struct buf *answer,
-                struct err *err)
+int cluster_answer_ca(struct cluster *c, struct net_request *r,
+                      struct buf *answer, struct err *err)
 {
     const struct buf *pem = &cluster_ca(c)->pem;
 
@@ -38,11 +38,6 @@ static int give(struct cluster *c, struct net_request *r, struct buf *answer,
     (void)err;
     buf_append(answer, pem->data, pem->len);
     return 0;
-}
-
-void cluster_answer_ca(struct cluster *c, struct net_request *r)
-{
-    cluster_answer_server(c, r, give);
 }
 
 /* Has @server told of another than the one here? */

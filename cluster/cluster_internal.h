@@ -135,6 +135,11 @@ struct cluster {
     bool woken;
 };
 
+/* Gives the answer to @r, on a worker (cluster_answer). It is wiped once it is
+ * sent. */
+typedef int cluster_answer_fn(struct cluster *c, struct net_request *r,
+                              struct buf *answer, struct err *err);
+
 /* ---- follow.c ---- */
 
 /* Any thread. */
@@ -177,8 +182,7 @@ void cluster_place_drives(struct cluster *c, const struct meta_registry *r);
 /* ---- gather.c ---- */
 
 /* A member's answer to JOIN_ASK. */
-int gather_answer(struct cluster *c, struct net_request *r, struct buf *out,
-                  struct err *err);
+cluster_answer_fn gather_answer;
 /* Returns true if @t was derived from this server's join secret. */
 bool gather_is_token(const struct cluster *c, const struct pki_token *t);
 /* Removes the member whose name and address the new server of @q has, if there
@@ -220,9 +224,9 @@ void cluster_describe(const struct cluster *c, const uint8_t *fingerprint,
  * another server's answer. */
 void cluster_renew(struct cluster *c);
 /* Such a request: a certificate for the server that asks. */
-void cluster_answer_renewal(struct cluster *c, struct net_request *r);
+cluster_answer_fn cluster_answer_renewal;
 /* JOIN_RENEW: for the server that joined by this request. */
-void cluster_answer_ended(struct cluster *c, struct net_request *r);
+cluster_answer_fn cluster_answer_ended;
 
 /* ---- ca.c ---- */
 
@@ -234,7 +238,7 @@ void cluster_keep_ca(struct cluster *c, const struct meta_registry *r,
                      const struct meta_stats *stats);
 /* The identity has another: go by it. */
 int cluster_use_ca(struct cluster *c, struct err *err);
-void cluster_answer_ca(struct cluster *c, struct net_request *r);
+cluster_answer_fn cluster_answer_ca;
 
 /* ---- flight.c ---- */
 
@@ -272,7 +276,7 @@ void cluster_take_out_owed(struct cluster *c, const struct meta_registry *r,
 /* Returns true if @server says that shards are missing, or fails to answer.
  * Release 0.1.0 cannot say, which gives false. Blocks. */
 bool cluster_may_owe(struct cluster *c, uint32_t server);
-void cluster_answer_owed(struct cluster *c, struct net_request *r);
+cluster_answer_fn cluster_answer_owed;
 
 /* ---- survey.c ---- */
 
@@ -288,21 +292,17 @@ void cluster_answer_survey(struct cluster *c, struct net_request *r);
     21 /* NET_CLUSTER, to each server; the reply is a body \
         */
 
-int cluster_answer_topic(struct cluster *c, struct net_request *r,
-                         struct buf *answer, struct err *err);
+cluster_answer_fn cluster_answer_topic;
 
 /* ---- ask.c ---- */
 
 #define CLUSTER_ASK_MS 6000 /* more than a read of the catalogue may take */
 
-/* Gives the answer, on a worker. It is wiped once it is sent. */
-typedef int (*cluster_answer_fn)(struct cluster *c, struct net_request *r,
-                                 struct buf *answer, struct err *err);
 /* Have @fn answer @r: of anybody, or of servers only. */
 void cluster_answer(struct cluster *c, struct net_request *r,
-                    cluster_answer_fn fn);
+                    cluster_answer_fn *fn);
 void cluster_answer_server(struct cluster *c, struct net_request *r,
-                           cluster_answer_fn fn);
+                           cluster_answer_fn *fn);
 /* Ask @server and append what it answers. The error names it. */
 int cluster_ask(struct cluster *c, uint32_t server, uint8_t type,
                 const struct buf *question, struct buf *answer,
@@ -314,15 +314,15 @@ int cluster_ask(struct cluster *c, uint32_t server, uint8_t type,
     5 /* NET_CLUSTER: a certificate for a port or a device \
        */
 
-void cluster_answer_issue(struct cluster *c, struct net_request *r);
+cluster_answer_fn cluster_answer_issue;
 
 /* ---- root_keys.c ---- */
 
 #define CLUSTER_ROOT_KEYS 10 /* NET_CLUSTER: the new key and the present */
 #define CLUSTER_ROOT_LOST 20 /* NET_CLUSTER: after the loss of a key file */
 
-void cluster_answer_root_keys(struct cluster *c, struct net_request *r);
-void cluster_answer_root_lost(struct cluster *c, struct net_request *r);
+cluster_answer_fn cluster_answer_root_keys;
+cluster_answer_fn cluster_answer_root_lost;
 
 _Static_assert(CLUSTER_FLIGHT != CLUSTER_REPLAN &&
                    CLUSTER_FLIGHT != CLUSTER_RENEW &&

@@ -58,8 +58,8 @@ static int issue_here(const struct cluster *c, const struct wanted *w,
 
 /* ---- the one that gives ---- */
 
-static int give(struct cluster *c, struct net_request *r, struct buf *cert,
-                struct err *err)
+int cluster_answer_issue(struct cluster *c, struct net_request *r,
+                         struct buf *cert, struct err *err)
 {
     char *names[PKI_NAMES_MAX] = {0};
     struct wanted w = {0};
@@ -94,11 +94,6 @@ static int give(struct cluster *c, struct net_request *r, struct buf *cert,
                  r->server, err->text);
     }
     return rc;
-}
-
-void cluster_answer_issue(struct cluster *c, struct net_request *r)
-{
-    cluster_answer_server(c, r, give);
 }
 
 /* ---- the one that needs it ---- */

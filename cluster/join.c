@@ -546,19 +546,15 @@ static void on_join(void *arg, struct net_request *r)
     struct cluster *c = arg;
 
     if (r->type == JOIN_RENEW) {
-        cluster_answer_ended(c, r);
-        return;
-    }
-    if (r->type == JOIN_ASK) {
+        cluster_answer(c, r, cluster_answer_ended);
+    } else if (r->type == JOIN_ASK) {
         cluster_answer(c, r, gather_answer);
-        return;
-    }
-    if (r->type != JOIN_TYPE && r->type != JOIN_RETURN) {
+    } else if (r->type == JOIN_TYPE || r->type == JOIN_RETURN) {
+        cluster_answer(c, r, let_in_and_tell);
+    } else {
         net_reply(c->net, r, ERR_UNSUPPORTED, "unknown request type", NULL, 0,
                   NULL, 0, NULL, NULL);
-        return;
     }
-    cluster_answer(c, r, let_in_and_tell);
 }
 
 void cluster_serve_joins(struct cluster *c)

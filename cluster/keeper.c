@@ -71,34 +71,30 @@ static void on_ping(struct cluster *c, struct net_request *r)
 
 static void on_request(void *arg, struct net_request *r)
 {
+    static cluster_answer_fn *const by_worker[UINT8_MAX + 1] = {
+        [CLUSTER_RENEW] = cluster_answer_renewal,
+        [CLUSTER_OWED] = cluster_answer_owed,
+        [CLUSTER_TOPIC] = cluster_answer_topic,
+        [CLUSTER_ISSUE] = cluster_answer_issue,
+        [CLUSTER_CA] = cluster_answer_ca,
+        [CLUSTER_ROOT_KEYS] = cluster_answer_root_keys,
+        [CLUSTER_ROOT_LOST] = cluster_answer_root_lost,
+    };
     struct cluster *c = arg;
 
-    if (r->type == PING_TYPE) {
+    if (by_worker[r->type] != NULL) {
+        cluster_answer_server(c, r, by_worker[r->type]);
+    } else if (r->type == PING_TYPE) {
         on_ping(c, r);
     } else if (r->type == CLUSTER_REPLAN) {
-        int rc = cluster_replan(c) ? 0 : ERR_UNAVAILABLE;
-        net_reply(c->net, r, rc, "not the leader", NULL, 0, NULL, 0, NULL,
-                  NULL);
-    } else if (r->type == CLUSTER_RENEW) {
-        cluster_answer_renewal(c, r);
+        net_reply(c->net, r, cluster_replan(c) ? 0 : ERR_UNAVAILABLE,
+                  "not the leader", NULL, 0, NULL, 0, NULL, NULL);
     } else if (r->type == CLUSTER_FLIGHT) {
         cluster_answer_flight(c, r);
     } else if (r->type == CLUSTER_ARRIVALS) {
         cluster_answer_arrivals(c, r);
-    } else if (r->type == CLUSTER_OWED) {
-        cluster_answer_owed(c, r);
     } else if (r->type == CLUSTER_SURVEY) {
         cluster_answer_survey(c, r);
-    } else if (r->type == CLUSTER_TOPIC) {
-        cluster_answer_server(c, r, cluster_answer_topic);
-    } else if (r->type == CLUSTER_ISSUE) {
-        cluster_answer_issue(c, r);
-    } else if (r->type == CLUSTER_CA) {
-        cluster_answer_ca(c, r);
-    } else if (r->type == CLUSTER_ROOT_KEYS) {
-        cluster_answer_root_keys(c, r);
-    } else if (r->type == CLUSTER_ROOT_LOST) {
-        cluster_answer_root_lost(c, r);
     } else {
         net_reply(c->net, r, ERR_UNSUPPORTED, "unknown request type", NULL, 0,
                   NULL, 0, NULL, NULL);

@@ -41,8 +41,8 @@ static int look_here(struct cluster *c, struct buf *out, struct err *err)
                          "too long to send");
 }
 
-static int answer(struct cluster *c, struct net_request *r, struct buf *out,
-                  struct err *err)
+int cluster_answer_owed(struct cluster *c, struct net_request *r,
+                        struct buf *out, struct err *err)
 {
     int rc = look_here(c, out, err);
 
@@ -51,11 +51,6 @@ static int answer(struct cluster *c, struct net_request *r, struct buf *out,
         buf_free(out);
     }
     return rc;
-}
-
-void cluster_answer_owed(struct cluster *c, struct net_request *r)
-{
-    cluster_answer_server(c, r, answer);
 }
 
 static int ask(struct cluster *c, uint32_t server, struct buf *out,

@@ -60,8 +60,8 @@ static int has_key(const struct cluster *c, struct err *err)
                          "CA");
 }
 
-static int give_caller(struct cluster *c, struct net_request *r,
-                       struct buf *cert, struct err *err)
+int cluster_answer_renewal(struct cluster *c, struct net_request *r,
+                           struct buf *cert, struct err *err)
 {
     struct meta_server row = {.id = r->server};
     int rc = has_key(c, err);
@@ -75,15 +75,10 @@ static int give_caller(struct cluster *c, struct net_request *r,
     return rc == 0 ? give(c, &row, r->key_generation, r, cert, err) : rc;
 }
 
-void cluster_answer_renewal(struct cluster *c, struct net_request *r)
-{
-    cluster_answer_server(c, r, give_caller);
-}
-
 /* Anybody may ask: the certificate is worth nothing without the key that the
  * request is of, and that never leaves its server. */
-static int give_ended(struct cluster *c, struct net_request *r,
-                      struct buf *cert, struct err *err)
+int cluster_answer_ended(struct cluster *c, struct net_request *r,
+                         struct buf *cert, struct err *err)
 {
     uint8_t fingerprint[META_FINGERPRINT];
     struct meta_server *servers = NULL;
@@ -109,11 +104,6 @@ static int give_ended(struct cluster *c, struct net_request *r,
                   "the key in the request belongs to no server of the cluster");
     free(servers);
     return rc;
-}
-
-void cluster_answer_ended(struct cluster *c, struct net_request *r)
-{
-    cluster_answer(c, r, give_ended);
 }
 
 /* ---- the one that needs it ---- */

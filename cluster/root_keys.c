@@ -29,19 +29,14 @@ static int malformed(struct err *err)
                    "root keys");
 }
 
-static int take(struct cluster *c, struct net_request *r, struct buf *answer,
-                struct err *err)
+int cluster_answer_root_keys(struct cluster *c, struct net_request *r,
+                             struct buf *answer, struct err *err)
 {
     (void)answer;
     if (r->head_len != 2 * ROOT_KEY || c->root_keys.take == NULL) {
         return malformed(err);
     }
     return c->root_keys.take(c->root_keys.arg, r->head, err);
-}
-
-void cluster_answer_root_keys(struct cluster *c, struct net_request *r)
-{
-    cluster_answer_server(c, r, take);
 }
 
 static int check_asker(struct cluster *c, uint32_t server, struct err *err)
@@ -74,8 +69,8 @@ static void put_shares(struct buf *out, const struct key_shares *s)
     buf_append(out, s->mark, ROOT_MARK);
 }
 
-static int answer_lost(struct cluster *c, struct net_request *r,
-                       struct buf *answer, struct err *err)
+int cluster_answer_root_lost(struct cluster *c, struct net_request *r,
+                             struct buf *answer, struct err *err)
 {
     const struct cluster_root_keys *keys = &c->root_keys;
     int rc;
@@ -99,11 +94,6 @@ static int answer_lost(struct cluster *c, struct net_request *r,
     }
     return r->head[0] == GIVE ? keys->give_stored(keys->arg, answer, err)
                               : keys->save(keys->arg, err);
-}
-
-void cluster_answer_root_lost(struct cluster *c, struct net_request *r)
-{
-    cluster_answer_server(c, r, answer_lost);
 }
 
 /* ---- asking ---- */
