@@ -56,7 +56,6 @@ struct served_topic {
 };
 
 struct map_list;
-struct meta_proposal;
 struct meta_stats;
 struct surveyor;
 struct tls_context;
@@ -196,9 +195,9 @@ int gather_make_room(struct cluster *c, const struct join_question *q,
 int cluster_join(struct cluster *c, const struct cluster_options *o,
                  struct err *err);
 /* Propose and wait; frees @command. @by: who asked, or NULL. A refusal's text
- * is the catalogue's own. */
+ * is the catalogue's own. @result, or NULL, gets the proposal's body. */
 int cluster_propose(struct cluster *c, struct buf *command,
-                    const struct command_actor *by, struct meta_proposal *p,
+                    const struct command_actor *by, uint64_t *result,
                     struct err *err);
 /* Call a member at @address by a net of its own, as who has no certificate;
  * @tls is taken. Gives the status; @call has the error. */
@@ -212,9 +211,6 @@ int cluster_save_servers(const struct cluster *c,
                          struct err *err);
 int cluster_load_servers(struct cluster *c, struct err *err);
 int cluster_load_partitions(struct cluster *c, struct err *err);
-/* The server's row as commands want it; borrows from @c. */
-void cluster_describe(const struct cluster *c, const uint8_t *fingerprint,
-                      struct command_server *out);
 
 /* ---- renew.c ---- */
 

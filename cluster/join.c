@@ -72,20 +72,6 @@ int cluster_load_servers(struct cluster *c, struct err *err)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-void cluster_describe(const struct cluster *c, const uint8_t *fingerprint,
-                      struct command_server *out)
-{
-    *out = (struct command_server){
-        .name = bytes_of(c->name),
-        .address = bytes_of(cluster_address(c)),
-        .endpoint = bytes_of(c->endpoint),
-        .zone = bytes_of(c->zone),
-        .roles = c->roles,
-        .fingerprint = fingerprint,
-        .format = format_own(),
-        .drives = COMMAND_LIST(c->drives, c->drive_count)};
-}
-
 /* ---- the partitions of the catalogue, until the store has them noted ---- */
 
 static int save_partitions(const struct cluster *c, struct err *err)
@@ -333,16 +319,20 @@ static int read_token(struct cluster *c, const struct ca_cert *ca,
 }
 
 int cluster_propose(struct cluster *c, struct buf *command,
-                    const struct command_actor *by, struct meta_proposal *p,
+                    const struct command_actor *by, uint64_t *result,
                     struct err *err)
 {
+    struct meta_proposal p = {0};
     int rc;
 
     command_add_actor(command, 0, by);
-    rc = meta_propose_wait(c->meta, command, p, err);
+    rc = meta_propose_wait(c->meta, command, &p, err);
     buf_free(command);
-    if (rc != 0 && command_refusal_text(p->body) != NULL) {
-        err_set(err, rc, "%s", command_refusal_text(p->body));
+    if (rc != 0 && command_refusal_text(p.body) != NULL) {
+        err_set(err, rc, "%s", command_refusal_text(p.body));
+    }
+    if (result != NULL) {
+        *result = p.body;
     }
     return rc;
 }
@@ -406,8 +396,8 @@ static int propose(struct cluster *c, const struct join_question *q,
         .fingerprint = fingerprint,
         .format = q->format,
         .drives = COMMAND_LIST(q->drives, q->drive_count)};
-    struct meta_proposal p = {0};
     struct buf command = {0};
+    uint64_t id;
     int rc;
 
     digest_of(DIGEST_SHA256, q->request.data, q->request.len, fingerprint);
@@ -415,13 +405,12 @@ static int propose(struct cluster *c, const struct join_question *q,
         COMMAND(&command, SERVER_RETURN, .token = hash, .server = *server,
                 .address = s.address, .fingerprint = s.fingerprint,
                 .format = s.format, .time_ms = clock_real_ms());
-        rc = cluster_propose(c, &command, NULL, &p, err);
-        *generation = p.body;
+        rc = cluster_propose(c, &command, NULL, generation, err);
     } else {
         COMMAND(&command, SERVER_JOIN, .token = hash, .server = s,
                 .time_ms = clock_real_ms());
-        rc = cluster_propose(c, &command, NULL, &p, err);
-        *server = (uint32_t)p.body;
+        rc = cluster_propose(c, &command, NULL, &id, err);
+        *server = (uint32_t)id;
     }
     return rc;
 }
@@ -566,7 +555,6 @@ int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
                          const char *note, const struct command_actor *by,
                          char **out, struct err *err)
 {
-    struct meta_proposal p = {0};
     struct buf command = {0};
     struct pki_token t;
     uint8_t hash[META_TOKEN_HASH];
@@ -577,7 +565,7 @@ int cluster_token_create(struct cluster *c, uint64_t expires_ms, uint32_t uses,
     COMMAND(&command, TOKEN_CREATE, .token = hash, .uses = uses,
             .expires_ms = expires_ms, .note = bytes_of(note),
             .time_ms = clock_real_ms());
-    rc = cluster_propose(c, &command, by, &p, err);
+    rc = cluster_propose(c, &command, by, NULL, err);
     if (rc == 0) {
         *out = mem_alloc(PKI_TOKEN_TEXT);
         pki_token_format(&t, *out);

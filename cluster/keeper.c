@@ -504,11 +504,18 @@ void cluster_add_drive(struct cluster *c, const struct command_drive *drive)
 
 static bool found_cluster(struct cluster *c)
 {
-    struct command_server s;
-    struct buf command = {0};
     static const uint8_t none[META_FINGERPRINT] = {1}; /* no join made it */
+    const struct command_server s = {
+        .name = bytes_of(c->name),
+        .address = bytes_of(cluster_address(c)),
+        .endpoint = bytes_of(c->endpoint),
+        .zone = bytes_of(c->zone),
+        .roles = c->roles,
+        .fingerprint = none,
+        .format = format_own(),
+        .drives = COMMAND_LIST(c->drives, c->drive_count)};
+    struct buf command = {0};
 
-    cluster_describe(c, none, &s);
     COMMAND(&command, CLUSTER_INIT, .cluster = c->identity.cluster, .server = s,
             .time_ms = clock_real_ms());
     return tell(c, &command, LOG_WARN, "could not create the cluster");

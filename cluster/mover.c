@@ -249,8 +249,8 @@ static bool write_grown(struct mover *v, const struct meta_registry *r,
  * drive that is only full or silent for now must wait for the wave's end. */
 static bool needs_plan(struct mover *v, const struct meta_registry *r)
 {
-    v->outdated = v->outdated || plan_drives_changed(&v->drives);
-    return take_replan(v->c) || plan_drives_upset(&v->drives) ||
+    v->outdated = v->outdated || v->drives.changed;
+    return take_replan(v->c) || v->drives.upset ||
            v->revision != r->cluster.revision || v->done == v->plan.count ||
            (v->outdated && v->copiers == NULL);
 }

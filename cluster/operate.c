@@ -17,14 +17,6 @@
 
 /* ---- commands ---- */
 
-static int propose(struct cluster *c, struct buf *command,
-                   const struct command_actor *by, struct err *err)
-{
-    struct meta_proposal p = {0};
-
-    return cluster_propose(c, command, by, &p, err);
-}
-
 int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
                         struct err *err)
 {
@@ -96,7 +88,7 @@ int cluster_token_revoke(struct cluster *c, const char *id,
         rc = err_set(err, ERR_NOT_FOUND, "%s token has the id \"%s\"",
                      found == 0 ? "no" : "more than one", id);
     }
-    return rc == 0 ? propose(c, &command, by, err) : rc;
+    return rc == 0 ? cluster_propose(c, &command, by, NULL, err) : rc;
 }
 
 /* ---- the layout ---- */
@@ -122,7 +114,7 @@ static int edit_once(struct cluster *c, map_list_edit *edit, void *arg,
         COMMAND(&command, LAYOUT_CHANGE, .epoch = r.epoch + 1,
                 .revision = r.cluster.revision,
                 .layout = bytes_of_buf(&layout));
-        rc = propose(c, &command, NULL, err);
+        rc = cluster_propose(c, &command, NULL, NULL, err);
         *raced = rc == ERR_PRECONDITION;
     }
     plan_drives_free(&now);

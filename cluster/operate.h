@@ -28,19 +28,14 @@ struct err;
 int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
                         struct err *err);
 
-/* The size of the buffer for the warning that cluster_drain_server and
- * cluster_drain_drive may write. */
 #define CLUSTER_WARNING_MAX 512
-/* These two functions start draining a server or a drive. If @on is false, they
- * cancel the draining. If the cluster will survive fewer failures once the
- * draining is done, the functions write an explanation to @warning. Otherwise
- * @warning is empty. */
-int cluster_drain_server(struct cluster *c, uint32_t server, bool on,
-                         const struct command_actor *by,
-                         char warning[CLUSTER_WARNING_MAX], struct err *err);
-int cluster_drain_drive(struct cluster *c, uint16_t drive, bool on,
-                        const struct command_actor *by,
-                        char warning[CLUSTER_WARNING_MAX], struct err *err);
+/* Starts draining @server, or @drive if @server is 0. If @on is false, it
+ * cancels the draining. If the cluster will survive fewer failures once the
+ * draining is done, it writes an explanation to @warning. Otherwise @warning is
+ * empty. */
+int cluster_drain(struct cluster *c, uint32_t server, uint16_t drive, bool on,
+                  const struct command_actor *by,
+                  char warning[CLUSTER_WARNING_MAX], struct err *err);
 
 enum cluster_remove {
     /* Remove the server or drive only if it has been drained and is empty. */

@@ -97,16 +97,6 @@ void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
     p->count = count;
 }
 
-bool plan_drives_changed(const struct plan_drives *p)
-{
-    return p->changed;
-}
-
-bool plan_drives_upset(const struct plan_drives *p)
-{
-    return p->upset;
-}
-
 void plan_drives_forget(struct plan_drives *p)
 {
     if (p->silent_count > 0) {

@@ -21,8 +21,8 @@ struct peers;
 struct plan_drives {
     struct map_drive *list;
     size_t count;
-    /* Of the look before. */
-    bool changed, upset;
+    bool changed;        /* anything for a plan, since the look before */
+    bool upset;          /* more than which drives take shards just now */
     uint64_t *silent_ms; /* [drive id] since when; 0: it answers */
     size_t silent_count;
 };
@@ -30,10 +30,6 @@ struct plan_drives {
 /* @peers may be NULL: then all answer. */
 void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
                       struct peers *peers, uint64_t grace_ms, uint64_t now_ms);
-/* Is anything for a plan other than at the look before? */
-bool plan_drives_changed(const struct plan_drives *p);
-/* Is it more than which drives take shards just now? */
-bool plan_drives_upset(const struct plan_drives *p);
 /* Nobody has looked for a while: times of silence begin anew. */
 void plan_drives_forget(struct plan_drives *p);
 void plan_drives_free(struct plan_drives *p);

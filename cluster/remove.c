@@ -52,14 +52,6 @@ static const struct meta_drive *find_drive(const struct view *v, uint32_t drive)
     return NULL;
 }
 
-static int propose(struct cluster *c, struct buf *command,
-                   const struct command_actor *by, struct err *err)
-{
-    struct meta_proposal p = {0};
-
-    return cluster_propose(c, command, by, &p, err);
-}
-
 /* ---- what is meant: a server with its drives, or one drive ---- */
 
 struct leaver {
@@ -149,44 +141,31 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     }
 }
 
-static int drain(struct cluster *c, const struct leaver *l, bool on,
-                 const struct command_actor *by,
-                 char warning[CLUSTER_WARNING_MAX], struct err *err)
+int cluster_drain(struct cluster *c, uint32_t server, uint16_t drive, bool on,
+                  const struct command_actor *by,
+                  char warning[CLUSTER_WARNING_MAX], struct err *err)
 {
+    const struct leaver l = {server, drive};
     struct buf command = {0};
     struct view v = {0};
     int rc = view_open(c, &v, err);
 
     warning[0] = '\0';
     if (rc == 0 && on) {
-        foresee(c, &v, l, warning);
+        foresee(c, &v, &l, warning);
     }
     view_close(&v);
     if (rc != 0) {
         return rc;
     }
-    if (l->server != 0) {
-        COMMAND(&command, SERVER_STATE, .server = l->server,
+    if (server != 0) {
+        COMMAND(&command, SERVER_STATE, .server = server,
                 .state = on ? META_SERVER_DRAINING : META_SERVER_JOINED);
     } else {
-        COMMAND(&command, DRIVE_STATE, .drive = (uint16_t)l->drive,
+        COMMAND(&command, DRIVE_STATE, .drive = drive,
                 .state = on ? META_DRIVE_DRAINING : META_DRIVE_UP);
     }
-    return propose(c, &command, by, err);
-}
-
-int cluster_drain_server(struct cluster *c, uint32_t server, bool on,
-                         const struct command_actor *by,
-                         char warning[CLUSTER_WARNING_MAX], struct err *err)
-{
-    return drain(c, &(struct leaver){.server = server}, on, by, warning, err);
-}
-
-int cluster_drain_drive(struct cluster *c, uint16_t drive, bool on,
-                        const struct command_actor *by,
-                        char warning[CLUSTER_WARNING_MAX], struct err *err)
-{
-    return drain(c, &(struct leaver){.drive = drive}, on, by, warning, err);
+    return cluster_propose(c, &command, by, NULL, err);
 }
 
 /* ---- removing ---- */
@@ -363,7 +342,7 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
         COMMAND(&command, DRIVE_STATE, .drive = drive,
                 .state = META_DRIVE_REMOVED, .epoch = v.r.epoch,
                 .force = how != CLUSTER_REMOVE_EMPTY);
-        rc = propose(c, &command, by, err);
+        rc = cluster_propose(c, &command, by, NULL, err);
     }
     view_close(&v);
     return rc;
@@ -385,7 +364,7 @@ int cluster_remove_server(struct cluster *c, uint32_t server,
     }
     if (rc == 0) {
         COMMAND(&command, SERVER_REMOVE, .server = server, .force = true);
-        rc = propose(c, &command, by, err);
+        rc = cluster_propose(c, &command, by, NULL, err);
     }
     view_close(&v);
     return rc;

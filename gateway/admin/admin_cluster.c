@@ -357,8 +357,8 @@ int admin_server(struct request *r, struct err *err)
     if (rc == 0 && strcmp(action, "forecast") == 0) {
         rc = forecast(r, server, 0, err);
     } else if (rc == 0 && is_drain(action)) {
-        rc = cluster_drain_server(c, server, strcmp(action, "drain") == 0, &who,
-                                  warning, err);
+        rc = cluster_drain(c, server, 0, strcmp(action, "drain") == 0, &who,
+                           warning, err);
     } else if (rc == 0 && strcmp(action, "remove") == 0) {
         rc = cluster_remove_server(c, server, how_to_remove(r), &who, err);
     } else if (rc == 0) {
@@ -415,8 +415,8 @@ int admin_drive(struct request *r, struct err *err)
     if (strcmp(action, "forecast") == 0) {
         rc = forecast(r, 0, (uint16_t)id, err);
     } else if (is_drain(action)) {
-        rc = cluster_drain_drive(c, (uint16_t)id, strcmp(action, "drain") == 0,
-                                 &who, warning, err);
+        rc = cluster_drain(c, 0, (uint16_t)id, strcmp(action, "drain") == 0,
+                           &who, warning, err);
     } else if (strcmp(action, "remove") == 0) {
         rc = cluster_remove_drive(c, (uint16_t)id, how_to_remove(r), &who, err);
     } else {

@@ -182,8 +182,8 @@ static bool look_again(struct store *store, struct layout_mover *v)
 {
     layout_load_removals(store);
     look(store, &v->drives, store->options->repair_after_ms);
-    v->done_epoch = plan_drives_changed(&v->drives) ? 0 : v->done_epoch;
-    return plan_drives_upset(&v->drives);
+    v->done_epoch = v->drives.changed ? 0 : v->done_epoch;
+    return v->drives.upset;
 }
 
 /* Returns false if the moves must stop. The shards of a drive that is gone are
