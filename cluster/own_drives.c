@@ -233,12 +233,9 @@ void cluster_name_drives(struct cluster *c, const struct meta_registry *r)
 
 static bool is_removed(const struct meta_registry *r, uint16_t id)
 {
-    for (size_t i = 0; i < r->drive_count; i++) {
-        if (r->drives[i].id == id) {
-            return r->drives[i].state == META_DRIVE_REMOVED;
-        }
-    }
-    return false;
+    const struct meta_drive *d = meta_registry_drive(r, id);
+
+    return d != NULL && d->state == META_DRIVE_REMOVED;
 }
 
 /* The @i-th place, known as drive @was, has a new disk, and its drive was

@@ -42,16 +42,6 @@ static void view_close(struct view *v)
     meta_registry_free(&v->r);
 }
 
-static const struct meta_drive *find_drive(const struct view *v, uint32_t drive)
-{
-    for (size_t i = 0; i < v->r.drive_count; i++) {
-        if (v->r.drives[i].id == drive) {
-            return &v->r.drives[i];
-        }
-    }
-    return NULL;
-}
-
 /* ---- what is meant: a server with its drives, or one drive ---- */
 
 struct leaver {
@@ -74,7 +64,7 @@ static void set_state(struct plan_drives *now, const struct view *v,
                       const struct leaver *l, enum map_drive_state state)
 {
     for (size_t i = 0; i < now->count; i++) {
-        if (leaves(l, find_drive(v, now->list[i].id))) {
+        if (leaves(l, meta_registry_drive(&v->r, now->list[i].id))) {
             now->list[i].state = (uint8_t)state;
         }
     }
@@ -267,12 +257,9 @@ static int check_loss(struct cluster *c, struct view *v, const struct leaver *l,
 
 static bool is_draining(const struct view *v, uint32_t server)
 {
-    for (size_t i = 0; i < v->r.server_count; i++) {
-        if (v->r.servers[i].id == server) {
-            return v->r.servers[i].state == META_SERVER_DRAINING;
-        }
-    }
-    return false;
+    const struct meta_server *s = meta_registry_server(&v->r, server);
+
+    return s != NULL && s->state == META_SERVER_DRAINING;
 }
 
 /* --force is for what is gone: data of a server that is well would be thrown
@@ -280,7 +267,7 @@ static bool is_draining(const struct view *v, uint32_t server)
 static int check_gone(struct cluster *c, const struct view *v,
                       const struct leaver *l, struct err *err)
 {
-    const struct meta_drive *d = find_drive(v, l->drive);
+    const struct meta_drive *d = meta_registry_drive(&v->r, l->drive);
     uint32_t server = l->server != 0 ? l->server : d->server;
     struct shard_store_stats s = {0};
 
@@ -331,11 +318,12 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
     struct view v = {0};
     int rc = view_open(c, &v, err);
 
-    if (rc == 0 && find_drive(&v, drive) == NULL) {
+    if (rc == 0 && meta_registry_drive(&v.r, drive) == NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "there is no drive %u",
                      (unsigned)drive);
     }
-    if (rc == 0 && find_drive(&v, drive)->state != META_DRIVE_REMOVED) {
+    if (rc == 0 &&
+        meta_registry_drive(&v.r, drive)->state != META_DRIVE_REMOVED) {
         rc = judge(c, &v, &l, how, err);
     }
     if (rc == 0) {

@@ -12,14 +12,9 @@
 static const struct meta_server *owner_of(const struct meta_registry *r,
                                           uint16_t id)
 {
-    for (size_t d = 0; d < r->drive_count; d++) {
-        for (size_t s = 0; r->drives[d].id == id && s < r->server_count; s++) {
-            if (r->servers[s].id == r->drives[d].server) {
-                return &r->servers[s];
-            }
-        }
-    }
-    return NULL;
+    const struct meta_drive *d = meta_registry_drive(r, id);
+
+    return d != NULL ? meta_registry_server(r, d->server) : NULL;
 }
 
 /* Returns the one server whose drives @q holds, or NULL with the reason. */

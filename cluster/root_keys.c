@@ -43,11 +43,9 @@ static int check_asker(struct cluster *c, uint32_t server, struct err *err)
 {
     struct meta_registry r = {0};
     int rc = meta_registry_local(c->meta, &r, err);
-    bool may = false;
+    const struct meta_server *s = meta_registry_server(&r, server);
+    bool may = s != NULL && keeps_keys(s);
 
-    for (size_t i = 0; i < r.server_count && rc == 0; i++) {
-        may = may || (r.servers[i].id == server && keeps_keys(&r.servers[i]));
-    }
     meta_registry_free(&r);
     return rc != 0 || may ? rc
                           : err_set(err, ERR_PRECONDITION,

@@ -111,12 +111,9 @@ static const char *state_name(enum drive_state s)
 /* Has the cluster let go of it? */
 static bool is_removed(const struct meta_registry *r, uint16_t drive)
 {
-    for (size_t i = 0; i < r->drive_count; i++) {
-        if (r->drives[i].id == drive) {
-            return r->drives[i].state == META_DRIVE_REMOVED;
-        }
-    }
-    return false;
+    const struct meta_drive *d = meta_registry_drive(r, drive);
+
+    return d != NULL && d->state == META_DRIVE_REMOVED;
 }
 
 /* Returns drive @i's share of the free bytes of its disk. The drives on a disk

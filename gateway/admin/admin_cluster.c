@@ -122,12 +122,9 @@ static uint64_t room_of(const struct cluster_drive *d)
 
 static const char *zone_of(const struct meta_registry *r, uint32_t server)
 {
-    for (size_t i = 0; i < r->server_count; i++) {
-        if (r->servers[i].id == server) {
-            return r->servers[i].zone;
-        }
-    }
-    return "";
+    const struct meta_server *s = meta_registry_server(r, server);
+
+    return s != NULL ? s->zone : "";
 }
 
 static void drives_json(struct store *store, struct json_writer *w,

@@ -37,19 +37,14 @@ static const char *state_text(enum object_shard_state s)
 static void place_json(const struct explain *x, struct json_writer *w,
                        uint16_t drive)
 {
-    const struct meta_registry *r = &x->registry;
+    const struct meta_drive *d = meta_registry_drive(&x->registry, drive);
+    const struct meta_server *s =
+        d != NULL ? meta_registry_server(&x->registry, d->server) : NULL;
 
-    for (size_t i = 0; i < r->drive_count; i++) {
-        if (r->drives[i].id != drive) {
-            continue;
-        }
-        for (size_t n = 0; n < r->server_count; n++) {
-            if (r->servers[n].id == r->drives[i].server) {
-                json_write_u64(w, "server", r->servers[n].id);
-                json_write_text(w, "name", r->servers[n].name);
-                json_write_text(w, "zone", r->servers[n].zone);
-            }
-        }
+    if (s != NULL) {
+        json_write_u64(w, "server", s->id);
+        json_write_text(w, "name", s->name);
+        json_write_text(w, "zone", s->zone);
     }
 }
 

@@ -19,13 +19,10 @@
 /* @r is empty on a single server, whose removed drives keep their labels. */
 static bool is_removed(const struct meta_registry *r, uint16_t drive)
 {
-    for (size_t i = 0; i < r->drive_count; i++) {
-        if (r->drives[i].id == drive) {
-            return r->drives[i].state == META_DRIVE_REMOVED ||
-                   r->drives[i].server_state == META_SERVER_REMOVED;
-        }
-    }
-    return false;
+    const struct meta_drive *d = meta_registry_drive(r, drive);
+
+    return d != NULL && (d->state == META_DRIVE_REMOVED ||
+                         d->server_state == META_SERVER_REMOVED);
 }
 
 static int by_name(const void *a, const void *b)

@@ -113,13 +113,10 @@ void traffic_begin(struct store *store, void (*read)(struct traffic *out))
  * none, or is alone, so that a step without its record is simply empty. */
 static uint64_t serves_since_ms(const struct meta_registry *r, uint32_t server)
 {
-    for (size_t i = 0; i < r->server_count; i++) {
-        if (r->servers[i].id == server &&
-            (r->servers[i].roles & META_SERVER_GATEWAY) != 0) {
-            return r->servers[i].joined_ms;
-        }
-    }
-    return UINT64_MAX;
+    const struct meta_server *s = meta_registry_server(r, server);
+
+    return s != NULL && (s->roles & META_SERVER_GATEWAY) != 0 ? s->joined_ms
+                                                              : UINT64_MAX;
 }
 
 static void add_server(const struct traffic_scale *s,

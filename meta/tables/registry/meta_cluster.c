@@ -215,6 +215,28 @@ void meta_registry_free(struct meta_registry *r)
     memset(r, 0, sizeof *r);
 }
 
+const struct meta_server *meta_registry_server(const struct meta_registry *r,
+                                               uint32_t id)
+{
+    for (size_t i = 0; i < r->server_count; i++) {
+        if (r->servers[i].id == id) {
+            return &r->servers[i];
+        }
+    }
+    return NULL;
+}
+
+const struct meta_drive *meta_registry_drive(const struct meta_registry *r,
+                                             uint32_t id)
+{
+    for (size_t i = 0; i < r->drive_count; i++) {
+        if (r->drives[i].id == id) {
+            return &r->drives[i];
+        }
+    }
+    return NULL;
+}
+
 void meta_on_layout(struct meta *m, void (*fn)(void *arg), void *arg)
 {
     struct meta *first = meta_first(m);

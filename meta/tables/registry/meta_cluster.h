@@ -98,6 +98,11 @@ int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,
                       struct err *err);
 /* Frees the contents of @r, which may be zeroed or already freed. */
 void meta_registry_free(struct meta_registry *r);
+/* These return the row with the given @id, or NULL. */
+const struct meta_server *meta_registry_server(const struct meta_registry *r,
+                                               uint32_t id);
+const struct meta_drive *meta_registry_drive(const struct meta_registry *r,
+                                             uint32_t id);
 
 /* Registers @fn to be called whenever this server applies a new layout. @fn
  * runs on the apply thread and must be quick. It is not called for a layout
