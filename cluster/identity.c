@@ -13,26 +13,21 @@
 #define CA_RENEWED_S \
     ((uint64_t)365 * 86400) /* before its end: clients need the new one */
 
-static char *path_of(const struct identity *id, const char *name)
-{
-    return mem_printf("%s/%s", id->dir, name);
-}
-
 /* A missing file is an empty buf. */
 static int load(const struct identity *id, const char *name, struct buf *out,
                 struct err *err)
 {
-    char *path = path_of(id, name);
+    char *path = mem_printf("%s/%s", id->dir, name);
     int rc = fs_read(path, PKI_PEM_MAX, out, err);
 
     free(path);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int save(const struct identity *id, const char *name,
-                const struct buf *b, struct err *err)
+int identity_save(const struct identity *id, const char *name,
+                  const struct buf *b, struct err *err)
 {
-    char *path = path_of(id, name);
+    char *path = mem_printf("%s/%s", id->dir, name);
     int rc = fs_write(path, b->data, b->len, 0600, err);
 
     free(path);
@@ -122,10 +117,10 @@ int identity_request(struct identity *id, struct err *err)
     buf_wipe(&id->key);
     buf_free(&id->request);
     if ((rc = pki_request_new(&id->key, &id->request, err)) != 0 ||
-        (rc = save(id, "server.key", &id->key, err)) != 0) {
+        (rc = identity_save(id, "server.key", &id->key, err)) != 0) {
         return rc;
     }
-    return save(id, "server.csr", &id->request, err);
+    return identity_save(id, "server.csr", &id->request, err);
 }
 
 static void replace(struct buf *to, const struct buf *from)
@@ -145,10 +140,10 @@ static int make_ca(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
         rc = pki_ca_new(cluster, now_s, &key, &cert, err);
     }
     if (rc == 0) {
-        rc = save(id, "ca.key", &key, err);
+        rc = identity_save(id, "ca.key", &key, err);
     }
     if (rc == 0) {
-        rc = save(id, "ca.crt", &cert, err);
+        rc = identity_save(id, "ca.crt", &cert, err);
     }
     if (rc == 0) {
         buf_wipe(&id->ca_key);
@@ -165,7 +160,7 @@ static int make_ca(struct identity *id, const uint8_t cluster[PKI_CLUSTER_ID],
 static int save_first(struct identity *id, const struct buf *cert,
                       struct err *err)
 {
-    int rc = save(id, "ca-first.crt", cert, err);
+    int rc = identity_save(id, "ca-first.crt", cert, err);
 
     if (rc == 0) {
         replace(&id->ca_first, cert);
@@ -191,7 +186,7 @@ int identity_ca_take(struct identity *id, const struct buf *cert,
         rc = save_first(id, &id->ca_cert, err);
     }
     if (rc == 0) {
-        rc = save(id, "ca.crt", cert, err);
+        rc = identity_save(id, "ca.crt", cert, err);
     }
     if (rc == 0) {
         replace(&id->ca_cert, cert);
@@ -284,10 +279,11 @@ int identity_accept(struct identity *id, const struct buf *ca_cert,
         return rc;
     }
     tls_context_free(fits);
-    if ((rc = save(id, "ca.crt", ca_cert, err)) != 0 ||
+    if ((rc = identity_save(id, "ca.crt", ca_cert, err)) != 0 ||
         (id->ca_first.len > 0 && (rc = save_first(id, ca_cert, err)) != 0) ||
-        (ca_key->len > 0 && (rc = save(id, "ca.key", ca_key, err)) != 0) ||
-        (rc = save(id, "server.crt", cert, err)) != 0) {
+        (ca_key->len > 0 &&
+         (rc = identity_save(id, "ca.key", ca_key, err)) != 0) ||
+        (rc = identity_save(id, "server.crt", cert, err)) != 0) {
         return rc;
     }
     replace(&id->ca_cert, ca_cert);
@@ -316,7 +312,7 @@ int identity_renew(struct identity *id, const struct buf *cert, struct err *err)
                      id->server);
     }
     if (rc == 0) {
-        rc = save(id, "server.crt", cert, err);
+        rc = identity_save(id, "server.crt", cert, err);
     }
     if (rc == 0) { /* server and cluster are read elsewhere meanwhile */
         replace(&id->cert, cert);
@@ -347,7 +343,7 @@ int identity_https_request(struct identity *id, struct buf *request,
         rc = pki_request_new(&id->https_key, request, err);
     }
     if (rc == 0) {
-        rc = save(id, "https.key", &id->https_key, err);
+        rc = identity_save(id, "https.key", &id->https_key, err);
     }
     if (rc != 0) {
         buf_wipe(&id->https_key);
@@ -371,7 +367,7 @@ int identity_https_accept(struct identity *id, const struct buf *cert,
     }
     if (rc == 0) {
         tls_context_free(fits);
-        rc = save(id, "https.crt", cert, err);
+        rc = identity_save(id, "https.crt", cert, err);
     }
     if (rc == 0) {
         replace(&id->https_cert, cert);

@@ -56,6 +56,9 @@ struct identity {
  * damaged or belongs to another cluster; the error message names the file. */
 int identity_load(const char *data, struct identity *out, struct err *err);
 void identity_free(struct identity *id); /* wipes */
+/* Replaces the file @name in the identity's folder with @b, durably. */
+int identity_save(const struct identity *id, const char *name,
+                  const struct buf *b, struct err *err);
 
 /* Creates the keys and certificates for the first server (id 1) of the new
  * cluster @cluster. Returns the same errors as identity_ca. */

@@ -31,16 +31,14 @@ int cluster_save_servers(const struct cluster *c,
                          const struct join_server *servers, size_t count,
                          struct err *err)
 {
-    char *path = mem_printf("%s/servers", c->identity.dir);
     struct buf text = {0};
     int rc;
 
     for (size_t i = 0; i < count; i++) {
         buf_printf(&text, "%u %s\n", servers[i].id, servers[i].address);
     }
-    rc = fs_write(path, text.data, text.len, 0600, err);
+    rc = identity_save(&c->identity, "servers", &text, err);
     buf_free(&text);
-    free(path);
     return rc;
 }
 

@@ -28,11 +28,6 @@
 #define FILE_MAX 65536
 #define HEX (2 * (size_t)META_DRIVE_UUID)
 
-static char *path_of(const struct cluster *c)
-{
-    return mem_printf("%s/drives", c->identity.dir);
-}
-
 static bool parse_line(const char *line, size_t len, struct command_drive *d,
                        uint16_t *id)
 {
@@ -72,7 +67,21 @@ static int parse(struct cluster *c, const char *path, const struct buf *text,
     return 0;
 }
 
-static int save(const struct cluster *c, const char *path, struct err *err)
+static int load(struct cluster *c, struct err *err)
+{
+    char *path = mem_printf("%s/drives", c->identity.dir);
+    struct buf text = {0};
+    int rc = fs_read(path, FILE_MAX, &text, err);
+
+    if (rc == 0) {
+        rc = parse(c, path, &text, err);
+    }
+    buf_free(&text);
+    free(path);
+    return rc;
+}
+
+static int save(const struct cluster *c, struct err *err)
 {
     char hex[HEX + 1];
     struct buf text = {0};
@@ -86,7 +95,7 @@ static int save(const struct cluster *c, const char *path, struct err *err)
         buf_char(&text, '\n');
     }
     if (rc == 0) {
-        rc = fs_write(path, text.data, text.len, 0600, err);
+        rc = identity_save(&c->identity, "drives", &text, err);
     }
     buf_free(&text);
     return rc;
@@ -108,23 +117,17 @@ static void reorder(struct cluster *c, const uint8_t *places)
 
 int cluster_keep_places(struct cluster *c, struct err *err)
 {
-    char *path = path_of(c);
-    int rc = c->reordered ? save(c, path, err) : 0;
+    int rc = c->reordered ? save(c, err) : 0;
 
-    free(path);
     return err_is_no_room(rc) ? 0 : rc; /* the next start finds them again */
 }
 
 int cluster_load_drives(struct cluster *c, const struct cluster_options *o,
                         struct err *err)
 {
-    char *path = path_of(c);
-    struct buf text = {0};
-    int rc = fs_read(path, FILE_MAX, &text, err);
+    int rc = load(c, err);
 
-    if (rc == 0) {
-        rc = parse(c, path, &text, err);
-    } else if (rc == ERR_NOT_FOUND) {
+    if (rc == ERR_NOT_FOUND) {
         rc = 0;
     }
     if (rc == 0 && o->places != NULL) {
@@ -141,10 +144,8 @@ int cluster_load_drives(struct cluster *c, const struct cluster_options *o,
             c->drive_ids[i] = JOIN_NO_DRIVE;
         }
         c->drives_drawn = c->drive_count;
-        rc = save(c, path, err);
+        rc = save(c, err);
     }
-    buf_free(&text);
-    free(path);
     return rc;
 }
 
@@ -152,22 +153,14 @@ int cluster_stopped_drives(const char *data, uint16_t *ids, size_t *count,
                            struct err *err)
 {
     struct cluster *c = mem_alloc(sizeof *c);
-    struct buf text = {0};
-    char *path;
     int rc;
 
     c->identity.dir = mem_printf("%s/identity", data);
-    path = path_of(c);
-    rc = fs_read(path, FILE_MAX, &text, err);
-    if (rc == 0) {
-        rc = parse(c, path, &text, err);
-    }
+    rc = load(c, err);
     if (rc == 0) {
         *count = c->drives_drawn;
         memcpy(ids, c->drive_ids, *count * sizeof ids[0]);
     }
-    buf_free(&text);
-    free(path);
     free(c->identity.dir);
     free(c);
     return rc;
@@ -175,14 +168,12 @@ int cluster_stopped_drives(const char *data, uint16_t *ids, size_t *count,
 
 int cluster_know_drives(struct cluster *c, const uint16_t *ids, struct err *err)
 {
-    char *path = path_of(c);
     int rc;
 
     pthread_mutex_lock(&c->mutex);
     memcpy(c->drive_ids, ids, c->drive_count * sizeof ids[0]);
-    rc = save(c, path, err);
+    rc = save(c, err);
     pthread_mutex_unlock(&c->mutex);
-    free(path);
     return rc;
 }
 
