@@ -75,7 +75,7 @@ static int make_bucket(const struct load *l)
     struct err err;
     int rc = s3_client_new(&l->options, &c, &err);
     if (rc == 0) {
-        rc = s3_client_create_bucket(c, l->bucket, &err);
+        rc = s3_client_create_bucket(c, l->bucket, false, &err);
         s3_client_free(c);
     }
     if (rc != 0) {

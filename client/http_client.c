@@ -428,23 +428,21 @@ static size_t take_body(char *p, size_t size, size_t count, void *arg)
     return x->rc == 0 ? len : CURL_WRITEFUNC_ERROR;
 }
 
+static void append_line(struct exchange *x, const char *line)
+{
+    struct curl_slist *head = curl_slist_append(x->head, line);
+
+    CHECK(head != NULL);
+    x->head = head;
+}
+
 static void add_line(struct exchange *x, const char *name, const char *value)
 {
     /* With a colon and no value, libcurl sends no such header. */
     char *line = mem_printf(value[0] != '\0' ? "%s: %s" : "%s;", name, value);
-    struct curl_slist *head = curl_slist_append(x->head, line);
 
-    CHECK(head != NULL);
-    x->head = head;
+    append_line(x, line);
     free(line);
-}
-
-static void leave_out(struct exchange *x, const char *line)
-{
-    struct curl_slist *head = curl_slist_append(x->head, line);
-
-    CHECK(head != NULL);
-    x->head = head;
 }
 
 static void set_head(struct exchange *x)
@@ -454,10 +452,11 @@ static void set_head(struct exchange *x)
 
     /* As it was signed: libcurl would leave out a port that is the default. */
     add_line(x, "Host", x->client->endpoint.authority);
-    leave_out(x, "Accept:");
-    leave_out(x, "Content-Type:"); /* libcurl's, if none of ours follows */
+    /* A line without a value leaves the header out. */
+    append_line(x, "Accept:");
+    append_line(x, "Content-Type:"); /* libcurl's, if none of ours follows */
     if (size <= HTTP_EXPECT_MIN) {
-        leave_out(x, "Expect:");
+        append_line(x, "Expect:");
     }
     for (size_t i = 0; i < q->header_count; i++) {
         add_line(x, q->headers[i].name, q->headers[i].value);

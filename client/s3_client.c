@@ -195,6 +195,15 @@ static const char *header_of(const void *response, const char *name)
     return http_response_header(response, name);
 }
 
+static struct s3_outcome classify(const struct http_response *r,
+                                  const struct s3_expected *expected)
+{
+    const struct s3_answer a = {r->status, r->body.data, r->body.len, header_of,
+                                r};
+
+    return s3_answer_classify(&a, expected);
+}
+
 enum s3_product s3_client_product(const struct http_response *r)
 {
     static const char *const names[] = {[S3_PRODUCT_GODWIT] = "Godwit",
@@ -255,9 +264,7 @@ int s3_check_object(const struct http_response *r, struct err *err)
 static int read_answer(const struct s3_client *c, struct s3_call *k,
                        const struct http_response *r, struct err *err)
 {
-    const struct s3_answer a = {r->status, r->body.data, r->body.len, header_of,
-                                r};
-    struct s3_outcome o = s3_answer_classify(&a, &k->expected);
+    struct s3_outcome o = classify(r, &k->expected);
     char message[MESSAGE_MAX] = "";
     int rc;
 
@@ -472,8 +479,6 @@ static int md5_of(const struct s3_body *b, uint8_t out[DIGEST_MAX],
 static bool needs_md5(const struct s3_call *k, const struct http_response *r)
 {
     static const uint8_t guesses[2][DIGEST_MAX] = {{0}, {1}};
-    const struct s3_answer a = {r->status, r->body.data, r->body.len, header_of,
-                                r};
     const char *etag = http_response_header(r, "etag");
     struct s3_expected e = k->expected;
     bool needs = false;
@@ -488,7 +493,7 @@ static bool needs_md5(const struct s3_call *k, const struct http_response *r)
     }
     for (size_t i = 0; i < 2; i++) {
         e.md5 = guesses[i];
-        needs = needs || s3_answer_classify(&a, &e).mismatch;
+        needs = needs || classify(r, &e).mismatch;
     }
     return needs;
 }
@@ -646,14 +651,6 @@ static int attempt(struct s3_client *c, struct s3_call *k,
     return rc;
 }
 
-static struct s3_outcome outcome_of(const struct http_response *r)
-{
-    const struct s3_answer a = {r->status, r->body.data, r->body.len, header_of,
-                                r};
-
-    return s3_answer_classify(&a, &(struct s3_expected){0});
-}
-
 /* The answer to a HEAD has no error code, and some stores send no request id.
  * It counts if a GET is refused in the same way, and with a code. */
 static int guarded_attempt(struct s3_client *c, struct s3_call *k,
@@ -662,13 +659,14 @@ static int guarded_attempt(struct s3_client *c, struct s3_call *k,
 {
     struct s3_exchange x = {k->bucket, k->key, k->sink != NULL,
                             k->expected.stored, .sent_us = clock_mono_us()};
+    const struct s3_expected any = {0};
     bool head = strcmp(k->method, "HEAD") == 0;
     int rc = c->guard(c->guard_arg, &x, err), status;
 
     x.sent_us = clock_mono_us();
     rc = rc == 0 ? attempt(c, k, h, o, r, err) : rc;
     status = r->status;
-    if (head && outcome_of(r).foreign) {
+    if (head && classify(r, &any).foreign) {
         struct s3_call get = *k;
         get.method = "GET";
         s3_call_header(&get, "range", "bytes=0-0");
@@ -676,8 +674,8 @@ static int guarded_attempt(struct s3_client *c, struct s3_call *k,
         rc = attempt(c, &get, h, o, r, err);
     }
     x.response = r;
-    x.anonymous = outcome_of(r).anonymous;
-    if (rc == 0 && (r->status != status || outcome_of(r).foreign)) {
+    x.anonymous = classify(r, &any).anonymous;
+    if (rc == 0 && (r->status != status || classify(r, &any).foreign)) {
         rc = err_set(err, ERR_IO, "the answer %d is not the store's", status);
     }
     r->body.len = head ? 0 : r->body.len;

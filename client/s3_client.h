@@ -104,11 +104,9 @@ struct s3_buckets {
 int s3_client_list_buckets(struct s3_client *c, struct s3_buckets *out,
                            struct err *err);
 void s3_buckets_free(struct s3_buckets *b);
+/* Creates a bucket, with Object Lock enabled if @locked. */
 int s3_client_create_bucket(struct s3_client *c, const char *bucket,
-                            struct err *err);
-/* Creates a bucket with Object Lock enabled. */
-int s3_client_create_locked_bucket(struct s3_client *c, const char *bucket,
-                                   struct err *err);
+                            bool locked, struct err *err);
 int s3_client_head_bucket(struct s3_client *c, const char *bucket,
                           struct err *err);
 /* What any answer tells of its server, even a refusal. */

@@ -14,19 +14,12 @@
 /* ---- buckets ---- */
 
 int s3_client_create_bucket(struct s3_client *c, const char *bucket,
-                            struct err *err)
+                            bool locked, struct err *err)
 {
     struct s3_call k = {.method = "PUT", .bucket = bucket};
 
-    return s3_call_plain(c, &k, err);
-}
-
-int s3_client_create_locked_bucket(struct s3_client *c, const char *bucket,
-                                   struct err *err)
-{
-    struct s3_call k = {.method = "PUT", .bucket = bucket};
-
-    s3_call_header(&k, "x-amz-bucket-object-lock-enabled", "true");
+    s3_call_header(&k, "x-amz-bucket-object-lock-enabled",
+                   locked ? "true" : NULL);
     return s3_call_plain(c, &k, err);
 }
 

@@ -199,7 +199,7 @@ static int make_bucket(struct bench *b, struct err *err)
     }
     rc = s3_client_head_bucket(client, b->o->bucket, NULL);
     if (rc != 0) { /* of one that is there the ACL would be set anew */
-        rc = s3_client_create_bucket(client, b->o->bucket, err);
+        rc = s3_client_create_bucket(client, b->o->bucket, false, err);
     }
     s3_client_free(client);
     return rc == ERR_BUCKET_EXISTS ? 0 : rc;

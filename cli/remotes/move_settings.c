@@ -83,8 +83,7 @@ int move_bucket(const struct move_bucket *b, struct err *err)
     }
     if (rc == 0 && (rc = s3_client_head_bucket(b->client, b->name, err)) ==
                        ERR_NO_BUCKET) {
-        rc = locked ? s3_client_create_locked_bucket(b->client, b->name, err)
-                    : s3_client_create_bucket(b->client, b->name, err);
+        rc = s3_client_create_bucket(b->client, b->name, locked, err);
     }
     if (rc == 0 && strstr(versioning, "<Status>Enabled<") != NULL) {
         rc = set_versioning(b, "Enabled", err);

@@ -49,7 +49,7 @@ int buckets_make(struct s3_client *c, const char *bucket, struct err *err)
     /* Who makes a bucket again may be answered 200, and its ACL is gone. */
     return s3_client_head_bucket(c, bucket, NULL) == 0
                ? err_set(err, ERR_BUCKET_EXISTS, "already exists")
-               : s3_client_create_bucket(c, bucket, err);
+               : s3_client_create_bucket(c, bucket, false, err);
 }
 
 /* Sets *@found if the bucket's document @sub contains @text. */

@@ -110,8 +110,7 @@ int remote_prepare_bucket(struct store *store, const struct meta_remote *r,
     rc = remote_ask_bucket(client, bucket, &there, err);
     *created = rc == ERR_NO_BUCKET;
     if (*created) {
-        rc = locked ? s3_client_create_locked_bucket(client, bucket, err)
-                    : s3_client_create_bucket(client, bucket, err);
+        rc = s3_client_create_bucket(client, bucket, locked, err);
     }
     if (rc == 0 && !there.versioned) {
         rc = s3_client_put_document(client, bucket, NULL, NULL, "versioning",

@@ -93,8 +93,8 @@ static int start(void **state)
     }
     o.endpoint = gateway_endpoint(gateway);
     assert_int_equal(s3_client_new(&o, &client, NULL), 0);
-    assert_int_equal(s3_client_create_bucket(client, "old", NULL), 0);
-    assert_int_equal(s3_client_create_bucket(client, "new", NULL), 0);
+    assert_int_equal(s3_client_create_bucket(client, "old", false, NULL), 0);
+    assert_int_equal(s3_client_create_bucket(client, "new", false, NULL), 0);
     assert_int_equal(s3_client_put_object(client, &put, NULL, NULL), 0);
     add_remote();
     return 0;
