@@ -823,47 +823,20 @@ int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
                      signature, err);
 }
 
-static bool verify_with(EVP_PKEY *key, const char *domain, const void *p,
-                        size_t len, const void *signature, size_t signature_len)
-{
-    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-    bool ok;
-
-    CHECK(ctx != NULL);
-    ok = key != NULL &&
-         EVP_DigestVerifyInit(ctx, NULL, EVP_sha256(), NULL, key) == 1 &&
-         EVP_DigestVerifyUpdate(ctx, domain, strlen(domain)) == 1 &&
-         EVP_DigestVerifyUpdate(ctx, p, len) == 1 &&
-         EVP_DigestVerifyFinal(ctx, signature, signature_len) == 1;
-    EVP_MD_CTX_free(ctx);
-    ERR_clear_error();
-    return ok;
-}
-
 bool pki_is_signed(const struct buf *key, const void *p, size_t len,
                    const void *signature, size_t signature_len)
 {
     EVP_PKEY *k = read_own_key(key, NULL);
-    bool ok = verify_with(k, "", p, len, signature, signature_len);
-
-    EVP_PKEY_free(k);
-    return ok;
-}
-
-int pki_verify_policy(const struct buf *ca_cert, const void *p, size_t len,
-                      const void *signature, size_t signature_len,
-                      struct err *err)
-{
-    X509 *ca = read_cert(ca_cert->data, ca_cert->len, err);
+    EVP_MD_CTX *ctx = EVP_MD_CTX_new();
     bool ok;
 
-    if (ca == NULL) {
-        return ERR_BAD_INPUT;
-    }
-    ok = verify_with(X509_get0_pubkey(ca), PKI_POLICY_DOMAIN, p, len, signature,
-                     signature_len);
-    X509_free(ca);
-    return ok ? 0
-              : err_set(err, ERR_DENIED,
-                        "the signature was not made by the cluster's CA");
+    CHECK(ctx != NULL);
+    ok = k != NULL &&
+         EVP_DigestVerifyInit(ctx, NULL, EVP_sha256(), NULL, k) == 1 &&
+         EVP_DigestVerifyUpdate(ctx, p, len) == 1 &&
+         EVP_DigestVerifyFinal(ctx, signature, signature_len) == 1;
+    EVP_MD_CTX_free(ctx);
+    ERR_clear_error();
+    EVP_PKEY_free(k);
+    return ok;
 }

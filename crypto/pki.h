@@ -119,11 +119,6 @@ int pki_issue_https(const struct buf *ca_key, const struct buf *ca_cert,
 #define PKI_SIGNATURE_MAX 80
 int pki_sign_policy(const struct buf *ca_key, const void *p, size_t len,
                     struct buf *signature, struct err *err);
-/* Verifies a signature made by pki_sign_policy. Returns ERR_DENIED unless the
- * CA of @ca_cert signed exactly these bytes. */
-int pki_verify_policy(const struct buf *ca_cert, const void *p, size_t len,
-                      const void *signature, size_t signature_len,
-                      struct err *err);
 /* pki_key_new creates a P-256 key for pki_sign, and writes the X and Y
  * coordinates of the public key to @point. */
 #define PKI_POINT 64

@@ -9,6 +9,7 @@
 #include "base/wire.h"
 #include "cluster/identity.h"
 #include "tests/lib/cluster_world.h"
+#include "tests/lib/policy_signature.h"
 #include "tests/lib/system_clock.h"
 
 #define ISSUE 5
@@ -51,8 +52,8 @@ static void any_server_gets_them(void **state)
         assert_int_equal(cert.len, 0);
         assert_non_null(strstr(err.text, "PEM"));
         assert_int_equal(cluster_sign_policy(c, "{}", 2, &cert, &err), 0);
-        assert_int_equal(
-            pki_verify_policy(&ca, "{}", 2, cert.data, cert.len, &err), 0);
+        assert_int_equal(verify_policy(&ca, "{}", 2, cert.data, cert.len, &err),
+                         0);
         buf_free(&cert);
     }
     buf_wipe(&key);

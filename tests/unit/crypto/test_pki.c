@@ -16,6 +16,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "crypto/pki.h"
+#include "tests/lib/policy_signature.h"
 
 #define NOW 1800000000u
 #define DAY 86400u
@@ -466,19 +467,19 @@ static void a_policy_is_signed_by_its_ca_alone(void **state)
     assert_int_equal(
         pki_sign_policy(&w.ca_key, text, sizeof text - 1, &signature, &err), 0);
     assert_true(signature.len <= PKI_SIGNATURE_MAX);
-    assert_int_equal(pki_verify_policy(&w.ca_cert, text, sizeof text - 1,
-                                       signature.data, signature.len, &err),
+    assert_int_equal(verify_policy(&w.ca_cert, text, sizeof text - 1,
+                                   signature.data, signature.len, &err),
                      0);
-    assert_int_equal(pki_verify_policy(&w.ca_cert, text, sizeof text - 2,
-                                       signature.data, signature.len, &err),
+    assert_int_equal(verify_policy(&w.ca_cert, text, sizeof text - 2,
+                                   signature.data, signature.len, &err),
                      ERR_DENIED);
-    assert_int_equal(pki_verify_policy(&other.ca_cert, text, sizeof text - 1,
-                                       signature.data, signature.len, &err),
+    assert_int_equal(verify_policy(&other.ca_cert, text, sizeof text - 1,
+                                   signature.data, signature.len, &err),
                      ERR_DENIED);
     for (size_t i = 0; i < signature.len; i++) {
         signature.data[i] ^= 1;
-        assert_int_equal(pki_verify_policy(&w.ca_cert, text, sizeof text - 1,
-                                           signature.data, signature.len, &err),
+        assert_int_equal(verify_policy(&w.ca_cert, text, sizeof text - 1,
+                                       signature.data, signature.len, &err),
                          ERR_DENIED);
         signature.data[i] ^= 1;
     }
@@ -489,8 +490,8 @@ static void a_policy_is_signed_by_its_ca_alone(void **state)
         buf_clear(&signature);
         assert_int_equal(
             pki_sign_policy(&ca->ca_key, text, 2, &signature, &err), 0);
-        assert_int_equal(pki_verify_policy(&ca->ca_cert, text, 2,
-                                           signature.data, signature.len, &err),
+        assert_int_equal(verify_policy(&ca->ca_cert, text, 2, signature.data,
+                                       signature.len, &err),
                          0);
     }
     buf_free(&signature);
