@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64url.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
@@ -13,40 +14,15 @@
 
 #define HEADER_MAX 1024 /* of a token, in base64 */
 
-/* ---- base64url without padding ---- */
-
-static void put_url(struct buf *out, const void *p, size_t len)
-{
-    char *text = mem_alloc(TEXT_BASE64_MAX(len));
-
-    text_base64(p, len, text);
-    for (char *c = text; *c != '\0' && *c != '='; c++) {
-        buf_char(out, *c == '+' ? '-' : *c == '/' ? '_' : *c);
-    }
-    free(text);
-}
-
 bool jws_bytes(const char *text, size_t len, struct buf *out)
 {
-    size_t padded = (len + 3) / 4 * 4, got = 0;
-    char *s = mem_alloc(padded + 1);
-    uint8_t *bytes = mem_alloc(3 * (padded / 4) + 1);
-    struct buf back = {0};
-    bool good;
+    uint8_t *bytes = mem_alloc(len + 1);
+    size_t got = 0;
+    bool good = base64url_read(text, len, bytes, &got);
 
-    memset(s, '=', padded);
-    for (size_t i = 0; i < len; i++) {
-        s[i] = text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i];
-    }
-    good = len % 4 != 1 && text_unbase64(s, padded, bytes, &got);
     if (good) {
-        put_url(&back, bytes, got);
-        good =
-            back.len == len && (len == 0 || memcmp(back.data, text, len) == 0);
-        buf_append(out, bytes, good ? got : 0);
+        buf_append(out, bytes, got);
     }
-    buf_free(&back);
-    free(s);
     free(bytes);
     return good;
 }
@@ -55,7 +31,7 @@ void jws_key_text(const uint8_t key[JWS_KEY], char out[JWS_KEY_TEXT])
 {
     struct buf b = {0};
 
-    put_url(&b, key, JWS_KEY);
+    base64url_put(&b, key, JWS_KEY);
     CHECK(b.len == JWS_KEY_TEXT - 1);
     memcpy(out, b.data, b.len);
     out[b.len] = '\0';
@@ -77,12 +53,12 @@ void jws_sign(const uint8_t seed[JWS_KEY], const void *payload, size_t len,
                "{\"alg\":\"EdDSA\",\"jwk\":{\"kty\":\"OKP\","
                "\"crv\":\"Ed25519\",\"x\":\"%s\"}}",
                text);
-    put_url(&token, header.data, header.len);
+    base64url_put(&token, header.data, header.len);
     buf_char(&token, '.');
-    put_url(&token, payload, len);
+    base64url_put(&token, payload, len);
     sign_make(seed, token.data, token.len, signature);
     buf_char(&token, '.');
-    put_url(&token, signature, sizeof signature);
+    base64url_put(&token, signature, sizeof signature);
     buf_append(out, token.data, token.len);
     buf_free(&header);
     buf_free(&token);

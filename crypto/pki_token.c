@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base64url.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -15,50 +16,10 @@
 #define CA_TEXT 43                        /* base64url of 32 bytes */
 #define SECRET_TEXT (PKI_SECRET_TEXT - 1) /* ... of 16 bytes */
 
-static const char url_alphabet[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-/* RFC 4648, section 5, without padding. */
-static char *put_url(char *out, const uint8_t *p, size_t len)
-{
-    uint32_t bits = 0;
-    unsigned have = 0;
-
-    for (size_t i = 0; i < len; i++) {
-        bits = bits << 8 | p[i];
-        for (have += 8; have >= 6; have -= 6) {
-            *out++ = url_alphabet[bits >> (have - 6) & 63];
-        }
-    }
-    if (have > 0) {
-        *out++ = url_alphabet[bits << (6 - have) & 63];
-    }
-    return out;
-}
-
-/* Exactly @len bytes from exactly the text that put_url makes of them. */
+/* Exactly @len bytes from exactly their text. */
 static bool get_url(const char *text, size_t text_len, uint8_t *out, size_t len)
 {
-    uint32_t bits = 0;
-    unsigned have = 0;
-    size_t n = 0;
-
-    for (size_t i = 0; i < text_len; i++) {
-        const char *at = text[i] != '\0' ? strchr(url_alphabet, text[i]) : NULL;
-        if (at == NULL) {
-            return false;
-        }
-        bits = bits << 6 | (uint32_t)(at - url_alphabet);
-        have += 6;
-        if (have >= 8) {
-            have -= 8;
-            if (n == len) {
-                return false;
-            }
-            out[n++] = (uint8_t)(bits >> have);
-        }
-    }
-    return n == len && (bits & ((1u << have) - 1)) == 0;
+    return text_len * 3 / 4 == len && base64url_read(text, text_len, out, &len);
 }
 
 void pki_token_new(const uint8_t ca[PKI_FINGERPRINT], struct pki_token *out)
@@ -72,10 +33,9 @@ static void format(const char *prefix, const struct pki_token *t,
 {
     char *at = out + sprintf(out, "%s", prefix);
 
-    at = put_url(at, t->ca, sizeof t->ca);
+    at = base64url_write(at, t->ca, sizeof t->ca);
     *at++ = '.';
-    at = put_url(at, t->secret, sizeof t->secret);
-    *at = '\0';
+    base64url_write(at, t->secret, sizeof t->secret);
 }
 
 static int parse(const char *prefix, const char *what, const char *text,
@@ -125,5 +85,5 @@ bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET])
 
 void pki_names_format(const uint8_t key[32], char out[PKI_NAMES_TEXT])
 {
-    *put_url(out, key, 32) = '\0';
+    base64url_write(out, key, 32);
 }

@@ -2,15 +2,13 @@
 
 #include <string.h>
 
+#include "base/base64url.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "crypto/seal_key.h"
 
 #define COMPONENT_MAX SEAL_NAME_MAX
-
-static const char digits[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 void seal_names_key(const struct seal_identity *identity,
                     uint8_t key[SEAL_NAMES_KEY])
@@ -59,47 +57,6 @@ static void apply_stream(const struct seal_names *n,
     mem_wipe(stream, sizeof stream);
 }
 
-/* ---- base64url without padding ---- */
-
-static void put_text(struct buf *out, const uint8_t *p, size_t len)
-{
-    uint32_t held = 0;
-    unsigned bits = 0;
-
-    for (size_t i = 0; i < len; i++) {
-        held = (held & 0xff) << 8 | p[i];
-        for (bits += 8; bits >= 6; bits -= 6) {
-            buf_char(out, digits[held >> (bits - 6) & 63]);
-        }
-    }
-    if (bits > 0) {
-        buf_char(out, digits[held << (6 - bits) & 63]);
-    }
-}
-
-/* The one way to write @len characters; gives the bytes. */
-static bool get_text(const char *s, size_t len, uint8_t *out, size_t *out_len)
-{
-    uint32_t held = 0;
-    unsigned bits = 0;
-    size_t made = 0;
-
-    for (size_t i = 0; i < len; i++) {
-        const char *at = s[i] == '\0' ? NULL : strchr(digits, s[i]);
-        if (at == NULL) {
-            return false;
-        }
-        held = (held & 0x3f) << 6 | (uint32_t)(at - digits);
-        bits += 6;
-        if (bits >= 8) {
-            bits -= 8;
-            out[made++] = (uint8_t)(held >> bits);
-        }
-    }
-    *out_len = made;
-    return bits < 6 && (held & ((1u << bits) - 1)) == 0;
-}
-
 /* ---- names ---- */
 
 static int component_seal(const struct seal_names *n,
@@ -116,7 +73,7 @@ static int component_seal(const struct seal_names *n,
         memcpy(bytes, tag, SEAL_NAME_TAG);
         memcpy(bytes + SEAL_NAME_TAG, p, len);
         apply_stream(n, tag, bytes + SEAL_NAME_TAG, len);
-        put_text(out, bytes, SEAL_NAME_TAG + len);
+        base64url_put(out, bytes, SEAL_NAME_TAG + len);
     }
     return 0;
 }
@@ -125,7 +82,7 @@ static int component_seal(const struct seal_names *n,
 static bool component_bytes(const char *p, size_t len,
                             uint8_t bytes[SEAL_NAME_MAX], size_t *made)
 {
-    return len <= SEAL_NAME_MAX && get_text(p, len, bytes, made) &&
+    return len <= SEAL_NAME_MAX && base64url_read(p, len, bytes, made) &&
            *made > SEAL_NAME_TAG;
 }
 
