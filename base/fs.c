@@ -117,7 +117,10 @@ int fs_read(const char *path, size_t size_max, struct buf *out, struct err *err)
     int rc;
 
     if (fd < 0) {
-        return err_errno(err, "%s: open", path);
+        bool busy = errno == EMFILE || errno == ENFILE;
+
+        rc = err_errno(err, "%s: open", path);
+        return busy ? ERR_BUSY : rc;
     }
     for (;;) {
         ssize_t n;

@@ -118,7 +118,7 @@ static int check_passphrase(struct store *store, const uint8_t root[ROOT_KEY],
 
     if (rc == 0) {
         prim_hkdf_extract(root, ROOT_KEY, text.data, text.len, now);
-        if (memcmp(now, last, sizeof now) != 0) {
+        if (memcmp(now, last, sizeof now) != 0 || last_rc == ERR_BUSY) {
             last_rc = check_source(store, root, &last_err);
             memcpy(last, now, sizeof now);
         }
@@ -142,10 +142,10 @@ static bool watch_source(struct store *store)
                  : check_source(store, root, &err);
         mem_wipe(root, sizeof root);
     }
-    if (rc != 0) {
-        alarm_raise(&file_alarm, 0, "%s", err.text);
-    } else {
+    if (rc == 0) {
         alarm_clear(&file_alarm, 0);
+    } else if (rc != ERR_BUSY) { /* which says nothing about the file */
+        alarm_raise(&file_alarm, 0, "%s", err.text);
     }
     return rc == 0;
 }

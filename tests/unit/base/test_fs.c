@@ -116,6 +116,21 @@ static void what_was_written_is_read(void **state)
     buf_free(&b);
 }
 
+static void a_lack_of_descriptors_is_no_fault_of_the_file(void **state)
+{
+    struct rlimit old, none;
+    struct buf b = {0};
+    int rc;
+
+    (void)state;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &old), 0);
+    none = (struct rlimit){0, old.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+    rc = fs_read("/dev/null", 1, &b, NULL);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &old), 0);
+    assert_int_equal(rc, ERR_BUSY);
+}
+
 static void long_files_are_read_whole(void **state)
 {
     struct fixture *f = *state;
@@ -360,6 +375,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST(what_was_written_is_read),
+        TEST(a_lack_of_descriptors_is_no_fault_of_the_file),
         TEST(long_files_are_read_whole),
         TEST(modes_do_not_depend_on_the_umask),
         TEST(a_limit_leaves_the_buf_as_it_was),
