@@ -555,11 +555,14 @@ static int explain(struct chunk_write *w, unsigned quorum, struct err *err)
             break; /* whole, with the folder: the others say the same */
         }
     }
-    err_set(err, rc,
-            "only %u of %u shards were stored, but %u are needed%s: %s",
-            count_bits(w->stored), count, quorum,
-            count_bits(w->stored) < quorum ? "" : " on different drives",
-            (const char *)why.data);
+    if (count_bits(w->stored) < quorum) {
+        err_set(err, rc,
+                "only %u of %u shards were stored, but %u are needed: %s",
+                count_bits(w->stored), count, quorum, (const char *)why.data);
+    } else {
+        err_set(err, rc, "the shards were stored on too few drives: %s",
+                (const char *)why.data);
+    }
     buf_free(&why);
     return rc;
 }
