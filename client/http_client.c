@@ -409,6 +409,7 @@ static size_t take_body(char *p, size_t size, size_t count, void *arg)
     struct exchange *x = arg;
     const struct http_request *q = x->q;
     size_t len = size * count;
+    size_t max = q->large ? HTTP_GATHER_LARGE_MAX : HTTP_GATHER_MAX;
 
     if (x->r->status == 0) {
         x->rc = take_head(x);
@@ -419,9 +420,9 @@ static size_t take_body(char *p, size_t size, size_t count, void *arg)
     if (q->sink != NULL && x->r->status < 300) {
         buf_append(&x->held, p, len);
         x->rc = x->held.len < RECEIVE_SIZE ? 0 : hand_on(x);
-    } else if (len > HTTP_GATHER_MAX - x->r->body.len) {
+    } else if (len > max - x->r->body.len) {
         x->rc = err_set(x->err, ERR_LIMIT, "response: the body is over %zu MiB",
-                        HTTP_GATHER_MAX >> 20);
+                        max >> 20);
     } else {
         buf_append(&x->r->body, p, len);
     }

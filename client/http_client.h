@@ -33,6 +33,9 @@ struct http_endpoint;
 /* The largest response body that is collected in memory. It is enough for a
  * listing of 1,000 keys, which takes at most 5 MiB. */
 #define HTTP_GATHER_MAX ((size_t)16 << 20)
+/* The same for a request that is marked as large. It is enough for a receipt
+ * that lists 10,000 of the longest keys, which takes at most 90 MiB. */
+#define HTTP_GATHER_LARGE_MAX ((size_t)128 << 20)
 #define HTTP_EXPECT_MIN ((uint64_t)1 << 20) /* larger bodies send Expect */
 /* After waiting this long for "100 Continue", the client sends the body
  * anyway. */
@@ -106,6 +109,7 @@ struct http_request {
     int (*sink)(void *arg, const struct http_response *r, const void *p,
                 size_t len, struct err *err);
     void *sink_arg;
+    bool large; /* collects up to HTTP_GATHER_LARGE_MAX */
 
     /* libcurl normally resends a request if a reused connection turns out to be
      * dead. Either of these flags prevents that. @once makes the request use a

@@ -41,6 +41,7 @@ struct s3_client {
     char *session_token; /* or NULL */
     unsigned attempts_max;
     bool tls;
+    bool to_remote;     /* of a server, which takes no large answers */
     s3_guard_fn *guard; /* or NULL */
     void *guard_arg;
     bool (*may_change)(void *arg, struct err *why);
@@ -69,6 +70,7 @@ int s3_client_new(const struct s3_client_options *options,
     }
     c->region =
         mem_strdup(options->region != NULL ? options->region : "us-east-1");
+    c->to_remote = options->remote != NULL;
     c->access_key = mem_strdup(options->access_key);
     c->secret_key = mem_strdup(options->secret_key);
     c->session_token = options->session_token != NULL
@@ -589,6 +591,7 @@ static int attempt(struct s3_client *c, struct s3_call *k,
     struct http_request q = {.method = k->method,
                              .sink = k->sink,
                              .sink_arg = k->sink_arg,
+                             .large = k->path != NULL && !c->to_remote,
                              .once = k->conditional};
     bool changes =
         strcmp(k->method, "GET") != 0 && strcmp(k->method, "HEAD") != 0;

@@ -17,6 +17,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
+#include "client/http_client.h"
 #include "crypto/digest.h"
 #include "crypto/jws.h"
 #include "meta/tables/erasures/command_erase.h"
@@ -29,7 +30,6 @@
     "data of {shared:n} versions was kept, because copies of these objects " \
     "still used it"
 #define SHARED "shared with a copy" /* how a version was erased */
-#define RECEIPT_MAX ((size_t)64 << 20)
 #define DIGEST 32
 
 struct options {
@@ -702,7 +702,7 @@ static int verify(const struct options *o, const char *path, struct err *err)
     struct answer receipt = {0};
     uint8_t key[JWS_KEY];
     char text[JWS_KEY_TEXT];
-    int rc = text_file_value(path, RECEIPT_MAX, &token, err);
+    int rc = text_file_value(path, HTTP_GATHER_LARGE_MAX, &token, err);
 
     if (rc != 0) {
         return rc;
