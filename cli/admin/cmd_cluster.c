@@ -12,6 +12,8 @@
 #define POLL_MS 500
 #define SAY_MS 5000  /* when there is no terminal */
 #define PLAN_MS 3000 /* the mover has planned by then */
+/* A drive that is being emptied, and loses no shard for this long, is stuck. */
+#define STILL_MS 300000
 
 struct options {
     struct cli_options common;
@@ -31,6 +33,7 @@ static const struct config_row table[] = {
 struct progress {
     uint64_t left, homeless, degraded;
     uint64_t to_drain; /* slots on drives that are being emptied */
+    uint64_t behind;   /* shards on those of them that answer */
 };
 
 static bool is_draining(const struct json_node *status,
@@ -54,9 +57,15 @@ static int look(const struct options *o, struct progress *p, struct err *err)
     p->left = answer_u64(a.root, "cluster.layout.moves_left?");
     p->homeless = answer_u64(a.root, "cluster.layout.homeless?");
     p->degraded = answer_u64(a.root, "cluster.layout.degraded?");
-    p->to_drain = 0;
+    p->to_drain = p->behind = 0;
     ANSWER_EACH (d, a.root, "cluster.drives?") {
-        p->to_drain += is_draining(a.root, d) ? answer_u64(d, "slots") : 0;
+        if (is_draining(a.root, d)) {
+            bool answers = answer_is(d, "state", "draining") ||
+                           answer_is(d, "state", "full");
+
+            p->to_drain += answer_u64(d, "slots");
+            p->behind += answers ? answer_u64(d, "shards") : 0;
+        }
     }
     answer_free(&a);
     return rc;
@@ -66,17 +75,23 @@ static void show(const struct progress *p, uint64_t most, bool terminal)
 {
     uint64_t done = most > p->left ? most - p->left : 0;
 
-    printf("%s%llu of %llu placement group slots moved%s", terminal ? "\r" : "",
-           (unsigned long long)done, (unsigned long long)most,
-           terminal ? "   " : "\n");
+    printf("%s%llu of %llu placement group slots moved", terminal ? "\r" : "",
+           (unsigned long long)done, (unsigned long long)most);
+    if (p->left == 0 && p->behind > 0) {
+        printf("; %llu shards are left to drain",
+               (unsigned long long)p->behind);
+    }
+    fputs(terminal ? "\033[K" : "\n", stdout);
     fflush(stdout);
 }
 
-/* Until nothing is left, for a time in which a plan would have been made. */
+/* Until nothing is left, for a time in which a plan would have been made. A
+ * drive still has shards for a while after its last slot has moved. */
 static int follow(const struct options *o, struct err *err)
 {
-    bool terminal = isatty(STDOUT_FILENO) != 0;
+    bool terminal = isatty(STDOUT_FILENO) != 0, said = false;
     uint64_t most = 0, said_ms = 0, quiet_ms = clock_mono_ms();
+    uint64_t behind = 0, changed_ms = quiet_ms;
     struct progress p = {0};
     int rc;
 
@@ -86,16 +101,22 @@ static int follow(const struct options *o, struct err *err)
         if (p.left > 0) {
             quiet_ms = now;
         }
-        if (most > 0 && (terminal || said_ms == 0 || now - said_ms > SAY_MS)) {
+        if (p.left > 0 || p.behind != behind) {
+            behind = p.behind;
+            changed_ms = now;
+        }
+        said |= most > 0 || behind > 0;
+        if (said && (terminal || said_ms == 0 || now - said_ms > SAY_MS)) {
             show(&p, most, terminal);
             said_ms = now;
         }
-        if (now - quiet_ms > PLAN_MS) {
+        if (now - quiet_ms > PLAN_MS &&
+            (behind == 0 || p.to_drain > 0 || now - changed_ms > STILL_MS)) {
             break;
         }
         clock_sleep_ms(POLL_MS);
     }
-    if (terminal && most > 0) {
+    if (terminal && said) {
         putchar('\n');
     }
     if (rc == 0 && p.to_drain > 0) {
@@ -104,6 +125,12 @@ static int follow(const struct options *o, struct err *err)
             "the drain is stuck, because no other drive can take the last %llu "
             "placement group slots: make room, or add or bring back a drive",
             (unsigned long long)p.to_drain);
+    }
+    if (rc == 0 && behind > 0) {
+        return err_set(err, ERR_TIMEOUT,
+                       "the drain has not finished: %llu shards are left, and "
+                       "none has moved for five minutes; see godwit status",
+                       (unsigned long long)behind);
     }
     if (rc == 0) {
         struct result r;

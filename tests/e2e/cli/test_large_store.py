@@ -1,0 +1,36 @@
+"""Goal: commands cope with the long answers and the long waits of a large store.
+
+Method: a stand-in gives the answers that only such a store would give.
+"""
+import json
+
+from rig.s3.scripted_store import Handler, ScriptedStore
+
+
+class Reader(Handler):
+    do_GET = Handler.serve
+
+
+def ask(server, answer, *command):
+    with ScriptedStore() as store:
+        store.RequestHandlerClass = Reader
+        store.instead = lambda method, target: (200, answer() if method == "GET" else b"{}", {})
+        return server.cli(*command, env={"GODWIT_ENDPOINT": store.url})
+
+
+def test_a_receipt_of_many_long_keys_arrives_whole(server):
+    receipt = b"r" * (17 << 20) + b"\n"
+    assert len(ask(server, lambda: receipt, "receipt", "get", "1").stdout) == len(receipt)
+
+
+def test_rebalance_waits_for_the_last_shards_of_a_drain(server):
+    left = list(range(10))  # more looks than fit into its wait for a plan
+
+    def status():
+        drive = {"server": 1, "draining": True, "slots": 0}
+        return json.dumps({"cluster": {"drives": [
+            {**drive, "state": "draining", "shards": left.pop() if left else 0},
+            {**drive, "state": "silent", "shards": 5}]}}).encode()
+
+    done = ask(server, status, "cluster", "rebalance")
+    assert not left and b"9 shards are left to drain" in done.stdout, done
