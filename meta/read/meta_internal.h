@@ -133,8 +133,6 @@ uint64_t meta_verify_on(struct meta_db *db,
  * ends? ERR_CORRUPT. The signatures are not looked at. */
 int meta_audit_check_on(struct meta_db *db, struct err *err);
 
-/* Append every row of every table as text, in order of the primary keys: two
- * databases with the same log give the same bytes. */
-int meta_dump_on(struct meta_db *db, struct buf *out, struct err *err);
+
 
 #endif

@@ -18,6 +18,7 @@
 #include "meta/command/command.h"
 #include "meta/command/command_batch.h"
 #include "meta/read/meta_internal.h"
+#include "tests/lib/meta_dump.h"
 
 /* A database and the index of the next entry. */
 struct base {

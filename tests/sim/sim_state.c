@@ -10,6 +10,7 @@
 #include "meta/apply/meta_apply.h"
 #include "meta/read/meta_internal.h"
 #include "tests/sim/sim.h"
+#include "tests/lib/meta_dump.h"
 
 struct sim_base {
     struct meta_db db;

@@ -42,6 +42,7 @@
 #include "tests/lib/meta_store.h"
 #include "tests/lib/random_command.h"
 #include "tests/lib/temp_dir.h"
+#include "tests/lib/meta_dump.h"
 
 #define THREADS 8
 
