@@ -80,10 +80,7 @@ static int read_owner(struct meta_db *db, const char *bucket, struct row *out,
         db, err,
         SQL("SELECT owner FROM bucket WHERE name = ?1", STRING(bucket)));
 
-    if (query_next(&q)) {
-        column_text(q.row, 0, out->owner, sizeof out->owner - 1);
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, NULL, TO(out->owner));
 }
 
 /* Gives a row for row_free, also when it fails. */
@@ -97,12 +94,8 @@ static int row_on(struct meta_db *db, const char *bucket, struct row *out,
     size_t len = 0;
     int rc;
 
-    *out = (struct row){.there = query_next(&q)};
-    if (out->there) {
-        id = column_u64(q.row, 0);
-        out->flags = column_u64(q.row, 1);
-    }
-    rc = query_close(&q);
+    *out = (struct row){.there = false};
+    rc = QUERY_ROW(q, &out->there, TO(id), TO(out->flags));
     if (rc == 0 && out->there) {
         rc = meta_config_on(db, id, 0, ticket, sizeof ticket, &len, err);
         out->ticket = len == sizeof ticket ? load_u64(ticket) : 0;

@@ -42,21 +42,6 @@ int step_has(struct step *s, bool *found, struct sql sql)
 
 /* ---- names ---- */
 
-static int read_bucket(struct step *s, const struct command_bytes *name,
-                       struct apply_bucket *b, bool *found)
-{
-    struct query q = lookup_bucket(s->db, s->err, name->p, name->len);
-
-    *found = query_next(&q);
-    if (*found) {
-        b->id = column_u64(q.row, 0);
-        b->flags = column_u64(q.row, 1);
-        b->due = column_u64(q.row, 2);
-        b->shared = column_u64(q.row, 3);
-    }
-    return query_close(&q);
-}
-
 int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id)
 {
     struct apply_bucket *b = &s->a->bucket;
@@ -64,7 +49,10 @@ int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id)
                  memcmp(b->name, name->p, name->len) == 0;
 
     if (!found) {
-        int rc = read_bucket(s, name, b, &found);
+        struct query q = lookup_bucket(s->db, s->err, name->p, name->len);
+        int rc = QUERY_ROW(q, &found, TO(b->id), TO(b->flags), TO(b->due),
+                           TO(b->shared));
+
         b->len = 0;
         if (rc != 0) {
             return rc;

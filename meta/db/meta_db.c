@@ -316,15 +316,9 @@ int meta_state_get(struct meta_db *db, struct meta_state *out, struct err *err)
             " FROM state"));
 
     if (query_expect(&q, ERR_IO, "state: its row is missing")) {
-        *out = (struct meta_state){.applied = column_u64(q.row, 0),
-                                   .buckets = column_u64(q.row, 1),
-                                   .objects = column_u64(q.row, 2),
-                                   .uploads = column_u64(q.row, 3),
-                                   .garbage = column_u64(q.row, 4),
-                                   .timeline = column_u64(q.row, 5),
-                                   .changed = column_u64(q.row, 6),
-                                   .clock_ms = column_u64(q.row, 7),
-                                   .latest_ms = column_u64(q.row, 8)};
+        READ_ROW(q.row, TO(out->applied), TO(out->buckets), TO(out->objects),
+                 TO(out->uploads), TO(out->garbage), TO(out->timeline),
+                 TO(out->changed), TO(out->clock_ms), TO(out->latest_ms));
         if (out->latest_ms < out->clock_ms) {
             out->latest_ms = out->clock_ms;
         }

@@ -20,6 +20,7 @@ int meta_share_on(struct meta_db *db, const struct command_bytes *subject,
                      " JOIN usage ON bucket = b.id WHERE owner = substr(?1, 9)"
                      " AND substr(?1, 1, 8) = 'account/'",
                      TEXT(*subject)));
+    int rc;
 
     while (query_next(&q)) {
         for (int i = 0; i < META_QUOTAS; i++) {
@@ -34,14 +35,10 @@ int meta_share_on(struct meta_db *db, const struct command_bytes *subject,
         db, err,
         SQL("SELECT bytes, objects, turn FROM allowance WHERE subject = ?1",
             TEXT(*subject)));
-    if (query_next(&q)) {
-        for (int i = 0; i < META_QUOTAS; i++) {
-            share.allowed[i] = column_u64(q.row, i);
-        }
-        share.turn = column_u64(q.row, META_QUOTAS);
-    }
-    if (query_close(&q) == 0) {
+    rc = QUERY_ROW(q, NULL, TO(share.allowed[0]), TO(share.allowed[1]),
+                   TO(share.turn));
+    if (rc == 0) {
         *out = share;
     }
-    return q.status;
+    return rc;
 }

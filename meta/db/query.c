@@ -193,6 +193,19 @@ int query_number(struct query q, uint64_t *out)
     return query_close(&q);
 }
 
+int query_row(struct query q, bool *found, const struct sql_target *to)
+{
+    bool has = query_next(&q);
+
+    if (has) {
+        columns_read(q.row, to);
+    }
+    if (found != NULL) {
+        *found = has;
+    }
+    return query_close(&q);
+}
+
 int query_rows(struct query q, size_t size,
                void (*read)(sqlite3_stmt *row, void *item),
                void (*drop)(void *item), void *out, size_t *count)
@@ -281,4 +294,60 @@ bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes)
 
     return own.len == bytes->len &&
            (own.len == 0 || memcmp(own.p, bytes->p, own.len) == 0);
+}
+
+char *meta_column_text(sqlite3_stmt *row, int at)
+{
+    struct command_bytes text = column_bytes(row, at);
+
+    return mem_strndup(text.p != NULL ? (const char *)text.p : "", text.len);
+}
+
+uint8_t *meta_column_bytes(sqlite3_stmt *row, int at, size_t *len)
+{
+    struct command_bytes bytes = column_bytes(row, at);
+
+    *len = bytes.len;
+    return bytes.len > 0 ? mem_dup(bytes.p, bytes.len) : NULL;
+}
+
+static void column_read(sqlite3_stmt *row, int at, const struct sql_target *to)
+{
+    uint64_t number;
+    size_t len;
+
+    switch (to->kind) {
+        case TARGET_NUMBER: /* little-endian (base/wire.h) */
+            number = column_u64(row, at);
+            memcpy(to->p, &number, to->size);
+            break;
+        case TARGET_BOOL:
+            *(bool *)to->p = column_u64(row, at) != 0;
+            break;
+        case TARGET_TEXT:
+            column_text(row, at, to->p, to->size - 1);
+            break;
+        case TARGET_FIXED:
+            column_fixed(row, at, to->p, to->size);
+            break;
+        case TARGET_BYTES:
+            *(uint8_t **)to->p = meta_column_bytes(row, at, &len);
+            break;
+        default:
+            *(char **)to->p =
+                to->kind == TARGET_STRING ||
+                        sqlite3_column_type(row, at) != SQLITE_NULL
+                    ? meta_column_text(row, at)
+                    : NULL;
+    }
+}
+
+void columns_read(sqlite3_stmt *row, const struct sql_target *to)
+{
+    for (int at = 0; to[at].p != NULL; at++) {
+        column_read(row, at, &to[at]);
+        if (to[at].len != NULL) {
+            *to[at].len = column_bytes(row, at).len;
+        }
+    }
 }

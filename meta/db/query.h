@@ -79,6 +79,53 @@ int sql_prepare_all(struct meta_db *db, const char *what, struct err *err);
 void sql_end_all(struct meta_db *db);
 void sql_free_all(struct meta_db *db);
 
+/* ---- where columns go ---- */
+
+struct sql_target {
+    enum sql_target_kind {
+        TARGET_NUMBER,
+        TARGET_BOOL,
+        TARGET_TEXT,   /* as by column_text */
+        TARGET_FIXED,  /* as by column_fixed */
+        TARGET_STRING, /* as by meta_column_text */
+        TARGET_STRING_OR_NULL,
+        TARGET_BYTES, /* as by meta_column_bytes */
+    } kind;
+    void *p;
+    size_t size;
+    size_t *len; /* if not NULL, it gets the column's length */
+};
+
+/* The type of the variable says how its column is read. An enum is a number. */
+/* clang-format off */
+#define TARGET_KIND(v) _Generic(&(v),                             \
+    uint8_t *: TARGET_NUMBER, uint16_t *: TARGET_NUMBER,          \
+    uint32_t *: TARGET_NUMBER, uint64_t *: TARGET_NUMBER,         \
+    bool *: TARGET_BOOL,                                          \
+    char (*)[]: TARGET_TEXT, uint8_t (*)[]: TARGET_FIXED,         \
+    char **: TARGET_STRING, uint8_t **: TARGET_BYTES)
+/* clang-format on */
+#define TO(v)                                 \
+    {                                         \
+        TARGET_KIND(v), &(v), sizeof(v), NULL \
+    }
+#define TO_SIZED(v, len)                        \
+    {                                           \
+        TARGET_KIND(v), &(v), sizeof(v), &(len) \
+    }
+#define TO_UNLESS_NULL(string)                    \
+    {                                             \
+        TARGET_STRING_OR_NULL, &(string), 0, NULL \
+    }
+#define TARGETS_OF(...) ((const struct sql_target[]){__VA_ARGS__, {.p = NULL}})
+
+/* Reads the first columns of @row, in their order:
+ *
+ *     READ_ROW(q.row, TO(user->name), TO(user->created_ms));
+ */
+#define READ_ROW(row, ...) columns_read(row, TARGETS_OF(__VA_ARGS__))
+void columns_read(sqlite3_stmt *row, const struct sql_target *to);
+
 /* ---- queries ---- */
 
 struct query {
@@ -112,6 +159,10 @@ int query_close(struct query *q);
 int query_has(struct query q, bool *found);
 /* Sets *@out to the first column of the first row, or to 0 without a row. */
 int query_number(struct query q, uint64_t *out);
+/* Reads the first row as READ_ROW does. Without a row, the variables stay as
+ * they are. @found may be NULL. */
+#define QUERY_ROW(q, found, ...) query_row(q, found, TARGETS_OF(__VA_ARGS__))
+int query_row(struct query q, bool *found, const struct sql_target *to);
 /* Sets *@out to an array of all rows, each of which @read fills from zeros.
  * After a failure the array is NULL and empty, and the rows that were read have
  * gone to @drop, which may be NULL. */
@@ -142,6 +193,9 @@ void column_text(sqlite3_stmt *row, int at, char *out, size_t max);
 /* Copies the column if it has exactly @len bytes. */
 void column_fixed(sqlite3_stmt *row, int at, void *out, size_t len);
 void column_append(sqlite3_stmt *row, int at, struct buf *out);
+/* These return a copy to free(). That of no bytes is "" or NULL. */
+char *meta_column_text(sqlite3_stmt *row, int at);
+uint8_t *meta_column_bytes(sqlite3_stmt *row, int at, size_t *len);
 /* Returns true if the column holds exactly @bytes. */
 bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes);
 

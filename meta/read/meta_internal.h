@@ -73,19 +73,14 @@ int meta_readers_take(struct meta_readers *r, struct meta_db **out,
                       struct err *err);
 void meta_readers_give(struct meta_readers *r, struct meta_db *db);
 
-/* Copies of a column; free(). */
-char *meta_column_text(sqlite3_stmt *s, int at);
 /* Name, created and policy: a struct meta_user. */
 void meta_user_row(sqlite3_stmt *s, void *row);
 /* Fills a struct meta_master_key from a row of its table. */
 void meta_master_key_row(sqlite3_stmt *s, void *row);
-uint8_t *meta_column_bytes(sqlite3_stmt *s, int at, size_t *len);
 /* Adds the rows of @q, id and manifest, of the partition @one to the array.
  * After a failure the array is NULL and empty. */
 int meta_garbage_append(struct query q, const struct meta *one,
                         struct meta_garbage **list, size_t *count);
-/* An etag into its array. */
-void meta_column_etag(sqlite3_stmt *s, int at, char out[META_ETAG_MAX + 1]);
 
 /* ERR_NO_BUCKET. */
 int meta_read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
@@ -132,7 +127,5 @@ uint64_t meta_verify_on(struct meta_db *db,
 /* Does the audit log chain from where it begins to where its state says that it
  * ends? ERR_CORRUPT. The signatures are not looked at. */
 int meta_audit_check_on(struct meta_db *db, struct err *err);
-
-
 
 #endif

@@ -15,29 +15,6 @@
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/users/meta_user.h"
 
-/* ---- columns ---- */
-
-char *meta_column_text(sqlite3_stmt *s, int at)
-{
-    const void *p = sqlite3_column_blob(s, at);
-    size_t len = (size_t)sqlite3_column_bytes(s, at);
-
-    return mem_strndup(p != NULL ? p : "", len);
-}
-
-uint8_t *meta_column_bytes(sqlite3_stmt *s, int at, size_t *len)
-{
-    const void *p = sqlite3_column_blob(s, at);
-
-    *len = (size_t)sqlite3_column_bytes(s, at);
-    return *len > 0 ? mem_dup(p, *len) : NULL;
-}
-
-void meta_column_etag(sqlite3_stmt *s, int at, char out[META_ETAG_MAX + 1])
-{
-    column_text(s, at, out, META_ETAG_MAX);
-}
-
 /* Steps to the row, or ends the query with the error @missing. */
 static bool one_row(struct query *q, int missing)
 {
@@ -75,17 +52,13 @@ int meta_read_bucket(struct meta_db *db, const char *bucket, uint64_t *id,
     return read_bucket(db, bucket, id, &versioned, err);
 }
 
-/* A list that grows while rows are stepped. */
-
 /* ---- buckets ---- */
 
 static void bucket_row(sqlite3_stmt *s, void *row)
 {
     struct meta_bucket *out = row;
 
-    column_text(s, 0, out->name, META_BUCKET_MAX);
-    out->owner = meta_column_text(s, 1);
-    out->created_ms = column_u64(s, 2);
+    READ_ROW(s, TO(out->name), TO(out->owner), TO(out->created_ms));
 }
 
 static void bucket_drop(void *row)
@@ -256,7 +229,7 @@ static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
     uint64_t flags = column_u64(s, VERSION_COLUMN_FLAGS);
 
     o->size_bytes = column_u64(s, VERSION_COLUMN_SIZE);
-    meta_column_etag(s, VERSION_COLUMN_ETAG, o->etag);
+    column_text(s, VERSION_COLUMN_ETAG, o->etag, META_ETAG_MAX);
     o->modified_ms = column_u64(s, VERSION_COLUMN_MODIFIED);
     o->body = column_u64(s, VERSION_COLUMN_BODY);
     o->attrs = meta_column_bytes(s, VERSION_COLUMN_ATTRS, &o->attrs_len);
@@ -407,14 +380,8 @@ static void part_row(sqlite3_stmt *s, void *row)
     struct meta_part *p = row;
     size_t len;
 
-    p->number = (uint32_t)sqlite3_column_int(s, 0);
-    p->offset = column_u64(s, 1);
-    p->size_bytes = column_u64(s, 2);
-    p->modified_ms = column_u64(s, 3);
-    meta_column_etag(s, 4, p->etag);
-    if (sqlite3_column_type(s, 5) != SQLITE_NULL) {
-        p->check = meta_column_text(s, 5);
-    }
+    READ_ROW(s, TO(p->number), TO(p->offset), TO(p->size_bytes),
+             TO(p->modified_ms), TO(p->etag), TO_UNLESS_NULL(p->check));
     if (sqlite3_column_count(s) == 6) {
         return;
     }
@@ -551,11 +518,8 @@ void meta_part_free(struct meta_part *p)
 
 static void upload_row(sqlite3_stmt *s, struct meta_upload *u)
 {
-    column_fixed(s, 0, u->id, META_UPLOAD_ID);
-    column_text(s, 1, u->bucket, META_BUCKET_MAX);
-    u->key = meta_column_text(s, 2);
-    u->created_ms = column_u64(s, 3);
-    u->attrs = meta_column_bytes(s, 4, &u->attrs_len);
+    READ_ROW(s, TO(u->id), TO(u->bucket), TO(u->key), TO(u->created_ms),
+             TO_SIZED(u->attrs, u->attrs_len));
 }
 
 int meta_upload_get(struct meta *m, const char *bucket, const char *key,
@@ -740,7 +704,6 @@ void meta_garbage_free(struct meta_garbage *g)
     memset(g, 0, sizeof *g);
 }
 
-/* Is there a row of the run, and, for @named, does an object have it? */
 int meta_layout(struct meta *m, uint32_t *epoch, struct buf *out,
                 struct err *err)
 {

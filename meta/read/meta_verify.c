@@ -27,7 +27,7 @@ struct name {
     char *bucket;
     char *key;
     uint64_t body;
-    int kind; /* of the body; not of an upload */
+    unsigned kind; /* of the body; not of an upload */
     uint64_t bucket_id;
     uint64_t seq; /* of a version that is not current */
     uint8_t upload[META_UPLOAD_ID];
@@ -124,12 +124,10 @@ static int each_body(struct each *e, const struct name *n)
 static int version_names(struct query q, struct name *out, size_t *count)
 {
     for (*count = 0; query_next(&q); (*count)++) {
-        out[*count] = (struct name){.bucket_id = column_u64(q.row, 0),
-                                    .bucket = meta_column_text(q.row, 1),
-                                    .key = meta_column_text(q.row, 2),
-                                    .body = column_u64(q.row, 3),
-                                    .kind = sqlite3_column_int(q.row, 4),
-                                    .seq = column_u64(q.row, 5)};
+        struct name *n = &out[*count];
+
+        READ_ROW(q.row, TO(n->bucket_id), TO(n->bucket), TO(n->key),
+                 TO(n->body), TO(n->kind), TO(n->seq));
     }
     return query_close(&q);
 }
@@ -184,10 +182,7 @@ static int upload_names(struct each *e, const struct name *from,
 
     for (*count = 0; query_next(&q); (*count)++) {
         struct name *n = &out[*count];
-        column_fixed(q.row, 0, n->upload, META_UPLOAD_ID);
-        n->bucket = meta_column_text(q.row, 1);
-        n->key = meta_column_text(q.row, 2);
-        n->body = column_u64(q.row, 3);
+        READ_ROW(q.row, TO(n->upload), TO(n->bucket), TO(n->key), TO(n->body));
     }
     return query_close(&q);
 }

@@ -67,6 +67,7 @@ static bool take_request(void *arg, sqlite3_stmt *row)
 {
     const struct finding *f = arg;
     struct lost_erasure *e;
+    uint64_t unused;
 
     if (column_u64(row, 4) == META_ERASE_POLICY && f->by_policy != NULL) {
         ++*f->by_policy;
@@ -74,18 +75,11 @@ static bool take_request(void *arg, sqlite3_stmt *row)
     }
     e = add_request(f->list);
     e->era = f->era;
-    e->request = (struct meta_erase){
-        .id = column_u64(row, 1),
-        .created_ms = column_u64(row, 2),
-        .state = (enum meta_erase_state)column_u64(row, 3),
-        .selector = (enum meta_erase_selector)column_u64(row, 4),
-        .version = column_u64(row, 5),
-        .bucket = meta_column_text(row, 6),
-        .key = meta_column_text(row, 7),
-        .field = meta_column_text(row, 8),
-        .value = meta_column_text(row, 9),
-        .reason = meta_column_text(row, 10),
-        .by = meta_column_text(row, 11)};
+    READ_ROW(row, TO(unused), TO(e->request.id), TO(e->request.created_ms),
+             TO(e->request.state), TO(e->request.selector),
+             TO(e->request.version), TO(e->request.bucket), TO(e->request.key),
+             TO(e->request.field), TO(e->request.value), TO(e->request.reason),
+             TO(e->request.by));
     return true;
 }
 
@@ -122,11 +116,8 @@ int lost_erasures_list(struct lost_erasures *l, size_t first,
                          U64(e->request.id)));
         while (query_next(&q)) {
             struct meta_erased *v = add_version(e);
-            v->key = meta_column_text(q.row, 0);
-            v->version = column_u64(q.row, 1);
-            v->size_bytes = column_u64(q.row, 2);
-            meta_column_etag(q.row, 3, v->etag);
-            v->how = (enum meta_erased_how)column_u64(q.row, 4);
+            READ_ROW(q.row, TO(v->key), TO(v->version), TO(v->size_bytes),
+                     TO(v->etag), TO(v->how));
         }
         rc = query_close(&q);
     }

@@ -104,7 +104,10 @@ static inline bool dumps_everything(struct meta_db *db)
 {
     uint64_t tables;
 
-    query_number(sql_open_once(db, NULL, "SELECT count(*) FROM sqlite_schema WHERE type = 'table'"), &tables);
+    query_number(sql_open_once(
+                     db, NULL,
+                     "SELECT count(*) FROM sqlite_schema WHERE type = 'table'"),
+                 &tables);
     return tables == sizeof dump_queries / sizeof dump_queries[0];
 }
 
@@ -133,12 +136,14 @@ static inline void dump_column(sqlite3_stmt *s, int at, struct buf *out)
 
 /* Appends every row of every table as text, in the order of the primary keys:
  * two databases with the same log give the same bytes. */
-static inline int meta_dump_on(struct meta_db *db, struct buf *out, struct err *err)
+static inline int meta_dump_on(struct meta_db *db, struct buf *out,
+                               struct err *err)
 {
     int rc = 0;
 
     CHECK(dumps_everything(db));
-    for (size_t i = 0; i < sizeof dump_queries / sizeof dump_queries[0] && rc == 0; i++) {
+    for (size_t i = 0;
+         i < sizeof dump_queries / sizeof dump_queries[0] && rc == 0; i++) {
         struct query q = sql_open_once(db, err, dump_queries[i]);
         while (query_next(&q)) {
             for (int c = 0; c < sqlite3_column_count(q.row); c++) {

@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "meta/apply/meta_apply.h"
 #include "meta/read/meta_internal.h"
-#include "tests/sim/sim.h"
 #include "tests/lib/meta_dump.h"
+#include "tests/sim/sim.h"
 
 struct sim_base {
     struct meta_db db;

@@ -30,14 +30,8 @@ static int log_get(struct step *s, struct log *l)
                    : err_set(s->err, ERR_CORRUPT,
                              "audit log: its state row is missing or damaged");
     }
-    l->number = column_u64(q.row, 0);
-    memcpy(l->hash, sqlite3_column_blob(q.row, 1), AUDIT_HASH);
-    l->base = column_u64(q.row, 2);
-    l->set = (struct audit_settings){
-        .level = (uint8_t)column_u64(q.row, 3),
-        .hash_keys = column_u64(q.row, 4) != 0,
-        .keep_ms = column_u64(q.row, 5),
-    };
+    READ_ROW(q.row, TO(l->number), TO(l->hash), TO(l->base), TO(l->set.level),
+             TO(l->set.hash_keys), TO(l->set.keep_ms));
     return query_close(&q);
 }
 
@@ -253,19 +247,6 @@ static int cut_below(struct step *s, uint64_t number)
         SQL("DELETE FROM audit_checkpoint WHERE number < ?1", U64(number)));
 }
 
-static int read_hash(struct step *s, uint64_t number, uint8_t hash[AUDIT_HASH],
-                     bool *found)
-{
-    struct query q = step_query(
-        s, SQL("SELECT hash FROM audit WHERE number = ?1", U64(number)));
-
-    *found = query_next(&q);
-    if (*found && sqlite3_column_bytes(q.row, 0) == AUDIT_HASH) {
-        memcpy(hash, sqlite3_column_blob(q.row, 0), AUDIT_HASH);
-    }
-    return query_close(&q);
-}
-
 static int put_checkpoint(struct step *s, uint64_t number, uint64_t clock_ms,
                           uint32_t server, const uint8_t *hash,
                           const uint8_t *key, const uint8_t *signature)
@@ -284,13 +265,16 @@ static int forget(struct step *s, uint64_t upto)
     static const uint8_t nobody[AUDIT_SIGNATURE];
     uint8_t hash[AUDIT_HASH] = {0};
     struct log l;
+    struct query q;
     bool found = false;
     int rc = log_get(s, &l);
 
     if (rc != 0 || upto <= l.base) {
         return rc;
     }
-    rc = read_hash(s, upto, hash, &found);
+    q = step_query(s,
+                   SQL("SELECT hash FROM audit WHERE number = ?1", U64(upto)));
+    rc = QUERY_ROW(q, &found, TO(hash));
     if (rc != 0 || !found) {
         return rc;
     }

@@ -13,12 +13,8 @@ static void point_row(sqlite3_stmt *s, void *row)
 {
     struct audit_checkpoint *c = row;
 
-    c->number = column_u64(s, 0);
-    c->clock_ms = column_u64(s, 1);
-    c->server = (uint32_t)column_u64(s, 2);
-    column_fixed(s, 3, c->hash, AUDIT_HASH);
-    column_fixed(s, 4, c->key, AUDIT_KEY);
-    column_fixed(s, 5, c->signature, AUDIT_SIGNATURE);
+    READ_ROW(s, TO(c->number), TO(c->clock_ms), TO(c->server), TO(c->hash),
+             TO(c->key), TO(c->signature));
 }
 
 static int read_state(struct meta_db *db, struct meta_audit_state *out,
@@ -29,24 +25,17 @@ static int read_state(struct meta_db *db, struct meta_audit_state *out,
                  SQL("SELECT number, hash, base, level, hash_keys, keep"
                      " FROM audit_state"));
 
+    int rc;
+
     *out = (struct meta_audit_state){0};
-    if (query_next(&q)) {
-        out->number = column_u64(q.row, 0);
-        column_fixed(q.row, 1, out->hash, AUDIT_HASH);
-        out->base = column_u64(q.row, 2);
-        out->set.level = (uint8_t)column_u64(q.row, 3);
-        out->set.hash_keys = column_u64(q.row, 4) != 0;
-        out->set.keep_ms = column_u64(q.row, 5);
-    }
-    if (query_close(&q) != 0) {
-        return q.status;
+    rc = QUERY_ROW(q, NULL, TO(out->number), TO(out->hash), TO(out->base),
+                   TO(out->set.level), TO(out->set.hash_keys),
+                   TO(out->set.keep_ms));
+    if (rc != 0) {
+        return rc;
     }
     q = sql_open(db, err, SQL(CHECKPOINTS " ORDER BY number DESC LIMIT 1"));
-    if (query_next(&q)) {
-        out->checkpoint = column_u64(q.row, 0);
-        out->checkpoint_ms = column_u64(q.row, 1);
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, NULL, TO(out->checkpoint), TO(out->checkpoint_ms));
 }
 
 int meta_audit_state(struct meta *m, struct meta_audit_state *out,
@@ -79,8 +68,7 @@ static void audit_row(sqlite3_stmt *s, void *row)
 {
     struct meta_audit_row *r = row;
 
-    column_fixed(s, 0, r->hash, AUDIT_HASH);
-    r->content = meta_column_bytes(s, 1, &r->len);
+    READ_ROW(s, TO(r->hash), TO_SIZED(r->content, r->len));
 }
 
 static void audit_drop(void *row)

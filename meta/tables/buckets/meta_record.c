@@ -35,8 +35,7 @@ static void record_row(sqlite3_stmt *s, void *row)
 {
     struct meta_record *r = row;
 
-    r->bucket = meta_column_text(s, 0);
-    r->value = meta_column_bytes(s, 1, &r->len);
+    READ_ROW(s, TO(r->bucket), TO_SIZED(r->value, r->len));
 }
 
 static void record_drop(void *row)

@@ -41,13 +41,8 @@ static int read_row(struct step *s, const struct away_name *n,
                " AND id = ?2",
                ROW_OF(n)));
 
-    *r = (struct away_row){.there = query_next(&q)};
-    if (r->there) {
-        r->state = (enum meta_away_state)column_u64(q.row, 0);
-        r->refs = column_u64(q.row, 1);
-        r->loss = (enum meta_away_loss)column_u64(q.row, 2);
-    }
-    return query_close(&q);
+    *r = (struct away_row){.there = false};
+    return QUERY_ROW(q, &r->there, TO(r->state), TO(r->refs), TO(r->loss));
 }
 
 static int add_counts(struct step *s, const struct command_bytes *place,

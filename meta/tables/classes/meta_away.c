@@ -58,12 +58,8 @@ static void away_row(sqlite3_stmt *s, void *row)
 {
     struct meta_away_row *r = row;
 
-    if (sqlite3_column_bytes(s, 0) == META_AWAY_ID) {
-        memcpy(r->id, sqlite3_column_blob(s, 0), META_AWAY_ID);
-    }
-    r->state = (enum meta_away_state)column_u64(s, 1);
-    r->loss = (enum meta_away_loss)column_u64(s, 2);
-    r->manifest = meta_column_bytes(s, 3, &r->manifest_len);
+    READ_ROW(s, TO(r->id), TO(r->state), TO(r->loss),
+             TO_SIZED(r->manifest, r->manifest_len));
 }
 
 static void away_drop(void *row)
@@ -118,8 +114,7 @@ static void class_row(sqlite3_stmt *s, void *row)
 {
     struct meta_class *c = row;
 
-    c->name = meta_column_text(s, 0);
-    c->document = meta_column_text(s, 1);
+    READ_ROW(s, TO(c->name), TO(c->document));
 }
 
 static void class_drop(void *row)

@@ -18,9 +18,8 @@ static int find_name(struct step *s, const struct command_bytes *name,
     struct query q = step_query(
         s, SQL("SELECT number FROM device WHERE name = ?1", TEXT(*name)));
 
-    *found = query_next(&q);
-    *number = *found ? column_u64(q.row, 0) : 0;
-    return query_close(&q);
+    *number = 0;
+    return QUERY_ROW(q, found, TO(*number));
 }
 
 /* Removes the rows of a device's deliveries below @floor. */
@@ -271,14 +270,14 @@ static int judge_key(struct step *s, const uint8_t *fingerprint)
 
 /* Enrols the device under a new number, which is the answer's body. */
 static int give_number(struct step *s, const uint8_t *fingerprint,
-                       const uint8_t *name, size_t name_len)
+                       struct command_bytes name)
 {
     s->a->access_changes++;
     s->body = s->id;
     return step_run(
         s, SQL("UPDATE device SET number = ?2, state = ?3, enrolled = ?4,"
                " fingerprint = ?5, code = NULL, expires = 0 WHERE name = ?1",
-               TEXT_OF(name, name_len), U64(s->id), U64(META_DEVICE_ENROLLED),
+               TEXT(name), U64(s->id), U64(META_DEVICE_ENROLLED),
                U64(s->c->time_ms), BLOB_OF(fingerprint, META_FINGERPRINT)));
 }
 
@@ -288,21 +287,14 @@ int apply_device_enroll(struct step *s, const struct command_device_enroll *c)
         s, SQL("SELECT name, number, expires FROM device WHERE code = ?1"
                " AND code IS NOT NULL",
                BLOB_OF(c->code_hash, META_CODE_HASH)));
-    char name[META_DEVICE_MAX];
-    size_t name_len = 0;
-    uint64_t old = 0;
-    int rc;
+    char name[META_DEVICE_MAX + 1];
+    uint64_t old, expires_ms;
+    bool found;
+    int rc = QUERY_ROW(q, &found, TO(name), TO(old), TO(expires_ms));
 
-    if (query_next(&q)) {
-        name_len = (size_t)sqlite3_column_bytes(q.row, 0);
-        name_len = name_len < sizeof name ? name_len : sizeof name;
-        memcpy(name, sqlite3_column_text(q.row, 0), name_len);
-        old = column_u64(q.row, 1);
-        s->status = column_u64(q.row, 2) <= c->time_ms ? ERR_TIMEOUT : 0;
-    } else {
-        s->status = ERR_NOT_FOUND;
-    }
-    rc = query_close(&q);
+    s->status = !found                     ? ERR_NOT_FOUND
+                : expires_ms <= c->time_ms ? ERR_TIMEOUT
+                                           : 0;
     if (rc == 0 && s->status == 0) {
         rc = judge_key(s, c->fingerprint);
     }
@@ -313,7 +305,7 @@ int apply_device_enroll(struct step *s, const struct command_device_enroll *c)
         return rc;
     }
     s->version = old;
-    return give_number(s, c->fingerprint, (const uint8_t *)name, name_len);
+    return give_number(s, c->fingerprint, bytes_of(name));
 }
 
 int apply_device_key(struct step *s, const struct command_device_key *c)
@@ -503,6 +495,5 @@ int apply_device_join(struct step *s, const struct command_device_join *c)
                                                 .policy = c->policy,
                                                 .settings = c->settings});
     }
-    return rc == 0 ? give_number(s, c->fingerprint, c->name.p, c->name.len)
-                   : rc;
+    return rc == 0 ? give_number(s, c->fingerprint, c->name) : rc;
 }

@@ -9,39 +9,23 @@
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
-static char *text_of(sqlite3_stmt *s, int at, size_t *len)
-{
-    *len = (size_t)sqlite3_column_bytes(s, at);
-    return meta_column_text(s, at);
-}
-
 #define DEVICES                                                          \
     "SELECT d.name, d.number, d.state, d.created, d.enrolled, d.policy," \
     " d.settings, d.expires, d.fingerprint, f.floor, r.seen, r.report"   \
     " FROM device d LEFT JOIN device_floor f USING (number)"             \
     " LEFT JOIN device_report r USING (number)"
 
-/* Columns as DEVICE_SELECT has them. */
+/* Reads the columns of DEVICES. */
 static void device_row(sqlite3_stmt *s, void *row)
 {
     struct meta_device *d = row;
 
-    *d = (struct meta_device){
-        .number = column_u64(s, 1),
-        .state = (enum meta_device_state)column_u64(s, 2),
-        .created_ms = column_u64(s, 3),
-        .enrolled_ms = column_u64(s, 4),
-        .code_expires_ms = column_u64(s, 7),
-        .floor = column_u64(s, 9),
-        .seen_ms = column_u64(s, 10),
-    };
-    column_text(s, 0, d->name, META_DEVICE_MAX);
-    d->policy = text_of(s, 5, &d->policy_len);
-    d->settings = text_of(s, 6, &d->settings_len);
-    column_fixed(s, 8, d->fingerprint, META_FINGERPRINT);
-    if (sqlite3_column_type(s, 11) != SQLITE_NULL) {
-        d->report = text_of(s, 11, &d->report_len);
-    }
+    *d = (struct meta_device){.number = 0};
+    READ_ROW(s, TO(d->name), TO(d->number), TO(d->state), TO(d->created_ms),
+             TO(d->enrolled_ms), TO_SIZED(d->policy, d->policy_len),
+             TO_SIZED(d->settings, d->settings_len), TO(d->code_expires_ms),
+             TO(d->fingerprint), TO(d->floor), TO(d->seen_ms),
+             TO_UNLESS_NULL(d->report));
 }
 
 void meta_device_free(struct meta_device *d)
@@ -113,8 +97,7 @@ int meta_device_other_has(struct meta *m, const char *name, const char *text,
         SQL("SELECT 1 FROM device WHERE name <> ?1 AND instr(policy, ?2)",
             TEXT(bytes_of(name)), BLOB(bytes_of(text))));
 
-    *found = query_next(&q);
-    return query_close(&q);
+    return query_has(q, found);
 }
 
 static void device_drop(void *row)
@@ -141,16 +124,10 @@ int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,
     struct query q =
         meta_query_as(m, READ_LOCAL, err, SQL(FLEET, U64(since_ms)));
 
-    if (query_next(&q)) {
-        *out = (struct meta_fleet){.devices = column_u64(q.row, 0),
-                                   .silent = column_u64(q.row, 1),
-                                   .backlog_objects = column_u64(q.row, 2),
-                                   .backlog_bytes = column_u64(q.row, 3),
-                                   .shed_objects = column_u64(q.row, 4),
-                                   .rejected_objects = column_u64(q.row, 5),
-                                   .damaged_objects = column_u64(q.row, 6)};
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, NULL, TO(out->devices), TO(out->silent),
+                     TO(out->backlog_objects), TO(out->backlog_bytes),
+                     TO(out->shed_objects), TO(out->rejected_objects),
+                     TO(out->damaged_objects));
 }
 
 /* Releases @db. */
@@ -201,11 +178,9 @@ static void group_row(sqlite3_stmt *s, void *row)
 {
     struct meta_device_group *g = row;
 
-    *g = (struct meta_device_group){.defaults = meta_column_text(s, 1),
-                                    .policy = meta_column_text(s, 2),
-                                    .code_expires_ms = column_u64(s, 3),
-                                    .code_uses = column_u64(s, 4)};
-    column_text(s, 0, g->name, META_DEVICE_MAX);
+    *g = (struct meta_device_group){.policy = NULL};
+    READ_ROW(s, TO(g->name), TO(g->defaults), TO(g->policy),
+             TO(g->code_expires_ms), TO(g->code_uses));
 }
 
 void meta_device_group_free(struct meta_device_group *g)

@@ -29,8 +29,7 @@ struct meta_device {
      * NUL-terminated. */
     char *settings;
     size_t settings_len;
-    char *report; /* NULL until the device first reports */
-    size_t report_len;
+    char *report;     /* NULL until the device first reports */
     uint64_t seen_ms; /* time of the last report, or 0 */
     /* A device numbers the objects that it sends. Every object with a sequence
      * number below @floor has been delivered, or will never be sent. */

@@ -22,8 +22,7 @@ struct row {
     enum meta_erase_state state;
     uint64_t versions, keys, bytes, held, retained, until, done, entry;
     uint8_t digest[META_ERASE_DIGEST];
-    char bucket[META_BUCKET_MAX];
-    size_t bucket_len;
+    char bucket[META_BUCKET_MAX + 1];
 };
 
 /* ---- rows ---- */
@@ -69,18 +68,9 @@ static int open_row(struct step *s, bool begin, uint64_t request, struct row *r)
                " until, digest, done, entry FROM erasure WHERE id = ?1",
                U64(r->id)));
     if (query_next(&q)) {
-        r->bucket_len = (size_t)sqlite3_column_bytes(q.row, 0);
-        memcpy(r->bucket, sqlite3_column_text(q.row, 0), r->bucket_len);
-        r->state = (enum meta_erase_state)column_u64(q.row, 1);
-        r->versions = column_u64(q.row, 2);
-        r->keys = column_u64(q.row, 3);
-        r->bytes = column_u64(q.row, 4);
-        r->held = column_u64(q.row, 5);
-        r->retained = column_u64(q.row, 6);
-        r->until = column_u64(q.row, 7);
-        memcpy(r->digest, sqlite3_column_blob(q.row, 8), META_ERASE_DIGEST);
-        r->done = column_u64(q.row, 9);
-        r->entry = column_u64(q.row, 10);
+        READ_ROW(q.row, TO(r->bucket), TO(r->state), TO(r->versions),
+                 TO(r->keys), TO(r->bytes), TO(r->held), TO(r->retained),
+                 TO(r->until), TO(r->digest), TO(r->done), TO(r->entry));
         if (!is_open(s, begin, r->state)) {
             s->status = ERR_PRECONDITION;
         }
@@ -284,8 +274,7 @@ static int erase_one(struct step *s, const struct command_erase_share *c,
 static int erase_all(struct step *s, const struct command_erase_share *c,
                      struct row *r)
 {
-    const struct command_bytes name = {(const uint8_t *)r->bucket,
-                                       r->bucket_len};
+    const struct command_bytes name = bytes_of(r->bucket);
     uint64_t bucket;
     struct command_list rest = c->some.items;
     int rc = step_bucket(s, &name, &bucket);

@@ -34,33 +34,16 @@ static void *append_rows(void *list, size_t *count, void *more,
     " who, created, state, versions, keys, bytes, held, retained,"     \
     " until, digest, done, entry FROM erasure"
 
-/* Columns as ERASURE_SELECT has them. */
+/* Reads the columns of ERASURES. */
 static void erase_row(sqlite3_stmt *s, void *row)
 {
     struct meta_erase *e = row;
 
-    *e = (struct meta_erase){
-        .id = column_u64(s, 0),
-        .bucket = meta_column_text(s, 1),
-        .selector = (enum meta_erase_selector)column_u64(s, 2),
-        .key = meta_column_text(s, 3),
-        .version = column_u64(s, 4),
-        .field = meta_column_text(s, 5),
-        .value = meta_column_text(s, 6),
-        .reason = meta_column_text(s, 7),
-        .by = meta_column_text(s, 8),
-        .created_ms = column_u64(s, 9),
-        .state = (enum meta_erase_state)column_u64(s, 10),
-        .versions = column_u64(s, 11),
-        .keys = column_u64(s, 12),
-        .bytes = column_u64(s, 13),
-        .held = column_u64(s, 14),
-        .retained = column_u64(s, 15),
-        .until_ms = column_u64(s, 16),
-        .done_ms = column_u64(s, 18),
-        .entry = column_u64(s, 19),
-    };
-    column_fixed(s, 17, e->digest, META_ERASE_DIGEST);
+    READ_ROW(s, TO(e->id), TO(e->bucket), TO(e->selector), TO(e->key),
+             TO(e->version), TO(e->field), TO(e->value), TO(e->reason),
+             TO(e->by), TO(e->created_ms), TO(e->state), TO(e->versions),
+             TO(e->keys), TO(e->bytes), TO(e->held), TO(e->retained),
+             TO(e->until_ms), TO(e->digest), TO(e->done_ms), TO(e->entry));
 }
 
 void meta_erase_free(struct meta_erase *e)
@@ -248,13 +231,8 @@ static void erased_row(sqlite3_stmt *s, void *row)
 {
     struct meta_erased *e = row;
 
-    *e = (struct meta_erased){
-        .key = meta_column_text(s, 0),
-        .version = column_u64(s, 1),
-        .size_bytes = column_u64(s, 2),
-        .how = (enum meta_erased_how)column_u64(s, 4),
-    };
-    meta_column_etag(s, 3, e->etag);
+    READ_ROW(s, TO(e->key), TO(e->version), TO(e->size_bytes), TO(e->etag),
+             TO(e->how));
 }
 
 static void drop_erased(void *row)
@@ -332,15 +310,11 @@ int meta_erased_find(struct meta *m, const char *bucket, struct meta_erased *e,
             " INDEXED BY erased_by_key CROSS JOIN erasure r ON r.id = d.request"
             " WHERE d.key = ?1 AND d.version = ?2 AND r.bucket = ?3",
             STRING_BLOB(e->key), U64(e->version), STRING(bucket)));
-    bool found = query_next(&q);
+    bool found;
+    int rc = QUERY_ROW(q, &found, TO(e->size_bytes), TO(e->etag), TO(e->how),
+                       TO(*request));
 
-    if (found) {
-        e->size_bytes = column_u64(q.row, 0);
-        column_text(q.row, 1, e->etag, META_ETAG_MAX);
-        e->how = (enum meta_erased_how)column_u64(q.row, 2);
-        *request = column_u64(q.row, 3);
-    }
-    return query_close(&q) != 0 ? q.status : found ? 0 : ERR_NOT_FOUND;
+    return rc != 0 || found ? rc : ERR_NOT_FOUND;
 }
 
 int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
@@ -350,8 +324,7 @@ int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
         meta_first(m), err,
         SQL("SELECT 1 FROM erasure WHERE bucket = ?1", STRING(bucket)));
 
-    *has = query_next(&q);
-    return query_close(&q);
+    return query_has(q, has);
 }
 
 int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
@@ -376,8 +349,9 @@ int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
 
 static void clean_row(sqlite3_stmt *s, void *row)
 {
-    *(struct meta_erase_clean *)row = (struct meta_erase_clean){
-        .server = (uint32_t)column_u64(s, 0), .upto = column_u64(s, 1)};
+    struct meta_erase_clean *c = row;
+
+    READ_ROW(s, TO(c->server), TO(c->upto));
 }
 
 int meta_erase_cleaned(struct meta *m, struct meta_erase_clean **out,

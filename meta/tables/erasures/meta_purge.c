@@ -22,15 +22,19 @@ static int read_step(struct meta_db *db, struct meta_purge *p, struct err *err)
 {
     struct query q =
         sql_open(db, err, SQL("SELECT since, upto, step, task FROM purge"));
+    uint64_t task = 0;
+    int rc =
+        QUERY_ROW(q, NULL, TO(p->since), TO(p->upto), TO(p->step), TO(task));
 
-    if (query_next(&q)) {
-        p->since = column_u64(q.row, 0);
-        p->upto = column_u64(q.row, 1);
-        p->step = column_u64(q.row, 2);
-        p->task =
-            (enum meta_purge_task)(column_u64(q.row, 3) % META_PURGE_TASKS);
-    }
-    return query_close(&q);
+    p->task = (enum meta_purge_task)(task % META_PURGE_TASKS);
+    return rc;
+}
+
+static void answer_row(sqlite3_stmt *s, void *row)
+{
+    struct meta_purge_answer *a = row;
+
+    READ_ROW(s, TO(a->server), TO(a->waiting));
 }
 
 static int read_answers(struct meta_db *db, struct meta_purge *p,
@@ -39,17 +43,7 @@ static int read_answers(struct meta_db *db, struct meta_purge *p,
     struct query q = sql_open(db, err,
                               SQL("SELECT server, waiting FROM purge_server"
                                   " JOIN purge USING (step)"));
-    struct buf all = {0};
-
-    while (query_next(&q)) {
-        struct meta_purge_answer a = {.server = (uint32_t)column_u64(q.row, 0)};
-        snprintf(a.waiting, sizeof a.waiting, "%s",
-                 (const char *)sqlite3_column_text(q.row, 1));
-        buf_append(&all, &a, sizeof a);
-    }
-    p->answers = (struct meta_purge_answer *)(void *)all.data;
-    p->answer_count = all.len / sizeof *p->answers;
-    return query_close(&q);
+    return QUERY_ROWS(q, answer_row, NULL, &p->answers, &p->answer_count);
 }
 
 int meta_purge_get(struct meta *m, struct meta_purge *out, struct err *err)
@@ -134,8 +128,8 @@ static bool has_gap(struct query *q, struct meta_gap_search *s, size_t *bodies)
     s->hi = column_u64(q->row, 0);
     s->lo = column_u64(q->row, 1);
     do {
-        struct command_bytes manifest = {sqlite3_column_blob(q->row, 2), 0};
-        manifest.len = (size_t)sqlite3_column_bytes(q->row, 2);
+        struct command_bytes manifest = column_bytes(q->row, 2);
+
         if (command_is_slice(&manifest)) {
             used += command_slice_get(manifest.p).bytes;
             bytes = command_slice_of(manifest.p);

@@ -128,11 +128,10 @@ int task_hold_event(struct step *s, const struct command_bytes *target,
                " WHERE target = ?1 AND bucket = ?2 AND name = ?1",
                TEXT(*target), TEXT(*bucket)));
     bool room;
+    int rc = QUERY_ROW(q, held, TO(room));
 
-    *held = query_next(&q);
-    room = *held && column_u64(q.row, 0) != 0;
-    if (query_close(&q) != 0 || !*held) {
-        return q.status;
+    if (rc != 0 || !*held) {
+        return rc;
     }
     if (!room) {
         return event_note_lost(s, target);

@@ -12,28 +12,12 @@
 static void target_row(sqlite3_stmt *s, void *row)
 {
     struct meta_event_target *t = row;
-    size_t len = (size_t)sqlite3_column_bytes(s, 0);
 
-    *t = (struct meta_event_target){
-        .url = meta_column_text(s, 1),
-        .secret = meta_column_text(s, 2),
-        .created_ms = column_u64(s, 3),
-        .room = column_u64(s, 4),
-        .waiting = column_u64(s, 5),
-        .sent = column_u64(s, 6),
-        .lost = column_u64(s, 7),
-        .sent_ms = column_u64(s, 8),
-        .trouble = meta_column_text(s, 9),
-        .trouble_ms = column_u64(s, 10),
-        .users = sqlite3_column_type(s, 11) != SQLITE_NULL
-                     ? meta_column_text(s, 11)
-                     : NULL,
-        .held = column_u64(s, 12),
-        .refused = column_u64(s, 13),
-        .retrying = column_u64(s, 14),
-    };
-    memcpy(t->name, sqlite3_column_text(s, 0),
-           len < sizeof t->name ? len : sizeof t->name - 1);
+    READ_ROW(s, TO(t->name), TO(t->url), TO(t->secret), TO(t->created_ms),
+             TO(t->room), TO(t->waiting), TO(t->sent), TO(t->lost),
+             TO(t->sent_ms), TO(t->trouble), TO(t->trouble_ms),
+             TO_UNLESS_NULL(t->users), TO(t->held), TO(t->refused),
+             TO(t->retrying));
 }
 
 static void target_drop(void *row)
@@ -59,8 +43,7 @@ static void event_row(sqlite3_stmt *s, void *row)
 {
     struct meta_event *e = row;
 
-    e->number = column_u64(s, 0);
-    e->content = meta_column_bytes(s, 1, &e->len);
+    READ_ROW(s, TO(e->number), TO_SIZED(e->content, e->len));
 }
 
 static void event_drop(void *row)
@@ -179,8 +162,7 @@ static void hold_row(sqlite3_stmt *s, void *row)
 {
     struct meta_event_hold *h = row;
 
-    column_text(s, 0, h->bucket, sizeof h->bucket - 1);
-    h->releasing = column_u64(s, 1) != 0;
+    READ_ROW(s, TO(h->bucket), TO(h->releasing));
 }
 
 int meta_event_holds(struct meta *m, const char *target,

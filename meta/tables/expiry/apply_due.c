@@ -92,10 +92,9 @@ int due_sweep(struct step *s)
     struct query q = step_query(
         s, SQL("SELECT -bucket, at FROM due WHERE bucket < 0 ORDER BY bucket"
                " LIMIT 1"));
-    bool found = query_next(&q), more;
-    uint64_t bucket = found ? column_u64(q.row, 0) : 0;
-    uint64_t upto = found ? column_u64(q.row, 1) : 0;
-    int rc = query_close(&q);
+    bool found, more;
+    uint64_t bucket, upto;
+    int rc = QUERY_ROW(q, &found, TO(bucket), TO(upto));
 
     if (rc != 0 || !found) {
         return rc;

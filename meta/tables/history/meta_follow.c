@@ -10,20 +10,18 @@ static int read_rows(struct meta_db *db, struct meta_follows *out,
                      struct err *err)
 {
     struct query q = sql_open(
-        db, err, SQL("SELECT * FROM follow ORDER BY remote = '', url, path"));
+        db, err,
+        SQL("SELECT url, path, remote, since, copied, wiped, whole, author"
+            " FROM follow ORDER BY remote = '', url, path"));
 
     while (query_next(&q)) {
         struct meta_follow *f;
         out->items = mem_realloc(out->items, (out->count + 1) * sizeof *f);
         f = &out->items[out->count++];
-        *f = (struct meta_follow){.url = meta_column_text(q.row, 0),
-                                  .path = meta_column_text(q.row, 1),
-                                  .remote = meta_column_text(q.row, 2),
-                                  .since_ms = column_u64(q.row, 4),
-                                  .copied_ms = column_u64(q.row, 5),
-                                  .wiped = column_u64(q.row, 6),
-                                  .whole = column_u64(q.row, 7)};
-        column_append(q.row, 3, &f->author);
+        *f = (struct meta_follow){.url = NULL};
+        READ_ROW(q.row, TO(f->url), TO(f->path), TO(f->remote), TO(f->since_ms),
+                 TO(f->copied_ms), TO(f->wiped), TO(f->whole));
+        column_append(q.row, 7, &f->author);
     }
     if (out->count > 0 && out->items[0].remote[0] != '\0') {
         out->active = &out->items[0];

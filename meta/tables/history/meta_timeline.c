@@ -113,43 +113,26 @@ int meta_runs_forgotten(struct meta *m, uint64_t *out, struct err *err)
 
 /* ---- doubts ---- */
 
-static int doubts_on(struct meta_db *db, struct meta_doubts *out,
-                     struct err *err)
+static void doubt_row(sqlite3_stmt *s, void *row)
 {
-    struct query q =
-        sql_open(db, err,
-                 SQL("SELECT drive, kind, evidence, since, resolved"
-                     " FROM doubt ORDER BY drive"));
-    struct meta_doubts all = {0};
+    struct meta_doubt *d = row;
 
-    while (query_next(&q)) {
-        all.items = mem_realloc(all.items, (all.count + 1) * sizeof *all.items);
-        all.items[all.count++] =
-            (struct meta_doubt){.drive = (uint16_t)column_u64(q.row, 0),
-                                .kind = (enum doubt_kind)column_u64(q.row, 1),
-                                .evidence = column_u64(q.row, 2),
-                                .since_ms = column_u64(q.row, 3),
-                                .resolved = column_u64(q.row, 4) != 0};
-    }
-    if (query_close(&q) == 0) {
-        *out = all;
-    } else {
-        free(all.items);
-    }
-    return q.status;
+    READ_ROW(s, TO(d->drive), TO(d->kind), TO(d->evidence), TO(d->since_ms),
+             TO(d->resolved));
 }
 
 int meta_doubts_get(struct meta *m, bool current, struct meta_doubts *out,
                     struct err *err)
 {
-    struct meta *first = meta_first(m);
-    struct meta_db *db;
-    int rc = current ? meta_read_begin(first, &db, err)
-                     : meta_readers_take(meta_readers_of(first), &db, err);
+    struct query q =
+        meta_query_as(meta_first(m), !current, err,
+                      SQL("SELECT drive, kind, evidence, since, resolved"
+                          " FROM doubt ORDER BY drive"));
+    struct meta_doubts all = {0};
+    int rc = QUERY_ROWS(q, doubt_row, NULL, &all.items, &all.count);
 
     if (rc == 0) {
-        rc = doubts_on(db, out, err);
-        meta_read_end(first, db);
+        *out = all;
     }
     return rc;
 }

@@ -14,11 +14,9 @@ static int newest(struct step *s, const struct command_bytes *name,
         s, SQL("SELECT number, disabled FROM master_key WHERE name = ?1"
                " ORDER BY number DESC LIMIT 1",
                TEXT(*name)));
-    bool found = query_next(&q);
-
-    *number = found ? column_u64(q.row, 0) : 0;
-    *disabled = found && column_u64(q.row, 1) != 0;
-    return query_close(&q);
+    *number = 0;
+    *disabled = false;
+    return QUERY_ROW(q, NULL, TO(*number), TO(*disabled));
 }
 
 /* Is @mark that of the root key? Before the first change none is known, and any

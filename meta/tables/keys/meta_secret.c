@@ -43,10 +43,10 @@ int meta_secrets_list(struct meta *one, enum meta_secret_kind kind,
     while (query_next(&q)) {
         struct site_item *item =
             site_items_add(out, (const char *)sqlite3_column_text(q.row, 0));
-        const void *value = sqlite3_column_blob(q.row, 1);
-        if (value != NULL) {
-            buf_append(&item->value, value,
-                       (size_t)sqlite3_column_bytes(q.row, 1));
+        struct command_bytes value = column_bytes(q.row, 1);
+
+        if (value.p != NULL) {
+            buf_append(&item->value, value.p, value.len);
         }
         item->stamp = column_u64(q.row, 2);
         item->seen = column_u64(q.row, 3);

@@ -28,10 +28,8 @@ int apply_run_read(struct step *s, const uint8_t *manifest, struct run_row *r)
     q = step_query(
         s, SQL("SELECT refs, garbage FROM run WHERE hi = ?1 AND lo = ?2",
                U64(r->hi), U64(r->lo)));
-    r->there = query_next(&q);
-    r->refs = r->there ? column_u64(q.row, 0) : 0;
-    r->garbage = r->there ? column_u64(q.row, 1) : 0;
-    rc = query_close(&q);
+    r->refs = r->garbage = 0;
+    rc = QUERY_ROW(q, &r->there, TO(r->refs), TO(r->garbage));
     if (r->there && !is_sound(r)) {
         rc = err_set(s->err, ERR_CORRUPT,
                      "run of chunks %016llx%016llx: has %llu references, but "
@@ -249,10 +247,9 @@ int apply_body_release(struct step *s, uint64_t body)
 {
     struct query q = step_query(
         s, SQL("SELECT kind, refs FROM body WHERE id = ?1", U64(body)));
-    bool found = query_next(&q);
-    uint64_t kind = found ? column_u64(q.row, 0) : 0;
-    uint64_t refs = found ? column_u64(q.row, 1) : 0;
-    int rc = query_close(&q);
+    uint64_t kind, refs;
+    bool found;
+    int rc = QUERY_ROW(q, &found, TO(kind), TO(refs));
 
     if (rc != 0) {
         return rc;

@@ -116,11 +116,7 @@ static int find_left(struct step *s, uint64_t body, bool needed,
         SQL("SELECT hi, lo FROM bundle_left WHERE body = ?1 AND needed >= ?2",
             U64(body), U64(needed)));
 
-    *found = query_next(&q);
-    if (*found) {
-        *run = (struct run_id){column_u64(q.row, 0), column_u64(q.row, 1)};
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, found, TO(run->hi), TO(run->lo));
 }
 
 /* No chunk is kept for @body any more. @ends: the body is deleted. */

@@ -10,9 +10,7 @@ static void hollow_row(sqlite3_stmt *s, void *row)
 {
     struct meta_hollow *h = row;
 
-    h->hi = column_u64(s, 0);
-    h->lo = column_u64(s, 1);
-    h->share = column_u64(s, 2);
+    READ_ROW(s, TO(h->hi), TO(h->lo), TO(h->share));
 }
 
 int meta_hollow_list(struct meta *one, uint64_t share, size_t max,
@@ -45,8 +43,7 @@ static void bundled_row(sqlite3_stmt *s, void *row)
 {
     struct meta_bundled *b = row;
 
-    b->body = column_u64(s, 0);
-    b->manifest = meta_column_bytes(s, 1, &b->manifest_len);
+    READ_ROW(s, TO(b->body), TO_SIZED(b->manifest, b->manifest_len));
 }
 
 static void bundled_drop(void *row)

@@ -148,7 +148,7 @@ static void object_entry(sqlite3_stmt *s, struct meta_list_entry *e)
 {
     e->size_bytes = column_u64(s, 1);
     e->modified_ms = column_u64(s, 2);
-    meta_column_etag(s, 3, e->etag);
+    column_text(s, 3, e->etag, META_ETAG_MAX);
     e->attrs = meta_column_bytes(s, 4, &e->attrs_len);
 }
 
@@ -161,9 +161,7 @@ static void tagged_entry(sqlite3_stmt *s, struct meta_list_entry *e)
 static void upload_entry(sqlite3_stmt *s, struct meta_list_entry *e)
 {
     e->modified_ms = column_u64(s, 1);
-    if (sqlite3_column_bytes(s, 2) == META_UPLOAD_ID) {
-        memcpy(e->upload, sqlite3_column_blob(s, 2), META_UPLOAD_ID);
-    }
+    column_fixed(s, 2, e->upload, META_UPLOAD_ID);
     e->attrs = meta_column_bytes(s, 3, &e->attrs_len);
 }
 

@@ -317,7 +317,7 @@ static void take(struct walk *w, struct rows *t, struct meta_list_entry *e)
     e->name = mem_strndup((const char *)t->key, t->key_len);
     e->size_bytes = column_u64(t->q.row, 1);
     e->modified_ms = column_u64(t->q.row, 2);
-    meta_column_etag(t->q.row, 3, e->etag);
+    column_text(t->q.row, 3, e->etag, META_ETAG_MAX);
     e->attrs = meta_column_bytes(t->q.row, 4, &e->attrs_len);
     e->version = version_name_in_row(flags, t->seq, column_u64(t->q.row, 8));
     if (version_name_is_hashed(e->version)) {

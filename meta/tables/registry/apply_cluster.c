@@ -205,13 +205,9 @@ static int known_find(struct step *s, const uint8_t *fingerprint,
             BLOB_OF(fingerprint, META_FINGERPRINT),
             NULL_UNLESS(token != NULL, BLOB_OF(token, META_TOKEN_HASH))));
 
-    *k = (struct known){.v.there = query_next(&q)};
-    if (k->v.there) {
-        k->v.id = column_u64(q.row, 0);
-        k->v.state = (unsigned)column_u64(q.row, 1);
-        k->by_token = column_u64(q.row, 2) != 0;
-    }
-    return query_close(&q);
+    *k = (struct known){.by_token = false};
+    return QUERY_ROW(q, &k->v.there, TO(k->v.id), TO(k->v.state),
+                     TO(k->by_token));
 }
 
 int apply_cluster_init(struct step *s, const struct command_cluster_init *c)
@@ -254,12 +250,7 @@ static int token_find(struct step *s, const uint8_t *token, struct token_row *t)
         step_query(s, SQL("SELECT expires, uses FROM token WHERE hash = ?1",
                           BLOB_OF(token, META_TOKEN_HASH)));
 
-    t->there = query_next(&q);
-    if (t->there) {
-        t->expires = column_u64(q.row, 0);
-        t->uses = column_u64(q.row, 1);
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, &t->there, TO(t->expires), TO(t->uses));
 }
 
 static int token_use(struct step *s, const uint8_t *token)

@@ -67,8 +67,7 @@ static int drive_open(struct step *s, uint32_t drive, struct registry *r,
     q = step_query(
         s, SQL("SELECT state, weight FROM drive WHERE id = ?1", U64(drive)));
     if (query_next(&q)) {
-        *state = (unsigned)column_u64(q.row, 0);
-        *weight = column_u64(q.row, 1);
+        READ_ROW(q.row, TO(*state), TO(*weight));
     } else {
         registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_DRIVE_UNKNOWN);
     }

@@ -21,11 +21,8 @@ int registry_read(struct step *s, struct registry *r)
     if (r->there && sqlite3_column_bytes(q.row, 0) != META_CLUSTER_ID) {
         q.status = err_set(s->err, ERR_CORRUPT, "cluster: its id is damaged");
     } else if (r->there) {
-        memcpy(r->id, sqlite3_column_blob(q.row, 0), META_CLUSTER_ID);
-        r->revision = column_u64(q.row, 1);
-        r->next_server = column_u64(q.row, 2);
-        r->next_drive = column_u64(q.row, 3);
-        r->next_zone = column_u64(q.row, 4);
+        READ_ROW(q.row, TO(r->id), TO(r->revision), TO(r->next_server),
+                 TO(r->next_drive), TO(r->next_zone));
     }
     return query_close(&q);
 }
@@ -64,8 +61,7 @@ int registry_server(struct step *s, uint32_t server, struct server_row *v)
     v->id = server;
     v->there = query_next(&q);
     if (v->there) {
-        v->state = (unsigned)column_u64(q.row, 0);
-        v->roles = (unsigned)column_u64(q.row, 1);
+        READ_ROW(q.row, TO(v->state), TO(v->roles));
     } else {
         registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_SERVER_UNKNOWN);
     }

@@ -19,18 +19,10 @@ static void read_server(sqlite3_stmt *s, void *row)
 {
     struct meta_server *v = row;
 
-    v->id = (uint32_t)column_u64(s, 0);
-    column_text(s, 1, v->name, META_NAME_MAX);
-    column_text(s, 2, v->address, META_ADDRESS_MAX);
-    column_text(s, 3, v->endpoint, META_ADDRESS_MAX);
-    column_text(s, 4, v->zone, META_ZONE_MAX);
-    v->zone_id = (uint16_t)column_u64(s, 5);
-    v->roles = (uint32_t)column_u64(s, 6);
-    v->state = (enum meta_server_state)sqlite3_column_int(s, 7);
-    v->joined_ms = column_u64(s, 8);
-    column_fixed(s, 9, v->fingerprint, sizeof v->fingerprint);
-    v->format = (uint32_t)column_u64(s, 10);
-    v->key_generation = column_u64(s, 11);
+    READ_ROW(s, TO(v->id), TO(v->name), TO(v->address), TO(v->endpoint),
+             TO(v->zone), TO(v->zone_id), TO(v->roles), TO(v->state),
+             TO(v->joined_ms), TO(v->fingerprint), TO(v->format),
+             TO(v->key_generation));
 }
 
 #define DRIVES                                                            \
@@ -41,25 +33,16 @@ static void read_drive(sqlite3_stmt *s, void *row)
 {
     struct meta_drive *d = row;
 
-    d->id = (uint16_t)column_u64(s, 0);
-    d->server = (uint32_t)column_u64(s, 1);
-    d->weight = (uint32_t)column_u64(s, 2);
-    d->state = (enum meta_drive_state)sqlite3_column_int(s, 3);
-    column_fixed(s, 4, d->uuid, sizeof d->uuid);
-    d->added_ms = column_u64(s, 5);
-    d->server_state = (enum meta_server_state)sqlite3_column_int(s, 6);
-    d->zone_id = (uint16_t)column_u64(s, 7);
+    READ_ROW(s, TO(d->id), TO(d->server), TO(d->weight), TO(d->state),
+             TO(d->uuid), TO(d->added_ms), TO(d->server_state), TO(d->zone_id));
 }
 
 static void read_token(sqlite3_stmt *s, void *row)
 {
     struct meta_token *t = row;
 
-    column_fixed(s, 0, t->hash, sizeof t->hash);
-    t->created_ms = column_u64(s, 1);
-    t->expires_ms = column_u64(s, 2);
-    t->uses = (uint32_t)column_u64(s, 3);
-    column_text(s, 4, t->note, META_NOTE_MAX);
+    READ_ROW(s, TO(t->hash), TO(t->created_ms), TO(t->expires_ms), TO(t->uses),
+             TO(t->note));
 }
 
 /* ---- on a connection ---- */
@@ -73,9 +56,7 @@ static int cluster_on(struct meta_db *db, struct meta_cluster *out,
     if (query_expect(&q, ERR_NOT_FOUND,
                      "this server has not created or joined a cluster yet")) {
         memset(out, 0, sizeof *out);
-        column_fixed(q.row, 0, out->id, sizeof out->id);
-        out->created_ms = column_u64(q.row, 1);
-        out->revision = column_u64(q.row, 2);
+        READ_ROW(q.row, TO(out->id), TO(out->created_ms), TO(out->revision));
     }
     return query_close(&q);
 }

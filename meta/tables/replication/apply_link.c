@@ -37,14 +37,8 @@ static int read_row(struct step *s, uint64_t bucket,
         step_query(s, SQL("SELECT number, what, size, next FROM owed" OF_ROW,
                           U64(bucket), BLOB(*key), U64(version)));
 
-    r->there = query_next(&q);
-    if (r->there) {
-        r->number = column_u64(q.row, 0);
-        r->what = column_u64(q.row, 1);
-        r->size_bytes = column_u64(q.row, 2);
-        r->next = column_u64(q.row, 3);
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, &r->there, TO(r->number), TO(r->what),
+                     TO(r->size_bytes), TO(r->next));
 }
 
 /* The lowest version of the key above @above that has a row; 0: none has. */
@@ -56,11 +50,8 @@ static int first_of(struct step *s, uint64_t bucket,
         s, SQL("SELECT version, next FROM owed WHERE bucket = ?1 AND key = ?2"
                " AND version > ?3 ORDER BY version LIMIT 1",
                U64(bucket), BLOB(*key), U64(above)));
-    bool found = query_next(&q);
-
-    *version = found ? column_u64(q.row, 0) : 0;
-    *next = found ? column_u64(q.row, 1) : 0;
-    return query_close(&q);
+    *version = *next = 0;
+    return QUERY_ROW(q, NULL, TO(*version), TO(*next));
 }
 
 static int set_next(struct step *s, uint64_t bucket,

@@ -27,18 +27,12 @@ struct replica_row {
 
 static int take_row(struct query q, struct replica_row *r)
 {
-    r->there = query_next(&q);
-    if (r->there) {
-        r->site = column_u64(q.row, 0);
-        r->origin = column_u64(q.row, 1);
-        r->version = column_u64(q.row, 2);
-        r->tags_stamp = column_u64(q.row, 3);
-        r->hold_stamp = column_u64(q.row, 4);
-        r->removed_ms = column_u64(q.row, 5);
-        r->expected = r->version == 0;
-        r->there = !r->expected;
-    }
-    return query_close(&q);
+    int rc = QUERY_ROW(q, &r->there, TO(r->site), TO(r->origin), TO(r->version),
+                       TO(r->tags_stamp), TO(r->hold_stamp), TO(r->removed_ms));
+
+    r->expected = r->there && r->version == 0;
+    r->there = r->there && !r->expected;
+    return rc;
 }
 
 /* Returns a new row for the version that the command names. */
@@ -200,13 +194,8 @@ static int read_older(struct step *s, uint64_t bucket,
                " AND key = ?2 AND seq < ?3 ORDER BY seq DESC",
                U64(bucket), BLOB(*key), U64(number)));
 
-    v->there = query_next(&q);
-    if (v->there) {
-        v->modified_ms = column_u64(q.row, 0);
-        v->seq = column_u64(q.row, 1);
-        v->flags = column_u64(q.row, 2);
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, &v->there, TO(v->modified_ms), TO(v->seq),
+                     TO(v->flags));
 }
 
 /* Sets *@newer to whether the version @of comes after the command's replica. A

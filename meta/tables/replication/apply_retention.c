@@ -38,10 +38,7 @@ static int read_stamps(struct step *s, uint64_t bucket,
     q = step_query(
         s, SQL("SELECT weakened, changed FROM retention_stamp" OF_VERSION,
                VERSION_KEY(bucket, &s->c->key, v)));
-    if (query_next(&q)) {
-        *out = (struct stamps){column_u64(q.row, 0), column_u64(q.row, 1)};
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, NULL, TO(out->weakened), TO(out->changed));
 }
 
 static int write_stamps(struct step *s, uint64_t bucket, struct version_row *v,

@@ -15,14 +15,9 @@ static void remote_row(sqlite3_stmt *s, void *row)
 {
     struct meta_remote *r = row;
 
-    r->name = meta_column_text(s, 0);
-    r->url = meta_column_text(s, 1);
-    r->region = meta_column_text(s, 2);
-    r->access_key = meta_column_text(s, 3);
-    r->secret = meta_column_bytes(s, 4, &r->secret_len);
-    r->users = meta_column_text(s, 5);
-    r->created_ms = column_u64(s, 6);
-    r->ca = meta_column_text(s, 7);
+    READ_ROW(s, TO(r->name), TO(r->url), TO(r->region), TO(r->access_key),
+             TO_SIZED(r->secret, r->secret_len), TO(r->users),
+             TO(r->created_ms), TO(r->ca));
 }
 
 static void remote_drop(void *row)
@@ -113,12 +108,8 @@ int meta_remote_marks(struct meta *m, const char *remote, const char *bucket,
 static void link_row(sqlite3_stmt *s, void *row)
 {
     struct meta_link *l = row;
-    size_t len = (size_t)sqlite3_column_bytes(s, 1);
 
-    l->id = column_u64(s, 0);
-    memcpy(l->bucket, sqlite3_column_text(s, 1),
-           len < sizeof l->bucket ? len : sizeof l->bucket - 1);
-    l->linked = sqlite3_column_int(s, 2) != 0;
+    READ_ROW(s, TO(l->id), TO(l->bucket), TO(l->linked));
 }
 
 static void link_drop(void *row)
@@ -177,16 +168,10 @@ static int read_queue(struct meta_db *db, uint64_t id, struct meta_queue *l,
                  SQL("SELECT walk, walked, owed, bytes, reached FROM link"
                      " WHERE bucket = ?1",
                      U64(id)));
+    int rc = QUERY_ROW(q, NULL, TO(l->walk), TO(l->walked), TO(l->owed),
+                       TO(l->bytes), TO(l->reached));
 
-    if (query_next(&q)) {
-        l->walk = column_u64(q.row, 0);
-        l->walked = column_u64(q.row, 1) != 0;
-        l->owed = column_u64(q.row, 2);
-        l->bytes = column_u64(q.row, 3);
-        l->reached = meta_column_text(q.row, 4);
-    }
-    return query_close(&q) == 0 && l->owed > 0 ? read_ages(db, id, l, err)
-                                               : q.status;
+    return rc == 0 && l->owed > 0 ? read_ages(db, id, l, err) : rc;
 }
 
 int meta_links(struct meta *one, struct meta_link **out, size_t *count,
@@ -226,15 +211,12 @@ int meta_links(struct meta *one, struct meta_link **out, size_t *count,
 static void owed_row(sqlite3_stmt *s, void *row)
 {
     struct meta_owed *o = row;
+    uint64_t what;
 
-    o->key = meta_column_text(s, 0);
-    o->version = column_u64(s, 1);
-    o->number = column_u64(s, 2);
-    o->what = (uint8_t)column_u64(s, 3);
-    o->modified_ms = column_u64(s, 3) >> META_OWED_TIME_SHIFT;
-    o->size_bytes = column_u64(s, 4);
-    o->since_ms = column_u64(s, 5);
-    o->fails = (uint32_t)column_u64(s, 6);
+    READ_ROW(s, TO(o->key), TO(o->version), TO(o->number), TO(what),
+             TO(o->size_bytes), TO(o->since_ms), TO(o->fails));
+    o->what = (uint8_t)what;
+    o->modified_ms = what >> META_OWED_TIME_SHIFT;
 }
 
 static void owed_drop(void *row)

@@ -90,14 +90,9 @@ static int read_evidence(struct meta_db *db, uint64_t bucket, const char *key,
             U64(command_replica_key(key, strlen(key))), U64(r->modified_ms),
             U64(r->site), U64(r->origin)));
 
-    if (query_next(&q)) {
-        *out = (struct evidence){.arrived = column_u64(q.row, 0) != 0,
-                                 .removed_ms = column_u64(q.row, 1),
-                                 .skipped = column_u64(q.row, 2) != 0,
-                                 .removal_owed = column_u64(q.row, 3) != 0,
-                                 .first_removed_ms = column_u64(q.row, 4)};
-    }
-    return query_close(&q);
+    return QUERY_ROW(q, NULL, TO(out->arrived), TO(out->removed_ms),
+                     TO(out->skipped), TO(out->removal_owed),
+                     TO(out->first_removed_ms));
 }
 
 /* Removals are forgotten oldest first, and only when a new one is recorded. */

@@ -13,9 +13,7 @@ static void usage_row(sqlite3_stmt *s, void *row)
 {
     struct meta_usage *u = row;
 
-    column_text(s, 0, u->bucket, sizeof u->bucket - 1);
-    column_text(s, 1, u->owner, sizeof u->owner - 1);
-    u->counted = sqlite3_column_int(s, 2) != 0;
+    READ_ROW(s, TO(u->bucket), TO(u->owner), TO(u->counted));
     for (int i = 0; i < META_COUNTS; i++) {
         u->count[i] = column_u64(s, i + 3);
     }

@@ -12,14 +12,12 @@ int meta_account_local(struct meta *m, const char *name,
         m, READ_LOCAL, err,
         SQL("SELECT kind, epoch FROM account_terms WHERE name = ?1",
             STRING(name)));
-    bool found = query_next(&q);
+    bool found;
+    int rc;
 
     *out = (struct meta_account){.epoch = 0};
-    if (found) {
-        out->kind = (enum meta_account_kind)column_u64(q.row, 0);
-        out->epoch = column_u64(q.row, 1);
-    }
-    return query_close(&q) != 0 || found ? q.status : ERR_NOT_FOUND;
+    rc = QUERY_ROW(q, &found, TO(out->kind), TO(out->epoch));
+    return rc != 0 || found ? rc : ERR_NOT_FOUND;
 }
 
 int meta_account_bucket(struct meta *m, const char *name,

@@ -29,10 +29,9 @@ static void key_row(sqlite3_stmt *s, void *row)
 {
     struct meta_key *k = row;
 
-    *k = (struct meta_key){.created_ms = column_u64(s, 3)};
-    column_text(s, 0, k->access_key, META_ACCESS_KEY_MAX);
-    column_text(s, 1, k->user, META_USER_MAX);
-    column_text(s, 2, k->stored_secret, META_STORED_SECRET_MAX);
+    *k = (struct meta_key){.terms = NULL};
+    READ_ROW(s, TO(k->access_key), TO(k->user), TO(k->stored_secret),
+             TO(k->created_ms));
     if (sqlite3_column_bytes(s, 4) > 0) {
         k->terms = meta_column_text(s, 4);
     }
@@ -229,10 +228,8 @@ void meta_master_key_row(sqlite3_stmt *s, void *row)
     struct meta_master_key *k = row;
     size_t len = (size_t)sqlite3_column_bytes(s, 4);
 
-    *k = (struct meta_master_key){.number = (uint32_t)column_u64(s, 1),
-                                  .created_ms = column_u64(s, 2),
-                                  .disabled = column_u64(s, 3) != 0};
-    column_text(s, 0, k->name, META_MASTER_NAME_MAX);
+    *k = (struct meta_master_key){.number = 0};
+    READ_ROW(s, TO(k->name), TO(k->number), TO(k->created_ms), TO(k->disabled));
     k->wrapped_len =
         len < META_MASTER_WRAPPED_MAX ? len : META_MASTER_WRAPPED_MAX;
     if (k->wrapped_len > 0) {
@@ -260,9 +257,7 @@ int meta_root_key(struct meta *m, struct meta_root_key *out, struct err *err)
 
     if (query_expect(&q, ERR_NOT_FOUND,
                      "no change of the root key has been recorded")) {
-        column_fixed(q.row, 0, out->mark, META_ROOT_MARK);
-        out->changed_ms = column_u64(q.row, 1);
-        out->entry = column_u64(q.row, 2);
+        READ_ROW(q.row, TO(out->mark), TO(out->changed_ms), TO(out->entry));
     }
     return query_close(&q);
 }

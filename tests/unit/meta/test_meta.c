@@ -39,10 +39,10 @@
 #include "meta/raft/raft_log.h"
 #include "meta/read/meta_internal.h"
 #include "tests/lib/commands.h"
+#include "tests/lib/meta_dump.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/random_command.h"
 #include "tests/lib/temp_dir.h"
-#include "tests/lib/meta_dump.h"
 
 #define THREADS 8
 

@@ -29,9 +29,9 @@
 #include "meta/meta_backup.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
+#include "tests/lib/meta_dump.h"
 #include "tests/lib/meta_store.h"
 #include "tests/lib/temp_dir.h"
-#include "tests/lib/meta_dump.h"
 
 static const struct meta_backup_info who = {
     .cluster = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16},

@@ -24,8 +24,8 @@
 #include "meta/command/command.h"
 #include "meta/read/meta_internal.h"
 #include "tests/lib/commands.h"
-#include "tests/lib/temp_dir.h"
 #include "tests/lib/meta_dump.h"
+#include "tests/lib/temp_dir.h"
 
 #define OLD "tests/golden/catalogue-v1.db"
 #define OLD_DUMP "tests/golden/catalogue-v1.txt"
