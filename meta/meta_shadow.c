@@ -132,8 +132,7 @@ static int read_row(struct meta *one, const char *bucket, bool latest,
     int rc;
 
     *out = (struct row){.there = false};
-    rc = latest ? meta_read_begin(one, &db, err)
-                : meta_readers_take(meta_readers_of(one), &db, err);
+    rc = meta_read_begin_as(one, !latest, &db, err);
 
     if (rc == 0) {
         rc = row_on(db, bucket, out, err);

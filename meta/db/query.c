@@ -206,13 +206,22 @@ int query_row(struct query q, bool *found, const struct sql_target *to)
     return query_close(&q);
 }
 
-int query_rows(struct query q, size_t size,
-               void (*read)(sqlite3_stmt *row, void *item),
-               void (*drop)(void *item), void *out, size_t *count)
+void rows_free(void *rows, size_t count, size_t size, void (*drop)(void *item))
 {
-    uint8_t *items = NULL;
-    size_t n = 0, room = 0;
+    for (size_t i = 0; i < count && drop != NULL; i++) {
+        drop((uint8_t *)rows + i * size);
+    }
+    free(rows);
+}
 
+int query_more_rows(struct query q, size_t size,
+                    void (*read)(sqlite3_stmt *row, void *item),
+                    void (*drop)(void *item), void *out, size_t *count)
+{
+    uint8_t *items;
+    size_t n = *count, room = n;
+
+    memcpy(&items, out, sizeof items);
     while (query_next(&q)) {
         if (n == room) {
             room = room * 2 + 16;
@@ -222,16 +231,24 @@ int query_rows(struct query q, size_t size,
         read(q.row, items + n++ * size);
     }
     if (query_close(&q) != 0) {
-        for (size_t i = 0; i < n && drop != NULL; i++) {
-            drop(items + i * size);
-        }
-        free(items);
+        rows_free(items, n, size, drop);
         items = NULL;
         n = 0;
     }
     memcpy(out, &items, sizeof items);
     *count = n;
     return q.status;
+}
+
+int query_rows(struct query q, size_t size,
+               void (*read)(sqlite3_stmt *row, void *item),
+               void (*drop)(void *item), void *out, size_t *count)
+{
+    const void *none = NULL;
+
+    memcpy(out, &none, sizeof none);
+    *count = 0;
+    return query_more_rows(q, size, read, drop, out, count);
 }
 
 int sql_run(struct meta_db *db, struct err *err, struct sql sql)

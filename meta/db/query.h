@@ -172,6 +172,18 @@ int query_rows(struct query q, size_t size,
                void (*read)(sqlite3_stmt *row, void *item),
                void (*drop)(void *item), void *out, size_t *count);
 
+/* Gives each row of such an array to @drop, which may be NULL, and frees it. */
+#define ROWS_FREE(rows, count, drop) \
+    rows_free(rows, count, sizeof *(rows), drop)
+void rows_free(void *rows, size_t count, size_t size, void (*drop)(void *item));
+/* Like QUERY_ROWS, but it adds to the *@count rows that *@out has already. A
+ * failure frees these too. */
+#define QUERY_MORE_ROWS(q, read, drop, out, count) \
+    query_more_rows(q, sizeof **(out), read, drop, out, count)
+int query_more_rows(struct query q, size_t size,
+                    void (*read)(sqlite3_stmt *row, void *item),
+                    void (*drop)(void *item), void *out, size_t *count);
+
 /* Executes the statement to its end. */
 int sql_run(struct meta_db *db, struct err *err, struct sql sql);
 /* Short for query_has and query_number of sql_open. */

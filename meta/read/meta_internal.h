@@ -39,11 +39,20 @@ void meta_read_end(struct meta *m, struct meta_db *db);
 int meta_read_begin_as(struct meta *m, bool local, struct meta_db **out,
                        struct err *err);
 
+/* Begins a read of @bucket, and gets its id. After a failure, which may be
+ * ERR_NO_BUCKET, there is no connection to give back. */
+int meta_read_begin_in(struct meta *m, bool local, const char *bucket,
+                       struct meta_db **out, uint64_t *id, struct err *err);
+
 /* A read of one query. query_close gives the connection back, and also reports
  * a failure to get one. */
 struct query meta_query(struct meta *m, struct err *err, struct sql sql);
 struct query meta_query_as(struct meta *m, bool local, struct err *err,
                            struct sql sql);
+
+/* Adds up the number that @sql returns in each partition. */
+int meta_sum(struct meta *m, bool local, struct err *err, uint64_t *out,
+             struct sql sql);
 
 /* From now on a connection that is given back keeps its snapshot, and the next
  * read uses it again, unless meta_readers_changed was called since it began:
@@ -75,6 +84,7 @@ void meta_readers_give(struct meta_readers *r, struct meta_db *db);
 
 /* Name, created and policy: a struct meta_user. */
 void meta_user_row(sqlite3_stmt *s, void *row);
+void meta_user_drop(void *row);
 /* Fills a struct meta_master_key from a row of its table. */
 void meta_master_key_row(sqlite3_stmt *s, void *row);
 /* Adds the rows of @q, id and manifest, of the partition @one to the array.

@@ -94,11 +94,11 @@ static int bucket_configs(struct meta_db *db, uint64_t id,
     return query_close(&q);
 }
 
-static int bucket_on(struct meta_db *db, const char *bucket,
-                     struct meta_bucket *out, struct err *err)
+static int get_bucket(struct meta *m, bool local, const char *bucket,
+                      struct meta_bucket *out, struct err *err)
 {
-    struct query q = sql_open(
-        db, err,
+    struct query q = meta_query_as(
+        m, local, err,
         SQL("SELECT name, owner, created, id, due FROM bucket WHERE name = ?1",
             STRING(bucket)));
 
@@ -106,7 +106,7 @@ static int bucket_on(struct meta_db *db, const char *bucket,
     if (one_row(&q, ERR_NO_BUCKET)) {
         bucket_row(q.row, out);
         out->due = column_u64(q.row, 4);
-        q.status = bucket_configs(db, column_u64(q.row, 3), out, err);
+        q.status = bucket_configs(q.db, column_u64(q.row, 3), out, err);
     }
     if (query_close(&q) != 0) {
         meta_bucket_free(out);
@@ -117,27 +117,13 @@ static int bucket_on(struct meta_db *db, const char *bucket,
 int meta_bucket_get(struct meta *m, const char *bucket, struct meta_bucket *out,
                     struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc == 0) {
-        rc = bucket_on(db, bucket, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return get_bucket(m, !READ_LOCAL, bucket, out, err);
 }
 
 int meta_bucket_local(struct meta *m, const char *bucket,
                       struct meta_bucket *out, struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err);
-
-    if (rc == 0) {
-        rc = bucket_on(db, bucket, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return get_bucket(m, READ_LOCAL, bucket, out, err);
 }
 
 void meta_bucket_free(struct meta_bucket *b)
@@ -402,14 +388,12 @@ static void part_drop(void *row)
     meta_part_free(row);
 }
 
-static int part_read(struct meta_db *db, uint64_t body, uint32_t number,
-                     struct meta_part *out, struct err *err)
-{
-    struct query q = sql_open(db, err,
-                              SQL(PART_HEAD ", kind, content FROM part"
-                                            " WHERE body = ?1 AND number = ?2",
-                                  U64(body), U64(number)));
+#define PART_NUMBERED(body, number)                                            \
+    SQL(PART_HEAD ", kind, content FROM part WHERE body = ?1 AND number = ?2", \
+        U64(body), U64(number))
 
+static int part_read(struct query q, struct meta_part *out)
+{
     if (one_row(&q, ERR_NOT_FOUND)) {
         memset(out, 0, sizeof *out);
         part_row(q.row, out);
@@ -472,7 +456,7 @@ int meta_part_at(struct meta *m, uint64_t body, uint64_t offset,
     }
     rc = part_find(db, body, offset, &number, err);
     if (rc == 0) {
-        rc = part_read(db, body, number, out, err);
+        rc = part_read(sql_open(db, err, PART_NUMBERED(body, number)), out);
     }
     meta_read_end(m, db);
     return rc;
@@ -490,16 +474,8 @@ int meta_body_names(struct meta *m, uint64_t body, uint64_t *count,
 int meta_part_get(struct meta *m, uint64_t body, uint32_t number,
                   struct meta_part *out, struct err *err)
 {
-    struct meta_db *db;
-    int rc;
-
-    m = meta_at_id(m, body);
-    rc = meta_read_begin(m, &db, err);
-    if (rc == 0) {
-        rc = part_read(db, body, number, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return part_read(
+        meta_query(meta_at_id(m, body), err, PART_NUMBERED(body, number)), out);
 }
 
 void meta_part_free(struct meta_part *p)
@@ -516,27 +492,29 @@ void meta_part_free(struct meta_part *p)
     "SELECT u.id, b.name, u.key, u.created, u.attrs" \
     " FROM upload u JOIN bucket b ON b.id = u.bucket"
 
-static void upload_row(sqlite3_stmt *s, struct meta_upload *u)
+static void upload_row(sqlite3_stmt *s, void *row)
 {
+    struct meta_upload *u = row;
+
     READ_ROW(s, TO(u->id), TO(u->bucket), TO(u->key), TO(u->created_ms),
              TO_SIZED(u->attrs, u->attrs_len));
+}
+
+static void upload_drop(void *row)
+{
+    meta_upload_free(row);
 }
 
 int meta_upload_get(struct meta *m, const char *bucket, const char *key,
                     const uint8_t id[META_UPLOAD_ID], struct meta_upload *out,
                     struct err *err)
 {
+    struct meta *one = meta_at_key(m, bucket, key);
     struct meta_upload u = {0};
     struct meta_db *db;
     uint64_t bucket_id;
-    int rc;
+    int rc = meta_read_begin_in(one, false, bucket, &db, &bucket_id, err);
 
-    m = meta_at_key(m, bucket, key);
-    rc = meta_read_begin(m, &db, err);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &bucket_id, err);
     if (rc == 0) {
         struct query q = sql_open(
             db, err,
@@ -545,8 +523,8 @@ int meta_upload_get(struct meta *m, const char *bucket, const char *key,
             upload_row(q.row, &u);
         }
         rc = query_close(&q);
+        meta_read_end(one, db);
     }
-    meta_read_end(m, db);
     if (rc == 0 && (strcmp(u.bucket, bucket) != 0 || strcmp(u.key, key) != 0)) {
         rc = err_set(err, ERR_NO_UPLOAD, "%s", err_text(ERR_NO_UPLOAD));
     }
@@ -606,31 +584,19 @@ int meta_upload_parts(struct meta *m, const uint8_t id[META_UPLOAD_ID],
 int meta_uploads_older(struct meta *m, uint64_t before_ms, size_t max,
                        struct meta_upload **out, size_t *count, struct err *err)
 {
-    struct buf all = {0};
-    size_t n = 0;
     int rc = 0;
 
-    for (unsigned i = 0; i < meta_partitions(m) && n < max && rc == 0; i++) {
+    *out = NULL;
+    *count = 0;
+    for (unsigned i = 0; i < meta_partitions(m) && *count < max && rc == 0;
+         i++) {
         struct query q =
             meta_query(meta_partition(m, i), err,
                        SQL(UPLOADS " WHERE u.created < ?1"
                                    " ORDER BY u.created, u.id LIMIT ?2",
-                           U64(before_ms), U64(max - n)));
-        for (; query_next(&q); n++) {
-            struct meta_upload u = {0};
-            upload_row(q.row, &u);
-            buf_append(&all, &u, sizeof u);
-        }
-        rc = query_close(&q);
-    }
-    *out = (void *)all.data;
-    *count = n;
-    if (rc != 0) {
-        while (*count > 0) {
-            meta_upload_free(&(*out)[--*count]);
-        }
-        buf_free(&all);
-        *out = NULL;
+                           U64(before_ms), U64(max - *count)));
+
+        rc = QUERY_MORE_ROWS(q, upload_row, upload_drop, out, count);
     }
     return rc;
 }

@@ -301,6 +301,17 @@ int meta_read_begin_as(struct meta *m, bool local, struct meta_db **out,
                  : meta_read_begin(m, out, err);
 }
 
+int meta_read_begin_in(struct meta *m, bool local, const char *bucket,
+                       struct meta_db **out, uint64_t *id, struct err *err)
+{
+    int rc = meta_read_begin_as(m, local, out, err);
+
+    if (rc == 0 && (rc = meta_read_bucket(*out, bucket, id, err)) != 0) {
+        meta_read_end(m, *out);
+    }
+    return rc;
+}
+
 void meta_read_end(struct meta *m, struct meta_db *db)
 {
     meta_readers_give(meta_readers_of(m), db);
@@ -328,4 +339,20 @@ struct query meta_query_as(struct meta *m, bool local, struct err *err,
 struct query meta_query(struct meta *m, struct err *err, struct sql sql)
 {
     return meta_query_as(m, false, err, sql);
+}
+
+int meta_sum(struct meta *m, bool local, struct err *err, uint64_t *out,
+             struct sql sql)
+{
+    int rc = 0;
+
+    *out = 0;
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        uint64_t own;
+
+        rc = query_number(meta_query_as(meta_partition(m, i), local, err, sql),
+                          &own);
+        *out += own;
+    }
+    return rc;
 }

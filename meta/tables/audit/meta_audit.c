@@ -38,31 +38,35 @@ static int read_state(struct meta_db *db, struct meta_audit_state *out,
     return QUERY_ROW(q, NULL, TO(out->checkpoint), TO(out->checkpoint_ms));
 }
 
-int meta_audit_state(struct meta *m, struct meta_audit_state *out,
+static int get_state(struct meta *m, bool local, struct meta_audit_state *out,
                      struct err *err)
 {
     struct meta_db *db;
-    int rc = meta_read_begin(m, &db, err);
+    int rc = meta_read_begin_as(m, local, &db, err);
 
     if (rc == 0) {
         rc = read_state(db, out, err);
         meta_read_end(m, db);
     }
     return rc;
+}
+
+int meta_audit_state(struct meta *m, struct meta_audit_state *out,
+                     struct err *err)
+{
+    return get_state(m, !READ_LOCAL, out, err);
 }
 
 int meta_audit_state_local(struct meta *m, struct meta_audit_state *out,
                            struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err);
-
-    if (rc == 0) {
-        rc = read_state(db, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return get_state(m, READ_LOCAL, out, err);
 }
+
+#define ENTRIES(after, max)                                 \
+    SQL("SELECT hash, content FROM audit WHERE number > ?1" \
+        " ORDER BY number LIMIT ?2",                        \
+        U64(after), U64(max))
 
 static void audit_row(sqlite3_stmt *s, void *row)
 {
@@ -76,27 +80,11 @@ static void audit_drop(void *row)
     free(((struct meta_audit_row *)row)->content);
 }
 
-static struct query open_entries(struct meta_db *db, uint64_t after,
-                                 uint64_t max, struct err *err)
-{
-    return sql_open(db, err,
-                    SQL("SELECT hash, content FROM audit WHERE number > ?1"
-                        " ORDER BY number LIMIT ?2",
-                        U64(after), U64(max)));
-}
-
 int meta_audit_list(struct meta *m, uint64_t after, size_t max,
                     struct meta_audit_row **out, size_t *count, struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc == 0) {
-        rc = QUERY_ROWS(open_entries(db, after, max, err), audit_row,
-                        audit_drop, out, count);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return QUERY_ROWS(meta_query(m, err, ENTRIES(after, max)), audit_row,
+                      audit_drop, out, count);
 }
 
 int meta_audit_checkpoints(struct meta *m, uint64_t from, size_t max,
@@ -150,7 +138,7 @@ static int follow(struct meta_db *db, uint64_t *number,
                   uint8_t hash[AUDIT_HASH], struct err *err)
 {
     const struct command_bytes chained = {hash, AUDIT_HASH};
-    struct query q = open_entries(db, *number, INT64_MAX, err);
+    struct query q = sql_open(db, err, ENTRIES(*number, INT64_MAX));
     struct audit_entry e;
 
     while (query_next(&q)) {

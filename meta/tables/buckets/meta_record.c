@@ -14,20 +14,15 @@ int meta_record_get(struct meta *m, const char *bucket,
                     enum meta_record_kind kind, struct buf *out,
                     struct err *err)
 {
+    struct meta *first = meta_first(m);
     struct meta_db *db;
     uint64_t id;
-    int rc;
+    int rc = meta_read_begin_in(first, false, bucket, &db, &id, err);
 
-    m = meta_first(m);
-    rc = meta_read_begin(m, &db, err);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         rc = meta_config_append(db, id, kind, out, err);
+        meta_read_end(first, db);
     }
-    meta_read_end(m, db);
     return rc;
 }
 
@@ -61,10 +56,7 @@ int meta_records(struct meta *m, enum meta_record_kind kind,
 
 void meta_records_free(struct meta_record *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        record_drop(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, record_drop);
 }
 
 /* Sets *@again if another writer came first. */

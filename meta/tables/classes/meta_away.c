@@ -102,10 +102,7 @@ int meta_away_unused(struct meta *one, const char *place,
 
 void meta_away_rows_free(struct meta_away_row *rows, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        away_drop(&rows[i]);
-    }
-    free(rows);
+    ROWS_FREE(rows, count, away_drop);
 }
 
 /* ---- classes ---- */
@@ -136,8 +133,5 @@ int meta_classes(struct meta *m, bool local, struct meta_class **out,
 
 void meta_classes_free(struct meta_class *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        class_drop(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, class_drop);
 }

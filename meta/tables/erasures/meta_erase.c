@@ -9,24 +9,6 @@
 #include "meta/apply/apply_step.h"
 #include "meta/read/meta_internal.h"
 
-/* Frees @more, whose content is now in what is given. */
-static void *append_rows(void *list, size_t *count, void *more,
-                         size_t more_count, size_t size)
-{
-    if (*count == 0) {
-        free(list);
-        *count = more_count;
-        return more;
-    }
-    if (more_count > 0) {
-        list = mem_realloc(list, (*count + more_count) * size);
-        memcpy((uint8_t *)list + *count * size, more, more_count * size);
-        *count += more_count;
-    }
-    free(more);
-    return list;
-}
-
 /* ---- requests ---- */
 
 #define ERASURES                                                       \
@@ -90,10 +72,7 @@ int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
         *out = list[0];
         count = 0;
     }
-    for (size_t i = 0; i < count; i++) {
-        meta_erase_free(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, drop_erase);
     return rc;
 }
 
@@ -170,7 +149,7 @@ static int digest_list(struct meta *m, struct meta_erase *e, struct err *err)
     return rc;
 }
 
-/* Let the rows of the first partition be of all; frees them when it fails. */
+/* Let the rows of the first partition be of all. */
 static int add_shares(struct meta *m, bool digests, struct meta_erase *list,
                       size_t count, struct err *err)
 {
@@ -186,9 +165,6 @@ static int add_shares(struct meta *m, bool digests, struct meta_erase *list,
     }
     for (size_t i = 0; i < count && partitions > 1 && digests && rc == 0; i++) {
         rc = digest_list(m, &list[i], err);
-    }
-    for (size_t i = 0; i < count && rc != 0; i++) {
-        meta_erase_free(&list[i]);
     }
     return rc;
 }
@@ -206,7 +182,7 @@ static int list_of(struct meta *m, bool all, uint64_t after, size_t max,
     int rc = QUERY_ROWS(q, erase_row, drop_erase, out, count);
 
     if (rc == 0 && (rc = add_shares(m, all, *out, *count, err)) != 0) {
-        free(*out);
+        ROWS_FREE(*out, *count, drop_erase);
         *out = NULL;
         *count = 0;
     }
@@ -242,10 +218,7 @@ static void drop_erased(void *row)
 
 void meta_erased_free(struct meta_erased *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        free(list[i].key);
-    }
-    free(list);
+    ROWS_FREE(list, count, drop_erased);
 }
 
 static int by_key(const void *a, const void *b)
@@ -257,24 +230,6 @@ static int by_key(const void *a, const void *b)
                       : (x->version < y->version) - (x->version > y->version);
 }
 
-/* Append what one partition has. */
-static int append_erased(struct meta *one, uint64_t id,
-                         struct meta_erased **list, size_t *count,
-                         struct err *err)
-{
-    struct query q =
-        meta_query(one, err,
-                   SQL("SELECT key, version, size, etag, how FROM erased"
-                       " WHERE request = ?1 ORDER BY n",
-                       U64(id)));
-    struct meta_erased *rows;
-    size_t more;
-    int rc = QUERY_ROWS(q, erased_row, drop_erased, &rows, &more);
-
-    *list = append_rows(*list, count, rows, more, sizeof **list);
-    return rc;
-}
-
 int meta_erased_list(struct meta *m, uint64_t id, struct meta_erased **out,
                      size_t *count, struct err *err)
 {
@@ -284,10 +239,15 @@ int meta_erased_list(struct meta *m, uint64_t id, struct meta_erased **out,
     int rc = 0;
 
     for (unsigned i = 0; i < partitions && rc == 0; i++) {
-        rc = append_erased(meta_partition(m, i), id, &list, &n, err);
+        struct query q =
+            meta_query(meta_partition(m, i), err,
+                       SQL("SELECT key, version, size, etag, how FROM erased"
+                           " WHERE request = ?1 ORDER BY n",
+                           U64(id)));
+
+        rc = QUERY_MORE_ROWS(q, erased_row, drop_erased, &list, &n);
     }
     if (rc != 0) {
-        meta_erased_free(list, n);
         return rc;
     }
     if (partitions > 1 && n > 1) {
@@ -330,19 +290,10 @@ int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
 int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
                        struct err *err)
 {
-    int rc = 0;
-
-    *out = 0;
-    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        struct query q = meta_query(
-            meta_partition(m, i), err,
-            SQL("SELECT count(*) FROM erased WHERE request = ?1 AND how = ?2",
-                U64(id), U64(META_ERASED_SHARED)));
-        uint64_t own = 0;
-        rc = query_number(q, &own);
-        *out += own;
-    }
-    return rc;
+    return meta_sum(
+        m, false, err, out,
+        SQL("SELECT count(*) FROM erased WHERE request = ?1 AND how = ?2",
+            U64(id), U64(META_ERASED_SHARED)));
 }
 
 /* ---- who is clean ---- */
@@ -365,19 +316,16 @@ int meta_erase_cleaned(struct meta *m, struct meta_erase_clean **out,
         struct query q =
             meta_query(meta_partition(m, i), err,
                        SQL("SELECT server, upto FROM erase_clean"));
-        struct meta_erase_clean *rows;
-        size_t more, from = n;
-        rc = QUERY_ROWS(q, clean_row, NULL, &rows, &more);
-        list = append_rows(list, &n, rows, more, sizeof *list);
+        size_t from = n;
+
+        rc = QUERY_MORE_ROWS(q, clean_row, NULL, &list, &n);
         for (; from < n; from++) {
             list[from].partition = i;
         }
     }
-    if (rc != 0) {
-        free(list);
-        return rc;
+    if (rc == 0) {
+        *out = list;
+        *count = n;
     }
-    *out = list;
-    *count = n;
-    return 0;
+    return rc;
 }

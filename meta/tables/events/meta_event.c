@@ -33,10 +33,7 @@ static void target_drop(void *row)
 
 void meta_event_targets_free(struct meta_event_target *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        target_drop(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, target_drop);
 }
 
 static void event_row(sqlite3_stmt *s, void *row)
@@ -53,10 +50,7 @@ static void event_drop(void *row)
 
 void meta_events_free(struct meta_event *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        event_drop(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, event_drop);
 }
 
 static int targets_of(struct meta *one, struct meta_event_target **out,

@@ -15,20 +15,16 @@ int meta_due_changes(struct meta *one, const char *bucket, size_t count,
 {
     struct meta_db *db;
     uint64_t id;
-    int rc = meta_read_begin(one, &db, err);
+    int rc = meta_read_begin_in(one, false, bucket, &db, &id, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         rc = sql_number(
             db, err, number,
             SQL("SELECT ifnull(max(number), 0) FROM (SELECT number FROM changed"
                 " WHERE bucket = ?1 ORDER BY number LIMIT ?2)",
                 U64(id), U64(count)));
+        meta_read_end(one, db);
     }
-    meta_read_end(one, db);
     return rc;
 }
 

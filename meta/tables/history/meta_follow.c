@@ -6,14 +6,14 @@
 #include "meta/read/meta_internal.h"
 #include "meta/tables/erasures/meta_erase.h"
 
-static int read_rows(struct meta_db *db, struct meta_follows *out,
-                     struct err *err)
+int meta_follows_get(struct meta *m, struct meta_follows *out, struct err *err)
 {
-    struct query q = sql_open(
-        db, err,
+    struct query q = meta_query_as(
+        meta_first(m), READ_LOCAL, err,
         SQL("SELECT url, path, remote, since, copied, wiped, whole, author"
             " FROM follow ORDER BY remote = '', url, path"));
 
+    *out = (struct meta_follows){.count = 0};
     while (query_next(&q)) {
         struct meta_follow *f;
         out->items = mem_realloc(out->items, (out->count + 1) * sizeof *f);
@@ -27,17 +27,6 @@ static int read_rows(struct meta_db *db, struct meta_follows *out,
         out->active = &out->items[0];
     }
     return query_close(&q);
-}
-
-int meta_follows_get(struct meta *m, struct meta_follows *out, struct err *err)
-{
-    struct meta_db *db = NULL;
-    int rc = meta_readers_take(meta_readers_of(meta_first(m)), &db, err);
-
-    *out = (struct meta_follows){.count = 0};
-    rc = rc == 0 ? read_rows(db, out, err) : rc;
-    meta_read_end(meta_first(m), db);
-    return rc;
 }
 
 void meta_follows_free(struct meta_follows *all)

@@ -22,17 +22,11 @@ int meta_last_backup_set(struct meta *m, const struct meta_backup_mark *mark,
 
 int meta_last_backup_begin(struct meta *m, uint64_t assumed_ms, struct err *err)
 {
+    struct query q = meta_query(
+        m, err, SQL("SELECT (SELECT one FROM backup), buckets FROM state"));
     uint64_t begun = 0, buckets = 0;
-    struct meta_db *db = NULL;
-    int rc = meta_read_begin(m, &db, err);
+    int rc = QUERY_ROW(q, NULL, TO(begun), TO(buckets));
 
-    if (rc == 0) {
-        rc = sql_number(db, err, &begun, SQL("SELECT one FROM backup"));
-    }
-    if (rc == 0) {
-        rc = sql_number(db, err, &buckets, SQL("SELECT buckets FROM state"));
-    }
-    meta_read_end(m, db);
     if (rc != 0 || begun != 0) {
         return rc;
     }

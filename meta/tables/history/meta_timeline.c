@@ -95,20 +95,10 @@ void meta_refuse_changes(struct meta *m, const char *why)
 
 int meta_runs_forgotten(struct meta *m, uint64_t *out, struct err *err)
 {
-    int rc = 0;
-
-    *out = 0;
-    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        /* The ids of garbage count up, and are never used again. */
-        struct query q =
-            meta_query_as(meta_partition(m, i), READ_LOCAL, err,
-                          SQL("SELECT seq - garbage FROM sqlite_sequence, state"
-                              " WHERE name = 'garbage'"));
-        uint64_t runs;
-        rc = query_number(q, &runs);
-        *out += runs;
-    }
-    return rc;
+    /* The ids of garbage count up, and are never used again. */
+    return meta_sum(m, READ_LOCAL, err, out,
+                    SQL("SELECT seq - garbage FROM sqlite_sequence, state"
+                        " WHERE name = 'garbage'"));
 }
 
 /* ---- doubts ---- */

@@ -39,22 +39,18 @@ int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
                       uint64_t which, uint64_t modified_ms, bool *gone,
                       struct err *err)
 {
+    struct meta *one = meta_at_key(m, bucket, key);
     struct meta_db *db;
     uint64_t id, hash = command_replica_key(key, strlen(key));
-    int rc;
+    int rc = meta_read_begin_in(one, false, bucket, &db, &id, err);
 
-    m = meta_at_key(m, bucket, key);
-    rc = meta_read_begin(m, &db, err);
     if (rc != 0) {
         return rc;
     }
-    rc = meta_read_bucket(db, bucket, &id, err);
-    if (rc == 0) {
-        rc = lookup_is_gone(db, err, id, hash, which, modified_ms, gone);
-    }
+    rc = lookup_is_gone(db, err, id, hash, which, modified_ms, gone);
     if (rc == 0 && !*gone) {
         rc = was_removed(db, id, hash, which, modified_ms, gone, err);
     }
-    meta_read_end(m, db);
+    meta_read_end(one, db);
     return rc;
 }

@@ -89,8 +89,5 @@ int meta_bundled_find(struct meta *m, struct meta_bundled *list, size_t count,
 
 void meta_bundled_free(struct meta_bundled *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        bundled_drop(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, bundled_drop);
 }

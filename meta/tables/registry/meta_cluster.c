@@ -73,12 +73,14 @@ static int layout_on(struct meta_db *db, struct meta_registry *r,
     return query_close(&q);
 }
 
-static int registry_on(struct meta_db *db, struct meta_registry *out,
-                       struct err *err)
+static int get_registry(struct meta *m, bool local, struct meta_registry *out,
+                        struct err *err)
 {
     struct meta_registry r = {.epoch = 0};
-    int rc = cluster_on(db, &r.cluster, err);
+    struct meta_db *db = NULL;
+    int rc = meta_read_begin_as(m, local, &db, err);
 
+    rc = rc == 0 ? cluster_on(db, &r.cluster, err) : rc;
     if (rc == 0) {
         rc = QUERY_ROWS(sql_open(db, err, SQL(SERVERS " ORDER BY s.id")),
                         read_server, NULL, &r.servers, &r.server_count);
@@ -90,6 +92,7 @@ static int registry_on(struct meta_db *db, struct meta_registry *out,
     if (rc == 0) {
         rc = layout_on(db, &r, err);
     }
+    meta_read_end(m, db);
     if (rc != 0) {
         meta_registry_free(&r);
         return rc;
@@ -143,27 +146,13 @@ int meta_token_list(struct meta *m, struct meta_token **out, size_t *count,
 int meta_registry_get(struct meta *m, struct meta_registry *out,
                       struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc == 0) {
-        rc = registry_on(db, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return get_registry(m, !READ_LOCAL, out, err);
 }
 
 int meta_registry_local(struct meta *m, struct meta_registry *out,
                         struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err);
-
-    if (rc == 0) {
-        rc = registry_on(db, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return get_registry(m, READ_LOCAL, out, err);
 }
 
 int meta_layout_local(struct meta *m, uint32_t *epoch, struct buf *out,

@@ -56,10 +56,7 @@ int meta_remotes(struct meta *m, struct meta_remote **out, size_t *count,
 
 void meta_remotes_free(struct meta_remote *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        remote_drop(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, remote_drop);
 }
 
 int meta_remote_get(struct meta *m, const char *name, struct meta_remote *out,
@@ -124,10 +121,7 @@ static void link_drop(void *row)
 
 void meta_links_free(struct meta_link *list, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        link_drop(&list[i]);
-    }
-    free(list);
+    ROWS_FREE(list, count, link_drop);
 }
 
 /* How old the oldest is, and what failed. */
@@ -370,12 +364,8 @@ static int partition_owes_versions(struct meta *one, const char *bucket,
 {
     struct meta_db *db;
     uint64_t id;
-    int rc = meta_read_begin(one, &db, err);
+    int rc = meta_read_begin_in(one, false, bucket, &db, &id, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         /* 1 and 8 are META_OWED_NEW and META_OWED_WALK. */
         rc = sql_has(
@@ -387,8 +377,8 @@ static int partition_owes_versions(struct meta *one, const char *bucket,
                 " AND version < 1 << 62"
                 " AND what & 1 AND (since <= ?2 OR what & 8)",
                 U64(id), U64(time_ms), U64(walk)));
+        meta_read_end(one, db);
     }
-    meta_read_end(one, db);
     return rc;
 }
 
@@ -433,16 +423,11 @@ int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
 int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
                          uint64_t version, uint64_t *out, struct err *err)
 {
+    struct meta *one = meta_at_key(m, bucket, key);
     struct meta_db *db;
     uint64_t id;
-    int rc;
+    int rc = meta_read_begin_in(one, false, bucket, &db, &id, err);
 
-    m = meta_at_key(m, bucket, key);
-    rc = meta_read_begin(m, &db, err);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         struct query q =
             sql_open(db, err,
@@ -452,8 +437,8 @@ int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
                          U64(version)));
         *out = query_next(&q) ? column_u64(q.row, 0) : REPLICA_NEVER_WEAKENED;
         rc = query_close(&q);
+        meta_read_end(one, db);
     }
-    meta_read_end(m, db);
     return rc;
 }
 
@@ -464,16 +449,11 @@ static int read_replica(struct meta *m, const char *bucket, const char *key,
                         const uint64_t *version, struct meta_replica *out,
                         struct err *err)
 {
+    struct meta *one = meta_at_key(m, bucket, key);
     struct meta_db *db;
     uint64_t id;
-    int rc;
+    int rc = meta_read_begin_in(one, false, bucket, &db, &id, err);
 
-    m = meta_at_key(m, bucket, key);
-    rc = meta_read_begin(m, &db, err);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         uint64_t hash = command_replica_key(key, strlen(key));
         struct query q =
@@ -488,8 +468,8 @@ static int read_replica(struct meta *m, const char *bucket, const char *key,
                 column_u64(q.row, 2) == 0};
         }
         rc = query_close(&q);
+        meta_read_end(one, db);
     }
-    meta_read_end(m, db);
     return rc;
 }
 

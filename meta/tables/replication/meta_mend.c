@@ -43,20 +43,15 @@ int meta_traits_of(struct meta *m, const char *bucket,
                    const struct meta_list_entry *e, struct meta_traits *out,
                    struct err *err)
 {
+    struct meta *one = meta_at_key(m, bucket, e->name);
     struct meta_db *db;
     uint64_t id;
-    int rc;
+    int rc = meta_read_begin_in(one, READ_LOCAL, bucket, &db, &id, err);
 
-    m = meta_at_key(m, bucket, e->name);
-    rc = meta_readers_take(meta_readers_of(m), &db, err);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &id, err);
     if (rc == 0) {
         rc = read_traits(db, id, e, out, err);
+        meta_read_end(one, db);
     }
-    meta_read_end(m, db);
     return rc;
 }
 
@@ -155,15 +150,11 @@ int meta_fate_of(struct meta *m, const char *bucket, const char *key,
         *out = META_FATE_PRESENT;
         return 0;
     }
-    rc = rc == 0 ? meta_read_begin(one, &db, err) : rc;
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_read_bucket(db, bucket, &id, err);
+    rc = rc == 0 ? meta_read_begin_in(one, false, bucket, &db, &id, err) : rc;
     if (rc == 0) {
         rc = read_evidence(db, id, key, r, &evidence, err);
+        meta_read_end(one, db);
     }
-    meta_read_end(one, db);
     if (rc == 0) {
         *out = fate_by(&evidence, r, meta_clock_ms(one));
     }

@@ -8,11 +8,6 @@
 #include "meta/read/meta_internal.h"
 #include "meta/tables/users/span.h"
 
-static void drop(void *row)
-{
-    meta_user_free(row);
-}
-
 int meta_groups_in(struct meta *m, struct meta_span span,
                    struct meta_user **out, size_t *count, struct err *err)
 {
@@ -22,7 +17,7 @@ int meta_groups_in(struct meta *m, struct meta_span span,
                 "name"),
             SPAN_VALUES(span)));
 
-    return QUERY_ROWS(q, meta_user_row, drop, out, count);
+    return QUERY_ROWS(q, meta_user_row, meta_user_drop, out, count);
 }
 
 int meta_groups(struct meta *m, struct meta_user **out, size_t *count,
@@ -56,7 +51,7 @@ int meta_group_members_in(struct meta *m, const char *group,
                        " AND" IN_SPAN("m.user"),
                        SPAN_VALUES(span), STRING(group)));
 
-    return QUERY_ROWS(q, meta_user_row, drop, out, count);
+    return QUERY_ROWS(q, meta_user_row, meta_user_drop, out, count);
 }
 
 int meta_group_members(struct meta *m, const char *group,
@@ -76,5 +71,5 @@ int meta_groups_of(struct meta *m, const char *user, bool local,
             " ORDER BY g.name",
             STRING(user)));
 
-    return QUERY_ROWS(q, meta_user_row, drop, out, count);
+    return QUERY_ROWS(q, meta_user_row, meta_user_drop, out, count);
 }

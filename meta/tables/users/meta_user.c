@@ -54,10 +54,7 @@ static void key_drop(void *row)
 
 void meta_keys_free(struct meta_key *keys, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        meta_key_free(&keys[i]);
-    }
-    free(keys);
+    ROWS_FREE(keys, count, key_drop);
 }
 
 void meta_user_free(struct meta_user *u)
@@ -66,26 +63,20 @@ void meta_user_free(struct meta_user *u)
     *u = (struct meta_user){.policy = NULL};
 }
 
-static int find_user(struct meta_db *db, const char *name,
-                     struct meta_user *out, struct err *err)
-{
-    struct query q =
-        sql_open(db, err,
-                 SQL("SELECT name, created, policy FROM user WHERE name = ?1",
-                     STRING(name)));
+#define USER_NAMED(name) \
+    SQL("SELECT name, created, policy FROM user WHERE name = ?1", STRING(name))
+#define KEY_NAMED(id) SQL(KEYS " WHERE id = ?1", STRING(id))
 
+static int read_user(struct query q, const char *name, struct meta_user *out)
+{
     if (query_expect(&q, ERR_NOT_FOUND, "there is no user %s", name)) {
         meta_user_row(q.row, out);
     }
     return query_close(&q);
 }
 
-static int find_key(struct meta_db *db, const char *access_key,
-                    struct meta_key *out, struct err *err)
+static int read_key(struct query q, struct meta_key *out)
 {
-    struct query q =
-        sql_open(db, err, SQL(KEYS " WHERE id = ?1", STRING(access_key)));
-
     if (query_expect(&q, ERR_NOT_FOUND, "there is no such access key")) {
         key_row(q.row, out);
     }
@@ -95,14 +86,7 @@ static int find_key(struct meta_db *db, const char *access_key,
 int meta_user_get(struct meta *m, const char *name, struct meta_user *out,
                   struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc == 0) {
-        rc = find_user(db, name, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return read_user(meta_query(m, err, USER_NAMED(name)), name, out);
 }
 
 /* The case of an account's name, which ends at the slash, does count. */
@@ -132,7 +116,7 @@ int meta_user_spelling(struct meta *m, bool group, char name[META_USER_MAX + 1],
     return q.status;
 }
 
-static void user_drop(void *row)
+void meta_user_drop(void *row)
 {
     meta_user_free(row);
 }
@@ -145,7 +129,7 @@ int meta_users_in(struct meta *m, struct meta_span span, struct meta_user **out,
         SQL("SELECT name, created, policy FROM user WHERE" IN_SPAN("name"),
             SPAN_VALUES(span)));
 
-    return QUERY_ROWS(q, meta_user_row, user_drop, out, count);
+    return QUERY_ROWS(q, meta_user_row, meta_user_drop, out, count);
 }
 
 int meta_users(struct meta *m, struct meta_user **out, size_t *count,
@@ -166,27 +150,14 @@ int meta_keys(struct meta *m, const char *user, struct meta_key **out,
 int meta_key_get(struct meta *m, const char *access_key, struct meta_key *out,
                  struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_read_begin(m, &db, err);
-
-    if (rc == 0) {
-        rc = find_key(db, access_key, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return read_key(meta_query(m, err, KEY_NAMED(access_key)), out);
 }
 
 int meta_user_local(struct meta *m, const char *name, struct meta_user *out,
                     struct err *err)
 {
-    struct meta_db *db;
-    int rc = meta_readers_take(meta_readers_of(m), &db, err);
-
-    if (rc == 0) {
-        rc = find_user(db, name, out, err);
-        meta_read_end(m, db);
-    }
-    return rc;
+    return read_user(meta_query_as(m, READ_LOCAL, err, USER_NAMED(name)), name,
+                     out);
 }
 
 int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
@@ -196,9 +167,10 @@ int meta_key_local(struct meta *m, const char *access_key, struct meta_key *key,
     int rc = meta_readers_take(meta_readers_of(m), &db, err);
 
     if (rc == 0) {
-        rc = find_key(db, access_key, key, err);
+        rc = read_key(sql_open(db, err, KEY_NAMED(access_key)), key);
         if (rc == 0 && strcmp(key->user, META_ROOT_USER) != 0) {
-            rc = find_user(db, key->user, user, err);
+            rc = read_user(sql_open(db, err, USER_NAMED(key->user)), key->user,
+                           user);
             if (rc != 0) {
                 meta_key_free(key);
             }
