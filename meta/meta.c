@@ -565,9 +565,7 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
     latch_init(&w.latch);
     meta_propose(m, &w.proposal);
     /* The log answers or the process ends: there is nothing to give up for. */
-    while (!latch_wait(&w.latch, 1, UINT32_MAX)) {
-    }
-    latch_close(&w.latch);
+    meta_await(&w.latch, 1);
     if (p != NULL) {
         p->status = w.proposal.status;
         p->err = w.proposal.err;

@@ -49,9 +49,7 @@ int meta_barrier(struct meta *m, struct err *err)
     }
     latch_init(&w.latch);
     meta_barrier_then(m, wake, &w);
-    while (!latch_wait(&w.latch, 1, UINT32_MAX)) { /* the loop has deadlines */
-    }
-    latch_close(&w.latch);
+    meta_await(&w.latch, 1); /* the loop has deadlines */
     return w.failure == NULL ? 0
                              : err_set(err, ERR_UNAVAILABLE, "%s", w.failure);
 }

@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/latch.h"
 #include "base/loop.h"
 #include "base/workers.h"
 #include "meta/apply/meta_apply.h"
@@ -325,6 +326,12 @@ bool meta_swap_database(struct meta *m, const char *path, uint64_t applied);
 void meta_hand_over(struct meta *m, struct meta_entry *e);
 /* Answer without the log, on the apply thread as always. Any thread. */
 void meta_refuse(struct meta *m, struct meta_proposal *p);
+/* Answers the proposals of @e so, and frees it. With a @status other than 0,
+ * all get that one; otherwise each keeps its own. Any thread. */
+void meta_refuse_entry(struct meta *m, struct meta_entry *e, int status,
+                       const char *why);
+/* Waits without a deadline for @count signals, and closes @latch. */
+void meta_await(struct latch *latch, uint64_t count);
 /* Ask the loop to pump, once. Any thread. */
 void meta_post_pump(struct meta *m);
 

@@ -145,9 +145,7 @@ static enum meta_log_fit ask(struct meta *m, struct raft_tap *tap,
 
     latch_init(&r.done);
     loop_post(m->loop, &r.call);
-    while (!latch_wait(&r.done, 1, UINT32_MAX)) { /* the loop never blocks */
-    }
-    latch_close(&r.done);
+    meta_await(&r.done, 1); /* the loop never blocks */
     return r.fit;
 }
 

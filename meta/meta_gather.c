@@ -16,6 +16,7 @@
 #include "base/wire.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/audit/meta_audit.h"
 
@@ -85,14 +86,11 @@ static int let_go(struct meta *one, unsigned partition, uint64_t upto,
                   struct err *err)
 {
     struct buf command = {0};
-    int rc;
 
     COMMAND(&command, AUDIT_APPEND, .set = false);
     command_add_more(&command, 0,
                      &(struct command_more){.origin = {partition, 0, upto}});
-    rc = meta_propose_wait(one, &command, NULL, err);
-    buf_free(&command);
-    return rc;
+    return propose_and_free(one, &command, err);
 }
 
 static int gather(struct meta *m, unsigned partition, struct err *err)

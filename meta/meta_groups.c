@@ -219,7 +219,8 @@ static void piece_done(struct meta_proposal *p)
     latch_signal(p->owner);
 }
 
-void meta_pieces_propose(struct meta *m, struct meta_piece *pieces)
+int meta_pieces_propose(struct meta *m, struct meta_piece *pieces,
+                        struct err *err)
 {
     struct latch latch;
     uint64_t asked = 0;
@@ -236,10 +237,14 @@ void meta_pieces_propose(struct meta *m, struct meta_piece *pieces)
             meta_propose(meta_partition(m, i), p);
         }
     }
-    /* The log answers or the process ends. */
-    while (!latch_wait(&latch, asked, UINT32_MAX)) {
+    meta_await(&latch, asked); /* the log answers or the process ends */
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        const struct meta_proposal *p = &pieces[i].proposal;
+        if (pieces[i].command.len > 0 && p->status != 0) {
+            return err_set(err, p->status, "%s", p->err.text);
+        }
     }
-    latch_close(&latch);
+    return 0;
 }
 
 struct meta_piece *meta_pieces_new(const struct meta *m)
@@ -256,16 +261,13 @@ void meta_pieces_free(const struct meta *m, struct meta_piece *pieces)
     free(pieces);
 }
 
-int meta_pieces_status(const struct meta *m, const struct meta_piece *pieces,
+int meta_pieces_finish(struct meta *m, struct meta_piece *pieces,
                        struct err *err)
 {
-    for (unsigned i = 0; i < meta_partitions(m); i++) {
-        const struct meta_proposal *p = &pieces[i].proposal;
-        if (pieces[i].command.len > 0 && p->status != 0) {
-            return err_set(err, p->status, "%s", p->err.text);
-        }
-    }
-    return 0;
+    int rc = meta_pieces_propose(m, pieces, err);
+
+    meta_pieces_free(m, pieces);
+    return rc;
 }
 
 /* ---- many keys ---- */
@@ -308,8 +310,7 @@ static int propose_items(struct meta *m, const struct command *c,
             piece->proposal.codes = codes ? mem_alloc(META_DELETE_MAX) : NULL;
         }
     }
-    meta_pieces_propose(m, pieces);
-    rc = meta_pieces_status(m, pieces, err);
+    rc = meta_pieces_propose(m, pieces, err);
     for (size_t i = 0; i < items->count; i++) {
         any = any || pieces[of[i]].proposal.status == 0;
     }
@@ -344,10 +345,7 @@ static int propose_time(struct meta *m, const struct buf *command,
         command_encode(&pieces[i].command, type,
                        &(struct command_clock_vote){COMMAND_LIST(&time, 1)});
     }
-    meta_pieces_propose(m, pieces);
-    rc = meta_pieces_status(m, pieces, err);
-    meta_pieces_free(m, pieces);
-    return rc;
+    return meta_pieces_finish(m, pieces, err);
 }
 
 /* ---- what all are told, too ---- */
@@ -356,15 +354,11 @@ static int propose_others(struct meta *m, const struct buf *command,
                           struct err *err)
 {
     struct meta_piece *pieces = meta_pieces_new(m);
-    int rc;
 
     for (unsigned i = 1; i < m->groups->count; i++) {
         buf_append(&pieces[i].command, command->data, command->len);
     }
-    meta_pieces_propose(m, pieces);
-    rc = meta_pieces_status(m, pieces, err);
-    meta_pieces_free(m, pieces);
-    return rc;
+    return meta_pieces_finish(m, pieces, err);
 }
 
 /* To all partitions, the first one (@first_first) before or after the others.
@@ -454,8 +448,7 @@ static int propose_pass(struct meta *m, const struct command_erase_some *c,
         command_erase_share(&pieces[i].command, c, e.bucket, of, i, false);
     }
     if (rc == 0) {
-        meta_pieces_propose(m, pieces);
-        rc = meta_pieces_status(m, pieces, err);
+        rc = meta_pieces_propose(m, pieces, err);
     }
     for (unsigned i = 1; i < m->groups->count; i++) {
         kept = kept || pieces[i].proposal.body > 0;

@@ -16,10 +16,12 @@ struct meta_piece {
 
 struct meta_piece *meta_pieces_new(const struct meta *m); /* one for each */
 void meta_pieces_free(const struct meta *m, struct meta_piece *pieces);
-/* Propose all and wait for all. */
-void meta_pieces_propose(struct meta *m, struct meta_piece *pieces);
-/* The first that failed, or 0. */
-int meta_pieces_status(const struct meta *m, const struct meta_piece *pieces,
+/* Proposes all, and waits for all. Returns the status of the first that failed,
+ * or 0. */
+int meta_pieces_propose(struct meta *m, struct meta_piece *pieces,
+                        struct err *err);
+/* Does the same, and frees @pieces. */
+int meta_pieces_finish(struct meta *m, struct meta_piece *pieces,
                        struct err *err);
 
 /* Corrects every shadow that differs from its bucket, unless the bucket is

@@ -38,20 +38,6 @@ struct raft_core_view meta_raft(const struct meta *m)
 
 /* ---- proposing: the loop ---- */
 
-static void refuse_entry(struct meta *m, struct meta_entry *e, int status,
-                         const char *why)
-{
-    struct meta_proposal *p = e->proposals;
-
-    while (p != NULL) {
-        struct meta_proposal *next = p->next;
-        p->status = err_set(&p->err, status, "%s", why);
-        meta_refuse(m, p);
-        p = next;
-    }
-    meta_entry_free(e);
-}
-
 /* With little room. A key of a few bytes to delete costs pages of the WAL. */
 #define BATCH_BYTES_LOW 4096
 
@@ -98,7 +84,7 @@ static void answer_flights(struct meta *m, uint64_t before_us, const char *why)
             e->proposals = f->proposals;
             f->proposals = NULL;
             f->count = 0;
-            refuse_entry(m, e, ERR_UNKNOWN, why);
+            meta_refuse_entry(m, e, ERR_UNKNOWN, why);
         }
     }
 }
@@ -108,7 +94,7 @@ void meta_refuse_waiting(struct meta *m, const struct err *why)
     struct meta_entry *e;
 
     while ((e = take_queued(m)) != NULL) {
-        refuse_entry(m, e, ERR_FULL, why->text);
+        meta_refuse_entry(m, e, ERR_FULL, why->text);
     }
     answer_flights(m, UINT64_MAX, why->text);
 }
@@ -140,7 +126,7 @@ static void lose_flights(struct meta *m, uint64_t index)
     while (lost != NULL) {
         struct meta_entry *next = lost->next;
         m->flight_count--;
-        refuse_entry(m, lost, ERR_UNKNOWN, err_text(ERR_UNKNOWN));
+        meta_refuse_entry(m, lost, ERR_UNKNOWN, err_text(ERR_UNKNOWN));
         lost = next;
     }
 }
@@ -238,7 +224,7 @@ static void refuse_late(struct meta *m)
         m->queue_tail = &m->queue;
     }
     pthread_mutex_unlock(&m->queue_mutex);
-    refuse_entry(m, late, ERR_UNAVAILABLE, err_text(ERR_UNAVAILABLE));
+    meta_refuse_entry(m, late, ERR_UNAVAILABLE, err_text(ERR_UNAVAILABLE));
     answer_flights(
         m, now > wait_ms * 1000 ? now - wait_ms * 1000 : 0,
         "a majority of the servers did not store the change in time");

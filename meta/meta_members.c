@@ -113,29 +113,19 @@ static void on_change(struct loop_call *call)
 int meta_member_change(struct meta *m, uint32_t server, const char *address,
                        enum meta_role role, bool remove, struct err *err)
 {
-    struct member_change *c = mem_alloc(sizeof *c);
-    int rc;
+    struct member_change c = {.call.fn = on_change,
+                              .server = server,
+                              .address = address,
+                              .role = role,
+                              .remove = remove};
 
     CHECK_OBJ(m, META_MAGIC);
-    m = meta_first(m);
-    CHECK(m->net != NULL);
-    c->m = m;
-    c->server = server;
-    c->address = address;
-    c->role = role;
-    c->remove = remove;
-    c->call.fn = on_change;
-    latch_init(&c->latch);
-    loop_post(m->loop, &c->call);
-    while (!latch_wait(&c->latch, 1, UINT32_MAX)) { /* always answered */
-    }
-    latch_close(&c->latch);
-    rc = c->status;
-    if (rc != 0) {
-        err_set(err, rc, "%s", c->err.text);
-    }
-    free(c);
-    return rc;
+    c.m = meta_first(m);
+    CHECK(c.m->net != NULL);
+    latch_init(&c.latch);
+    loop_post(c.m->loop, &c.call);
+    meta_await(&c.latch, 1); /* always answered */
+    return c.status == 0 ? 0 : err_set(err, c.status, "%s", c.err.text);
 }
 
 /* ---- handing over the lead ---- */
@@ -188,8 +178,6 @@ bool meta_give_lead(struct meta *m, uint32_t server)
     h.m = m;
     latch_init(&h.latch);
     loop_post(m->loop, &h.call);
-    while (!latch_wait(&h.latch, 1, UINT32_MAX)) { /* always answered */
-    }
-    latch_close(&h.latch);
+    meta_await(&h.latch, 1); /* always answered */
     return h.done;
 }

@@ -195,20 +195,6 @@ void meta_net_confirm(void *arg, uint64_t to, uint64_t term, uint64_t round)
 
 /* ---- proposing ---- */
 
-static void refuse_all(struct meta *m, struct meta_entry *e, int status,
-                       const char *why)
-{
-    struct meta_proposal *p = e->proposals;
-
-    while (p != NULL) {
-        struct meta_proposal *next = p->next;
-        p->status = err_set(&p->err, status, "%s", why);
-        meta_refuse(m, p);
-        p = next;
-    }
-    meta_entry_free(e);
-}
-
 /* The leader's answers, one for each proposal; false: they are none. */
 static bool take_answers(struct meta_entry *e, const struct buf *head)
 {
@@ -242,18 +228,6 @@ static bool take_answers(struct meta_entry *e, const struct buf *head)
     return wire_done(&r);
 }
 
-static void answer_all(struct meta *m, struct meta_entry *e)
-{
-    struct meta_proposal *p = e->proposals;
-
-    while (p != NULL) {
-        struct meta_proposal *next = p->next;
-        meta_refuse(m, p); /* with the status that it has */
-        p = next;
-    }
-    meta_entry_free(e);
-}
-
 static void on_proposed(struct loop_call *back)
 {
     struct call *c = LIST_OF(back, struct call, back);
@@ -264,11 +238,12 @@ static void on_proposed(struct loop_call *back)
     if (c->call.status == ERR_UNAVAILABLE || c->call.status == ERR_BUSY) {
         meta_requeue(n->m, e); /* nothing was done: the next leader's */
     } else if (c->call.status != 0) {
-        refuse_all(n->m, e, ERR_UNKNOWN, c->call.err.text);
+        meta_refuse_entry(n->m, e, ERR_UNKNOWN, c->call.err.text);
     } else if (take_answers(e, &c->call.reply_head)) {
-        answer_all(n->m, e);
+        meta_refuse_entry(n->m, e, 0, NULL);
     } else {
-        refuse_all(n->m, e, ERR_UNKNOWN, "the leader's response is invalid");
+        meta_refuse_entry(n->m, e, ERR_UNKNOWN,
+                          "the leader's response is invalid");
     }
     meta_call_free(c);
     meta_post_pump(n->m);

@@ -518,19 +518,21 @@ static int fill_from_source(struct meta_rebuild *r, struct making *m,
     return rc == 0 ? replay(path, sequel, partition, &r->log_unread, err) : rc;
 }
 
+/* Makes the database @db of the stopped catalogue in @dir ready to be read. */
+static int prepare_own(const char *dir, const char *db, struct err *err)
+{
+    return fs_lacks(db)
+               ? err_set(err, ERR_NOT_FOUND, "%s: there is no catalogue", dir)
+               : db_files_rewrite_wal(db, err);
+}
+
 static int fill_from_own(struct meta_rebuild *r, unsigned partition,
                          const char *path, struct err *err)
 {
     char *dir = meta_partition_dir(r->dir, partition);
     char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
-    int rc = 0;
+    int rc = prepare_own(dir, db, err);
 
-    if (fs_lacks(db)) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no catalogue", dir);
-    }
-    if (rc == 0) {
-        rc = db_files_rewrite_wal(db, err);
-    }
     if (rc == 0) {
         rc = meta_backup_copy(db, path, NULL, err);
     }
@@ -862,14 +864,8 @@ static int backup_one(const char *dir, const struct meta_backup_info *who,
     char *temp = mem_printf("%s/backup.out", dir);
     struct meta_db in;
     uint64_t entries = 0;
-    int rc = 0;
+    int rc = prepare_own(dir, db, err);
 
-    if (fs_lacks(db)) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s: there is no catalogue", dir);
-    }
-    if (rc == 0) {
-        rc = db_files_rewrite_wal(db, err);
-    }
     if (rc == 0 && log) {
         rc = meta_backup_copy(db, full, NULL, err);
     }

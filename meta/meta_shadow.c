@@ -33,6 +33,7 @@
 #include "meta/format.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/events/event.h"
 #include "meta/tables/users/meta_user.h"
@@ -179,8 +180,7 @@ static int tell_once(struct meta *m, const char *bucket, bool *any,
         }
     }
     row_free(&row);
-    meta_pieces_propose(m, pieces);
-    rc = meta_pieces_status(m, pieces, err);
+    rc = meta_pieces_propose(m, pieces, err);
     for (unsigned i = 1; i < meta_partitions(m) && rc == 0; i++) {
         *any = *any || pieces[i].proposal.body != 0;
     }
@@ -247,14 +247,11 @@ static int delete_closed(struct meta *m, struct command *c, uint64_t ticket,
                          struct err *err)
 {
     struct buf with = {0};
-    int rc;
 
     c->has_options = true;
     c->more.ticket = ticket;
     command_encode_again(&with, c);
-    rc = meta_propose_wait(meta_first(m), &with, NULL, err);
-    buf_free(&with);
-    return rc;
+    return propose_and_free(meta_first(m), &with, err);
 }
 
 static int delete_bucket(struct meta *m, const char *bucket, struct command *c,
@@ -309,12 +306,6 @@ int meta_shadow_propose(struct meta *m, const struct buf *command,
 
 /* ---- what others left ---- */
 
-static bool is_same(const struct buf *a, const struct buf *b)
-{
-    return a->len == b->len &&
-           (a->len == 0 || memcmp(a->data, b->data, a->len) == 0);
-}
-
 static bool agrees(const struct row *truth, const struct row *shadow)
 {
     return truth->there == shadow->there &&
@@ -322,8 +313,10 @@ static bool agrees(const struct row *truth, const struct row *shadow)
             (truth->ticket == 0 && truth->flags == shadow->flags &&
              truth->lock_len == shadow->lock_len &&
              memcmp(truth->lock, shadow->lock, truth->lock_len) == 0 &&
-             is_same(&truth->rules, &shadow->rules) &&
-             is_same(&truth->policy, &shadow->policy)));
+             bytes_same(bytes_of_buf(&truth->rules),
+                        bytes_of_buf(&shadow->rules)) &&
+             bytes_same(bytes_of_buf(&truth->policy),
+                        bytes_of_buf(&shadow->policy))));
 }
 
 /* One bucket that any partition knows. Tickets below @stale are let go of.

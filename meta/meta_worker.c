@@ -455,3 +455,27 @@ void meta_refuse(struct meta *m, struct meta_proposal *p)
     pthread_cond_signal(&m->apply_more);
     pthread_mutex_unlock(&m->apply_mutex);
 }
+
+void meta_refuse_entry(struct meta *m, struct meta_entry *e, int status,
+                       const char *why)
+{
+    struct meta_proposal *p = e->proposals;
+
+    while (p != NULL) {
+        struct meta_proposal *next = p->next;
+
+        if (status != 0) {
+            p->status = err_set(&p->err, status, "%s", why);
+        }
+        meta_refuse(m, p);
+        p = next;
+    }
+    meta_entry_free(e);
+}
+
+void meta_await(struct latch *latch, uint64_t count)
+{
+    while (!latch_wait(latch, count, UINT32_MAX)) {
+    }
+    latch_close(latch);
+}

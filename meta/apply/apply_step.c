@@ -144,8 +144,7 @@ static bool etag_holds(const struct command_bytes *want,
     if (want->len == 1 && want->p[0] == '*') {
         return true;
     }
-    return want->len == v->etag_len &&
-           memcmp(want->p, v->etag, v->etag_len) == 0;
+    return bytes_same(*want, bytes_at(v->etag, v->etag_len));
 }
 
 int step_judge(const struct command_bytes *if_match,

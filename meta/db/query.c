@@ -305,12 +305,14 @@ void column_append(sqlite3_stmt *row, int at, struct buf *out)
     buf_append(out, bytes.p, bytes.len);
 }
 
+bool bytes_same(struct command_bytes a, struct command_bytes b)
+{
+    return a.len == b.len && (a.len == 0 || memcmp(a.p, b.p, a.len) == 0);
+}
+
 bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes)
 {
-    struct command_bytes own = column_bytes(row, at);
-
-    return own.len == bytes->len &&
-           (own.len == 0 || memcmp(own.p, bytes->p, own.len) == 0);
+    return bytes_same(column_bytes(row, at), *bytes);
 }
 
 char *meta_column_text(sqlite3_stmt *row, int at)

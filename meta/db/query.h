@@ -208,6 +208,7 @@ void column_append(sqlite3_stmt *row, int at, struct buf *out);
 /* These return a copy to free(). That of no bytes is "" or NULL. */
 char *meta_column_text(sqlite3_stmt *row, int at);
 uint8_t *meta_column_bytes(sqlite3_stmt *row, int at, size_t *len);
+bool bytes_same(struct command_bytes a, struct command_bytes b);
 /* Returns true if the column holds exactly @bytes. */
 bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes);
 

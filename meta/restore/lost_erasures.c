@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
@@ -23,25 +24,16 @@ bool lost_erasure_is_whole(const struct lost_erasure *e)
            e->request.selector != META_ERASE_POLICY;
 }
 
-/* Doubles the array of @count items of @size whenever it is full. */
-static void *grown(void *items, size_t count, size_t size)
-{
-    bool full = (count & (count - 1)) == 0;
-
-    return full ? mem_realloc(items, (count > 0 ? 2 * count : 1) * size)
-                : items;
-}
-
 static struct lost_erasure *add_request(struct lost_erasures *l)
 {
-    l->items = grown(l->items, l->count, sizeof *l->items);
+    l->items = array_grow(l->items, l->count, sizeof *l->items);
     l->items[l->count] = (struct lost_erasure){.era = 0};
     return &l->items[l->count++];
 }
 
 static struct meta_erased *add_version(struct lost_erasure *e)
 {
-    e->erased = grown(e->erased, e->erased_count, sizeof *e->erased);
+    e->erased = array_grow(e->erased, e->erased_count, sizeof *e->erased);
     e->erased[e->erased_count] = (struct meta_erased){.key = NULL};
     return &e->erased[e->erased_count++];
 }

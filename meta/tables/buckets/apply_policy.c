@@ -39,8 +39,7 @@ static int keep(struct step *s, struct command_bytes text)
     struct store_policy *p;
     int rc;
 
-    if (m != NULL && m->len == text.len &&
-        memcmp(m->bytes, text.p, text.len) == 0) {
+    if (m != NULL && bytes_same(bytes_at(m->bytes, m->len), text)) {
         return 0;
     }
     rc = store_policy_read(text.p, text.len, &p, s->err);
@@ -266,8 +265,7 @@ static bool lists(const struct store_zones *zones,
                   const struct command_bytes *zone)
 {
     for (size_t i = 0; i < zones->count; i++) {
-        if (strlen(zones->names[i]) == zone->len &&
-            memcmp(zones->names[i], zone->p, zone->len) == 0) {
+        if (bytes_same(bytes_of(zones->names[i]), *zone)) {
             return true;
         }
     }
@@ -345,8 +343,7 @@ int policy_config(struct step *s, const struct command_bucket_config *c,
     int rc;
 
     if (v->len > 0 && (store_policy_read(v->p, v->len, &new, NULL) != 0 ||
-                       strlen(new->bucket) != c->bucket.len ||
-                       memcmp(new->bucket, c->bucket.p, c->bucket.len) != 0)) {
+                       !bytes_same(bytes_of(new->bucket), c->bucket))) {
         store_policy_free(new);
         s->status = ERR_BAD_INPUT;
         return 0;

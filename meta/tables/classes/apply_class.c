@@ -106,9 +106,7 @@ static int keep_parts(struct step *s)
 static bool changes_key(struct step *s, const struct command_move_repair *c)
 {
     return s->c->type == COMMAND_MOVE_REPAIR &&
-           (c->place.attrs.len != c->place.read_attrs.len ||
-            memcmp(c->place.attrs.p, c->place.read_attrs.p,
-                   c->place.attrs.len) != 0);
+           !bytes_same(c->place.attrs, c->place.read_attrs);
 }
 
 /* If a copy shares *@body, makes an equal body for the version alone, and sets

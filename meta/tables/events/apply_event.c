@@ -65,11 +65,6 @@ static int record(struct step *s, const struct command_bytes *target,
     return rc;
 }
 
-static bool same(const struct command_bytes *a, const struct command_bytes *b)
-{
-    return a->len == b->len && memcmp(a->p, b->p, a->len) == 0;
-}
-
 /* Did a rule before the @n-th send it to the same target? */
 static bool is_told(struct event_rules rules, size_t n, enum event_type type,
                     const struct command_bytes *key,
@@ -78,7 +73,8 @@ static bool is_told(struct event_rules rules, size_t n, enum event_type type,
     struct event_rule rule;
 
     for (size_t i = 0; i < n && event_rules_next(&rules, &rule); i++) {
-        if (event_rule_fits(&rule, type, key) && same(&rule.target, target)) {
+        if (event_rule_fits(&rule, type, key) &&
+            bytes_same(rule.target, *target)) {
             return true;
         }
     }
@@ -267,7 +263,7 @@ static int is_named(struct step *s, const struct command_bytes *name,
     while (!*named && query_next(&q)) {
         bool readable = open_rules(&q, &rules);
         while (readable && !*named && event_rules_next(&rules, &rule)) {
-            *named = same(&rule.target, name);
+            *named = bytes_same(rule.target, *name);
         }
     }
     return query_close(&q);

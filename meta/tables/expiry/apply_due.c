@@ -49,8 +49,7 @@ int due_note(struct step *s, uint64_t bucket, const struct command_bytes *key,
         return remove_time(s, bucket, key);
     }
     /* Many versions of one key may go at once. */
-    if (s->changed.len == key->len &&
-        memcmp(s->changed.p, key->p, key->len) == 0) {
+    if (bytes_same(s->changed, *key)) {
         return 0;
     }
     s->changed = *key;

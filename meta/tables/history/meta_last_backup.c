@@ -1,6 +1,7 @@
 #include "meta/tables/history/meta_last_backup.h"
 
 #include "base/buf.h"
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/history/command_backup.h"
 
@@ -11,11 +12,8 @@ int meta_last_backup_set(struct meta *m, const struct meta_backup_mark *mark,
     int rc = 0;
 
     for (unsigned i = meta_partitions(m); i-- > 0 && rc == 0;) {
-        struct buf command = {0};
-        COMMAND(&command, BACKUP_MADE, .entry = mark->entries[i],
-                .made_ms = mark->made_ms);
-        rc = meta_propose_wait(meta_partition(m, i), &command, NULL, err);
-        buf_free(&command);
+        rc = PROPOSE(meta_partition(m, i), err, BACKUP_MADE,
+                     .entry = mark->entries[i], .made_ms = mark->made_ms);
     }
     return rc;
 }

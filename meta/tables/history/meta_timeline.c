@@ -66,16 +66,12 @@ int meta_point_passed(struct meta *m, const struct meta_point *point,
 int meta_timeline_begin(struct meta *m, struct err *err)
 {
     struct meta_piece *pieces = meta_pieces_new(m);
-    int rc;
 
     for (unsigned i = 0; i < meta_partitions(m); i++) {
         COMMAND(&pieces[i].command, TIMELINE_BEGIN, .id = rng_u64() >> 1 | 1,
                 .time_ms = clock_real_ms());
     }
-    meta_pieces_propose(m, pieces);
-    rc = meta_pieces_status(m, pieces, err);
-    meta_pieces_free(m, pieces);
-    return rc;
+    return meta_pieces_finish(m, pieces, err);
 }
 
 void meta_on_move(struct meta *m, void (*fn)(void *arg), void *arg)

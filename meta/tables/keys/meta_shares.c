@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "meta/db/meta_era.h"
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/keys/command_shares.h"
 #include "meta/tables/registry/command_cluster.h"
@@ -38,11 +39,5 @@ int meta_shares_round(struct meta *m, uint64_t *out, unsigned *drives,
 
 int meta_shares_renew(struct meta *m, struct err *err)
 {
-    struct buf command = {0};
-    int rc;
-
-    COMMAND(&command, SHARES_RENEW, 0);
-    rc = meta_propose_wait(meta_first(m), &command, NULL, err);
-    buf_free(&command);
-    return rc;
+    return PROPOSE(meta_first(m), err, SHARES_RENEW, 0);
 }

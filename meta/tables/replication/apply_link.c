@@ -496,15 +496,13 @@ int apply_remote_identity(struct step *s,
 static int is_used(struct step *s, const struct command_remote_remove *c,
                    unsigned kind, bool *used)
 {
-    const struct command_bytes *name = &c->name;
     struct query q = bucket_configs_of_kind(s, kind);
 
     *used = false;
     while (!*used && query_next(&q)) {
         struct command_bytes value = column_bytes(q.row, 0), remote;
         *used = command_link_remote(value.p, value.len, &remote) > 0 &&
-                remote.len == name->len &&
-                memcmp(remote.p, name->p, name->len) == 0;
+                bytes_same(remote, c->name);
     }
     return query_close(&q);
 }

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/meta_core.h"
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 
 /* ---- remotes ---- */
@@ -497,17 +498,15 @@ int meta_replica_known(struct meta *m, const char *bucket, const char *key,
 int meta_share_names(struct meta *m, const char *bucket, uint64_t site,
                      struct err *err)
 {
-    struct buf command = {0};
     int rc = 0;
 
     if (meta_format(m) < META_FORMAT_IDS) {
         return 0;
     }
-    COMMAND(&command, BUCKET_SHARE, .bucket = bytes_of(bucket), .site = site);
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        rc = meta_propose_wait(meta_partition(m, i), &command, NULL, err);
+        rc = PROPOSE(meta_partition(m, i), err, BUCKET_SHARE,
+                     .bucket = bytes_of(bucket), .site = site);
     }
-    buf_free(&command);
     return rc;
 }
 

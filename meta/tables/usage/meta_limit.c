@@ -80,8 +80,7 @@ static int tell_targets(struct turn *t, bool lower, struct err *err)
                        lower ? COMMAND_ALLOWANCE_LOWER : COMMAND_ALLOWANCE_SET,
                        &c);
     }
-    meta_pieces_propose(t->m, pieces);
-    rc = meta_pieces_status(t->m, pieces, err);
+    rc = meta_pieces_propose(t->m, pieces, err);
     for (unsigned i = 0; i < t->count; i++) {
         t->held[META_LIMIT_BYTES][i] = pieces[i].proposal.body;
         t->held[META_LIMIT_OBJECTS][i] = pieces[i].proposal.version;

@@ -231,8 +231,7 @@ static int change_key(struct step *s, const struct command_key_set *c)
 
 int apply_key_set(struct step *s, const struct command_key_set *c)
 {
-    bool of_root = c->user.len == strlen(META_ROOT_USER) &&
-                   memcmp(c->user.p, META_ROOT_USER, c->user.len) == 0;
+    bool of_root = bytes_same(c->user, bytes_of(META_ROOT_USER));
     int rc = c->create
                  ? put_key(s, &c->access_key, &c->user, &c->secret, of_root)
                  : change_key(s, c);
