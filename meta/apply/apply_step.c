@@ -40,6 +40,13 @@ int step_has(struct step *s, bool *found, struct sql sql)
     return sql_has(s->db, s->err, found, sql);
 }
 
+int step_refuse(struct step *s, int status, enum command_refusal why)
+{
+    s->status = status;
+    s->refusal = why;
+    return 0;
+}
+
 /* ---- names ---- */
 
 int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id)

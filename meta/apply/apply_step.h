@@ -88,6 +88,9 @@ int step_number(struct step *s, uint64_t *out, struct sql sql);
 #define SQL_LIST(...) ((const struct sql[]){__VA_ARGS__, {NULL, NULL}})
 int step_run_list(struct step *s, const struct sql *list);
 
+/* Gives the command the outcome @status, for the reason @why. Returns 0. */
+int step_refuse(struct step *s, int status, enum command_refusal why);
+
 /* The bucket's id, or status ERR_NO_BUCKET; ERR_BUSY: it is being deleted. */
 int step_bucket(struct step *s, const struct command_bytes *name, uint64_t *id);
 

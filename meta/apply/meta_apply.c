@@ -40,17 +40,13 @@ static int garbage_remove(struct step *s, uint64_t id)
 int apply_garbage_done(struct step *s, const struct command_garbage_done *c)
 {
     struct command_list rest = c->ids;
+    struct command_garbage item;
+    int rc = 0;
 
-    for (uint32_t i = 0; i < c->ids.count; i++) {
-        struct command_garbage item;
-        int rc;
-        COMMAND_NEXT(&rest, &item);
+    while (rc == 0 && COMMAND_NEXT(&rest, &item)) {
         rc = garbage_remove(s, partition_unmark(item.id));
-        if (rc != 0) {
-            return rc;
-        }
     }
-    return 0;
+    return rc;
 }
 
 int apply_layout_epoch(struct step *s, uint64_t *epoch)
@@ -67,9 +63,7 @@ int apply_layout_set(struct step *s, const struct command_layout_set *c)
         return rc;
     }
     if (c->epoch != epoch + 1) {
-        s->status = ERR_PRECONDITION;
-        s->refusal = COMMAND_REFUSED_LAYOUT_CHANGED;
-        return 0;
+        return step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_LAYOUT_CHANGED);
     }
     s->a->layouts++;
     rc = step_run(s, SQL("DELETE FROM layout"));

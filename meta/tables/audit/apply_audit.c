@@ -290,6 +290,7 @@ int apply_audit_append(struct step *s, const struct command_audit_append *c)
 {
     struct log l;
     struct command_list rest = c->drafts;
+    struct command_draft item;
     int rc;
 
     if (s->c->more.origin.partition != 0 &&
@@ -305,9 +306,7 @@ int apply_audit_append(struct step *s, const struct command_audit_append *c)
     if (rc == 0 && c->set) {
         rc = change_settings(s, c, &l);
     }
-    for (uint32_t i = 0; i < c->drafts.count && rc == 0; i++) {
-        struct command_draft item;
-        COMMAND_NEXT(&rest, &item);
+    while (rc == 0 && COMMAND_NEXT(&rest, &item)) {
         rc = log_add(s, &l, item.draft.p, item.draft.len);
     }
     s->body = l.number;

@@ -147,8 +147,7 @@ int policy_judge_attrs(struct step *s, const struct command_bytes *attrs,
     }
     object_facts_read(attrs->p, attrs->len, &facts);
     if (store_policy_unsealed(p, s->c->key.p, s->c->key.len, &facts) != NULL) {
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_UNSEALED;
+        step_refuse(s, ERR_POLICY, COMMAND_REFUSED_UNSEALED);
     }
     return 0;
 }
@@ -165,8 +164,7 @@ int policy_judge_purpose(struct step *s, const struct command_bytes *attrs,
     }
     object_facts_read(attrs->p, attrs->len, &facts);
     if (store_policy_aimless(p, s->c->key.p, s->c->key.len, &facts) != NULL) {
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_AIMLESS;
+        step_refuse(s, ERR_POLICY, COMMAND_REFUSED_AIMLESS);
     }
     return 0;
 }
@@ -179,8 +177,7 @@ int policy_judge_name(struct step *s, uint64_t bucket,
 
     if (rc == 0 && s->status == 0 &&
         store_policy_readable(p, key->p, key->len) != NULL) {
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_READABLE;
+        step_refuse(s, ERR_POLICY, COMMAND_REFUSED_READABLE);
     }
     return rc;
 }
@@ -235,8 +232,7 @@ int policy_judge_content(struct step *s, const struct command_content *content,
         rc = realm_of(s, content->bytes.p, &realm);
     }
     if (realm != p->realm) {
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_ELSEWHERE;
+        step_refuse(s, ERR_POLICY, COMMAND_REFUSED_ELSEWHERE);
     }
     return rc;
 }
@@ -254,8 +250,7 @@ static int judge_servers(struct step *s, const struct store_policy *new)
     while (query_next(&q)) {
         struct command_bytes zone = column_bytes(q.row, 0);
         if (!store_policy_admits(new, zone.p, zone.len)) {
-            s->status = ERR_POLICY;
-            s->refusal = COMMAND_REFUSED_OUTSIDE;
+            step_refuse(s, ERR_POLICY, COMMAND_REFUSED_OUTSIDE);
         }
     }
     return query_close(&q);
@@ -288,12 +283,10 @@ int policy_judge_zone(struct step *s, const struct command_bytes *zone,
         }
         p = s->db->policy->policy;
         if (!store_policy_admits(p, zone->p, zone->len)) {
-            s->status = ERR_POLICY;
-            s->refusal = COMMAND_REFUSED_FOREIGN;
+            step_refuse(s, ERR_POLICY, COMMAND_REFUSED_FOREIGN);
         } else if (from != NULL && lists(&p->data, from) &&
                    !lists(&p->data, zone)) {
-            s->status = ERR_POLICY;
-            s->refusal = COMMAND_REFUSED_ELSEWHERE;
+            step_refuse(s, ERR_POLICY, COMMAND_REFUSED_ELSEWHERE);
         }
     }
     s->ruled = 0; /* another one was read */
@@ -310,8 +303,7 @@ static int judge_weakening(struct step *s, uint64_t bucket,
     int rc = policy_of(s, bucket, &old);
 
     if (rc == 0 && store_policy_weakens(old, new) != NULL) {
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_WEAKER;
+        step_refuse(s, ERR_POLICY, COMMAND_REFUSED_WEAKER);
     }
     return rc;
 }
@@ -351,9 +343,7 @@ int policy_config(struct step *s, const struct command_bucket_config *c,
     if (new != NULL &&new->realm != 0 &&
         (s->bucket_flags & BUCKET_LINKED) != 0) {
         store_policy_free(new);
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_ELSEWHERE;
-        return 0;
+        return step_refuse(s, ERR_POLICY, COMMAND_REFUSED_ELSEWHERE);
     }
     rc = judge_weakening(s, bucket, new);
     if (rc == 0 && s->status == 0 && new != NULL) {

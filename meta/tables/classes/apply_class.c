@@ -80,8 +80,7 @@ static int judge_new_place(struct step *s, const struct command_move_repair *c,
     }
     rc = policy_is_resident(s, bucket, &resident);
     if (resident) {
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_ELSEWHERE;
+        step_refuse(s, ERR_POLICY, COMMAND_REFUSED_ELSEWHERE);
     } else {
         version_judge_retained(s, v, false);
     }

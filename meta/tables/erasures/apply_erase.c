@@ -277,15 +277,14 @@ static int erase_all(struct step *s, const struct command_erase_share *c,
     const struct command_bytes name = bytes_of(r->bucket);
     uint64_t bucket;
     struct command_list rest = c->some.items;
+    struct command_erased item;
     int rc = step_bucket(s, &name, &bucket);
 
     if (rc != 0 || s->status != 0) {
         s->status = 0; /* the bucket is gone, with all that it had */
         return rc;
     }
-    for (uint32_t i = 0; i < c->some.items.count && rc == 0; i++) {
-        struct command_erased item;
-        COMMAND_NEXT(&rest, &item);
+    while (rc == 0 && COMMAND_NEXT(&rest, &item)) {
         rc = erase_one(s, c, bucket, &item, r);
     }
     s->version = 0;

@@ -179,15 +179,14 @@ int apply_due_times(struct step *s, const struct command_due_times *c)
 {
     uint64_t bucket;
     struct command_list rest = c->items;
+    struct command_due item;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     if (rc != 0 || s->status != 0 || s->bucket_due == META_DUE_NONE) {
         return rc;
     }
     rc = see_at(s, bucket, c->position, c->changes);
-    for (uint32_t i = 0; i < c->items.count && rc == 0 && s->status == 0; i++) {
-        struct command_due item;
-        COMMAND_NEXT(&rest, &item);
+    while (rc == 0 && s->status == 0 && COMMAND_NEXT(&rest, &item)) {
         rc = item.at_ms == 0 ? remove_time(s, bucket, &item.key)
                              : set_time(s, bucket, &item);
     }

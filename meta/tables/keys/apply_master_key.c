@@ -92,10 +92,9 @@ static int judge_all(struct step *s, const struct command_root_key *c)
         s, SQL("SELECT name, number FROM master_key ORDER BY name, number"));
     bool same = true;
     struct command_list rest = c->keys;
+    struct command_rewrapped item;
 
-    for (uint32_t i = 0; i < c->keys.count && same; i++) {
-        struct command_rewrapped item;
-        COMMAND_NEXT(&rest, &item);
+    while (same && COMMAND_NEXT(&rest, &item)) {
         same = query_next(&q) && column_is(q.row, 0, &item.name) &&
                column_u64(q.row, 1) == item.number;
     }
@@ -117,7 +116,7 @@ static int judge_root_key(struct step *s, const struct command_root_key *c)
     if (rc == 0 && !is) {
         s->status = ERR_PRECONDITION;
     } else if (rc == 0 && r.there && r.revision != c->revision) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_REGISTRY_CHANGED);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_REGISTRY_CHANGED);
     }
     return rc == 0 && s->status == 0 ? judge_all(s, c) : rc;
 }

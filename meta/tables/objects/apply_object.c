@@ -168,8 +168,7 @@ static int judge_sharing(struct step *s, bool from, uint64_t from_bucket,
     int rc = policy_is_resident(s, bucket, &to);
 
     if (rc == 0 && from_bucket != bucket && (from || to)) {
-        s->status = ERR_POLICY;
-        s->refusal = COMMAND_REFUSED_ELSEWHERE;
+        step_refuse(s, ERR_POLICY, COMMAND_REFUSED_ELSEWHERE);
     }
     return rc;
 }

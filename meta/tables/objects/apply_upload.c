@@ -233,14 +233,13 @@ static int parts_check(struct step *s, const struct command_upload_complete *c,
     uint32_t last = 0;
     bool small = false;
     struct command_list rest = c->parts;
+    struct command_part item;
 
     *size_bytes = 0;
     if (c->parts.count == 0) {
         s->status = ERR_BAD_PART;
     }
-    for (uint32_t i = 0; i < c->parts.count && s->status == 0; i++) {
-        struct command_part item;
-        COMMAND_NEXT(&rest, &item);
+    while (s->status == 0 && COMMAND_NEXT(&rest, &item)) {
         if (item.number <= last) {
             s->status = ERR_PART_ORDER;
         }
@@ -248,7 +247,6 @@ static int parts_check(struct step *s, const struct command_upload_complete *c,
     }
     rest = c->parts;
     for (uint32_t i = 0; i < c->parts.count && s->status == 0; i++) {
-        struct command_part item;
         uint64_t size;
         int rc;
         COMMAND_NEXT(&rest, &item);

@@ -17,7 +17,7 @@ static int zone_find(struct step *s, const struct command_bytes *name,
         s, id, SQL("SELECT id FROM zone WHERE name = ?1", TEXT(*name)));
 
     if (rc == 0 && *id == 0 && r->next_zone > META_ZONE_ID_MAX) {
-        registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_ZONES_MAX);
+        step_refuse(s, ERR_LIMIT, COMMAND_REFUSED_ZONES_MAX);
     }
     return rc;
 }
@@ -46,7 +46,7 @@ static int judge_address(struct step *s, const struct command_bytes *address,
             TEXT(*address)));
 
     if (rc == 0 && id != 0 && id != self) {
-        registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_ADDRESS_TAKEN);
+        step_refuse(s, ERR_EXISTS, COMMAND_REFUSED_ADDRESS_TAKEN);
     }
     return rc;
 }
@@ -60,7 +60,7 @@ static int judge_name(struct step *s, const struct command_server_join *c)
                      TEXT(c->server.name)));
 
     if (rc == 0 && found) {
-        registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_NAME_TAKEN);
+        step_refuse(s, ERR_EXISTS, COMMAND_REFUSED_NAME_TAKEN);
     }
     return rc;
 }
@@ -79,7 +79,7 @@ static int judge_other_meta(struct step *s, const struct server_row *v)
         SQL("SELECT 1 FROM server WHERE id <> ?1 AND " SERVER_KEEPS_CATALOGUE,
             U64(v->id)));
     if (rc == 0 && !other) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_LAST_META);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_LAST_META);
     }
     return rc;
 }
@@ -93,7 +93,7 @@ static int judge_servers(struct step *s, const struct registry *r)
 
     if (rc == 0 &&
         (living >= META_SERVERS_MAX || r->next_server > META_SERVER_ID_MAX)) {
-        registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_SERVERS_MAX);
+        step_refuse(s, ERR_LIMIT, COMMAND_REFUSED_SERVERS_MAX);
     }
     return rc;
 }
@@ -113,7 +113,7 @@ static int judge_uuids(struct step *s, const struct command_server_join *c)
                       SQL("SELECT 1 FROM drive WHERE uuid = ?1",
                           BLOB_OF(item.uuid, META_DRIVE_UUID)));
         if (rc == 0 && found) {
-            registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_DRIVE_TAKEN);
+            step_refuse(s, ERR_EXISTS, COMMAND_REFUSED_DRIVE_TAKEN);
         }
     }
     return rc;
@@ -126,7 +126,7 @@ static int judge_format(struct step *s, uint32_t format)
     int rc = lookup_lowest_format(s->db, s->err, &lowest);
 
     if (rc == 0 && format != 0 && format < lowest) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_OLDER);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_OLDER);
     }
     return rc;
 }
@@ -221,7 +221,7 @@ int apply_cluster_init(struct step *s, const struct command_cluster_init *c)
         s->body = 1;
         if (rc == 0 && (!known.v.there || known.v.id != 1 ||
                         memcmp(r.id, c->cluster, sizeof r.id) != 0)) {
-            registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_CLUSTER_DIFFERS);
+            step_refuse(s, ERR_EXISTS, COMMAND_REFUSED_CLUSTER_DIFFERS);
         }
         return rc;
     }
@@ -276,7 +276,7 @@ static int token_room(struct step *s)
         rc = step_number(s, &n, count);
     }
     if (rc == 0 && n >= META_TOKENS_MAX) {
-        registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_TOKENS_MAX);
+        step_refuse(s, ERR_LIMIT, COMMAND_REFUSED_TOKENS_MAX);
     }
     return rc;
 }
@@ -290,7 +290,7 @@ int apply_token_create(struct step *s, const struct command_token_create *c)
     if (rc == 0 && s->status == 0) {
         rc = token_find(s, c->token, &t);
         if (rc == 0 && t.there) {
-            registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_TOKEN_EXISTS);
+            step_refuse(s, ERR_EXISTS, COMMAND_REFUSED_TOKEN_EXISTS);
         }
     }
     if (rc == 0 && s->status == 0) {
@@ -313,7 +313,7 @@ int apply_token_revoke(struct step *s, const struct command_token_revoke *c)
     if (rc == 0 && s->status == 0) {
         rc = token_find(s, c->token, &t);
         if (rc == 0 && !t.there) {
-            registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_TOKEN_UNKNOWN);
+            step_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_TOKEN_UNKNOWN);
         }
     }
     if (rc != 0 || s->status != 0) {
@@ -337,16 +337,16 @@ static int judge_token(struct step *s, const uint8_t *token,
         return rc;
     }
     if (!t.there) {
-        return registry_refuse(s, ERR_DENIED, COMMAND_REFUSED_TOKEN_UNKNOWN);
+        return step_refuse(s, ERR_DENIED, COMMAND_REFUSED_TOKEN_UNKNOWN);
     }
     if (s->c->time_ms > t.expires) {
-        return registry_refuse(s, ERR_DENIED, COMMAND_REFUSED_TOKEN_EXPIRED);
+        return step_refuse(s, ERR_DENIED, COMMAND_REFUSED_TOKEN_EXPIRED);
     }
     if (t.uses == 0 && !k->by_token) {
-        return registry_refuse(s, ERR_DENIED, COMMAND_REFUSED_TOKEN_USED_UP);
+        return step_refuse(s, ERR_DENIED, COMMAND_REFUSED_TOKEN_USED_UP);
     }
     if (k->v.there && k->v.state == META_SERVER_REMOVED) {
-        return registry_refuse(s, ERR_DENIED, COMMAND_REFUSED_IDENTITY_REMOVED);
+        return step_refuse(s, ERR_DENIED, COMMAND_REFUSED_IDENTITY_REMOVED);
     }
     return 0;
 }
@@ -393,8 +393,7 @@ static int judge_roles(struct step *s, const struct command_server_update *c,
     if ((c->roles & META_SERVER_NODE) == 0) {
         rc = registry_drives_of(s, v->id, &drives);
         if (rc == 0 && drives > 0) {
-            registry_refuse(s, ERR_PRECONDITION,
-                            COMMAND_REFUSED_SERVER_HAS_DRIVES);
+            step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_HAS_DRIVES);
         }
     }
     if (rc == 0 && s->status == 0 && (c->roles & META_SERVER_META) == 0) {
@@ -504,7 +503,7 @@ static int judge_return(struct step *s, const struct command_server_return *c,
     int rc = judge_token(s, c->token, k);
 
     if (rc == 0 && s->status == 0 && k->v.there && k->v.id != c->server) {
-        registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_KEY_TAKEN);
+        step_refuse(s, ERR_EXISTS, COMMAND_REFUSED_KEY_TAKEN);
     }
     if (rc == 0 && s->status == 0) {
         rc = judge_format(s, c->format);
@@ -583,7 +582,7 @@ int apply_server_remove(struct step *s, const struct command_server_remove *c)
     }
     rc = registry_drives_of(s, v.id, &drives);
     if (rc == 0 && drives > 0 && !c->force) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_HAS_DRIVES);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_HAS_DRIVES);
     }
     if (rc == 0 && s->status == 0) {
         rc = judge_other_meta(s, &v);

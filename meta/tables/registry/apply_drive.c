@@ -16,7 +16,7 @@ static int drive_again(struct step *s, const struct command_drive_add *c,
         s->body = column_u64(q.row, 0);
         if (column_u64(q.row, 1) != c->server ||
             column_u64(q.row, 2) == META_DRIVE_REMOVED) {
-            registry_refuse(s, ERR_EXISTS, COMMAND_REFUSED_DRIVE_TAKEN);
+            step_refuse(s, ERR_EXISTS, COMMAND_REFUSED_DRIVE_TAKEN);
         }
     }
     return query_close(&q);
@@ -37,11 +37,11 @@ int apply_drive_add(struct step *s, const struct command_drive_add *c)
         return rc;
     }
     if ((v.roles & META_SERVER_NODE) == 0) {
-        return registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_NOT_A_NODE);
+        return step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_NOT_A_NODE);
     }
     rc = registry_drives_of(s, v.id, &drives);
     if (rc == 0 && drives >= META_SERVER_DRIVES_MAX) {
-        return registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_DRIVES_MAX);
+        return step_refuse(s, ERR_LIMIT, COMMAND_REFUSED_DRIVES_MAX);
     }
     if (rc == 0) {
         rc = registry_judge_drives(s, &r, 1);
@@ -69,7 +69,7 @@ static int drive_open(struct step *s, uint32_t drive, struct registry *r,
     if (query_next(&q)) {
         READ_ROW(q.row, TO(*state), TO(*weight));
     } else {
-        registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_DRIVE_UNKNOWN);
+        step_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_DRIVE_UNKNOWN);
     }
     return query_close(&q);
 }
@@ -87,14 +87,12 @@ int apply_drive_state(struct step *s, const struct command_drive_state *c)
         return rc;
     }
     if (state == META_DRIVE_REMOVED) {
-        return registry_refuse(s, ERR_PRECONDITION,
-                               COMMAND_REFUSED_DRIVE_REMOVED);
+        return step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_DRIVE_REMOVED);
     }
     if (c->state == META_DRIVE_REMOVED && !c->force) {
         rc = apply_layout_epoch(s, &epoch);
         if (rc == 0 && epoch != c->epoch) {
-            registry_refuse(s, ERR_PRECONDITION,
-                            COMMAND_REFUSED_LAYOUT_CHANGED);
+            step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_LAYOUT_CHANGED);
         }
     }
     if (rc != 0 || s->status != 0) {
@@ -113,7 +111,7 @@ int apply_drive_weight(struct step *s, const struct command_drive_weight *c)
     int rc = drive_open(s, c->drive, &r, &state, &weight);
 
     if (rc == 0 && s->status == 0 && state == META_DRIVE_REMOVED) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_DRIVE_REMOVED);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_DRIVE_REMOVED);
     }
     if (rc != 0 || s->status != 0 || weight == c->weight) {
         return rc;
@@ -131,7 +129,7 @@ int apply_layout_change(struct step *s, const struct command_layout_change *c)
     int rc = registry_open(s, &r);
 
     if (rc == 0 && s->status == 0 && r.revision != c->revision) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_REGISTRY_CHANGED);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_REGISTRY_CHANGED);
     }
     if (rc != 0 || s->status != 0) {
         return rc;

@@ -4,13 +4,6 @@
 
 #include "base/err.h"
 
-int registry_refuse(struct step *s, int status, enum command_refusal why)
-{
-    s->status = status;
-    s->refusal = why;
-    return 0;
-}
-
 int registry_read(struct step *s, struct registry *r)
 {
     struct query q = step_query(
@@ -32,7 +25,7 @@ int registry_open(struct step *s, struct registry *r)
     int rc = registry_read(s, r);
 
     if (rc == 0 && !r->there) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_NO_CLUSTER);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_NO_CLUSTER);
     }
     return rc;
 }
@@ -63,7 +56,7 @@ int registry_server(struct step *s, uint32_t server, struct server_row *v)
     if (v->there) {
         READ_ROW(q.row, TO(v->state), TO(v->roles));
     } else {
-        registry_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_SERVER_UNKNOWN);
+        step_refuse(s, ERR_NOT_FOUND, COMMAND_REFUSED_SERVER_UNKNOWN);
     }
     return query_close(&q);
 }
@@ -77,7 +70,7 @@ int registry_server_open(struct step *s, uint32_t server, struct registry *r,
         rc = registry_server(s, server, v);
     }
     if (rc == 0 && s->status == 0 && v->state == META_SERVER_REMOVED) {
-        registry_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_REMOVED);
+        step_refuse(s, ERR_PRECONDITION, COMMAND_REFUSED_SERVER_REMOVED);
     }
     return rc;
 }
@@ -91,7 +84,7 @@ int registry_judge_drives(struct step *s, const struct registry *r,
 
     if (rc == 0 && (living + more > META_DRIVES_MAX ||
                     r->next_drive + more > META_DRIVE_ID_MAX + 1)) {
-        registry_refuse(s, ERR_LIMIT, COMMAND_REFUSED_DRIVES_MAX);
+        step_refuse(s, ERR_LIMIT, COMMAND_REFUSED_DRIVES_MAX);
     }
     return rc;
 }

@@ -25,9 +25,6 @@ struct server_row {
     unsigned roles;
 };
 
-/* Set the step's status and say why; gives 0. */
-int registry_refuse(struct step *s, int status, enum command_refusal why);
-
 int registry_read(struct step *s, struct registry *r);
 /* The registry, or status ERR_PRECONDITION. */
 int registry_open(struct step *s, struct registry *r);

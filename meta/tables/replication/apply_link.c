@@ -405,8 +405,7 @@ int link_config(struct step *s, const struct command_bucket_config *c,
         } else if ((s->bucket_flags & BUCKET_VERSIONED) == 0) {
             s->status = ERR_BUCKET_STATE;
         } else if (resident) { /* its data stays in its zones */
-            s->status = ERR_POLICY;
-            s->refusal = COMMAND_REFUSED_ELSEWHERE;
+            step_refuse(s, ERR_POLICY, COMMAND_REFUSED_ELSEWHERE);
         }
     }
     if (rc != 0 || s->status != 0) {
@@ -669,6 +668,7 @@ int apply_owed_walk(struct step *s, const struct command_owed_walk *c)
 {
     uint64_t bucket, queue;
     struct command_list rest = c->items;
+    struct command_walked item;
     int rc = step_bucket(s, &c->bucket, &bucket);
 
     /* Programs of format 8 log each OWED_HISTORY, and all servers must agree.
@@ -682,9 +682,7 @@ int apply_owed_walk(struct step *s, const struct command_owed_walk *c)
     }
     queue = queue_of(bucket, c->id);
     rc = queue != bucket ? make_queue(s, queue) : 0;
-    for (uint32_t i = 0; i < c->items.count && rc == 0; i++) {
-        struct command_walked item;
-        COMMAND_NEXT(&rest, &item);
+    while (rc == 0 && COMMAND_NEXT(&rest, &item)) {
         rc = owe_walked(s, c, bucket, &item);
     }
     return rc == 0 ? set_walk(s, queue, c->id & ~META_OWED_SECOND, &c->reached,
