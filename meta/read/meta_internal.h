@@ -126,9 +126,23 @@ int meta_list_all(struct meta *m, const struct meta_list_query *q,
 size_t meta_common_prefix(const struct meta_list_query *q, const uint8_t *name,
                           size_t len);
 
-/* The first bytes after all that begin with @p: *@len may become shorter.
- * False when there are none (all 0xff, or empty). */
-bool meta_successor(uint8_t *p, size_t *len);
+/* Where a listing goes on. It has room for any key, and for the byte that makes
+ * "the next key". */
+struct list_position {
+    uint8_t key[META_KEY_MAX + 1];
+    size_t len;
+    bool end; /* nothing can come */
+};
+void list_position_set(struct list_position *at, const void *p, size_t len);
+/* Goes to the least key above the position, which is that with a zero byte. */
+void list_position_step(struct list_position *at);
+/* Goes behind all keys that begin with the @len bytes at @p. */
+void list_position_skip(struct list_position *at, const void *p, size_t len);
+/* Goes to the prefix, or behind @q->after if that is further. An entry is after
+ * it when its name is: a common prefix that it begins with is not. Returns true
+ * if @q->after could be a key of the listing. */
+bool list_position_start(struct list_position *at,
+                         const struct meta_list_query *q);
 
 /* The defects of one database, as meta_verify. */
 uint64_t meta_verify_on(struct meta_db *db,

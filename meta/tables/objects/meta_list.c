@@ -12,9 +12,6 @@
 #include "base/mem.h"
 #include "meta/read/meta_internal.h"
 
-/* Room for any key, and for the byte that makes "the next key". */
-#define POSITION_MAX (META_KEY_MAX + 1)
-
 /* Opens the rows of a bucket from the bytes @from on. */
 typedef struct query seek_fn(struct meta_db *db, struct err *err,
                              uint64_t bucket, const void *from, size_t len);
@@ -26,41 +23,36 @@ struct walk {
     size_t prefix_len;
     seek_fn *seek;
     struct query rows; /* if it is closed: seek to position first */
-    uint8_t position[POSITION_MAX];
-    size_t position_len;
-    bool end; /* nothing can come */
+    struct list_position position;
+    bool after_is_key; /* as list_position_start says */
     /* Columns of the current row. */
     const uint8_t *key;
     size_t key_len;
 };
 
-bool meta_successor(uint8_t *p, size_t *len)
+void list_position_set(struct list_position *at, const void *p, size_t len)
 {
-    while (*len > 0) {
-        if (p[*len - 1] != 0xff) {
-            p[*len - 1]++;
-            return true;
-        }
-        (*len)--;
-    }
-    return false;
+    at->len = len < sizeof at->key ? len : sizeof at->key;
+    memcpy(at->key, p, at->len);
 }
 
-static void set_position(struct walk *w, const void *p, size_t len)
+void list_position_step(struct list_position *at)
 {
-    if (len > POSITION_MAX) {
-        len = POSITION_MAX;
+    if (at->len < sizeof at->key) {
+        at->key[at->len++] = 0;
     }
-    memcpy(w->position, p, len);
-    w->position_len = len;
-    query_close(&w->rows);
 }
 
-/* Go on behind all keys that begin with the first @len bytes at @p. */
-static void skip_all_with(struct walk *w, const void *p, size_t len)
+void list_position_skip(struct list_position *at, const void *p, size_t len)
 {
-    set_position(w, p, len);
-    w->end = !meta_successor(w->position, &w->position_len);
+    list_position_set(at, p, len);
+    while (at->len > 0 && at->key[at->len - 1] == 0xff) {
+        at->len--;
+    }
+    at->end = at->len == 0;
+    if (!at->end) {
+        at->key[at->len - 1]++;
+    }
 }
 
 size_t meta_common_prefix(const struct meta_list_query *q, const uint8_t *name,
@@ -78,62 +70,49 @@ size_t meta_common_prefix(const struct meta_list_query *q, const uint8_t *name,
     return hit != NULL ? (size_t)(hit - name) + delimiter_len : 0;
 }
 
-/* Where the walk starts: at the prefix, or behind @q->after when that is
- * further. An entry is after @after when its name is: a common prefix that
- * @after begins with is not. */
-static void set_start(struct walk *w)
+bool list_position_start(struct list_position *at,
+                         const struct meta_list_query *q)
 {
-    const char *prefix = w->q->prefix;
-    const char *after = w->q->after;
-    size_t after_len = strlen(after);
-    size_t common;
+    size_t prefix_len = strlen(q->prefix), len = strlen(q->after), common;
 
-    if (after_len == 0 || strcmp(after, prefix) < 0) {
-        set_position(w, prefix, w->prefix_len);
-        return;
+    at->end = prefix_len > META_KEY_MAX;
+    if (at->end || len == 0 || strcmp(q->after, q->prefix) < 0) {
+        list_position_set(at, q->prefix, prefix_len);
+        return false;
     }
-    if (after_len < w->prefix_len ||
-        memcmp(after, prefix, w->prefix_len) != 0) {
-        w->end = true; /* behind all that has the prefix */
-        return;
+    if (len < prefix_len || memcmp(q->after, q->prefix, prefix_len) != 0) {
+        at->end = true; /* behind all that has the prefix */
+        return false;
     }
-    common = meta_common_prefix(w->q, (const uint8_t *)after, after_len);
+    common = meta_common_prefix(q, (const uint8_t *)q->after, len);
     if (common > 0) {
-        skip_all_with(w, after, common);
-        return;
+        list_position_skip(at, q->after, common);
+        return false;
     }
-    /* The least key above @after is @after with a zero byte. */
-    set_position(w, after, after_len);
-    if (w->position_len < POSITION_MAX) {
-        w->position[w->position_len++] = 0;
-    }
+    list_position_set(at, q->after, len);
+    list_position_step(at);
+    return len <= META_KEY_MAX;
 }
 
 static int walk_open(struct walk *w, struct meta_db *db,
                      const struct meta_list_query *q, seek_fn *seek,
                      struct err *err)
 {
-    memset(w, 0, sizeof *w);
-    w->db = db;
-    w->q = q;
-    w->seek = seek;
-    w->prefix_len = strlen(q->prefix);
-    if (w->prefix_len > META_KEY_MAX) {
-        w->end = true;
-    } else {
-        set_start(w);
-    }
+    *w = (struct walk){
+        .db = db, .q = q, .seek = seek, .prefix_len = strlen(q->prefix)};
+    w->after_is_key = list_position_start(&w->position, q);
     return meta_read_bucket(db, q->bucket, &w->bucket, err);
 }
 
-/* Go to the next row: 1, 0 when there is none with the prefix, or -1. */
+/* Goes to the next row. Returns false if there is none with the prefix. */
 static bool walk_next(struct walk *w, struct err *err)
 {
-    if (w->end) {
+    if (w->position.end) {
         return false;
     }
     if (w->rows.row == NULL) {
-        w->rows = w->seek(w->db, err, w->bucket, w->position, w->position_len);
+        w->rows =
+            w->seek(w->db, err, w->bucket, w->position.key, w->position.len);
     }
     if (!query_next(&w->rows)) {
         return false;
@@ -185,7 +164,8 @@ static int collect(struct walk *w,
         if (common > 0) {
             e->is_prefix = true;
             e->name = mem_strndup((const char *)w->key, common);
-            skip_all_with(w, w->key, common);
+            list_position_skip(&w->position, w->key, common);
+            query_close(&w->rows);
         } else {
             e->name = mem_strndup((const char *)w->key, w->key_len);
             fill(w->rows.row, e);
@@ -250,21 +230,15 @@ static int start_behind_upload(struct walk *w, struct err *err)
     const struct sql_value id = BLOB_OF(w->q->after_upload, META_UPLOAD_ID);
     const char *after = w->q->after;
     size_t len = strlen(after);
-    uint64_t created;
-    struct query q;
+    uint64_t created = time_in(w->q->after_upload);
+    struct query q = sql_open(w->db, err,
+                              SQL("SELECT created FROM upload"
+                                  " WHERE id = ?1 AND bucket = ?2 AND key = ?3",
+                                  id, U64(w->bucket), BLOB_OF(after, len)));
+    int rc = QUERY_ROW(q, NULL, TO(created));
 
-    if (len == 0 || len > META_KEY_MAX || strcmp(after, w->q->prefix) < 0 ||
-        meta_common_prefix(w->q, (const uint8_t *)after, len) > 0) {
-        return 0; /* as set_start has it */
-    }
-    q = sql_open(w->db, err,
-                 SQL("SELECT created FROM upload"
-                     " WHERE id = ?1 AND bucket = ?2 AND key = ?3",
-                     id, U64(w->bucket), BLOB_OF(after, len)));
-    created =
-        query_next(&q) ? column_u64(q.row, 0) : time_in(w->q->after_upload);
-    if (query_close(&q) != 0) {
-        return q.status;
+    if (rc != 0) {
+        return rc;
     }
     /* The rest of the walk seeks by key alone. */
     w->rows = sql_open(
@@ -282,7 +256,7 @@ int meta_list_uploads_on(struct meta_db *db, const struct meta_list_query *q,
     struct walk w;
     int rc = walk_open(&w, db, q, uploads_from, err);
 
-    if (rc == 0 && q->after_upload != NULL && !w.end) {
+    if (rc == 0 && q->after_upload != NULL && w.after_is_key) {
         rc = start_behind_upload(&w, err);
     }
     if (rc == 0) {

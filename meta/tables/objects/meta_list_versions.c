@@ -12,8 +12,6 @@
 #include "meta/read/meta_internal.h"
 #include "meta/tables/replication/command_link.h"
 
-#define POSITION_MAX (META_KEY_MAX + 1)
-
 /* One table under way. */
 struct rows {
     struct query q; /* if it is closed: seek first */
@@ -30,9 +28,7 @@ struct walk {
     const struct meta_list_query *q;
     uint64_t bucket;
     size_t prefix_len;
-    uint8_t position[POSITION_MAX];
-    size_t position_len;
-    bool end;
+    struct list_position position;
     struct rows current, history;
     bool within; /* of key q->after, only versions under this: */
     uint64_t below;
@@ -40,30 +36,12 @@ struct walk {
     size_t seen_len;
 };
 
-static void set_position(struct walk *w, const void *p, size_t len)
+static void skip_all_with(struct walk *w, const void *p, size_t len)
 {
-    if (len > POSITION_MAX) {
-        len = POSITION_MAX;
-    }
-    memcpy(w->position, p, len);
-    w->position_len = len;
+    list_position_skip(&w->position, p, len);
     query_close(&w->current.q);
     query_close(&w->history.q);
     w->current = w->history = (struct rows){.have = false};
-}
-
-static void skip_all_with(struct walk *w, const void *p, size_t len)
-{
-    set_position(w, p, len);
-    w->end = !meta_successor(w->position, &w->position_len);
-}
-
-/* The least key above the one at hand is that with a zero byte. */
-static void step_behind(struct walk *w)
-{
-    if (w->position_len < POSITION_MAX) {
-        w->position[w->position_len++] = 0;
-    }
 }
 
 /* ---- where it begins ---- */
@@ -156,12 +134,12 @@ static int number_of_removed(struct walk *w, struct err *err)
 static void seek(struct walk *w, struct rows *t, struct err *err)
 {
     t->q = t == &w->current
-               ? meta_versions_from(w->db, err, w->bucket, w->position,
-                                    w->position_len)
+               ? meta_versions_from(w->db, err, w->bucket, w->position.key,
+                                    w->position.len)
                : sql_open(w->db, err,
                           SQL(HISTORY " AND key >= ?2 ORDER BY key, seq DESC",
                               U64(w->bucket),
-                              BLOB_OF(w->position, w->position_len)));
+                              BLOB_OF(w->position.key, w->position.len)));
 }
 
 /* Go on within the versions of q->after. When the null version, of which the
@@ -181,7 +159,7 @@ static int start_behind_version(struct walk *w, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    set_position(w, after, strlen(after));
+    list_position_set(&w->position, after, strlen(after));
     if (w->q->after_version == META_VERSION_NULL) {
         if (!has_null) {
             return 0;
@@ -199,40 +177,8 @@ static int start_behind_version(struct walk *w, struct err *err)
                  SQL(HISTORY " AND key = ?2 AND seq < ?3 ORDER BY seq DESC",
                      U64(w->bucket), STRING_BLOB(after), U64(w->below)));
     seek(w, &w->current, err);
-    step_behind(w); /* where the history goes on */
+    list_position_step(&w->position); /* where the history goes on */
     return w->history.q.status != 0 ? w->history.q.status : w->current.q.status;
-}
-
-static int set_start(struct walk *w, struct err *err)
-{
-    const char *prefix = w->q->prefix;
-    const char *after = w->q->after;
-    size_t len = strlen(after);
-    size_t common;
-
-    if (w->prefix_len > META_KEY_MAX) {
-        w->end = true;
-        return 0;
-    }
-    if (len == 0 || strcmp(after, prefix) < 0) {
-        set_position(w, prefix, w->prefix_len);
-        return 0;
-    }
-    if (len < w->prefix_len || memcmp(after, prefix, w->prefix_len) != 0) {
-        w->end = true;
-        return 0;
-    }
-    common = meta_common_prefix(w->q, (const uint8_t *)after, len);
-    if (common > 0) {
-        skip_all_with(w, after, common);
-        return 0;
-    }
-    if (w->q->after_version != META_VERSION_CURRENT && len <= META_KEY_MAX) {
-        return start_behind_version(w, err);
-    }
-    set_position(w, after, len);
-    step_behind(w);
-    return 0;
 }
 
 /* ---- stepping ---- */
@@ -288,7 +234,7 @@ static int next(struct walk *w, struct rows **out, struct err *err)
     int rc = 0;
 
     *out = NULL;
-    if (w->end) {
+    if (w->position.end) {
         return 0;
     }
     do {
@@ -367,8 +313,9 @@ int meta_list_versions_on(struct meta_db *db, const struct meta_list_query *q,
     int rc = meta_read_bucket(db, q->bucket, &w.bucket, err);
 
     CHECK(q->max > 0);
-    if (rc == 0) {
-        rc = set_start(&w, err);
+    if (rc == 0 && list_position_start(&w.position, q) &&
+        q->after_version != META_VERSION_CURRENT) {
+        rc = start_behind_version(&w, err);
     }
     if (rc == 0) {
         list.entries = mem_calloc(q->max, sizeof *list.entries);

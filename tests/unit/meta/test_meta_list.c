@@ -470,23 +470,21 @@ static void a_page_costs_the_same_in_a_bucket_a_hundred_times_larger(
 
 static void the_successor_is_past_all_that_begins_so(void **state)
 {
-    uint8_t a[] = {'a', 0xff, 0xff};
-    uint8_t b[] = {0xff};
-    uint8_t c[] = {'a', 0x7f};
-    size_t len = sizeof a;
+    struct list_position at;
 
     (void)state;
-    assert_true(meta_successor(a, &len));
-    assert_int_equal(len, 1);
-    assert_int_equal(a[0], 'b');
-    len = sizeof b;
-    assert_false(meta_successor(b, &len));
-    len = 0;
-    assert_false(meta_successor(b, &len));
-    len = sizeof c;
-    assert_true(meta_successor(c, &len));
-    assert_int_equal(len, 2);
-    assert_int_equal(c[1], 0x80);
+    list_position_skip(&at, "a\xff\xff", 3);
+    assert_false(at.end);
+    assert_int_equal(at.len, 1);
+    assert_int_equal(at.key[0], 'b');
+    list_position_skip(&at, "\xff", 1);
+    assert_true(at.end);
+    list_position_skip(&at, "", 0);
+    assert_true(at.end);
+    list_position_skip(&at, "a\x7f", 2);
+    assert_false(at.end);
+    assert_int_equal(at.len, 2);
+    assert_int_equal(at.key[1], 0x80);
 }
 
 int main(void)
