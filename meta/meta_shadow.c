@@ -130,11 +130,9 @@ static int read_row(struct meta *one, const char *bucket, bool latest,
                     struct row *out, struct err *err)
 {
     struct meta_db *db;
-    int rc;
+    int rc = meta_read_begin_as(one, !latest, &db, err);
 
     *out = (struct row){.there = false};
-    rc = meta_read_begin_as(one, !latest, &db, err);
-
     if (rc == 0) {
         rc = row_on(db, bucket, out, err);
         meta_read_end(one, db);

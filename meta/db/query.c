@@ -353,11 +353,10 @@ static void column_read(sqlite3_stmt *row, int at, const struct sql_target *to)
             *(uint8_t **)to->p = meta_column_bytes(row, at, &len);
             break;
         default:
-            *(char **)to->p =
-                to->kind == TARGET_STRING ||
-                        sqlite3_column_type(row, at) != SQLITE_NULL
-                    ? meta_column_text(row, at)
-                    : NULL;
+            if (to->kind == TARGET_STRING ||
+                sqlite3_column_type(row, at) != SQLITE_NULL) {
+                *(char **)to->p = meta_column_text(row, at);
+            }
     }
 }
 

@@ -105,18 +105,12 @@ struct sql_target {
     char (*)[]: TARGET_TEXT, uint8_t (*)[]: TARGET_FIXED,         \
     char **: TARGET_STRING, uint8_t **: TARGET_BYTES)
 /* clang-format on */
-#define TO(v)                                 \
-    {                                         \
-        TARGET_KIND(v), &(v), sizeof(v), NULL \
-    }
-#define TO_SIZED(v, len)                        \
-    {                                           \
-        TARGET_KIND(v), &(v), sizeof(v), &(len) \
-    }
-#define TO_UNLESS_NULL(string)                    \
-    {                                             \
-        TARGET_STRING_OR_NULL, &(string), 0, NULL \
-    }
+#define TO(v) ((struct sql_target){TARGET_KIND(v), &(v), sizeof(v), NULL})
+#define TO_SIZED(v, len) \
+    ((struct sql_target){TARGET_KIND(v), &(v), sizeof(v), &(len)})
+/* Leaves a char * as it is if the column is NULL. */
+#define TO_UNLESS_NULL(v) \
+    ((struct sql_target){TARGET_STRING_OR_NULL, &(v), 0, NULL})
 #define TARGETS_OF(...) ((const struct sql_target[]){__VA_ARGS__, {.p = NULL}})
 
 /* Reads the first columns of @row, in their order:
@@ -208,6 +202,7 @@ void column_append(sqlite3_stmt *row, int at, struct buf *out);
 /* These return a copy to free(). That of no bytes is "" or NULL. */
 char *meta_column_text(sqlite3_stmt *row, int at);
 uint8_t *meta_column_bytes(sqlite3_stmt *row, int at, size_t *len);
+/* Returns true if @a and @b have the same length and content. */
 bool bytes_same(struct command_bytes a, struct command_bytes b);
 /* Returns true if the column holds exactly @bytes. */
 bool column_is(sqlite3_stmt *row, int at, const struct command_bytes *bytes);

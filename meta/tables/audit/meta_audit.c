@@ -24,7 +24,6 @@ static int read_state(struct meta_db *db, struct meta_audit_state *out,
         sql_open(db, err,
                  SQL("SELECT number, hash, base, level, hash_keys, keep"
                      " FROM audit_state"));
-
     int rc;
 
     *out = (struct meta_audit_state){0};

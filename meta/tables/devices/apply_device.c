@@ -292,9 +292,9 @@ int apply_device_enroll(struct step *s, const struct command_device_enroll *c)
     bool found;
     int rc = QUERY_ROW(q, &found, TO(name), TO(old), TO(expires_ms));
 
-    s->status = !found                     ? ERR_NOT_FOUND
-                : expires_ms <= c->time_ms ? ERR_TIMEOUT
-                                           : 0;
+    if (!found || expires_ms <= c->time_ms) {
+        s->status = found ? ERR_TIMEOUT : ERR_NOT_FOUND;
+    }
     if (rc == 0 && s->status == 0) {
         rc = judge_key(s, c->fingerprint);
     }

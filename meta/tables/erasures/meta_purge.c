@@ -43,6 +43,7 @@ static int read_answers(struct meta_db *db, struct meta_purge *p,
     struct query q = sql_open(db, err,
                               SQL("SELECT server, waiting FROM purge_server"
                                   " JOIN purge USING (step)"));
+
     return QUERY_ROWS(q, answer_row, NULL, &p->answers, &p->answer_count);
 }
 

@@ -14,6 +14,7 @@ static int newest(struct step *s, const struct command_bytes *name,
         s, SQL("SELECT number, disabled FROM master_key WHERE name = ?1"
                " ORDER BY number DESC LIMIT 1",
                TEXT(*name)));
+
     *number = 0;
     *disabled = false;
     return QUERY_ROW(q, NULL, TO(*number), TO(*disabled));

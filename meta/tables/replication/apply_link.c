@@ -50,6 +50,7 @@ static int first_of(struct step *s, uint64_t bucket,
         s, SQL("SELECT version, next FROM owed WHERE bucket = ?1 AND key = ?2"
                " AND version > ?3 ORDER BY version LIMIT 1",
                U64(bucket), BLOB(*key), U64(above)));
+
     *version = *next = 0;
     return QUERY_ROW(q, NULL, TO(*version), TO(*next));
 }
