@@ -242,7 +242,7 @@ static bool is_same_place(const struct storage_class *a,
 
 /* Makes sure that objects can be stored in the class. Labelled drives are only
  * checked; they are reserved once the class is stored. */
-static int prepare(struct store *store, const struct storage_class *c,
+static int prepare(struct store *store, struct storage_class *c,
                    const struct store_policy *zones, char *warning,
                    struct err *err)
 {
@@ -254,6 +254,11 @@ static int prepare(struct store *store, const struct storage_class *c,
     }
     if (class_is_remote(c)) {
         rc = away_try(store, c, err);
+        if (rc == 0 && c->rules_unread) {
+            snprintf(warning, LABELS_WARNING_MAX,
+                     "the remote hides its lifecycle rules, which may delete "
+                     "data; give its key s3:GetLifecycleConfiguration");
+        }
         return rc == 0 ? 0
                        : err_wrap(err, ERR_BAD_INPUT, "bucket %s of remote %s",
                                   c->bucket, c->remote);

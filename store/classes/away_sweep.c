@@ -7,6 +7,7 @@
 #include "base/deletion.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/units.h"
 #include "meta/meta.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
@@ -26,7 +27,6 @@
 #define BATCH META_AWAY_BATCH_MAX
 #define ROUND_MS 5000
 #define REST_ROUNDS 12 /* after a failure */
-#define TRUST_ROUNDS 720
 
 struct sweep {
     struct store *store;
@@ -34,7 +34,6 @@ struct sweep {
     struct metric *bytes, *missing, *to_delete;
     /* The rounds that each class, by its place in the list, still rests. */
     unsigned rests[META_CLASSES_MAX];
-    unsigned trusts[META_CLASSES_MAX]; /* ... and trusts the remote's rules */
 };
 
 /* ---- deleting ---- */
@@ -243,6 +242,7 @@ static void sweep_class(struct sweep *s, const struct storage_class *c,
 {
     unsigned *rests = &s->rests[place];
     struct err err = {{0}};
+    int rc;
 
     if (*rests > 0) {
         --*rests;
@@ -256,13 +256,10 @@ static void sweep_class(struct sweep *s, const struct storage_class *c,
                compare_if_due(s, c, &err), &err)) {
         *rests = REST_ROUNDS;
     }
-    if (c->checked_ms == 0 || s->trusts[place]-- == 0) {
-        if (failed(s, c, place, "the only copies of objects are in danger",
-                   away_try_expiry(s->store, c, &err), &err)) {
-            *rests = REST_ROUNDS;
-        }
-        s->trusts[place] = *rests > 0 ? 0 : TRUST_ROUNDS;
-    }
+    rc = away_check_rules(s->store, c, c->checked_ms == 0 ? 0 : HOUR_MS, &err);
+    failed(s, c, place, "the only copies of objects are in danger",
+           rc == ERR_PRECONDITION ? rc : 0, &err);
+    *rests = rc != 0 ? REST_ROUNDS : *rests;
     if (*rests == 0) {
         alarm_clear(&remote_alarm, place);
     }

@@ -52,7 +52,6 @@ struct outcome {
     unsigned fails;  /* in a row */
     bool unfinished; /* some of its versions failed or were left out */
     struct err trouble;
-    uint64_t trusted_until_ms; /* its remote's rules were harmless */
 };
 
 struct transition {
@@ -134,27 +133,12 @@ static bool is_as_planned(const struct task *k, const struct meta_object *o)
 /* Keeps the version here if the remote would let its only copy expire. */
 static int check_destination(const struct task *k, struct err *err)
 {
-    struct transition *t = k->t;
-    uint64_t now_ms = clock_mono_ms();
-    bool trusted;
+    const struct storage_class *to = k->plan.to;
 
-    if (k->plan.action != CLASS_MOVE || k->plan.to == NULL ||
-        !class_is_remote(k->plan.to)) {
-        return 0;
-    }
-    pthread_mutex_lock(&t->mutex);
-    trusted = now_ms < k->outcome->trusted_until_ms;
-    pthread_mutex_unlock(&t->mutex);
-    if (trusted) {
-        return 0;
-    }
-    if (away_try_expiry(t->store, k->plan.to, err) != 0) {
-        return ERR_DENIED;
-    }
-    pthread_mutex_lock(&t->mutex);
-    k->outcome->trusted_until_ms = now_ms + TICK_MS;
-    pthread_mutex_unlock(&t->mutex);
-    return 0;
+    return k->plan.action == CLASS_MOVE && to != NULL && class_is_remote(to) &&
+                   away_check_rules(k->t->store, to, TICK_MS, err) != 0
+               ? ERR_DENIED
+               : 0;
 }
 
 static int carry_out(const struct task *k, struct err *err)

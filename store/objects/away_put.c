@@ -383,34 +383,6 @@ static int try_reading(struct s3_client *client, const struct s3_put *put,
     return 0;
 }
 
-int away_try(struct store *store, const struct storage_class *c,
-             struct err *err)
-{
-    char *key =
-        mem_printf("%sprobe-%016llx", c->prefix, (unsigned long long)rng_u64());
-    uint8_t bytes[64];
-    const struct s3_put put = {.bucket = c->bucket,
-                               .key = key,
-                               .body = {.data = bytes, .size = sizeof bytes}};
-    struct err later = {{0}};
-    struct s3_client *client = NULL;
-    int rc = away_client_get(store, c->remote, &client, err);
-
-    rng_bytes(bytes, sizeof bytes);
-    if (rc == 0 && (rc = s3_client_put_object(client, &put, NULL, err)) != 0) {
-        err_wrap(err, rc, "cannot write");
-    } else if (rc == 0) {
-        rc = refuse_own_store(store, &put, err);
-        rc = rc == 0 ? try_reading(client, &put, err) : rc;
-        if (away_delete_key(client, c->bucket, key, &later) != 0 && rc == 0) {
-            rc = err_set(err, ERR_DENIED, "cannot delete: %s", later.text);
-        }
-    }
-    away_client_put(store, client);
-    free(key);
-    return rc == 0 ? away_try_expiry(store, c, err) : rc;
-}
-
 struct remote_rule {
     const char *prefix; /* of the class */
     bool expires, spares;
@@ -444,8 +416,8 @@ static int judge_rule(void *rule, const char *path, const char *text,
     return 0;
 }
 
-int away_try_expiry(struct store *store, const struct storage_class *c,
-                    struct err *err)
+static int try_expiry(struct store *store, const struct storage_class *c,
+                      bool *unread, struct err *err)
 {
     struct remote_rule rule = {.prefix = c->prefix};
     struct s3_client *client = NULL;
@@ -458,5 +430,60 @@ int away_try_expiry(struct store *store, const struct storage_class *c,
     rc = rc == 0 ? xml_walk(xml, strlen(xml), judge_rule, &rule, err) : rc;
     away_client_put(store, client);
     free(xml);
-    return rc == ERR_PRECONDITION && rule.expires ? rc : 0;
+    *unread = rc == ERR_DENIED || rc == ERR_BAD_INPUT;
+    return *unread || rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+}
+
+int away_try(struct store *store, struct storage_class *c, struct err *err)
+{
+    char *key =
+        mem_printf("%sprobe-%016llx", c->prefix, (unsigned long long)rng_u64());
+    uint8_t bytes[64];
+    const struct s3_put put = {.bucket = c->bucket,
+                               .key = key,
+                               .body = {.data = bytes, .size = sizeof bytes}};
+    struct err later = {{0}};
+    struct s3_client *client = NULL;
+    int rc = away_client_get(store, c->remote, &client, err);
+
+    rng_bytes(bytes, sizeof bytes);
+    if (rc == 0 && (rc = s3_client_put_object(client, &put, NULL, err)) != 0) {
+        err_wrap(err, rc, "cannot write");
+    } else if (rc == 0) {
+        rc = refuse_own_store(store, &put, err);
+        rc = rc == 0 ? try_reading(client, &put, err) : rc;
+        if (away_delete_key(client, c->bucket, key, &later) != 0 && rc == 0) {
+            rc = err_set(err, ERR_DENIED, "cannot delete: %s", later.text);
+        }
+    }
+    away_client_put(store, client);
+    free(key);
+    return rc == 0 ? try_expiry(store, c, &c->rules_unread, err) : rc;
+}
+
+static bool set_unread(struct storage_class *c, const void *unread)
+{
+    bool was = c->rules_unread;
+
+    c->rules_unread = *(const bool *)unread;
+    return c->rules_unread != was;
+}
+
+int away_check_rules(struct store *store, const struct storage_class *c,
+                     uint64_t trust_ms, struct err *err)
+{
+    _Atomic uint64_t *trusted_ms = away_rules_trust(store, c->prefix);
+    uint64_t last_ms = *trusted_ms, now_ms = clock_mono_ms();
+    bool unread, noted;
+    int rc;
+
+    if (last_ms != 0 && now_ms - last_ms < trust_ms) {
+        return 0;
+    }
+    rc = try_expiry(store, c, &unread, err);
+    noted = rc == 0 &&
+            (unread == c->rules_unread ||
+             class_update(store, c->name, set_unread, &unread, NULL) == 0);
+    *trusted_ms = noted ? now_ms : 0;
+    return rc;
 }

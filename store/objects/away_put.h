@@ -62,11 +62,12 @@ int away_delete_key(struct s3_client *client, const char *bucket,
 
 /* Checks that the remote lets this store write, read, list and delete objects
  * of the class @c, shows no rule to expire them, and is not this store. */
-int away_try(struct store *store, const struct storage_class *c,
-             struct err *err);
+int away_try(struct store *store, struct storage_class *c, struct err *err);
 /* Returns ERR_PRECONDITION if the remote's lifecycle rules delete the data of
- * @c, and 0 if they do not, or cannot be read. */
-int away_try_expiry(struct store *store, const struct storage_class *c,
-                    struct err *err);
+ * @c, or another error if it does not answer. A result of 0 holds for
+ * @trust_ms. Like away_try, it notes in rules_unread whether the remote hides
+ * its rules. */
+int away_check_rules(struct store *store, const struct storage_class *c,
+                     uint64_t trust_ms, struct err *err);
 
 #endif

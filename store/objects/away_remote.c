@@ -43,8 +43,9 @@ struct client {
 struct named {
     struct list_node node;
     char *name;
-    struct workers *workers; /* of a remote */
-    uint64_t day, bytes;     /* of a place */
+    struct workers *workers;     /* of a remote */
+    uint64_t day, bytes;         /* of a place */
+    _Atomic uint64_t trusted_ms; /* of the prefix of a class */
 };
 
 struct away {
@@ -348,6 +349,16 @@ uint64_t away_spend(struct store *store, const char *place, uint64_t bytes)
     n->day = day;
     pthread_mutex_unlock(&store->away->mutex);
     return sum;
+}
+
+_Atomic uint64_t *away_rules_trust(struct store *store, const char *prefix)
+{
+    struct named *n;
+
+    pthread_mutex_lock(&store->away->mutex);
+    n = named_in(&store->away->places, prefix);
+    pthread_mutex_unlock(&store->away->mutex);
+    return &n->trusted_ms;
 }
 
 void away_on_read(struct store *store,

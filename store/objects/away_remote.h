@@ -70,6 +70,9 @@ void away_buffer_free(struct store *store, struct object_bytes *b);
  * today (UTC), and returns the new total. @place is usually the name of the
  * class. */
 uint64_t away_spend(struct store *store, const char *place, uint64_t bytes);
+/* Returns when, by clock_mono_ms, away_check_rules last trusted the remote of
+ * the class with @prefix, or 0. The number lives as long as the store. */
+_Atomic uint64_t *away_rules_trust(struct store *store, const char *prefix);
 /* Calls the callback that was registered with away_on_read (away.h), if there
  * is one, to report that the data @a was read from its remote store. */
 void away_note_read(struct store *store, const struct meta_away *a);

@@ -35,6 +35,7 @@ static void parse(const char *document, struct storage_class *c)
     json_copy_text(json, "drives", c->zones, sizeof c->zones);
     json_copy_text(json, "label", c->label, sizeof c->label);
     c->realm = (uint32_t)json_u64_or(json, "realm", 0);
+    c->rules_unread = json_is_true(json, "rules_unread");
     json_copy_text(json, "remote", c->remote, sizeof c->remote);
     json_copy_text(json, "bucket", c->bucket, sizeof c->bucket);
     json_copy_text(json, "prefix", c->prefix, sizeof c->prefix);
@@ -67,6 +68,7 @@ void class_put_members(const struct storage_class *c, struct json_writer *w)
     json_write_u64(w, "read_max", c->read_max);
     json_write_u64(w, "check_ms", c->check_ms);
     json_write_u64(w, "checked_ms", c->checked_ms);
+    json_write_bool(w, "rules_unread", c->rules_unread);
 }
 
 /* ---- reading ---- */

@@ -74,6 +74,7 @@ struct storage_class {
     /* When the remote bucket was last compared with the catalogue. Setting this
      * to 0 requests a comparison now. */
     uint64_t checked_ms;
+    bool rules_unread; /* the remote has refused to show its lifecycle rules */
 };
 
 struct classes {

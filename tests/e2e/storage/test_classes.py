@@ -149,6 +149,22 @@ def test_a_remote_must_not_let_the_only_copies_expire(store, vault):
     store.add()
 
 
+def test_rules_that_the_remote_does_not_show_are_a_warning(store, vault):
+    def warns():
+        return b"hides its lifecycle rules" in store.server.cli("class", "ls").stdout
+
+    assert not warns()
+    vault.rules = 409, "OperationAborted"
+    assert "OperationAborted" in store.refusal("class", "add", "VAULT", "--remote", "far", "--bucket", "vault")
+    vault.rules = 403, "AccessDenied"
+    said = store.server.cli("class", "add", "VAULT", "--remote", "far", "--bucket", "vault").stderr
+    assert b"s3:GetLifecycleConfiguration" in said
+    wait(lambda: store.compare().get("rules_unread") and warns())
+    store.put_away("k", blob(SIZE))
+    vault.rules = 404, "NoSuchLifecycleConfiguration"
+    wait(lambda: not store.compare()["rules_unread"] and not warns())
+
+
 def test_a_restore_names_the_objects_that_have_moved_since(store, tmp):
     for key in "cold", "warm":
         store.s3.put_object(Bucket="photos", Key=key, Body=blob(SIZE))

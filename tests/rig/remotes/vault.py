@@ -19,7 +19,7 @@ class Vault(http.server.ThreadingHTTPServer):
     tiering: its objects are in Intelligent-Tiering, whose restores take no Days
     reads:   while this event is cleared, GET requests wait; waiting counts them
     forward: a port on this machine, for which it is only a proxy
-    rules:   the XML of its lifecycle rules
+    rules:   the XML of its lifecycle rules, or the status and code with which it refuses them
     seen:    all request lines and headers
     """
 
@@ -84,6 +84,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif url.path == "/":
             self.answer(200, b"<ListAllMyBucketsResult><Buckets/>"
                              b"</ListAllMyBucketsResult>")
+        elif url.query.startswith("lifecycle") and isinstance(vault.rules, tuple):
+            self.error(*vault.rules)
         elif url.query.startswith("lifecycle"):
             self.answer(200, f"<LifecycleConfiguration>{vault.rules}</LifecycleConfiguration>".encode())
         elif not key:
