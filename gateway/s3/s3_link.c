@@ -93,7 +93,7 @@ static bool judge_bucket(struct linking *l)
     if (strcmp(l->rules.bucket, l->request->bucket) == 0 &&
         move_get(l->request->store, l->rules.bucket, &move,
                  &(struct err){{0}}) == 0 &&
-        strcmp(move.remote, l->rules.remote) == 0) {
+        move_same_remote(l->request->store, move.remote, l->rules.remote)) {
         return refuse(l,
                       "the bucket is being moved in from that destination; "
                       "link it after godwit move end");

@@ -57,6 +57,19 @@ int move_get(struct store *store, const char *bucket, struct move_state *out,
 
 /* ---- the old store ---- */
 
+bool move_same_remote(struct store *store, const char *a, const char *b)
+{
+    struct meta_remote x = {0}, y = {0};
+    bool same =
+        strcmp(a, b) == 0 || (meta_remote_get(store->meta, a, &x, NULL) == 0 &&
+                              meta_remote_get(store->meta, b, &y, NULL) == 0 &&
+                              strcmp(x.url, y.url) == 0);
+
+    meta_remote_free(&x);
+    meta_remote_free(&y);
+    return same;
+}
+
 int move_old_copies(struct store *store, const struct meta_erase *e,
                     const char **out, struct err *err)
 {

@@ -13,6 +13,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/links/link_remote.h"
+#include "store/moves/move.h"
 #include "store/moves/move_count.h"
 #include "store/store.h"
 
@@ -477,8 +478,8 @@ static int judge_link(const struct move_page *p, const struct meta_bucket *b,
     struct s3_replication rules = {.count = 0};
     bool circle = !p->is_proof &&
                   s3_replication_read(c->value, c->len, &rules) &&
-                  strcmp(rules.remote, p->state->remote) == 0 &&
-                  strcmp(rules.bucket, p->bucket) == 0;
+                  strcmp(rules.bucket, p->bucket) == 0 &&
+                  move_same_remote(p->store, rules.remote, p->state->remote);
 
     s3_replication_free(&rules);
     return circle

@@ -796,9 +796,13 @@ def test_bad_requests_change_nothing(from_godwit):
         "AWS_ACCESS_KEY_ID": "ADAKEY", "AWS_SECRET_ACCESS_KEY": "ada-secret"})
     assert move.s3.list_buckets()["Buckets"] == []
     move.look()
-    assert b"godwit move end" in move.new.cli("link", "add", "photos", "old", check=False).stderr
+    remote, = json.loads(move.new.cli("remote", "ls", "--json").stdout)["remotes"]
+    move.new.cli("remote", "add", "twin", "--url", remote["url"], "--access-key", remote["access_key"],
+                 "--secret-file", f"{move.folder}/secret")
+    for name in "old", "twin":
+        assert b"godwit move end" in move.new.cli("link", "add", "photos", name, check=False).stderr
     move("end", "--force")
-    move.new.cli("link", "add", "photos", "old")
+    move.new.cli("link", "add", "photos", "twin")
     move("start")
     move.wait(lambda state: "remove the replication link" in str(state))
     move.new.cli("link", "rm", "photos")
