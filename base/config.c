@@ -439,7 +439,9 @@ static void describe(const struct config_row *row, struct buf *b)
         buf_char(b, '.');
     }
     if (row->deflt != NULL && *row->deflt != 0) {
-        buf_printf(b, " Default: %s.", row->deflt);
+        buf_printf(
+            b, " Default: %s.",
+            strcmp(row->deflt, ".") == 0 ? "the current folder" : row->deflt);
     }
 }
 
