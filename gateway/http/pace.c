@@ -1,9 +1,8 @@
 #include "gateway/http/pace.h"
 
-#include <sys/param.h>
-
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/number.h"
 #include "gateway/http/http_loop.h"
 #include "gateway/http/request.h"
 #include "store/identity/access.h"
@@ -62,7 +61,7 @@ size_t pace_piece_bytes(struct request *r)
     double piece = PIECE_MIN + limit / PIECES_A_SECOND;
 
     access_bucket_free(bucket);
-    return limit == 0 ? 0 : (size_t)MIN(piece, PIECE_MAX);
+    return limit == 0 ? 0 : smaller_u64((uint64_t)piece, PIECE_MAX);
 }
 
 /* Queues the bytes up to @upto that are not queued yet; returns the wait. A

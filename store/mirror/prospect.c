@@ -1,10 +1,10 @@
 #include "store/mirror/prospect.h"
 
 #include <limits.h>
-#include <sys/param.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "meta/meta_export.h"
 #include "store/mirror/chain.h"
 #include "store/mirror/data_files.h"
@@ -63,9 +63,9 @@ void prospect_find(struct mirror_reader *r, struct root_keys *keys,
             mirror_reader_choose(r, i, rivals != NULL, &mirrors, &out->why);
         uint64_t recovered = mirrors > 0 ? count_drives(c, out) : 0;
         out->status = mirrors > 0 ? 0 : ERR_UNAVAILABLE;
-        out->mirrors = MIN(mirrors, i == 0 ? UINT_MAX : out->mirrors);
-        out->current =
-            MIN(mirror_reader_current(r), i == 0 ? mirrors : out->current);
+        out->mirrors = smaller_u32(mirrors, i == 0 ? UINT_MAX : out->mirrors);
+        out->current = smaller_u32(mirror_reader_current(r),
+                                   i == 0 ? mirrors : out->current);
         if (i == 0) {
             out->era = c->head.era;
             out->entry = c->terms.last.index;

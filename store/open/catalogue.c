@@ -1,13 +1,13 @@
 /* The catalogue of a stopped server: backed up, restored, recovered. */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/identity.h"
@@ -256,7 +256,7 @@ static bool readings_span(const char *name, const void *attrs, size_t len,
     /* A log line may count at any time of the hour in its object's name. */
     if (!has && readings_name_parse(name, &log)) {
         *first_ms = log.time_ms - log.time_ms % HOUR_MS;
-        *last_ms = MAX(*first_ms + HOUR_MS, log.end_ms) - 1;
+        *last_ms = larger_u64(*first_ms + HOUR_MS, log.end_ms) - 1;
         return true;
     }
     return has;
