@@ -1,11 +1,13 @@
-/* tasks.c: raises alarms for the tasks (store/tasks/task.h) that are paused or
- * doubtful. The jobs that carry tasks out check them by themselves. */
+/* tasks.c: raises alarms for the tasks (store/tasks/task.h) that are paused,
+ * doubtful or failing. The jobs that carry tasks out check their rights by
+ * themselves. */
 #include <stdlib.h>
 
 #include "base/alarm.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/units.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/documents/s3_inventory.h"
@@ -19,7 +21,7 @@
 #define TASKS_NAMED 3    /* more do not fit into an alarm */
 #define REASON_MAX 130
 
-enum trouble { PAUSED, DOUBTFUL, TROUBLES };
+enum trouble { PAUSED, DOUBTFUL, FAILING, TROUBLES };
 
 static const struct alarm_kind alarms[TROUBLES] = {
     [PAUSED] = {"task-paused",
@@ -33,7 +35,11 @@ static const struct alarm_kind alarms[TROUBLES] = {
                   "than its author had.",
                   "Check the configuration. Remove it, or put it again as "
                   "somebody who has the rights. Give each event target its "
-                  "users with godwit event target add --users."}};
+                  "users with godwit event target add --users."},
+    [FAILING] = {"inventory-failing",
+                 "The last report of an inventory could not be written.",
+                 "Remove the cause that the leader's log names, such as a "
+                 "limit of the destination."}};
 
 static const struct {
     int stored_as;
@@ -85,6 +91,16 @@ static bool bucket_exists(struct store *store, const char *name)
     return rc == 0;
 }
 
+static void add_trouble(struct survey *s, enum trouble trouble,
+                        const struct task *t, const char *detail)
+{
+    if (++s->counts[trouble] <= TASKS_NAMED) {
+        buf_printf(&s->texts[trouble], "%sthe %s of %s (%.*s)",
+                   s->counts[trouble] > 1 ? "; " : "", kinds[t->kind].name,
+                   t->bucket, REASON_MAX, detail);
+    }
+}
+
 static int look_at_task(struct survey *s, const struct task *t)
 {
     struct store *store = s->watch->store;
@@ -103,10 +119,8 @@ static int look_at_task(struct survey *s, const struct task *t)
         trouble = DOUBTFUL;
         rc = task_doubt(store, t, s->users, s->user_count, &err);
     }
-    if (rc == ERR_DENIED && ++s->counts[trouble] <= TASKS_NAMED) {
-        buf_printf(&s->texts[trouble], "%sthe %s of %s (%.*s)",
-                   s->counts[trouble] > 1 ? "; " : "", kinds[t->kind].name,
-                   t->bucket, REASON_MAX, err.text);
+    if (rc == ERR_DENIED) {
+        add_trouble(s, trouble, t, err.text);
     }
     return rc == ERR_DENIED || rc == ERR_NO_BUCKET ? 0 : rc;
 }
@@ -131,6 +145,10 @@ static int look_at_record(struct survey *s, enum task_kind kind,
         t.value = e.document;
         t.len = e.len;
         rc = look_at_task(s, &t);
+        /* Only a report that is tried again is not due at midnight. */
+        if (e.due_ms % DAY_MS != 0) {
+            add_trouble(s, FAILING, &t, e.id);
+        }
     }
     return rc;
 }
@@ -213,7 +231,7 @@ static uint64_t tasks_round(void *state)
 /* It runs everywhere, so that a server that stops leading clears its alarms. */
 const struct job_kind tasks_job = {
     JOB_NAME("tasks"),
-    .purpose = "raises alarms for the tasks of buckets that lack a right",
+    .purpose = "raises alarms for the tasks of buckets that cannot run",
     .place = JOB_EVERY_SERVER,
     .always = true,
     JOB_STATE(struct watch),

@@ -167,3 +167,19 @@ def test_the_destination_must_agree_for_each_report(store):
     store.cli("job", "resume", "inventory")
     eventually(lambda: store.metrics()["godwit_inventory_failures_total"] > 0, timeout=120)
     assert keys(bob, "of-bob", "of-alice/later") == []
+
+
+def test_a_report_that_fails_raises_an_alarm(store, bucket_of):
+    def says():
+        status = json.loads(store.cli("status", "--json", check=False).stdout)
+        return "".join(a["says"] for a in status["alarms"] if a["name"] == "inventory-failing")
+
+    s3, source, to = store.client(), bucket_of(store), bucket_of(store)
+    s3.put_object(Bucket=source, Key="k", Body=b"x")
+    store.cli("limit", "set", f"s3://{to}", "--bytes", "1")
+    put(s3, source, config(to))
+    assert f"the inventory of {source} (all)" in eventually(says, timeout=120)
+    store.cli("limit", "rm", f"s3://{to}")
+    put(s3, source, config(to))
+    assert len(report(s3, to, f"{source}/all/")) == 1
+    eventually(lambda: not says(), timeout=120)
