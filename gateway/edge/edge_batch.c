@@ -52,9 +52,11 @@ struct item {
 struct batch {
     struct request *r;
     struct batch_reader reader;
-    char *bucket;               /* that of the device */
-    uint64_t floor;             /* all below came, or never will */
-    struct edge_opener *opener; /* NULL: it does not seal to the cluster */
+    char *bucket;   /* that of the device */
+    uint64_t floor; /* all below came, or never will */
+    struct edge_opener *opener;
+    bool for_cluster;    /* its settings say that it seals to the cluster */
+    const void *foreign; /* the last header that was sealed to others */
     struct item *items;
     size_t count;
     bool replied;
@@ -204,7 +206,12 @@ static int read_bytes(struct batch *b, const struct batch_object *o,
 
     *opened = false;
     batch_content(o, out);
-    if (b->opener == NULL || o->segment == NULL) {
+    if (o->segment == NULL || o->segment == b->foreign) {
+        return 0;
+    }
+    if (!b->for_cluster &&
+        !edge_open_names_cluster(b->r->store, o->segment, o->segment_len)) {
+        b->foreign = o->segment;
         return 0;
     }
     rc = edge_open_bytes(b->opener, out, err);
@@ -399,9 +406,8 @@ static int find_device(struct batch *b, struct err *err)
 
     if (rc == 0) {
         b->bucket = device_setting(&d, "bucket");
-        if (device_setting_is(&d, "format", EDGE_FORMAT_CLUSTER)) {
-            b->opener = edge_opener_new(b->r->store);
-        }
+        b->for_cluster = device_setting_is(&d, "format", EDGE_FORMAT_CLUSTER);
+        b->opener = edge_opener_new(b->r->store);
     }
     meta_device_free(&d);
     return rc;

@@ -85,6 +85,28 @@ int edge_open_identity(struct store *store, const void *header, size_t len,
     return rc;
 }
 
+bool edge_open_names_cluster(struct store *store, const void *header,
+                             size_t len)
+{
+    struct seal_identity own;
+    struct seal_recipient r;
+    struct seal_header h;
+    uint8_t key[MASTER_KEY];
+    uint32_t number = 0;
+    bool named = false, more = seal_header_parse(header, len, &h, NULL) == 0;
+
+    while (more &&
+           master_keys_derive_own(store, &number, INFO, key, NULL) == 0) {
+        seal_identity_from(key, &own);
+        seal_identity_recipient(&own, &r);
+        named = seal_header_names(&h, &r);
+        more = !named && --number > 0;
+    }
+    mem_wipe(key, sizeof key);
+    mem_wipe(&own, sizeof own);
+    return named;
+}
+
 /* ---- objects at hand ---- */
 
 bool edge_open_asked(struct request *r)

@@ -41,6 +41,12 @@ int edge_open_recipient(struct store *store, char out[SEAL_RECIPIENT_TEXT],
 
 /* Is it asked by a device that seals to the cluster? */
 bool edge_open_asked(struct request *r);
+/* Returns true if @header names one of the cluster's recipients. A device that
+ * has sealed to the cluster sends such objects even after its settings have
+ * changed, and nobody else could open them. It neither waits nor makes a key.
+ */
+bool edge_open_names_cluster(struct store *store, const void *header,
+                             size_t len);
 struct edge_opener *edge_opener_new(struct store *store);
 void edge_opener_free(struct edge_opener *o); /* wipes */
 /* Put the text in the place of the envelope. ERR_DENIED: it is sealed to

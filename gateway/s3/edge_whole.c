@@ -158,7 +158,7 @@ static int read_text(void *arg, uint8_t *out, size_t len, struct err *err)
 /* ---- judging ---- */
 
 /* Is it sealed to the cluster? Then an opener is ready, and *@size known. */
-static int begin(struct source *s, uint64_t *size, struct err *err)
+static int begin(struct source *s, bool asked, uint64_t *size, struct err *err)
 {
     struct meta_object upload = {.attrs = s->w->upload->attrs,
                                  .attrs_len = s->w->upload->attrs_len};
@@ -172,6 +172,10 @@ static int begin(struct source *s, uint64_t *size, struct err *err)
     rc = take_sealed(s, &s->first, err);
     if (rc == 0) {
         rc = seal_head_parse(s->first.data, s->first.len, &head, err);
+    }
+    if (rc == 0 && !asked &&
+        !edge_open_names_cluster(s->r->store, head.header, head.header_len)) {
+        rc = ERR_DENIED;
     }
     if (rc == 0 && (head.flags != 0 || head.size > s->w->size_bytes)) {
         rc = err_set(err, ERR_CORRUPT,
@@ -253,13 +257,18 @@ int edge_open_upload(struct request *r, struct edge_whole *w, bool *opened,
                         .kind = DIGEST_CRC64NVME,
                         .read = read_text,
                         .arg = &s};
+    bool asked = edge_open_asked(r);
     int rc;
 
     *opened = false;
-    if (!edge_open_asked(r)) {
+    if (r->user == NULL || r->user->device == 0) {
         return 0;
     }
-    rc = begin(&s, &m.reader.left, err);
+    rc = begin(&s, asked, &m.reader.left, err);
+    if (!asked && edge_open_stays(rc)) {
+        source_free(&s);
+        return 0;
+    }
     if (rc == 0 && !edge_open_sse(r, &m.sse)) {
         rc = ERR_PRECONDITION; /* replied */
     }
