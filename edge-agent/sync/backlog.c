@@ -15,8 +15,8 @@
 
 struct strays {
     const char *from, *to;
-    bool sealed_names;
-    unsigned long long count, too_long;
+    bool sealed_names, were_sealed;
+    unsigned long long held, count, too_long;
 };
 
 static bool is_below(const char *place, const char *key, size_t len)
@@ -74,6 +74,7 @@ static void count_in(struct spool *s, struct strays *out)
     for (uint64_t id = 0; (id = spool_next(s, id)) != 0;) {
         struct spool_object o;
         buf_clear(&name);
+        out->held++;
         if (spool_get(s, id, &o, &text, NULL) == 0 &&
             backlog_rename(out->from, out->to, o.key, o.key_len, &name)) {
             size_t len = name.len - bucket;
@@ -114,6 +115,17 @@ static int count_strays(const char *data, struct strays *out, struct err *err)
 static int decide(const struct strays *s, enum backlog_fate fate,
                   struct err *err)
 {
+    unsigned long long kept = s->held - (fate == BACKLOG_DROP ? s->count : 0);
+
+    if (s->were_sealed && !s->sealed_names && kept > 0 &&
+        fate != BACKLOG_MOVE) {
+        return err_set(err, ERR_PRECONDITION,
+                       "this code would reveal the names of %llu objects that "
+                       "the device holds. Ask for a code with --names, or "
+                       "repeat the command with --backlog move to deliver them "
+                       "under plain names",
+                       kept);
+    }
     if (s->count > 0 && fate == BACKLOG_ASK) {
         return err_set(err, ERR_PRECONDITION,
                        "this device holds %llu objects outside %.80s, and the "
@@ -122,11 +134,12 @@ static int decide(const struct strays *s, enum backlog_fate fate,
                        "new prefix, or --backlog drop to discard them",
                        s->count, s->to);
     }
-    return s->too_long == 0 ? 0
-                            : err_set(err, ERR_PRECONDITION,
-                                      "--backlog move: the keys of %llu "
-                                      "objects would be too long below %.80s",
-                                      s->too_long, s->to);
+    return s->too_long == 0 || fate == BACKLOG_DROP
+               ? 0
+               : err_set(err, ERR_PRECONDITION,
+                         "--backlog move: the keys of %llu "
+                         "objects would be too long below %.80s",
+                         s->too_long, s->to);
 }
 
 int backlog_judge(const char *data, enum backlog_fate fate,
@@ -135,22 +148,20 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     struct device_id present = {0};
     struct strays strays = {0};
     char *from, *to;
-    bool sealed;
     int code = 0;
 
     from = device_id_load(data, &present, NULL) == 0
-               ? place_of(&present, &sealed)
+               ? place_of(&present, &strays.were_sealed)
                : mem_strdup("");
     strays.from = from;
     strays.to = to = place_of(next, &strays.sealed_names);
-    if (fate != BACKLOG_DROP && *to != '\0') {
+    if ((fate != BACKLOG_DROP || strays.were_sealed) && *to != '\0') {
         code = count_strays(data, &strays, err);
         code = code == 0 ? decide(&strays, fate, err) : code;
     }
     if (fate == BACKLOG_DROP && *to != '\0') {
         next->drop_outside = mem_strdup(to);
-    }
-    if (code == 0 && strays.count > 0) {
+    } else if (code == 0 && strays.count > 0) {
         /* An earlier move to the same place may not be finished. */
         bool again =
             present.moved_to != NULL && strcmp(present.moved_to, to) == 0;

@@ -203,3 +203,36 @@ def test_an_unused_code_does_not_unseal_a_device(tmp_path):
             assert owner not in shown()
         finally:
             d.kill()
+
+
+def test_a_backlog_keeps_the_terms_that_it_was_accepted_on(tmp_path):
+    with edge_device.tls_server() as store:
+        versioned_bucket(store)
+        d = Device(tmp_path, store, seal="cluster")
+        try:
+            d.seal = "end-to-end"
+            d.recipient = re.search("age1[a-z0-9]+", pathlib.Path(d.owner).read_text()).group()
+            d.code()  # the device goes on sealing to the cluster
+            for name, body in ("small", SECRET), ("large", util.blob(300000)):
+                d.give(name, body)
+                d.flush()
+                assert store.boto.get_object(
+                    Bucket="sensors", Key=d.key(name))["Body"].read() == body
+            d.stop()
+            d.rights = ("--names", d.owner)
+            assert enroll(d.data, d.url, d.code()).returncode == 0
+            edge_device.edge(store, "revoke", d.name)
+            d.start()
+            d.give("private", SECRET)
+            d.stop()
+            d.rights = ()
+            code = d.code()
+            for flags in (), ("--backlog", "drop"):
+                out = enroll(d.data, d.url, code, *flags)
+                assert out.returncode != 0 and "names of 1 objects" in out.stderr
+            assert enroll(d.data, d.url, code, "--backlog", "move").returncode == 0
+            d.start()
+            d.flush()
+            assert d.read("private")[0] == SECRET
+        finally:
+            d.kill()
