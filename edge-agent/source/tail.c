@@ -181,7 +181,7 @@ static void locate(struct tail *t)
         f = find_rotated(t, &live, holds_place);
         holds = holds || f.fd >= 0;
     }
-    if (t->at.offset > 0 && !holds) {
+    if (!holds) {
         f = find_rotated(t, &live, comes_next);
     }
     if (f.fd >= 0) {
@@ -435,7 +435,8 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
                     &t->stored);
     t->at = t->taken = t->stored;
     if (!old_files_load(&t->old, data, name)) {
-        old_files_renew(&t->old, path, t->at.changed_ns);
+        old_files_renew(&t->old, path,
+                        t->at.offset > 0 ? t->at.changed_ns : UINT64_MAX);
     }
     lines_on_store(lines, on_store, t);
     loop_timer_init(&t->timer, on_timer);

@@ -77,6 +77,20 @@ def set_policy(device, tmp_path, policy):
                     device.status()["policy_version"] == version, timeout=120)
 
 
+def test_a_log_is_rotated_before_its_first_line_is_stored(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    append(f"{log}.2", "from before the first start\n")
+    append(log, "")
+    d = make_device("--tail", f"app={log}", "--lines-count", "1")
+    d.kill()
+    append(log, "one\n")
+    os.rename(log, f"{log}.1")
+    append(log, "two\n")
+    d.start()
+    util.eventually(lambda: {"line": "two"} in stored(d, "app"), timeout=120, every=0.3)
+    assert stored(d, "app") == [{"line": "one"}, {"line": "two"}]
+
+
 def test_a_file_is_followed_through_rotations_and_kills(make_device, tmp_path):
     log = tmp_path / "app.log"
     append(f"{log}.9", "from long ago\n")
