@@ -1,5 +1,7 @@
 /* main.c: the agent that stands on devices; find the command and run it. */
+#include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -256,16 +258,11 @@ static int cmd_put(const struct agent_config *c, char **args, int count,
     return code;
 }
 
-/* Writes the answer to @file, which stays as it is unless the object comes. A
- * file is synced, because the owner may drop the object next. */
-static int download(const struct agent_config *c, const char *path,
-                    const char *file, struct err *err)
+/* Writes the answer to @fd, and closes it. */
+static int download_to(const struct agent_config *c, const char *path, int fd,
+                       const char *file, struct err *err)
 {
-    struct ask a = {.method = "GET",
-                    .replaces = strcmp(file, "-") != 0 && !special_is(file)};
-    bool is_new = fs_lacks(file);
-    int fd =
-        a.replaces ? open(file, O_WRONLY | O_CREAT, 0666) : special_open(file);
+    struct ask a = {.method = "GET"};
     FILE *to = fd >= 0 ? fdopen(fd, "wb") : NULL;
     int code;
 
@@ -273,13 +270,40 @@ static int download(const struct agent_config *c, const char *path,
         return err_errno(err, "open %s", file);
     }
     code = ask_path(c, &a, path, NULL, to, err);
-    if (code == 0 && (fflush(to) != 0 || (a.replaces && fsync(fd) != 0))) {
+    if (code == 0 && (fflush(to) != 0 || (fsync(fd) != 0 && errno != EINVAL))) {
         code = err_errno(err, "write %s", file);
     }
-    if (code != 0 && a.replaces && (is_new || ftell(to) > 0)) {
-        unlink(file);
-    }
     fclose(to);
+    return code;
+}
+
+/* Writes the answer to @file, which stays as it is unless all of the object
+ * comes. A file is synced, because the owner may drop the object next. */
+static int download(const struct agent_config *c, const char *path,
+                    const char *file, struct err *err)
+{
+    struct stat st;
+    char *real, *part;
+    int code, fd;
+
+    if (strcmp(file, "-") == 0 || special_is(file)) {
+        return download_to(c, path, special_open(file), file, err);
+    }
+    real = realpath(file, NULL);
+    real = real != NULL ? real : mem_strdup(file);
+    part = mem_printf("%s.%ld.part", real, (long)getpid());
+    fd = open(part, O_WRONLY | O_CREAT | O_EXCL,
+              stat(real, &st) == 0 ? st.st_mode & 0777 : 0666);
+    code = download_to(c, path, fd, file, err);
+    if (code == 0 && rename(part, real) != 0) {
+        code = err_errno(err, "write %s", file);
+    }
+    if (code != 0 && fd >= 0) {
+        unlink(part);
+    }
+    free(part);
+    code = code == 0 ? fs_sync_dir(dirname(real), err) : code;
+    free(real);
     return code;
 }
 

@@ -169,10 +169,6 @@ int ask(const struct ask *a, int *status, struct buf *body, FILE *to,
     if (code == 0 || code == ERR_CLOSED) {
         code = read_head(fd, &b, status, &length, err);
     }
-    if (code == 0 && a->replaces && *status / 100 == 2 &&
-        ftruncate(fileno(to), 0) != 0) {
-        code = err_errno(err, "write");
-    }
     if (code == 0) {
         code = read_body(fd, &b, length, body, *status / 100 == 2 ? to : NULL,
                          err);

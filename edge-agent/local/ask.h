@@ -25,7 +25,6 @@ struct ask {
     struct buf start; /* of the body */
     int body_fd;      /* gives the body's further body_len bytes */
     uint64_t body_len;
-    bool replaces; /* a 2xx empties the file that the answer goes to */
 };
 
 /* Send and read the answer: its body goes to @to, or when that is NULL or the

@@ -338,6 +338,12 @@ def test_commands(make_agent, tmp_path):
     out = a.command("get", "sensors/none", str(tmp_path / "none"))
     assert out.returncode == 1 and "404" in out.stderr
     assert not (tmp_path / "none").exists()
+    # A transfer that breaks leaves the file as it was.
+    (tmp_path / "back").write_bytes(b"old")
+    out = subprocess.run(["sh", "-c", 'trap "" XFSZ; ulimit -f 8; exec "$@"', "sh", EDGE, "get",
+                          "--data", a.data, "sensors/x/y", tmp_path / "back"], capture_output=True)
+    assert out.returncode == 1 and b"too large" in out.stderr
+    assert [p.read_bytes() for p in tmp_path.glob("*back*")] == [b"old"]
     out = a.command("status", "--json")
     assert json.loads(out.stdout)["objects"] == 2
     assert re.search(r"^objects +2$", a.command("status").stdout, re.M)
