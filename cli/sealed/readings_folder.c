@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,6 +15,7 @@
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "crypto/digest.h"
 
@@ -151,7 +151,8 @@ static bool has_crc(int fd, off_t len, const char *hex)
     ssize_t n = 1;
 
     for (off_t at = 0; at < len && n > 0; at += n) {
-        n = pread(fd, piece, (size_t)MIN(len - at, (off_t)sizeof piece), at);
+        n = pread(fd, piece, smaller_u64((uint64_t)(len - at), sizeof piece),
+                  at);
         crc = crc32c(crc, piece, n > 0 ? (size_t)n : 0);
     }
     return crc == strtoul(hex, NULL, 16);

@@ -277,13 +277,14 @@ int reading_check_where(const struct config_list *where, struct err *err)
 
 static bool equals(const struct json_node *value, const char *wanted)
 {
+    bool padded = wanted[0] == '0' && wanted[1] >= '0' && wanted[1] <= '9';
     double a, b;
 
     if (value->kind == JSON_STRING) {
         return strcmp(value->text, wanted) == 0;
     }
-    if (value->kind == JSON_NUMBER && reading_double(value->text, &a) &&
-        reading_double(wanted, &b)) {
+    if (value->kind == JSON_NUMBER && !padded &&
+        reading_double(value->text, &a) && reading_double(wanted, &b)) {
         return a == b;
     }
     return value->raw_len == strlen(wanted) &&

@@ -456,6 +456,7 @@ def test_printing_keeps_to_the_period_and_the_conditions(place):
         return [row["n"] for row in place.printed(*words)]
     assert numbers("--since", iso(NINE + 60000), "--until", iso(NINE + 180000)) == [1, 2]
     assert numbers("--where", "who=p0", "--where", "on=true", "--where", "key=t/1") == [0, 2]
+    assert numbers("--where", "n=2") == [2] and numbers("--where", "n=002") == []
     assert numbers("--where", "device=x") == numbers("--since", "10m") == []
 
 
