@@ -139,7 +139,9 @@ def metrics_page(godwit: str) -> str:
     return (f"# Metrics\n\n{MADE}\n\nEach server has these at `/-/metrics`, in the format of "
             "Prometheus. Some appear only once their feature\nis in use. "
             "[MONITOR.md](../operate/MONITOR.md#alerts) has alert rules. The gauges `godwit_device_*` and\n"
-            "`godwit_device_group_*` give the figures of each device and each group of devices.\n\n"
+            "`godwit_device_group_*` give the figures of each device and each group of devices.\n"
+            "`godwit_devices_overdue`, `godwit_devices_source_down`, `godwit_devices_updating` and\n"
+            "`godwit_devices_update_failed` count the [devices](../start/EDGE.md) in those states.\n\n"
             "| metric | type | meaning |\n|---|---|---|\n" +
             "".join(f"| `{name}` | {kind} | {words} |\n"
                     for name, (kind, words) in sorted(metrics.items())))
