@@ -46,6 +46,22 @@ static int check_names(struct store *store, const char *prefix, struct err *err)
     return 0;
 }
 
+static int check_namesake(struct store *store, const char *name,
+                          const struct device_terms *t, struct err *err)
+{
+    struct meta_device d = {.settings = NULL};
+    int rc = meta_device_get(store->meta, name, &d, err);
+
+    if (rc == 0 && device_setting_is(&d, "bucket", t->bucket) &&
+        device_setting_is(&d, "prefix", t->prefix)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "prefix: the device of its name could change all objects "
+                     "of the group; use another prefix");
+    }
+    meta_device_free(&d);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
 static int read_group(struct store *store, const struct json_node *body,
                       const char **name, struct device_terms *t,
                       struct err *err)
@@ -74,6 +90,7 @@ static int read_group(struct store *store, const struct json_node *body,
     if (rc == 0 && t->names) {
         rc = check_names(store, t->prefix, err);
     }
+    rc = rc == 0 ? check_namesake(store, *name, t, err) : rc;
     return rc == 0 ? device_terms_check(store, t, err) : rc;
 }
 

@@ -89,6 +89,7 @@ def test_a_device_named_like_a_group_does_not_get_its_prefix(store):
     assert "all objects of the group" in complaint(store, "enroll", "doors", *terms)
     assert "doors" not in devices(store)
     edge(store, "enroll", "doors", *terms, "--prefix", "door/")
+    assert "device of its name" in complaint(store, "group", "doors", *terms, "--prefix", "door/")
     edge(store, "rm", "doors")
     edge(store, "rm", "--group", "doors")
 
@@ -274,7 +275,7 @@ def test_one_recipient_brings_the_advice_of_a_spare(store, tmp_path):
                               (["--recipient", AGE, "--recipient", AGE], True),
                               (["--recipient", AGE, "--recipient", spare], False),
                               (["--seal", "cluster"], False)):
-            out = store.cli("edge", verb, "advised", "--bucket", "sensors", *more,
+            out = store.cli("edge", verb, "advised-" + verb, "--bucket", "sensors", *more,
                             "--ca", store.tls_ca)
             assert (b"Make a spare" in out.stderr) == advised, (verb, more)
 
