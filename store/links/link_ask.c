@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -18,8 +19,6 @@
 #include "store/links/link_fate.h"
 #include "store/links/link_internal.h"
 #include "store/objects/sse.h"
-
-#define NUMBER_TEXT 24
 
 int link_ask_lifecycle(struct link_comparison *c, struct err *err)
 {
@@ -153,13 +152,12 @@ int link_ask_fate(struct link_comparison *c, const struct meta_object *o,
                   const struct link_place *place, enum meta_fate *out,
                   struct err *err)
 {
-    char since[NUMBER_TEXT], newer[NUMBER_TEXT];
     const char *pairs[] = {REPLICA_SUBRESOURCE,
                            "fate",
                            "since",
-                           since,
+                           DECIMAL(place != NULL ? place->since_ms : 0),
                            "newer",
-                           newer,
+                           DECIMAL(place != NULL ? place->newer : 0),
                            "marker",
                            o->is_marker ? "1" : "0",
                            NULL};
@@ -167,11 +165,7 @@ int link_ask_fate(struct link_comparison *c, const struct meta_object *o,
     int rc = 0;
 
     if (c->remote.kind == REMOTE_GODWIT) {
-        if (place != NULL) {
-            snprintf(since, sizeof since, "%llu",
-                     (unsigned long long)place->since_ms);
-            snprintf(newer, sizeof newer, "%zu", place->newer);
-        } else {
+        if (place == NULL) {
             pairs[2] = NULL;
         }
         return ask_godwit(c, o, pairs, out, err);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -36,7 +37,6 @@
 #define RETRY_WAIT_MS (2 * LINK_OUTAGE_AGAIN_MAX_MS)
 #define STALL_MS 60000
 #define REST_PER_WORK 20 /* without a check, the job takes 5% of a core */
-#define NUMBER_TEXT 24
 
 /* What this server remembers of a running check. */
 struct place {
@@ -298,7 +298,7 @@ static int await_other_side(struct turn *t, struct err *err)
     const uint64_t *counts = t->state.counts;
     const struct command_replica name = {
         .site = t->shared.own_site, .origin = 1, .modified_ms = 1};
-    char text[REPLICA_NAME_MAX], token[NUMBER_TEXT];
+    char text[REPLICA_NAME_MAX];
     const struct http_header headers[] = {
         {REPLICA_HEADER, replica_name_text(&name, text)},
         {REPLICA_LINK_HEADER, t->shared.header}};
@@ -307,15 +307,13 @@ static int await_other_side(struct turn *t, struct err *err)
                              .headers = headers,
                              .header_count = 2,
                              .body.data = ""};
-    const char *const pairs[] = {REPLICA_SUBRESOURCE, "check", "token", token,
-                                 NULL};
+    const char *const pairs[] = {REPLICA_SUBRESOURCE, "check", "token",
+                                 DECIMAL(t->state.began_ms), NULL};
     struct buf answer = {0};
     int rc = rules->options.previous[0] != '\0'
                  ? connect_to(t, rules->options.previous, err)
                  : 0;
 
-    snprintf(token, sizeof token, "%llu",
-             (unsigned long long)t->state.began_ms);
     if (rc == 0) {
         rc = s3_client_post(t->comparison.transfer.client, &p, pairs, &answer,
                             err);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/text.h"
 #include "client/s3_client.h"
@@ -86,8 +87,9 @@ static void ask(struct inquiry *q, struct site *s)
     uint64_t created_ms = q->e->created_ms;
     bool waits = q->e->selector != META_ERASE_POLICY;
     bool both = waits && q->rules.options.both;
-    char age[24];
-    const struct http_header header = {REPLICA_AGE_HEADER, age};
+    const struct http_header header = {
+        REPLICA_AGE_HEADER,
+        DECIMAL(now_ms > created_ms ? now_ms - created_ms : 0)};
     const struct s3_put p = {
         .bucket = q->rules.bucket, .headers = &header, .header_count = 1};
     struct http_response r = {0};
@@ -95,9 +97,6 @@ static void ask(struct inquiry *q, struct site *s)
     const char *backlog, *onward;
     uint64_t destinations = 0;
 
-    snprintf(
-        age, sizeof age, "%llu",
-        (unsigned long long)(now_ms > created_ms ? now_ms - created_ms : 0));
     if (s->client == NULL ||
         s3_client_call(s->client, "GET", &p, pairs, &r, &err) != 0) {
         s->verdict = both ? PENDING : UNKNOWN;

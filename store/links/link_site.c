@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
@@ -16,8 +17,6 @@
 #include "store/links/link_ring.h"
 #include "store/store.h"
 
-#define NUMBER_TEXT 24
-
 /* One version, as all sites name it. */
 struct named {
     const struct link_transfer *transfer;
@@ -26,15 +25,9 @@ struct named {
     char text[REPLICA_NAME_MAX];
     char id[VERSION_ID_TEXT];
     char checksum[META_CHECK_MAX];
-    char age[NUMBER_TEXT];
+    char age[DECIMAL_MAX];
     struct link_naming naming;
 };
-
-static const char *number_text(uint64_t number, char out[NUMBER_TEXT])
-{
-    snprintf(out, NUMBER_TEXT, "%llu", (unsigned long long)number);
-    return out;
-}
 
 static void add_header(struct named *n, const char *name, const char *value)
 {
@@ -60,7 +53,7 @@ static void add_age(struct named *n, const struct meta_object *o)
 
     if (!o->is_replica && o->modified_ms <= now_ms) {
         add_header(n, REPLICA_AGE_HEADER,
-                   number_text(now_ms - o->modified_ms, n->age));
+                   decimal_write(now_ms - o->modified_ms, n->age));
     }
 }
 
@@ -216,9 +209,8 @@ static uint64_t least_stamp(const struct named *n, unsigned what)
 static int send_hold(const struct named *n, uint64_t stamp, bool on,
                      struct err *err)
 {
-    char number[NUMBER_TEXT];
     const char *pairs[] = {
-        REPLICA_SUBRESOURCE, "hold", "stamp", number_text(stamp, number), "on",
+        REPLICA_SUBRESOURCE, "hold", "stamp", DECIMAL(stamp), "on",
         on ? "1" : "0",      NULL};
 
     return post(n, pairs, NULL, NULL, err);
@@ -228,16 +220,15 @@ static int send_retention(const struct named *n, const struct meta_object *o,
                           uint64_t stamp, struct err *err)
 {
     const char *mode = link_retention(o);
-    char number[NUMBER_TEXT], until[NUMBER_TEXT];
     const char *pairs[] = {
         REPLICA_SUBRESOURCE,
         "retention",
         "mode",
         mode != NULL ? mode : "GOVERNANCE",
         "until",
-        number_text(mode != NULL ? o->retain_ms : REPLICA_NOT_RETAINED, until),
+        DECIMAL(mode != NULL ? o->retain_ms : REPLICA_NOT_RETAINED),
         "stamp",
-        number_text(stamp, number),
+        DECIMAL(stamp),
         NULL};
 
     return mode != NULL || stamp != REPLICA_NEVER_WEAKENED
@@ -255,7 +246,6 @@ static int send_changes(const struct named *n, bool weakened, struct err *err)
     uint64_t retention = REPLICA_NEVER_WEAKENED;
     bool retains = (t->owed->what & META_OWED_LOCK) != 0 ||
                    stamp_of(t->owed, META_OWED_LOCK, weakened) != 0;
-    char number[NUMBER_TEXT];
     struct meta_object o = {0};
     int rc = 0;
 
@@ -272,7 +262,7 @@ static int send_changes(const struct named *n, bool weakened, struct err *err)
     }
     if (rc == 0 && tags != 0) {
         const char *pairs[] = {REPLICA_SUBRESOURCE, "tags", "stamp",
-                               number_text(tags, number), NULL};
+                               DECIMAL(tags), NULL};
         rc = post(n, pairs, &o, NULL, err);
     }
     hold = hold != 0 || !o.hold_said ? hold : least_stamp(n, META_OWED_LOCK);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/mem.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -419,16 +420,13 @@ static int ask_restored(struct move_page *p, struct err *err)
 {
     const char *const pairs[] = {"versioning", "", NULL};
     uint64_t now_ms = clock_real_ms(), since_ms = p->state->started_ms;
-    char age[24];
-    const struct http_header header = {REPLICA_AGE_HEADER, age};
+    const struct http_header header = {
+        REPLICA_AGE_HEADER, DECIMAL(now_ms > since_ms ? now_ms - since_ms : 0)};
     const struct s3_put q = {
         .bucket = p->bucket, .headers = &header, .header_count = 1};
     struct http_response r = {0};
-    int rc;
+    int rc = s3_client_call(p->source.client, "GET", &q, pairs, &r, err);
 
-    snprintf(age, sizeof age, "%llu",
-             (unsigned long long)(now_ms > since_ms ? now_ms - since_ms : 0));
-    rc = s3_client_call(p->source.client, "GET", &q, pairs, &r, err);
     p->source.restored =
         rc == 0 && http_response_header(&r, REPLICA_RESTORED_HEADER) != NULL;
     http_response_free(&r);

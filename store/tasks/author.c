@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -67,14 +68,11 @@ void author_put(struct buf *out, const struct access_user *user,
                 const char *const *keys, bool loops)
 {
     enum kind kind = kind_of(user, session);
-    char device[24];
 
-    snprintf(device, sizeof device, "%llu",
-             user != NULL ? (unsigned long long)user->device : 0);
     put_u8(out, (uint8_t)kind);
     put_text(out, user == NULL ? "" : user->root ? "root" : user->name);
     put_text(out, user == NULL || user->root ? "" : user->id);
-    put_text(out, kind == DEVICE    ? device
+    put_text(out, kind == DEVICE    ? DECIMAL(user->device)
                   : kind != KEY     ? ""
                   : session != NULL ? session->claims.access_key
                                     : access_key);
