@@ -66,9 +66,7 @@ static int call(const struct link_transfer *t, const char *method,
     struct http_response response = {0};
     int rc = s3_client_call(t->client, method, &p, NULL, &response, err);
 
-    if (rc == 0) {
-        http_response_free(&response);
-    }
+    http_response_free(&response);
     return rc;
 }
 

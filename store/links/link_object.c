@@ -244,11 +244,6 @@ static void say_encryption(const struct link_transfer *t,
     }
 }
 
-static void said_free(struct said *s)
-{
-    names_free_each(s->texts, s->text_count);
-}
-
 /* ---- sending an object ---- */
 
 bool link_is_etag(const char *there, const char *here)
@@ -351,21 +346,22 @@ static bool keep_upload(const struct link_transfer *t, uint64_t body,
     return kept;
 }
 
+/* Does nothing if @id is NULL. */
 static void abort_upload(const struct link_transfer *t, const char *id)
 {
     struct s3_client_upload u = {
         .bucket = t->rules->bucket, .key = t->owed->key, .id = id};
 
-    s3_client_abort_upload(t->client, &u, NULL);
+    if (id != NULL) {
+        s3_client_abort_upload(t->client, &u, NULL);
+    }
 }
 
 void link_abort_upload(const struct link_transfer *t)
 {
     struct link_upload kept = take_upload(t);
 
-    if (kept.id != NULL) {
-        abort_upload(t, kept.id);
-    }
+    abort_upload(t, kept.id);
     free(kept.id);
 }
 
@@ -402,9 +398,7 @@ static int begin_upload(const struct link_transfer *t, uint64_t body,
         *id = kept.id;
         return rc;
     }
-    if (kept.id != NULL) {
-        abort_upload(t, kept.id);
-    }
+    abort_upload(t, kept.id);
     free(kept.id);
     return s3_client_create_upload(t->client, p, id, NULL, err);
 }
@@ -558,7 +552,7 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
                            "the object's metadata needs more than %d headers",
                            HEADERS_MAX)
                  : put(t, o, &p, &said, &s, err);
-        said_free(&said);
+        names_free_each(said.texts, said.text_count);
     }
     store_get_close(&s.reader);
     digest_free(&s.md5);

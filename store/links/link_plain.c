@@ -377,9 +377,7 @@ int link_plain_drop(const struct link_transfer *t,
         return s3_client_delete_version(t->client, p.bucket, p.key, id, err);
     }
     rc = s3_client_call(t->client, "DELETE", &p, NULL, &response, err);
-    if (rc == 0) {
-        http_response_free(&response);
-    }
+    http_response_free(&response);
     return rc;
 }
 

@@ -91,25 +91,31 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
     return rc;
 }
 
+static int request(const struct named *n, const char *const *pairs,
+                   const void *body, size_t len, struct buf *answer,
+                   struct err *err)
+{
+    const struct s3_put p = {
+        .bucket = n->transfer->rules->bucket,
+        .key = n->transfer->owed->key,
+        .headers = n->naming.headers,
+        .header_count = n->naming.count,
+        .body = {.data = len > 0 ? body : "", .size = len}};
+
+    return s3_client_post(n->client, &p, pairs, answer, err);
+}
+
 /* Makes one request with the query @pairs, and @tags as its body if that is not
  * NULL. Sets *@known, unless it is NULL, to whether the site knew the version.
  */
 static int post(const struct named *n, const char *const *pairs,
                 const struct meta_object *tags, bool *known, struct err *err)
 {
-    const struct link_transfer *t = n->transfer;
-    struct s3_put p = {.bucket = t->rules->bucket,
-                       .key = t->owed->key,
-                       .headers = n->naming.headers,
-                       .header_count = n->naming.count,
-                       .body.data = ""};
     struct buf answer = {0};
-    int rc;
+    int rc = tags != NULL
+                 ? request(n, pairs, tags->tags, tags->tags_len, &answer, err)
+                 : request(n, pairs, NULL, 0, &answer, err);
 
-    if (tags != NULL && tags->tags_len > 0) {
-        p.body = (struct s3_body){.data = tags->tags, .size = tags->tags_len};
-    }
-    rc = s3_client_post(n->client, &p, pairs, &answer, err);
     if (known != NULL) {
         *known = answer.len == strlen(REPLICA_KNOWN) &&
                  memcmp(answer.data, REPLICA_KNOWN, answer.len) == 0;
@@ -132,13 +138,9 @@ int link_site_ask(const struct link_transfer *t, const struct meta_object *o,
 {
     struct named n;
     int rc = read_name(t, o, &n, err);
-    const struct s3_put p = {.bucket = t->rules->bucket,
-                             .key = t->owed->key,
-                             .headers = n.naming.headers,
-                             .header_count = n.naming.count,
-                             .body = {.data = body->data, .size = body->len}};
 
-    return rc == 0 ? s3_client_post(t->client, &p, pairs, answer, err) : rc;
+    return rc == 0 ? request(&n, pairs, body->data, body->len, answer, err)
+                   : rc;
 }
 
 /* ---- a new version ---- */

@@ -435,9 +435,8 @@ static int try_to_read(const struct move_source *s, const struct s3_version *v,
     struct http_response r = {0};
     int rc = s3_client_call(s->client, "GET", &at, pairs, &r, err);
 
-    if (rc == 0) {
-        http_response_free(&r);
-    } else if (rc == ERR_DENIED) {
+    http_response_free(&r);
+    if (rc == ERR_DENIED) {
         err_wrap(
             err, rc,
             "the remote's access key is not allowed to read the object's %s",
