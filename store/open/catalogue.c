@@ -263,9 +263,9 @@ static bool readings_span(const char *name, const void *attrs, size_t len,
 }
 
 /* @others is NULL unless the catalogue comes from the drives. */
-static int rebuild(const struct server_options *o,
-                   const struct config_list *others, struct meta_rebuild *r,
-                   struct err *err)
+int store_catalogue_from_drives(const struct server_options *o,
+                                const struct config_list *others,
+                                struct meta_rebuild *r, struct err *err)
 {
     struct meta_point *seen;
     struct stopped s;
@@ -296,14 +296,7 @@ static int rebuild(const struct server_options *o,
 int store_catalogue_rebuild(const struct server_options *o,
                             struct meta_rebuild *r, struct err *err)
 {
-    return rebuild(o, NULL, r, err);
-}
-
-int store_catalogue_from_drives(const struct server_options *o,
-                                const struct config_list *others,
-                                struct meta_rebuild *r, struct err *err)
-{
-    return rebuild(o, others, r, err);
+    return store_catalogue_from_drives(o, NULL, r, err);
 }
 
 int store_catalogue_rejoin(const char *data, char **aside, struct err *err)

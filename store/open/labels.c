@@ -10,23 +10,40 @@
 #include "store/open/layout.h"
 #include "store/store.h"
 
-/* Warns if the data survives the loss of a server or zone @before a change, but
- * not @after it. */
-static void warn(const struct map_survival *before,
-                 const struct map_survival *after, char out[LABELS_WARNING_MAX])
-{
-    const char *unit = before->nodes > 0 && after->nodes == 0   ? "server"
-                       : before->zones > 0 && after->zones == 0 ? "zone"
-                                                                : NULL;
+/* An edit of the layout, and the place for its warning. */
+struct warned {
+    map_list_edit *edit;
+    void *arg;
+    char *warning;
+};
 
-    out[0] = '\0';
+/* Warns if the data survives the loss of a server or zone before the edit, but
+ * not after it. */
+static int edit_and_warn(void *arg, struct map_list *l,
+                         const struct map_drive *drives, size_t count,
+                         struct err *err)
+{
+    const struct warned *w = arg;
+    struct map_survival before = map_label_forecast(l, drives, count), after;
+    const char *unit;
+    int rc = w->edit(w->arg, l, drives, count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    after = map_label_forecast(l, drives, count);
+    unit = before.nodes > 0 && after.nodes == 0   ? "server"
+           : before.zones > 0 && after.zones == 0 ? "zone"
+                                                  : NULL;
+    w->warning[0] = '\0';
     if (unit != NULL) {
-        snprintf(out, LABELS_WARNING_MAX,
+        snprintf(w->warning, LABELS_WARNING_MAX,
                  "some data will no longer survive the loss of a %s. Spread "
                  "the drives reserved for storage classes over more %ss, and "
                  "do the same with the unreserved drives",
                  unit, unit);
     }
+    return 0;
 }
 
 /* ---- labels ---- */
@@ -35,7 +52,6 @@ struct labelling {
     const uint16_t *ids;
     size_t count;
     const char *label;
-    char *warning;
 };
 
 static int set_labels(void *arg, struct map_list *l,
@@ -43,21 +59,16 @@ static int set_labels(void *arg, struct map_list *l,
                       struct err *err)
 {
     const struct labelling *w = arg;
-    struct map_survival before = map_label_forecast(l, drives, count), after;
-    int rc = map_label_set(l, w->ids, w->count, w->label, drives, count, err);
 
-    if (rc == 0) {
-        after = map_label_forecast(l, drives, count);
-        warn(&before, &after, w->warning);
-    }
-    return rc;
+    return map_label_set(l, w->ids, w->count, w->label, drives, count, err);
 }
 
 int labels_set(struct store *store, const uint16_t *ids, size_t count,
                const char *label, char warning[LABELS_WARNING_MAX],
                struct err *err)
 {
-    struct labelling w = {ids, count, label, warning};
+    struct labelling labelling = {ids, count, label};
+    struct warned w = {set_labels, &labelling, warning};
 
     warning[0] = '\0';
     if (meta_format(store->meta) < LABELS_FORMAT) {
@@ -65,7 +76,7 @@ int labels_set(struct store *store, const uint16_t *ids, size_t count,
             err, ERR_PRECONDITION,
             "drive labels are unavailable until all servers are upgraded");
     }
-    return layout_edit(store, set_labels, &w, false, err);
+    return layout_edit(store, edit_and_warn, &w, false, err);
 }
 
 struct search {
@@ -127,33 +138,13 @@ static int reserve(void *arg, struct map_list *l,
     return rc;
 }
 
-struct checking {
-    struct reserving reserving;
-    char *warning;
-};
-
-static int check_class(void *arg, struct map_list *l,
-                       const struct map_drive *drives, size_t count,
-                       struct err *err)
-{
-    struct checking *w = arg;
-    struct map_survival before = map_label_forecast(l, drives, count), after;
-    int rc = reserve(&w->reserving, l, drives, count, err);
-
-    if (rc == 0) {
-        after = map_label_forecast(l, drives, count);
-        warn(&before, &after, w->warning);
-    }
-    return rc;
-}
-
 int labels_check_class(struct store *store, const struct map_class *c,
                        char warning[LABELS_WARNING_MAX], struct err *err)
 {
-    struct checking w = {{store, c}, warning};
+    struct warned w = {reserve, &(struct reserving){store, c}, warning};
 
     warning[0] = '\0';
-    return layout_edit(store, check_class, &w, true, err);
+    return layout_edit(store, edit_and_warn, &w, true, err);
 }
 
 int labels_follow_classes(struct store *store, struct err *err)

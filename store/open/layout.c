@@ -42,21 +42,6 @@ static void describe(struct map_drive *list, unsigned drives)
     }
 }
 
-/* Fills @out with a standalone server's drives, as input for the placement
- * planner. The function looks up in the layout @maps which drives are reserved
- * for storage classes. @out needs room for DRIVES_MAX entries. Returns the
- * number of drives. */
-static size_t layout_own_drives(const struct store *store,
-                                const struct map_list *maps,
-                                struct map_drive *out)
-{
-    unsigned count = (unsigned)drives_count(store->drives);
-
-    describe(out, count);
-    map_label_mark(maps, out, count);
-    return count;
-}
-
 static int write_down(struct meta *m, uint32_t epoch, const struct buf *layout,
                       struct err *err)
 {
@@ -151,17 +136,26 @@ static void warn_of_few(const struct placement_map *map, unsigned drives)
     log_line(LOG_WARN, "fewer drives than shards", "why", text, NULL);
 }
 
+int layout_read(const struct store *store, uint32_t *epoch,
+                struct map_list *out, struct err *err)
+{
+    struct buf layout = {0};
+    int rc = meta_layout(store->meta, epoch, &layout, err);
+
+    if (rc == 0) {
+        rc = map_list_decode(layout.data, layout.len, out, err);
+    }
+    buf_free(&layout);
+    return rc;
+}
+
 int layout_check_drives(const struct store *store, size_t drives,
                         struct err *err)
 {
     struct map_list maps = {0};
-    struct buf layout = {0};
-    uint32_t epoch = 0;
-    int rc = meta_layout(store->meta, &epoch, &layout, err);
+    uint32_t epoch;
+    int rc = layout_read(store, &epoch, &maps, err);
 
-    if (rc == 0) {
-        rc = map_list_decode(layout.data, layout.len, &maps, err);
-    }
     if (rc == 0) {
         rc = check_drives(&maps, (unsigned)drives, err);
         map_list_free(&maps);
@@ -169,7 +163,6 @@ int layout_check_drives(const struct store *store, size_t drives,
     if (rc == 0) {
         rc = layout_check_empty(store, drives, err);
     }
-    buf_free(&layout);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -228,23 +221,18 @@ int layout_check_new(const struct store *store, struct err *err)
 int layout_load(struct store *store, struct map_list *out, struct err *err)
 {
     unsigned drives = (unsigned)drives_count(store->drives);
-    struct buf layout = {0};
-    uint32_t epoch = 0;
-    int rc = meta_layout(store->meta, &epoch, &layout, err);
+    uint32_t epoch;
+    int rc = layout_read(store, &epoch, out, err);
 
     if (rc == ERR_NOT_FOUND) {
         rc = check_new(store, err);
         rc = rc == 0 ? make(store->meta, store->policy, drives, out, err) : rc;
     } else if (rc == 0) {
-        rc = map_list_decode(layout.data, layout.len, out, err);
-        if (rc == 0) {
-            rc = layout_check_policy(store, out->maps[0].policy, err);
-            if (rc != 0) {
-                map_list_free(out);
-            }
+        rc = layout_check_policy(store, out->maps[0].policy, err);
+        if (rc != 0) {
+            map_list_free(out);
         }
     }
-    buf_free(&layout);
     if (rc == 0) {
         warn_of_few(&out->maps[0], drives);
     }
@@ -264,18 +252,6 @@ uint32_t layout_read_local(const struct store *store, struct map_list *out)
 
 /* ---- changes ---- */
 
-/* Makes the object store use the layout @maps. */
-static int layout_use(struct object_store *objects, const struct map_list *maps,
-                      struct err *err)
-{
-    struct placement_group *groups = map_list_flat(maps);
-    int rc =
-        object_store_set_groups(objects, groups, map_list_groups(maps), err);
-
-    free(groups);
-    return rc;
-}
-
 static int edit_alone(struct store *store, map_list_edit *edit, void *arg,
                       bool look_only, struct err *err)
 {
@@ -283,21 +259,22 @@ static int edit_alone(struct store *store, map_list_edit *edit, void *arg,
     struct buf layout = {0};
     struct map_list maps = {0};
     uint32_t epoch = 0;
-    int rc = meta_layout(store->meta, &epoch, &layout, err);
+    int rc = layout_read(store, &epoch, &maps, err);
 
     if (rc == 0) {
-        rc = map_list_decode(layout.data, layout.len, &maps, err);
-    }
-    buf_clear(&layout);
-    if (rc == 0) {
-        size_t count = layout_own_drives(store, &maps, list);
+        unsigned count = (unsigned)drives_count(store->drives);
+        describe(list, count);
+        map_label_mark(&maps, list, count); /* those of storage classes */
         rc = map_list_change(&maps, edit, arg, list, count, &layout, err);
     }
     if (layout.len > 0 && !look_only) {
         rc = write_down(store->meta, epoch + 1, &layout, err);
     }
     if (rc == 0 && !look_only) {
-        rc = layout_use(store->objects, &maps, err);
+        struct placement_group *groups = map_list_flat(&maps);
+        rc = object_store_set_groups(store->objects, groups,
+                                     map_list_groups(&maps), err);
+        free(groups);
     }
     buf_free(&layout);
     map_list_free(&maps);

@@ -11,7 +11,6 @@
 #include "erasure/map_list.h"
 
 struct err;
-struct object_store;
 struct store;
 struct store_policy;
 
@@ -33,6 +32,10 @@ int layout_check_drives(const struct store *store, size_t drives,
 int layout_check_empty(const struct store *store, size_t had, struct err *err);
 /* Returns ERR_PRECONDITION if the catalogue is new, but the drives are not. */
 int layout_check_new(const struct store *store, struct err *err);
+/* Reads the newest layout and its epoch. Returns ERR_NOT_FOUND if there is
+ * none. */
+int layout_read(const struct store *store, uint32_t *epoch,
+                struct map_list *out, struct err *err);
 /* Reads the layout from this server's copy of the catalogue, without waiting,
  * and returns its epoch. If there is no layout, it returns 0 and @out stays
  * empty. Zero @out before the call, and free it with map_list_free. */

@@ -383,7 +383,6 @@ int store_open_stopped(struct store *store, struct err *err)
 {
     const struct server_options *o = store->options;
     struct map_list maps = {0};
-    struct buf layout = {0};
     uint32_t epoch;
     int rc = cluster_roles_parse(o->roles, &store->roles, err);
 
@@ -399,15 +398,11 @@ int store_open_stopped(struct store *store, struct err *err)
         (rc = open_own_drives(store, err)) != 0) {
         return rc;
     }
-    rc = meta_layout(store->meta, &epoch, &layout, err);
-    if (rc == 0) {
-        rc = map_list_decode(layout.data, layout.len, &maps, err);
-    }
+    rc = layout_read(store, &epoch, &maps, err);
     if (rc == 0) {
         rc = parts_open_objects(store, &maps, err);
         map_list_free(&maps);
     }
-    buf_free(&layout);
     return rc;
 }
 
