@@ -279,12 +279,10 @@ int away_compare(struct store *store, struct job *job,
     uint64_t now_ms = timekeeper_now_ms(store), lost = 0, unknown = 0;
     uint64_t damaged = 0;
     struct s3_client *client = NULL;
-    char task[JOB_TASK_MAX];
     int rc = away_client_get(store, c->remote, &client, err);
 
     age_ms = c->keep_ms > age_ms ? c->keep_ms : age_ms;
-    snprintf(task, sizeof task, "comparing %s with its remote", c->name);
-    job_begin(job, task, 0);
+    job_begin(job, 0, "comparing %s with its remote", c->name);
     for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {
         struct comparison k = {.store = store,
                                .job = job,

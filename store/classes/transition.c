@@ -375,7 +375,7 @@ static void pass(struct transition *t)
     int rc;
 
     memset(t->outcomes, 0, sizeof t->outcomes);
-    job_begin(t->job, "moving objects between storage classes", 0);
+    job_begin(t->job, 0, "moving objects between storage classes");
     t->movers = workers_new("transition", MOVERS, MOVERS);
     rc = meta_each_bucket(t->store->meta, walk_bucket, t, &err);
     wait_for_movers(t, 0);

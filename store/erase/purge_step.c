@@ -354,7 +354,7 @@ bool purge_step_do(struct purge_step *p, enum meta_purge_task task)
 {
     bool wipes = task == META_PURGE_WIPE;
 
-    job_begin(p->job, "removing erased data from the drives", 0);
+    job_begin(p->job, 0, "removing erased data from the drives");
     return purge_step_persist(
                p, task == META_PURGE_SETTLE ? settle : clear_drives, &wipes) &&
            purge_step_persist(p, tell_done, NULL);

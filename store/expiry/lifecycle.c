@@ -288,11 +288,9 @@ static bool walk_stops(void *arg)
 static void walk_begins(void *arg, uint64_t total)
 {
     const struct walking *w = arg;
-    char task[JOB_TASK_MAX];
 
-    snprintf(task, sizeof task, "applying new expiry rules to %s",
-             w->bucket->name);
-    job_begin(w->lifecycle->job, task, total);
+    job_begin(w->lifecycle->job, total, "applying new expiry rules to %s",
+              w->bucket->name);
 }
 
 static void walk_did(void *arg)

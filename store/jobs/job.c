@@ -1,6 +1,7 @@
 #include "store/jobs/job.h"
 
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -65,10 +66,14 @@ void job_use_client(struct job *j, struct s3_client *client)
     pthread_mutex_unlock(&j->mutex);
 }
 
-void job_begin(struct job *j, const char *task, uint64_t total)
+void job_begin(struct job *j, uint64_t total, const char *fmt, ...)
 {
+    va_list args;
+
     pthread_mutex_lock(&j->mutex);
-    snprintf(j->progress.task, sizeof j->progress.task, "%s", task);
+    va_start(args, fmt);
+    vsnprintf(j->progress.task, sizeof j->progress.task, fmt, args);
+    va_end(args);
     j->progress.done = 0;
     j->progress.total = total;
     j->began_ms = clock_mono_ms();

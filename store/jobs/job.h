@@ -106,7 +106,8 @@ void job_use_client(struct job *job, struct s3_client *client);
 /* Reports the start of a task, such as "recoding photos". @total is its size in
  * steps or bytes, or 0 if that is unknown. The task ends when the round
  * ends. */
-void job_begin(struct job *job, const char *task, uint64_t total);
+void job_begin(struct job *job, uint64_t total, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
 /* Reports that @amount more steps or bytes are done. */
 void job_did(struct job *job, uint64_t amount);
 

@@ -232,7 +232,6 @@ static int compare(struct turn *t, struct err *err)
 {
     struct link_comparison *c = &t->comparison;
     struct link_check *s = &t->state;
-    char task[JOB_TASK_MAX];
     struct survey v;
     bool end = false;
     int rc = await_scan(t, err);
@@ -246,8 +245,7 @@ static int compare(struct turn *t, struct err *err)
         s->counts[LINK_SENT] = sent;
         s->counts[LINK_HEALED] = healed;
     }
-    snprintf(task, sizeof task, "checking %s", t->link->bucket);
-    job_begin(c->job, task, 0);
+    job_begin(c->job, 0, "checking %s", t->link->bucket);
     c->restored_ms = s->era > s->settled_era ? s->era : 0;
     c->force = s->force;
     /* Asking the drives for every version is costly, so it needs a reason. */

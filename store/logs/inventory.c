@@ -224,11 +224,9 @@ static int write_report(struct inventory *v, const struct task *t,
                        .config = c,
                        .began_ms = store_date_ms(v->store)};
     struct buf manifest = {0};
-    char task[JOB_TASK_MAX];
     int rc = task_check(v->store, t, err);
 
-    snprintf(task, sizeof task, "listing %s", bucket);
-    job_begin(v->job, task, 0);
+    job_begin(v->job, 0, "listing %s", bucket);
     if (rc == 0) {
         rc = access_bucket(v->store, bucket, &r.source, err);
     }

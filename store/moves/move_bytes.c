@@ -359,7 +359,6 @@ static bool step(struct move_job *j, const char *bucket,
 {
     struct bytes *b = (struct bytes *)j;
     struct meta_away_count away;
-    char task[JOB_TASK_MAX];
     struct walk *w;
     bool more;
 
@@ -377,8 +376,7 @@ static bool step(struct move_job *j, const char *bucket,
         }
         w->began_ms = clock_mono_ms();
     }
-    snprintf(task, sizeof task, "fetching %s", bucket);
-    job_begin(j->job, task, away.bytes);
+    job_begin(j->job, away.bytes, "fetching %s", bucket);
     if (fetch_page(b, w, &more) != 0 || !move_job_goes_on(j)) {
         w->seen = false;
         return false;

@@ -600,11 +600,9 @@ bool move_page_run(struct move_page *p)
         .began_ms = w->began_ms != 0 ? w->began_ms : clock_real_ms(),
         .more = true};
     struct listing listing = {.source = &p->source};
-    char task[JOB_TASK_MAX];
     int rc = 0;
 
-    snprintf(task, sizeof task, "comparing %s", p->bucket);
-    job_begin(p->job->job, task, 0);
+    job_begin(p->job->job, 0, "comparing %s", p->bucket);
     p->store = p->job->store;
     strcpy(r.reached, w->reached);
     r.rc = open_source(p, &r.err);

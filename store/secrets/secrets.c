@@ -311,7 +311,7 @@ static uint64_t secrets_round(void *state)
     }
     rest_ms = count(s);
     if (begin(s) && s->census.plaintext > 0) {
-        job_begin(s->job, "encrypting secrets", 0);
+        job_begin(s->job, 0, "encrypting secrets");
         rc = walk_all(&w, &err);
         if (rc != 0 && rc != ERR_CLOSED) {
             log_errf(LOG_WARN, "could not encrypt the stored secrets", "%s",

@@ -368,7 +368,7 @@ int bundle_empty(struct bundle_work *work, unsigned partition,
     struct bundle_writer *w = bundle_writer_open(work);
     int rc = 0;
 
-    job_begin(work->job, "compacting shared chunks", 0);
+    job_begin(work->job, 0, "compacting shared chunks");
     for (size_t i = 0; i < count && rc == 0; i++) {
         struct err why = {{0}};
         rc = job_goes_on(work->job) ? empty_one(w, partition, &list[i], &why)

@@ -125,11 +125,11 @@ static void mend(struct mender *m)
     m->failed = false;
     m->left_out = false;
     m->restart_until_ms = clock_mono_ms() + RESTART_MS;
-    job_begin(m->job, "looking for lost shards", 0);
+    job_begin(m->job, 0, "looking for lost shards");
     walk_urgent(m);
     while (m->left_out && !m->failed && goes_on(m)) {
         m->left_out = false;
-        job_begin(m->job, "rebuilding lost shards", m->manifests);
+        job_begin(m->job, m->manifests, "rebuilding lost shards");
         walk(m, mend_any);
     }
     whole = !m->failed && !m->left_out;

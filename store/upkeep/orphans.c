@@ -120,7 +120,7 @@ static void search(struct orphans *o)
 {
     uint64_t began_us = clock_worked_us(), count = 0;
 
-    job_begin(o->job, "searching the drives for orphans", 0);
+    job_begin(o->job, 0, "searching the drives for orphans");
     o->refused = false;
     buf_free(&o->unknown);
     if (meta_runs_forgotten(o->store->meta, &o->forgotten, NULL) == 0) {

@@ -674,9 +674,7 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     }
     rc = count_all(r, b->name, err);
     if (rc == 0) {
-        char task[JOB_TASK_MAX];
-        snprintf(task, sizeof task, "rewriting %s", b->name);
-        job_begin(r->job, task, r->progress.bytes);
+        job_begin(r->job, r->progress.bytes, "rewriting %s", b->name);
         rc = recode_all(r, p, err);
     }
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);

@@ -28,7 +28,7 @@ static uint64_t scrubber_round(void *state)
         return NEVER_MS;
     }
     meta_stats(s->store->meta, &stats);
-    job_begin(s->job, "reading the catalogue", stats.database_bytes);
+    job_begin(s->job, stats.database_bytes, "reading the catalogue");
     while (job_goes_on(s->job) &&
            (bytes = meta_scrub(s->store->meta, &at)) > 0) {
         job_did(s->job, bytes);

@@ -31,7 +31,7 @@ static int count_all(struct usage *u, struct err *err)
     int rc = 0;
 
     meta_stats(u->store->meta, &stats);
-    job_begin(u->job, "counting what each bucket holds", stats.objects);
+    job_begin(u->job, stats.objects, "counting what each bucket holds");
     while (rc == 0 && !u->counted && job_goes_on(u->job)) {
         uint64_t began_ms = clock_mono_ms();
         bool all = false;

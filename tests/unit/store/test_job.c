@@ -46,7 +46,7 @@ static uint64_t round_of(void *state)
 {
     struct work *w = state;
 
-    job_begin(w->job, "counting", 4);
+    job_begin(w->job, 4, "counting");
     job_did(w->job, 1);
     latch_signal(&w->rounds);
     if (atomic_load(&w->rests)) {
