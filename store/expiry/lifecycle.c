@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/documents/s3_replication.h"
@@ -22,7 +23,6 @@
 #include "store/objects/storage_class.h"
 #include "store/store.h"
 
-#define BUCKETS_PAGE 1000
 #define AGAIN_MS 60000 /* until the next round, when some of one failed */
 
 /* What a bucket was last seen to have. */
@@ -350,45 +350,41 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
     store_policy_free(policy);
 }
 
+struct visit {
+    struct lifecycle *lifecycle;
+    bool leader;
+    char last[META_BUCKET_MAX + 1]; /* the bucket that was seen last */
+};
+
 /* Learn the rules of one bucket, and go by them. */
-static void see_bucket(struct lifecycle *l, const char *name, bool leader)
+static int see_bucket(void *arg, const char *name, struct err *err)
 {
+    struct visit *v = arg;
+    struct lifecycle *l = v->lifecycle;
     struct meta_bucket bucket = {0};
     const struct meta_config *c = &bucket.config[META_CONFIG_LIFECYCLE];
 
-    if (meta_bucket_get(l->store->meta, name, &bucket, NULL) == 0) {
+    forget_between(l, v->last, name);
+    strcpy(v->last, name);
+    if (job_goes_on(l->job) &&
+        meta_bucket_get(l->store->meta, name, &bucket, err) == 0) {
         lifecycle_learn(l, name, c->value, c->len);
-        if (leader) {
+        if (v->leader) {
             walk_bucket(l, &bucket);
         }
         meta_bucket_free(&bucket);
     }
+    return job_goes_on(l->job) ? 0 : ERR_CLOSED;
 }
 
 static void walk_all(struct lifecycle *l)
 {
-    char last[META_BUCKET_MAX + 1] = "";
-    bool leader = store_leads(l->store) && store_may_delete(l->store, NULL);
-    size_t count = BUCKETS_PAGE;
+    struct visit v = {
+        .lifecycle = l,
+        .leader = store_leads(l->store) && store_may_delete(l->store, NULL)};
 
-    while (count == BUCKETS_PAGE && job_goes_on(l->job)) {
-        struct meta_bucket *buckets = NULL;
-        if (meta_buckets(l->store->meta, last, BUCKETS_PAGE, &buckets, &count,
-                         NULL) != 0) {
-            return;
-        }
-        for (size_t i = 0; i < count; i++) {
-            forget_between(l, last, buckets[i].name);
-            memcpy(last, buckets[i].name, sizeof last);
-            if (job_goes_on(l->job)) {
-                see_bucket(l, last, leader);
-            }
-            meta_bucket_free(&buckets[i]);
-        }
-        free(buckets);
-    }
-    if (job_goes_on(l->job)) {
-        forget_between(l, last, NULL);
+    if (meta_each_bucket(l->store->meta, see_bucket, &v, NULL) == 0) {
+        forget_between(l, v.last, NULL);
     }
 }
 

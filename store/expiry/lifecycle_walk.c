@@ -289,9 +289,12 @@ static bool is_to_stop(void *arg)
     return r->w->stopping(r->w->arg);
 }
 
-static int walk_through(struct round *r, const struct policy_walk *walk,
-                        struct err *err)
+/* All versions that @walk is about. */
+static int go_through(struct round *r, const struct policy_walk *walk,
+                      struct err *err)
 {
+    int rc = meta_position(r->part, &r->position, err);
+
     r->walk = *walk;
     r->walk.store = r->w->store;
     r->walk.bucket = r->w->bucket->name;
@@ -302,17 +305,8 @@ static int walk_through(struct round *r, const struct policy_walk *walk,
     r->walk.stopping = is_to_stop;
     r->walk.see = see;
     r->walk.arg = r;
-    return policy_walk(&r->walk, err);
-}
-
-/* All versions that @walk is about. */
-static int go_through(struct round *r, const struct policy_walk *walk,
-                      struct err *err)
-{
-    int rc = meta_position(r->part, &r->position, err);
-
     if (rc == 0) {
-        rc = walk_through(r, walk, err);
+        rc = policy_walk(&r->walk, err);
     }
     if (rc == 0) {
         rc = end_key(r, err);

@@ -12,6 +12,7 @@
 #include "meta/tables/objects/meta_cursor.h"
 #include "object/object_store.h"
 #include "store/identity/access.h"
+#include "store/objects/run_copy.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -107,24 +108,19 @@ static int look_where(const struct policy_walk *w,
                       const struct meta_list_entry *e, bool *elsewhere,
                       struct err *err)
 {
-    struct meta *m = w->store->meta;
     struct meta_object o = {.attrs = NULL};
-    int rc = meta_listed_get(m, w->bucket, e, true, &o, err);
+    int rc = meta_listed_get(w->store->meta, w->bucket, e, true, &o, err);
 
     if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION) {
         return 0;
     }
-    if (rc == 0 && o.size_bytes > 0 && o.parts == 0) {
-        *elsewhere = !policy_is_within(w->store, w->policy->realm, o.manifest,
-                                       o.manifest_len);
-    }
-    for (uint32_t n = 1; rc == 0 && n <= o.parts && !*elsewhere; n++) {
-        struct meta_part part = {.number = 0};
-        rc = meta_part_get(m, o.body, n, &part, err);
-        *elsewhere = rc == 0 && part.size_bytes > 0 &&
-                     !policy_is_within(w->store, w->policy->realm,
-                                       part.manifest, part.manifest_len);
-        meta_part_free(&part);
+    for (uint32_t i = 0; rc == 0 && i < run_count(&o) && !*elsewhere; i++) {
+        struct meta_part run = {0};
+        rc = run_get(w->store, &o, i, &run, err);
+        *elsewhere = rc == 0 && run.size_bytes > 0 &&
+                     !policy_is_within(w->store, w->policy->realm, run.manifest,
+                                       run.manifest_len);
+        meta_part_free(&run);
     }
     meta_object_free(&o);
     return rc == ERR_NOT_FOUND ? 0 : rc;
