@@ -43,7 +43,7 @@ static void show_link(void *request, const struct link_backlog *l)
     struct json_writer *w = r->json;
     struct err forbidden = {{0}};
 
-    if (task_check_link(r->store, l->bucket, &forbidden) != ERR_DENIED) {
+    if (task_check_link(r->store, l->bucket, NULL, &forbidden) != ERR_DENIED) {
         forbidden.text[0] = '\0';
     }
     json_write_object(w, NULL);

@@ -28,15 +28,6 @@ static char *owner_of(struct store *store, const struct event *e)
     return owner;
 }
 
-static void put_record(struct store *store, struct json_writer *w,
-                       const struct event *e, uint64_t number)
-{
-    char *owner = owner_of(store, e);
-
-    event_record(w, e, number, store->region, owner);
-    free(owner);
-}
-
 size_t event_batch_for_http(struct store *store, const struct meta_event *list,
                             size_t count, struct buf *body)
 {
@@ -46,6 +37,7 @@ size_t event_batch_for_http(struct store *store, const struct meta_event *list,
     json_write_array(&w, "Records");
     for (i = 0; i < count; i++) {
         struct event e;
+        char *owner;
         if (!event_read(list[i].content, list[i].len, &e)) {
             continue; /* of a later program: it is not ours to send */
         }
@@ -57,7 +49,9 @@ size_t event_batch_for_http(struct store *store, const struct meta_event *list,
             event_test_message(body, &e);
             return i + 1;
         }
-        put_record(store, &w, &e, list[i].number);
+        owner = owner_of(store, &e);
+        event_record(&w, &e, list[i].number, store->region, owner, "");
+        free(owner);
         taken++;
     }
     json_write_finish(&w);

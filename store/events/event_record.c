@@ -100,10 +100,8 @@ static const char *version_of(enum event_type type)
                : "2.3";
 }
 
-/* @prefix goes before the name of the event. */
-static void put_record(struct json_writer *w, const struct event *e,
-                       uint64_t number, const char *region, const char *owner,
-                       const char *prefix)
+void event_record(struct json_writer *w, const struct event *e, uint64_t number,
+                  const char *region, const char *owner, const char *prefix)
 {
     json_write_object(w, NULL);
     json_write_text(w, "eventVersion", version_of(e->type));
@@ -138,12 +136,6 @@ static void put_record(struct json_writer *w, const struct event *e,
     json_write_end(w);
 }
 
-void event_record(struct json_writer *w, const struct event *e, uint64_t number,
-                  const char *region, const char *owner)
-{
-    put_record(w, e, number, region, owner, "");
-}
-
 void event_broker_message(struct protocol_message *out, const struct event *e,
                           uint64_t number, const char *region,
                           const char *owner)
@@ -157,7 +149,7 @@ void event_broker_message(struct protocol_message *out, const struct event *e,
     json_write_textf(&w, "EventName", "s3:%s", event_name(e->type));
     json_write_text(&w, "Key", out->key);
     json_write_array(&w, "Records");
-    put_record(&w, e, number, region, owner, "s3:");
+    event_record(&w, e, number, region, owner, "s3:");
     json_write_finish(&w);
     out->body = (char *)buf_take(&body, &len);
 }

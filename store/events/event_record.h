@@ -15,9 +15,10 @@ struct protocol_message;
 
 /* One member of "Records". @owner: of the bucket. The sequencer is @number in
  * 16 hex digits: of two events of a key the later one has the greater. Only
- * a version that arrives behind a newer one has its own number instead. */
+ * a version that arrives behind a newer one has its own number instead.
+ * @prefix goes before the name of the event. */
 void event_record(struct json_writer *w, const struct event *e, uint64_t number,
-                  const char *region, const char *owner);
+                  const char *region, const char *owner, const char *prefix);
 /* Builds the message for a broker, in MinIO's form: EventName, Key and one
  * record, whose eventName begins with "s3:". The caller frees both texts. */
 void event_broker_message(struct protocol_message *out, const struct event *e,

@@ -344,12 +344,6 @@ static int set_aside(struct lane *l, uint64_t number, struct err *err)
                : rc;
 }
 
-static int requeue(struct lane *l, struct err *err)
-{
-    return PROPOSE(l->base.part, err, EVENT_REQUEUE,
-                   .target = bytes_of(l->name));
-}
-
 static bool serves(const struct lane *l, const struct meta_event_target *t)
 {
     return l->url != NULL && strcmp(l->name, t->name) == 0 &&
@@ -460,7 +454,9 @@ static int send_some(struct lane *l, bool *more)
     struct meta_event *list = NULL;
     size_t count = 0;
     struct err err = {{0}};
-    int rc = l->requeue ? requeue(l, &err) : 0;
+    int rc = l->requeue ? PROPOSE(l->base.part, &err, EVENT_REQUEUE,
+                                  .target = bytes_of(l->name))
+                        : 0;
 
     *more = false;
     if (rc == 0) {

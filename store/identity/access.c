@@ -99,12 +99,6 @@ static struct counted *share(struct counted *it)
     return it;
 }
 
-/* The last one? */
-static bool let_go(struct counted *it)
-{
-    return atomic_fetch_sub(&it->refs, 1) == 1;
-}
-
 /* What is kept under @name, or is by @read; what it is not told is not kept.
  * @absent: the failure that says that there is none. */
 static int look_up(struct store *store, pthread_mutex_t *mutex,
@@ -151,7 +145,7 @@ static void user_drop(struct counted *it)
 {
     struct access_user *u = LIST_OF(it, struct access_user, counted);
 
-    if (let_go(it)) {
+    if (atomic_fetch_sub(&it->refs, 1) == 1) {
         iam_free(u->policy);
         iam_free(u->account_policy);
         iam_free(u->key_policy);

@@ -587,8 +587,7 @@ static int add_version(struct store *store, const uint8_t root[ROOT_KEY],
             .wrapped = bytes_at(wrapped, sizeof wrapped),
             .time_ms = clock_real_ms());
     command_add_actor(&command, 0, by);
-    rc = meta_propose_wait(store->meta, &command, NULL, err);
-    buf_free(&command);
+    rc = propose_and_free(store->meta, &command, err);
     if (rc == ERR_PRECONDITION) {
         return err_set(err, ERR_DENIED, "the key %s is disabled", name);
     }
@@ -700,14 +699,11 @@ int master_keys_disable(struct store *store, const char *name, bool disabled,
                         const struct command_actor *by, struct err *err)
 {
     struct buf command = {0};
-    int rc;
 
     COMMAND(&command, MASTER_KEY_STATE, .name = bytes_of(name),
             .disabled = disabled);
     command_add_actor(&command, 0, by);
-    rc = meta_propose_wait(store->meta, &command, NULL, err);
-    buf_free(&command);
-    return rc;
+    return propose_and_free(store->meta, &command, err);
 }
 
 /* ---- at the start ---- */

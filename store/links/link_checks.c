@@ -96,7 +96,7 @@ static int open_link(struct turn *t, struct err *err)
     struct meta_bucket bucket = {0};
     int rc = rules->disabled
                  ? err_set(err, ERR_PRECONDITION, LINK_CHECK_DISABLED)
-                 : task_check_link(store, t->link->bucket, err);
+                 : task_check_link(store, t->link->bucket, NULL, err);
 
     if (rc == 0) {
         rc = meta_bucket_get(store->meta, t->link->bucket, &bucket, err);

@@ -33,6 +33,7 @@
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "meta/meta.h"
+#include "meta/propose.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_link.h"
 #include "meta/tables/users/meta_user.h"
@@ -136,12 +137,11 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
     struct buf command = {0};
 
     link_result_command(&result, &command);
-    if (meta_propose_wait(l->base.part, &command, NULL, NULL) != 0) {
+    if (propose_and_free(l->base.part, &command, NULL) != 0) {
         pthread_mutex_lock(&s->base.mutex);
         l->begun = UINT64_MAX;
         pthread_mutex_unlock(&s->base.mutex);
     }
-    buf_free(&command);
 }
 
 static int send_one(struct lane *l, const struct meta_owed *row, bool tried,
@@ -510,7 +510,7 @@ static bool is_allowed(struct lane *l)
 
     if (revision != l->checked || clock_mono_ms() >= l->checked_until_ms) {
         uint64_t until_ms = clock_mono_ms() + TASK_CHECK_MS;
-        int rc = task_check_link_until(store, l->bucket, &until_ms, &err);
+        int rc = task_check_link(store, l->bucket, &until_ms, &err);
         l->allowed = rc == 0 || rc == ERR_NO_BUCKET;
         l->checked = revision;
         l->checked_until_ms = l->allowed || rc == ERR_DENIED ? until_ms : 0;

@@ -132,14 +132,6 @@ static size_t drafts_size(const uint8_t *p, uint32_t count)
     return len;
 }
 
-static int propose(struct audit *a, const void *drafts, size_t len,
-                   uint32_t count, struct err *err)
-{
-    return PROPOSE(
-        a->store->meta, err, AUDIT_APPEND,
-        .drafts = {.count = count, .encoded = bytes_at(drafts, len)});
-}
-
 /* Take at most one command's worth; *@lost: all that were dropped. */
 static uint32_t take(struct audit *a, struct buf *out, uint64_t *lost)
 {
@@ -196,7 +188,9 @@ static int flush(struct audit *a, struct err *err)
             buf_free(&drafts); /* has room, though nothing is in it */
             break;
         }
-        rc = propose(a, drafts.data, drafts.len, count + (lost > 0), err);
+        rc = PROPOSE(a->store->meta, err, AUDIT_APPEND,
+                     .drafts = {.count = count + (lost > 0),
+                                .encoded = bytes_at(drafts.data, drafts.len)});
         if (rc == 0) {
             taken(a, len, count, lost);
         }
@@ -285,7 +279,6 @@ static int sign(struct store *store, const struct meta_audit_state *state,
                                  .server = audit_server(store)};
     uint8_t secret[SIGN_PRIVATE], text[AUDIT_SIGNED];
     struct meta_stats stats;
-    int rc;
 
     if (!private_key(store, secret)) {
         return err_set(err, ERR_UNAVAILABLE,
@@ -298,8 +291,7 @@ static int sign(struct store *store, const struct meta_audit_state *state,
     audit_checkpoint_text(&c, store->cluster_id, text);
     sign_make(secret, text, sizeof text, c.signature);
     mem_wipe(secret, sizeof secret);
-    rc = PROPOSE(store->meta, err, AUDIT_CHECKPOINT, .point = c);
-    return rc;
+    return PROPOSE(store->meta, err, AUDIT_CHECKPOINT, .point = c);
 }
 
 int audit_sign(struct store *store, uint64_t *number, struct err *err)

@@ -331,9 +331,8 @@ int move_amend(const struct move_key *k, const struct move_pair *pair,
             .key = bytes_of(k->name), .read = bytes_at(o->attrs, o->attrs_len),
             .attrs = bytes_of_buf(&attrs),
             .time_ms = store_date_ms(k->page->store));
-    command_add_more(&command, 0, &more);
     buf_free(&attrs);
-    return propose(k, &command, NULL, err);
+    return propose(k, &command, &more, err);
 }
 
 int move_remove(const struct move_key *k, const struct meta_list_entry *e,

@@ -50,11 +50,6 @@ struct store_put {
     struct work work;
 };
 
-static uint64_t stored_bytes(const struct store_put *p, uint64_t plain)
-{
-    return sse_stored_size(p->sse, plain);
-}
-
 static uint32_t plain_room(bool encrypted, uint32_t room)
 {
     return encrypted ? sse_room(room) : room;
@@ -219,8 +214,8 @@ static int commit_alone(struct store_put *p, uint64_t bytes,
         p->held = rc == 0 ? NULL : p->held;
     }
     if (rc == 0) {
-        rc = object_put_commit(p->put, stored_bytes(p, bytes), &p->manifest,
-                               err);
+        rc = object_put_commit(p->put, sse_stored_size(p->sse, bytes),
+                               &p->manifest, err);
     }
     p->committed = rc == 0;
     content->manifest = p->manifest.data;

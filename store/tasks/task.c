@@ -287,13 +287,8 @@ static int check_link(const struct question *q, struct err *err)
     return rc;
 }
 
-int task_check_link(struct store *store, const char *bucket, struct err *err)
-{
-    return task_check_link_until(store, bucket, NULL, err);
-}
-
-int task_check_link_until(struct store *store, const char *bucket,
-                          uint64_t *until_ms, struct err *err)
+int task_check_link(struct store *store, const char *bucket, uint64_t *until_ms,
+                    struct err *err)
 {
     struct meta_bucket row = {0};
     const struct meta_config *c = &row.config[META_CONFIG_REPLICATION];

@@ -48,11 +48,10 @@ struct command_bytes task_author(const struct task *t);
  * ERR_NO_BUCKET means that a bucket is missing. After any other error the
  * answer is unknown. */
 int task_check(struct store *store, const struct task *t, struct err *err);
-/* The same for the present link of @bucket. Returns 0 if there is none. */
-int task_check_link(struct store *store, const char *bucket, struct err *err);
-/* The same, with @until_ms as in struct task. */
-int task_check_link_until(struct store *store, const char *bucket,
-                          uint64_t *until_ms, struct err *err);
+/* The same for the present link of @bucket. Returns 0 if there is none.
+ * @until_ms is as in struct task. */
+int task_check_link(struct store *store, const char *bucket, uint64_t *until_ms,
+                    struct err *err);
 /* Returns ERR_DENIED if @site, which the remote has just given for the
  * destination of @rules, is a bucket of this store that the author may not
  * change. A remote's address can change after the rules were put. */
