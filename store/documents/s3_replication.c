@@ -55,24 +55,6 @@ static enum s3_error take_status(const struct s3_node *parent, const char *name,
 
 /* ---- filters ---- */
 
-static enum s3_error take_tags(const struct s3_node *parent,
-                               struct s3_replication_rule *r, struct err *err)
-{
-    const struct s3_node *n = s3_node_child(parent, "Tag");
-    enum s3_error e = S3_OK;
-
-    for (; n != NULL && e == S3_OK; n = s3_node_again(n)) {
-        struct s3_tag tag = {NULL, NULL};
-        e = s3_tag_read(n, &tag, err);
-        if (e == S3_OK) {
-            e = s3_tags_add(&r->tags, &tag, S3_TAGS_OBJECT_MAX, err);
-            free(tag.key);
-            free(tag.value);
-        }
-    }
-    return e;
-}
-
 static enum s3_error take_filter(const struct s3_node *n,
                                  struct s3_replication_rule *r, struct err *err)
 {
@@ -87,7 +69,8 @@ static enum s3_error take_filter(const struct s3_node *n,
     }
     n = both != NULL ? both : n;
     e = s3_prefix_read(s3_node_child(n, "Prefix"), &r->prefix, err);
-    return e == S3_OK ? take_tags(n, r, err) : e;
+    return e == S3_OK ? s3_tags_take_among(n, S3_TAGS_OBJECT_MAX, &r->tags, err)
+                      : e;
 }
 
 /* ---- where to ---- */
@@ -382,16 +365,6 @@ enum s3_error s3_replication_judge(const void *p, size_t len, struct buf *out,
     return e;
 }
 
-static bool wants_existing(const struct s3_replication *r)
-{
-    bool wants = false;
-
-    for (size_t i = 0; i < r->count; i++) {
-        wants = wants || (r->rules[i].enabled && r->rules[i].existing);
-    }
-    return wants;
-}
-
 bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out)
 {
@@ -427,8 +400,8 @@ bool s3_replication_read(const void *value, size_t len,
     out->disabled = true;
     for (size_t i = 0; i < out->count; i++) {
         out->disabled = out->disabled && !out->rules[i].enabled;
+        out->existing |= out->rules[i].enabled && out->rules[i].existing;
     }
-    out->existing = wants_existing(out);
     out->changed = command_link_edition(value) != 0;
     if (out->existing || out->changed) { /* other rules are another walk */
         out->walk = (crc64nvme(0, value, len) & INT64_MAX) | 1;

@@ -158,18 +158,13 @@ enum s3_error s3_tag_read(const struct s3_node *tag, struct s3_tag *out,
     return S3_OK;
 }
 
-enum s3_error s3_tags_take(const struct s3_node *set, size_t max,
-                           struct s3_tags *out, struct err *err)
+enum s3_error s3_tags_take_among(const struct s3_node *parent, size_t max,
+                                 struct s3_tags *out, struct err *err)
 {
-    static const char *const in_set[] = {"*Tag", NULL};
-    const struct s3_node *tag;
+    const struct s3_node *tag = s3_node_child(parent, "Tag");
     struct s3_tag t;
     enum s3_error e = S3_OK;
 
-    if (s3_node_check(set, in_set, err) != 0) {
-        return s3_config_malformed(err);
-    }
-    tag = s3_node_child(set, "Tag");
     for (; tag != NULL && e == S3_OK; tag = s3_node_again(tag)) {
         if (take_tag(tag, &t, err) != 0) {
             return s3_config_malformed(err);
@@ -177,6 +172,16 @@ enum s3_error s3_tags_take(const struct s3_node *set, size_t max,
         e = add(out, t, max, err);
     }
     return e;
+}
+
+enum s3_error s3_tags_take(const struct s3_node *set, size_t max,
+                           struct s3_tags *out, struct err *err)
+{
+    static const char *const in_set[] = {"*Tag", NULL};
+
+    return s3_node_check(set, in_set, err) == 0
+               ? s3_tags_take_among(set, max, out, err)
+               : s3_config_malformed(err);
 }
 
 enum s3_error s3_tags_read(const void *p, size_t len, size_t max,

@@ -49,6 +49,9 @@ enum s3_error s3_tags_read(const void *p, size_t len, size_t max,
  */
 enum s3_error s3_tags_take(const struct s3_node *set, size_t max,
                            struct s3_tags *out, struct err *err);
+/* The same for a @parent that may also have other children. */
+enum s3_error s3_tags_take_among(const struct s3_node *parent, size_t max,
+                                 struct s3_tags *out, struct err *err);
 /* Parses the header x-amz-tagging: k1=v1&k2=v2, escaped as in a query. */
 enum s3_error s3_tags_query(const char *query, size_t max, struct s3_tags *out,
                             struct err *err);

@@ -176,16 +176,15 @@ static char *name_of(const struct store *store, const struct open_log *o,
     struct tm tm;
 
     gmtime_r(&s, &tm);
+    strftime(date, sizeof date, "%Y-%m-%d-%H-%M-%S", &tm);
     if (o->to->partitioned) {
         char day[16];
         owner_id(o->owner, owner);
         strftime(day, sizeof day, "%Y/%m/%d", &tm);
         snprintf(path, sizeof path, "%s/%.32s/", owner, store->region);
-        strftime(date, sizeof date, "%Y-%m-%d-%H-%M-%S", &tm);
         return mem_printf("%s%s%s/%s/%s-%016llX", o->to->prefix, path,
                           o->bucket, day, date, (unsigned long long)rng_u64());
     }
-    strftime(date, sizeof date, "%Y-%m-%d-%H-%M-%S", &tm);
     return mem_printf("%s%s-%016llX", o->to->prefix, date,
                       (unsigned long long)rng_u64());
 }

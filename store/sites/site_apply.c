@@ -181,15 +181,11 @@ static int put_key(struct change *c, const struct site_fields *value)
         rc = move_key(c, user);
     }
     buf_str(&terms, value->at[2]);
-    if (rc == 0 && changes) {
+    if (rc == 0) {
         COMMAND(&c->command, KEY_SET, .user = bytes_of(user),
-                .access_key = bytes_of(id), .secret = bytes_of(secret.text),
-                .terms = bytes_of_buf(&terms), .read = bytes_of(old.terms),
-                .time_ms = c->now_ms);
-    } else if (rc == 0) {
-        COMMAND(&c->command, KEY_SET, .user = bytes_of(user),
-                .access_key = bytes_of(id), .create = true,
+                .access_key = bytes_of(id), .create = !changes,
                 .secret = bytes_of(secret.text), .terms = bytes_of_buf(&terms),
+                .read = bytes_of(changes ? old.terms : NULL),
                 .time_ms = c->now_ms);
     }
     buf_free(&terms);

@@ -400,13 +400,9 @@ static int recode_run(struct recode *r, struct subject *v, uint32_t part,
     int rc = write_anew(&c, manifest, len, bytes, err);
 
     c.suits_all = rule == NULL;
-    if (rc != 0) {
+    if (rc != 0 || !is_gain(old, &c, by)) {
         store_put_close(c.put, false);
         return rc;
-    }
-    if (!is_gain(old, &c, by)) {
-        store_put_close(c.put, false);
-        return 0;
     }
     return end_copy(&c, v, part, old, err);
 }
