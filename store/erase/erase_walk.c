@@ -224,23 +224,23 @@ static int walk_ended(const struct erase_walk *w, struct err *err)
     struct ended e = {.w = w};
     struct meta *m = w->store->meta;
     struct store_policy *policy;
-    struct meta_stats stats;
+    uint64_t now_ms;
     int rc = meta_bucket_get(m, w->erase->bucket, &e.bucket, err);
 
     if (rc != 0) {
         return rc;
     }
     policy = policy_of_bucket(&e.bucket);
-    meta_stats(m, &stats);
+    now_ms = meta_clock_ms(m);
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
         e.walk = (struct policy_walk){.store = w->store,
                                       .bucket = w->erase->bucket,
                                       .policy = policy,
-                                      .now_ms = stats.clock_ms,
+                                      .now_ms = now_ms,
                                       .part = meta_partition(m, i),
                                       .due = true,
                                       .by = META_DUE_BY_TIME,
-                                      .until = stats.clock_ms,
+                                      .until = now_ms,
                                       .stopping = ended_stops,
                                       .see = see_ended,
                                       .arg = &e};

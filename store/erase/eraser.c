@@ -210,16 +210,16 @@ static bool is_due(struct eraser *e, const struct meta_erase *erase,
 static size_t see_page(struct eraser *e, bool again, uint64_t *after)
 {
     struct meta_erase *list = NULL;
-    struct meta_stats stats;
+    uint64_t now_ms;
     size_t count = 0;
 
     if (meta_erase_pending(e->store->meta, *after, PAGE, &list, &count, NULL) !=
         0) {
         return 0;
     }
-    meta_stats(e->store->meta, &stats);
+    now_ms = meta_clock_ms(e->store->meta);
     for (size_t i = 0; i < count; i++) {
-        if (job_goes_on(e->job) && is_due(e, &list[i], stats.clock_ms, again)) {
+        if (job_goes_on(e->job) && is_due(e, &list[i], now_ms, again)) {
             bool blocked = list[i].state == META_ERASE_BLOCKED;
             uint64_t began_us = clock_worked_us();
             go_over(e, &list[i]);

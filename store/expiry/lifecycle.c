@@ -12,13 +12,13 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "meta/tables/objects/meta_cursor.h"
+#include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/documents/s3_replication.h"
 #include "store/erase/eraser.h"
 #include "store/expiry/lifecycle_walk.h"
 #include "store/jobs/jobs.h"
-#include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/storage_class.h"
 #include "store/store.h"
@@ -313,6 +313,7 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
                                .rules = &rules,
                                .policy = policy,
                                .classes = &l->classes,
+                               .now_ms = meta_clock_ms(l->store->meta),
                                .looked = l->looked,
                                .expired = l->expired,
                                .aborted = l->aborted,
@@ -320,12 +321,9 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
                                .begins = walk_begins,
                                .did = walk_did,
                                .arg = &walking};
-    struct meta_stats stats;
     struct err err = {{0}};
     int rc;
 
-    meta_stats(l->store->meta, &stats);
-    w.now_ms = stats.clock_ms;
     if (c->value != NULL) {
         s3_lifecycle_read(c->value, c->len, &rules, NULL);
     }

@@ -282,15 +282,10 @@ static bool add_session(const struct record_row *p, struct record_row *person,
                         const char *login, const struct session_claims *c)
 {
     bool changed = person_revise(p, person, c->grant.items);
-    const char *items = c->grant.items;
     struct buf grant = {0};
-    char *item;
 
     buf_str(&grant, record_row_text(person, PERSON_GRANT));
-    while ((item = provider_list_next(&items)) != NULL) {
-        provider_list_add(&grant, item);
-        free(item);
-    }
+    provider_list_add_all(&grant, c->grant.items);
     changed = changed ||
               grant.len != strlen(record_row_text(person, PERSON_GRANT)) ||
               strcmp(record_row_text(person, PERSON_LOGIN), login) != 0;

@@ -207,6 +207,16 @@ void provider_list_add(struct buf *list, const char *item)
     }
 }
 
+void provider_list_add_all(struct buf *list, const char *items)
+{
+    char *item;
+
+    while ((item = provider_list_next(&items)) != NULL) {
+        provider_list_add(list, item);
+        free(item);
+    }
+}
+
 /* ---- rules ---- */
 
 bool provider_next_rule(const struct record_row *p, size_t *at,
@@ -327,21 +337,11 @@ static bool has_value(const struct json_node *claim, const char *want)
     return false;
 }
 
-static void add_all(struct buf *list, const char *items)
-{
-    char *item;
-
-    while ((item = provider_list_next(&items)) != NULL) {
-        provider_list_add(list, item);
-        free(item);
-    }
-}
-
 static void add_names(const struct json_node *claim, struct buf *named)
 {
     for (const struct json_node *n = json_tree_first(claim); n != NULL;
          n = json_tree_next(claim, n)) {
-        add_all(named, n->kind == JSON_STRING ? n->text : "");
+        provider_list_add_all(named, n->kind == JSON_STRING ? n->text : "");
     }
 }
 
@@ -382,7 +382,7 @@ void provider_policies(const struct record_row *p, const char *grant,
 
     while (provider_next_rule(p, &at, &rule)) {
         if (provider_list_has(grant, rule.id)) {
-            add_all(out, rule.policies);
+            provider_list_add_all(out, rule.policies);
         }
     }
     while ((item = provider_list_next(&grant)) != NULL) {

@@ -146,6 +146,7 @@ char *provider_list_next(const char **list);
 bool provider_list_has(const char *list, const char *item);
 /* Appends @item to the comma-separated @list, unless it is already there. */
 void provider_list_add(struct buf *list, const char *item);
+void provider_list_add_all(struct buf *list, const char *items);
 
 /* ---- rules ---- */
 

@@ -20,7 +20,6 @@
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
-#include "store/documents/s3_xml.h"
 #include "store/documents/version_id.h"
 #include "store/links/link_internal.h"
 #include "store/objects/sse.h"

@@ -278,14 +278,12 @@ static int sign(struct store *store, const struct meta_audit_state *state,
     struct audit_checkpoint c = {.number = state->number,
                                  .server = audit_server(store)};
     uint8_t secret[SIGN_PRIVATE], text[AUDIT_SIGNED];
-    struct meta_stats stats;
 
     if (!private_key(store, secret)) {
         return err_set(err, ERR_UNAVAILABLE,
                        "this server has no root key to sign with");
     }
-    meta_stats(store->meta, &stats);
-    c.clock_ms = stats.clock_ms;
+    c.clock_ms = meta_clock_ms(store->meta);
     memcpy(c.hash, state->hash, AUDIT_HASH);
     sign_public(secret, c.key);
     audit_checkpoint_text(&c, store->cluster_id, text);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/number.h"
 
@@ -66,15 +67,6 @@ static void add(struct journal_terms *t, struct raft_point at)
     t->last = at;
 }
 
-static void add_void(struct journal_terms *t, uint64_t index)
-{
-    if ((t->void_count & (t->void_count + 1)) == 0) { /* the array is full */
-        t->voids =
-            mem_realloc(t->voids, (2 * t->void_count + 1) * sizeof *t->voids);
-    }
-    t->voids[t->void_count++] = index;
-}
-
 bool journal_is_void(const struct journal_terms *t, uint64_t index)
 {
     return t->void_count > 0 && bsearch(&index, t->voids, t->void_count,
@@ -97,7 +89,8 @@ bool journal_terms_add(struct journal_terms *t, struct journal_frame *f)
         /* What is before the log's beginning cannot replace anything. */
         uint64_t first = t->count > 0 ? t->runs[0].index : t->last.index;
         if (e.type == JOURNAL_VOID) {
-            add_void(t, e.index);
+            t->voids = array_grow(t->voids, t->void_count, sizeof *t->voids);
+            t->voids[t->void_count++] = e.index;
         } else if (e.index >= first) {
             add(t, f->at);
         }

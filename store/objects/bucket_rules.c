@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "crypto/digest.h"
 #include "meta/meta.h"
 #include "object/manifest.h"
 #include "object/object_put.h"
@@ -95,12 +96,7 @@ bool bucket_rule_fits(const struct store *store, const struct bucket_rule *rule,
 
 static struct place *place_of(struct bucket_rules *rules, const char *bucket)
 {
-    uint64_t h = 1469598103934665603u; /* FNV-1a */
-
-    for (const char *p = bucket; *p != '\0'; p++) {
-        h = (h ^ (uint8_t)*p) * 1099511628211u;
-    }
-    return &rules->places[(h ^ h >> 32) % PLACES];
+    return &rules->places[crc64nvme(0, bucket, strlen(bucket)) % PLACES];
 }
 
 bool bucket_rules_known(struct store *store, const char *bucket,

@@ -18,7 +18,6 @@
 #include <string.h>
 
 #include "base/alarm.h"
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"

@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/metrics.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -27,9 +26,9 @@
 #include "object/object_get.h"
 #include "object/object_put.h"
 #include "object/object_store.h"
+#include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/jobs.h"
-#include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/class_plan.h"
 #include "store/objects/store_put.h"
@@ -751,11 +750,9 @@ static bool judge_buckets(struct recode *r, bool ages)
 
 static void round_of(struct recode *r)
 {
-    struct meta_stats stats;
     bool ages;
 
-    meta_stats(r->store->meta, &stats);
-    r->now_ms = stats.clock_ms;
+    r->now_ms = meta_clock_ms(r->store->meta);
     /* A bucket is gone through for that, so once a day. */
     ages = r->now_ms / DAY_MS != r->aged_ms / DAY_MS &&
            clock_mono_ms() >= r->ages_at_ms;
