@@ -121,13 +121,10 @@ int record_row_command(const struct record_row *row, uint64_t time_ms,
         rc = err_set(err, ERR_BAD_INPUT,
                      "the settings and rules would exceed %d KiB",
                      META_USER_POLICY_MAX >> 10);
-    } else if (old->policy == NULL) {
-        COMMAND(out, USER_PUT, .name = bytes_of(old->name),
-                .mode = COMMAND_PUT_CREATE, .policy = bytes_of_buf(&text),
-                .time_ms = time_ms);
     } else {
         COMMAND(out, USER_PUT, .name = bytes_of(old->name),
-                .mode = COMMAND_PUT_REPLACE,
+                .mode = old->policy == NULL ? COMMAND_PUT_CREATE
+                                            : COMMAND_PUT_REPLACE,
                 .read = bytes_at(old->policy, old->policy_len),
                 .policy = bytes_of_buf(&text), .time_ms = time_ms);
     }

@@ -177,8 +177,8 @@ static int unpack_file(const char *data, const char *name, const void *p,
     return rc;
 }
 
-static int unpack(const struct buf *frame, const char *data, const char *only,
-                  bool replace_identity, struct err *err)
+int data_files_unpack(const struct buf *frame, const char *data,
+                      const char *only, bool replace_identity, struct err *err)
 {
     struct wire_reader r;
     int rc = 0;
@@ -197,16 +197,4 @@ static int unpack(const struct buf *frame, const char *data, const char *only,
         free(name);
     }
     return rc;
-}
-
-int data_files_unpack(const struct buf *frame, const char *data,
-                      bool replace_identity, struct err *err)
-{
-    return unpack(frame, data, NULL, replace_identity, err);
-}
-
-int data_files_unpack_one(const struct buf *frame, const char *data,
-                          const char *name, struct err *err)
-{
-    return unpack(frame, data, name, false, err);
 }

@@ -22,12 +22,10 @@ int data_files_pack(const char *data, const struct root_keys *keys,
                     const struct buf *before, struct buf *out, struct err *err);
 /* Adds the root keys of a frame to @keys. */
 void data_files_keys(const struct buf *frame, struct root_keys *keys);
-/* Writes the files that @data lacks, except for the root keys. With
- * @replace_identity, it also overwrites the files of the identity. */
+/* Writes the files that @data lacks, except for the root keys; or the one file
+ * @only, unless that is NULL. With @replace_identity, it also overwrites the
+ * files of the identity. */
 int data_files_unpack(const struct buf *frame, const char *data,
-                      bool replace_identity, struct err *err);
-/* Likewise writes only the file @name. */
-int data_files_unpack_one(const struct buf *frame, const char *data,
-                          const char *name, struct err *err);
+                      const char *only, bool replace_identity, struct err *err);
 
 #endif

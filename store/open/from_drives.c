@@ -175,9 +175,9 @@ static int unpack(const struct meta_rebuild *r, struct err *err)
     bool replace_identity = r->member && !store_is_member(o);
     int rc = save_keys(s->store, &s->files, &s->keys, err);
 
-    return rc == 0
-               ? data_files_unpack(&s->files, o->data, replace_identity, err)
-               : rc;
+    return rc == 0 ? data_files_unpack(&s->files, o->data, NULL,
+                                       replace_identity, err)
+                   : rc;
 }
 
 static int take_server(struct store *store, bool known,

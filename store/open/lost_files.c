@@ -91,7 +91,7 @@ int lost_files_credentials(struct store *store, struct err *err)
         }
         read_files(store, &keys, &files);
         rc = files.len > 0
-                 ? data_files_unpack_one(&files, data, "credentials", err)
+                 ? data_files_unpack(&files, data, "credentials", false, err)
                  : 0;
         if (fs_has(data, "credentials")) {
             log_line(
