@@ -17,7 +17,6 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
-#include "base/text.h"
 
 #define SOON_MS 250
 #define EVENTS                                                   \
@@ -131,11 +130,9 @@ static bool scan_entry(struct watch_tree *t, unsigned root, int fd,
 {
     size_t len = strlen(t->path), add = strlen(e->d_name);
     bool folder = is_folder(fd, e), more = true;
-    bool ignored = e->d_name[0] == '.' || text_ends(e->d_name, ".tmp") ||
-                   text_ends(e->d_name, ".part");
     int below;
 
-    if (len + add + 2 > sizeof t->path || (folder && ignored)) {
+    if (len + add + 2 > sizeof t->path || (folder && e->d_name[0] == '.')) {
         return true;
     }
     memcpy(t->path + len, e->d_name, add + 1);

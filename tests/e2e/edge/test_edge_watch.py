@@ -162,8 +162,6 @@ def test_files_in_folders_by_date(make_agent, tmp_path):
     (folder / "2026" / "12").mkdir(parents=True)
     (folder / "2026" / "12" / "old.jpg").write_bytes(b"old")
     (folder / "loop").symlink_to(folder)
-    (folder / "d.tmp").mkdir()
-    (folder / "d.tmp" / "y").write_bytes(b"y")
     (folder / ".thumbs").mkdir()
     (folder / ".thumbs" / "t.jpg").write_bytes(b"t")
     a = make_agent("--watch", str(folder), "--watch-subfolders", "--bucket",
@@ -179,9 +177,6 @@ def test_files_in_folders_by_date(make_agent, tmp_path):
         folder / "2026" / "12" / "22" / "x")
     wait_for(lambda: len(a.keys("files")) == 3, 2)
     assert (folder / ".thumbs" / "t.jpg").exists()
-    (folder / "d.tmp").rename(folder / "d")
-    wait_for(lambda: "cam1/d/y" in a.keys("files"))
-    assert len(a.keys("files")) == 4
 
 
 def test_a_folder_that_is_replaced_goes_on_being_watched(make_agent, tmp_path):
