@@ -284,6 +284,7 @@ static int download(const struct agent_config *c, const char *path,
 {
     struct stat st;
     char *real, *part;
+    bool in_place;
     int code, fd;
 
     if (strcmp(file, "-") == 0 || special_is(file)) {
@@ -294,11 +295,15 @@ static int download(const struct agent_config *c, const char *path,
     part = mem_printf("%s.%ld.part", real, (long)getpid());
     fd = open(part, O_WRONLY | O_CREAT | O_EXCL,
               stat(real, &st) == 0 ? st.st_mode & 0777 : 0666);
+    in_place = fd < 0 && (errno == EACCES || errno == ENAMETOOLONG);
+    if (in_place) { /* no other file can stand beside it */
+        fd = open(real, O_WRONLY | O_CREAT | O_TRUNC, 0666);
+    }
     code = download_to(c, path, fd, file, err);
-    if (code == 0 && rename(part, real) != 0) {
+    if (code == 0 && !in_place && rename(part, real) != 0) {
         code = err_errno(err, "write %s", file);
     }
-    if (code != 0 && fd >= 0) {
+    if (code != 0 && !in_place && fd >= 0) {
         unlink(part);
     }
     free(part);

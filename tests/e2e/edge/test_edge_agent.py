@@ -344,6 +344,9 @@ def test_commands(make_agent, tmp_path):
                           "--data", a.data, "sensors/x/y", tmp_path / "back"], capture_output=True)
     assert out.returncode == 1 and b"too large" in out.stderr
     assert [p.read_bytes() for p in tmp_path.glob("*back*")] == [b"old"]
+    longest = tmp_path / ("n" * 255)  # leaves no room for the name of a part file
+    assert a.command("get", "sensors/x/y", str(longest)).returncode == 0
+    assert longest.stat().st_size > 4096
     out = a.command("status", "--json")
     assert json.loads(out.stdout)["objects"] == 2
     assert re.search(r"^objects +2$", a.command("status").stdout, re.M)
