@@ -13,6 +13,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/text_file.h"
 #include "crypto/seal_key.h"
 #include "crypto/seal_name.h"
 #include "edge-agent/agent.h"
@@ -370,10 +371,15 @@ static int read_options(struct enrolment *e, const struct enroll_options *o,
 {
     int code =
         uplink_urls_parse(o->gateway, o->insecure, e->urls, &e->url_count, err);
+    char *pasted = mem_strdup(o->code);
 
-    return code == 0 ? device_id_code_parse(o->code, e->pin, e->secret,
-                                            &e->id.names, err)
-                     : code;
+    if (code == 0) {
+        code = device_id_code_parse(text_file_trim_line(pasted), e->pin,
+                                    e->secret, &e->id.names, err);
+    }
+    mem_wipe(pasted, strlen(o->code));
+    free(pasted);
+    return code;
 }
 
 int enroll_check(const struct enroll_options *o, struct err *err)

@@ -20,7 +20,7 @@ gateway = edge_at_gateway.gateway
 def test_a_device_is_enrolled_once_by_a_code(gateway, tmp_path):
     data = tmp_path / "data"
     code = gateway.code()
-    out = enroll(data, gateway.url, code)
+    out = enroll(data, gateway.url, f" {code}\r")  # as it is pasted
     assert out.returncode == 0, out.stderr
     assert out.stdout == "enrolled as dev1\n"
     identity = data / "identity"
