@@ -483,7 +483,10 @@ static int watch_all(struct agent *a, const struct agent_config *c,
                      struct err *err)
 {
     char *lock = agent_path(c->data, "lock");
+    char *parcel =
+        c->receive != NULL ? agent_path(c->receive, "current") : NULL;
     const char *own[] = {lock,
+                         parcel,
                          c->config,
                          c->token_file,
                          c->access_key_file,
@@ -503,6 +506,7 @@ static int watch_all(struct agent *a, const struct agent_config *c,
         code = watch_spare(a->watch, own[i], err);
     }
     free(lock);
+    free(parcel);
     if (code == 0) {
         watch_recall(a->watch, c->data);
     }

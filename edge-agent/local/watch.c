@@ -551,14 +551,18 @@ int watch_add(struct watch *w, const char *text, struct err *err)
 int watch_spare(const struct watch *w, const char *path, struct err *err)
 {
     char *file = path != NULL ? realpath(path, NULL) : NULL;
+    struct stat st;
+    bool is_folder =
+        file != NULL && stat(file, &st) == 0 && S_ISDIR(st.st_mode);
     int code = 0;
 
     for (unsigned i = 0; file != NULL && i < watch_tree_count(w->tree); i++) {
         char *dir = realpath(watch_tree_dir(w->tree, i), NULL);
         const char *rest =
             dir != NULL && text_starts(file, dir) ? file + strlen(dir) : "";
-        if (*rest == '/' && strstr(rest, "/.") == NULL &&
-            (w->below || strchr(rest + 1, '/') == NULL)) {
+        if ((dir != NULL && strcmp(dir, file) == 0) ||
+            (*rest == '/' && strstr(rest, "/.") == NULL &&
+             (w->below || (!is_folder && strchr(rest + 1, '/') == NULL)))) {
             code = err_set(
                 err, ERR_BAD_INPUT,
                 "--watch %s: the agent would upload and delete its own file %s",

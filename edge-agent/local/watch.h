@@ -49,8 +49,8 @@ void watch_free(struct watch *w);
 /* Adds the folder "[NAME=]DIR". ERR_NOT_FOUND, ERR_IO: it cannot be watched.
  * ERR_BAD_INPUT, ERR_LIMIT. */
 int watch_add(struct watch *w, const char *text, struct err *err);
-/* Returns ERR_BAD_INPUT if the file @path, which may be NULL, would be taken.
- */
+/* Returns ERR_BAD_INPUT if the file @path, or the files of the folder @path,
+ * would be taken. @path may be NULL. */
 int watch_spare(const struct watch *w, const char *path, struct err *err);
 /* Call after the last watch_add (watch_keys.h). */
 void watch_recall(struct watch *w, const char *data);

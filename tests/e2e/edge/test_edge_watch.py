@@ -10,6 +10,7 @@ import pytest
 
 from rig import util
 from rig.edge.edge_agent import Agent, wait_for
+from rig.edge.edge_updates import Owner
 from rig.util import MIB
 
 
@@ -230,12 +231,16 @@ def test_the_agent_does_not_take_its_own_files(make_agent, tmp_path):
     a.stop()
     for name in "token", ".token":
         (tmp_path / "in" / name).write_text("t" * 20)
+    (tmp_path / "7").mkdir()
+    (tmp_path / "current").symlink_to("7")
     for flags in (["--watch", str(tmp_path), "--watch-subfolders"], ["--watch", a.data],
+                  ["--watch", f"{tmp_path}/current", "--receive", str(tmp_path),
+                   "--update-key", Owner(tmp_path).public],
                   ["--watch", f"{tmp_path}/in/", "--token-file", f"{tmp_path}/in/token"]):
         a.flags = flags
         a.start(wait=False)
         assert a.process.wait(60) == 2
-    assert a.text().count("would upload and delete its own file") == 3
+    assert a.text().count("would upload and delete its own file") == 4
     a.flags[-1] = f"{tmp_path}/in/.token"
     a.start()
 
