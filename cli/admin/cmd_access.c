@@ -10,7 +10,7 @@
 static void print_rule(const struct json_node *decision)
 {
     answer_print(decision, "{rule}");
-    answer_print_if(decision, "statement", ": {statement}");
+    answer_print_set(decision, ": {statement}");
 }
 
 static const struct column columns[] = {

@@ -564,7 +564,7 @@ static void print_outside(const struct json_node *json, const char *heading)
     }
     ANSWER_EACH (place, json, "outside?") {
         answer_print(place, "    {kind} {name}");
-        answer_print_if(place, "url", " at {url}");
+        answer_print_set(place, " at {url}");
         putchar('\n');
     }
 }

@@ -14,7 +14,7 @@ static void show(const struct json_node *json)
                  "The store's time        {agreed_ms:time|not known}\n"
                  "Latest time ever seen   {latest_ms:time|not known}\n"
                  "{says}");
-    answer_print_if(json, "todo", ": {todo}");
+    answer_print_set(json, ": {todo}");
     putchar('\n');
 }
 

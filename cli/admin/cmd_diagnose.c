@@ -588,7 +588,7 @@ static void print_advice(const struct json_node *json)
             w, answer_is(w, "why_not?", "")
                    ? "{way} brings back the changes up to log entry {entry:n}"
                    : "{way} brings back nothing: {why_not}");
-        answer_print_if(w, "as_of_ms", ", of {as_of_ms:time} UTC");
+        answer_print_set(w, ", of {as_of_ms:time} UTC");
         putchar('\n');
     }
     ANSWER_EACH (s, json, "next") {

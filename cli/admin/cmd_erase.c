@@ -160,7 +160,7 @@ static void print_target(const struct json_node *e)
                     : answer_is(e, "selector", "prefix")
                         ? "s3://{bucket}/{key}*"
                         : "s3://{bucket}/{key}");
-    answer_print_if(e, "version", " version {version}");
+    answer_print_set(e, " version {version}");
 }
 
 static const char *what_waits(const struct json_node *e)
@@ -180,7 +180,7 @@ static void print_unclean(const struct json_node *e)
     ANSWER_EACH (server, e, "unclean") {
         printf(" %llu", answer_u64(server, ""));
     }
-    answer_print_if(e, "aside", "; remove the old catalogue {aside}");
+    answer_print_set(e, "; remove the old catalogue {aside}");
     if (waiting[0] != '\0') {
         printf("%s %s (%s)", servers > 0 ? ";" : ", but", what_waits(e),
                waiting);
@@ -211,8 +211,7 @@ static void print_state(const struct json_node *e)
         printf(": it goes on when deletion is not paused");
     } else if (blocked) {
         answer_print(e, ": {held:n} on hold, {retained:n} retained");
-        answer_print_if(e, "until_ms",
-                        " (the earliest retention ends {until_ms:time})");
+        answer_print_set(e, " (the earliest retention ends {until_ms:time})");
     } else if (done && !answer_bool(e, "clean")) {
         print_unclean(e);
     } else if (done) {
@@ -665,13 +664,6 @@ static int check_list(const struct json_node *json, struct err *err)
                      "the list of erased versions does not match its digest");
 }
 
-static void print_copies(const struct json_node *json)
-{
-    ANSWER_EACH (place, json, "catalogue_copies_may_remain?") {
-        answer_print(place, "A copy of the catalogue may remain in: {}\n");
-    }
-}
-
 static void print_receipt(const struct json_node *json, const char *key)
 {
     size_t shared = count_shared(json);
@@ -691,8 +683,9 @@ static void print_receipt(const struct json_node *json, const char *key)
             shared);
     }
     print_left(json, stdout);
-    print_copies(json);
-    answer_print_if(json, "reason", "Reason: {reason}\n");
+    answer_print_each(json, "catalogue_copies_may_remain?",
+                      "A copy of the catalogue may remain in: {}\n");
+    answer_print_set(json, "Reason: {reason}\n");
     printf("Signed by: %s\n", key);
 }
 

@@ -141,7 +141,7 @@ static int add(const struct options *o, const char *name, struct err *err)
         rc = cli_post(&o->common, "/-/events", NULL, &body, &a, err);
     }
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
-        answer_print_if(a.root, "secret", "secret: {secret}\n");
+        answer_print_set(a.root, "secret: {secret}\n");
         printf("ARN for notification rules: arn:aws:sqs:::%s\n", name);
     }
     if (rc == 0) {

@@ -24,7 +24,7 @@ static void print_jobs(const struct json_node *status)
         if (busy && total > 0) {
             printf(", %llu%%", done < total ? done * 100 / total : 100);
         }
-        answer_print_if(job, "eta_s?", ", about {eta_s:n} s left");
+        answer_print_set(job, ", about {eta_s?:n} s left");
         putchar('\n');
     }
 }

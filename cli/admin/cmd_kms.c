@@ -40,9 +40,8 @@ static void print_keys(const struct json_node *json)
         table_cells(
             columns, k,
             STRINGS(answer_bool(k, "disabled") ? "disabled" : "enabled"));
-        answer_print_if(
-            k, "unreadable_versions?",
-            ", versions without their root key: {unreadable_versions:n}");
+        answer_print_set(
+            k, ", versions without their root key: {unreadable_versions?:n}");
         putchar('\n');
     }
 }

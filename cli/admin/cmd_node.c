@@ -57,7 +57,7 @@ static void print_drives(const struct json_node *json)
     table_head(columns);
     ANSWER_EACH (d, json, "cluster.drives") {
         table_row(columns, d, NULL);
-        answer_print_if(d, "reason", "      {reason}\n");
+        answer_print_set(d, "      {reason}\n");
     }
 }
 

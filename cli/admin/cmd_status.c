@@ -93,7 +93,7 @@ static bool print_moves(const struct json_node *layout)
     answer_print(layout,
                  "Moving     {moves_left:n} slots are left to move (a slot is "
                  "one drive's share of a placement group)");
-    answer_print_if(layout, "eta_s?", ", about {eta_s:n} s left");
+    answer_print_set(layout, ", about {eta_s?:n} s left");
     putchar('\n');
     return false;
 }
@@ -203,8 +203,8 @@ static bool print_layout(const struct json_node *layout)
     bool whole = answer_u64(layout, "degraded?") == 0 &&
                  answer_u64(layout, "lost?") == 0;
 
-    answer_print_if(
-        layout, "groups?",
+    answer_print_set(
+        layout,
         "Layout     {groups?:n} placement groups; the data {survives?}\n");
     if (!whole) {
         answer_print(layout,
@@ -228,7 +228,7 @@ static void print_upgrade(const struct json_node *json)
         if (answer_u64(s, "format") < newest) {
             answer_print(
                 s, older++ == 0 ? "Upgrade    to come: {name}" : ", {name}");
-            answer_print_if(s, "version", " ({version})");
+            answer_print_set(s, " ({version})");
         }
     }
     if (older > 0) {
@@ -246,8 +246,7 @@ static bool print_cluster(const struct json_node *json)
     bool led = answer_u64(json, "catalogue.leader") != 0;
 
     print_upgrade(json);
-    answer_print_if(json, "catalogue_copying?",
-                    "Catalogue  {catalogue_copying}\n");
+    answer_print_set(json, "Catalogue  {catalogue_copying?}\n");
     if (!led && (answer_bool(json, "cluster.starting?") ||
                  answer_u64(json, "catalogue.leaderless_ms?") < ELECTION_MS)) {
         printf("Catalogue  has no leader yet\n");
@@ -269,8 +268,7 @@ static bool print_room(const struct json_node *json)
             answer_print(d, "NO ROOM    drive {id:n} takes no more data\n");
         }
     }
-    answer_print_if(json, "catalogue.no_room?",
-                    "NO ROOM    {catalogue.no_room}\n");
+    answer_print_set(json, "NO ROOM    {catalogue.no_room?}\n");
     return answer_is(json, "catalogue.no_room?", "");
 }
 
@@ -338,9 +336,7 @@ static void print_survival(const struct json_node *json)
                         ? "not the loss of all data folders\n"
                         : "drives lost with all data folders: "
                           "{drives_with_data_folders:n}\n");
-    ANSWER_EACH (line, s, "says") {
-        answer_print(line, "           {}\n");
-    }
+    answer_print_each(s, "says", "           {}\n");
 }
 
 /* Earlier releases do not report on the index. */
@@ -350,7 +346,7 @@ static void print_index(const struct json_node *json)
 
     ANSWER_EACH (s, json, "index.servers?") {
         fputs(label, stdout);
-        answer_print_if(s, "name", "{name}: ");
+        answer_print_set(s, "{name}: ");
         answer_print(s, answer_at(s, "bytes?") != NULL
                             ? "{bytes:size} of memory for {shards:n} shards\n"
                             : "unknown, because {error}\n");
@@ -381,12 +377,8 @@ static void print_warnings(const struct json_node *json)
         "accounts: {names}\n"
         "           an earlier release did not record whether that is meant; "
         "say so with godwit account kind NAME tenant|colleague\n");
-    ANSWER_EACH (line, json, "idle_denials?") {
-        answer_print(line, "IDLE DENY  {}\n");
-    }
-    ANSWER_EACH (line, json, "new_denials?") {
-        answer_print(line, "NEW DENY   {}\n");
-    }
+    answer_print_each(json, "idle_denials?", "IDLE DENY  {}\n");
+    answer_print_each(json, "new_denials?", "NEW DENY   {}\n");
 }
 
 /* Returns false if an alarm is raised. */
@@ -394,7 +386,7 @@ static bool print_alarms(const struct json_node *json)
 {
     ANSWER_EACH (a, json, "alarms?") {
         answer_print(a, "ALARM      {name}");
-        answer_print_if(a, "server", " on server {server:n}");
+        answer_print_set(a, " on server {server:n}");
         answer_print(a, ": {title}\n           {says}\n           {todo}\n");
     }
     return answer_list(json, "alarms?")->count == 0;

@@ -271,9 +271,7 @@ static int write_new(const char *path, const struct buf *bytes, struct err *err)
 static void print_summary(const struct json_node *n)
 {
     answer_print(n, "Wrote {file}. Servers in it: {servers:n}\n");
-    ANSWER_EACH (line, n, "missing") {
-        answer_print(line, "Missing: {}\n");
-    }
+    answer_print_each(n, "missing", "Missing: {}\n");
 }
 
 /* It cuts @a->missing into its lines. */

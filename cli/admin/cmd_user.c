@@ -214,10 +214,8 @@ static void print_new_key(const struct json_node *json)
     print_names(json);
     answer_print(json,
                  "access key    {access_key}\nsecret key    {secret_key}\n");
-    answer_print_if(json, "expires_ms?",
-                    "expires       {expires_ms:time} UTC\n");
-    answer_print_if(json, "old_expires_ms?",
-                    "old key ends  {old_expires_ms:time} UTC\n");
+    answer_print_set(json, "expires       {expires_ms?:time} UTC\n");
+    answer_print_set(json, "old key ends  {old_expires_ms?:time} UTC\n");
 }
 
 /* Creates a user or a key, and prints the key. */

@@ -73,10 +73,10 @@ static void print_found(const struct json_node *json)
                      "would wait for {held:n} versions under legal hold and "
                      "{retained:n} under retention\n");
     }
-    answer_print_if(json, "unsorted_versions?",
-                    "would keep {unsorted_versions:n} objects of gathered "
-                    "readings that are not sorted by this field, and may hold "
-                    "readings of this person\n");
+    answer_print_set(json,
+                     "would keep {unsorted_versions?:n} objects of gathered "
+                     "readings that are not sorted by this field, and may hold "
+                     "readings of this person\n");
     answer_print_if(json, "moves?",
                     "would also prevent `godwit move` from copying these "
                     "objects' versions from the old store\n");

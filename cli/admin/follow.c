@@ -30,7 +30,7 @@ bool follow_print(const struct json_node *json)
     } else {
         printf(", by the leader");
     }
-    answer_print_if(follow, "trouble", "\n           {trouble}");
+    answer_print_set(follow, "\n           {trouble}");
     putchar('\n');
     return true;
 }

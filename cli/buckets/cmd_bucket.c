@@ -88,8 +88,7 @@ static void print_recoding(const struct json_node *json)
                  "{recoding.bytes_done:n} of {recoding.bytes:n} bytes");
     answer_print_if(json, "recoding.bytes_done",
                     ", about {recoding.eta_s:n} s left");
-    answer_print_if(json, "recoding.failed",
-                    "; {recoding.failed:n} failed and will be retried");
+    answer_print_set(json, "; {recoding.failed:n} failed and will be retried");
     putchar('\n');
 }
 
@@ -103,7 +102,7 @@ static void print_bucket(const struct json_node *json)
                  "object-lock  {object_lock?|unknown}\n"
                  "retention    {retention?|unknown}\n"
                  "encryption   {encryption?|unknown}");
-    answer_print_if(json, "kms_key?", ", with the key {kms_key}");
+    answer_print_set(json, ", with the key {kms_key?}");
     answer_print(json, "\npublic-read  {public_read?|unknown}");
     answer_print_if(
         json, "public_otherwise?",

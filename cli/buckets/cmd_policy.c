@@ -59,11 +59,10 @@ static void print_version(const struct json_node *v)
     if (ends) {
         print_end(v);
     }
-    answer_print_if(v, "unsealed_by",
-                    "      not sealed as rule {unsealed_by} requires\n");
-    answer_print_if(v, "recode",
-                    "      rewritten with the erasure code {recode} after "
-                    "{recode_ms:time}, by rule {recoded_by}\n");
+    answer_print_set(v, "      not sealed as rule {unsealed_by} requires\n");
+    answer_print_set(v,
+                     "      rewritten with the erasure code {recode} after "
+                     "{recode_ms:time}, by rule {recoded_by}\n");
     answer_print_if(
         v, "elsewhere",
         "      stored outside the allowed zones, and will be moved\n");
@@ -105,33 +104,29 @@ static void print_dry_run(const struct json_node *json)
                  "of {due_bytes:size}\n"
                  "{unsealed:n} versions are not sealed (encrypted) as the "
                  "policy requires; applying the policy would not seal them\n");
-    answer_print_if(json, "due_in_day?",
-                    "{due_in_day:n} more versions would be removed within a "
-                    "day\n");
-    answer_print_if(json, "due_later?",
-                    "{due_later:n} more versions would be removed later\n");
-    answer_print_if(json, "recoded",
-                    "{recoded:n} versions are old enough to be rewritten with "
-                    "another erasure code\n");
-    answer_print_if(
-        json, "elsewhere",
+    answer_print_set(json,
+                     "{due_in_day?:n} more versions would be removed within a "
+                     "day\n");
+    answer_print_set(json,
+                     "{due_later?:n} more versions would be removed later\n");
+    answer_print_set(json,
+                     "{recoded:n} versions are old enough to be rewritten with "
+                     "another erasure code\n");
+    answer_print_set(
+        json,
         "{elsewhere:n} versions are outside the allowed zones and would be "
         "moved; godwit bucket show reports the progress\n");
-    ANSWER_EACH (s, json, "outside") {
-        answer_print(s,
-                     "the policy would be refused: server {server:n} ({name}) "
-                     "is in zone {zone}, and the policy does not allow the "
-                     "catalogue to be stored there\n");
-    }
-    ANSWER_EACH (why, json, "refused") {
-        answer_print(why, "the policy would be refused: {}\n");
-    }
+    answer_print_each(json, "outside",
+                      "the policy would be refused: server {server:n} ({name}) "
+                      "is in zone {zone}, and the policy does not allow the "
+                      "catalogue to be stored there\n");
+    answer_print_each(json, "refused", "the policy would be refused: {}\n");
     answer_print_if(
         json, "locks",
         "versioning and Object Lock would be enabled permanently\n");
-    answer_print_if(json, "weakens",
-                    "the policy would be refused, because it weakens rule "
-                    "{weakens}, which has compliance retention\n");
+    answer_print_set(json,
+                     "the policy would be refused, because it weakens rule "
+                     "{weakens}, which has compliance retention\n");
     print_versions(json);
 }
 

@@ -246,12 +246,9 @@ static void print_rows(const struct json_node *page)
                     ago(now_ms, answer_u64(d, "seen_ms"), seen),
                     ago(now_ms, answer_u64(d, "report.oldest_ms?"), oldest)));
         fputs(print_update("", d) ? "" : "-", stdout);
-        answer_print_if(d, "report.source_error?",
-                        "  source down: {report.source_error?}");
-        answer_print_if(d, "report.delivery_error?",
-                        "  cannot deliver: {report.delivery_error?}");
-        answer_print_if(d, "report.set_aside_reason?",
-                        "  set aside: {report.set_aside_reason?}");
+        answer_print_set(d, "  source down: {report.source_error?}");
+        answer_print_set(d, "  cannot deliver: {report.delivery_error?}");
+        answer_print_set(d, "  set aside: {report.set_aside_reason?}");
         putchar('\n');
     }
 }
@@ -286,15 +283,13 @@ static void print_recipients(const struct json_node *d)
 {
     bool reported = answer_list(d, "report.recipients?")->count > 0;
 
-    ANSWER_EACH (r, d, reported ? "report.recipients" : "settings.recipients") {
-        answer_print(r, "seals to      {?}\n");
-    }
+    answer_print_each(d, reported ? "report.recipients" : "settings.recipients",
+                      "seals to      {?}\n");
     if (!reported) {
         printf("note          the device has not reported its recipients\n");
     } else if (answer_u64(d, "report.settings_ignored?") > 0) {
         printf("note          the settings have changed");
-        answer_print_if(d, "report.settings_error?",
-                        ", but {report.settings_error?}");
+        answer_print_set(d, ", but {report.settings_error?}");
         printf("\n");
     } else {
         print_unused_recipients(d);
@@ -321,8 +316,7 @@ static void print_report(const struct json_node *d)
     };
     const struct json_node *skew = answer_at(d, "report.skew_ms?");
 
-    answer_print_if(d, "report.oldest_ms?",
-                    "oldest        {report.oldest_ms?:time}\n");
+    answer_print_set(d, "oldest        {report.oldest_ms?:time}\n");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const struct json_node *count = json_at(d, rows[i].path);
         if (count != NULL) {
@@ -332,8 +326,7 @@ static void print_report(const struct json_node *d)
     if (skew != NULL && skew->kind == JSON_NUMBER) {
         printf("clock skew    %s ms\n", skew->text);
     }
-    answer_print_if(d, "report.data_budget?",
-                    "data budget   {report.data_budget?}\n");
+    answer_print_set(d, "data budget   {report.data_budget?}\n");
 }
 
 static void print_parcel(const struct json_node *d)
@@ -342,7 +335,7 @@ static void print_parcel(const struct json_node *d)
         !answer_is(d, "report.parcel?", "none")) {
         answer_print(
             d, "parcel        {report.parcel_serial?:n|none}, {report.parcel}");
-        answer_print_if(d, "report.parcel_error?", ": {report.parcel_error?}");
+        answer_print_set(d, ": {report.parcel_error?}");
         printf("\n");
     }
 }
@@ -357,13 +350,12 @@ static void print_device(const struct json_node *d)
                  "device        {name}\n"
                  "state         {state}\n"
                  "puts below    s3://{settings.bucket}/{settings.prefix}\n");
-    answer_print_if(d, "settings.group?", "group         {settings.group}\n");
+    answer_print_set(d, "group         {settings.group?}\n");
     print_recipients(d);
-    answer_print_if(d, "created_ms", "made          {created_ms:time}\n");
-    answer_print_if(d, "enrolled_ms", "enrolled      {enrolled_ms:time}\n");
-    answer_print_if(d, "code_expires_ms",
-                    "code until    {code_expires_ms:time}\n");
-    answer_print_if(d, "seen_ms", "last seen     {seen_ms:time}\n");
+    answer_print_set(d, "made          {created_ms:time}\n");
+    answer_print_set(d, "enrolled      {enrolled_ms:time}\n");
+    answer_print_set(d, "code until    {code_expires_ms:time}\n");
+    answer_print_set(d, "last seen     {seen_ms:time}\n");
     if (is_unseen(d)) {
         printf("last seen     never: the device has not reported yet\n");
     }
@@ -372,33 +364,31 @@ static void print_device(const struct json_node *d)
                answer_bool(d, "overdue") ? "overdue since" : "expected by",
                cli_time(seen_ms + grace_ms, time));
     }
-    answer_print_if(d, "report.version?", "version       {report.version?}\n");
+    answer_print_set(d, "version       {report.version?}\n");
     if (print_update("update        ", d)) {
-        answer_print_if(d, "report.update_error?", ": {report.update_error?}");
+        answer_print_set(d, ": {report.update_error?}");
         printf("\n");
     }
     print_parcel(d);
     if (answer_u64(d, "report.sources_down?") > 0) {
         answer_print(d, "sources down  {report.sources_down:n}");
-        answer_print_if(d, "report.source_error?", ": {report.source_error?}");
+        answer_print_set(d, ": {report.source_error?}");
         printf("\n");
     }
     if (answer_u64(d, "report.set_aside_objects?") > 0) {
         answer_print(d, "set aside     {report.set_aside_objects:n}");
-        answer_print_if(d, "report.set_aside_reason?",
-                        ": {report.set_aside_reason?}");
+        answer_print_set(d, ": {report.set_aside_reason?}");
         printf("\n");
     }
-    answer_print_if(d, "report.delivery_error?",
-                    "stuck         {report.delivery_error?}\n");
+    answer_print_set(d, "stuck         {report.delivery_error?}\n");
     print_report(d);
     if (has_foreign_policy(d)) {
         fputs("policy        " FOREIGN_POLICY, stdout);
         return;
     }
-    answer_print_if(d, "settings.policy.version?",
-                    "policy        version {settings.policy.version:n}; the "
-                    "device has applied version {report.policy_version?:n}\n");
+    answer_print_set(d,
+                     "policy        version {settings.policy.version?:n}; the "
+                     "device has applied version {report.policy_version?:n}\n");
 }
 
 static void print_devices(const struct json_node *page)
@@ -475,9 +465,7 @@ static int tell_policy(const struct edge_options *o, const char *device,
     } else if (rc == 0 && device != NULL) {
         printf("%s: version %llu\n", device, answer_u64(a.root, "version"));
     } else if (rc == 0 && o->all) {
-        ANSWER_EACH (d, a.root, "devices") {
-            answer_print(d, "{name}: version {version:n}\n");
-        }
+        answer_print_each(a.root, "devices", "{name}: version {version:n}\n");
     } else if (rc == 0) {
         printf("%s: the policy was updated for %zu devices\n", o->group,
                answer_list(a.root, "devices")->count);

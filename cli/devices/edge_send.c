@@ -325,21 +325,16 @@ static void print_parcel(const struct json_node *p)
 {
     answer_print(p,
                  "parcel     {serial:n}, offered to {share:n}% of the devices");
-    answer_print_if(p, "earlier_serial?",
-                    "; the others are offered {earlier_serial:n}");
+    answer_print_set(p, "; the others are offered {earlier_serial?:n}");
     answer_print(p, "\nobject     s3://{bucket}/{prefix}{sha256}\n");
-    answer_print_if(p, "error?", "error      {error}\n");
+    answer_print_set(p, "error      {error?}\n");
     if (answer_bool(p, "restored?")) {
         puts(
             "note       the catalogue was restored since, so devices may have "
             "a later parcel");
     }
-    ANSWER_EACH (r, p, "recipients") {
-        answer_print(r, "recipient  {}\n");
-    }
-    ANSWER_EACH (f, p, "files") {
-        answer_print(f, "file       {path} ({size:size})\n");
-    }
+    answer_print_each(p, "recipients", "recipient  {}\n");
+    answer_print_each(p, "files", "file       {path} ({size:size})\n");
     putchar('\n');
     table_head(columns);
 }
@@ -353,7 +348,7 @@ static void print_devices(const struct json_node *page)
                                                        : "{state}",
                       &state);
         table_cells(columns, d, STRINGS((const char *)state.data));
-        answer_print_if(d, "reason", "  {reason}");
+        answer_print_set(d, "  {reason}");
         putchar('\n');
         buf_free(&state);
     }

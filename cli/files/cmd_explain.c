@@ -37,11 +37,12 @@ static void print_shard(const struct json_node *s)
 static void print_chunk(const struct json_node *c)
 {
     printf("\n  ");
-    answer_print_if(c, "part?", "part {part:n} ");
+    answer_print_set(c, "part {part?:n} ");
     answer_print(c, "chunk {chunk:n}: {bytes:n} bytes");
-    answer_print_if(c, "slice_bytes?",
-                    ", of which {slice_bytes:n} at offset {slice_at:n} belong "
-                    "to this object");
+    answer_print_set(
+        c,
+        ", of which {slice_bytes?:n} at offset {slice_at:n} belong "
+        "to this object");
     if (answer_u64(c, "plain_bytes") > answer_u64(c, "bytes")) {
         answer_print(c, " (zstd, of {plain_bytes:n})");
     }
@@ -54,7 +55,7 @@ static void print_chunk(const struct json_node *c)
 static void print_away(const struct json_node *a)
 {
     printf("\n  ");
-    answer_print_if(a, "part", "part {part:n}: ");
+    answer_print_set(a, "part {part:n}: ");
     answer_print(a, "{bytes:n} bytes in bucket {bucket} of remote {remote}, ");
     answer_print(a, answer_is(a, "class", "")
                         ? "not yet fetched by godwit move\n"
@@ -76,8 +77,8 @@ static void print_object(const struct json_node *json)
         print_away(a);
     }
     answer_print_if(json, "truncated", "\n  ... and more chunks\n");
-    answer_print_if(json, "shards_lost",
-                    "\n{shards_lost:n} shards are missing from their drives\n");
+    answer_print_set(
+        json, "\n{shards_lost:n} shards are missing from their drives\n");
 }
 
 static int explain(const struct options *o, const char *name, struct err *err)
@@ -100,7 +101,7 @@ static int explain(const struct options *o, const char *name, struct err *err)
 
 static void print_lost(const struct json_node *json)
 {
-    answer_print_if(json, "healed?", "{healed:n} versions were healed\n");
+    answer_print_set(json, "{healed?:n} versions were healed\n");
     ANSWER_EACH (v, json, "lost") {
         answer_print(v, "{key}  version {version}, {bytes:n} bytes: {why}");
         puts(answer_bool(v, "silent")

@@ -285,6 +285,23 @@ void answer_print_if(const struct json_node *n, const char *path,
     }
 }
 
+void answer_print_set(const struct json_node *n, const char *template)
+{
+    const char *first = strchr(template, '{') + 1;
+    char *path = mem_strndup(first, strcspn(first, ":|}"));
+
+    answer_print_if(n, path, template);
+    free(path);
+}
+
+void answer_print_each(const struct json_node *n, const char *path,
+                       const char *template)
+{
+    ANSWER_EACH (item, n, path) {
+        answer_print(item, template);
+    }
+}
+
 void answer_print_list(const struct json_node *n, const char *path,
                        const char *between)
 {

@@ -99,6 +99,11 @@ void answer_print(const struct json_node *n, const char *template);
 /* Prints @template unless the member at @path is missing, "", 0 or false. */
 void answer_print_if(const struct json_node *n, const char *path,
                      const char *template);
+/* The same for the first member that @template names. */
+void answer_print_set(const struct json_node *n, const char *template);
+/* Prints @template for each item of the list @path. */
+void answer_print_each(const struct json_node *n, const char *path,
+                       const char *template);
 /* Appends the text to @out instead, and escapes nothing. */
 void answer_format(const struct json_node *n, const char *template,
                    struct buf *out);

@@ -63,8 +63,8 @@ void move_report_row(const struct json_node *move)
              false, failed);
     table_cells(columns, move, STRINGS(versions, size, failed));
     puts(answer_is(move, "state", "ready") ? ": clients may be switched" : "");
-    answer_print_if(move, "rate",
-                    "    The move fetches at most {rate:size} a second.\n");
+    answer_print_set(move,
+                     "    The move fetches at most {rate:size} a second.\n");
     answer_print_if(
         move, "last.only_listed",
         "    Expires headers and checksums are still being copied.\n");
@@ -89,11 +89,11 @@ static void print_proof(const struct json_node *json, const char *key)
                  "{changed_here:n} versions were changed in this store, "
                  "{deleted_here:n} were deleted in it, and {only_here:n} exist "
                  "only in it\n");
-    answer_print_if(json, "away",
-                    "The data of {away:n} versions had not yet been fetched "
-                    "from the old store.\n");
-    answer_print_if(
-        json, "taken",
+    answer_print_set(json,
+                     "The data of {away:n} versions had not yet been fetched "
+                     "from the old store.\n");
+    answer_print_set(
+        json,
         "{taken:n} versions differed at first, and were fetched again.\n");
     move_report_lines(json, "problems");
     move_report_lines(json, "notes?");
