@@ -70,11 +70,8 @@ static int list(const struct options *o, bool nodes, struct err *err)
         rc = err_set(
             err, ERR_PRECONDITION,
             "this server is not in a cluster; godwit status shows its drives");
-    } else if (rc == 0) {
-        answer_show(&o->common, &a, nodes ? print_nodes : print_drives);
     }
-    answer_free(&a);
-    return rc;
+    return answer_end(&o->common, &a, nodes ? print_nodes : print_drives, rc);
 }
 
 static int act(const struct options *o, bool node, const char *action,
@@ -122,13 +119,9 @@ static int set_label(const struct options *o, const char *label, char **ids,
                  STRINGS("drive", (const char *)drives.data, "action", "label",
                          "label", label),
                  &a, err);
-    if (rc == 0) {
-        answer_show(&o->common, &a, NULL);
-    }
     answer_warn(&a);
     buf_free(&drives);
-    answer_free(&a);
-    return rc;
+    return answer_end(&o->common, &a, NULL, rc);
 }
 
 static int act_on(struct options *o, bool node, int rest, char **argv,

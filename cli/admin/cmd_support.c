@@ -291,8 +291,7 @@ static void show(const struct cli_options *o, const char *path,
     json_write_finish(&w);
     buf_char(&summary.text, '\n');
     answer_parse(&summary);
-    answer_show(o, &summary, print_summary);
-    answer_free(&summary);
+    answer_end(o, &summary, print_summary, 0);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)

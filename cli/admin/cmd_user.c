@@ -226,11 +226,7 @@ static int add(const struct options *o, const char *path,
     struct answer a = {0};
     int rc = tell(o, path, pairs, subject, value, &a, err);
 
-    if (rc == 0) {
-        answer_show(&o->common, &a, print_new_key);
-    }
-    answer_free(&a);
-    return rc;
+    return answer_end(&o->common, &a, print_new_key, rc);
 }
 
 static int set_policy(const struct options *o, const char *name,
@@ -239,12 +235,8 @@ static int set_policy(const struct options *o, const char *name,
     struct answer a = {0};
     int rc = tell(o, USERS, STRINGS("update", ""), "name", name, &a, err);
 
-    if (rc == 0) {
-        answer_show(&o->common, &a, NULL);
-    }
     answer_warn(&a);
-    answer_free(&a);
-    return rc;
+    return answer_end(&o->common, &a, NULL, rc);
 }
 
 /* ---- showing ---- */

@@ -134,11 +134,7 @@ static int show(const struct options *o, const struct bucket *b,
     }
     json_write_finish(&w);
     answer_parse(&all);
-    if (rc == 0) {
-        answer_show(&o->common, &all, print_bucket);
-    }
-    answer_free(&all);
-    return rc;
+    return answer_end(&o->common, &all, print_bucket, rc);
 }
 
 /* ---- changing ---- */

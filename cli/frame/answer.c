@@ -98,11 +98,7 @@ int cli_show(const struct cli_options *o, const char *method, const char *path,
     struct answer a = {0};
     int rc = cli_ask(o, method, path, pairs, &a, err);
 
-    if (rc == 0) {
-        answer_show(o, &a, print);
-    }
-    answer_free(&a);
-    return rc;
+    return answer_end(o, &a, print, rc);
 }
 
 int cli_show_post(const struct cli_options *o, const char *path,
@@ -112,11 +108,7 @@ int cli_show_post(const struct cli_options *o, const char *path,
     struct answer a = {0};
     int rc = cli_post(o, path, pairs, body, &a, err);
 
-    if (rc == 0) {
-        answer_show(o, &a, print);
-    }
-    answer_free(&a);
-    return rc;
+    return answer_end(o, &a, print, rc);
 }
 
 void cli_write_texts(struct json_writer *w, const char *const *pairs)
@@ -336,4 +328,14 @@ bool answer_show(const struct cli_options *o, const struct answer *a,
         print(a->root);
     }
     return !o->json;
+}
+
+int answer_end(const struct cli_options *o, struct answer *a,
+               answer_printer *print, int rc)
+{
+    if (rc == 0) {
+        answer_show(o, a, print);
+    }
+    answer_free(a);
+    return rc;
 }

@@ -120,4 +120,8 @@ void answer_warn(const struct answer *a);
 bool answer_show(const struct cli_options *o, const struct answer *a,
                  answer_printer *print);
 
+/* Shows @a if @rc is 0, and frees it. Returns @rc. */
+int answer_end(const struct cli_options *o, struct answer *a,
+               answer_printer *print, int rc);
+
 #endif

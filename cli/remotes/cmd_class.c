@@ -96,11 +96,7 @@ static int order(const struct options *o, const char *method, const char *path,
         rc = err_set(err, ERR_PRECONDITION, "%s; the server keeps trying",
                      answer_text(a.root, "warning"));
     }
-    if (rc == 0) {
-        answer_show(&o->common, &a, NULL);
-    }
-    answer_free(&a);
-    return rc;
+    return answer_end(&o->common, &a, NULL, rc);
 }
 
 static void repeat_keep(const char *keep)
