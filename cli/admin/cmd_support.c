@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/transfer/whole_file.h"
 #include "client/s3_client.h"
 #include "fleet/tar.h"
 #include "gateway/admin/support_filter.h"
@@ -252,22 +253,6 @@ static int ask(const struct cli_options *o, struct archive *a, struct err *err)
 
 /* ---- the command ---- */
 
-static int write_new(const char *path, const struct buf *bytes, struct err *err)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int error = fd < 0 ? errno : 0;
-
-    if (fd >= 0) {
-        error = fs_write_all(fd, bytes->data, bytes->len) != 0 ? errno : 0;
-        error = close(fd) != 0 && error == 0 ? errno : error;
-        if (error != 0) {
-            unlink(path);
-        }
-    }
-    return error == 0 ? 0
-                      : err_set(err, ERR_IO, "%s: %s", path, strerror(error));
-}
-
 static void print_summary(const struct json_node *n)
 {
     answer_print(n, "Wrote {file}. Servers in it: {servers:n}\n");
@@ -315,7 +300,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
         }
         add_summary(&a);
         tar_end(&a.tar);
-        rc = write_new(path, &a.tar, err);
+        rc = whole_file_create(path, &a.tar, 0600, err) == 0 ? 0 : ERR_IO;
     }
     if (rc == 0) {
         show(&o->common, path, &a);

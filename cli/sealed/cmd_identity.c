@@ -15,6 +15,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/unseal.h"
+#include "cli/transfer/whole_file.h"
 #include "crypto/seal_key.h"
 
 struct options {
@@ -28,27 +29,6 @@ static const struct config_row table[] = {
     CLI_ROW_JSON(struct options),
     CLI_ROWS_END,
 };
-
-/* The file is new and nobody else's from its first moment. */
-static int write_new(const char *path, const struct buf *b, struct err *err)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int rc = 0;
-
-    if (fd < 0) {
-        return errno == EEXIST
-                   ? err_set(err, ERR_EXISTS, "%s: already exists", path)
-                   : err_errno(err, "%s", path);
-    }
-    if (fs_write_all(fd, b->data, b->len) != 0 || fsync(fd) != 0) {
-        rc = err_errno(err, "%s", path);
-    }
-    close(fd);
-    if (rc != 0) {
-        unlink(path);
-    }
-    return rc;
-}
 
 static int create(const struct options *o, struct err *err)
 {
@@ -67,7 +47,10 @@ static int create(const struct options *o, struct err *err)
                text_iso8601(clock_real_ms(), time), recipient,
                seal_identity_format(&identity, secret));
     if (o->output != NULL) {
-        rc = write_new(o->output, &b, err);
+        rc = whole_file_create(o->output, &b, 0600, err);
+        if (rc == ERR_EXISTS) {
+            err_set(err, rc, "%s: already exists", o->output);
+        }
         if (rc == 0 &&
             result_texts(o->common.json,
                          STRINGS("recipient", recipient, "file", o->output))) {

@@ -11,6 +11,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
@@ -184,5 +185,24 @@ int whole_file_end(struct whole_file *f, int rc, struct err *err)
         return whole_file_commit(f, err);
     }
     whole_file_abort(f);
+    return rc;
+}
+
+int whole_file_create(const char *path, const struct buf *b, unsigned mode,
+                      struct err *err)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    int rc = 0;
+
+    if (fd < 0) {
+        bool exists = errno == EEXIST;
+        rc = err_errno(err, "%s", path);
+        return exists ? ERR_EXISTS : rc;
+    }
+    if (fs_write_all(fd, b->data, b->len) != 0 || fsync(fd) != 0) {
+        rc = err_errno(err, "%s", path);
+        unlink(path);
+    }
+    close(fd);
     return rc;
 }

@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct buf;
 struct err;
 
 struct whole_file {
@@ -42,5 +43,10 @@ void whole_file_abort(struct whole_file *f);
 /* Commits if the work has given the @rc 0. Otherwise it aborts, and returns
  * @rc. */
 int whole_file_end(struct whole_file *f, int rc, struct err *err);
+
+/* Creates @path with the bytes of @b, and syncs it. It returns ERR_EXISTS
+ * instead of replacing a file, and leaves none after a failure. */
+int whole_file_create(const char *path, const struct buf *b, unsigned mode,
+                      struct err *err);
 
 #endif
