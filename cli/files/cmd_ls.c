@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
@@ -51,6 +52,7 @@ struct totals {
     uint64_t objects;
     uint64_t bytes;
     uint64_t lines;
+    size_t skip; /* bytes at the start of each name that are not shown */
 };
 
 /* Starts a line of JSON, in which @member is the whole @key. */
@@ -119,12 +121,14 @@ static void print_object(const struct options *o, const struct s3_object *obj,
 }
 
 /* Objects and folders of a page in the order of their names. */
-static void print_page(const struct options *o, const struct s3_page *p,
-                       size_t skip, struct totals *t)
+static int print_page(void *arg, const struct s3_page *p, struct err *err)
 {
+    struct totals *t = arg;
+    const struct options *o = t->o;
     size_t i = 0;
     size_t j = 0;
 
+    (void)err;
     while (i < p->object_count || j < p->prefix_count) {
         bool folder = j < p->prefix_count &&
                       (i == p->object_count ||
@@ -136,66 +140,34 @@ static void print_page(const struct options *o, const struct s3_page *p,
             result_finish(&r, true);
         } else if (folder) {
             printf("%19s  %12s  ", "", "DIR");
-            print_key(o, p->prefixes[j], skip);
-            j++;
+            print_key(o, p->prefixes[j++], t->skip);
         } else {
-            print_object(o, &p->objects[i], skip);
+            print_object(o, &p->objects[i], t->skip);
             t->objects++;
             t->bytes += p->objects[i].size;
             i++;
         }
     }
-}
-
-/* Only whole components have a sealed form. */
-static int seal_prefix(const struct options *o, const char *prefix,
-                       char **sealed, struct err *err)
-{
-    size_t len = strlen(prefix);
-
-    if (len > 0 && prefix[len - 1] != '/') {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--names: the prefix must end in '/'");
-    }
-    return unseal_name(&o->names_key, prefix, sealed, err);
+    return 0;
 }
 
 /* Every page of what @prefix begins. Folder by folder, names are shown from the
  * last '/' of @prefix on. */
-static int list_keys(struct s3_client *c, const struct options *o,
-                     const struct cli_target *target, struct totals *t,
-                     struct err *err)
+static int list_keys(const struct objects *b, const char *prefix,
+                     struct totals *t, struct err *err)
 {
-    const char *slash = strrchr(target->key, '/');
-    size_t skip =
-        !o->recursive && slash != NULL ? (size_t)(slash - target->key) + 1 : 0;
-    char *token = NULL, *sealed = NULL;
-    int rc = 0;
+    char *stored = NULL;
+    int rc;
 
-    if (o->names != NULL) {
-        rc = seal_prefix(o, target->key, &sealed, err);
-        if (rc != 0) {
-            return rc;
-        }
+    /* Only whole components have a sealed form. */
+    if (b->names != NULL && *name_last(prefix) != '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--names: the prefix must end in '/'");
     }
-    do {
-        struct s3_list l = {.bucket = target->bucket,
-                            .prefix = sealed != NULL ? sealed : target->key,
-                            .delimiter = o->recursive ? NULL : "/",
-                            .token = token};
-        struct s3_page p;
-        rc = s3_client_list_objects(c, &l, &p, err);
-        free(token);
-        token = NULL;
-        if (rc != 0) {
-            break;
-        }
-        print_page(o, &p, skip, t);
-        token = p.next;
-        p.next = NULL;
-        s3_page_free(&p);
-    } while (token != NULL);
-    free(sealed);
+    t->skip = t->o->recursive ? 0 : (size_t)(name_last(prefix) - prefix);
+    rc = objects_stored_key(b->names, prefix, &stored, err);
+    rc = rc != 0 ? rc : objects_each_page(b, stored, print_page, t, err);
+    free(stored);
     return rc;
 }
 
@@ -239,10 +211,13 @@ static int list_prefix(struct s3_client *c, const struct options *o,
                        struct cli_target target, struct totals *t,
                        struct err *err)
 {
-    const struct objects b = {.client = c, .bucket = target.bucket};
+    const struct objects b = {.client = c,
+                              .bucket = target.bucket,
+                              .delimiter = o->recursive ? NULL : "/",
+                              .names = o->names != NULL ? &o->names_key : NULL};
     int rc = o->versions ? objects_each_version_page(&b, target.key,
                                                      print_versions, t, err)
-                         : list_keys(c, o, &target, t, err);
+                         : list_keys(&b, target.key, t, err);
 
     /* A policy for home folders allows "home/ann/", but not "home/ann". */
     if (rc == ERR_DENIED && t->lines == 0 && target.key[0] != '\0' &&

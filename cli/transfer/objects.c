@@ -97,8 +97,10 @@ int objects_each_page(const struct objects *b, const char *prefix,
     int rc;
 
     do {
-        struct s3_list l = {
-            .bucket = b->bucket, .prefix = prefix, .token = last.next};
+        struct s3_list l = {.bucket = b->bucket,
+                            .prefix = prefix,
+                            .delimiter = b->delimiter,
+                            .token = last.next};
         struct s3_page p = {0};
         rc = b->where != NULL ? find_objects(b, &l, &p, err)
                               : s3_client_list_objects(b->client, &l, &p, err);
