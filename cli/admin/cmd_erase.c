@@ -82,26 +82,11 @@ static const struct config_row receipt_table[] = {
 
 /* ---- asking for one ---- */
 
-/* name and value pairs; values borrowed from @o and @t but for @field. */
-struct asked {
-    const char *pairs[ERASE_PAIRS_MAX];
-    size_t count;
-    char *field;
-};
-
-static void add(struct asked *a, const char *name, const char *value)
-{
-    a->pairs[a->count++] = name;
-    a->pairs[a->count++] = value;
-}
-
-static int read_asked(const struct options *o, const struct cli_target *t,
-                      struct asked *a, struct err *err)
+static int check_asked(const struct options *o, const struct cli_target *t,
+                       struct err *err)
 {
     unsigned ways = o->recursive + (o->subject != NULL) + (o->device != NULL);
-    const char *equals = o->subject != NULL ? strchr(o->subject, '=') : NULL;
 
-    add(a, "bucket", t->bucket);
     if (ways > 1 || (o->version != NULL && ways > 0)) {
         return err_set(err, ERR_BAD_INPUT,
                        "use only one of --version-id, --recursive, --subject "
@@ -113,7 +98,7 @@ static int read_asked(const struct options *o, const struct cli_target *t,
                        "s3://%s without a key",
                        t->bucket);
     }
-    if (o->subject != NULL && (equals == o->subject || *o->subject == '\0')) {
+    if (o->subject != NULL && (*o->subject == '=' || *o->subject == '\0')) {
         return err_set(err, ERR_BAD_INPUT, "--subject: [FIELD=]VALUE");
     }
     if (o->wait_for_devices && o->subject == NULL) {
@@ -123,23 +108,6 @@ static int read_asked(const struct options *o, const struct cli_target *t,
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
                        "to erase a whole bucket, add --recursive");
-    }
-    if (o->subject != NULL && equals == NULL) {
-        add(a, "subject", o->subject);
-    } else if (o->subject != NULL) {
-        a->field = mem_strndup(o->subject, (size_t)(equals - o->subject));
-        add(a, "field", a->field);
-        add(a, "value", equals + 1);
-    } else if (o->device != NULL) {
-        add(a, "device", o->device);
-    } else {
-        add(a, o->recursive ? "prefix" : "key", t->key);
-    }
-    if (o->version != NULL) {
-        add(a, "version", o->version);
-    }
-    if (o->reason != NULL) {
-        add(a, "reason", o->reason);
     }
     return 0;
 }
@@ -470,11 +438,11 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
 }
 
 /* Sends the request, and waits if that is wanted. */
-static int order(const struct options *o, const struct asked *a, uint64_t *id,
-                 struct err *err)
+static int order(const struct options *o, const char *const *pairs,
+                 uint64_t *id, struct err *err)
 {
     struct answer made = {0};
-    int rc = cli_ask(&o->common, "POST", PATH, a->pairs, &made, err);
+    int rc = cli_ask(&o->common, "POST", PATH, pairs, &made, err);
 
     if (rc == 0) {
         answer_show(&o->common, &made, print_id);
@@ -487,18 +455,18 @@ static int order(const struct options *o, const struct asked *a, uint64_t *id,
                : rc;
 }
 
-static int carry_out(const struct options *o, const struct asked *a,
+static int carry_out(const struct options *o, const char *const *pairs,
                      struct err *err)
 {
     uint64_t id = 0, second;
     bool again = false;
-    int rc = order(o, a, &id, err);
+    int rc = order(o, pairs, &id, err);
 
     if (rc == 0 && o->wait_for_devices) {
         rc = await_devices(o, id, &again, err);
     }
     if (again) {
-        rc = order(o, a, &second, err);
+        rc = order(o, pairs, &second, err);
     }
     /* The first request is the one that the devices have answered. */
     if (rc == 0 && (o->subject != NULL || o->wait)) {
@@ -507,28 +475,42 @@ static int carry_out(const struct options *o, const struct asked *a,
     return rc;
 }
 
+static int erase_selected(const struct options *o, const char *target,
+                          const struct cli_target *t, struct err *err)
+{
+    const char *equals = o->subject != NULL ? strchr(o->subject, '=') : NULL;
+    char *field = equals != NULL
+                      ? mem_strndup(o->subject, (size_t)(equals - o->subject))
+                      : NULL;
+    bool by_name = o->subject == NULL && o->device == NULL;
+    const char *const *pairs =
+        STRINGS("bucket", t->bucket, o->recursive ? "prefix" : "key",
+                by_name ? t->key : NULL, "field", field,
+                field != NULL ? "value" : "subject",
+                field != NULL ? equals + 1 : o->subject, "device", o->device,
+                "version", o->version, "reason", o->reason);
+    const struct erase_selection s = {&o->common, pairs,        target,
+                                      t->key,     o->recursive, field};
+    int rc = o->dry_run ? erase_preview(&s, err) : erase_look_first(&s, err);
+
+    if (rc == 0 && !o->dry_run) {
+        rc = carry_out(o, pairs, err);
+    }
+    free(field);
+    return rc;
+}
+
 static int erase(const struct options *o, const char *target, struct err *err)
 {
     struct cli_target t = {NULL, NULL};
-    struct asked a = {.count = 0};
     int rc = cli_target(target, true, &t, err);
 
     if (rc == 0 && t.bucket[0] == '\0') {
         rc = err_set(err, ERR_BAD_INPUT,
                      "the bucket name is missing; use s3://BUCKET/KEY");
     }
-    if (rc == 0) {
-        rc = read_asked(o, &t, &a, err);
-    }
-    if (rc == 0) {
-        const struct erase_selection s = {&o->common, a.pairs,      target,
-                                          t.key,      o->recursive, a.field};
-        rc = o->dry_run ? erase_preview(&s, err) : erase_look_first(&s, err);
-    }
-    if (rc == 0 && !o->dry_run) {
-        rc = carry_out(o, &a, err);
-    }
-    free(a.field);
+    rc = rc == 0 ? check_asked(o, &t, err) : rc;
+    rc = rc == 0 ? erase_selected(o, target, &t, err) : rc;
     cli_target_free(&t);
     return rc;
 }

@@ -20,9 +20,10 @@ static int dry_run(const struct erase_selection *s, const char *names,
 {
     const char *pairs[4 + ERASE_PAIRS_MAX] = {"dry-run", "", "names", names};
 
-    for (size_t i = 0; s->pairs[i] != NULL; i++) {
-        CHECK(i + 1 < ERASE_PAIRS_MAX);
+    for (size_t i = 0; s->pairs[i] != NULL; i += 2) {
+        CHECK(i + 2 < ERASE_PAIRS_MAX);
         pairs[4 + i] = s->pairs[i];
+        pairs[5 + i] = s->pairs[i + 1];
     }
     return slices_post(
         s->options, "/-/erasures", pairs, NULL, enough,
