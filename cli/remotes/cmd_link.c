@@ -197,17 +197,12 @@ static int await_check(struct s3_client *client, const char *bucket,
     return rc;
 }
 
-static int check(const struct options *o, const char *bucket, struct err *err)
+static int check(const struct options *o, struct s3_client *client,
+                 const char *bucket, struct err *err)
 {
-    struct s3_client *client;
     struct answer a = {0};
     const struct json_node *link = NULL;
-    int rc = cli_open_admin(&o->common, &client, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    rc = answer_ask(
+    int rc = answer_ask(
         client, "POST", "/-/links/check",
         STRINGS("bucket", bucket, "force", o->force ? "true" : NULL), &a, err);
     if (rc == 0) {
@@ -222,7 +217,6 @@ static int check(const struct options *o, const char *bucket, struct err *err)
     fflush(stdout);
     rc = rc == 0 ? judge_check(link, err) : rc;
     answer_free(&a);
-    s3_client_free(client);
     return rc;
 }
 
@@ -294,9 +288,8 @@ static void warn_of_locks(struct s3_client *c, const char *bucket,
 }
 
 /* @to is REMOTE/BUCKET, or REMOTE for a bucket of the same name. */
-static int write_rules(const struct options *o, struct s3_client *client,
-                       const char *bucket, const char *to, struct buf *b,
-                       struct err *err)
+static int add_link(const struct options *o, struct s3_client *client,
+                    const char *bucket, const char *to, struct err *err)
 {
     size_t len = strcspn(to, "/");
     struct s3_link_plan plan = {
@@ -304,6 +297,7 @@ static int write_rules(const struct options *o, struct s3_client *client,
         .prefix = o->prefix != NULL ? o->prefix : "",
         .removals = o->removals || o->both,
         .options = {.both = o->both, .rate = o->rate}};
+    struct buf rules = {0};
     char *remote;
     int rc;
 
@@ -320,8 +314,16 @@ static int write_rules(const struct options *o, struct s3_client *client,
     plan.remote = remote = mem_strndup(to, len);
     warn_of_locks(client, bucket, &plan);
     rc = replace_rules(o, client, bucket, &plan, err);
-    s3_replication_write(&plan, b);
-    buf_char(b, '\0');
+    s3_replication_write(&plan, &rules);
+    buf_char(&rules, '\0');
+    if (rc == 0) {
+        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
+                                    (const char *)rules.data, err);
+    }
+    if (rc == 0) {
+        result_texts(o->common.json, STRINGS("bucket", bucket, "to", to));
+    }
+    buf_free(&rules);
     free(remote);
     return rc;
 }
@@ -352,54 +354,32 @@ static int remove_link(const struct options *o, struct s3_client *client,
     return rc;
 }
 
-/* Links @bucket to @to, or unlinks it if that is NULL. */
-static int set_link(const struct options *o, const char *bucket, const char *to,
-                    struct err *err)
-{
-    struct s3_client *client;
-    struct buf rules = {0};
-    int rc = cli_open_admin(&o->common, &client, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    if (to != NULL) {
-        rc = write_rules(o, client, bucket, to, &rules, err);
-    } else {
-        rc = remove_link(o, client, bucket, err);
-    }
-    if (rc == 0 && to != NULL) {
-        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
-                                    (const char *)rules.data, err);
-    }
-    if (rc == 0 && to != NULL) {
-        result_texts(o->common.json, STRINGS("bucket", bucket, "to", to));
-    }
-    buf_free(&rules);
-    s3_client_free(client);
-    return rc;
-}
-
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const char *bucket = rest > 1 ? argv[2] : "";
+    bool adds = rest == 3 && strcmp(argv[1], "add") == 0;
+    struct s3_client *client = NULL;
+    int rc;
 
-    bucket += text_starts(bucket, "s3://") ? strlen("s3://") : 0;
-    if (rest == 2 && strcmp(argv[1], "check") == 0) {
-        return check(options, bucket, err);
-    }
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
         return cli_show(options, "GET", "/-/links", NULL, print_links, err);
     }
-    if (rest == 3 && strcmp(argv[1], "add") == 0) {
-        return set_link(options, bucket, argv[3], err);
+    if (!adds && (rest != 2 || !names_have(STRINGS("check", "rm"), argv[1]))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "expected ls, add BUCKET REMOTE[/BUCKET], check BUCKET, "
+                       "or rm BUCKET");
     }
-    if (rest == 2 && strcmp(argv[1], "rm") == 0) {
-        return set_link(options, bucket, NULL, err);
+    bucket += text_starts(bucket, "s3://") ? strlen("s3://") : 0;
+    rc = cli_open_admin(options, &client, err);
+    if (rc == 0 && adds) {
+        rc = add_link(options, client, bucket, argv[3], err);
+    } else if (rc == 0) {
+        rc = strcmp(argv[1], "rm") == 0
+                 ? remove_link(options, client, bucket, err)
+                 : check(options, client, bucket, err);
     }
-    return err_set(
-        err, ERR_BAD_INPUT,
-        "expected ls, add BUCKET REMOTE[/BUCKET], check BUCKET, or rm BUCKET");
+    s3_client_free(client);
+    return rc;
 }
 
 const struct cli_command cli_link = {
