@@ -124,9 +124,11 @@ static int set_label(const struct options *o, const char *label, char **ids,
     return answer_end(&o->common, &a, NULL, rc);
 }
 
-static int act_on(struct options *o, bool node, int rest, char **argv,
-                  struct err *err)
+static int act_on(void *options, int rest, char **argv, struct err *err)
 {
+    const struct options *o = options;
+    bool node = strcmp(argv[0], "node") == 0;
+
     if (o->accept_loss && (strcmp(argv[1], "rm") != 0 || !o->force)) {
         return err_set(err, ERR_BAD_INPUT, "--accept-loss requires rm --force");
     }
@@ -153,16 +155,6 @@ static int act_on(struct options *o, bool node, int rest, char **argv,
                    node ? "a server's id or name" : "a drive's id");
 }
 
-static int act_on_node(void *options, int rest, char **argv, struct err *err)
-{
-    return act_on(options, true, rest, argv, err);
-}
-
-static int act_on_drive(void *options, int rest, char **argv, struct err *err)
-{
-    return act_on(options, false, rest, argv, err);
-}
-
 const struct cli_command cli_node = {
     "node",
     "ls | drain|resume|rm SERVER",
@@ -172,7 +164,7 @@ const struct cli_command cli_node = {
     "empty or, with --force, lost. Name a server by its id or its name. To add "
     "a server, use godwit server --join.",
     table,
-    CLI_ACT(act_on_node, struct options, 1, 2),
+    CLI_ACT(act_on, struct options, 1, 2),
 };
 
 const struct cli_command cli_drive = {
@@ -190,5 +182,5 @@ const struct cli_command cli_drive = {
     "After that, a drive's data is moved whenever the drive gains or loses the "
     "label.",
     table,
-    CLI_ACT(act_on_drive, struct options, 1, INT_MAX),
+    CLI_ACT(act_on, struct options, 1, INT_MAX),
 };

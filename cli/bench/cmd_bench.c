@@ -181,19 +181,13 @@ static uint64_t objects_of(const struct options *o, enum load_op op)
  * peer, which knows no S3. */
 static int make_bucket(struct bench *b, struct err *err)
 {
-    struct s3_client_options c = {.endpoint = b->keys.endpoint,
-                                  .region = b->keys.region,
-                                  .access_key = b->keys.access_key,
-                                  .secret_key = b->keys.secret_key,
-                                  .ca_file = b->place.ca_file,
-                                  .insecure = b->o->common.insecure};
     struct s3_client *client;
     int rc;
 
     if (b->o->unsigned_requests) {
         return 0;
     }
-    rc = s3_client_new(&c, &client, err);
+    rc = cli_open(&b->o->common, &client, err);
     if (rc != 0) {
         return rc;
     }

@@ -249,7 +249,7 @@ static int act_on(const struct options *o, const char *verb,
     }
     if (strcmp(verb, "rm") == 0) {
         const struct buckets_removal how = {o->force, o->versions,
-                                            o->common.json};
+                                            o->common.json, false};
         return buckets_remove(b->client, b->name, &how, err);
     }
     if (strcmp(verb, "show") != 0) {

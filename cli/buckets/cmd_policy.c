@@ -144,52 +144,44 @@ static int get_policy(const struct cli_options *o, const char *bucket,
     return rc;
 }
 
-static int show(const struct cli_options *o, const char *name, struct err *err)
+static int show(const struct cli_options *o, const char *bucket,
+                struct err *err)
 {
     struct answer a = {0};
-    struct cli_target t;
     const struct json_node *policy;
-    int rc = cli_target(name, false, &t, err);
+    int rc = get_policy(o, bucket, &a, &policy, err);
+
+    if (policy != NULL) {
+        answer_print_raw(policy);
+    } else if (rc == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s has no policy", bucket);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+/* @verb is "show", "explain" or "rm". */
+static int with_target(const struct cli_options *o, const char *verb,
+                       const char *name, struct err *err)
+{
+    bool explains = strcmp(verb, "explain") == 0;
+    struct cli_target t;
+    int rc = explains ? cli_object(name, false, &t, err)
+                      : cli_target(name, false, &t, err);
 
     if (rc != 0) {
         return rc;
     }
-    rc = get_policy(o, t.bucket, &a, &policy, err);
-    if (policy != NULL) {
-        answer_print_raw(policy);
-    } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s has no policy", t.bucket);
-    }
-    answer_free(&a);
-    cli_target_free(&t);
-    return rc;
-}
-
-static int explain(const struct cli_options *o, const char *name,
-                   struct err *err)
-{
-    struct cli_target t;
-    int rc = cli_object(name, false, &t, err);
-
-    if (rc == 0) {
+    if (explains) {
         rc = cli_show(o, "GET", PATH, STRINGS("bucket", t.bucket, "key", t.key),
                       print_explained, err);
-        cli_target_free(&t);
-    }
-    return rc;
-}
-
-static int remove_it(const struct cli_options *o, const char *name,
-                     struct err *err)
-{
-    struct cli_target t;
-    int rc = cli_target(name, false, &t, err);
-
-    if (rc == 0) {
+    } else if (strcmp(verb, "rm") == 0) {
         rc =
             cli_show(o, "DELETE", PATH, STRINGS("bucket", t.bucket), NULL, err);
-        cli_target_free(&t);
+    } else {
+        rc = show(o, t.bucket, err);
     }
+    cli_target_free(&t);
     return rc;
 }
 
@@ -352,18 +344,11 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (rest > 2) {
         return err_set(err, ERR_BAD_INPUT, "too many arguments for %s", verb);
     }
-    if (strcmp(verb, "apply") == 0 || strcmp(verb, "dry-run") == 0 ||
-        strcmp(verb, "diff") == 0 || strcmp(verb, "check") == 0) {
+    if (names_have(STRINGS("apply", "dry-run", "diff", "check"), verb)) {
         return with_file(o, verb, argv[2], err);
     }
-    if (strcmp(verb, "show") == 0) {
-        return show(o, argv[2], err);
-    }
-    if (strcmp(verb, "explain") == 0) {
-        return explain(o, argv[2], err);
-    }
-    if (strcmp(verb, "rm") == 0) {
-        return remove_it(o, argv[2], err);
+    if (names_have(STRINGS("show", "explain", "rm"), verb)) {
+        return with_target(o, verb, argv[2], err);
     }
     return err_set(err, ERR_BAD_INPUT,
                    "%s: expected apply, dry-run, diff, check, show, explain, "

@@ -166,7 +166,7 @@ static int remove_versions(void *arg, const struct s3_versions *v,
 
 /* Removes nothing unless the whole bucket can go, as far as that can be told.
  */
-static int empty_bucket(const struct options *o, struct bucket *k,
+static int empty_bucket(const struct buckets_removal *o, struct bucket *k,
                         struct err *err)
 {
     const struct filter all = {.count = 0};
@@ -217,11 +217,11 @@ static bool is_empty(const struct objects *b)
     return buckets_check_empty(b->client, b->bucket, NULL) == 0;
 }
 
-static int remove_bucket(const struct options *o, struct s3_client *c,
-                         const char *name, struct err *err)
+int buckets_remove(struct s3_client *c, const char *name,
+                   const struct buckets_removal *o, struct err *err)
 {
     struct outcome outcome = {
-        .command = &cli_rb, .json = o->common.json, .dry_run = o->dry_run};
+        .command = &cli_rb, .json = o->json, .dry_run = o->dry_run};
     struct bucket k = {.b = {.client = c, .bucket = name, .outcome = &outcome}};
     /* This also shows, before anything is lost, whether it is allowed. */
     int rc = o->dry_run ? buckets_check_empty(c, name, err)
@@ -238,19 +238,11 @@ static int remove_bucket(const struct options *o, struct s3_client *c,
     return rc != 0 ? err_wrap(err, rc, "s3://%s", name) : 0;
 }
 
-int buckets_remove(struct s3_client *c, const char *bucket,
-                   const struct buckets_removal *how, struct err *err)
-{
-    const struct options o = {.common.json = how->json,
-                              .force = how->force,
-                              .versions = how->versions};
-
-    return remove_bucket(&o, c, bucket, err);
-}
-
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
+    const struct buckets_removal how = {o->force, o->versions, o->common.json,
+                                        o->dry_run};
     struct cli_target *targets = mem_calloc((size_t)rest, sizeof *targets);
     struct s3_client *c = NULL;
     int rc = 0;
@@ -270,7 +262,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
     }
     rc = rc != 0 ? rc : cli_open(&o->common, &c, err);
     for (int i = 0; i < rest; i++) {
-        rc = rc != 0 ? rc : remove_bucket(o, c, targets[i].bucket, err);
+        rc = rc != 0 ? rc : buckets_remove(c, targets[i].bucket, &how, err);
         cli_target_free(&targets[i]);
     }
     s3_client_free(c);

@@ -56,9 +56,8 @@ static const struct config_row mv_table[] = {
 static bool is_folder(const char *path)
 {
     struct stat st;
-    size_t len = strlen(path);
 
-    return (len > 0 && path[len - 1] == '/') ||
+    return text_ends(path, "/") ||
            (stat(path, &st) == 0 && S_ISDIR(st.st_mode));
 }
 
@@ -350,8 +349,10 @@ static int check_words(const struct options *o, char *const *names, int count,
     return rc != 0 ? rc : check_names(names, (size_t)count - 1, err);
 }
 
-static int run(const struct cli_command *command, int argc, char **argv)
+static int run(int argc, char **argv)
 {
+    const struct cli_command *command =
+        strcmp(argv[0], "mv") == 0 ? &cli_mv : &cli_cp;
     struct options o = {.c.copy.move = command == &cli_mv};
     struct copy_command *c = &o.c;
     struct err err = {{0}};
@@ -401,16 +402,6 @@ static int run(const struct cli_command *command, int argc, char **argv)
     return code;
 }
 
-static int run_cp(int argc, char **argv)
-{
-    return run(&cli_cp, argc, argv);
-}
-
-static int run_mv(int argc, char **argv)
-{
-    return run(&cli_mv, argc, argv);
-}
-
 const struct cli_command cli_cp = {
     "cp",
     "[options] SOURCE ... TARGET",
@@ -434,7 +425,7 @@ const struct cli_command cli_cp = {
     "metadata and tags, but not older versions, retention, legal holds, ACLs, "
     "storage classes or dates.",
     cp_table,
-    .run = run_cp,
+    .run = run,
     OUTCOME_OTHER_NAMES,
 };
 
@@ -451,6 +442,6 @@ const struct cli_command cli_mv = {
     "In a bucket with versioning, the source's versions remain behind a delete "
     "marker.",
     mv_table,
-    .run = run_mv,
+    .run = run,
     OUTCOME_OTHER_NAMES,
 };

@@ -61,14 +61,10 @@ static int find(const struct options *o, const struct cli_target *target,
     char *path = mem_printf("/%s", target->bucket);
     const char *next = NULL;
     struct answer page = {0};
-    struct s3_client *c;
+    struct s3_client *c = NULL;
     int rc = cli_open(&o->common, &c, err);
 
-    if (rc != 0) {
-        free(path);
-        return rc;
-    }
-    do {
+    while (rc == 0 && left > 0 && (next == NULL || next[0] != '\0')) {
         if (next != NULL) {
             progress_looked(looked);
         }
@@ -82,7 +78,7 @@ static int find(const struct options *o, const struct cli_target *target,
             left = print_page(o, page.root, left);
             next = answer_text(page.root, "next?");
         }
-    } while (rc == 0 && next[0] != '\0' && left > 0);
+    }
     answer_free(&page);
     free(path);
     s3_client_free(c);

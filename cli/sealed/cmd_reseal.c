@@ -358,15 +358,13 @@ static int read_keys(const struct options *o, struct reseal_keys *k,
 
 static int read_prefix(struct run *r, const char *key, struct err *err)
 {
-    int rc;
+    const char *file = r->o->names;
+    int rc = file != NULL ? unseal_read_names(file, &r->names, err) : 0;
 
     r->exact = key[0] != '\0' && key[strlen(key) - 1] != '/';
-    if (r->o->names == NULL) {
-        r->prefix = mem_strdup(key);
-        return 0;
-    }
-    rc = unseal_read_names(r->o->names, &r->names, err);
-    return rc == 0 ? unseal_name(&r->names, key, &r->prefix, err) : rc;
+    return rc != 0 ? rc
+                   : objects_stored_key(file != NULL ? &r->names : NULL, key,
+                                        &r->prefix, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)

@@ -32,7 +32,7 @@ int buckets_check_empty(struct s3_client *c, const char *bucket,
 
 /* The options of godwit rb, whose file has this function. */
 struct buckets_removal {
-    bool force, versions, json;
+    bool force, versions, json, dry_run;
 };
 int buckets_remove(struct s3_client *c, const char *bucket,
                    const struct buckets_removal *how, struct err *err);

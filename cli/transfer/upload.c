@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -470,8 +471,7 @@ const char *upload_content_type(const char *key)
         "zip application/zip", "zst application/zstd",
     };
     /* clang-format on */
-    const char *slash = strrchr(key, '/');
-    const char *dot = strrchr(slash != NULL ? slash : key, '.');
+    const char *dot = strrchr(name_last(key), '.');
 
     for (size_t i = 0; dot != NULL && i < sizeof types / sizeof types[0]; i++) {
         size_t len = strcspn(types[i], " ");
