@@ -17,7 +17,6 @@
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
 #include "client/s3_client.h"
-#include "gateway/gateway.h"
 #include "meta/db/meta_db.h"
 #include "meta/db/stage.h"
 #include "meta/meta_backup.h"

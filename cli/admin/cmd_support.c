@@ -1,16 +1,12 @@
 /* godwit support: one archive for a bug report. */
-#include <errno.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/fs.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"

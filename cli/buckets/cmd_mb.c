@@ -1,7 +1,7 @@
 /* godwit mb: make a bucket. */
 
 #include "base/err.h"
-#include "cli/frame/answer.h"
+#include "base/names.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/buckets.h"

@@ -1,6 +1,5 @@
 /* godwit rb: remove buckets. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clock.h"
 #include "base/err.h"

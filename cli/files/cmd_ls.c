@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
-#include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/buckets.h"

@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "base/text_file.h"
 #include "base/typed.h"
 #include "cli/frame/answer.h"

@@ -15,7 +15,6 @@
 #include "cli/frame/result.h"
 #include "cli/remotes/minio_export.h"
 #include "cli/remotes/name_index.h"
-#include "client/s3_client.h"
 #include "gateway/admin/admin.h"
 #include "store/identity/minio_policy.h"
 

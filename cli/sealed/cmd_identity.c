@@ -1,14 +1,10 @@
 /* godwit identity: identities to open what is sealed. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/fs.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"

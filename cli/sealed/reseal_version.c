@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
-#include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/progress.h"
 #include "cli/sealed/reseal_stream.h"

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/target.h"
 #include "cli/transfer/upload.h"
