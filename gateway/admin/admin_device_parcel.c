@@ -17,6 +17,7 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
+#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "policy/store_policy.h"
@@ -144,33 +145,26 @@ static int put_devices(struct request *r, const struct view *v, uint64_t max,
                        struct err *err)
 {
     const char *only = request_param(r, "device");
-    char *after = mem_strdup(request_param_text(r, "after"));
-    int rc = 0;
+    struct device_walk walk = device_walk(r->store->meta, err);
+    const struct meta_device *d;
 
     if (only != NULL) {
-        struct meta_device d = {.policy = NULL};
-        rc = admin_device_find(r, only, &d, err);
-        if (rc == 0 && is_member(v, &d)) {
-            put_device(r, v, &d);
+        struct meta_device one = {.policy = NULL};
+        int rc = admin_device_find(r, only, &one, err);
+        if (rc == 0 && is_member(v, &one)) {
+            put_device(r, v, &one);
         }
-        meta_device_free(&d);
+        meta_device_free(&one);
+        return rc;
     }
-    for (size_t count = PAGE; !only && rc == 0 && count == PAGE && max > 0;) {
-        struct meta_device *list = NULL;
-        rc = meta_devices(r->store->meta, after, PAGE, &list, &count, err);
-        for (size_t i = 0; rc == 0 && i < count; i++) {
-            if (max > 0 && is_member(v, &list[i])) {
-                put_device(r, v, &list[i]);
-                max--;
-            }
-            free(after);
-            after = mem_strdup(list[i].name);
-            meta_device_free(&list[i]);
+    walk.after = request_param_text(r, "after");
+    while (max > 0 && (d = device_walk_next(&walk)) != NULL) {
+        if (is_member(v, d)) {
+            put_device(r, v, d);
+            max--;
         }
-        free(list);
     }
-    free(after);
-    return rc;
+    return device_walk_close(&walk);
 }
 
 static void put_content(const struct parcel *p, struct json_writer *w)

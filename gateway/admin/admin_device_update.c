@@ -14,10 +14,10 @@
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define NAMED_MAX 20 /* fill a terminal */
 
 /* ---- showing ---- */
@@ -79,27 +79,18 @@ static void count_device(struct rollout *all, const char *device,
 
 static int count_devices(struct meta *m, struct rollout *all, struct err *err)
 {
-    char after[META_DEVICE_MAX + 1] = "";
+    struct device_walk walk = device_walk(m, err);
+    const struct meta_device *d;
 
-    for (size_t count = PAGE; count == PAGE;) {
-        struct meta_device *list = NULL;
-        int rc = meta_devices(m, after, PAGE, &list, &count, err);
-        if (rc != 0) {
-            return rc;
+    while ((d = device_walk_next(&walk)) != NULL) {
+        if (d->state == META_DEVICE_ENROLLED &&
+            device_setting_is(d, "group", all->group)) {
+            struct json_tree *report = json_tree_of(d->report);
+            count_device(all, d->name, json_tree_root(report));
+            json_tree_free(report);
         }
-        for (size_t i = 0; i < count; i++) {
-            if (list[i].state == META_DEVICE_ENROLLED &&
-                device_setting_is(&list[i], "group", all->group)) {
-                struct json_tree *report = json_tree_of(list[i].report);
-                count_device(all, list[i].name, json_tree_root(report));
-                json_tree_free(report);
-            }
-            memcpy(after, list[i].name, sizeof after);
-            meta_device_free(&list[i]);
-        }
-        free(list);
     }
-    return 0;
+    return device_walk_close(&walk);
 }
 
 static void put_progress(const struct progress *p, struct json_writer *w)

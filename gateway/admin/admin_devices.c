@@ -24,6 +24,7 @@
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
+#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/store.h"
 
@@ -322,29 +323,18 @@ static void device_json(struct request *r, const struct meta_device *d,
 static int put_devices(struct request *r, const char *from, const char *group,
                        size_t max, struct json_writer *w, struct err *err)
 {
-    size_t page = group != NULL ? PAGE : max, count = page;
-    char *after = mem_strdup(from);
-    int rc = 0;
+    struct device_walk walk = device_walk(r->store->meta, err);
+    const struct meta_device *d;
 
-    while (rc == 0 && count == page && max > 0) {
-        struct meta_device *list = NULL;
-        rc = meta_devices(r->store->meta, after, page, &list, &count, err);
-        if (rc == 0 && count > 0) {
-            free(after);
-            after = mem_strdup(list[count - 1].name);
+    walk.after = from;
+    walk.page_max = group != NULL ? PAGE : max;
+    while (max > 0 && (d = device_walk_next(&walk)) != NULL) {
+        if (group == NULL || device_setting_is(d, "group", group)) {
+            device_json(r, d, w);
+            max--;
         }
-        for (size_t i = 0; rc == 0 && i < count; i++) {
-            if (max > 0 && (group == NULL ||
-                            device_setting_is(&list[i], "group", group))) {
-                device_json(r, &list[i], w);
-                max--;
-            }
-            meta_device_free(&list[i]);
-        }
-        free(list);
     }
-    free(after);
-    return rc;
+    return device_walk_close(&walk);
 }
 
 /* Lists up to ?max devices after ?after, of ?group if given; or only ?name. */

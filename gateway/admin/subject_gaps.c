@@ -12,6 +12,7 @@
 #include "fleet/edge_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "meta/meta.h"
+#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "policy/metadata.h"
@@ -19,7 +20,6 @@
 #include "store/erase/erase_walk.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define NAMES_MAX 10  /* of devices, for one line of a terminal */
 #define SCAN_MS 20000 /* a client waits a minute for its answer */
 
@@ -162,33 +162,25 @@ static bool may_hold(const struct meta_device *d, const struct meta_erase *e)
 int subject_put_devices(struct store *store, const struct meta_erase *e,
                         bool named, struct json_writer *w, struct err *err)
 {
-    char after[META_DEVICE_MAX + 1] = "";
+    struct device_walk walk = device_walk(store->meta, err);
+    const struct meta_device *d;
     uint64_t pending = 0, revoked = 0;
-    size_t count = PAGE;
-    int rc = 0;
 
     if (named) {
         json_write_array(w, "device_names");
     }
-    while (rc == 0 && count == PAGE) {
-        struct meta_device *list = NULL;
-        rc = meta_devices(store->meta, after, PAGE, &list, &count, err);
-        for (size_t i = 0; rc == 0 && i < count; i++) {
-            bool holds = may_hold(&list[i], e);
-            if (list[i].state == META_DEVICE_REVOKED) {
-                revoked += holds;
-            } else if (holds && pending++ < NAMES_MAX && named) {
-                json_write_text(w, NULL, list[i].name);
-            }
-            memcpy(after, list[i].name, sizeof after);
-            meta_device_free(&list[i]);
+    while ((d = device_walk_next(&walk)) != NULL) {
+        bool holds = may_hold(d, e);
+        if (d->state == META_DEVICE_REVOKED) {
+            revoked += holds;
+        } else if (holds && pending++ < NAMES_MAX && named) {
+            json_write_text(w, NULL, d->name);
         }
-        free(list);
     }
     if (named) {
         json_write_end(w);
     }
     json_write_u64(w, "devices", pending);
     json_write_u64(w, "revoked_devices", revoked);
-    return rc;
+    return device_walk_close(&walk);
 }

@@ -10,11 +10,11 @@
 #include "base/mem.h"
 #include "fleet/habit.h"
 #include "gateway/edge/device_terms.h"
+#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/options.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define LAST_FLAG FLEET_UPDATE_FAILED
 /* Anybody may ask for metrics, and computing them reads every device. */
 #define METRICS_FRESH_MS 5000
@@ -176,24 +176,14 @@ static void count_device(struct census *c, const struct meta_device *d)
 static int take_census(struct store *store, bool local, struct census *c,
                        struct err *err)
 {
-    char after[META_DEVICE_MAX + 1] = "";
+    struct device_walk walk = device_walk(store->meta, err);
+    const struct meta_device *d;
 
-    for (size_t count = PAGE; count == PAGE;) {
-        struct meta_device *list = NULL;
-        struct meta *m = store->meta;
-        int rc = local ? meta_devices_local(m, after, PAGE, &list, &count, err)
-                       : meta_devices(m, after, PAGE, &list, &count, err);
-        if (rc != 0) {
-            return rc;
-        }
-        for (size_t i = 0; i < count; i++) {
-            count_device(c, &list[i]);
-            memcpy(after, list[i].name, sizeof after);
-            meta_device_free(&list[i]);
-        }
-        free(list);
+    walk.local = local;
+    while ((d = device_walk_next(&walk)) != NULL) {
+        count_device(c, d);
     }
-    return 0;
+    return device_walk_close(&walk);
 }
 
 void fleet_groups_free(struct fleet_group *groups, size_t count)

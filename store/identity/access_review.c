@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"
+#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/users/meta_user.h"
@@ -17,7 +18,6 @@
 #include "store/identity/ready_policies.h"
 #include "store/store.h"
 
-#define DEVICES_AT_ONCE 1000
 #define OLDER_BYTES_MAX (64 << 10) /* hundreds of different ACLs */
 
 #define OF_REQUESTS                                              \
@@ -174,26 +174,16 @@ static int review_users(const struct review *r, struct err *err)
 
 static int review_devices(const struct review *r, struct err *err)
 {
-    char after[META_DEVICE_MAX + 1] = "";
-    size_t count = DEVICES_AT_ONCE;
+    struct device_walk walk = device_walk(r->store->meta, err);
+    const struct meta_device *d;
     int rc = 0;
 
-    while (rc == 0 && count == DEVICES_AT_ONCE) {
-        struct meta_device *page = NULL;
-        count = 0;
-        rc = meta_devices(r->store->meta, after, DEVICES_AT_ONCE, &page, &count,
-                          err);
-        for (size_t i = 0; i < count; i++) {
-            struct access_user *u = NULL;
-            rc =
-                rc == 0 ? access_device(r->store, page[i].number, &u, err) : rc;
-            rc = report_loaded(r, rc, u, u != NULL ? u->name : "", "device");
-            strcpy(after, page[i].name);
-            meta_device_free(&page[i]);
-        }
-        free(page);
+    while (rc == 0 && (d = device_walk_next(&walk)) != NULL) {
+        struct access_user *u = NULL;
+        rc = access_device(r->store, d->number, &u, err);
+        rc = report_loaded(r, rc, u, u != NULL ? u->name : "", "device");
     }
-    return rc;
+    return device_walk_close(&walk) != 0 ? walk.rc : rc;
 }
 
 /* Reports the people of the provider @p who have nothing but @grant. A token's
