@@ -438,12 +438,12 @@ static int run_call(struct iam_call *c)
 /* One try; as write_user. */
 static int try_call(struct iam_call *c)
 {
-    struct buf *b;
     int rc =
         read_user(c) && iam_call_authorize(c, NULL) ? run_call(c) : ERR_DENIED;
 
     if (rc == 0) {
-        b = sts_begin(c->r, c->action->name);
+        struct buf *b = sts_begin(c->r, c->action->name);
+        buf_append(b, c->result.data, c->result.len);
         if (c->action->show != NULL) {
             c->action->show(c, b);
         }
@@ -479,5 +479,6 @@ void iam_post(struct request *r)
                         "the user was changed concurrently; try again");
         }
     }
+    buf_wipe(&c.result); /* it may hold a secret key */
     query_form_free(&c.form);
 }

@@ -13,13 +13,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "gateway/access/query_form.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/documents/s3_error.h"
 #include "store/identity/iam_record.h"
 
 struct access_keys;
-struct buf;
 struct err;
 struct meta;
 struct request;
@@ -72,6 +72,7 @@ struct iam_call {
     struct meta_user found;      /* as read; only if the action wants one */
     struct iam_record record;    /* and what that says */
     struct iam_page page;
+    struct buf result; /* the elements of the answer, if all goes well */
 };
 
 struct iam_action {

@@ -8,7 +8,6 @@
 #include "gateway/access/iam_call.h"
 #include "gateway/access/identities.h"
 #include "gateway/http/request.h"
-#include "gateway/http/sts_reply.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
 #include "policy/iam_check.h"
@@ -190,10 +189,10 @@ bool iam_delete(struct iam_call *c)
 /* ---- pages ---- */
 
 /* Shows those of the @rows that belong on the page. */
-static void show_rows(struct iam_call *c, struct buf *b,
-                      const struct iam_sort *kind, const struct meta_user *rows,
-                      size_t count)
+static void show_rows(struct iam_call *c, const struct iam_sort *kind,
+                      const struct meta_user *rows, size_t count)
 {
+    struct buf *b = &c->result;
     char prefix[META_USER_MAX + 2];
 
     iam_call_prefix(c->r, prefix);
@@ -215,9 +214,8 @@ static void show_rows(struct iam_call *c, struct buf *b,
 
 /* Reads on from the marker only until the page is full. With a @group, the
  * page is of its members. */
-static int show_page(struct iam_call *c, struct buf *b,
-                     const struct iam_sort *kind, const char *group,
-                     struct err *err)
+static int show_page(struct iam_call *c, const struct iam_sort *kind,
+                     const char *group, struct err *err)
 {
     char prefix[META_USER_MAX + 2], first[2 * META_USER_MAX],
         after[4 * META_USER_MAX];
@@ -236,7 +234,7 @@ static int show_page(struct iam_call *c, struct buf *b,
         rc = group != NULL
                  ? meta_group_members_in(m, group, span, &rows, &count, err)
                  : kind->list(m, span, &rows, &count, err);
-        show_rows(c, b, kind, rows, count);
+        show_rows(c, kind, rows, count);
         if (count > 0) {
             strcpy(after, rows[count - 1].name);
         }
@@ -245,32 +243,20 @@ static int show_page(struct iam_call *c, struct buf *b,
     return rc;
 }
 
-/* Replies with the page of @members, which it frees, or with the error. */
-static bool reply_page(struct iam_call *c, const struct iam_sort *kind,
-                       struct buf *members, int rc, const struct err *err)
+static bool end_page(struct iam_call *c, const struct iam_sort *kind, int rc,
+                     const struct err *err)
 {
-    if (request_ok(c->r, rc, err)) {
-        struct buf *b = sts_begin(c->r, c->action->name);
-        if (c->kind == &iam_groups && kind == &iam_users) {
-            iam_show_found(c, b);
-        }
-        xml_open(b, kind->plural);
-        buf_append(b, members->data, members->len);
-        xml_close(b, kind->plural);
-        iam_call_end_page(&c->page, b);
-        sts_end(c->r, c->action->name);
-    }
-    buf_free(members);
-    return false; /* replied */
+    xml_close(&c->result, kind->plural);
+    iam_call_end_page(&c->page, &c->result);
+    return request_ok(c->r, rc, err);
 }
 
 bool iam_list_all(struct iam_call *c)
 {
-    struct buf page = {0};
     struct err err = {{0}};
-    int rc = show_page(c, &page, c->kind, NULL, &err);
 
-    return reply_page(c, c->kind, &page, rc, &err);
+    xml_open(&c->result, c->kind->plural);
+    return end_page(c, c->kind, show_page(c, c->kind, NULL, &err), &err);
 }
 
 /* ---- members of groups ---- */
@@ -280,18 +266,20 @@ bool iam_list_members(struct iam_call *c)
 {
     struct meta_user *rows = NULL;
     size_t count = 0;
-    struct buf page = {0};
     struct err err = {{0}};
     int rc;
 
     if (c->kind == &iam_groups) {
-        rc = show_page(c, &page, &iam_users, c->row, &err);
-        return reply_page(c, &iam_users, &page, rc, &err);
+        iam_show_found(c, &c->result);
+        xml_open(&c->result, iam_users.plural);
+        return end_page(c, &iam_users, show_page(c, &iam_users, c->row, &err),
+                        &err);
     }
     rc = read_members(c, &rows, &count, &err);
-    show_rows(c, &page, &iam_groups, rows, count);
+    xml_open(&c->result, iam_groups.plural);
+    show_rows(c, &iam_groups, rows, count);
     iam_call_free_rows(rows, count);
-    return reply_page(c, &iam_groups, &page, rc, &err);
+    return end_page(c, &iam_groups, rc, &err);
 }
 
 static bool set_member(struct iam_call *c, bool in)

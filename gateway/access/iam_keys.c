@@ -8,7 +8,6 @@
 #include "gateway/access/sts.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
-#include "gateway/http/sts_reply.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/store.h"
@@ -47,7 +46,7 @@ bool iam_create_key(struct iam_call *c)
     struct user_key key = {.inactive = false};
     struct err err = {{0}};
     size_t keys = 0;
-    struct buf *b;
+    struct buf *b = &c->result;
     int rc = iam_count_keys(c, &keys, &err);
 
     if (strcmp(user_of(c), META_ROOT_USER) == 0) {
@@ -69,7 +68,6 @@ bool iam_create_key(struct iam_call *c)
         user_key_free(&key);
         return false;
     }
-    b = sts_begin(c->r, c->action->name);
     xml_open(b, "AccessKey");
     xml_text(b, "UserName", c->name);
     xml_text(b, "AccessKeyId", key.row.access_key);
@@ -77,9 +75,8 @@ bool iam_create_key(struct iam_call *c)
     xml_text(b, "SecretAccessKey", key.secret_key);
     xml_time(b, "CreateDate", c->r->time_ms);
     xml_close(b, "AccessKey");
-    sts_end(c->r, c->action->name);
     user_key_free(&key);
-    return false;
+    return true;
 }
 
 static int no_such_key(struct iam_call *c, struct err *err)
@@ -155,13 +152,12 @@ bool iam_list_keys(struct iam_call *c)
     struct user_key *keys = NULL;
     size_t count = 0;
     struct err err = {{0}};
-    struct buf *b;
+    struct buf *b = &c->result;
 
     if (!went_well(c, user_keys_list(c->r, user_of(c), &keys, &count, &err),
                    &err)) {
         return false;
     }
-    b = sts_begin(c->r, c->action->name);
     xml_open(b, "AccessKeyMetadata");
     for (size_t i = 0; i < count; i++) {
         const struct user_key *k = &keys[i];
@@ -179,9 +175,8 @@ bool iam_list_keys(struct iam_call *c)
     }
     xml_close(b, "AccessKeyMetadata");
     iam_call_end_page(&c->page, b);
-    sts_end(c->r, c->action->name);
     user_keys_free(keys, count);
-    return false;
+    return true;
 }
 
 /* Another account's key gets the same answer as one that does not exist. */
@@ -212,9 +207,10 @@ bool iam_show_last_use(struct iam_call *c)
 {
     struct user_key key;
     struct err err = {{0}};
+    bool good = went_well(c, read_key(c, &key, &err), &err);
 
-    if (went_well(c, read_key(c, &key, &err), &err)) {
-        struct buf *b = sts_begin(c->r, c->action->name);
+    if (good) {
+        struct buf *b = &c->result;
         bool used = key.row.used_ms != 0;
         xml_text(b, "UserName", c->name);
         xml_open(b, "AccessKeyLastUsed");
@@ -224,8 +220,7 @@ bool iam_show_last_use(struct iam_call *c)
         xml_text(b, "ServiceName", used ? key.row.service : "N/A");
         xml_text(b, "Region", used ? c->r->store->region : "N/A");
         xml_close(b, "AccessKeyLastUsed");
-        sts_end(c->r, c->action->name);
     }
     user_key_free(&key);
-    return false; /* replied */
+    return good;
 }

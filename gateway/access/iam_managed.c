@@ -14,7 +14,6 @@
 #include "gateway/access/iam_call.h"
 #include "gateway/access/identities.h"
 #include "gateway/http/request.h"
-#include "gateway/http/sts_reply.h"
 #include "meta/tables/users/command_user.h"
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_xml.h"
@@ -193,18 +192,13 @@ bool iam_count_attached(struct iam_call *c)
     return good;
 }
 
-struct shown {
-    struct iam_call *call;
-    struct buf xml;
-};
-
 static void show_holder(void *arg, const struct iam_sort *kind,
                         const char *name, const struct iam_record *record)
 {
-    struct shown *s = arg;
-    struct buf *b = &s->xml;
+    struct iam_call *c = arg;
+    struct buf *b = &c->result;
 
-    if (text_starts(record->path, iam_call_arg(s->call, "PathPrefix"))) {
+    if (text_starts(record->path, iam_call_arg(c, "PathPrefix"))) {
         xml_open(b, "member");
         xml_text(b, kind->name_field, name);
         xml_text(b, kind->id_field, record->id);
@@ -215,27 +209,20 @@ static void show_holder(void *arg, const struct iam_sort *kind,
 bool iam_list_entities(struct iam_call *c)
 {
     const char *filter = iam_call_arg(c, "EntityFilter");
-    struct shown s = {.call = c};
     bool good = true;
     char list[32];
 
     for (size_t i = 0; i < HOLDERS && good; i++) {
         snprintf(list, sizeof list, "Policy%s", holders[i]->plural);
-        xml_open(&s.xml, list);
+        xml_open(&c->result, list);
         if (filter[0] == '\0' || strcmp(filter, holders[i]->name) == 0) {
             good = each_holder(c, holders[i], iam_call_arg(c, "PolicyArn"),
-                               show_holder, &s);
+                               show_holder, c);
         }
-        xml_close(&s.xml, list);
+        xml_close(&c->result, list);
     }
-    if (good) {
-        struct buf *b = sts_begin(c->r, c->action->name);
-        buf_append(b, s.xml.data, s.xml.len);
-        xml_bool(b, "IsTruncated", false);
-        sts_end(c->r, c->action->name);
-    }
-    buf_free(&s.xml);
-    return false; /* replied */
+    xml_bool(&c->result, "IsTruncated", false);
+    return good;
 }
 
 bool iam_delete_managed(struct iam_call *c)
@@ -424,7 +411,7 @@ static void list_one(struct iam_call *c, const struct buf *lines,
 {
     bool attached = strcmp(iam_call_arg(c, "OnlyAttached"), "true") == 0;
     uint64_t count = count_lines(lines, arn);
-    struct buf *b = &c->r->reply_body;
+    struct buf *b = &c->result;
 
     if (text_starts(record->path, iam_call_arg(c, "PathPrefix")) &&
         (count > 0 || !attached) && iam_call_is_on_page(&c->page, marker)) {
@@ -473,14 +460,13 @@ bool iam_list_managed(struct iam_call *c)
     const char *scope = iam_call_arg(c, "Scope");
     struct meta_user *rows = NULL;
     size_t count = 0;
-    struct buf *b, lines = {0};
+    struct buf *b = &c->result, lines = {0};
 
     if (!all_attached(c, &lines) ||
         !iam_call_rows(c, &iam_policies, &rows, &count)) {
         buf_free(&lines);
         return false;
     }
-    b = sts_begin(c->r, c->action->name);
     xml_open(b, iam_policies.plural);
     if (strcmp(scope, "AWS") != 0) {
         list_own(c, &lines, rows, count);
@@ -490,8 +476,7 @@ bool iam_list_managed(struct iam_call *c)
     }
     xml_close(b, iam_policies.plural);
     iam_call_end_page(&c->page, b);
-    sts_end(c->r, c->action->name);
     buf_free(&lines);
     iam_call_free_rows(rows, count);
-    return false; /* replied */
+    return true;
 }

@@ -9,7 +9,6 @@
 #include "gateway/access/iam_call.h"
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
-#include "gateway/http/sts_reply.h"
 #include "meta/tables/users/command_user.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -227,18 +226,16 @@ bool iam_list_providers(struct iam_call *c)
 {
     struct meta_user *rows = NULL;
     size_t count = 0;
-    struct buf *b;
+    struct buf *b = &c->result;
 
     if (!iam_call_rows(c, c->kind, &rows, &count)) {
         return false;
     }
-    b = sts_begin(c->r, c->action->name);
     xml_open(b, "OpenIDConnectProviderList");
     for (size_t i = 0; i < count; i++) {
         show_row(c, b, &rows[i]);
     }
     xml_close(b, "OpenIDConnectProviderList");
-    sts_end(c->r, c->action->name);
     iam_call_free_rows(rows, count);
-    return false; /* replied */
+    return true;
 }

@@ -4,7 +4,6 @@
 #include "gateway/access/iam_call.h"
 #include "gateway/access/sts.h"
 #include "gateway/http/request.h"
-#include "gateway/http/sts_reply.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/provider.h"
 #include "store/store.h"
@@ -69,20 +68,14 @@ bool iam_summarize(struct iam_call *c)
 {
     static const struct iam_sort *const kinds[] = {
         &iam_users, &iam_groups, &iam_roles, &iam_policies, &iam_providers};
-    struct buf counts = {0};
+    struct buf *b = &c->result;
     bool good = true;
 
+    xml_open(b, "SummaryMap");
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && good; i++) {
-        good = put_count(c, kinds[i], &counts);
+        good = put_count(c, kinds[i], b);
     }
-    if (good) {
-        struct buf *b = sts_begin(c->r, c->action->name);
-        xml_open(b, "SummaryMap");
-        buf_append(b, counts.data, counts.len);
-        put_fixed(b);
-        xml_close(b, "SummaryMap");
-        sts_end(c->r, c->action->name);
-    }
-    buf_free(&counts);
-    return false; /* replied */
+    put_fixed(b);
+    xml_close(b, "SummaryMap");
+    return good;
 }
