@@ -80,24 +80,7 @@ PROCESS_TABLE(X)
 struct drive_gauge {
     struct store *store;
     size_t drive;
-    double (*value)(const struct shard_store_stats *s);
 };
-
-static double drive_is_removed(void *arg)
-{
-    const struct drive_gauge *d = arg;
-
-    return drives_removed(d->store->drives, d->drive);
-}
-
-static double drive_value(void *arg)
-{
-    const struct drive_gauge *d = arg;
-    struct shard_store_stats s;
-
-    drives_stats(d->store->drives, d->drive, &s);
-    return d->value(&s);
-}
 
 /* X(name, how it is registered, help, value) */
 #define DRIVE_TABLE(X)                                                        \
@@ -129,12 +112,18 @@ static double drive_value(void *arg)
     X(scrub_age_seconds, metric_gauge_fn,                                     \
       "Time since the last complete scrub began, or since the server "        \
       "started.",                                                             \
-      (double)s->scrub_age_ms / 1000)
+      (double)s->scrub_age_ms / 1000)                                         \
+    X(removed, metric_gauge_fn,                                               \
+      "1 when the drive was removed from the cluster, else 0.",               \
+      drives_removed(d->store->drives, d->drive))
 
-#define X(name, how, help, expression)                            \
-    static double drive_##name(const struct shard_store_stats *s) \
-    {                                                             \
-        return (double)(expression);                              \
+#define X(name, how, help, expression)               \
+    static double drive_##name(void *arg)            \
+    {                                                \
+        const struct drive_gauge *d = arg;           \
+        struct shard_store_stats stats, *s = &stats; \
+        drives_stats(d->store->drives, d->drive, s); \
+        return (double)(expression);                 \
     }
 DRIVE_TABLE(X)
 #undef X
@@ -143,19 +132,13 @@ DRIVE_TABLE(X)
 static void register_drive(struct store *store, size_t drive)
 {
     const char *labels = mem_printf("drive=\"%zu\"", drive);
-    struct drive_gauge *d;
+    struct drive_gauge *d = mem_alloc(sizeof *d);
 
-#define X(name, how, help, expression)                     \
-    d = mem_alloc(sizeof *d);                              \
-    *d = (struct drive_gauge){store, drive, drive_##name}; \
-    how("godwit_drive_" #name, labels, help, drive_value, d);
+    *d = (struct drive_gauge){store, drive};
+#define X(name, how, help, expression) \
+    how("godwit_drive_" #name, labels, help, drive_##name, d);
     DRIVE_TABLE(X)
 #undef X
-    d = mem_alloc(sizeof *d);
-    *d = (struct drive_gauge){.store = store, .drive = drive};
-    metric_gauge_fn("godwit_drive_removed", labels,
-                    "1 when the drive was removed from the cluster, else 0.",
-                    drive_is_removed, d);
 }
 
 /* ---- objects, the catalogue, the cluster ---- */
@@ -169,23 +152,6 @@ struct sample {
     size_t workers;
     struct time_facts clock;
 };
-
-struct gauge {
-    struct store *store;
-    void (*take)(struct store *store, struct sample *s);
-    double (*value)(const struct sample *s);
-};
-
-static double value_of(void *arg)
-{
-    const struct gauge *m = arg;
-    struct sample s = {0};
-
-    if (atomic_load(&m->store->ready)) {
-        m->take(m->store, &s);
-    }
-    return m->value(&s);
-}
 
 static void take_object(struct store *store, struct sample *s)
 {
@@ -333,18 +299,21 @@ static void take_fleet(struct store *store, struct sample *s)
       "Placement group slots that must move but have no drive to go to.",      \
       s->moves.homeless)
 
-#define X(name, how, from, help, expression)           \
-    static double gauge_##name(const struct sample *s) \
-    {                                                  \
-        return (double)(expression);                   \
+#define X(name, how, from, help, expression)      \
+    static double gauge_##name(void *arg)         \
+    {                                             \
+        struct store *store = arg;                \
+        struct sample sample = {0}, *s = &sample; \
+        if (atomic_load(&store->ready)) {         \
+            take_##from(store, s);                \
+        }                                         \
+        return (double)(expression);              \
     }
 GAUGE_TABLE(X)
 #undef X
 
 void admin_register_metrics(struct store *store)
 {
-    struct gauge *m;
-
 #define X(name, how, help, expression) \
     how(#name, NULL, help, read_##name, store);
     PROCESS_TABLE(X)
@@ -353,10 +322,8 @@ void admin_register_metrics(struct store *store)
     for (size_t i = 0; i < drives_count(store->drives); i++) {
         register_drive(store, i);
     }
-#define X(name, how, from, help, expression)               \
-    m = mem_alloc(sizeof *m);                              \
-    *m = (struct gauge){store, take_##from, gauge_##name}; \
-    how("godwit_" #name, NULL, help, value_of, m);
+#define X(name, how, from, help, expression) \
+    how("godwit_" #name, NULL, help, gauge_##name, store);
     GAUGE_TABLE(X)
 #undef X
 }
