@@ -13,43 +13,12 @@
 #include "store/secrets/secrets.h"
 #include "store/store.h"
 
-static int count_away(struct store *store, uint64_t *count, struct err *err)
-{
-    struct meta_away_count away = {0};
-    int rc = meta_away_count(store->meta, NULL, false, &away, err);
-
-    *count = away.runs;
-    return rc;
-}
-
-static int count_stored(struct store *store, enum meta_secret_kind kind,
-                        uint64_t *count, struct err *err)
-{
-    struct secrets_census census = {.plaintext = 0};
-    int rc = secrets_count(store, &census, err);
-
-    *count = census.unreadable_of[kind];
-    return rc;
-}
-
-static int count_keys(struct store *store, uint64_t *count, struct err *err)
-{
-    return count_stored(store, META_SECRET_OF_KEY, count, err);
-}
-
-static int count_hooks(struct store *store, uint64_t *count, struct err *err)
-{
-    return count_stored(store, META_SECRET_OF_TARGET, count, err);
-}
-
-static int count_remotes(struct store *store, uint64_t *count, struct err *err)
+static int count_remotes(struct store *store, size_t *count, struct err *err)
 {
     struct meta_remote *list = NULL;
-    size_t n = 0;
-    int rc = meta_remotes(store->meta, &list, &n, err);
+    int rc = meta_remotes(store->meta, &list, count, err);
 
-    *count = n;
-    meta_remotes_free(list, n);
+    meta_remotes_free(list, *count);
     return rc;
 }
 
@@ -81,41 +50,40 @@ static int count_providers(struct store *store, uint64_t *count,
     return rc;
 }
 
-static int count_devices(struct store *store, uint64_t *count, struct err *err)
+static void put(struct buf *out, const char *what, uint64_t count)
 {
-    struct meta_fleet fleet = {0};
-    int rc = meta_fleet_local(store->meta, 0, &fleet, err);
-
-    *count = fleet.devices;
-    return rc;
+    if (count > 0) {
+        buf_printf(out, "%s%s: %llu", out->len > 0 ? ", " : "", what,
+                   (unsigned long long)count);
+    }
 }
 
-/* Every user of master_keys_wrap and master_keys_derive needs a row. */
-static const struct {
-    int (*count)(struct store *store, uint64_t *count, struct err *err);
-    const char *what;
-} users[] = {
-    {sse_count_wrapped, "encrypted objects"},
-    {count_away, "objects in remote stores"},
-    {count_keys, "secrets of access keys"},
-    {count_hooks, "secrets of event targets"},
-    {count_remotes, "secrets of remotes"},
-    {count_targets, "passwords of event targets"},
-    {count_providers, "secrets of identity providers"},
-    {count_devices, "devices' undelivered queues"},
-};
-
+/* Every user of master_keys_wrap and master_keys_derive must be counted here.
+ */
 int root_loss_describe(struct store *store, struct buf *out, struct err *err)
 {
-    int rc = 0;
+    struct meta_away_count away = {0};
+    struct secrets_census secrets = {.plaintext = 0};
+    struct meta_fleet fleet = {0};
+    uint64_t objects = 0, targets = 0, providers = 0;
+    size_t remotes = 0;
+    int rc = sse_count_wrapped(store, &objects, err);
 
-    for (size_t i = 0; i < sizeof users / sizeof *users && rc == 0; i++) {
-        uint64_t count = 0;
-        rc = users[i].count(store, &count, err);
-        if (rc == 0 && count > 0) {
-            buf_printf(out, "%s%s: %llu", out->len > 0 ? ", " : "",
-                       users[i].what, (unsigned long long)count);
-        }
-    }
+    rc = rc == 0 ? meta_away_count(store->meta, NULL, false, &away, err) : rc;
+    rc = rc == 0 ? secrets_count(store, &secrets, err) : rc;
+    rc = rc == 0 ? count_remotes(store, &remotes, err) : rc;
+    rc = rc == 0 ? count_targets(store, &targets, err) : rc;
+    rc = rc == 0 ? count_providers(store, &providers, err) : rc;
+    rc = rc == 0 ? meta_fleet_local(store->meta, 0, &fleet, err) : rc;
+    put(out, "encrypted objects", objects);
+    put(out, "objects in remote stores", away.runs);
+    put(out, "secrets of access keys",
+        secrets.unreadable_of[META_SECRET_OF_KEY]);
+    put(out, "secrets of event targets",
+        secrets.unreadable_of[META_SECRET_OF_TARGET]);
+    put(out, "secrets of remotes", remotes);
+    put(out, "passwords of event targets", targets);
+    put(out, "secrets of identity providers", providers);
+    put(out, "devices' undelivered queues", fleet.devices);
     return rc;
 }
