@@ -87,10 +87,6 @@ static const struct action {
 
 #define ACTIONS (sizeof actions / sizeof actions[0])
 
-struct fields {
-    const char *values[FIELDS]; /* NULL: not given */
-};
-
 static enum s3_error invalid(struct err *err, enum sts_field field,
                              const char *why)
 {
@@ -98,7 +94,7 @@ static enum s3_error invalid(struct err *err, enum sts_field field,
 }
 
 static enum s3_error take_fields(const struct query_form *form,
-                                 struct fields *f, struct err *err)
+                                 const char **values, struct err *err)
 {
     for (size_t i = 0; i < form->count; i++) {
         size_t k = 0;
@@ -109,7 +105,7 @@ static enum s3_error take_fields(const struct query_form *form,
             return query_form_invalid(err, form->fields[i].name,
                                       "Member is not supported here");
         }
-        f->values[k] = form->fields[i].value;
+        values[k] = form->fields[i].value;
     }
     return S3_OK;
 }
@@ -138,11 +134,11 @@ static enum s3_error find_action(const struct query_form *form,
 }
 
 /* Those that the action does not know. */
-static enum s3_error check_known(const struct fields *f, const struct action *a,
-                                 struct err *err)
+static enum s3_error check_known(const char *const *values,
+                                 const struct action *a, struct err *err)
 {
     for (size_t i = DURATION; i < FIELDS; i++) {
-        if (f->values[i] != NULL && (a->fields >> i & 1) == 0) {
+        if (values[i] != NULL && (a->fields >> i & 1) == 0) {
             return invalid(err, (enum sts_field)i,
                            "Member is not valid for this action");
         }
@@ -166,11 +162,11 @@ static enum s3_error take_duration(const struct action *a, const char *text,
     return S3_OK;
 }
 
-static enum s3_error take_texts(const struct fields *f, struct sts_form *out,
+static enum s3_error take_texts(const char *const *values, struct sts_form *out,
                                 struct err *err)
 {
-    const char *role = f->values[ROLE], *name = f->values[NAME];
-    const char *policy = f->values[POLICY];
+    const char *role = values[ROLE], *name = values[NAME];
+    const char *policy = values[POLICY];
 
     if (role != NULL && strlen(role) > STS_ROLE_MAX) {
         return invalid(err, ROLE,
@@ -199,7 +195,7 @@ bool sts_form_asks_rules(const char *role)
            strstr(role, ":oidc-provider/") != NULL;
 }
 
-static enum s3_error check_needed(const struct fields *f,
+static enum s3_error check_needed(const char *const *values,
                                   const struct sts_form *form, struct err *err)
 {
     unsigned needed = actions[form->action].needed;
@@ -209,7 +205,7 @@ static enum s3_error check_needed(const struct fields *f,
     }
     for (size_t i = 0; i < FIELDS; i++) {
         if ((needed >> i & 1) != 0 &&
-            (f->values[i] == NULL || f->values[i][0] == '\0')) {
+            (values[i] == NULL || values[i][0] == '\0')) {
             return invalid(err, (enum sts_field)i, "Member must not be null");
         }
     }
@@ -217,8 +213,8 @@ static enum s3_error check_needed(const struct fields *f,
 }
 
 /* The fields that say who asks, or for whom. */
-static enum s3_error take_identity(const struct fields *f, struct sts_form *out,
-                                   struct err *err)
+static enum s3_error take_identity(const char *const *values,
+                                   struct sts_form *out, struct err *err)
 {
     const struct {
         enum sts_field field;
@@ -237,7 +233,7 @@ static enum s3_error take_identity(const struct fields *f, struct sts_form *out,
     char why[80];
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        const char *value = f->values[rows[i].field];
+        const char *value = values[rows[i].field];
         size_t len = value != NULL ? strlen(value) : 0;
         /* Clients send a token file as it is, with its final newline. */
         while (rows[i].field == TOKEN && len > 0 &&
@@ -261,7 +257,7 @@ enum s3_error sts_form_read(const void *p, size_t len, struct sts_form *out,
                             struct err *err)
 {
     struct query_form form;
-    struct fields f = {{NULL}};
+    const char *values[FIELDS] = {NULL}; /* NULL: not given */
     enum s3_error e = query_form_read(p, len, &form, err);
 
     *out = (struct sts_form){.action = STS_ASSUME_ROLE};
@@ -271,23 +267,23 @@ enum s3_error sts_form_read(const void *p, size_t len, struct sts_form *out,
         find_action(&form, &out->action, NULL);
     }
     if (e == S3_OK) {
-        e = take_fields(&form, &f, err);
+        e = take_fields(&form, values, err);
     }
     if (e == S3_OK) {
-        e = check_known(&f, &actions[out->action], err);
+        e = check_known(values, &actions[out->action], err);
     }
     if (e == S3_OK) {
-        e = take_duration(&actions[out->action], f.values[DURATION],
+        e = take_duration(&actions[out->action], values[DURATION],
                           &out->duration_s, err);
     }
     if (e == S3_OK) {
-        e = take_texts(&f, out, err);
+        e = take_texts(values, out, err);
     }
     if (e == S3_OK) {
-        e = check_needed(&f, out, err);
+        e = check_needed(values, out, err);
     }
     if (e == S3_OK) {
-        e = take_identity(&f, out, err);
+        e = take_identity(values, out, err);
     }
     query_form_free(&form);
     return e;

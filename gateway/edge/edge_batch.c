@@ -12,6 +12,7 @@
 #include "base/latch.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "fleet/batch.h"
@@ -443,9 +444,7 @@ static const struct item *first_with(const struct batch *b, int code)
 
 static void tell_reason(struct batch *b)
 {
-    for (char *p = b->reason.text; *p != '\0'; p++) {
-        *p = *p >= ' ' && *p <= '~' ? *p : '?';
-    }
+    name_make_printable(b->reason.text);
     if (b->reason.text[0] != '\0') {
         reply_header_text(b->r, BATCH_REASON, b->reason.text);
         if (!b->holds_up_all) {

@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "crypto/canonical.h"
 #include "gateway/gateway_internal.h"
@@ -84,16 +85,17 @@ static void put_quoted(struct buf *b, const char *text)
 static bool is_secret(const struct canonical_param *q)
 {
     static const char *const names[] = {
-        "X-Amz-Signature", "Signature", "X-Amz-Security-Token",
+        "X-Amz-Signature",
+        "Signature",
+        "X-Amz-Security-Token",
         "x-amz-server-side-encryption-customer-key",
-        "x-amz-copy-source-server-side-encryption-customer-key"};
+        "x-amz-copy-source-server-side-encryption-customer-key",
+        NULL};
     struct buf name = {0};
     bool secret = !text_query_decode(&name, q->name, q->name_len);
 
     buf_str(&name, "");
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        secret = secret || text_ieq((const char *)name.data, names[i]);
-    }
+    secret = secret || names_have_any_case(names, (const char *)name.data);
     buf_free(&name);
     return secret;
 }

@@ -1,6 +1,5 @@
 #include "gateway/s3/kept_headers.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -47,24 +46,15 @@ static const struct {
 
 /* ---- from a request ---- */
 
-/* Headers that ask for what is not there: to take the object without it would
- * be to pretend. @value: the one value that asks for nothing; NULL: none. */
-static const struct {
-    const char *name; /* a whole name, or a prefix that ends in '-' */
-    const char *value;
-} refused[] = {
-    {"x-amz-server-side-encryption-", NULL}, /* but s3_sse_knows */
-    {"x-amz-write-offset-bytes", NULL},
-    {"x-amz-object-lock-event-hold", NULL},
-    {"x-amz-object-lock-event-hold-", NULL},
-};
-
-static bool header_fits(const char *name, const char *row)
+/* Does the header ask for what is not there? To take the object without it
+ * would be to pretend. */
+static bool is_refused(const char *name)
 {
-    size_t len = strlen(row);
-
-    return row[len - 1] == '-' ? strncasecmp(name, row, len) == 0
-                               : strcasecmp(name, row) == 0;
+    return strncasecmp(name, "x-amz-server-side-encryption-", 29) ==
+               0 || /* but s3_sse_knows */
+           strncasecmp(name, "x-amz-object-lock-event-hold-", 29) == 0 ||
+           text_ieq(name, "x-amz-object-lock-event-hold") ||
+           text_ieq(name, "x-amz-write-offset-bytes");
 }
 
 static bool judge_redirect(struct request *r, const char *value)
@@ -85,13 +75,9 @@ static bool judge_header(struct request *r, const char *name, const char *value)
     if (s3_sse_knows(name)) { /* s3_sse_asked */
         return true;
     }
-    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
-        if (header_fits(name, refused[i].name) &&
-            (refused[i].value == NULL ||
-             strcmp(refused[i].value, value) != 0)) {
-            return reply_refuse(r, S3_NotImplemented,
-                                "the header %.64s is not implemented", name);
-        }
+    if (is_refused(name)) {
+        return reply_refuse(r, S3_NotImplemented,
+                            "the header %.64s is not implemented", name);
     }
     if (text_ieq(name, CLASS) && !s3_attrs_is_class(value) &&
         !class_is_open(r->store, value, true)) {
@@ -184,9 +170,7 @@ static void keep_meta(const struct request *r, size_t first, struct buf *out)
     char *name = mem_strdup(r->headers[first].name);
     struct buf value = {0};
 
-    for (char *p = name; *p != '\0'; p++) {
-        *p = (char)tolower((unsigned char)*p);
-    }
+    text_lower(name);
     if (s3_is_replica(r)) {
         metadata_unescape(name);
     }

@@ -28,21 +28,15 @@ enum {
     SHOW_SIZE = 16,
 };
 
-static const struct {
-    const char *name;
-    unsigned flag;
-} names[] = {
-    {"ETag", SHOW_ETAG},         {"Checksum", SHOW_CHECKSUM},
-    {"ObjectParts", SHOW_PARTS}, {"StorageClass", SHOW_CLASS},
-    {"ObjectSize", SHOW_SIZE},
-};
+/* In the order of the flags. */
+static const char *const names[] = {"ETag", "Checksum", "ObjectParts",
+                                    "StorageClass", "ObjectSize"};
 
 static unsigned flag_of(const char *name, size_t len)
 {
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strlen(names[i].name) == len &&
-            memcmp(names[i].name, name, len) == 0) {
-            return names[i].flag;
+        if (strlen(names[i]) == len && memcmp(names[i], name, len) == 0) {
+            return 1u << i;
         }
     }
     return 0;

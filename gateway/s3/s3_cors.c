@@ -45,15 +45,7 @@ static int read_list(const struct s3_node *rule, const char *name,
 
 bool s3_cors_method(const char *method)
 {
-    static const char *const methods[] = {"GET", "PUT", "POST", "DELETE",
-                                          "HEAD"};
-
-    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
-        if (strcmp(method, methods[i]) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return names_have(STRINGS("GET", "PUT", "POST", "DELETE", "HEAD"), method);
 }
 
 /* At most one '*' in each. */
@@ -323,10 +315,5 @@ const struct s3_cors_rule *s3_cors_match(const struct s3_cors *c,
 
 bool s3_cors_any_origin(const struct s3_cors_rule *rule)
 {
-    for (size_t i = 0; i < rule->origins.count; i++) {
-        if (strcmp(rule->origins.items[i], "*") == 0) {
-            return true;
-        }
-    }
-    return false;
+    return names_include(rule->origins.items, rule->origins.count, "*");
 }

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json_tree.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/s3/s3_form.h"
 
@@ -155,15 +156,12 @@ static enum s3_error read_conditions(struct reader *r,
 
 static bool needs_condition(const char *name)
 {
-    static const char *const free_ones[] = {"x-amz-signature", "signature",
-                                            "AWSAccessKeyId", "policy", "file"};
+    static const char *const free_ones[] = {
+        "x-amz-signature", "signature", "AWSAccessKeyId",
+        "policy",          "file",      NULL};
 
-    for (size_t i = 0; i < sizeof free_ones / sizeof free_ones[0]; i++) {
-        if (strcasecmp(name, free_ones[i]) == 0) {
-            return false;
-        }
-    }
-    return strncasecmp(name, "x-ignore-", 9) != 0;
+    return !names_have_any_case(free_ones, name) &&
+           strncasecmp(name, "x-ignore-", 9) != 0;
 }
 
 static enum s3_error extra(struct reader *r, const char *name)
@@ -183,9 +181,8 @@ static enum s3_error judge_expiration(struct reader *r,
         return invalid(r, "Invalid 'expiration' value.");
     }
     if (expires_ms <= now_ms) {
-        err_set(r->err, ERR_DENIED,
-                "Invalid according to Policy: Policy expired.");
-        return S3_AccessDenied;
+        return s3_refuse(r->err, S3_AccessDenied,
+                         "Invalid according to Policy: Policy expired.");
     }
     return S3_OK;
 }

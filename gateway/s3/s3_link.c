@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "client/http_client.h"
 #include "gateway/access/s3_task.h"
@@ -441,9 +442,7 @@ static int is_still_both(struct store *store, const struct s3_replication *was,
 static void report_way_back(struct request *r, const struct s3_replication *was,
                             struct err *err)
 {
-    for (char *c = err->text; *c != '\0'; c++) {
-        *c = *c >= ' ' && *c <= '~' ? *c : '?';
-    }
+    name_make_printable(err->text);
     reply_header(r, REPLICA_WAY_BACK_HEADER, "%s/%s: %.200s", was->remote,
                  was->bucket, err->text);
     log_errf(LOG_WARN, "the other half of a two-way link was not removed",

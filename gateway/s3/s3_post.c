@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
@@ -176,25 +177,22 @@ static bool set_key(struct request *r, const struct s3_form *f)
 static bool is_header(const char *name)
 {
     static const char *const plain[] = {
-        "cache-control",    "content-type",     "content-disposition",
-        "content-encoding", "content-language", "expires",
-        "content-md5"};
-    static const char *const of_form[] = {
-        "x-amz-algorithm",     "x-amz-credential", "x-amz-date",
-        "x-amz-signature",     "x-amz-acl",        "x-amz-tagging",
-        "x-amz-security-token"};
+        "cache-control",       "content-type",
+        "content-disposition", "content-encoding",
+        "content-language",    "expires",
+        "content-md5",         NULL};
+    static const char *const of_form[] = {"x-amz-algorithm",
+                                          "x-amz-credential",
+                                          "x-amz-date",
+                                          "x-amz-signature",
+                                          "x-amz-acl",
+                                          "x-amz-tagging",
+                                          "x-amz-security-token",
+                                          NULL};
 
-    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {
-        if (strcasecmp(name, plain[i]) == 0) {
-            return true;
-        }
-    }
-    for (size_t i = 0; i < sizeof of_form / sizeof of_form[0]; i++) {
-        if (strcasecmp(name, of_form[i]) == 0) {
-            return false;
-        }
-    }
-    return strncasecmp(name, "x-amz-", 6) == 0;
+    return names_have_any_case(plain, name) ||
+           (strncasecmp(name, "x-amz-", 6) == 0 &&
+            !names_have_any_case(of_form, name));
 }
 
 static bool add_header(struct request *r, const char *name, const char *value)
@@ -210,16 +208,13 @@ static bool add_header(struct request *r, const char *name, const char *value)
 static void drop_headers(struct request *r)
 {
     static const char *const stay[] = {
-        "host",       "origin",     "expect", "content-length",
-        "connection", "user-agent", "referer"};
+        "host",       "origin",     "expect",  "content-length",
+        "connection", "user-agent", "referer", NULL};
     size_t count = 0;
 
     for (size_t i = 0; i < r->header_count; i++) {
-        for (size_t j = 0; j < sizeof stay / sizeof stay[0]; j++) {
-            if (strcasecmp(r->headers[i].name, stay[j]) == 0) {
-                r->headers[count++] = r->headers[i];
-                break;
-            }
+        if (names_have_any_case(stay, r->headers[i].name)) {
+            r->headers[count++] = r->headers[i];
         }
     }
     r->header_count = count;

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "gateway/access/s3_access.h"
@@ -108,17 +109,11 @@ bool s3_sse_knows(const char *header)
                                         SSE "-customer-algorithm",
                                         SSE "-customer-key",
                                         SSE "-customer-key-MD5",
-                                        REPLICA_SEALED_HEADER};
+                                        REPLICA_SEALED_HEADER,
+                                        NULL};
 
-    if (strncasecmp(header, SSE, strlen(SSE)) != 0) {
-        return false;
-    }
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-        if (text_ieq(header, known[i])) {
-            return true;
-        }
-    }
-    return false;
+    return strncasecmp(header, SSE, strlen(SSE)) == 0 &&
+           names_have_any_case(known, header);
 }
 
 /* x-amz-server-side-encryption and what goes with it. False: a reply was
