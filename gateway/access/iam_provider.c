@@ -158,11 +158,7 @@ bool iam_delete_provider(struct iam_call *c)
     command_encode(&c->r->command, c->kind->remove,
                    &(struct command_user_remove){bytes_of(c->row)});
     rc = request_propose_wait(c->r, NULL, &err);
-    if (rc != 0 && rc != ERR_NOT_FOUND) { /* as AWS does */
-        reply_err(c->r, rc, &err);
-        return false;
-    }
-    return true;
+    return rc == ERR_NOT_FOUND /* as AWS does */ || request_ok(c->r, rc, &err);
 }
 
 /* ---- showing ---- */

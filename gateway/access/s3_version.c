@@ -155,30 +155,23 @@ static bool read_state(struct request *r, const struct s3_node *root,
                        uint8_t *state)
 {
     static const char *const names[] = {"Status", "MfaDelete", NULL};
-    const struct s3_node *status, *mfa;
+    const struct s3_node *status = s3_node_child(root, "Status");
+    const struct s3_node *mfa = s3_node_child(root, "MfaDelete");
     struct err err = {{0}};
     char *text = NULL, *mfa_text = NULL;
-    bool malformed = s3_node_check(root, names, &err) != 0;
+    bool formed = s3_node_check(root, names, &err) == 0 &&
+                  (status == NULL || s3_node_word(status, &text, &err) == 0) &&
+                  (mfa == NULL || s3_node_word(mfa, &mfa_text, &err) == 0);
     bool good = false;
 
-    if (!malformed) {
-        status = s3_node_child(root, "Status");
-        mfa = s3_node_child(root, "MfaDelete");
-        malformed =
-            (status != NULL && s3_node_word(status, &text, &err) != 0) ||
-            (mfa != NULL && s3_node_word(mfa, &mfa_text, &err) != 0);
-    }
-    if (!malformed && mfa_text != NULL && strcmp(mfa_text, "Enabled") == 0) {
+    if (formed && mfa_text != NULL && strcmp(mfa_text, "Enabled") == 0) {
         reply_error(r, S3_NotImplemented,
                     "MFA delete is not implemented; Object Lock protects "
                     "versions from being deleted");
-        goto out;
-    }
-    malformed = malformed ||
-                (mfa_text != NULL && strcmp(mfa_text, "Disabled") != 0) ||
-                (text != NULL && strcmp(text, "Enabled") != 0 &&
-                 strcmp(text, "Suspended") != 0);
-    if (malformed) {
+    } else if (!formed ||
+               (mfa_text != NULL && strcmp(mfa_text, "Disabled") != 0) ||
+               (text != NULL && strcmp(text, "Enabled") != 0 &&
+                strcmp(text, "Suspended") != 0)) {
         reply_error(
             r, S3_MalformedXML, "%s",
             err.text[0] != '\0' ? err.text : s3_error_message(S3_MalformedXML));
@@ -190,7 +183,6 @@ static bool read_state(struct request *r, const struct s3_node *root,
         good = true;
     }
 
-out:
     free(text);
     free(mfa_text);
     return good;

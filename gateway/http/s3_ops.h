@@ -53,7 +53,7 @@
       "s3:PutBucketPolicy", "BUCKETPOLICY")                                    \
     X(DeleteBucketPolicy, NONE, s3_delete_bucket_policy,                       \
       ON_BUCKET(DELETE, "policy"), "s3:DeleteBucketPolicy", "BUCKETPOLICY")    \
-    X(GetBucketPolicyStatus, FAST, s3_get_bucket_policy_status,                \
+    X(GetBucketPolicyStatus, FAST, s3_get_bucket_policy,                       \
       ON_BUCKET(GET, "policyStatus"), "s3:GetBucketPolicyStatus",              \
       "POLICY_STATUS")                                                         \
     X(GetPublicAccessBlock, FAST, s3_get_bucket_config,                        \

@@ -166,11 +166,9 @@ static bool logging_target_exists(struct request *r, const struct buf *value)
         free(to);
     }
     if (rc == ERR_NO_BUCKET) {
-        reply_error(r, S3_InvalidTargetBucketForLogging, NULL);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
+        return reply_refuse(r, S3_InvalidTargetBucketForLogging, NULL);
     }
-    return rc == 0;
+    return request_ok(r, rc, &err);
 }
 
 /* Where ACLs do not count, none may be in place that grants others anything.

@@ -490,8 +490,6 @@ static int propose_copy(const struct object_copy *c, const struct buf *attrs,
     return request_change_wait(r, &r->proposal, err);
 }
 
-enum shared { SHARED_REPLIED, SHARED_CHANGED };
-
 /* A copy of lost bytes must not replace an object. The limit keeps the copy of
  * a huge object within a client's timeout. */
 static int check_source(const struct object_copy *c, struct err *err)
@@ -507,8 +505,8 @@ static int check_source(const struct object_copy *c, struct err *err)
 
 /* A failed check, and ERR_PRECONDITION, may mean that the source has changed
  * since it was read. That is so if it has another body now, or has moved to a
- * remote. */
-static enum shared share(struct object_copy *c)
+ * remote. Then it returns true; otherwise a reply was made. */
+static bool share_or_retry(struct object_copy *c)
 {
     struct request *r = c->request;
     uint64_t body = c->source.object.body;
@@ -527,20 +525,18 @@ static enum shared share(struct object_copy *c)
     }
     buf_free(&attrs);
     if (rc == 0) {
-        return SHARED_REPLIED;
+        return false;
     }
-    if (readable && rc != ERR_PRECONDITION) {
-        reply_err(r, rc, &err);
-        return SHARED_REPLIED;
+    if (!readable || rc == ERR_PRECONDITION) {
+        if (!read_source(r, &c->source)) {
+            return false;
+        }
+        if (c->source.object.body != body || c->source.away) {
+            return true;
+        }
     }
-    if (!read_source(r, &c->source)) {
-        return SHARED_REPLIED;
-    }
-    if (c->source.object.body == body && !c->source.away) {
-        reply_err(r, rc, &err);
-        return SHARED_REPLIED;
-    }
-    return SHARED_CHANGED;
+    reply_err(r, rc, &err);
+    return false;
 }
 
 /* The checksum of bytes that are stored anew is of the kind that is asked for,
@@ -642,7 +638,7 @@ static void copy(struct object_copy *c)
             store_anew(c);
             return;
         }
-        if (share(c) == SHARED_REPLIED) {
+        if (!share_or_retry(c)) {
             return;
         }
     }

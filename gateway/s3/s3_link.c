@@ -194,11 +194,9 @@ static bool judge_loop(struct linking *l, uint64_t site)
         task_may_loop(r->store, &l->author, &l->rules, site, &l->loops, &err);
 
     if (rc == ERR_DENIED) {
-        reply_error(r, S3_AccessDenied, "%s", err.text);
-    } else if (rc != 0) {
-        reply_err(r, rc, &err);
+        return reply_refuse(r, S3_AccessDenied, "%s", err.text);
     }
-    return rc == 0;
+    return request_ok(r, rc, &err);
 }
 
 static bool judge_remote(struct linking *l)
@@ -305,14 +303,12 @@ static bool is_backlog_gone(struct linking *l)
     uint64_t owed = 0;
     int rc = l->before.count == 0 ? drain(l->request, true, &owed, &err) : 0;
 
-    if (rc != 0) {
-        reply_err(l->request, rc, &err);
-    } else if (owed > 0) {
-        reply_error(l->request, S3_SlowDown,
-                    "the job links is still discarding the backlog of this "
-                    "bucket's last link; try again later");
-    }
-    return rc == 0 && owed == 0;
+    return request_ok(l->request, rc, &err) &&
+           (owed == 0 ||
+            reply_refuse(
+                l->request, S3_SlowDown,
+                "the job links is still discarding the backlog of this "
+                "bucket's last link; try again later"));
 }
 
 /* Rules count as changed if earlier ones may have sent other keys to the same
@@ -510,14 +506,11 @@ bool s3_link_may_delete(struct request *r)
         return true;
     }
     rc = drain(r, false, &owed, &err);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else if (owed > 0) {
-        reply_error(r, S3_BucketNotEmpty,
-                    "recent deletions in the bucket have not been replicated "
-                    "to the other sites yet; try again later");
-    }
-    return rc == 0 && owed == 0;
+    return request_ok(r, rc, &err) &&
+           (owed == 0 ||
+            reply_refuse(r, S3_BucketNotEmpty,
+                         "recent deletions in the bucket have not been "
+                         "replicated to the other sites yet; try again later"));
 }
 
 /* ---- telling ---- */

@@ -299,10 +299,8 @@ static bool find_undone(struct request *r, const char *prefix, struct buf *out)
     if (rc == 0) {
         buf_printf(out, "<Undone>%s to ", text_iso8601(ms[0], time));
         buf_printf(out, "%s</Undone>", text_iso8601(ms[1], time));
-    } else if (rc != ERR_NOT_FOUND) {
-        reply_err(r, rc, &err);
     }
-    return rc == 0 || rc == ERR_NOT_FOUND;
+    return rc == ERR_NOT_FOUND || request_ok(r, rc, &err);
 }
 
 void s3_list_objects_v2(struct request *r)

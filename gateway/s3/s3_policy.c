@@ -122,40 +122,32 @@ void s3_delete_bucket_policy(struct request *r)
     set_policy(r, "", 0);
 }
 
+static void show_status(struct request *r, const struct meta_config *c)
+{
+    struct buf *b = reply_xml(r, 200, "PolicyStatus");
+    struct iam_policy *policy = NULL;
+
+    iam_read(IAM_RESOURCE, r->bucket, c->value, c->len, &policy, NULL);
+    xml_bool(b, "IsPublic", policy != NULL && iam_is_public(policy));
+    xml_close(b, "PolicyStatus");
+    iam_free(policy);
+}
+
+/* It also answers GetBucketPolicyStatus. */
 void s3_get_bucket_policy(struct request *r)
 {
     struct meta_bucket bucket = {0};
     const struct meta_config *c = &bucket.config[META_CONFIG_POLICY];
 
-    if (request_bucket(r, &bucket)) {
-        if (c->value == NULL) {
-            reply_error(r, S3_NoSuchBucketPolicy, NULL);
-        } else {
-            reply_json(r);
-            buf_append(&r->reply_body, c->value, c->len);
-        }
-    }
-    meta_bucket_free(&bucket);
-    request_done(r);
-}
-
-void s3_get_bucket_policy_status(struct request *r)
-{
-    struct meta_bucket bucket = {0};
-    const struct meta_config *c = &bucket.config[META_CONFIG_POLICY];
-    struct iam_policy *policy = NULL;
-    struct buf *b;
-
-    if (request_bucket(r, &bucket)) {
-        if (c->value == NULL) {
-            reply_error(r, S3_NoSuchBucketPolicy, NULL);
-        } else {
-            b = reply_xml(r, 200, "PolicyStatus");
-            iam_read(IAM_RESOURCE, r->bucket, c->value, c->len, &policy, NULL);
-            xml_bool(b, "IsPublic", policy != NULL && iam_is_public(policy));
-            xml_close(b, "PolicyStatus");
-            iam_free(policy);
-        }
+    if (!request_bucket(r, &bucket)) {
+        /* replied */
+    } else if (c->value == NULL) {
+        reply_error(r, S3_NoSuchBucketPolicy, NULL);
+    } else if (r->op == S3_OP_GetBucketPolicyStatus) {
+        show_status(r, c);
+    } else {
+        reply_json(r);
+        buf_append(&r->reply_body, c->value, c->len);
     }
     meta_bucket_free(&bucket);
     request_done(r);

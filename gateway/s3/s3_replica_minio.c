@@ -200,10 +200,7 @@ static bool set_all(struct request *r, const struct meta_object *o,
     int rc = meta_replica_of(r->store->meta, r->bucket, r->key, o->number,
                              o->modified_ms, &last, &err);
 
-    if (!request_ok(r, rc, &err)) {
-        return false;
-    }
-    if (!s3_replica_site(r, &name.here)) {
+    if (!request_ok(r, rc, &err) || !s3_replica_site(r, &name.here)) {
         return false;
     }
     name.site = last.site != 0 ? last.site : name.here;

@@ -88,12 +88,8 @@ static bool judge_bucket(struct request *r)
                        : NULL;
 
     buf_free(&move);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else if (why != NULL) {
-        reply_error(r, S3_InvalidBucketState, "%s", why);
-    }
-    return rc == 0 && why == NULL;
+    return request_ok(r, rc, &err) &&
+           (why == NULL || reply_refuse(r, S3_InvalidBucketState, "%s", why));
 }
 
 static bool read_version(struct request *r, const char *etag, struct reseal *x)
@@ -323,12 +319,9 @@ static bool judge_erasures(struct request *r, const struct reseal *x)
         }
     }
     free(ids);
-    if (rc != 0) {
-        reply_err(r, rc, &err);
-    } else if (wanted) {
-        reply_error(r, S3_AccessDenied, "the version is being erased");
-    }
-    return rc == 0 && !wanted;
+    return request_ok(r, rc, &err) &&
+           (!wanted ||
+            reply_refuse(r, S3_AccessDenied, "the version is being erased"));
 }
 
 bool s3_reseal_upload_begin(struct request *r, struct buf *attrs)

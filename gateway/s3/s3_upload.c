@@ -251,14 +251,12 @@ static void job_in_worker(struct work *w)
     if (rc == 0) {
         s3_claims_end(&u->claims);
         if (u->put == NULL) {
-            envelope_attr(c->data, c->len, &u->envelope);
-        }
-        if (u->put == NULL) {
             struct store_put_how how = {
                 .bucket = u->request->bucket,
                 .key = c->whole ? s3_upload_shared_key(u) : NULL,
                 .sse = u->sse,
                 .size_bytes = STORE_PUT_UNKNOWN};
+            envelope_attr(c->data, c->len, &u->envelope);
             u->put = store_put_open(u->store, &how);
         }
         rc = store_put_chunk(u->put, c->data, c->room, c->len,
