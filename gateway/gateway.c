@@ -86,9 +86,9 @@ static int open_http(struct gateway *g, struct err *err)
     admin_register_metrics(g->store);
     admin_history_begin(g->store);
     admin_denials_begin(g->store);
-    admin_serve_support(g->store);
-    admin_serve_index(g->store);
-    admin_serve_survival(g->store);
+    topic_serve(g->store->cluster, &admin_support_topic, g->store);
+    topic_serve(g->store->cluster, &admin_index_topic, g->store);
+    topic_serve(g->store->cluster, &admin_survival_topic, g->store);
     admin_trace_open(g);
     rc = http_open(g, &g->http, err);
     if (rc != 0) {

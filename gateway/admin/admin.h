@@ -113,14 +113,14 @@ bool admin_health_json(struct store *store, bool detail, struct json_writer *w);
 
 /* ---- admin_index.c ---- */
 
-/* Answers other servers' questions about the index of shards from now on. */
-void admin_serve_index(struct store *store);
+/* Answers other servers' questions about the index of shards. */
+extern const struct topic admin_index_topic;
 /* Writes the member "index" of /-/status. It asks all servers, and blocks. */
 void admin_index_json(struct store *store, struct json_writer *w);
 
 /* ---- admin_survival.c ---- */
 
-void admin_serve_survival(struct store *store);
+extern const struct topic admin_survival_topic;
 /* Writes the member "survives". It asks all servers, and blocks. @maps must
  * have been read before @shards were surveyed. */
 void admin_survival_json(struct store *store, const struct map_list *maps,
@@ -135,8 +135,8 @@ void admin_trace_close(struct gateway *g);
 
 /* ---- admin_support.c ---- */
 
-/* Lets other servers ask for this one's report. Call it before store_begin. */
-void admin_serve_support(struct store *store);
+/* Lets other servers ask for this one's report. Serve it before store_begin. */
+extern const struct topic admin_support_topic;
 
 /* ---- admin_metrics.c ---- */
 

@@ -300,18 +300,6 @@ static enum cluster_remove how_to_remove(const struct request *r)
                                                    : CLUSTER_REMOVE_GONE;
 }
 
-static bool is_drain(const char *action)
-{
-    return strcmp(action, "drain") == 0 || strcmp(action, "resume") == 0;
-}
-
-static int unknown_action(const char *action, struct err *err)
-{
-    return err_set(err, ERR_BAD_INPUT,
-                   "action: \"%s\" is not drain, resume, remove or forecast",
-                   action);
-}
-
 static void survival_json(struct json_writer *w, const char *name,
                           const struct map_survival *s)
 {
@@ -340,29 +328,42 @@ static int forecast(struct request *r, uint32_t server, uint16_t drive,
     return rc;
 }
 
-int admin_server(struct request *r, struct err *err)
+/* Does what ?action says to the server @server or, if that is 0, to @drive. */
+static int act(struct request *r, uint32_t server, uint16_t drive,
+               struct err *err)
 {
     const char *action = request_param_text(r, "action");
+    bool drain = strcmp(action, "drain") == 0;
     char warning[CLUSTER_WARNING_MAX] = "";
     struct cluster *c = r->store->cluster;
     struct command_actor who;
-    uint32_t server = 0;
-    int rc =
-        cluster_find_server(c, request_param_text(r, "server"), &server, err);
+    int rc;
 
     request_who(r, &who);
-    if (rc == 0 && strcmp(action, "forecast") == 0) {
-        rc = forecast(r, server, 0, err);
-    } else if (rc == 0 && is_drain(action)) {
-        rc = cluster_drain(c, server, 0, strcmp(action, "drain") == 0, &who,
-                           warning, err);
-    } else if (rc == 0 && strcmp(action, "remove") == 0) {
-        rc = cluster_remove_server(c, server, how_to_remove(r), &who, err);
-    } else if (rc == 0) {
-        rc = unknown_action(action, err);
+    if (strcmp(action, "forecast") == 0) {
+        rc = forecast(r, server, drive, err);
+    } else if (drain || strcmp(action, "resume") == 0) {
+        rc = cluster_drain(c, server, drive, drain, &who, warning, err);
+    } else if (strcmp(action, "remove") == 0) {
+        rc = server != 0
+                 ? cluster_remove_server(c, server, how_to_remove(r), &who, err)
+                 : cluster_remove_drive(c, drive, how_to_remove(r), &who, err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "action: \"%s\" is not drain, resume, remove or forecast",
+                     action);
     }
     admin_warn(r, warning);
-    return show_error(r, rc, err);
+    return rc;
+}
+
+int admin_server(struct request *r, struct err *err)
+{
+    uint32_t server = 0;
+    int rc = cluster_find_server(r->store->cluster,
+                                 request_param_text(r, "server"), &server, err);
+
+    return show_error(r, rc == 0 ? act(r, server, 0, err) : rc, err);
 }
 
 int admin_rebalance(struct request *r, struct err *err)
@@ -374,11 +375,8 @@ int admin_rebalance(struct request *r, struct err *err)
 int admin_drive(struct request *r, struct err *err)
 {
     const char *action = request_param_text(r, "action");
-    char warning[CLUSTER_WARNING_MAX] = "";
     struct cluster *c = r->store->cluster;
-    struct command_actor who;
     uint64_t id;
-    int rc;
 
     if (strcmp(action, "label") == 0) {
         return admin_is_ready(r)
@@ -405,20 +403,7 @@ int admin_drive(struct request *r, struct err *err)
             "this server is not in a cluster, so it removes only a "
             "drive that is lost: add --force");
     }
-    if (!admin_is_in_cluster(r)) {
-        return ADMIN_REPLIED;
-    }
-    request_who(r, &who);
-    if (strcmp(action, "forecast") == 0) {
-        rc = forecast(r, 0, (uint16_t)id, err);
-    } else if (is_drain(action)) {
-        rc = cluster_drain(c, 0, (uint16_t)id, strcmp(action, "drain") == 0,
-                           &who, warning, err);
-    } else if (strcmp(action, "remove") == 0) {
-        rc = cluster_remove_drive(c, (uint16_t)id, how_to_remove(r), &who, err);
-    } else {
-        rc = unknown_action(action, err);
-    }
-    admin_warn(r, warning);
-    return show_error(r, rc, err);
+    return admin_is_in_cluster(r)
+               ? show_error(r, act(r, 0, (uint16_t)id, err), err)
+               : ADMIN_REPLIED;
 }

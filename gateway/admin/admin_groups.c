@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/json_write.h"
+#include "gateway/access/iam_call.h"
 #include "gateway/access/policy_lint.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
@@ -30,11 +31,10 @@ static int group_json(struct request *r, const struct meta_user *group,
     json_write_array(w, "members");
     for (size_t i = 0; i < count; i++) {
         json_write_text(w, NULL, members[i].name);
-        meta_user_free(&members[i]);
     }
     json_write_end(w);
     json_write_end(w);
-    free(members);
+    iam_call_free_rows(members, count);
     return rc;
 }
 
@@ -47,9 +47,8 @@ int admin_groups(struct request *r, struct err *err)
     json_write_array(r->json, "groups");
     for (size_t i = 0; i < count; i++) {
         rc = rc == 0 ? group_json(r, &groups[i], err) : rc;
-        meta_user_free(&groups[i]);
     }
-    free(groups);
+    iam_call_free_rows(groups, count);
     return rc;
 }
 

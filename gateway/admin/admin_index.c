@@ -48,12 +48,7 @@ static int answer(void *arg, const uint8_t *question, size_t len,
     return 0;
 }
 
-static const struct topic topic = {TOPIC_INDEX, ASK_MS, answer};
-
-void admin_serve_index(struct store *store)
-{
-    topic_serve(store->cluster, &topic, store);
-}
+const struct topic admin_index_topic = {TOPIC_INDEX, ASK_MS, answer};
 
 /* A later release may append more. Whatever is missing reads as zero. */
 static struct index_report decode(const struct buf *bytes)
@@ -75,7 +70,7 @@ void admin_index_json(struct store *store, struct json_writer *w)
     struct small_shards sizes = {0};
     struct topic_answers all;
 
-    topic_ask(store->cluster, &topic, store, &nothing, &all);
+    topic_ask(store->cluster, &admin_index_topic, store, &nothing, &all);
     json_write_object(w, "index");
     json_write_array(w, "servers");
     for (const struct topic_answer *a = all.items; a < all.items + all.count;

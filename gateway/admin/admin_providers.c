@@ -73,18 +73,17 @@ static int check_name_is_free(struct request *r, const struct record_row *p,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int apply_settings(struct request *r, const struct json_node *body,
-                          struct record_row *p, struct err *err)
+static int apply_settings(struct request *r, struct record_row *p,
+                          struct err *err)
 {
-    int rc = provider_settings_apply(r->store, body, p, err);
+    int rc = provider_settings_apply(r->store, r->body, p, err);
 
     return rc == 0 ? check_name_is_free(r, p, err) : rc;
 }
 
-static int apply_rule(struct request *r, const struct json_node *body,
-                      struct record_row *p, struct err *err)
+static int apply_rule(struct request *r, struct record_row *p, struct err *err)
 {
-    const struct json_node *policies = json_tree_member(body, "policies");
+    const struct json_node *policies = json_tree_member(r->body, "policies");
     struct buf list = {0};
     bool good = policies != NULL && policies->kind == JSON_ARRAY;
     int rc;
@@ -97,20 +96,20 @@ static int apply_rule(struct request *r, const struct json_node *body,
     }
     rc = good
              ? provider_settings_map(r->store, p,
-                                     json_text_or(body, "match", ""),
+                                     json_text_or(r->body, "match", ""),
                                      (const char *)list.data, err)
              : err_set(err, ERR_BAD_INPUT, "policies: must be a list of names");
     buf_free(&list);
     return rc;
 }
 
-static int add(struct request *r, const struct json_node *body, struct err *err)
+static int add(struct request *r, struct err *err)
 {
     struct record_row p;
-    int rc = provider_settings_begin(body, &p, err);
+    int rc = provider_settings_begin(r->body, &p, err);
 
     if (rc == 0) {
-        rc = apply_settings(r, body, &p, err);
+        rc = apply_settings(r, &p, err);
     }
     if (rc == 0 && (rc = store_row(r, &p, err)) == ERR_EXISTS) {
         err_set(
@@ -122,9 +121,8 @@ static int add(struct request *r, const struct json_node *body, struct err *err)
 }
 
 static int change(struct request *r, const char *which,
-                  const struct json_node *body,
-                  int (*apply)(struct request *r, const struct json_node *body,
-                               struct record_row *p, struct err *err),
+                  int (*apply)(struct request *r, struct record_row *p,
+                               struct err *err),
                   struct err *err)
 {
     for (int i = 0; i < TRIES; i++) {
@@ -132,7 +130,7 @@ static int change(struct request *r, const char *which,
         int rc = provider_find(r->store, which, &p, err);
         bool again = false;
         if (rc == 0) {
-            rc = apply(r, body, &p, err);
+            rc = apply(r, &p, err);
         }
         if (rc == 0) {
             rc = store_row(r, &p, err);
@@ -155,8 +153,8 @@ int admin_provider_put(struct request *r, struct err *err)
     int rc = provider_check_format(r->store, err);
 
     if (rc == 0) {
-        rc = which != NULL ? change(r, which, r->body, apply_settings, err)
-                           : add(r, r->body, err);
+        rc =
+            which != NULL ? change(r, which, apply_settings, err) : add(r, err);
     }
     return show_error(r, rc, err);
 }
@@ -169,7 +167,7 @@ int admin_provider_map(struct request *r, struct err *err)
     int rc = admin_read_body(r, members, err);
 
     rc = rc == 0 ? provider_check_format(r->store, err) : rc;
-    rc = rc == 0 ? change(r, which, r->body, apply_rule, err) : rc;
+    rc = rc == 0 ? change(r, which, apply_rule, err) : rc;
     return show_error(r, rc, err);
 }
 

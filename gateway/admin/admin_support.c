@@ -77,12 +77,7 @@ static int answer(void *store, const uint8_t *question, size_t len,
     return 0;
 }
 
-static const struct topic topic = {TOPIC_SUPPORT, ASK_MS, answer};
-
-void admin_serve_support(struct store *store)
-{
-    topic_serve(store->cluster, &topic, store);
-}
+const struct topic admin_support_topic = {TOPIC_SUPPORT, ASK_MS, answer};
 
 int admin_support(struct request *r, struct err *err)
 {
@@ -90,7 +85,8 @@ int admin_support(struct request *r, struct err *err)
     struct topic_answers all;
 
     (void)err;
-    topic_ask(r->store->cluster, &topic, r->store, &nothing, &all);
+    topic_ask(r->store->cluster, &admin_support_topic, r->store, &nothing,
+              &all);
     json_write_array(r->json, "servers");
     for (const struct topic_answer *a = all.items; a < all.items + all.count;
          a++) {

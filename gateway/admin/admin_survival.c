@@ -83,12 +83,8 @@ static int answer(void *arg, const uint8_t *question, size_t len,
     return 0;
 }
 
-static const struct topic topic = {TOPIC_SURVIVAL, SURVEY_WAIT_MS, answer};
-
-void admin_serve_survival(struct store *store)
-{
-    topic_serve(store->cluster, &topic, store);
-}
+const struct topic admin_survival_topic = {TOPIC_SURVIVAL, SURVEY_WAIT_MS,
+                                           answer};
 
 struct facts {
     struct folder { /* a drive, or a data folder */
@@ -256,7 +252,8 @@ void admin_survival_json(struct store *store, const struct map_list *maps,
     struct facts f = {.count = 0};
     struct topic_answers all;
 
-    topic_ask(store->cluster, &topic, store, &(struct buf){0}, &all);
+    topic_ask(store->cluster, &admin_survival_topic, store, &(struct buf){0},
+              &all);
     for (size_t i = 0; i < all.count; i++) {
         known = take(store, &all.items[i], &f) && known;
     }

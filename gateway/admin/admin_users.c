@@ -209,44 +209,33 @@ struct asked {
 
 enum form { NEW_USER = 1, USER_POLICY = 2, NEW_KEY = 4, ROTATION = 8 };
 #define RELEASED (NEW_USER | USER_POLICY | NEW_KEY)
-#define MEMBER(name, forms)                        \
-    {                                              \
-#name, offsetof(struct asked, name), forms \
-    }
-
-static const struct {
-    const char *name;
-    size_t offset;
-    unsigned forms; /* in which it may have a value */
-} members[] = {
-    MEMBER(name, RELEASED),
-    MEMBER(access_key, RELEASED | ROTATION),
-    MEMBER(secret_key, RELEASED | ROTATION),
-    MEMBER(policy, RELEASED),
-    MEMBER(account, NEW_USER),
-    MEMBER(attach, NEW_USER | USER_POLICY),
-    MEMBER(detach, USER_POLICY),
-    MEMBER(kind, NEW_USER | USER_POLICY),
-    MEMBER(key_policy, NEW_KEY),
-    MEMBER(expires, NEW_KEY | ROTATION),
-    MEMBER(rotate, ROTATION),
-    MEMBER(old_for, ROTATION),
-};
-#define MEMBERS (sizeof members / sizeof members[0])
-
-static const char **member_at(struct asked *a, size_t i)
-{
-    return (const char **)(void *)((char *)a + members[i].offset);
-}
 
 static int take_member(struct asked *a, const struct json_node *m,
                        enum form form, struct err *err)
 {
-    for (size_t i = 0; i < MEMBERS; i++) {
+    const struct {
+        const char *name, **text;
+        unsigned forms; /* in which it may have a value */
+    } members[] = {
+        {"name", &a->name, RELEASED},
+        {"access_key", &a->access_key, RELEASED | ROTATION},
+        {"secret_key", &a->secret_key, RELEASED | ROTATION},
+        {"policy", &a->policy, RELEASED},
+        {"account", &a->account, NEW_USER},
+        {"attach", &a->attach, NEW_USER | USER_POLICY},
+        {"detach", &a->detach, USER_POLICY},
+        {"kind", &a->kind, NEW_USER | USER_POLICY},
+        {"key_policy", &a->key_policy, NEW_KEY},
+        {"expires", &a->expires, NEW_KEY | ROTATION},
+        {"rotate", &a->rotate, ROTATION},
+        {"old_for", &a->old_for, ROTATION},
+    };
+
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
         if (strcmp(m->name, members[i].name) != 0 || m->kind != JSON_STRING) {
             continue;
         }
-        *member_at(a, i) = m->text;
+        *members[i].text = m->text;
         return (members[i].forms & form) != 0 || m->text[0] == '\0'
                    ? 0
                    : err_set(err, ERR_BAD_INPUT,
@@ -277,9 +266,7 @@ static int read_asked(struct request *r, enum form form, struct asked *a,
 {
     int rc = 0;
 
-    for (size_t i = 0; i < MEMBERS; i++) {
-        *member_at(a, i) = "";
-    }
+    *a = (struct asked){"", "", "", "", "", "", "", "", "", "", "", ""};
     for (const struct json_node *m = r->body->first; m != NULL && rc == 0;
          m = m->next) {
         rc = take_member(a, m, form, err);
