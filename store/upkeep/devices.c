@@ -5,12 +5,13 @@
 #include "base/alarm.h"
 #include "base/buf.h"
 #include "base/json_tree.h"
+#include "base/names.h"
 #include "fleet/obedience.h"
+#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 
-#define PAGE 1000
 #define PAUSE_MS 2000
 #define PAUSE_PER_DEVICE_MS 5 /* a round reads every device */
 #define DEVICES_NAMED 3       /* more do not fit into an alarm */
@@ -112,9 +113,7 @@ static void note_device(const struct trouble *t, const struct meta_device *d,
         return;
     }
     json_copy_text(report, t->reason, reason, sizeof reason);
-    for (char *p = reason; *p != '\0'; p++) { /* a device may send any bytes */
-        *p = *p >= ' ' && *p <= '~' ? *p : '?';
-    }
+    name_make_printable(reason); /* a device may send any bytes */
     buf_printf(&a->text, " (%s)", reason);
 }
 
@@ -122,29 +121,19 @@ static void note_device(const struct trouble *t, const struct meta_device *d,
 static int read_reports(struct store *store, struct affected *affected,
                         uint64_t *total)
 {
-    char after[META_DEVICE_MAX + 1] = "";
+    struct device_walk walk = device_walk(store->meta, NULL);
+    const struct meta_device *d;
 
-    for (size_t count = PAGE; count == PAGE; *total += count) {
-        struct meta_device *list = NULL;
-        int rc =
-            meta_devices_local(store->meta, after, PAGE, &list, &count, NULL);
-        if (rc != 0) {
-            return rc;
+    walk.local = true;
+    for (; (d = device_walk_next(&walk)) != NULL; ++*total) {
+        struct json_tree *report =
+            json_tree_of(d->state == META_DEVICE_ENROLLED ? d->report : NULL);
+        for (size_t t = 0; t < TROUBLES; t++) {
+            note_device(&troubles[t], d, json_tree_root(report), &affected[t]);
         }
-        for (size_t i = 0; i < count; i++) {
-            struct json_tree *report = json_tree_of(
-                list[i].state == META_DEVICE_ENROLLED ? list[i].report : NULL);
-            for (size_t t = 0; t < TROUBLES; t++) {
-                note_device(&troubles[t], &list[i], json_tree_root(report),
-                            &affected[t]);
-            }
-            json_tree_free(report);
-            memcpy(after, list[i].name, sizeof after);
-            meta_device_free(&list[i]);
-        }
-        free(list);
+        json_tree_free(report);
     }
-    return 0;
+    return device_walk_close(&walk);
 }
 
 static void show(const struct alarm_kind *alarm, struct affected *a)
