@@ -29,7 +29,7 @@ _Static_assert((int)STORE_TELLING_DENIED == (int)AUDIT_LEVEL_DENIED &&
 static enum audit_level level_of(const struct request *r, const char *bucket,
                                  const char *key)
 {
-    int level = (int)audit_level(r->store->audit), wanted;
+    int level = (int)audit_level(r->store->audit), wanted = level;
     struct access_bucket *b;
 
     if (level == AUDIT_LEVEL_ALL || bucket[0] == '\0') {
@@ -37,14 +37,11 @@ static enum audit_level level_of(const struct request *r, const char *bucket,
     }
     if (r->target != NULL && strcmp(bucket, r->bucket) == 0) {
         wanted = (int)store_policy_telling(r->target->demands, key);
-        return (enum audit_level)(wanted > level ? wanted : level);
+    } else if (atomic_load(&r->store->ready) &&
+               access_bucket(r->store, bucket, &b, NULL) == 0) {
+        wanted = (int)store_policy_telling(b->demands, key);
+        access_bucket_free(b);
     }
-    if (!atomic_load(&r->store->ready) ||
-        access_bucket(r->store, bucket, &b, NULL) != 0) {
-        return (enum audit_level)level;
-    }
-    wanted = (int)store_policy_telling(b->demands, key);
-    access_bucket_free(b);
     return (enum audit_level)(wanted > level ? wanted : level);
 }
 
@@ -189,8 +186,7 @@ int audit_set(struct request *r, const struct audit_settings *set,
 
     buf_clear(&r->command);
     COMMAND(&r->command, AUDIT_APPEND, .set = true, .settings = *set);
-    request_say_who(r);
-    rc = meta_propose_wait(r->store->meta, &r->command, NULL, err);
+    rc = request_propose_wait(r, NULL, err);
     if (rc == 0) {
         audit_obey(r->store->audit, set);
     }

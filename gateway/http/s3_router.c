@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/config.h"
+#include "base/names.h"
 #include "gateway/http/request.h"
 
 #define NAMES(a) (sizeof(a) / sizeof(a)[0])
@@ -97,10 +98,10 @@ static const struct route {
 
 /* Sub-resources that S3 has only by the methods of our own routes: another
  * method is a mistake, not something that is missing here. */
-static const char *const complete[] = {"uploadId",   "uploads",     "delete",
-                                       "attributes", "location",    "list-type",
-                                       "versioning", "versions",    "retention",
-                                       "legal-hold", "object-lock", "restore"};
+static const char *const complete[] = {
+    "uploadId",    "uploads",    "delete",   "attributes", "location",
+    "list-type",   "versioning", "versions", "retention",  "legal-hold",
+    "object-lock", "restore",    NULL};
 
 const char *s3_subresource(size_t i)
 {
@@ -132,10 +133,8 @@ static enum s3_op refuse(enum s3_error *refusal, const char **why,
 static enum s3_op refuse_sub(const char *sub, enum s3_error *refusal,
                              const char **why)
 {
-    for (size_t i = 0; i < NAMES(complete); i++) {
-        if (strcmp(sub, complete[i]) == 0) {
-            return refuse(refusal, why, S3_MethodNotAllowed, NULL);
-        }
+    if (names_have(complete, sub)) {
+        return refuse(refusal, why, S3_MethodNotAllowed, NULL);
     }
     return refuse(refusal, why, S3_NotImplemented,
                   "this operation on the sub-resource is not implemented");
@@ -171,19 +170,6 @@ static bool has_unknown_sub(const struct s3_route_input *in)
         if (in->params[i].value[0] == '\0' && name[0] != '\0' &&
             strcmp(name, "versionId") != 0 && strcmp(name, "partNumber") != 0 &&
             strncasecmp(name, "x-amz-", 6) != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool method_known(const char *method)
-{
-    static const char *const methods[] = {"GET", "HEAD", "PUT", "POST",
-                                          "DELETE"};
-
-    for (size_t i = 0; i < NAMES(methods); i++) {
-        if (strcmp(method, methods[i]) == 0) {
             return true;
         }
     }
@@ -230,7 +216,8 @@ enum s3_op s3_route(const struct s3_route_input *in, enum s3_error *refusal,
     bool may_have_sub = level != SERVICE && in->param_count > 0;
     const char *sub = NULL;
 
-    if (!method_known(in->method)) {
+    if (!names_have(STRINGS("GET", "HEAD", "PUT", "POST", "DELETE"),
+                    in->method)) {
         return refuse(refusal, why, S3_MethodNotAllowed, NULL);
     }
     for (size_t i = 0; i < NAMES(absent) && may_have_sub; i++) {

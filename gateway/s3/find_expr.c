@@ -88,14 +88,7 @@ static void next(struct reader *r)
 
 static bool is(const struct reader *r, const char *word)
 {
-    char text[8];
-
-    if (r->len != strlen(word) || r->len >= sizeof text) {
-        return false;
-    }
-    memcpy(text, r->token, r->len);
-    text[r->len] = '\0';
-    return text_ieq(text, word);
+    return r->len == strlen(word) && strncasecmp(r->token, word, r->len) == 0;
 }
 
 static unsigned token_column(const struct reader *r)
@@ -161,8 +154,7 @@ static int take_field(struct reader *r, struct node *n, bool *age)
     size_t dot;
 
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
-        if (r->len == strlen(fields[i].name) && /* longer than is() takes */
-            strncasecmp(r->token, fields[i].name, r->len) == 0) {
+        if (is(r, fields[i].name)) {
             n->field = fields[i].field;
             *age = tolower((unsigned char)r->token[0]) == 'a';
             next(r);
@@ -186,8 +178,8 @@ static int take_field(struct reader *r, struct node *n, bool *age)
     if (n->name == NULL || n->name[0] == '\0') {
         return complain(r, "the name of a tag or of metadata");
     }
-    for (char *p = n->name; n->field == FIND_META && *p != '\0'; p++) {
-        *p = (char)tolower((unsigned char)*p);
+    if (n->field == FIND_META) {
+        text_lower(n->name);
     }
     next(r);
     return 0;

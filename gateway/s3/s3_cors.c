@@ -213,7 +213,7 @@ static void write_list(const struct s3_cors_list *l, const char *name,
     }
 }
 
-void s3_cors_write(const struct s3_cors *c, struct buf *out)
+static void write_rules(const struct s3_cors *c, struct buf *out)
 {
     buf_str(out,
             "<CORSConfiguration "
@@ -243,7 +243,7 @@ enum s3_error s3_cors_judge(const void *p, size_t len, struct buf *out,
     enum s3_error e = s3_cors_read(p, len, &c, err);
 
     if (e == S3_OK) {
-        s3_cors_write(&c, out);
+        write_rules(&c, out);
     }
     s3_cors_free(&c);
     return e;

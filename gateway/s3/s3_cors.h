@@ -46,7 +46,6 @@ struct s3_cors {
 enum s3_error s3_cors_read(const void *p, size_t len, struct s3_cors *out,
                            struct err *err);
 void s3_cors_free(struct s3_cors *c);
-void s3_cors_write(const struct s3_cors *c, struct buf *out);
 
 /* The rule that decides; NULL: none fits. @headers is what
  * Access-Control-Request-Headers says; NULL: none are asked for. */

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/json_write.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/gateway_internal.h"
@@ -80,15 +81,10 @@ static void put_key(struct json_writer *w, const struct request *r)
 
 static const char *method_of(const struct request *r)
 {
-    static const char *const known[] = {"GET",  "PUT",    "HEAD",
-                                        "POST", "DELETE", "OPTIONS"};
+    static const char *const known[] = {"GET",    "PUT",     "HEAD", "POST",
+                                        "DELETE", "OPTIONS", NULL};
 
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
-        if (strcmp(r->method, known[i]) == 0) {
-            return known[i];
-        }
-    }
-    return "OTHER";
+    return names_have(known, r->method) ? r->method : "OTHER";
 }
 
 static const char *error_of(const struct request *r, bool whole)
