@@ -20,6 +20,7 @@
 #include "meta/tables/devices/meta_device.h"
 #include "store/identity/credentials.h"
 #include "store/keys/root_source.h"
+#include "store/logs/traffic.h"
 #include "store/open/folders.h"
 
 #define STOP_GRACE_MS 10000 /* for requests at hand */
@@ -84,7 +85,7 @@ static int open_http(struct gateway *g, struct err *err)
     g->keys = sigv4_keys_new();
     g->signin = signin_new(g->store);
     admin_register_metrics(g->store);
-    admin_history_begin(g->store);
+    traffic_begin(g->store, http_traffic);
     admin_denials_begin(g->store);
     topic_serve(g->store->cluster, &admin_support_topic, g->store);
     topic_serve(g->store->cluster, &admin_index_topic, g->store);

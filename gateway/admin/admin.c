@@ -217,30 +217,6 @@ static void mirror_json(struct json_writer *w, struct mirror *m)
     json_write_end(w);
 }
 
-static void traffic_json(struct json_writer *w)
-{
-    struct http_traffic t;
-
-    http_traffic(&t);
-    json_write_object(w, "traffic");
-    json_write_u64(w, "received_bytes", t.received_bytes);
-    json_write_u64(w, "sent_bytes", t.sent_bytes);
-    json_write_u64(w, "ok", t.ok);
-    json_write_u64(w, "client_errors", t.client_errors);
-    json_write_u64(w, "server_errors", t.server_errors);
-    json_write_array(w, "times");
-    for (unsigned i = 0; i < METRIC_BUCKETS; i++) {
-        json_write_object(w, NULL);
-        if (i < METRIC_BUCKETS - 1) {
-            json_write_u64(w, "up_to_us", metric_bucket_us(i));
-        }
-        json_write_u64(w, "requests", t.times[i]);
-        json_write_end(w);
-    }
-    json_write_end(w);
-    json_write_end(w);
-}
-
 static void alarms_json(struct json_writer *w, struct cluster *cluster)
 {
     struct alarms alarms = {0};
@@ -331,7 +307,7 @@ struct survey admin_status_json(struct store *store, struct json_writer *w)
     admin_follow_json(store, w);
     mirror_json(w, store->mirror);
     rehearsal_json(w);
-    traffic_json(w);
+    admin_traffic_json(w);
     json_write_object(w, "clock");
     timekeeper_json(store, w);
     json_write_end(w);

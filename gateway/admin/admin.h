@@ -94,9 +94,9 @@ void admin_survey(struct store *store, struct survey *out);
 /* Writes the checks of /-/health, each with its remedy: admin_health.c. */
 void admin_checks_json(struct store *store, const struct survey *shards,
                        struct json_writer *w);
-/* admin_traffic.c: begins to record the traffic; and writes the cluster's
+/* admin_traffic.c: writes the member "traffic"; and writes the cluster's
  * history of the span @name, for which it blocks. ERR_BAD_INPUT. */
-void admin_history_begin(struct store *store);
+void admin_traffic_json(struct json_writer *w);
 int admin_history_json(struct store *store, const char *name,
                        struct json_writer *w, struct err *err);
 /* Of users and groups: admin_users.c. */

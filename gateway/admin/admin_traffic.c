@@ -1,38 +1,46 @@
-/* The member "history" of /-/status: the cluster's recent traffic. */
+/* The members "traffic" and "history" of /-/status. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/metrics.h"
 #include "gateway/admin/admin.h"
 #include "gateway/serve/http.h"
 #include "store/logs/traffic.h"
 
-static void read_counters(struct traffic *out)
-{
-    struct http_traffic t;
-
-    http_traffic(&t);
-    *out = (struct traffic){{[TRAFFIC_RECEIVED_BYTES] = t.received_bytes,
-                             [TRAFFIC_SENT_BYTES] = t.sent_bytes,
-                             [TRAFFIC_OK] = t.ok,
-                             [TRAFFIC_CLIENT_ERRORS] = t.client_errors,
-                             [TRAFFIC_SERVER_ERRORS] = t.server_errors}};
-    memcpy(&out->count[TRAFFIC_TIMES], t.times, sizeof t.times);
-}
-
-void admin_history_begin(struct store *store)
-{
-    traffic_begin(store, read_counters);
-}
-
-static void put_counts(struct json_writer *w, const struct traffic *t)
+static void put_sums(struct json_writer *w, const struct traffic *t)
 {
     json_write_u64(w, "received_bytes", t->count[TRAFFIC_RECEIVED_BYTES]);
     json_write_u64(w, "sent_bytes", t->count[TRAFFIC_SENT_BYTES]);
     json_write_u64(w, "ok", t->count[TRAFFIC_OK]);
     json_write_u64(w, "client_errors", t->count[TRAFFIC_CLIENT_ERRORS]);
     json_write_u64(w, "server_errors", t->count[TRAFFIC_SERVER_ERRORS]);
+}
+
+void admin_traffic_json(struct json_writer *w)
+{
+    struct traffic t;
+
+    http_traffic(&t);
+    json_write_object(w, "traffic");
+    put_sums(w, &t);
+    json_write_array(w, "times");
+    for (unsigned i = 0; i < METRIC_BUCKETS; i++) {
+        json_write_object(w, NULL);
+        if (i < METRIC_BUCKETS - 1) {
+            json_write_u64(w, "up_to_us", metric_bucket_us(i));
+        }
+        json_write_u64(w, "requests", t.count[TRAFFIC_TIMES + i]);
+        json_write_end(w);
+    }
+    json_write_end(w);
+    json_write_end(w);
+}
+
+static void put_counts(struct json_writer *w, const struct traffic *t)
+{
+    put_sums(w, t);
     json_write_u64(w, "median_us", traffic_quantile_us(t, 50));
     json_write_u64(w, "p99_us", traffic_quantile_us(t, 99));
 }

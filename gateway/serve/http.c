@@ -40,6 +40,7 @@
 #include "store/documents/replica_name.h"
 #include "store/identity/access.h"
 #include "store/identity/session.h"
+#include "store/logs/traffic.h"
 #include "store/upkeep/standing.h"
 
 #define DRAIN_MAX ((uint64_t)64 << 10) /* of a body that was refused */
@@ -85,15 +86,16 @@ static bool is_of_s3(int op)
     return op <= S3_OP_Website;
 }
 
-void http_traffic(struct http_traffic *out)
+void http_traffic(struct traffic *out)
 {
-    *out = (struct http_traffic){.received_bytes = atomic_load(&s3_bytes_in),
-                                 .sent_bytes = atomic_load(&s3_bytes_out)};
+    *out =
+        (struct traffic){{[TRAFFIC_RECEIVED_BYTES] = atomic_load(&s3_bytes_in),
+                          [TRAFFIC_SENT_BYTES] = atomic_load(&s3_bytes_out)}};
     for (int op = S3_OP_NONE + 1; is_of_s3(op); op++) {
-        out->ok += metric_value(requests_ok[op]);
-        out->client_errors += metric_value(requests_client[op]);
-        out->server_errors += metric_value(requests_server[op]);
-        metric_histogram_add(seconds[op], out->times);
+        out->count[TRAFFIC_OK] += metric_value(requests_ok[op]);
+        out->count[TRAFFIC_CLIENT_ERRORS] += metric_value(requests_client[op]);
+        out->count[TRAFFIC_SERVER_ERRORS] += metric_value(requests_server[op]);
+        metric_histogram_add(seconds[op], &out->count[TRAFFIC_TIMES]);
     }
 }
 

@@ -27,6 +27,7 @@
 
 struct err;
 struct gateway;
+struct traffic;
 struct http;
 struct request;
 struct server_options;
@@ -51,11 +52,6 @@ bool http_serves_admin(const struct request *r);
 
 /* What S3 was asked for here since the start: all operations up to Website
  * in S3_OPS_TABLE. */
-struct http_traffic {
-    uint64_t received_bytes, sent_bytes; /* of bodies */
-    uint64_t ok, client_errors, server_errors;
-    uint64_t times[METRIC_BUCKETS]; /* requests by metric_bucket_us */
-};
-void http_traffic(struct http_traffic *out);
+void http_traffic(struct traffic *out);
 
 #endif
