@@ -277,23 +277,33 @@ static void job_in_worker(struct work *w)
     }
 }
 
-static void start_job(struct s3_upload *u)
+/* Has one of @workers go on in @fn. If none can, the upload has failed, and the
+ * caller must release the request. */
+static bool hand_over(struct s3_upload *u, struct workers *workers,
+                      void (*fn)(struct work *w))
 {
     u->busy = true;
-    u->work.fn = job_in_worker;
+    u->work.fn = fn;
     request_hold(u->request);
+    if (workers_run(workers, &u->work)) {
+        return true;
+    }
+    u->busy = false;
+    s3_upload_fail(
+        u, err_set(&u->err, ERR_BUSY, "too many requests are waiting"), S3_OK);
+    return false;
+}
+
+static void start_job(struct s3_upload *u)
+{
     s3_claims_begin(&u->claims, u->job.data, u->job.len);
     s3_upload_count_job(u, u->job.len > OBJECT_PUT_SMALL_BYTES);
-    if (!workers_run(
-            u->has_large_job ? u->store->chunk_workers : u->store->workers,
-            &u->work)) {
-        u->busy = false;
+    if (!hand_over(
+            u, u->has_large_job ? u->store->chunk_workers : u->store->workers,
+            job_in_worker)) {
         s3_upload_count_job(u, false);
         s3_claims_cancel(&u->claims);
         s3_upload_chunk_free(u, &u->job);
-        s3_upload_fail(
-            u, err_set(&u->err, ERR_BUSY, "too many requests are waiting"),
-            S3_OK);
         request_release(u->request);
     }
 }
@@ -350,15 +360,8 @@ static bool sse_known(struct s3_upload *u)
         return true;
     }
     u->ask_sse = false;
-    u->busy = true;
-    u->work.fn = ask_in_worker;
-    request_hold(u->request);
-    if (!workers_run(u->store->workers, &u->work)) {
-        u->busy = false;
+    if (!hand_over(u, u->store->workers, ask_in_worker)) {
         request_release(u->request);
-        s3_upload_fail(
-            u, err_set(&u->err, ERR_BUSY, "too many requests are waiting"),
-            S3_OK);
         return true;
     }
     return false;
@@ -595,14 +598,7 @@ static void start_end(struct s3_upload *u)
         s3_upload_name(u);
         return;
     }
-    u->work.fn = end_in_worker;
-    u->busy = true;
-    request_hold(u->request);
-    if (!workers_run(u->store->workers, &u->work)) {
-        u->busy = false;
-        s3_upload_fail(
-            u, err_set(&u->err, ERR_BUSY, "too many requests are waiting"),
-            S3_OK);
+    if (!hand_over(u, u->store->workers, end_in_worker)) {
         s3_upload_reply_failure(u);
         request_release(u->request);
     }
