@@ -549,9 +549,7 @@ static int start_now(struct request *r, struct err *err)
                             "start: erasure %llu is %s, and not done",
                             (unsigned long long)id, states[e.state]);
     meta_erase_free(&e);
-    if (rc == 0) {
-        json_write_u64(r->json, "id", id);
-    }
+    json_write_u64(r->json, "id", id);
     return rc;
 }
 

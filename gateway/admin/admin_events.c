@@ -468,9 +468,7 @@ static int decide(struct request *r, enum command_type type, struct err *err)
                                           .time_ms = r->time_ms});
         rc = request_propose_wait(r, NULL, err);
     }
-    if (rc == 0) {
-        json_write_u64(r->json, "events", all ? total : 1);
-    }
+    json_write_u64(r->json, "events", all ? total : 1);
     return rc;
 }
 

@@ -58,9 +58,7 @@ int admin_follow(struct request *r, struct err *err)
     int rc = meta_barrier(r->store->meta, err);
 
     rc = rc == 0 ? meta_follows_get(r->store->meta, &all, err) : rc;
-    if (rc == 0) {
-        put_follow(r->json, r->store, all.active);
-    }
+    put_follow(r->json, r->store, all.active);
     meta_follows_free(&all);
     return rc;
 }
@@ -68,12 +66,10 @@ int admin_follow(struct request *r, struct err *err)
 /* False: a reply was made. */
 static bool is_possible(struct request *r)
 {
-    if (meta_format(r->store->meta) < format_of_command(COMMAND_FOLLOW_SET)) {
-        return reply_refuse(
-            r, S3_PreconditionFailed,
-            "all servers of the cluster must be upgraded first");
-    }
-    return true;
+    return meta_format(r->store->meta) >=
+               format_of_command(COMMAND_FOLLOW_SET) ||
+           reply_refuse(r, S3_PreconditionFailed,
+                        "all servers of the cluster must be upgraded first");
 }
 
 static int propose(struct request *r, const char *not_found, struct err *err)

@@ -34,9 +34,6 @@ int admin_providers(struct request *r, struct err *err)
     size_t count = 0;
     int rc = record_rows_read(r->store, PROVIDER_ROWS, &rows, &count, err);
 
-    if (rc != 0) {
-        return rc;
-    }
     json_write_array(r->json, "providers");
     for (size_t i = 0; i < count; i++) {
         if (provider_url(&rows[i])[0] != '\0') {
@@ -44,7 +41,7 @@ int admin_providers(struct request *r, struct err *err)
         }
     }
     record_rows_free(rows, count);
-    return 0;
+    return rc;
 }
 
 /* ---- adding, changing and removing ---- */

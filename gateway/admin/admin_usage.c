@@ -260,8 +260,6 @@ int admin_limit_set(struct request *r, struct err *err)
                  ? admin_set_limits(r, subject, value, &counted, err)
                  : ADMIN_REPLIED;
     }
-    if (rc == 0) {
-        json_write_bool(r->json, "counted", counted);
-    }
+    json_write_bool(r->json, "counted", counted);
     return rc;
 }

@@ -170,13 +170,13 @@ void edge_settings(struct request *r)
     meta_device_free(&d);
 }
 
-static void reply_piece(struct request *r, int rc, const struct buf *piece,
-                        const struct err *err)
+/* The piece is in r->reply_body. */
+static void reply_piece(struct request *r, int rc, const struct err *err)
 {
     if (rc == 0) {
         reply_typed(r, 200, "application/octet-stream");
-        buf_append(&r->reply_body, piece->data, piece->len);
     } else {
+        buf_clear(&r->reply_body);
         edge_error(r,
                    rc == ERR_NOT_FOUND ? 404
                    : rc == ERR_RANGE   ? 400
@@ -213,7 +213,6 @@ void edge_update(struct request *r)
 {
     struct meta_device d = {.policy = NULL};
     struct device_offer o = {.bucket = NULL};
-    struct buf piece = {0};
     struct err err = {{0}};
     int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
 
@@ -222,10 +221,9 @@ void edge_update(struct request *r)
                                &err);
     }
     if (rc == 0) {
-        rc = read_piece(r, &o, &piece, &err);
+        rc = read_piece(r, &o, &r->reply_body, &err);
     }
-    reply_piece(r, rc, &piece, &err);
-    buf_free(&piece);
+    reply_piece(r, rc, &err);
     device_offer_free(&o);
     meta_device_free(&d);
 }
@@ -234,7 +232,6 @@ void edge_parcel(struct request *r)
 {
     struct meta_device d = {.policy = NULL};
     struct parcel_offers all = {.count = 0};
-    struct buf piece = {0};
     struct err err = {{0}};
     uint64_t offset = UINT64_MAX, bytes = 0; /* out of range, unless given */
     int rc = meta_device_local(r->store->meta, r->user->device, &d, &err);
@@ -244,14 +241,13 @@ void edge_parcel(struct request *r)
     rc = rc == 0 ? device_parcels_of(r->store, &d, &all, &err) : rc;
     if (rc == 0) {
         const struct parcel_offer *o = device_parcel_for(&all, d.name, 0);
-        rc = o != NULL ? device_parcel_fetch(r->store, o,
-                                             request_param_text(r, "sha256"),
-                                             offset, bytes, &piece, &err)
+        rc = o != NULL ? device_parcel_fetch(
+                             r->store, o, request_param_text(r, "sha256"),
+                             offset, bytes, &r->reply_body, &err)
                        : err_set(&err, ERR_NOT_FOUND,
                                  "no parcel is offered to this device");
     }
-    reply_piece(r, rc, &piece, &err);
-    buf_free(&piece);
+    reply_piece(r, rc, &err);
     device_parcels_free(&all);
     meta_device_free(&d);
 }
