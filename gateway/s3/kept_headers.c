@@ -50,9 +50,11 @@ static const struct {
  * would be to pretend. */
 static bool is_refused(const char *name)
 {
-    return strncasecmp(name, "x-amz-server-side-encryption-", 29) ==
-               0 || /* but s3_sse_knows */
-           strncasecmp(name, "x-amz-object-lock-event-hold-", 29) == 0 ||
+    static const char sse[] = "x-amz-server-side-encryption-";
+    static const char hold[] = "x-amz-object-lock-event-hold-";
+
+    return strncasecmp(name, sse, strlen(sse)) == 0 || /* but s3_sse_knows */
+           strncasecmp(name, hold, strlen(hold)) == 0 ||
            text_ieq(name, "x-amz-object-lock-event-hold") ||
            text_ieq(name, "x-amz-write-offset-bytes");
 }
