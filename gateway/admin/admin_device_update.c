@@ -14,8 +14,8 @@
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
-#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/devices/meta_device_walk.h"
 #include "store/store.h"
 
 #define NAMED_MAX 20 /* fill a terminal */

@@ -24,8 +24,8 @@
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
-#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/devices/meta_device_walk.h"
 #include "store/store.h"
 
 #define PAGE 1000

@@ -10,8 +10,8 @@
 #include "base/mem.h"
 #include "fleet/habit.h"
 #include "gateway/edge/device_terms.h"
-#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/devices/meta_device_walk.h"
 #include "store/options.h"
 #include "store/store.h"
 

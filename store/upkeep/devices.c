@@ -7,8 +7,8 @@
 #include "base/json_tree.h"
 #include "base/names.h"
 #include "fleet/obedience.h"
-#include "meta/tables/devices/device_walk.h"
 #include "meta/tables/devices/meta_device.h"
+#include "meta/tables/devices/meta_device_walk.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 

@@ -1,4 +1,4 @@
-#include "meta/tables/devices/device_walk.h"
+#include "meta/tables/devices/meta_device_walk.h"
 
 #include <stdlib.h>
 

@@ -1,9 +1,9 @@
-/* device_walk.h: goes through the devices in name order, a page at a time.
+/* meta_device_walk.h: goes through the devices by name, a page at a time.
  *
  * Threads: a walk belongs to its caller.
  */
-#ifndef GODWIT_META_DEVICE_WALK_H
-#define GODWIT_META_DEVICE_WALK_H
+#ifndef GODWIT_META_META_DEVICE_WALK_H
+#define GODWIT_META_META_DEVICE_WALK_H
 
 #include "meta/tables/devices/meta_device.h"
 
