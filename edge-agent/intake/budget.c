@@ -2,15 +2,13 @@
 
 #include <stdlib.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/fs.h"
-#include "base/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/units.h"
 #include "edge-agent/link/cert_time.h"
+#include "edge-agent/state_file.h"
 
 #define FILE_MAX 1024
 
@@ -24,36 +22,33 @@ static uint64_t day_of(uint64_t now_ms)
 
 static void load(struct budget *b)
 {
-    struct buf json = {0};
+    struct json_tree *tree = state_file_read(b->path, FILE_MAX);
 
-    if (fs_read(b->path, FILE_MAX, &json, NULL) == 0) {
-        struct json_tree *tree = json_tree_of((char *)json.data);
-        b->day = json_u64_or(json_tree_root(tree), "day", 0);
-        b->base = json_u64_or(json_tree_root(tree), "flash_bytes", 0);
-        json_tree_free(tree);
-        if (b->day <= CERT_TIME_FLOOR_MS / DAY_MS) {
-            b->day = 0; /* counted without a clock, and perhaps before a boot */
-        }
+    b->day = json_u64_or(json_tree_root(tree), "day", 0);
+    b->base = json_u64_or(json_tree_root(tree), "flash_bytes", 0);
+    json_tree_free(tree);
+    if (b->day <= CERT_TIME_FLOOR_MS / DAY_MS) {
+        b->day = 0; /* counted without a clock, and perhaps before a boot */
     }
-    buf_free(&json);
 }
 
 static void save(const struct budget *b)
 {
     struct buf json = {0};
+    struct json_writer w;
     struct err err;
 
     if (b->path == NULL) {
         return;
     }
-    buf_printf(&json, "{\"day\":%llu,\"flash_bytes\":%llu}\n",
-               (unsigned long long)b->day, (unsigned long long)b->base);
-    if (fs_write(b->path, json.data, json.len, 0600, &err) != 0) {
+    w = json_write_start(&json);
+    json_write_u64(&w, "day", b->day);
+    json_write_u64(&w, "flash_bytes", b->base);
+    if (state_file_write(b->path, &w, &err) != 0) {
         log_line(LOG_WARN,
                  "could not save today's count of bytes written to flash",
                  "err", err.text, NULL);
     }
-    buf_free(&json);
 }
 
 void budget_set(struct budget *b, const char *path, uint64_t per_day)

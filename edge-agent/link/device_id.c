@@ -6,14 +6,12 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/fs.h"
-#include "base/json_tree.h"
-#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "crypto/seal_name.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/state_file.h"
 
 #define CODE_PREFIX "gwe1."
 #define CODE_LEN (5 + 43 + 1 + DEVICE_ID_SECRET_TEXT)
@@ -428,25 +426,18 @@ int device_id_code_parse(const char *code, uint8_t ca[DEVICE_ID_CA_PIN],
 void sync_memory_load(const char *data, struct sync_memory *out)
 {
     char *path = mem_printf("%s/sync.json", data);
-    struct buf json = {0};
-
-    *out = (struct sync_memory){0};
-    if (fs_read(path, DEVICE_ID_JSON_MAX, &json, NULL) == 0) {
-        struct json_tree *tree = json_tree_of((char *)json.data);
-        const struct json_node *root = json_tree_root(tree);
-        const struct json_node *skew = json_at(root, "skew_ms");
-        out->number = json_u64_or(root, "number", 0);
-        out->skew_ms = skew != NULL ? strtoll(skew->text, NULL, 10) : 0;
-        out->seen_ms = json_u64_or(root, "seen_ms", 0);
-        out->sequence = json_u64_or(root, "sequence", 0);
-        out->refused = json_u64_or(root, "refused", 0);
-        out->data = (struct data_used){json_u64_or(root, "day", 0),
-                                       json_u64_or(root, "month", 0),
-                                       json_u64_or(root, "day_bytes", 0),
-                                       json_u64_or(root, "month_bytes", 0)};
-        json_tree_free(tree);
-    }
-    buf_free(&json);
+    struct json_tree *tree = state_file_read(path, DEVICE_ID_JSON_MAX);
+    const struct json_node *root = json_tree_root(tree);
+    const struct json_node *skew = json_at(root, "skew_ms");
+    out->number = json_u64_or(root, "number", 0);
+    out->skew_ms = skew != NULL ? strtoll(skew->text, NULL, 10) : 0;
+    out->seen_ms = json_u64_or(root, "seen_ms", 0);
+    out->sequence = json_u64_or(root, "sequence", 0);
+    out->refused = json_u64_or(root, "refused", 0);
+    out->data = (struct data_used){
+        json_u64_or(root, "day", 0), json_u64_or(root, "month", 0),
+        json_u64_or(root, "day_bytes", 0), json_u64_or(root, "month_bytes", 0)};
+    json_tree_free(tree);
     free(path);
 }
 
@@ -467,10 +458,7 @@ int sync_memory_save(const char *data, const struct sync_memory *m,
     json_write_u64(&w, "month", m->data.month);
     json_write_u64(&w, "day_bytes", m->data.day_bytes);
     json_write_u64(&w, "month_bytes", m->data.month_bytes);
-    json_write_finish(&w);
-    buf_char(&json, '\n');
-    code = fs_write(path, json.data, json.len, 0600, err);
-    buf_free(&json);
+    code = state_file_write(path, &w, err);
     free(path);
     return code;
 }

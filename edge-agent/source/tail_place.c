@@ -5,13 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/err.h"
-#include "base/fs.h"
-#include "base/json_tree.h"
-#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "edge-agent/state_file.h"
 
 #define FILE_MAX 1024
 
@@ -41,10 +38,7 @@ void tail_place_save(const char *data, const char *name,
         json_write_u64(&w, "id", id);
         put_place(&w, "after", after);
     }
-    json_write_finish(&w);
-    buf_char(&b, '\n');
-    if (fs_mkdirs(folder, &err) != 0 ||
-        fs_write(path, b.data, b.len, 0600, &err) != 0) {
+    if (fs_mkdirs(folder, &err) != 0 || state_file_write(path, &w, &err) != 0) {
         log_line(LOG_ERROR,
                  "could not save the position in a followed file; a restart "
                  "may repeat lines",
@@ -55,15 +49,11 @@ void tail_place_save(const char *data, const char *name,
     free(folder);
 }
 
-/* Returns true if the file names an object that never became durable. */
-static bool read_place(const char *data, const char *name, uint64_t coming_id,
-                       struct tail_place *out)
+bool tail_place_load(const char *data, const char *name, uint64_t coming_id,
+                     struct tail_place *out)
 {
     char *path = mem_printf("%s/tail/%s", data, name);
-    struct buf b = {0};
-    struct json_tree *tree = fs_read(path, FILE_MAX, &b, NULL) == 0
-                                 ? json_tree_of((const char *)b.data)
-                                 : NULL;
+    struct json_tree *tree = state_file_read(path, FILE_MAX);
     uint64_t id = json_u64_or(json_tree_root(tree), "id", 0);
     const struct json_node *place = json_at(
         json_tree_root(tree), id != 0 && id < coming_id ? "after" : "before");
@@ -72,15 +62,8 @@ static bool read_place(const char *data, const char *name, uint64_t coming_id,
         json_u64_or(place, "inode", 0), json_u64_or(place, "offset", 0),
         json_u64_or(place, "check", 0), json_u64_or(place, "changed_ns", 0)};
     json_tree_free(tree);
-    buf_free(&b);
     free(path);
     return id >= coming_id;
-}
-
-void tail_place_load(const char *data, const char *name, uint64_t coming_id,
-                     struct tail_place *out)
-{
-    (void)read_place(data, name, coming_id, out);
 }
 
 void tail_places_settle(const char *data, uint64_t coming_id)
@@ -92,7 +75,7 @@ void tail_places_settle(const char *data, uint64_t coming_id)
         struct tail_place place;
         /* The names of sources have no dot; other files here do. */
         if (strchr(e->d_name, '.') == NULL &&
-            read_place(data, e->d_name, coming_id, &place)) {
+            tail_place_load(data, e->d_name, coming_id, &place)) {
             tail_place_save(data, e->d_name, &place, 0, &place);
         }
     }

@@ -16,6 +16,7 @@
 #ifndef GODWIT_EDGE_TAIL_PLACE_H
 #define GODWIT_EDGE_TAIL_PLACE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* All zeros: nothing was read yet. */
@@ -29,8 +30,9 @@ struct tail_place {
  * objects never became durable. @coming_id is the spool's next id. */
 void tail_places_settle(const char *data, uint64_t coming_id);
 
-/* Call after tail_places_settle. */
-void tail_place_load(const char *data, const char *name, uint64_t coming_id,
+/* Call after tail_places_settle. Returns true if the file names an object that
+ * never became durable. */
+bool tail_place_load(const char *data, const char *name, uint64_t coming_id,
                      struct tail_place *out);
 /* With an @id of 0, only @before counts. A failure is logged. */
 void tail_place_save(const char *data, const char *name,

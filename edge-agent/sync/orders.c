@@ -4,18 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/decimal.h"
 #include "base/err.h"
-#include "base/fs.h"
-#include "base/json_tree.h"
-#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/pki.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/state_file.h"
 #include "fleet/obedience.h"
 
 struct orders {
@@ -184,16 +181,13 @@ bool orders_take(struct orders *o, const struct buf *settings)
 
 static void load(struct orders *o)
 {
-    struct buf json = {0};
+    struct json_tree *tree = state_file_read(o->path, DEVICE_ID_JSON_MAX);
 
-    if (fs_read(o->path, DEVICE_ID_JSON_MAX, &json, NULL) == 0) {
-        struct json_tree *tree = json_tree_of((char *)json.data);
-        if (json_u64_or(json_tree_root(tree), "number", 0) == o->number) {
-            (void)take(o, json_tree_root(tree), false);
-        }
-        json_tree_free(tree);
+    if (tree != NULL &&
+        json_u64_or(json_tree_root(tree), "number", 0) == o->number) {
+        (void)take(o, json_tree_root(tree), false);
     }
-    buf_free(&json);
+    json_tree_free(tree);
 }
 
 struct orders *orders_new(const char *data, const struct device_id *id)

@@ -20,13 +20,11 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/fs.h"
-#include "base/json_tree.h"
-#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/prim.h"
+#include "edge-agent/state_file.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "fleet/batch.h"
 #include "policy/metadata.h"
@@ -98,13 +96,10 @@ static void keep_upload(struct sync *s)
     json_write_u64(&w, "id", s->large->id);
     json_write_text(&w, "upload", s->large->upload);
     json_write_text(&w, "path", s->large->path);
-    json_write_finish(&w);
-    buf_char(&b, '\n');
-    if (fs_write(path, b.data, b.len, 0600, &err) != 0) {
+    if (state_file_write(path, &w, &err) != 0) {
         log_line(LOG_WARN, "could not write upload.json", "err", err.text,
                  NULL);
     }
-    buf_free(&b);
     free(path);
 }
 
@@ -112,23 +107,19 @@ static void keep_upload(struct sync *s)
 static uint64_t find_upload(const struct sync *s, char **upload, char **of)
 {
     char *path = file_path(s);
-    struct buf b = {0};
+    struct json_tree *tree = state_file_read(path, DEVICE_ID_JSON_MAX);
+    const struct json_node *root = json_tree_root(tree);
     uint64_t id = 0;
 
     *upload = *of = NULL;
-    if (fs_read(path, DEVICE_ID_JSON_MAX, &b, NULL) == 0) {
-        struct json_tree *tree = json_tree_of((char *)b.data);
-        const struct json_node *root = json_tree_root(tree);
-        if (json_u64_or(root, "number", 0) == s->id.number) {
-            id = json_u64_or(root, "id", 0);
-            *upload = mem_strdup(json_text_or(root, "upload", ""));
-            *of = mem_strdup(json_text_or(root, "path", ""));
-        }
-        json_tree_free(tree);
+    if (root != NULL && json_u64_or(root, "number", 0) == s->id.number) {
+        id = json_u64_or(root, "id", 0);
+        *upload = mem_strdup(json_text_or(root, "upload", ""));
+        *of = mem_strdup(json_text_or(root, "path", ""));
     }
-    buf_free(&b);
+    json_tree_free(tree);
     free(path);
-    return *upload != NULL ? id : 0;
+    return id;
 }
 
 /* ---- life ---- */

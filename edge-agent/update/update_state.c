@@ -7,14 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/buf.h"
-#include "base/fs.h"
-#include "base/json_tree.h"
-#include "base/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/state_file.h"
 
 #define STATE_MAX 4096 /* two lines and an error */
 #define NAME_HASH 8    /* bytes of the digest in a program's name */
@@ -119,11 +116,13 @@ static void remove_others(const char *data, const struct update_state *s)
 
 /* ---- the state ---- */
 
-static void take_state(const char *json, struct update_state *out)
+void update_state_load(const char *data, struct update_state *out)
 {
-    struct json_tree *tree = json_tree_of(json);
+    char *path = mem_printf("%s/update/state.json", data);
+    struct json_tree *tree = state_file_read(path, STATE_MAX);
     const struct json_node *root = json_tree_root(tree);
 
+    *out = (struct update_state){.phase = UPDATE_NONE};
     (void)release_parse(json_text_or(root, "current", ""), &out->current, NULL);
     (void)release_parse(json_text_or(root, "next", ""), &out->next, NULL);
     for (int i = 0; i <= UPDATE_FAILED && out->next.size > 0; i++) {
@@ -136,18 +135,6 @@ static void take_state(const char *json, struct update_state *out)
     out->starts = json_u64_or(root, "starts", 0);
     json_copy_text(root, "error", out->error, sizeof out->error);
     json_tree_free(tree);
-}
-
-void update_state_load(const char *data, struct update_state *out)
-{
-    char *path = mem_printf("%s/update/state.json", data);
-    struct buf json = {0};
-
-    *out = (struct update_state){.phase = UPDATE_NONE};
-    if (fs_read(path, STATE_MAX, &json, NULL) == 0) {
-        take_state((char *)json.data, out);
-    }
-    buf_free(&json);
     free(path);
 }
 
@@ -180,13 +167,10 @@ int update_state_save(const char *data, const struct update_state *s,
     json_write_u64(&w, "offer", s->offer);
     json_write_u64(&w, "starts", s->starts);
     json_write_text(&w, "error", s->phase == UPDATE_FAILED ? s->error : "");
-    json_write_finish(&w);
-    buf_char(&b, '\n');
-    code = fs_write(path, b.data, b.len, 0600, err);
+    code = state_file_write(path, &w, err);
     if (code == 0) {
         remove_others(data, s);
     }
-    buf_free(&b);
     free(path);
     return code;
 }
