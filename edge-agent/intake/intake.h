@@ -135,6 +135,10 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
 /* Whoever waited for a finished put no longer does: @done will not come. */
 void intake_forget(struct intake *in, void *arg);
 void intake_put_abort(struct intake_put *p); /* NULL is nothing */
+/* Opens, updates and finishes a put of the @what->size bytes at @bytes. */
+int intake_put_whole(struct intake *in, const struct intake_what *what,
+                     const void *bytes, intake_done done, void *arg,
+                     struct err *err);
 
 /* Applies the rules for redaction to a text that will be a part of an object,
  * and appends the result to @out. With @as_json it counts as declared to be

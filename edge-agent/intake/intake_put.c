@@ -800,6 +800,31 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
     return 0;
 }
 
+/* Releases @p, also on failure. */
+static int put_all(struct intake_put *p, const void *bytes, uint64_t size,
+                   intake_done done, void *arg, struct err *err)
+{
+    int code = intake_put_update(p, bytes, (size_t)size, err);
+
+    if (code == 0) {
+        code = intake_put_finish(p, done, arg, err);
+    }
+    if (code != 0) {
+        intake_put_abort(p);
+    }
+    return code;
+}
+
+int intake_put_whole(struct intake *in, const struct intake_what *what,
+                     const void *bytes, intake_done done, void *arg,
+                     struct err *err)
+{
+    struct intake_put *p;
+    int code = intake_put_open(in, what, &p, err);
+
+    return code == 0 ? put_all(p, bytes, what->size, done, arg, err) : code;
+}
+
 int intake_put_gathered(struct intake *in, const struct intake_what *what,
                         const void *text, uint8_t lane, const struct buf *marks,
                         struct err *err)
@@ -814,12 +839,5 @@ int intake_put_gathered(struct intake *in, const struct intake_what *what,
     p->redact = NULL;
     p->lane = lane;
     buf_append(&p->meta, marks->data, marks->len);
-    code = intake_put_update(p, text, (size_t)what->size, err);
-    if (code == 0) {
-        code = intake_put_finish(p, NULL, NULL, err);
-    }
-    if (code != 0) {
-        intake_put_abort(p);
-    }
-    return code;
+    return put_all(p, text, what->size, NULL, NULL, err);
 }

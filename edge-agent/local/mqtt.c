@@ -399,20 +399,8 @@ static int keep(struct mqtt *m, const struct buf *name, const uint8_t *bytes,
         .size = len,
         .name_len = (size_t)(topic_end - name->data),
         .mark = k->id != 0 ? k->mark : 0};
-    struct intake_put *put;
-    int code = intake_put_open(m->intake, &what, &put, err);
 
-    if (code != 0) {
-        return code;
-    }
-    code = intake_put_update(put, bytes, len, err);
-    if (code == 0) {
-        code = intake_put_finish(put, on_kept, k, err);
-    }
-    if (code != 0) {
-        intake_put_abort(put);
-    }
-    return code;
+    return intake_put_whole(m->intake, &what, bytes, on_kept, k, err);
 }
 
 /* It will never be an object: the broker is to keep it no longer. */

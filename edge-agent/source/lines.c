@@ -116,18 +116,9 @@ static int put_object(struct lines *l, uint64_t id, struct err *err)
                                      .class_id = l->o.class_id,
                                      .content_type = "application/x-ndjson",
                                      .size = l->text.len};
-    struct intake_put *put = NULL;
-    int code = intake_put_open(l->o.intake, &what, &put, err);
+    int code =
+        intake_put_whole(l->o.intake, &what, l->text.data, NULL, NULL, err);
 
-    if (code == 0) {
-        code = intake_put_update(put, l->text.data, l->text.len, err);
-    }
-    if (code == 0) {
-        code = intake_put_finish(put, NULL, NULL, err);
-    }
-    if (code != 0) {
-        intake_put_abort(put);
-    }
     free(key);
     return code;
 }
