@@ -38,7 +38,6 @@
 #include "edge-agent/sync/rules.h"
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/update/parcel_state.h"
-#include "edge-agent/update/update_state.h"
 
 #define TOKEN_MAX 256
 #define TOKEN_MIN 16
@@ -460,59 +459,6 @@ static void on_status(void *arg, struct json_writer *w)
     json_write_u64(w, "watch_waiting", st.waiting);
 }
 
-static int subscribe(struct agent *a, const struct agent_config *c,
-                     struct err *err)
-{
-    const struct mqtt_options o = {.url = c->mqtt,
-                                   .ca_file = c->mqtt_ca,
-                                   .cert_file = c->mqtt_cert,
-                                   .key_file = c->mqtt_key,
-                                   .topics = &c->mqtt_topic,
-                                   .client = c->mqtt_client,
-                                   .data = c->data,
-                                   .login_file = c->mqtt_login_file,
-                                   .insecure = c->insecure,
-                                   .bucket = c->bucket,
-                                   .prefix = c->prefix};
-
-    return c->mqtt == NULL ? 0
-                           : mqtt_new(a->loop, a->intake, &o, &a->mqtt, err);
-}
-
-static int watch_all(struct agent *a, const struct agent_config *c,
-                     struct err *err)
-{
-    char *lock = agent_path(c->data, "lock");
-    char *parcel =
-        c->receive != NULL ? agent_path(c->receive, "current") : NULL;
-    const char *own[] = {lock,
-                         parcel,
-                         c->config,
-                         c->token_file,
-                         c->access_key_file,
-                         c->mqtt_login_file,
-                         c->mqtt_key,
-                         c->mqtt_cert,
-                         c->mqtt_ca,
-                         c->s3_ca};
-    int code = 0;
-
-    a->watch = watch_new(a->loop, a->intake, c->bucket, c->prefix,
-                         c->watch_subfolders, &c->sources.tail);
-    for (size_t i = 0; code == 0 && i < c->watch.count; i++) {
-        code = watch_add(a->watch, c->watch.items[i], err);
-    }
-    for (size_t i = 0; code == 0 && i < sizeof own / sizeof own[0]; i++) {
-        code = watch_spare(a->watch, own[i], err);
-    }
-    free(lock);
-    free(parcel);
-    if (code == 0) {
-        watch_recall(a->watch, c->data);
-    }
-    return code;
-}
-
 /* Starts everything that brings objects in, except for the local S3 interface.
  */
 static int open_sources(struct agent *a, struct err *err)
@@ -524,9 +470,12 @@ static int open_sources(struct agent *a, struct err *err)
 
     free(place);
     if (code == 0) {
-        code = watch_all(a, c, err);
+        code = watch_new(a->loop, a->intake, c, &a->watch, err);
     }
-    return code == 0 ? subscribe(a, c, err) : code;
+    if (code == 0 && c->mqtt != NULL) {
+        code = mqtt_new(a->loop, a->intake, c, &a->mqtt, err);
+    }
+    return code;
 }
 
 static void on_flush(void *arg, void (*done)(void *, int, const char *),
@@ -685,38 +634,23 @@ static void on_report(void *arg, struct json_writer *w)
 
 static int start_sync(struct agent *a, struct err *err)
 {
-    const struct agent_config *c = &a->c;
-    struct sync_options o = {
-        .data = c->data,
-        .gateway = c->gateway,
-        .proxy = c->proxy != NULL ? &a->proxy : NULL,
-        .insecure = c->insecure,
-        .newest_first = c->newest_first,
-        .rate = c->rate,
-        .hours = a->flags.sync.hours,
-        .answer_ms = c->answer_timeout,
-        .refused_after_ms = c->refused_after,
+    const struct sync_options o = {
+        .config = &a->c,
+        .keys = &a->keys,
+        .proxy = a->c.proxy != NULL ? &a->proxy : NULL,
         .names = a->settings.names ? &a->names : NULL,
         .parcel = &a->parcel,
         .parcel_taken = on_parcel,
-        .receive = c->receive,
         .settings = on_settings,
         .report = on_report,
         .has_news = has_news,
         .arg = a,
     };
-    struct sync_store store = {&a->keys, c->s3_ca, c->snowball};
-    struct update_options update = {c->data, &c->update_key, c->update_trial};
     int code = 0;
 
-    if (c->s3_endpoint != NULL) {
-        o.gateway = c->s3_endpoint;
-        o.store = &store;
-    } else if (a->below != NULL) {
-        a->orders = orders_new(c->data, &a->id);
-        o.update = c->update_key.count > 0 ? &update : NULL;
-    }
     if (a->below != NULL) {
+        a->orders =
+            a->c.s3_endpoint == NULL ? orders_new(a->c.data, &a->id) : NULL;
         code = sync_new(a->loop, a->intake, &a->id, &o, &a->sync, err);
     }
     if (code == 0) {

@@ -23,6 +23,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "crypto/digest.h"
+#include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/resolve.h"
@@ -66,8 +67,8 @@ struct mqtt {
     const char *bucket, *prefix;
     struct uplink_url url;
     struct mqtt_login login;
-    struct buf login_text, client; /* what login points into */
-    struct edge_tls_trust *trust;  /* NULL: no TLS */
+    struct buf login_text;        /* what login points into */
+    struct edge_tls_trust *trust; /* NULL: no TLS */
 
     enum phase phase;
     struct resolve *resolve;
@@ -299,12 +300,9 @@ static void forget_kept(struct kept *k)
  * waits for those before it. */
 static void acknowledge_settled(struct mqtt *m)
 {
-    struct list_node *next;
-
-    for (struct list_node *n = m->kept.next; n != &m->kept; n = next) {
+    LIST_EACH_SAFE (n, &m->kept) {
         struct kept *k = LIST_OF(n, struct kept, node);
         bool ours = k->connection == m->connection;
-        next = n->next;
         if (!k->settled && ours) {
             break;
         }
@@ -661,24 +659,24 @@ static void on_timer(struct loop_timer *t)
 /* ---- life ---- */
 
 /* "mqtt://HOST[:PORT]", or mqtts */
-static int parse_url(struct mqtt *m, const struct mqtt_options *o,
+static int parse_url(struct mqtt *m, const struct agent_config *c,
                      struct err *err)
 {
-    bool tls = text_starts(o->url, "mqtts://");
+    bool tls = text_starts(c->mqtt, "mqtts://");
     unsigned port = tls ? TLS_PORT : PORT;
     const char *host;
     char *http;
     int code;
 
-    if (!tls && !text_starts(o->url, "mqtt://")) {
+    if (!tls && !text_starts(c->mqtt, "mqtt://")) {
         return err_set(
             err, ERR_BAD_INPUT,
             "--mqtt %s: expected mqtt://HOST[:PORT] or mqtts://HOST[:PORT]",
-            o->url);
+            c->mqtt);
     }
-    host = strstr(o->url, "//") + 2;
+    host = strstr(c->mqtt, "//") + 2;
     http = mem_printf("%s//%s", tls ? "https:" : "http:", host);
-    code = uplink_url_parse(http, o->insecure, &m->url, err);
+    code = uplink_url_parse(http, c->insecure, &m->url, err);
     if (code == 0 && strrchr(host, ':') == NULL) {
         m->url.port = (uint16_t)port;
         snprintf(m->url.authority, sizeof m->url.authority, "%s:%u",
@@ -714,15 +712,15 @@ static int read_login(struct mqtt *m, const char *path, struct err *err)
                          "line and the password on the second");
 }
 
-static int present(struct mqtt *m, const struct mqtt_options *o,
+static int present(struct mqtt *m, const struct agent_config *c,
                    struct err *err)
 {
-    if (o->cert_file == NULL || o->key_file == NULL || m->trust == NULL) {
+    if (c->mqtt_cert == NULL || c->mqtt_key == NULL || m->trust == NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "--mqtt-cert and --mqtt-key must be given together, and "
                        "require mqtts://");
     }
-    return edge_tls_trust_present(m->trust, o->cert_file, o->key_file, err);
+    return edge_tls_trust_present(m->trust, c->mqtt_cert, c->mqtt_key, err);
 }
 
 static int judge_topics(const struct config_list *topics, struct err *err)
@@ -742,7 +740,7 @@ static int judge_topics(const struct config_list *topics, struct err *err)
     return 0;
 }
 
-int mqtt_new(struct loop *loop, struct intake *in, const struct mqtt_options *o,
+int mqtt_new(struct loop *loop, struct intake *in, const struct agent_config *c,
              struct mqtt **out, struct err *err)
 {
     struct mqtt *m = mem_alloc(sizeof *m);
@@ -750,33 +748,32 @@ int mqtt_new(struct loop *loop, struct intake *in, const struct mqtt_options *o,
 
     m->loop = loop;
     m->intake = in;
-    m->bucket = o->bucket;
-    m->prefix = o->prefix;
+    m->bucket = c->bucket;
+    m->prefix = c->prefix;
     m->fd.fd = -1;
     list_init(&m->kept);
     loop_timer_init(&m->timer, on_timer);
-    code = judge_topics(o->topics, err);
+    code = judge_topics(&c->mqtt_topic, err);
     if (code == 0) {
-        code = parse_url(m, o, err);
+        code = parse_url(m, c, err);
     }
     if (code == 0 && m->url.tls) {
-        code = edge_tls_trust_file(o->ca_file, &m->trust, err);
+        code = edge_tls_trust_file(c->mqtt_ca, &m->trust, err);
     }
-    if (code == 0 && (o->cert_file != NULL || o->key_file != NULL)) {
-        code = present(m, o, err);
+    if (code == 0 && (c->mqtt_cert != NULL || c->mqtt_key != NULL)) {
+        code = present(m, c, err);
     }
-    if (code == 0 && o->login_file != NULL) {
-        code = read_login(m, o->login_file, err);
+    if (code == 0 && c->mqtt_login_file != NULL) {
+        code = read_login(m, c->mqtt_login_file, err);
     }
     if (code != 0) {
         mqtt_free(m);
         return code;
     }
-    mqtt_session_open(&m->session, o->data,
-                      spool_coming_id(intake_spool(in)) <= 1, o->topics);
-    buf_printf(&m->client, "%s",
-               *o->client != '\0' ? o->client : m->session.client);
-    m->login.client = (const char *)m->client.data;
+    mqtt_session_open(&m->session, c->data,
+                      spool_coming_id(intake_spool(in)) <= 1, &c->mqtt_topic);
+    m->login.client =
+        *c->mqtt_client != '\0' ? c->mqtt_client : m->session.client;
     m->login.keep_alive_s = MQTT_KEEP_ALIVE_S;
     remember_held(m);
     loop_timer_set(loop, &m->timer, 0);
@@ -802,7 +799,6 @@ void mqtt_free(struct mqtt *m)
     }
     edge_tls_trust_free(m->trust);
     buf_wipe(&m->login_text);
-    buf_free(&m->client);
     mqtt_session_close(&m->session);
     free(m);
 }

@@ -24,10 +24,7 @@
 #ifndef GODWIT_EDGE_MQTT_H
 #define GODWIT_EDGE_MQTT_H
 
-#include <stdbool.h>
-
-#include "base/config.h"
-
+struct agent_config;
 struct err;
 struct intake;
 struct json_writer;
@@ -39,20 +36,9 @@ struct outages;
 #define MQTT_MESSAGE_MAX (1024U * 1024)
 #define MQTT_SEEN 1024 /* messages last taken; a broker may repeat many */
 
-struct mqtt_options {
-    const char *url;                  /* mqtt[s]://HOST[:PORT] */
-    const char *ca_file;              /* for mqtts: whom to believe, PEM */
-    const char *cert_file, *key_file; /* ... and who we are; NULL: nobody */
-    const struct config_list *topics; /* kept */
-    const char *client;               /* "": the session's default */
-    const char *data;                 /* the agent's folder */
-    const char *login_file;      /* user, password: a line each; NULL: none */
-    bool insecure;               /* to another machine without TLS */
-    const char *bucket, *prefix; /* kept */
-};
-
-/* ERR_BAD_INPUT: names the option. */
-int mqtt_new(struct loop *loop, struct intake *in, const struct mqtt_options *o,
+/* Subscribes as the options --mqtt* of @c say, which it keeps. ERR_BAD_INPUT
+ * names the option. */
+int mqtt_new(struct loop *loop, struct intake *in, const struct agent_config *c,
              struct mqtt **out, struct err *err);
 void mqtt_free(struct mqtt *m); /* NULL is nothing */
 /* Writes members of the status. */

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/config.h"
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/list.h"
@@ -18,6 +17,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_keys.h"
@@ -52,7 +52,7 @@ struct watched {
 struct watch {
     struct loop *loop;
     struct intake *intake;
-    char *bucket, *prefix;
+    char *place; /* "BUCKET/PREFIX" */
     const struct config_list *followed;
     struct watch_tree *tree;
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
@@ -77,23 +77,6 @@ static void soon(struct watch *w)
     loop_timer_set(w->loop, &w->tick, 0);
 }
 
-static void let_go(struct watched *f)
-{
-    struct watch *w = f->watch;
-
-    if (f->state != WAITING) {
-        w->open--;
-    }
-    intake_put_abort(f->put);
-    if (f->fd >= 0) {
-        close(f->fd);
-    }
-    list_remove(&f->node);
-    w->count--;
-    free(f->name);
-    free(f);
-}
-
 static void wait_again(struct watched *f, uint64_t ms)
 {
     if (f->state != WAITING) {
@@ -107,6 +90,15 @@ static void wait_again(struct watched *f, uint64_t ms)
     }
     f->state = WAITING;
     f->due_ms = clock_mono_ms() + ms;
+}
+
+static void let_go(struct watched *f)
+{
+    wait_again(f, 0); /* which closes what is open */
+    list_remove(&f->node);
+    f->watch->count--;
+    free(f->name);
+    free(f);
 }
 
 /* How the file is now; false: it is no plain file, or gone. */
@@ -331,7 +323,7 @@ static int open_object(struct watched *f, struct err *err)
     struct watch *w = f->watch;
     bool claimed;
     char *below = key_of(f, &claimed);
-    char *key = mem_printf("%s/%s%s", w->bucket, w->prefix, below);
+    char *key = mem_printf("%s%s", w->place, below);
     const struct intake_what what = {.key = key,
                                      .key_len = strlen(key),
                                      .class_id = INTAKE_CLASS,
@@ -509,27 +501,8 @@ static void on_tick(struct loop_timer *t)
 
 /* ---- life ---- */
 
-struct watch *watch_new(struct loop *loop, struct intake *in,
-                        const char *bucket, const char *prefix, bool below,
-                        const struct config_list *followed)
-{
-    struct watch *w = mem_alloc(sizeof *w);
-
-    w->loop = loop;
-    w->intake = in;
-    w->bucket = mem_strdup(bucket);
-    w->prefix = mem_strdup(prefix);
-    w->tree = watch_tree_new(loop, below, know, w);
-    w->below = below;
-    w->followed = followed;
-    w->old_keys = -1;
-    w->run = mem_alloc(READ_SIZE);
-    list_init(&w->files);
-    loop_timer_init(&w->tick, on_tick);
-    return w;
-}
-
-int watch_add(struct watch *w, const char *text, struct err *err)
+/* Adds the folder "[NAME=]DIR". */
+static int add_folder(struct watch *w, const char *text, struct err *err)
 {
     unsigned count = watch_tree_count(w->tree);
     struct watch_name name = {.below = NULL};
@@ -548,7 +521,9 @@ int watch_add(struct watch *w, const char *text, struct err *err)
     return 0;
 }
 
-int watch_spare(const struct watch *w, const char *path, struct err *err)
+/* Returns ERR_BAD_INPUT if the file @path, or the files of the folder @path,
+ * would be taken. @path may be NULL. */
+static int spare(const struct watch *w, const char *path, struct err *err)
 {
     char *file = path != NULL ? realpath(path, NULL) : NULL;
     struct stat st;
@@ -574,13 +549,51 @@ int watch_spare(const struct watch *w, const char *path, struct err *err)
     return code;
 }
 
-void watch_recall(struct watch *w, const char *data)
+int watch_new(struct loop *loop, struct intake *in,
+              const struct agent_config *c, struct watch **out, struct err *err)
 {
-    char *place = mem_printf("%s/%s", w->bucket, w->prefix);
+    struct watch *w = mem_alloc(sizeof *w);
+    char *lock = agent_path(c->data, "lock");
+    char *parcel =
+        c->receive != NULL ? agent_path(c->receive, "current") : NULL;
+    const char *own[] = {lock,
+                         parcel,
+                         c->config,
+                         c->token_file,
+                         c->access_key_file,
+                         c->mqtt_login_file,
+                         c->mqtt_key,
+                         c->mqtt_cert,
+                         c->mqtt_ca,
+                         c->s3_ca};
+    int code = 0;
 
+    w->loop = loop;
+    w->intake = in;
+    w->place = mem_printf("%s/%s", c->bucket, c->prefix);
+    w->below = c->watch_subfolders;
+    w->tree = watch_tree_new(loop, w->below, know, w);
+    w->followed = &c->sources.tail;
+    w->old_keys = -1;
+    w->run = mem_alloc(READ_SIZE);
+    list_init(&w->files);
+    loop_timer_init(&w->tick, on_tick);
+    for (size_t i = 0; code == 0 && i < c->watch.count; i++) {
+        code = add_folder(w, c->watch.items[i], err);
+    }
+    for (size_t i = 0; code == 0 && i < sizeof own / sizeof own[0]; i++) {
+        code = spare(w, own[i], err);
+    }
+    free(lock);
+    free(parcel);
+    if (code != 0) {
+        watch_free(w);
+        return code;
+    }
     w->old_keys =
-        watch_keys_open(data, place, w->names, watch_tree_count(w->tree));
-    free(place);
+        watch_keys_open(c->data, w->place, w->names, watch_tree_count(w->tree));
+    *out = w;
+    return 0;
 }
 
 void watch_status(const struct watch *w, struct watch_status *out)
@@ -625,7 +638,6 @@ void watch_free(struct watch *w)
     loop_timer_clear(&w->tick);
     mem_wipe(w->run, READ_SIZE);
     free(w->run);
-    free(w->bucket);
-    free(w->prefix);
+    free(w->place);
     free(w);
 }

@@ -19,10 +19,9 @@
 #ifndef GODWIT_EDGE_WATCH_H
 #define GODWIT_EDGE_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
-struct config_list;
+struct agent_config;
 struct err;
 struct intake;
 struct loop;
@@ -40,20 +39,13 @@ struct watch_status {
     uint64_t taken, refused, waiting;
 };
 
-/* @below: take files in folders of the watched ones, too. @followed is
- * borrowed, and holds "NAME=PATH" for each file that is left to --tail. */
-struct watch *watch_new(struct loop *loop, struct intake *in,
-                        const char *bucket, const char *prefix, bool below,
-                        const struct config_list *followed);
+/* Watches the folders of --watch in @c, which it keeps, but leaves the files of
+ * --tail alone. Returns ERR_NOT_FOUND or ERR_IO if a folder cannot be watched,
+ * ERR_LIMIT, or ERR_BAD_INPUT, also if a file of the agent would be taken. */
+int watch_new(struct loop *loop, struct intake *in,
+              const struct agent_config *c, struct watch **out,
+              struct err *err);
 void watch_free(struct watch *w);
-/* Adds the folder "[NAME=]DIR". ERR_NOT_FOUND, ERR_IO: it cannot be watched.
- * ERR_BAD_INPUT, ERR_LIMIT. */
-int watch_add(struct watch *w, const char *text, struct err *err);
-/* Returns ERR_BAD_INPUT if the file @path, or the files of the folder @path,
- * would be taken. @path may be NULL. */
-int watch_spare(const struct watch *w, const char *path, struct err *err);
-/* Call after the last watch_add (watch_keys.h). */
-void watch_recall(struct watch *w, const char *data);
 void watch_status(const struct watch *w, struct watch_status *out);
 /* Adds the folders that cannot be read, or in which a file is stuck for another
  * reason than a full spool. */

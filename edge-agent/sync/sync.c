@@ -703,7 +703,7 @@ static void make_flights(struct sync *s, const struct sync_options *o)
                                 .proxy = o->proxy,
                                 .trust = s->trust,
                                 .rate = &s->rate,
-                                .answer_ms = o->answer_ms};
+                                .answer_ms = o->config->answer_timeout};
 
     for (size_t i = 0; i < SYNC_FLIGHTS; i++) {
         s->flights[i].sync = s;
@@ -711,8 +711,8 @@ static void make_flights(struct sync *s, const struct sync_options *o)
         s->flights[i].ids = mem_calloc(SYNC_BATCH_OBJECTS, sizeof(uint64_t));
     }
     s->reader = uplink_new(s->loop, &uo);
-    if (o->update != NULL) {
-        s->update = sync_update_new(s, o->update);
+    if (s->store == NULL && o->config->update_key.count > 0) {
+        s->update = sync_update_new(s, o->config);
         s->parcel = sync_parcel_new(s, o);
     }
 }
@@ -721,19 +721,20 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
              const struct sync_options *o, struct sync **out, struct err *err)
 {
     struct sync *s = mem_alloc(sizeof *s);
-    const char *gateway = o->gateway != NULL ? o->gateway : id->gateway;
-    int code = uplink_urls_parse(gateway, o->insecure, s->gateways,
-                                 &s->gateway_count, err);
+    const struct agent_config *c = o->config;
+    const char *given = c->s3_endpoint != NULL ? c->s3_endpoint : c->gateway;
+    int code =
+        uplink_urls_parse(given != NULL ? given : id->gateway, c->insecure,
+                          s->gateways, &s->gateway_count, err);
 
     s->url = s->gateways[0];
     s->loop = loop;
     s->intake = in;
     s->spool = intake_spool(in);
     s->first_id = spool_coming_id(s->spool);
-    s->hours = o->hours;
-    s->stuck.after_ms = o->refused_after_ms;
+    s->stuck.after_ms = c->refused_after;
     s->settings_due = true;
-    set_rate(s, o->rate);
+    set_rate(s, c->rate);
     s->on_settings = o->settings;
     s->on_report = o->report;
     s->has_news = o->has_news;
@@ -742,21 +743,19 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
         s->sealed_names = true;
         s->names = *o->names;
     }
-    sync_memory_load(o->data, &s->memory);
+    s->data = c->data;
+    sync_memory_load(s->data, &s->memory);
     s->stored = s->memory;
-    if (o->store != NULL) {
-        s->store_is = *o->store;
-        s->store = &s->store_is;
-    }
+    s->store = c->s3_endpoint != NULL ? o->keys : NULL;
+    s->snowball = c->snowball;
     s->id = *id; /* given back on failure */
     if (code == 0) {
         code = check_spool(s, err);
     }
     if (code == 0 && s->url.tls) {
-        code = o->store != NULL
-                   ? edge_tls_trust_file(o->store->ca_file, &s->trust, err)
-                   : edge_tls_trust_new(&id->ca, &id->cert, &id->key, &s->trust,
-                                        err);
+        code = s->store != NULL ? edge_tls_trust_file(c->s3_ca, &s->trust, err)
+                                : edge_tls_trust_new(&id->ca, &id->cert,
+                                                     &id->key, &s->trust, err);
     }
     if (code != 0) {
         free(s);
@@ -768,8 +767,7 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
                                          .seen_ms = s->memory.seen_ms,
                                          .data = s->memory.data};
     }
-    s->data = mem_strdup(o->data);
-    sync_plan_init(&s->plan, o->newest_first);
+    sync_plan_init(&s->plan, c->newest_first);
     s->refusals = (struct tally){.level = LOG_ERROR,
                                  .message = "the cluster refused an object"};
     s->damages = (struct tally){
@@ -827,7 +825,6 @@ void sync_free(struct sync *s)
     edge_tls_trust_free(s->next);
     device_id_free(&s->id);
     metered_free(&s->metered);
-    free(s->data);
     mem_wipe(&s->names, sizeof s->names);
     free(s);
 }

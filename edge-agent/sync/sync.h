@@ -28,6 +28,7 @@
 #include "edge-agent/sync/sync_plan.h"
 #include "fleet/edge_policy.h"
 
+struct agent_config;
 struct buf;
 struct device_id;
 struct err;
@@ -38,7 +39,6 @@ struct parcel;
 struct s3_keys;
 struct seal_names;
 struct sync;
-struct update_options;
 
 #define SYNC_FLIGHTS 2
 #define SYNC_BATCH_BYTES \
@@ -46,44 +46,27 @@ struct update_options;
 #define SYNC_PART (1024U * 1024)
 #define SYNC_STORE_PART (5U * 1024 * 1024) /* S3: the least that a part has */
 
-/* Deliver to any S3 store, instead of to a cluster that the device is enrolled
- * with: sync_s3.c. */
-struct sync_store {
-    const struct s3_keys *keys; /* kept */
-    const char *ca_file;        /* PEM: whom to believe */
-    bool snowball;              /* many small objects in one tar */
-};
-
 struct sync_options {
-    const char *data;          /* copied */
-    const char *gateway;       /* one or several; NULL: as at the enrolment */
-    const struct proxy *proxy; /* kept; NULL: none */
-    bool insecure;
-    bool newest_first;
-    uint64_t rate; /* bytes a second; 0: no bound */
-    struct sync_hours hours;
-    uint64_t answer_ms;
-    uint64_t refused_after_ms;      /* see sync_refused.c */
+    /* Kept. With --s3-endpoint, objects go to any S3 store (sync_s3.c) instead
+     * of the cluster. With --update-key, updates are on (sync_update.h). */
+    const struct agent_config *config;
+    const struct s3_keys *keys;     /* kept; for --s3-endpoint */
+    const struct proxy *proxy;      /* kept; NULL: none */
     const struct seal_names *names; /* by which keys are sealed; NULL. Copied */
-    const struct sync_store *store; /* NULL: the cluster */
-    /* NULL if updates are off (sync_update.h). */
-    const struct update_options *update;
-    /* With @update, the sync replaces *@parcel by each one that it accepts, and
-     * calls @parcel_taken (sync_parcel.h). @receive is kept, and may be NULL.
-     */
+    /* With updates, the sync replaces *@parcel by each one that it accepts, and
+     * calls @parcel_taken (sync_parcel.h). */
     struct parcel *parcel;
     void (*parcel_taken)(void *arg);
-    const char *receive;
     /* The cluster's settings came, with a NUL at their end; what else to
-     * report, as JSON members. May be NULL. */
+     * report, as JSON members. */
     void (*settings)(void *arg, const struct buf *json);
     void (*report)(void *arg, struct json_writer *w);
-    /* Returns true if @report has something new to tell. May be NULL. */
+    /* Returns true if @report has something new to tell. */
     bool (*has_news)(void *arg);
     void *arg;
 };
 
-/* What may change while it runs; at first as the options have it. */
+/* What may change while it runs. */
 struct sync_rules {
     struct sync_order order;
     uint64_t rate;

@@ -44,7 +44,7 @@ static void look_for_news(struct sync *s, uint64_t now)
     report_plan_objects(&s->reports, e.objects - s->reported.objects, now);
     if (e.troubles != s->reported.troubles ||
         (sync_is_stuck(s) && e.objects != s->reported.objects) ||
-        (s->has_news != NULL && s->has_news(s->arg))) {
+        s->has_news(s->arg)) {
         report_plan_news(&s->reports, now);
     }
 }
@@ -75,9 +75,7 @@ static void put_report(struct sync *s, struct buf *b)
     sync_traffic_put(s, &w);
     sync_update_put(s, &w);
     sync_parcel_put(s, &w);
-    if (s->on_report != NULL) {
-        s->on_report(s->arg, &w);
-    }
+    s->on_report(s->arg, &w);
     json_write_finish(&w);
 }
 
@@ -157,9 +155,7 @@ static void take_settings(struct sync *s, const struct uplink_answer *a)
     }
     device_id_settings_free(&parsed);
     sync_succeeded(s);
-    if (s->on_settings != NULL) {
-        s->on_settings(s->arg, &json);
-    }
+    s->on_settings(s->arg, &json);
     if (json.len == s->id.settings.len &&
         memcmp(json.data, s->id.settings.data, json.len) == 0) {
         buf_free(&json);

@@ -8,6 +8,7 @@
 #include "base/s3_answer.h"
 #include "crypto/prim.h"
 #include "crypto/seal_name.h"
+#include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/intake/tally.h"
 #include "edge-agent/link/device_id.h"
@@ -92,9 +93,9 @@ struct sync {
     struct loop *loop;
     struct intake *intake;
     struct spool *spool;
-    char *data;
-    const struct sync_store *store; /* NULL: the cluster */
-    struct sync_store store_is;
+    const char *data;
+    const struct s3_keys *store; /* its keys; NULL: the cluster */
+    bool snowball;         /* the store takes many small objects in one tar */
     struct device_id id;   /* empty with a store */
     struct uplink_url url; /* of the last request */
     struct uplink_url gateways[UPLINK_URLS_MAX];

@@ -352,10 +352,10 @@ struct sync_parcel *sync_parcel_new(struct sync *s,
     struct sync_parcel *p = mem_alloc(sizeof *p);
 
     p->sync = s;
-    p->keys = o->update->keys;
+    p->keys = &o->config->update_key;
     p->held = o->parcel;
     p->on_taken = o->parcel_taken;
-    p->folder.path = o->receive;
+    p->folder.path = o->config->receive;
     (void)device_id_settings_read(&s->id.settings, &p->enrolled, NULL);
     loop_timer_init(&p->step, on_step);
     return p;

@@ -36,7 +36,7 @@ void sync_s3_sign(struct flight *f, struct uplink_request *r)
                                        .time_ms = sync_now(s, &known)};
 
     buf_clear(&f->fields);
-    s3_sign(s->store->keys, &sr, &f->fields);
+    s3_sign(s->store, &sr, &f->fields);
     r->fields = (const char *)f->fields.data;
 }
 
@@ -113,13 +113,13 @@ static void judge_tar(struct flight *f, int status, const struct s3_outcome *o)
     for (size_t i = 0; i < f->count; i++) {
         s->untarred = f->ids[i] > s->untarred ? f->ids[i] : s->untarred;
     }
-    if (s->store->snowball &&
+    if (s->snowball &&
         (status == 400 || status == 501 || o->verdict == S3_VERDICT_INVALID)) {
         log_line(LOG_WARN,
                  "the store refuses tar archives; sending each object by "
                  "itself from now on",
                  "err", s->error, NULL);
-        s->store_is.snowball = false;
+        s->snowball = false;
     }
 }
 
@@ -355,7 +355,7 @@ bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large)
         return false;
     }
     buf_clear(&f->body);
-    if (!s->store->snowball || e->stored_size > SMALL_MAX ||
+    if (!s->snowball || e->stored_size > SMALL_MAX ||
         !add_member(f, id, &bucket)) {
         return start_one(f, id);
     }

@@ -29,15 +29,15 @@ struct sync_update {
 };
 
 struct sync_update *sync_update_new(struct sync *s,
-                                    const struct update_options *o)
+                                    const struct agent_config *c)
 {
     struct sync_update *u = mem_alloc(sizeof *u);
     const char *launched = getenv(UPDATE_VARIABLE);
     struct spool_status st;
 
-    u->o = *o;
+    u->o = (struct update_options){c->data, &c->update_key, c->update_trial};
     u->version = launched != NULL ? launched : GODWIT_VERSION;
-    update_state_load(o->data, &u->state);
+    update_state_load(c->data, &u->state);
     u->on_trial = launched != NULL && u->state.phase == UPDATE_TRIAL &&
                   strcmp(launched, u->state.next.version) == 0;
     spool_status(s->spool, &st);

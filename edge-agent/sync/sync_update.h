@@ -15,16 +15,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct agent_config;
 struct flight;
 struct http_head;
 struct json_writer;
 struct sync;
 struct sync_update;
-struct update_options;
 
 /* Copies @o, but keeps what it points to. Release the result with free. */
 struct sync_update *sync_update_new(struct sync *s,
-                                    const struct update_options *o);
+                                    const struct agent_config *c);
 
 /* Returns the version of the running update, or else the program's own. */
 const char *sync_update_version(const struct sync *s);

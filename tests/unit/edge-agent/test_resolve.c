@@ -24,6 +24,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/local/mqtt.h"
@@ -198,7 +199,6 @@ static void a_broker_is_found_at_its_other_address(void **state)
                        .listener = listen_at(&addresses[1], 1)};
     char *dir = temp_dir_new();
     char *topic = "a";
-    const struct config_list topics = {.items = &topic, .count = 1};
     struct seal_identity owner;
     struct seal_recipient recipient;
     struct intake_options io = {.recipients = &recipient,
@@ -206,13 +206,13 @@ static void a_broker_is_found_at_its_other_address(void **state)
                                 .algorithm = PRIM_CHACHA20_POLY1305,
                                 .max_bytes = SPOOL_BYTES_MIN,
                                 .max_objects = 10};
-    struct mqtt_options mo = {.url = "mqtt://two.example",
-                              .topics = &topics,
-                              .client = "c",
-                              .data = dir,
-                              .insecure = true,
-                              .bucket = "b",
-                              .prefix = ""};
+    struct agent_config c = {.mqtt = "mqtt://two.example",
+                             .mqtt_topic = {.items = &topic, .count = 1},
+                             .mqtt_client = "c",
+                             .data = dir,
+                             .insecure = true,
+                             .bucket = "b",
+                             .prefix = ""};
     struct spool_disk disk;
     struct intake *in;
     struct mqtt *m;
@@ -223,7 +223,7 @@ static void a_broker_is_found_at_its_other_address(void **state)
     seal_identity_recipient(&owner, &recipient);
     assert_int_equal(spool_disk_open(dir, &disk, NULL), 0);
     assert_int_equal(intake_new(&disk, &io, &in, NULL), 0);
-    assert_int_equal(mqtt_new(b.loop, in, &mo, &m, NULL), 0);
+    assert_int_equal(mqtt_new(b.loop, in, &c, &m, NULL), 0);
     loop_run(b.loop, look_for_a_client, &b);
     assert_true(b.connection >= 0);
     mqtt_free(m);
