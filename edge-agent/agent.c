@@ -478,29 +478,12 @@ static int open_sources(struct agent *a, struct err *err)
     return code;
 }
 
-static void on_flush(void *arg, void (*done)(void *, int, const char *),
-                     void *done_arg)
+static void on_collect(void *arg)
 {
     struct agent *a = arg;
 
     sources_flush(a->sources);
     intake_flush(a->intake);
-    sync_flush(a->sync, done, done_arg);
-}
-
-static int on_drop_refused(void *arg, uint64_t id, uint64_t *count,
-                           struct err *err)
-{
-    struct agent *a = arg;
-
-    return sync_drop_refused(a->sync, id, count, err);
-}
-
-static void on_forget(void *arg, void *done_arg)
-{
-    struct agent *a = arg;
-
-    sync_forget(a->sync, done_arg);
 }
 
 /* A parcel's recipients replace all others. Returns false if it has none. */
@@ -703,7 +686,8 @@ static void on_key_changed(void *arg, const char *key, size_t len)
 static int start(struct agent *a, const struct agent_config *given,
                  struct err *err)
 {
-    struct local_s3_options options = {.status = on_status, .arg = a};
+    struct local_s3_options options = {
+        .status = on_status, .collect = on_collect, .arg = a};
     const struct agent_config *c = &a->c;
     struct http_handler handler;
     char *lock = agent_path(given->data, "lock");
@@ -749,13 +733,8 @@ static int start(struct agent *a, const struct agent_config *given,
     options.token = a->token;
     options.below = a->below;
     options.fetch = a->fetch;
-    if (a->sync != NULL) {
-        options.flush = on_flush;
-        options.forget = on_forget;
-        options.drop_refused = on_drop_refused;
-    }
-    a->s3 = local_s3_new(a->intake, &options);
-    local_s3_handler(a->s3, &handler);
+    options.sync = a->sync;
+    a->s3 = local_s3_new(a->intake, &options, &handler);
     a->http = http_server_new(a->loop, &handler);
     code = watch_signals(a, err);
     if (code == 0) {

@@ -9,6 +9,7 @@
 #include "edge-agent/local/local_request.h"
 #include "edge-agent/spool/spool_index.h"
 #include "edge-agent/spool/spool_refused.h"
+#include "edge-agent/sync/sync.h"
 
 #define PAGE_BYTES (64U * 1024) /* a listing ends after so many */
 
@@ -125,13 +126,12 @@ static void get(struct request *r, uint64_t id)
 
 static void drop(struct request *r, uint64_t id)
 {
-    const struct local_s3_options *o = &r->s3->options;
+    struct sync *sync = r->s3->options.sync;
     struct err err;
     uint64_t count = 0;
-    int code =
-        o->drop_refused != NULL
-            ? o->drop_refused(o->arg, id, &count, &err)
-            : err_set(&err, ERR_NOT_FOUND, "this device is not enrolled");
+    int code = sync != NULL ? sync_drop_refused(sync, id, &count, &err)
+                            : err_set(&err, ERR_NOT_FOUND,
+                                      "this device is not enrolled");
 
     if (code != 0) {
         local_fail(r, code, err.text);

@@ -18,6 +18,7 @@
 #include "edge-agent/local/local_list.h"
 #include "edge-agent/local/local_request.h"
 #include "edge-agent/spool/spool_refused.h"
+#include "edge-agent/sync/sync.h"
 
 #define BUCKET_MIN 3 /* AWS "Bucket naming rules" */
 #define BUCKET_MAX 63
@@ -301,21 +302,20 @@ static void list_objects(struct request *r)
 
 /* ---- the agent's own paths ---- */
 
-struct figure {
-    const char *name;
-    uint64_t value;
-};
-
-#define FIGURES 22
-
-static size_t figures(struct local_s3 *s, struct figure *out)
+/* Appends the spool's figures to @out as metrics; or as members, if @w is set.
+ */
+static void put_figures(struct local_s3 *s, struct buf *out,
+                        struct json_writer *w)
 {
     struct spool_status st;
     const struct spool_cursor *c = &st.counters;
     uint64_t now = clock_real_ms();
 
     spool_status(intake_spool(s->intake), &st);
-    const struct figure rows[FIGURES] = {
+    const struct {
+        const char *name;
+        uint64_t value;
+    } rows[] = {
         {"objects", st.objects},
         {"bytes", st.bytes},
         {"oldest_id", st.oldest_id},
@@ -341,24 +341,24 @@ static size_t figures(struct local_s3 *s, struct figure *out)
         {"delivered_through", c->done},
         {"time_ms", now},
     };
-    memcpy(out, rows, sizeof rows);
-    return FIGURES;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (w != NULL) {
+            json_write_u64(w, rows[i].name, rows[i].value);
+        } else {
+            buf_printf(out, "godwit_edge_%s %llu\n", rows[i].name,
+                       (unsigned long long)rows[i].value);
+        }
+    }
 }
 
 /* The spool's state as a JSON object. */
 static void local_s3_status(struct local_s3 *s, struct buf *out)
 {
-    struct figure rows[FIGURES];
-    size_t n = figures(s, rows);
     struct json_writer w = json_write_start(out);
 
     json_write_text(&w, "version", GODWIT_VERSION);
-    for (size_t i = 0; i < n; i++) {
-        json_write_u64(&w, rows[i].name, rows[i].value);
-    }
-    if (s->options.status != NULL) {
-        s->options.status(s->options.arg, &w);
-    }
+    put_figures(s, out, &w);
+    s->options.status(s->options.arg, &w);
     json_write_finish(&w);
     buf_char(out, '\n');
 }
@@ -367,13 +367,14 @@ static void flush(struct request *r)
 {
     const struct local_s3_options *o = &r->s3->options;
 
-    if (o->flush == NULL) {
+    if (o->sync == NULL) {
         local_fail(r, ERR_UNAVAILABLE,
                    "this device cannot deliver: it is not enrolled");
         return;
     }
     r->flushing = true;
-    o->flush(o->arg, on_settled, r);
+    o->collect(o->arg);
+    sync_flush(o->sync, on_settled, r);
 }
 
 static void own_path(struct request *r)
@@ -387,12 +388,7 @@ static void own_path(struct request *r)
         http_answer(r->x, 200, "Content-Type: application/json\r\n", b.data,
                     b.len);
     } else if (get && strcmp(h->path, "/-/metrics") == 0) {
-        struct figure rows[FIGURES];
-        size_t n = figures(r->s3, rows);
-        for (size_t i = 0; i < n; i++) {
-            buf_printf(&b, "godwit_edge_%s %llu\n", rows[i].name,
-                       (unsigned long long)rows[i].value);
-        }
+        put_figures(r->s3, &b, NULL);
         http_answer(r->x, 200, "Content-Type: text/plain; version=0.0.4\r\n",
                     b.data, b.len);
     } else if (get && strcmp(h->path, "/-/ready") == 0) {
@@ -606,7 +602,7 @@ static void on_done(void *arg, struct http_exchange *x)
         intake_forget(r->s3->intake, r);
     }
     if (r->flushing) {
-        r->s3->options.forget(r->s3->options.arg, r);
+        sync_forget(r->s3->options.sync, r);
     }
     if (r->s3->options.fetch != NULL) {
         fetch_forget(r->s3->options.fetch, r);
@@ -623,13 +619,19 @@ static void on_done(void *arg, struct http_exchange *x)
 }
 
 struct local_s3 *local_s3_new(struct intake *in,
-                              const struct local_s3_options *options)
+                              const struct local_s3_options *options,
+                              struct http_handler *handler)
 {
     struct local_s3 *s = mem_alloc(sizeof *s);
 
     s->intake = in;
     s->options = *options;
     local_parts_init(s);
+    *handler = (struct http_handler){.arg = s,
+                                     .begin = on_begin,
+                                     .body = on_body,
+                                     .end = on_end,
+                                     .done = on_done};
     return s;
 }
 
@@ -639,15 +641,4 @@ void local_s3_free(struct local_s3 *s)
         local_parts_free(s);
     }
     free(s);
-}
-
-void local_s3_handler(struct local_s3 *s, struct http_handler *out)
-{
-    *out = (struct http_handler){
-        .arg = s,
-        .begin = on_begin,
-        .body = on_body,
-        .end = on_end,
-        .done = on_done,
-    };
 }

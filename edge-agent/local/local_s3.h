@@ -21,44 +21,34 @@
 #ifndef GODWIT_EDGE_LOCAL_S3_H
 #define GODWIT_EDGE_LOCAL_S3_H
 
-#include <stddef.h>
-#include <stdint.h>
-
-struct buf;
-struct err;
 struct fetch;
 struct http_handler;
 struct intake;
 struct json_writer;
 struct local_s3;
 struct loop;
+struct sync;
 
 #define LOCAL_S3_LIST_MAX 1000 /* S3: keys in a page */
 
 struct local_s3_options {
     struct loop *loop; /* kept */
     const char *token; /* for other machines; NULL: none may. Kept. */
-    /* Writes the members that /-/status shows beside the spool. May be NULL. */
+    /* Writes the members that /-/status shows beside the spool. */
     void (*status)(void *arg, struct json_writer *w);
-    /* Deliver now, and call @done once with 0 or why not, but not before this
-     * returns. NULL: the agent delivers nowhere. */
-    void (*flush)(void *arg,
-                  void (*done)(void *done_arg, int code, const char *why),
-                  void *done_arg);
-    void (*forget)(void *arg, void *done_arg); /* @done will not come */
-    /* As sync_drop_refused. It is NULL if @flush is. */
-    int (*drop_refused)(void *arg, uint64_t id, uint64_t *count,
-                        struct err *err);
+    struct sync *sync; /* kept; NULL if the agent delivers nowhere */
+    /* Before a flush: stores what the sources have collected. */
+    void (*collect)(void *arg);
     struct fetch *fetch; /* what is not held comes from there; or NULL. Kept */
     /* Keys below "BUCKET/PREFIX" alone; NULL: all. Kept. */
     const char *below;
     void *arg;
 };
 
+/* Fills @handler, which is to be given to http_server_new. */
 struct local_s3 *local_s3_new(struct intake *in,
-                              const struct local_s3_options *options);
+                              const struct local_s3_options *options,
+                              struct http_handler *handler);
 void local_s3_free(struct local_s3 *s);
-/* To be given to http_server_new. */
-void local_s3_handler(struct local_s3 *s, struct http_handler *out);
 
 #endif
