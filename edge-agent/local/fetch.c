@@ -329,7 +329,7 @@ static void on_answer(void *arg, int code, const struct uplink_answer *a,
 {
     struct fetch *f = arg;
     struct ask *who = asker(f);
-    struct buf text = {0};
+    struct err text;
 
     if (code != 0) {
         end_down(f, why);
@@ -364,9 +364,8 @@ static void on_answer(void *arg, int code, const struct uplink_answer *a,
                 "the device with godwit edge enroll --read");
             return;
         default:
-            enroll_answer_error(a->status, a->body, a->body_len, &text);
-            end_down(f, (char *)text.data);
-            buf_free(&text);
+            end_down(
+                f, enroll_answer_error(a->status, a->body, a->body_len, &text));
     }
 }
 

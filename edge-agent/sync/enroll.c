@@ -49,8 +49,8 @@ struct enrolment {
     struct buf body;
 };
 
-void enroll_answer_error(int status, const uint8_t *body, size_t len,
-                         struct buf *out)
+const char *enroll_answer_error(int status, const uint8_t *body, size_t len,
+                                struct err *out)
 {
     char *text = mem_strndup(len > 0 ? (const char *)body : "", len);
     struct json_tree *tree = device_id_parse(text);
@@ -61,12 +61,13 @@ void enroll_answer_error(int status, const uint8_t *body, size_t len,
         *p = (unsigned char)*p < ' ' || *p == 0x7f ? ' ' : *p;
     }
     if (*error != '\0') {
-        buf_printf(out, "the gateway says: %s (%d)", error, status);
+        err_set(out, 0, "the gateway says: %s (%d)", error, status);
     } else {
-        buf_printf(out, "the gateway answered %d", status);
+        err_set(out, 0, "the gateway answered %d", status);
     }
     json_tree_free(tree);
     free(text);
+    return out->text;
 }
 
 /* ---- exchanges ---- */
@@ -172,11 +173,12 @@ static int ask(struct enrolment *e, struct err *err)
         code = exchange(e, trust, &r, err);
     }
     if (code == 0 && e->status != 200) {
-        struct buf why = {0};
-        enroll_answer_error(e->status, e->body.data, e->body.len, &why);
-        code = err_set(err, e->status == 403 ? ERR_DENIED : ERR_UNAVAILABLE,
-                       "%s: %s", e->url.authority, (char *)why.data);
-        buf_free(&why);
+        struct err why;
+
+        code = err_set(
+            err, e->status == 403 ? ERR_DENIED : ERR_UNAVAILABLE, "%s: %s",
+            e->url.authority,
+            enroll_answer_error(e->status, e->body.data, e->body.len, &why));
     }
     edge_tls_trust_free(trust);
     buf_free(&request);

@@ -46,8 +46,8 @@ int enroll_check(const struct enroll_options *o, struct err *err);
 int enroll(const struct enroll_options *o, struct buf *name, struct err *err);
 
 /* What an error answer says: {"error":"..."}, else "the gateway answered
- * STATUS". Appended as one line. */
-void enroll_answer_error(int status, const uint8_t *body, size_t len,
-                         struct buf *out);
+ * STATUS". Returns it as one line, in @out. */
+const char *enroll_answer_error(int status, const uint8_t *body, size_t len,
+                                struct err *out);
 
 #endif

@@ -265,11 +265,10 @@ void sync_failed(struct sync *s, const char *fmt, ...)
 
 void sync_failed_answer(struct sync *s, const struct uplink_answer *a)
 {
-    struct buf text = {0};
+    struct err text;
 
-    enroll_answer_error(a->status, a->body, a->body_len, &text);
-    note_failure(s, (char *)text.data);
-    buf_free(&text);
+    note_failure(s,
+                 enroll_answer_error(a->status, a->body, a->body_len, &text));
 }
 
 void sync_succeeded(struct sync *s)
@@ -442,6 +441,17 @@ bool sync_landed(struct flight *f, int code, const struct uplink_answer *a,
     }
     judge_floor(f->sync, a->head);
     return true;
+}
+
+bool sync_landed_as(struct flight *f, int code, const struct uplink_answer *a,
+                    const char *why, int status)
+{
+    bool answered = sync_landed(f, code, a, why);
+
+    if (answered && a->status != status) {
+        sync_failed_answer(f->sync, a);
+    }
+    return answered && a->status == status;
 }
 
 int sync_cloud_name(const struct sync *s, const char *name, size_t len,

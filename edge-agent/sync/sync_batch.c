@@ -256,10 +256,7 @@ static void on_batch(void *arg, int code, const struct uplink_answer *a,
 
     buf_free(&f->body); /* the next one may be far away */
     note_went(f);
-    if (!sync_landed(f, code, a, why)) {
-        sync_all_again(f);
-    } else if (a->status != 200) {
-        sync_failed_answer(s, a);
+    if (!sync_landed_as(f, code, a, why, 200)) {
         sync_all_again(f);
     } else if (check_answer(f, a, &answer, &err) != 0) {
         sync_failed(s, "%s: invalid answer to a batch: %s", s->url.authority,

@@ -105,19 +105,14 @@ static void on_report(void *arg, int code, const struct uplink_answer *a,
     struct flight *f = arg;
     struct sync *s = f->sync;
 
-    if (sync_landed(f, code, a, why)) {
-        if (a->status == 204) {
-            sync_succeeded(s);
-            sync_remember(s, false);
-            look_for_policy(s, a->head);
-            s->download.failures = 0;
-            sync_update_reported(s, a->head);
-            sync_parcel_reported(s, a->head);
-        } else {
-            sync_failed_answer(s, a);
-        }
-    }
-    if (code != 0 || a->status != 204) {
+    if (sync_landed_as(f, code, a, why, 204)) {
+        sync_succeeded(s);
+        sync_remember(s, false);
+        look_for_policy(s, a->head);
+        s->download.failures = 0;
+        sync_update_reported(s, a->head);
+        sync_parcel_reported(s, a->head);
+    } else {
         report_plan_failed(&s->reports);
     }
     sync_pump(s);
@@ -174,12 +169,8 @@ static void on_settings(void *arg, int code, const struct uplink_answer *a,
     struct flight *f = arg;
     struct sync *s = f->sync;
 
-    if (sync_landed(f, code, a, why)) {
-        if (a->status == 200) {
-            take_settings(s, a);
-        } else {
-            sync_failed_answer(s, a);
-        }
+    if (sync_landed_as(f, code, a, why, 200)) {
+        take_settings(s, a);
     }
     sync_pump(s);
 }
@@ -232,10 +223,8 @@ static void on_renewed(void *arg, int code, const struct uplink_answer *a,
     struct sync *s = f->sync;
     struct err err = {{0}};
 
-    if (sync_landed(f, code, a, why)) {
-        if (a->status != 200) {
-            sync_failed_answer(s, a);
-        } else if (take_cert(s, a, &err) != 0) {
+    if (sync_landed_as(f, code, a, why, 200)) {
+        if (take_cert(s, a, &err) != 0) {
             sync_failed(s, "the gateway sent no new certificate: %s", err.text);
         } else {
             sync_succeeded(s);

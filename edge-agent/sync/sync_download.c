@@ -85,10 +85,7 @@ int sync_download_landed(struct flight *f, int code,
         return 0;
     }
     if (answered && a->status == 404) {
-        struct buf text = {0};
-        enroll_answer_error(a->status, a->body, a->body_len, &text);
-        err_set(err, ERR_NOT_FOUND, "%s", (char *)text.data);
-        buf_free(&text);
+        enroll_answer_error(a->status, a->body, a->body_len, err);
         return ERR_NOT_FOUND;
     }
     if (answered) {

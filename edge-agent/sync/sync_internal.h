@@ -193,6 +193,9 @@ void sync_all_again(struct flight *f);
  * the gateway (@a may be NULL): the failure is noted. */
 bool sync_landed(struct flight *f, int code, const struct uplink_answer *a,
                  const char *why);
+/* The same, but an answer with another @status is a failure, too. */
+bool sync_landed_as(struct flight *f, int code, const struct uplink_answer *a,
+                    const char *why, int status);
 /* What came means a failure: wait, then try again. Of what is asked and told
  * beside the objects (FLIGHT_CARE), objects do not wait for it. */
 void sync_failed(struct sync *s, const char *fmt, ...)
