@@ -156,6 +156,16 @@ static int check_answer(const struct flight *f, const struct uplink_answer *a,
     return code;
 }
 
+/* Of f->ids[@i], once check_answer has passed. */
+static enum batch_status status_of(const struct batch_answer *answer, size_t i)
+{
+    enum batch_status status;
+    uint64_t sequence;
+
+    batch_answer_row(answer, i, &sequence, &status);
+    return status;
+}
+
 /* Returns an id that a copy of this device has used, or 0. Either the cluster
  * names it, or it was called a repeat although it never went out before. An
  * object that was shed meanwhile proves nothing, because another request may
@@ -168,10 +178,9 @@ static uint64_t find_strange(const struct flight *f,
         return sync_conflict(a);
     }
     for (size_t i = 0; i < f->count; i++) {
-        enum batch_status status;
-        uint64_t sequence;
-        batch_answer_row(answer, i, &sequence, &status);
-        if (status == BATCH_REPEATED &&
+        uint64_t sequence = f->ids[i];
+
+        if (status_of(answer, i) == BATCH_REPEATED &&
             (f->sync->overtaken || (sequence >= f->fresh && !a->again)) &&
             spool_index_get(spool_held(f->sync->spool), sequence) != NULL) {
             return sequence;
@@ -192,13 +201,10 @@ static void settle_batch(struct flight *f, const struct batch_answer *answer,
     s->batches++;
     f->count = 0;
     for (size_t i = 0; i < count; i++) {
-        enum batch_status status;
-        uint64_t sequence;
-        batch_answer_row(answer, i, &sequence, &status);
-        if (status == BATCH_RETRY && aside) {
-            sync_refused(s, sequence, reason);
+        if (status_of(answer, i) == BATCH_RETRY && aside) {
+            sync_refused(s, f->ids[i], reason);
         } else {
-            again += settle(s, sequence, status);
+            again += settle(s, f->ids[i], status_of(answer, i));
         }
     }
     if (again < count) {
@@ -210,11 +216,8 @@ static void settle_batch(struct flight *f, const struct batch_answer *answer,
                     reason != NULL ? reason : "");
     }
     for (size_t i = 0; i < count && again > 0; i++) {
-        enum batch_status status;
-        uint64_t sequence;
-        batch_answer_row(answer, i, &sequence, &status);
-        if (status == BATCH_RETRY) {
-            sync_put_off(s, sequence);
+        if (status_of(answer, i) == BATCH_RETRY) {
+            sync_put_off(s, f->ids[i]);
         }
     }
     sync_remember(s, false);
@@ -224,11 +227,9 @@ static void settle_batch(struct flight *f, const struct batch_answer *answer,
 static void keep_repeats(struct flight *f, const struct batch_answer *answer)
 {
     for (size_t i = 0; i < f->count; i++) {
-        enum batch_status status;
-        uint64_t sequence;
-        batch_answer_row(answer, i, &sequence, &status);
-        (void)settle(f->sync, sequence,
-                     status == BATCH_STORED ? status : BATCH_RETRY);
+        bool stored = status_of(answer, i) == BATCH_STORED;
+
+        (void)settle(f->sync, f->ids[i], stored ? BATCH_STORED : BATCH_RETRY);
     }
     f->count = 0;
 }
