@@ -37,8 +37,8 @@
 struct command {
     const char *name, *usage, *summary;
     int args_min, args_max;
-    int (*run)(const struct agent_config *c, char **args, int count,
-               struct err *err);
+    /* @args ends with NULL. */
+    int (*run)(const struct agent_config *c, char **args, struct err *err);
 };
 
 /* As they were given: parsing reorders argv, and an update needs them too. */
@@ -141,14 +141,12 @@ static char *path_of(const struct agent_config *c, const char *key,
 
 /* ---- commands ---- */
 
-static int cmd_run(const struct agent_config *c, char **args, int count,
-                   struct err *err)
+static int cmd_run(const struct agent_config *c, char **args, struct err *err)
 {
     const struct update_options o = {c->data, &c->update_key, c->update_trial};
     int code = c->update_key.count > 0 ? launcher_run(&o, arguments, err) : 0;
 
     (void)args;
-    (void)count;
     return code == 0 ? first_start_run(c, err) : code;
 }
 
@@ -198,7 +196,7 @@ static int print_recipients(const struct agent_config *c, struct err *err)
     return code;
 }
 
-static int cmd_enroll(const struct agent_config *c, char **args, int count,
+static int cmd_enroll(const struct agent_config *c, char **args,
                       struct err *err)
 {
     struct enroll_options o;
@@ -207,7 +205,6 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
     int code;
 
     (void)args;
-    (void)count;
     if (c->gateway == NULL || c->code == NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "usage: godwit-edge enroll --gateway URL --code CODE");
@@ -231,8 +228,7 @@ static int cmd_enroll(const struct agent_config *c, char **args, int count,
     return code;
 }
 
-static int cmd_put(const struct agent_config *c, char **args, int count,
-                   struct err *err)
+static int cmd_put(const struct agent_config *c, char **args, struct err *err)
 {
     struct ask a = {.method = "PUT"};
     struct stat st;
@@ -250,7 +246,7 @@ static int cmd_put(const struct agent_config *c, char **args, int count,
     /* A file in /proc claims no size, and one in /sys that of a page. */
     a.body_len = st.st_size > sysconf(_SC_PAGESIZE) ? (uint64_t)st.st_size : 0;
     code = a.body_len == 0 ? fs_read(args[0], SIZELESS_MAX, &a.start, err) : 0;
-    path = path_of(c, count > 1 ? args[1] : NULL, args[0]);
+    path = path_of(c, args[1], args[0]);
     code = code == 0 ? ask_path(c, &a, path, NULL, NULL, err) : code;
     free(path);
     buf_wipe(&a.start);
@@ -312,21 +308,19 @@ static int download(const struct agent_config *c, const char *path,
     return code;
 }
 
-static int cmd_get(const struct agent_config *c, char **args, int count,
-                   struct err *err)
+static int cmd_get(const struct agent_config *c, char **args, struct err *err)
 {
     char *path = path_of(c, args[0], "");
-    int code = download(c, path, count > 1 ? args[1] : "-", err);
+    int code = download(c, path, args[1] != NULL ? args[1] : "-", err);
 
     free(path);
     return code;
 }
 
 /* Keys as the XML has them: escaped ones stay so. One page after the other. */
-static int cmd_ls(const struct agent_config *c, char **args, int count,
-                  struct err *err)
+static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
 {
-    char *place = count > 0 ? mem_strdup(args[0]) : default_place(c);
+    char *place = args[0] != NULL ? mem_strdup(args[0]) : default_place(c);
     const char *where =
         place + (text_starts(place, "s3://") ? strlen("s3://") : 0);
     const char *slash = strchr(where, '/');
@@ -385,16 +379,15 @@ static void print_members(const char *json)
     json_tree_free(tree);
 }
 
-static int cmd_status(const struct agent_config *c, char **args, int count,
+/* @args[0] is set with --json. */
+static int cmd_status(const struct agent_config *c, char **args,
                       struct err *err)
 {
     struct ask a = {.method = "GET"};
     struct buf body = {0};
-    int code;
+    int code = ask_path(c, &a, "/-/status", &body, NULL, err);
 
-    (void)args; /* only --json */
-    code = ask_path(c, &a, "/-/status", &body, NULL, err);
-    if (code == 0 && count > 0) {
+    if (code == 0 && args[0] != NULL) {
         fwrite(body.data, 1, body.len, stdout);
     } else if (code == 0) {
         print_members((char *)body.data);
@@ -403,13 +396,11 @@ static int cmd_status(const struct agent_config *c, char **args, int count,
     return code;
 }
 
-static int cmd_flush(const struct agent_config *c, char **args, int count,
-                     struct err *err)
+static int cmd_flush(const struct agent_config *c, char **args, struct err *err)
 {
     struct ask a = {.method = "POST"};
 
     (void)args;
-    (void)count;
     return ask_path(c, &a, "/-/flush", NULL, NULL, err);
 }
 
@@ -515,18 +506,18 @@ static int drop_refused(const struct agent_config *c, const char *which,
     return code;
 }
 
-static int cmd_refused(const struct agent_config *c, char **args, int count,
+static int cmd_refused(const struct agent_config *c, char **args,
                        struct err *err)
 {
     uint64_t id;
 
-    if (strcmp(args[0], count == 1 ? "ls" : "export") == 0) {
-        return walk_refused(c, count == 1 ? NULL : args[1], err);
+    if (strcmp(args[0], args[1] == NULL ? "ls" : "export") == 0) {
+        return walk_refused(c, args[1], err);
     }
-    if (count == 1 && strcmp(args[0], "retry") == 0) {
-        return cmd_flush(c, NULL, 0, err);
+    if (args[1] == NULL && strcmp(args[0], "retry") == 0) {
+        return cmd_flush(c, NULL, err);
     }
-    if (count == 2 && strcmp(args[0], "drop") == 0 &&
+    if (args[1] != NULL && strcmp(args[0], "drop") == 0 &&
         (strcmp(args[1], "all") == 0 || strcmp(args[1], "backlog") == 0 ||
          text_u64(args[1], &id))) {
         return drop_refused(c, args[1], err);
@@ -538,7 +529,7 @@ static int cmd_refused(const struct agent_config *c, char **args, int count,
 
 /* ---- the spool of a stopped agent ---- */
 
-static int cmd_verify(const struct agent_config *c, char **args, int count,
+static int cmd_verify(const struct agent_config *c, char **args,
                       struct err *err)
 {
     struct spool_options options = {.max_bytes = SPOOL_BYTES_MAX,
@@ -554,7 +545,6 @@ static int cmd_verify(const struct agent_config *c, char **args, int count,
     int code = fs_lock(lock_path, &lock, err);
 
     (void)args;
-    (void)count;
     if (code == ERR_LOCKED) {
         code = err_wrap(err, code, "stop the agent first");
     }
@@ -698,18 +688,18 @@ static int run_command(const struct command *cmd, int argc, char **argv)
     struct agent_config c = {0};
     struct err err = {{0}};
     enum log_level level = LOG_INFO;
-    bool json = false;
+    char *json[2] = {NULL, NULL};
     int rest = 0;
     int code;
 
     /* The one flag that is no setting. */
-    for (int i = 0; i < argc && strcmp(cmd->name, "status") == 0 && !json;
-         i++) {
-        json = strcmp(argv[i], "--json") == 0;
-        if (json) {
+    for (int i = 0; i < argc && strcmp(cmd->name, "status") == 0; i++) {
+        if (strcmp(argv[i], "--json") == 0) {
+            json[0] = argv[i];
             memmove(argv + i, argv + i + 1,
                     (size_t)(argc - i) * sizeof argv[0]);
             argc--;
+            break;
         }
     }
     code = read_config(&c, argc, argv, &rest, &err);
@@ -731,7 +721,8 @@ static int run_command(const struct command *cmd, int argc, char **argv)
     }
     if (code == 0) {
         log_set_level(level);
-        code = cmd->run(&c, argv, json ? 1 : rest, &err);
+        argv[rest] = NULL;
+        code = cmd->run(&c, json[0] != NULL ? json : argv, &err);
     }
     config_free(agent_table, &c);
     if (code != 0) {
