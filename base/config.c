@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "base/text_file.h"
@@ -217,10 +218,7 @@ void config_free(const struct config_row *table, void *config)
             zero_row(row, config);
         } else if (row->type == CONFIG_LIST) {
             struct config_list *list = field_of(row, config);
-            for (size_t i = 0; i < list->count; i++) {
-                free(list->items[i]);
-            }
-            free(list->items);
+            names_free(list->items, list->count);
             zero_row(row, config);
         }
     }

@@ -89,26 +89,12 @@ static bool hex4(struct reader *r, unsigned *out)
 
 static void put_utf8(struct json_tree *t, unsigned c)
 {
-    char *s = t->text + t->used;
+    static const uint8_t first[] = {0, 0xc0, 0xe0, 0xf0};
+    unsigned more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
 
-    if (c < 0x80) {
-        s[0] = (char)c;
-        t->used += 1;
-    } else if (c < 0x800) {
-        s[0] = (char)(0xc0 | c >> 6);
-        s[1] = (char)(0x80 | (c & 63));
-        t->used += 2;
-    } else if (c < 0x10000) {
-        s[0] = (char)(0xe0 | c >> 12);
-        s[1] = (char)(0x80 | (c >> 6 & 63));
-        s[2] = (char)(0x80 | (c & 63));
-        t->used += 3;
-    } else {
-        s[0] = (char)(0xf0 | c >> 18);
-        s[1] = (char)(0x80 | (c >> 12 & 63));
-        s[2] = (char)(0x80 | (c >> 6 & 63));
-        s[3] = (char)(0x80 | (c & 63));
-        t->used += 4;
+    t->text[t->used++] = (char)(first[more] | c >> (6 * more));
+    while (more-- > 0) {
+        t->text[t->used++] = (char)(0x80 | (c >> (6 * more) & 63));
     }
 }
 

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 
 #define MAGIC "godwit-edge-release-1"
@@ -136,12 +137,9 @@ bool release_is_newer(const char *a, const char *b)
 
 const char *release_arch(const char *name)
 {
-    const char *const *arch = release_archs;
+    int i = names_find(release_archs, name);
 
-    while (*arch != NULL && strcmp(*arch, name) != 0) {
-        arch++;
-    }
-    return *arch;
+    return i >= 0 ? release_archs[i] : NULL;
 }
 
 /* Source: System V ABI, "ELF Header". Byte 4 is 1 for 32 bits and 2 for 64,

@@ -1,32 +1,21 @@
 #include "edge-agent/link/cert_time.h"
 
+#include <stdio.h>
+
+#include "base/text.h"
 #include "base/units.h"
 
 #define YEAR_MS (365 * DAY_MS)
 
-/* Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms",
- * days_from_civil. */
-static int64_t days_of(int64_t year, int month, int day)
-{
-    int64_t y = month <= 2 ? year - 1 : year;
-    int64_t era = y / 400;
-    int64_t of_era = y - era * 400;
-    int64_t of_year = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1;
-
-    return era * 146097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year -
-           719468;
-}
-
 uint64_t cert_time_ms(int year, int month, int day, int hour, int minute,
                       int second)
 {
-    int64_t s;
+    char text[80];
+    uint64_t ms;
 
-    if (year < 1970 || month < 1 || month > 12 || day < 1) {
-        return 0;
-    }
-    s = days_of(year, month, day) * 86400 + hour * 3600 + minute * 60 + second;
-    return (uint64_t)s * 1000;
+    snprintf(text, sizeof text, "%04d%02d%02dT%02d%02d%02dZ", year, month, day,
+             hour, minute, second);
+    return text_parse_basic8601(text, &ms) ? ms : 0;
 }
 
 uint64_t cert_time_now(uint64_t clock_ms, int64_t skew_ms, uint64_t floor_ms,

@@ -1,5 +1,7 @@
 #include "edge-agent/link/http_parse.h"
 
+#include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -13,20 +15,13 @@ static bool is_token(const char *s)
     return name_is_plain(s, "!#$%&'*+-.^_`|~", SIZE_MAX);
 }
 
-/* Visible characters alone, when @blanks also blanks and tabs; bytes above
- * ASCII pass in values. */
-static bool is_clean(const char *s, bool blanks)
+/* Returns true if @s has only visible ASCII characters. */
+static bool is_visible(const char *s)
 {
-    for (; *s != '\0'; s++) {
-        unsigned char c = (unsigned char)*s;
-        if (c == 0x7f || c < 0x20 || (c == ' ' && !blanks) ||
-            (c >= 0x80 && !blanks)) {
-            if (!(c == '\t' && blanks)) {
-                return false;
-            }
-        }
+    while (*s > ' ' && *s < 0x7f) {
+        s++;
     }
-    return true;
+    return *s == '\0';
 }
 
 size_t http_head_end(const char *p, size_t len)
@@ -76,8 +71,7 @@ static int request_line(char *line, struct http_head *h, bool *newer,
     if (!is_token(line)) {
         return bad(status, 400, err, "the method is invalid");
     }
-    if (*target != '/' || !is_clean(target, false) ||
-        strchr(target, '#') != NULL) {
+    if (*target != '/' || !is_visible(target) || strchr(target, '#') != NULL) {
         return bad(status, 400, err, "the request target is not a path");
     }
     query = strchr(target, '?');
@@ -112,7 +106,7 @@ static int header_line(char *line, struct http_head *h, int *status,
     if (!is_token(line)) {
         return bad(status, 400, err, "a header's name is invalid");
     }
-    if (!is_clean(value, true)) {
+    if (text_has_control(value, strlen(value))) {
         return bad(status, 400, err, "a header's value has control bytes");
     }
     h->fields[h->field_count++] = (struct http_field){line, value};
@@ -240,7 +234,7 @@ static int status_line(char *line, struct http_head *h, bool *newer,
     }
     if (strlen(line) < 12 || !text_u64_n(line + 9, 3, &n) || n < 100 ||
         n > 599 || (line[12] != ' ' && line[12] != '\0') ||
-        !is_clean(line, true)) {
+        text_has_control(line, strlen(line))) {
         return bad(status, 0, err, "the answer has no valid HTTP status code");
     }
     *newer = line[7] == '1';
@@ -269,32 +263,21 @@ int http_reply_parse(char *text, size_t len, struct http_head *out, int *status,
 
 enum state { SIZE, DATA, DATA_CR, DATA_LF, TRAILER, END };
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 /* "1a2b" or "1a2b;extension". */
 static int chunk_size(struct http_chunks *c, struct err *err)
 {
-    uint64_t size = 0;
+    uint64_t size;
     size_t i = 0;
 
-    for (; i < c->line_len && hex_digit(c->line[i]) >= 0; i++) {
+    for (; i < c->line_len && isxdigit((unsigned char)c->line[i]); i++) {
         if (i == 10) { /* 2^40 needs 11 digits, and is over the limit */
             return err_set(err, ERR_LIMIT, "a chunk is too long");
         }
-        size = size << 4 | (uint64_t)hex_digit(c->line[i]);
     }
     if (i == 0 || (i < c->line_len && c->line[i] != ';')) {
         return err_set(err, ERR_BAD_INPUT, "a chunk's size is not a number");
     }
+    size = strtoull(c->line, NULL, 16); /* it stops at the ';' or the CR */
     c->total += size;
     if (c->total > HTTP_BODY_MAX) {
         return err_set(err, ERR_LIMIT, "the body is too long");

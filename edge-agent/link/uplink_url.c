@@ -56,23 +56,12 @@ static bool split(const char *at, size_t len, struct uplink_url *u)
 int uplink_url_parse(const char *text, bool insecure, struct uplink_url *out,
                      struct err *err)
 {
-    struct uplink_url u = {.tls = text_starts(text, "https://"), .port = 443};
-    const char *at = text + strlen("https://");
-    size_t len;
+    bool tls = text_starts(text, "https://");
+    struct uplink_url u = {.tls = tls, .port = tls ? 443 : 80};
+    const char *at =
+        tls || text_starts(text, "http://") ? strstr(text, "//") + 2 : NULL;
 
-    if (!u.tls) {
-        if (!text_starts(text, "http://")) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "\"%s\": a URL is https://HOST[:PORT]", text);
-        }
-        at = text + strlen("http://");
-        u.port = 80;
-    }
-    len = strlen(at);
-    if (len > 0 && at[len - 1] == '/') {
-        len--;
-    }
-    if (!split(at, len, &u)) {
+    if (at == NULL || !split(at, strlen(at) - text_ends(at, "/"), &u)) {
         return err_set(err, ERR_BAD_INPUT,
                        "\"%s\": a URL is https://HOST[:PORT]", text);
     }
