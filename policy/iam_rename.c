@@ -69,14 +69,11 @@ static void edit_statement(struct editor *e, const struct json_node *statement)
 
 static void edit_policy(struct editor *e, const struct json_node *root)
 {
-    const struct json_node *n = json_tree_member(root, "Statement");
+    const struct json_node *list = json_tree_member(root, "Statement");
 
-    if (n != NULL && n->kind == JSON_OBJECT) {
+    for (const struct json_node *n = json_tree_first(list); n != NULL;
+         n = json_tree_next(list, n)) {
         edit_statement(e, n);
-    } else if (n != NULL) {
-        for (n = n->first; n != NULL; n = n->next) {
-            edit_statement(e, n);
-        }
     }
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "base/unicode.h"
 #include "policy/iam.h"
@@ -178,12 +179,8 @@ struct pattern_part pattern_behind(const struct pattern *p, const char **key)
 
 void pattern_free(struct pattern *p)
 {
-    for (size_t i = 0; i < p->var_count; i++) {
-        free(p->vars[i]);
-        free(p->defaults[i]);
-    }
-    free(p->vars);
-    free(p->defaults);
+    names_free(p->vars, p->var_count);
+    names_free(p->defaults, p->var_count);
     free(p->literal);
     free(p->rest);
     *p = (struct pattern){0};
