@@ -1,7 +1,6 @@
 #include "edge-agent/first_start.h"
 
 #include <signal.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,29 +12,8 @@
 #include "base/log.h"
 #include "base/rng.h"
 #include "edge-agent/agent.h"
-#include "edge-agent/link/proxy.h"
 #include "edge-agent/sync/enroll.h"
 #include "edge-agent/sync/sync_plan.h"
-
-int first_start_options(const struct agent_config *c, struct proxy *proxy,
-                        struct enroll_options *out, struct err *err)
-{
-    *out = (struct enroll_options){.data = c->data,
-                                   .code = c->code,
-                                   .name = c->name,
-                                   .gateway = c->gateway,
-                                   .proxy = c->proxy != NULL ? proxy : NULL,
-                                   .insecure = c->insecure};
-    if (c->backlog != NULL && strcmp(c->backlog, "move") == 0) {
-        out->backlog = BACKLOG_MOVE;
-    } else if (c->backlog != NULL && strcmp(c->backlog, "drop") == 0) {
-        out->backlog = BACKLOG_DROP;
-    } else if (c->backlog != NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--backlog \"%s\": must be move or drop", c->backlog);
-    }
-    return c->proxy != NULL ? proxy_parse(c->proxy, proxy, err) : 0;
-}
 
 static bool must_enroll(const struct agent_config *c)
 {
@@ -43,15 +21,16 @@ static bool must_enroll(const struct agent_config *c)
            !fs_has(c->data, "identity");
 }
 
-static int try_once(const struct enroll_options *o, struct err *err)
+static int try_once(const struct agent_config *c, enum enroll_mode mode,
+                    struct err *err)
 {
     struct buf name = {0};
-    int code = enroll(o, &name, err);
+    int code = enroll(c, mode, &name, err);
 
     if (code != 0) {
         log_line(LOG_WARN, "could not enrol; trying again later", "err",
                  err->text, NULL);
-    } else if (!o->only_ask) {
+    } else if (mode != ENROLL_ONLY_ASK) {
         log_line(LOG_INFO, "enrolled", "device", (char *)name.data, NULL);
     }
     buf_free(&name);
@@ -59,21 +38,18 @@ static int try_once(const struct enroll_options *o, struct err *err)
 }
 
 /* In the child: returns once the cluster has agreed. */
-static void keep_asking(const struct agent_config *c, struct enroll_options o,
-                        unsigned failures)
+static void keep_asking(const struct agent_config *c, unsigned failures)
 {
     struct err err = {{0}};
 
-    o.only_ask = true;
     do {
         clock_sleep_ms(
             rng_pause_ms(failures++, SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS));
-    } while (must_enroll(c) && try_once(&o, &err) != 0);
+    } while (must_enroll(c) && try_once(c, ENROLL_ONLY_ASK, &err) != 0);
 }
 
 /* Sets *@signo to the signal that ended the wait. */
-static int wait_for_cluster(const struct agent_config *c,
-                            const struct enroll_options *o, unsigned failures,
+static int wait_for_cluster(const struct agent_config *c, unsigned failures,
                             int *signo, struct err *err)
 {
     pid_t parent = getpid(), child;
@@ -87,7 +63,7 @@ static int wait_for_cluster(const struct agent_config *c,
     }
     if (child == 0) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent) {
-            keep_asking(c, *o, failures);
+            keep_asking(c, failures);
             kill(parent, AGENT_ENROLLED);
         }
         _exit(0);
@@ -104,8 +80,6 @@ static int wait_for_cluster(const struct agent_config *c,
 
 int first_start_run(const struct agent_config *c, struct err *err)
 {
-    struct proxy proxy = {.socks = false};
-    struct enroll_options o;
     int signo = AGENT_ENROLLED;
     int code = 0;
 
@@ -114,16 +88,13 @@ int first_start_run(const struct agent_config *c, struct err *err)
     signal(SIGHUP, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     if (must_enroll(c)) {
-        code = first_start_options(c, &proxy, &o, err);
-        code = code == 0 ? enroll_check(&o, err) : code;
-        /* Nobody is there to be asked, so the objects are kept. */
-        o.backlog = o.backlog == BACKLOG_ASK ? BACKLOG_MOVE : o.backlog;
+        code = enroll_check(c, err);
     }
     for (unsigned failures = 0;
          code == 0 && signo == AGENT_ENROLLED && must_enroll(c); failures++) {
-        code = try_once(&o, err);
+        code = try_once(c, ENROLL_BY_ITSELF, err);
         if (code != 0 && code != ERR_LOCKED) {
-            code = wait_for_cluster(c, &o, failures, &signo, err);
+            code = wait_for_cluster(c, failures, &signo, err);
         }
     }
     return code == 0 && signo == AGENT_ENROLLED ? agent_run(c, &signo, err)

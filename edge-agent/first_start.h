@@ -11,13 +11,7 @@
 #define GODWIT_EDGE_FIRST_START_H
 
 struct agent_config;
-struct enroll_options;
 struct err;
-struct proxy;
-
-/* Fills @out, which then points to @proxy and into @c. ERR_BAD_INPUT. */
-int first_start_options(const struct agent_config *c, struct proxy *proxy,
-                        struct enroll_options *out, struct err *err);
 
 /* Like agent_run, but enrols a device that has a code and no identity. */
 int first_start_run(const struct agent_config *c, struct err *err);

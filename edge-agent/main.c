@@ -21,7 +21,6 @@
 #include "edge-agent/agent.h"
 #include "edge-agent/first_start.h"
 #include "edge-agent/link/device_id.h"
-#include "edge-agent/link/proxy.h"
 #include "edge-agent/local/ask.h"
 #include "edge-agent/spool/spool.h"
 #include "edge-agent/sync/enroll.h"
@@ -199,8 +198,6 @@ static int print_recipients(const struct agent_config *c, struct err *err)
 static int cmd_enroll(const struct agent_config *c, char **args,
                       struct err *err)
 {
-    struct enroll_options o;
-    struct proxy proxy = {.socks = false};
     struct buf name = {0};
     int code;
 
@@ -215,10 +212,7 @@ static int cmd_enroll(const struct agent_config *c, char **args,
             return err_wrap(err, ERR_BAD_INPUT, "--recipient");
         }
     }
-    code = first_start_options(c, &proxy, &o, err);
-    if (code == 0) {
-        code = enroll(&o, &name, err);
-    }
+    code = enroll(c, ENROLL_BY_HAND, &name, err);
     if (code == 0) {
         printf("enrolled as %s\n", (char *)name.data);
         fflush(stdout);

@@ -20,7 +20,9 @@
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/link/proxy.h"
 #include "edge-agent/link/uplink.h"
+#include "edge-agent/sync/backlog.h"
 #include "fleet/obedience.h"
 
 #define REASON_MAX 200
@@ -29,7 +31,8 @@ struct enrolment {
     struct uplink_url url; /* the one that is asked, of: */
     struct uplink_url urls[UPLINK_URLS_MAX];
     size_t url_count;
-    const struct proxy *proxy;
+    struct proxy proxy;
+    bool has_proxy;
     const char *name;         /* may be NULL */
     struct buf sealed_prefix; /* empty, unless the gateway has asked for it */
     uint8_t pin[DEVICE_ID_CA_PIN];
@@ -108,8 +111,9 @@ static void on_answer(void *arg, int code, const struct uplink_answer *a,
 static int exchange(struct enrolment *e, struct edge_tls_trust *trust,
                     const struct uplink_request *r, struct err *err)
 {
-    struct uplink_options o = {
-        .url = &e->url, .proxy = e->proxy, .trust = trust};
+    struct uplink_options o = {.url = &e->url,
+                               .proxy = e->has_proxy ? &e->proxy : NULL,
+                               .trust = trust};
 
     e->loop = loop_new();
     e->uplink = uplink_new(e->loop, &o);
@@ -368,48 +372,63 @@ static int enroll_locked(struct enrolment *e, const char *data,
     return code;
 }
 
-static int read_options(struct enrolment *e, const struct enroll_options *o,
+static int read_options(struct enrolment *e, const struct agent_config *c,
                         struct err *err)
 {
-    int code =
-        uplink_urls_parse(o->gateway, o->insecure, e->urls, &e->url_count, err);
-    char *pasted = mem_strdup(o->code);
+    char *pasted;
+    int code;
 
+    if (c->backlog != NULL && strcmp(c->backlog, "move") == 0) {
+        e->backlog = BACKLOG_MOVE;
+    } else if (c->backlog != NULL && strcmp(c->backlog, "drop") == 0) {
+        e->backlog = BACKLOG_DROP;
+    } else if (c->backlog != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--backlog \"%s\": must be move or drop", c->backlog);
+    }
+    e->has_proxy = c->proxy != NULL;
+    code = e->has_proxy ? proxy_parse(c->proxy, &e->proxy, err) : 0;
+    if (code == 0) {
+        code = uplink_urls_parse(c->gateway, c->insecure, e->urls,
+                                 &e->url_count, err);
+    }
+    pasted = mem_strdup(c->code);
     if (code == 0) {
         code = device_id_code_parse(text_file_trim_line(pasted), e->pin,
                                     e->secret, &e->id.names, err);
     }
-    mem_wipe(pasted, strlen(o->code));
+    mem_wipe(pasted, strlen(c->code));
     free(pasted);
     return code;
 }
 
-int enroll_check(const struct enroll_options *o, struct err *err)
+int enroll_check(const struct agent_config *c, struct err *err)
 {
     struct enrolment e = {.url_count = 0};
-    int code = read_options(&e, o, err);
+    int code = read_options(&e, c, err);
 
     device_id_free(&e.id);
     mem_wipe(e.secret, sizeof e.secret);
     return code;
 }
 
-int enroll(const struct enroll_options *o, struct buf *name, struct err *err)
+int enroll(const struct agent_config *c, enum enroll_mode mode,
+           struct buf *name, struct err *err)
 {
-    struct enrolment e = {.backlog = o->backlog,
-                          .only_ask = o->only_ask,
-                          .proxy = o->proxy,
-                          .name = o->name};
+    struct enrolment e = {
+        .backlog = mode == ENROLL_BY_HAND ? BACKLOG_ASK : BACKLOG_MOVE,
+        .only_ask = mode == ENROLL_ONLY_ASK,
+        .name = c->name};
     char mark[OBEDIENCE_MARK_TEXT];
-    const char *data = o->data;
+    const char *data = c->data;
     char *lock_path = agent_path(data, "lock");
     int lock = -1;
-    int code = read_options(&e, o, err);
+    int code = read_options(&e, c, err);
 
     if (code == 0) {
         code = fs_mkdirs(data, err);
     }
-    if (code == 0 && !o->only_ask) {
+    if (code == 0 && !e.only_ask) {
         code = fs_lock(lock_path, &lock, err);
         if (code == ERR_LOCKED) {
             code = err_wrap(err, code, "stop the agent first");
@@ -417,7 +436,7 @@ int enroll(const struct enroll_options *o, struct buf *name, struct err *err)
     }
     if (code == 0) {
         e.id.code_mark = mem_strdup(obedience_mark(e.secret, mark));
-        e.id.gateway = mem_strdup(o->gateway);
+        e.id.gateway = mem_strdup(c->gateway);
         code = enroll_locked(&e, data, name, err);
     }
     device_id_free(&e.id);

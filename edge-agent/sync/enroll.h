@@ -15,35 +15,31 @@
 #ifndef GODWIT_EDGE_ENROLL_H
 #define GODWIT_EDGE_ENROLL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "edge-agent/sync/backlog.h"
-
+struct agent_config;
 struct buf;
 struct err;
-struct proxy;
 
-struct enroll_options {
-    const char *data, *code;
-    const char *name;          /* for the code of a group; may be NULL */
-    const char *gateway;       /* one URL, or several with commas between */
-    const struct proxy *proxy; /* NULL: none */
-    bool insecure;
-    enum backlog_fate backlog;
-    bool only_ask; /* leaves out step 3's writing, so an agent may run */
+enum enroll_mode {
+    ENROLL_BY_HAND,
+    /* Nobody is there to be asked, so without --backlog the objects are kept.
+     */
+    ENROLL_BY_ITSELF,
+    ENROLL_ONLY_ASK, /* leaves out step 3's writing, so an agent may run */
 };
 
-/* Returns ERR_BAD_INPUT if the URL or the code is malformed. */
-int enroll_check(const struct enroll_options *o, struct err *err);
+/* Returns ERR_BAD_INPUT if an option of the enrolment is malformed. */
+int enroll_check(const struct agent_config *c, struct err *err);
 
-/* ERR_BAD_INPUT: URL or code; ERR_DENIED: an impostor, or the cluster refused
+/* ERR_BAD_INPUT: an option; ERR_DENIED: an impostor, or the cluster refused
  * the code; ERR_UNAVAILABLE, ERR_TIMEOUT, ERR_CLOSED: nobody there; ERR_LOCKED:
  * an agent runs over the folder; ERR_PRECONDITION: see backlog_judge. On
  * success the device's name is appended to @name.
  */
-int enroll(const struct enroll_options *o, struct buf *name, struct err *err);
+int enroll(const struct agent_config *c, enum enroll_mode mode,
+           struct buf *name, struct err *err);
 
 /* What an error answer says: {"error":"..."}, else "the gateway answered
  * STATUS". Returns it as one line, in @out. */
