@@ -429,6 +429,7 @@ void sync_memory_load(const char *data, struct sync_memory *out)
     struct json_tree *tree = state_file_read(path, DEVICE_ID_JSON_MAX);
     const struct json_node *root = json_tree_root(tree);
     const struct json_node *skew = json_at(root, "skew_ms");
+
     out->number = json_u64_or(root, "number", 0);
     out->skew_ms = skew != NULL ? strtoll(skew->text, NULL, 10) : 0;
     out->seen_ms = json_u64_or(root, "seen_ms", 0);

@@ -302,8 +302,7 @@ static void list_objects(struct request *r)
 
 /* ---- the agent's own paths ---- */
 
-/* Appends the spool's figures to @out as metrics; or as members, if @w is set.
- */
+/* Writes the spool's figures as members of @w, or else to @out as metrics. */
 static void put_figures(struct local_s3 *s, struct buf *out,
                         struct json_writer *w)
 {

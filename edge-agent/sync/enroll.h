@@ -24,8 +24,7 @@ struct err;
 
 enum enroll_mode {
     ENROLL_BY_HAND,
-    /* Nobody is there to be asked, so without --backlog the objects are kept.
-     */
+    /* Nobody can be asked, so without --backlog the objects are kept. */
     ENROLL_BY_ITSELF,
     ENROLL_ONLY_ASK, /* leaves out step 3's writing, so an agent may run */
 };

@@ -22,7 +22,7 @@ struct json_writer;
 struct sync;
 struct sync_update;
 
-/* Copies @o, but keeps what it points to. Release the result with free. */
+/* Keeps what @c points to. Release the result with free. */
 struct sync_update *sync_update_new(struct sync *s,
                                     const struct agent_config *c);
 
