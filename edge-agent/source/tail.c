@@ -242,7 +242,7 @@ static bool replaces(struct tail *t, const struct log_file *next)
         char bytes[CHECK_BYTES];
         ssize_t n = pread(t->fd, bytes, sizeof bytes, 0);
         place.offset = n > 0 ? (uint64_t)n : 0;
-        place.check = spool_hash(bytes, place.offset);
+        place.check = spool_hash(bytes, (size_t)place.offset);
     }
     if (!continues(next->fd, &place)) {
         return false;
