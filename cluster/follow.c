@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "cluster/cluster_internal.h"
 #include "erasure/map_list.h"
 #include "node/peers.h"

@@ -9,13 +9,11 @@
  * signature. A server is believed which device it is for:
  * it has looked in the catalogue.
  */
-#include <stdlib.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/names.h"
 #include "base/wire.h"
 #include "cluster/cluster_internal.h"

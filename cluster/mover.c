@@ -9,22 +9,18 @@
  * copied first (copiers.h), while the mover goes on with its rounds and writes
  * down those that have arrived.
  */
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/latch.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/copiers.h"
 #include "cluster/plan_drives.h"
 #include "erasure/map_list.h"
 #include "erasure/map_plan.h"
 #include "meta/meta.h"
-#include "node/peers.h"
 #include "object/object_move.h"
 
 #define ROUND_MS 1000

@@ -5,7 +5,6 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/plan_drives.h"

@@ -8,7 +8,6 @@
  * server is asked which slots it has not finished rebuilding.
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"

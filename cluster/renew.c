@@ -18,7 +18,6 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/units.h"
 #include "cluster/cluster_internal.h"
 #include "crypto/digest.h"

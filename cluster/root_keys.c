@@ -3,7 +3,6 @@
  * It also asks for the round of their shares. docs/internals/WIRE.md describes
  * the requests.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"

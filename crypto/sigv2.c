@@ -1,6 +1,5 @@
 #include "crypto/sigv2.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

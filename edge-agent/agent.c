@@ -1,7 +1,6 @@
 #include "edge-agent/agent.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>

@@ -3,7 +3,6 @@
 #include <isa-l/erasure_code.h>
 #include <isa-l/raid.h>
 #include <pthread.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"

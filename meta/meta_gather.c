@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/wire.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"

@@ -1,11 +1,9 @@
 /* Members: who votes, and who leads. One change at a time: the core does not
  * take a second one before the first is committed. */
-#include <stdlib.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/latch.h"
-#include "base/mem.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 

@@ -22,7 +22,6 @@
  * lost. Who dies between is followed by meta_settle_buckets, which lets go of
  * tickets that are older than its last walk.
  */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/loop.h"
-#include "base/mem.h"
 #include "base/metrics.h"
 #include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"

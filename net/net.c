@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -12,7 +11,6 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/latch.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/rng.h"

@@ -1,10 +1,10 @@
-#include "base/array.h"
 #include "node/shard_store_private.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/deletion.h"

@@ -1,10 +1,8 @@
 #include "node/shard_store_private.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/latch.h"

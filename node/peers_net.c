@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/latch.h"
 #include "base/list.h"
-#include "base/mem.h"
 #include "node/peers_private.h"
 #include "node/shard_wire.h"
 

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/check.h"
 #include "base/latch.h"
 #include "base/mem.h"
 #include "base/text.h"

@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/latch.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/patience.h"
 #include "node/shard_store_private.h"

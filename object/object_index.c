@@ -148,9 +148,8 @@ void object_index_delete(struct object_store *s, const struct manifest *m)
     for (unsigned slot = 0; slot < slots_of(m); slot++) {
         uint16_t drive = object_group_drive(s, m->group, slot);
         struct shard_key key = key_of(m, slot);
-        if (object_drive_answers(
-                s, drive,
-                PULSE_WRITE)) { /* otherwise a copy stays, as an orphan */
+        /* Otherwise a copy stays, as an orphan. */
+        if (object_drive_answers(s, drive, PULSE_WRITE)) {
             object_forget_shard(s, drive, &key);
         }
     }

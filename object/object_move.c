@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/deletion.h"
 #include "base/err.h"
 #include "base/latch.h"

@@ -454,8 +454,8 @@ static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
         r->err.text[0] != '\0' ? r->err.text : "no answer in time";
     int count = __builtin_popcount(have);
 
-    if (count >=
-        r->chunk.shape.pieces) { /* of local groups: not the right ones */
+    /* With local groups, enough shards may not be the right ones. */
+    if (count >= r->chunk.shape.pieces) {
         return err_set(err, rc,
                        "%d shards can be read, but this combination of shards "
                        "cannot reconstruct the chunk: %s",

@@ -1,7 +1,6 @@
 /* godwit seal, godwit open: files that only their recipients read. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -16,7 +16,6 @@
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/update/parcel_folder.h"
 #include "edge-agent/update/parcel_state.h"
-#include "edge-agent/update/update_state.h"
 
 #define SPARE_BYTES (1U << 20) /* for folders, and the agent's small files */
 #define STEP_PAUSE_MS 1        /* in which the loop serves others */

@@ -1,10 +1,8 @@
 #include "gateway/access/account_life.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "gateway/access/identities.h"
 #include "gateway/access/mentions.h"
 #include "gateway/http/request.h"

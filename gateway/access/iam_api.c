@@ -21,7 +21,6 @@
 #include "meta/tables/users/command_user.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
-#include "store/identity/session.h"
 #include "store/store.h"
 
 #define API_VERSION "2010-05-08"

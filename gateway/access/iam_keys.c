@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/identities.h"
-#include "gateway/access/sts.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_xml.h"

@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
-#include "gateway/access/sts.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "store/documents/s3_xml.h"

@@ -1,11 +1,9 @@
 #include "gateway/access/iam_role.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_context.h"

@@ -2,11 +2,8 @@
  * has no limit, such as users, has no entry. */
 #include "base/err.h"
 #include "gateway/access/iam_call.h"
-#include "gateway/access/sts.h"
-#include "gateway/http/request.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/provider.h"
-#include "store/store.h"
 
 static void put_entry(struct buf *b, const char *key, uint64_t value)
 {

@@ -1,7 +1,6 @@
 /* GET and POST of /-/devices/groups/updates: the releases of the agent that a
  * group offers (gateway/edge/device_update.h), and how far each has got.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

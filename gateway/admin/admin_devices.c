@@ -5,7 +5,6 @@
  */
 #include "gateway/admin/admin_devices.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

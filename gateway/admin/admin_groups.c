@@ -1,7 +1,6 @@
 /* Groups of users below /-/: GET, POST and DELETE of /-/groups, POST and DELETE
  * of /-/groups/members. The body of the first POST is the group's policy.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

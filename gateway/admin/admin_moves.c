@@ -1,12 +1,10 @@
 /* Buckets that are moved in (store/moves/move.h): GET and POST of /-/moves, the
  * signed result of a proof, and the settings that the old store has. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "client/credentials.h"
-#include "gateway/access/identities.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"

@@ -3,14 +3,11 @@
  * The first two are translated from /-/status. Godwit has no pools or erasure
  * sets, so all drives are shown as one set of one pool.
  */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"

@@ -1,7 +1,6 @@
 #include "gateway/s3/find_expr.h"
 
 #include <ctype.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -19,7 +19,6 @@
 #include "gateway/http/request.h"
 #include "gateway/serve/http_internal.h"
 #include "store/identity/access.h"
-#include "store/options.h"
 #include "store/store.h"
 
 /* Such a batch is always admitted: it takes less than its connection does. */

@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "gateway/signin/directory.h"
 #include "store/identity/person.h"

@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/wire.h"
 #include "meta/command/command.h"
 #include "meta/command/partition.h"
 #include "meta/tables/history/apply_backup.h"

@@ -1,10 +1,8 @@
 /* Walks over the whole catalogue: every manifest, and every reference. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/wire.h"

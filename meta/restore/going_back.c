@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "meta/apply/apply_step.h"
 #include "meta/db/query.h"
 #include "meta/meta_groups.h"

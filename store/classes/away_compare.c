@@ -4,7 +4,6 @@
  * merged page by page. Both change meanwhile, so every difference is checked
  * once more before anything follows from it.
  */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

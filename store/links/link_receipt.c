@@ -1,6 +1,5 @@
 #include "store/links/link_receipt.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,5 @@
 #include "store/moves/move_page.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -13,8 +13,6 @@
  * once took. A restore needs a restart, so after each start the job also
  * fetches their items.
  */
-#include <pthread.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/alarm.h"

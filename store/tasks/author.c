@@ -1,6 +1,5 @@
 #include "store/tasks/author.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

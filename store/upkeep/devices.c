@@ -1,5 +1,4 @@
 /* devices.c: raises an alarm for each kind of trouble that devices report. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/alarm.h"

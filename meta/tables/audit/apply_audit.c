@@ -1,6 +1,5 @@
 /* The audit log: entries, checkpoints, and what every change leaves in it. */
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/buf.h"

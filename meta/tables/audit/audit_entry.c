@@ -1,7 +1,5 @@
 #include "meta/tables/audit/audit_entry.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"

@@ -1,10 +1,8 @@
 #include "meta/tables/events/meta_event.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/mem.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 

@@ -1,6 +1,5 @@
 #include "meta/tables/replication/meta_link.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,5 @@
 #include "meta/tables/users/meta_account.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "meta/read/meta_internal.h"

@@ -1,6 +1,5 @@
 #include "meta/tables/users/meta_group.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
