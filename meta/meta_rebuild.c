@@ -799,8 +799,11 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
 
 static int build(struct meta_rebuild *r, struct making *m, struct err *err)
 {
-    struct survey s = {
-        .made = m->dir, .keys = r->keys, .used = m->used, .undone = &m->undone};
+    struct survey s = {.made = m->dir,
+                       .goes_back = r->until_ms != 0,
+                       .keys = r->keys,
+                       .used = m->used,
+                       .undone = &m->undone};
     int rc = fill(r, m, err);
 
     s.partitions = r->partitions;

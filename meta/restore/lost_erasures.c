@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
@@ -113,6 +114,82 @@ int lost_erasures_list(struct lost_erasures *l, size_t first,
         }
         rc = query_close(&q);
     }
+    return rc;
+}
+
+/* ---- locked versions that were deleted before the erasure ---- */
+
+/* Each one costs the next start a command or two. */
+#define LIFTED_MAX (2 * META_ERASE_LISTED_MAX)
+
+#define LOCKED(table)                                                       \
+    "SELECT key, seq, modified, flags, name, size, etag,"                   \
+    " EXISTS (SELECT 1 FROM erasure WHERE id = ?6) FROM " table             \
+    " WHERE bucket = (SELECT id FROM bucket WHERE name = ?1) AND key >= ?2" \
+    " AND key < ?3 AND (flags & ?4 OR (lock <> 0 AND retain > ?5))"
+#define HAS(table)                                                         \
+    "SELECT 1 FROM " table                                                 \
+    " WHERE bucket = (SELECT id FROM bucket WHERE name = ?1) AND key = ?2" \
+    " AND (seq = ?3 OR modified = ?4) UNION ALL "
+
+/* @row is one of LOCKED. */
+static int see_locked(struct lost_erasure *e, sqlite3_stmt *row, bool proves,
+                      struct meta_db *survivor, uint64_t *doubtful,
+                      struct err *err)
+{
+    const struct command_bytes key = column_bytes(row, 0);
+    uint64_t seq = column_u64(row, 1), modified_ms = column_u64(row, 2);
+    uint64_t name =
+        version_name_in_row(column_u64(row, 3), seq, column_u64(row, 4));
+    /* A lock must not be lifted unless the start will erase its version. */
+    bool covered =
+        modified_ms <= e->request.created_ms && column_u64(row, 7) == 0;
+    bool known = false;
+    int rc = sql_has(
+        survivor, err, &known,
+        SQL(HAS("version") HAS("history") "SELECT 1 FROM erased WHERE key = ?2"
+                                          " AND version = ?5 AND request = ?6",
+            STRING(e->request.bucket), BLOB(key), U64(seq), U64(modified_ms),
+            U64(name), U64(e->request.id)));
+
+    if (rc != 0 || known) {
+        return rc;
+    }
+    if (proves && covered && e->erased_count < LIFTED_MAX) {
+        struct meta_erased *v = add_version(e);
+        *v = (struct meta_erased){.key = meta_column_text(row, 0),
+                                  .version = name,
+                                  .size_bytes = column_u64(row, 5),
+                                  .how = META_ERASED_BYTES};
+        column_text(row, 6, v->etag, META_ETAG_MAX);
+    } else {
+        ++*doubtful;
+    }
+    return 0;
+}
+
+int lost_erasure_add_deleted(struct lost_erasure *e, struct meta_db *survivor,
+                             struct meta_db *replacement, bool descends,
+                             uint64_t *doubtful, struct err *err)
+{
+    const struct meta_erase *r = &e->request;
+    bool exact = r->selector == META_ERASE_KEY;
+    bool by_name = exact || r->selector == META_ERASE_PREFIX;
+    const char *from = by_name ? r->key : "";
+    char *to = mem_printf("%s%s", from, exact ? "\x01" : "\xff");
+    struct query q =
+        sql_open(replacement, err,
+                 SQL(LOCKED("version") " UNION ALL " LOCKED("history"),
+                     STRING(r->bucket), STRING_BLOB(from), STRING_BLOB(to),
+                     U64(VERSION_HELD), U64(clock_real_ms()), U64(r->id)));
+    int rc;
+
+    while (query_next(&q)) {
+        q.status =
+            see_locked(e, q.row, descends && by_name, survivor, doubtful, err);
+    }
+    rc = query_close(&q);
+    free(to);
     return rc;
 }
 

@@ -22,7 +22,8 @@ struct lost_erasure {
     uint64_t era; /* of the catalogue that had it */
     /* Its number, state, time, and the fields of struct command_erase. */
     struct meta_erase request;
-    /* The versions that it had erased, as far as it lists them. */
+    /* The versions that it had erased, as far as it lists them, and those of
+     * lost_erasure_add_deleted. */
     struct meta_erased *erased;
     size_t erased_count;
 };
@@ -48,6 +49,14 @@ int lost_erasures_find(struct lost_erasures *l, struct meta_db *survivor,
  * partition @survivor. */
 int lost_erasures_list(struct lost_erasures *l, size_t first,
                        struct meta_db *survivor, struct err *err);
+/* Finds the locked versions in a partition of @replacement that the whole
+ * erasure @e may cover, and that @survivor neither has nor lists. If @survivor
+ * @descends from @replacement, they were deleted, so their locks had been
+ * lifted. Those that @e is sure to cover then join its list. The others are
+ * added to *@doubtful. */
+int lost_erasure_add_deleted(struct lost_erasure *e, struct meta_db *survivor,
+                             struct meta_db *replacement, bool descends,
+                             uint64_t *doubtful, struct err *err);
 void lost_erasures_free(struct lost_erasures *l);
 
 /* Adds the erasures that wait in the folder @data. A missing file has none. */

@@ -15,7 +15,7 @@
 struct visit {
     const char *dir, *name;
     size_t first_erasure;
-    uint64_t by_policy;
+    uint64_t by_policy, still_locked;
     struct losses losses;
     bool foreign, empty, continues;
     struct err trouble; /* the first */
@@ -25,6 +25,27 @@ static void note(struct visit *v, int rc, const struct err *err)
 {
     if (rc != 0 && v->trouble.text[0] == '\0') {
         v->trouble = *err;
+    }
+}
+
+static void find_deleted(struct survey *s, struct visit *v, struct meta_db *old,
+                         struct meta_db *made, bool continues)
+{
+    struct meta_state state = {0};
+    struct err err = {{0}};
+    /* Without a timeline, as in an older release, @continues is a guess. */
+    bool descends = continues && !s->goes_back &&
+                    meta_state_get(made, &state, NULL) == 0 &&
+                    state.timeline != 0;
+
+    for (size_t i = v->first_erasure; i < s->erasures.count; i++) {
+        struct lost_erasure *e = &s->erasures.items[i];
+        if (lost_erasure_is_whole(e)) {
+            note(v,
+                 lost_erasure_add_deleted(e, old, made, descends,
+                                          &v->still_locked, &err),
+                 &err);
+        }
     }
 }
 
@@ -55,6 +76,7 @@ static void compare(struct survey *s, struct visit *v, unsigned partition,
     }
     era_used_add(&s->used[partition], &old->db);
     continues = survivor_continues(old, made);
+    find_deleted(s, v, &old->db, made, continues);
     note(v, undone_add(s->undone, &old->db, made, continues, &err), &err);
     if (continues) {
         v->continues = true;
@@ -108,6 +130,12 @@ static void print_erasures(const struct survey *s, const struct visit *v,
     }
     if (count > 0) {
         buf_str(out, count > ERASURES_NAMED ? " and more)\n" : ")\n");
+    }
+    if (v->still_locked > 0) {
+        buf_printf(out,
+                   "  locked versions that may come back and be readable, "
+                   "although their erasure had finished: %llu\n",
+                   (unsigned long long)v->still_locked);
     }
     if (v->by_policy > 0) {
         buf_printf(out,

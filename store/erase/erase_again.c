@@ -121,8 +121,8 @@ static int lift(struct meta *m, enum command_type type, const char *bucket,
     return propose_and_free(m, &command, err);
 }
 
-/* That a version was erased proves that its legal hold and its governance
- * retention had been lifted, even if the backup still has them. */
+/* That a version was erased or deleted proves that its legal hold and its
+ * governance retention had been lifted, even if the backup still has them. */
 static int unlock_listed(struct meta *m, const struct lost_erasure *lost,
                          struct err *err)
 {

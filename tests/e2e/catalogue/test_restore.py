@@ -380,6 +380,59 @@ def test_a_lock_that_was_lifted_for_an_erasure_does_not_come_back(store):
     assert s3.head_object(Bucket="locked", Key="p/stays")["ObjectLockLegalHoldStatus"] == "ON"
 
 
+def lock(s, key, **more):
+    """Writes a version with both locks, and returns its id."""
+    return s.s3.put_object(
+        Bucket="locked", Key=key, Body=b"x", ObjectLockLegalHoldStatus="ON",
+        ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=FOR_EVER, **more)["VersionId"]
+
+
+def delete_locked(s, key, version):
+    where = {"Bucket": "locked", "Key": key, "VersionId": version}
+    s.s3.put_object_legal_hold(**where, LegalHold={"Status": "OFF"})
+    s.s3.delete_object(**where, BypassGovernanceRetention=True)
+
+
+def assert_only_locked(s, keys):
+    assert [v["Key"] for v in s.s3.list_object_versions(Bucket="locked")["Versions"]] == keys
+    for key in keys:
+        head = s.s3.head_object(Bucket="locked", Key=key)
+        assert (head["ObjectLockLegalHoldStatus"], head["ObjectLockMode"]) == ("ON", "GOVERNANCE")
+
+
+def test_a_locked_version_that_was_deleted_before_an_erasure_stays_erased(make_server, tmp):
+    s = make_store(make_server, tmp, "--partitions", "3")
+    s.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    gone = [(key, lock(s, key)) for key in ("k", "k", "k2", "p/a", "p/b", "q/deleted")]
+    gone.append(("r", lock(s, "r", Metadata={"person": "bob"})))
+    lock(s, "q/stays")
+    back_up(s)
+    for key, version in gone:
+        delete_locked(s, key, version)
+    s.s3.put_object(Bucket="locked", Key="k", Body=b"new")
+    numbers = [erase(s, "s3://locked/k"), erase(s, "s3://locked/p/", "--recursive"),
+               erase(s, "s3://locked/q/", "--recursive")]
+    assert "locked versions" not in restore(s, "--dry-run")
+    erase(s.start(), "s3://locked", "--subject", "person=bob")
+    assert "locked versions that may come back" in restore(s, "--force")
+    s.start()
+    assert_only_locked(s, ["k2", "q/deleted", "q/stays", "r"])
+    assert [erasures(s)[n]["state"] for n in numbers] == ["done", "done", "blocked"]
+
+
+def test_an_erasure_of_another_history_lifts_no_lock(store, tmp):
+    store.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    back_up(store)
+    lock(store, "k")
+    store.cli("catalogue", "backup", "--output", tmp + "/later")
+    restore(store, "--force")
+    number = erase(store.start(), "s3://locked/k", "--recursive")
+    store.backup = tmp + "/later"
+    assert "although their erasure had finished: 1\n" in restore(store, "--force")
+    assert_only_locked(store.start(), ["k"])
+    assert erasures(store)[number]["state"] == "blocked"
+
+
 def test_a_receipt_does_not_confirm_replicas_that_a_restore_has_forgotten(store, make_server, tmp):
     remote = make_server()
     for s in store, remote:
