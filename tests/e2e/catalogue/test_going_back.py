@@ -118,6 +118,22 @@ def test_later_erasures_stay_done(make, tmp_path):
     assert len(erasures()) >= 3
 
 
+def test_a_blocked_erasure_ends_the_history_of_the_mirror(make):
+    """It has erased no version, but the parts of an upload must leave the mirror."""
+    s = make("--partitions", "1")
+    s3 = s.client()
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    s3.put_object(Bucket="locked", Key="k", Body=b"x", **FAR)
+    s3.create_multipart_upload(Bucket="locked", Key="k")
+    base = await_one_base(s)
+    before = moment()
+    s.cli("erase", "s3://locked/k")
+    await_one_base(s, [base])
+    assert "Uploads" not in s3.list_multipart_uploads(Bucket="locked")
+    s.stop()
+    assert go_back(s, before).returncode != 0 and not asides(s.data)
+
+
 def test_a_member_whose_mirror_ends_before_the_moment_is_refused(make):
     s = make("--cluster", f"127.0.0.1:{free_port()}")
     await_one_base(s)
