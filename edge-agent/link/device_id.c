@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "crypto/seal_name.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/link/reserve.h"
 #include "edge-agent/state_file.h"
 
 #define CODE_PREFIX "gwe1."
@@ -36,7 +37,7 @@ static int write_file(const char *data, const char *folder, const char *name,
                       const struct buf *b, mode_t mode, struct err *err)
 {
     char *path = path_in(data, folder, name);
-    int code = fs_write(path, b->data, b->len, mode, err);
+    int code = reserve_write(data, path, b, mode, err);
 
     free(path);
     return code;
@@ -137,7 +138,7 @@ int device_id_new_key(const char *data, struct buf *key, struct err *err)
 {
     char *folder = mem_printf("%s/identity.new", data);
     struct buf again = {0};
-    int code = fs_mkdirs(folder, err);
+    int code = reserve_mkdirs(data, folder, err);
 
     free(folder);
     if (code != 0) {
@@ -200,7 +201,7 @@ int device_id_save(const char *data, const struct device_id *id,
     struct buf device = {0};
     struct json_writer w = json_write_start(&device);
     char *folder = mem_printf("%s/identity.new", data);
-    int code = fs_mkdirs(folder, err);
+    int code = reserve_mkdirs(data, folder, err);
 
     free(folder);
     if (code == 0) {

@@ -12,11 +12,12 @@
 #include "crypto/pki.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/link/reserve.h"
 #include "edge-agent/state_file.h"
 #include "fleet/obedience.h"
 
 struct orders {
-    char *path, *device;
+    char *data, *path, *device;
     uint64_t number;
     struct buf ca;
     struct edge_policy policy;
@@ -79,11 +80,12 @@ void orders_save(struct orders *o)
     struct buf *b = &o->unsaved;
 
     if (b->len > 0 &&
-        fs_write(o->path, b->data, b->len, 0600, &o->why_unsaved) != 0) {
+        reserve_write(o->data, o->path, b, 0600, &o->why_unsaved) != 0) {
         log_line(LOG_ERROR, "could not save the policy", "err",
                  o->why_unsaved.text, NULL);
     } else {
         buf_clear(b);
+        reserve_fill(o->data);
     }
 }
 
@@ -194,6 +196,8 @@ struct orders *orders_new(const char *data, const struct device_id *id)
 {
     struct orders *o = mem_alloc(sizeof *o);
 
+    reserve_fill(data);
+    o->data = mem_strdup(data);
     o->path = mem_printf("%s/policy.json", data);
     o->device = mem_strdup(id->device);
     o->number = id->number;
@@ -214,6 +218,7 @@ void orders_free(struct orders *o)
         edge_policy_free(&o->policy);
         device_id_settings_free(&o->enrolled);
         buf_free(&o->ca);
+        free(o->data);
         free(o->path);
         free(o->device);
         free(o);

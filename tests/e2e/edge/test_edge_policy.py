@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from rig import small_disk
 from rig.edge import edge_agent
 from rig.edge import edge_at_store
 from rig.edge import edge_device
@@ -19,6 +20,7 @@ from rig.edge import seal_reference
 from rig.edge.edge_policy import edge, give, refused, wait_for
 
 store = edge_at_store.store  # a fixture
+make_disk = small_disk.make_disk  # a fixture
 CLOCK = "noon"  # for tests/run.py: budgets and hours of delivery begin anew at midnight
 KIB = 1024
 MIB = 1 << 20
@@ -115,6 +117,32 @@ def test_a_policy_that_cannot_be_saved_is_reported_until_it_is(device, store):
     device.flags = ["--gateway", "https://127.0.0.1:1"]
     device.start()
     assert device.status()["policy_version"] == 1
+
+
+def test_a_full_disk_takes_a_policy_and_a_new_enrolment(tmp_path, store, make_disk):
+    disk = make_disk(16)
+    os.symlink(disk.path, tmp_path / "data")
+    d = edge_agent.Device(tmp_path, store)
+    try:
+        d.flush()
+        d.stop()
+        disk.fill()
+        d.start()
+        give(d, {"redact": {"json": ["gps"]}})
+        d.kill()
+        d.flags = ["--gateway", "https://127.0.0.1:1"]
+        d.start()
+        assert d.status()["policy_version"] == 1
+        d.stop()
+        edge_device.edge(store, "revoke", d.name)
+        disk.fill()
+        out = edge_agent.enroll(d.data, d.url, d.code())
+        assert out.returncode == 0, out.stderr
+        d.flags = []
+        d.start()
+        d.flush()
+    finally:
+        d.kill()
 
 
 def test_a_policy_counts_from_the_start_without_a_link(device):
