@@ -62,6 +62,15 @@ static int check_namesake(struct store *store, const char *name,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+static int check_new(struct store *store, const char *name, struct err *err)
+{
+    struct meta_device_group g = {.defaults = NULL};
+    int rc = meta_device_group_get(store->meta, name, &g, err);
+
+    meta_device_group_free(&g);
+    return rc == ERR_NOT_FOUND ? device_name_check_new(name, err) : rc;
+}
+
 static int read_group(struct store *store, const struct json_node *body,
                       const char **name, struct device_terms *t,
                       struct err *err)
@@ -90,6 +99,7 @@ static int read_group(struct store *store, const struct json_node *body,
     if (rc == 0 && t->names) {
         rc = check_names(store, t->prefix, err);
     }
+    rc = rc == 0 ? check_new(store, *name, err) : rc;
     rc = rc == 0 ? check_namesake(store, *name, t, err) : rc;
     return rc == 0 ? device_terms_check(store, t, err) : rc;
 }

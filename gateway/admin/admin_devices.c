@@ -217,6 +217,7 @@ static int store_device(struct request *r, const struct asked *a,
         rc = make_row(r->store, a, group, exists ? old.settings : "{}", &row,
                       err);
     }
+    rc = rc == 0 && !exists ? device_name_check_new(a->name, err) : rc;
     rc = rc == 0 && !exists ? check_namesake(r->store, a, err) : rc;
     if (rc == 0) {
         const struct command_device d = {

@@ -31,6 +31,13 @@ int device_name_check(const char *field, const char *name, struct err *err)
     return 0;
 }
 
+int device_name_check_new(const char *name, struct err *err)
+{
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0
+               ? err_set(err, ERR_BAD_INPUT, "name: must not be . or ..")
+               : 0;
+}
+
 /* ---- reading ---- */
 
 void device_terms_init(struct device_terms *t)

@@ -33,6 +33,8 @@ struct device_terms {
 /* Checks the name of a device or a group. Returns ERR_BAD_INPUT, with a message
  * that begins with @field. */
 int device_name_check(const char *field, const char *name, struct err *err);
+/* Refuses "." and "..", which only existing devices and groups may have. */
+int device_name_check_new(const char *name, struct err *err);
 
 void device_terms_init(struct device_terms *t);
 /* Takes one member of a JSON object. Returns ERR_BAD_INPUT if it is unknown or

@@ -83,6 +83,14 @@ def test_one_code_enrols_as_many_as_its_limit(store, tmp_path):
         assert f"arn:aws:s3:::sensors/cams/{name}/*" in d["policy"]
 
 
+@pytest.mark.parametrize("name", [".", ".."])
+@pytest.mark.parametrize("command", ["enroll", "group"])
+def test_dots_are_no_name(store, command, name):
+    out = store.cli("edge", command, name, "--bucket", "sensors", "--prefix", "dots/",
+                    "--seal", "cluster", "--ca", store.tls_ca, check=False)
+    assert out.returncode != 0 and b"must not be . or .." in out.stderr, out
+
+
 def test_a_device_named_like_a_group_does_not_get_its_prefix(store):
     terms = "--bucket", "sensors", "--recipient", AGE
     edge(store, "group", "doors", *terms)
