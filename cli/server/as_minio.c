@@ -159,7 +159,8 @@ static void take_network(void)
         fs_has(dir, "public.crt")) {
         ADD(words, "--tls-cert=%s/public.crt", dir);
         ADD(words, "--tls-key=%s/private.key", dir);
-    } else if (s.certs != NULL || s.config != NULL) {
+    } else if (s.certs != NULL || s.config != NULL ||
+               (access(dir, F_OK) == 0 && fs_has(dir, "private.key"))) {
         IGNORE("the folder %s, which has no public.crt", dir);
     }
     free(dir);

@@ -43,6 +43,8 @@ def test_other_periods_are_repeated(make_server, tmp):
     eventually(lambda: 'unfinished_uploads="6 minutes"' in s.log())
     assert "older than 6 minutes are deleted" in said(s, "audit", "level", "--keep", "6m").stderr
     assert "keep        6 minutes" in said(s, "audit", "level").stdout
+    said(s, "audit", "level", "--keep", "0")
+    assert "keep        for ever" in said(s, "audit", "level").stdout
     with open(f"{tmp}/policy", "w") as file:
         file.write('{"classes": {"3": {"deadline": "6m"}}}')
     said(s, "mb", "s3://sensors")

@@ -234,3 +234,9 @@ def test_several_folders_are_drives_in_any_order(minio, tmp_path):
     again = minio(*(tmp_path / name for name in ("d11", "d10", "d09", "d08")))
     assert again.raw().get("photos", "a").body == data
     assert json.loads(again.cli("status", "--json", check=False).stdout)["standing"] == "live"
+
+
+def test_a_key_without_its_certificate_is_logged(minio, tmp_path):
+    (tmp_path / ".minio/certs").mkdir(parents=True)
+    (tmp_path / ".minio/certs/private.key").write_text("a key")
+    assert "which has no public.crt" in minio(tmp_path / "volume").log()
