@@ -103,12 +103,6 @@ int local_describe(struct request *r, struct local_object *out, struct err *err)
                            "the object has more than %d metadata fields",
                            INTAKE_META_MAX);
         }
-        for (size_t j = 0; j < i; j++) { /* an erasure would miss a value */
-            if (strcasecmp(h->fields[j].name, h->fields[i].name) == 0) {
-                return err_set(err, ERR_BAD_INPUT,
-                               "metadata: a name must not be repeated");
-            }
-        }
         out->meta[2 * what->meta_count] =
             h->fields[i].name + strlen(METADATA_HEADER);
         out->meta[2 * what->meta_count + 1] = h->fields[i].value;

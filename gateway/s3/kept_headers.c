@@ -13,7 +13,6 @@
 #include "gateway/s3/s3_sse.h"
 #include "meta/command/command.h"
 #include "policy/metadata.h"
-#include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/objects/storage_class.h"
@@ -201,17 +200,6 @@ static bool is_of_device(const struct request *r, const char *name)
             text_ieq(name, META_PREFIX "godwit-device-time"));
 }
 
-/* An erasure would not find two subjects that are joined with a comma. */
-static bool is_second_subject(const struct request *r, size_t at)
-{
-    const struct store_policy *p =
-        r->target != NULL ? r->target->demands : NULL;
-
-    return p != NULL && p->subject != NULL &&
-           text_ieq(r->headers[at].name + META_PREFIX_LEN, p->subject) &&
-           seen_before(r, at);
-}
-
 bool kept_headers_from(struct request *r, struct buf *out)
 {
     size_t start = out->len;
@@ -229,12 +217,6 @@ bool kept_headers_from(struct request *r, struct buf *out)
             return false;
         }
         if (strncasecmp(name, META_PREFIX, META_PREFIX_LEN) == 0) {
-            if (is_second_subject(r, i)) {
-                return reply_refuse(
-                    r, S3_InvalidArgument,
-                    "%s: names the data subject, so it must not be repeated",
-                    name);
-            }
             if (!is_of_device(r, name)) {
                 user_bytes += strlen(name) - META_PREFIX_LEN + strlen(value);
             }

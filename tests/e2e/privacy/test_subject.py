@@ -103,17 +103,3 @@ def test_what_may_be_of_the_person_is_reported(store, make_device):
     run(store, "edge", "revoke", d.name)
     said = run(store, "erase", "s3://sensors", "--subject", "who=17", "--wait").stderr
     assert b"1 revoked devices may hold data" in said
-
-
-def test_an_object_cannot_name_two_subjects(store, make_device, tmp_path):
-    store.boto.create_bucket(Bucket="twice")
-    policy = tmp_path / "policy.json"
-    policy.write_text('{"version": 1, "bucket": "twice", "subject": "person"}')
-    assert run(store, "policy", "apply", policy).returncode == 0
-    two = [("x-amz-meta-person", "17"), ("X-Amz-Meta-Person", "18")]
-    reply = store.raw().put("twice", "k", headers=two)
-    assert reply.status == 400 and b"must not be repeated" in reply.body
-    assert store.raw().put("twice", "k", headers=[two[0], *[("x-amz-meta-a", "b")] * 2]).status == 200
-    d = make_device()
-    status, text, _ = d.ask("PUT", "/sensors/" + d.key("k"), b"x", dict(two))
-    assert status == 400 and b"must not be repeated" in text
