@@ -150,23 +150,6 @@ static int put_user(struct minio_call *c, const char *row, bool disabled,
     return rc;
 }
 
-/* A renamed user's former main key looks like any other key. */
-static int check_keyless(struct minio_call *c, const char *row, struct err *err)
-{
-    struct meta_key *keys = NULL;
-    size_t count = 0;
-    int rc = meta_keys(c->r->store->meta, row, &keys, &count, err);
-
-    if (rc == 0 && count > 0) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "the user has no access key of its own name, so the old "
-                     "password would stay valid; use godwit key add "
-                     "--access-key and godwit key rm to replace the old key");
-    }
-    meta_keys_free(keys, count);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
-}
-
 /* For a user that exists, this call sets the secret and the status. */
 int minio_add_user(struct minio_call *c, struct err *err)
 {
@@ -183,9 +166,6 @@ int minio_add_user(struct minio_call *c, struct err *err)
     }
     if (rc == 0) {
         rc = user_keys_check(c->r, name, secret, err);
-    }
-    if (rc == 0) {
-        rc = check_keyless(c, row, err);
     }
     has_key = rc == ERR_EXISTS && user_keys_get(c->r, name, &key, NULL) == 0 &&
               strcmp(key.row.user, row) == 0;

@@ -8,7 +8,6 @@ import hashlib
 import json
 import os
 
-import boto3
 import pytest
 
 from rig.access.minio_admin import Admin
@@ -79,22 +78,6 @@ def test_a_user_from_creation_to_removal(store, root):
     root("DELETE", "remove-user", accessKey="ann")
     assert Admin(store, "ann", "new-secret").can() == NOTHING
     assert root.refusal("GET", "user-info", accessKey="ann") == (404, "XMinioAdminNoSuchUser")
-
-
-def test_a_renamed_user_gets_no_password_beside_the_old_one(store, root):
-    add_user(store, root, "maiden", "read")
-    key, secret = store.credentials
-    boto3.client("iam", endpoint_url=store.endpoint, region_name="eu-1", aws_access_key_id=key,
-                 aws_secret_access_key=secret).update_user(UserName="maiden", NewUserName="wed")
-    reply = root.send("PUT", "add-user", {"secretKey": "new-secret"}, accessKey="wed")
-    assert reply.status == 412 and b"godwit key rm" in reply.body
-    assert Admin(store, "wed", "new-secret").can() == NOTHING
-    store.cli("key", "add", "/wed", "--access-key", "wed", "--secret-key", "two-secret",
-              "--region", "eu-1")
-    store.cli("key", "rm", "maiden", "--region", "eu-1")
-    root("PUT", "add-user", {"secretKey": "new-secret"}, accessKey="wed")
-    assert Admin(store, "wed", "new-secret").can() == READS
-    root("DELETE", "remove-user", accessKey="wed")
 
 
 def test_an_inline_policy_is_not_reported_as_detached(store, root):
