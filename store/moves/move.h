@@ -52,7 +52,7 @@ int move_old_copies(struct store *store, const struct meta_erase *e,
  * for an operator. */
 int move_get_remote(struct store *store, const char *name,
                     struct meta_remote *out, struct err *err);
-/* Returns true if the remotes @a and @b are one, or have the same URL. */
+/* Returns true if the remotes @a and @b are one, or share host and port. */
 bool move_same_remote(struct store *store, const char *a, const char *b);
 /* Fetches the configuration document @setting of @bucket from a remote store.
  * If @bucket is NULL, it fetches the remote's list of buckets instead. It

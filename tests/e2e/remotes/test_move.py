@@ -797,8 +797,8 @@ def test_bad_requests_change_nothing(from_godwit):
     assert move.s3.list_buckets()["Buckets"] == []
     move.look()
     remote, = json.loads(move.new.cli("remote", "ls", "--json").stdout)["remotes"]
-    move.new.cli("remote", "add", "twin", "--url", remote["url"], "--access-key", remote["access_key"],
-                 "--secret-file", f"{move.folder}/secret")
+    move.new.cli("remote", "add", "twin", "--url", remote["url"].upper() + "/",
+                 "--access-key", remote["access_key"], "--secret-file", f"{move.folder}/secret")
     for name in "old", "twin":
         assert b"godwit move end" in move.new.cli("link", "add", "photos", name, check=False).stderr
     move("end", "--force")
