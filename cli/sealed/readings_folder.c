@@ -68,6 +68,35 @@ static int list(const struct readings_folder *f, struct buf *names,
 
 /* ---- files ---- */
 
+/* A file whose checksum was right. */
+struct checked {
+    uint64_t hour_ms, inode, size, changed_s, changed_ns;
+};
+
+/* Returns the hour's entry, and adds one that fits no file if there is none. */
+static struct checked *checked_of(struct readings_folder *f, uint64_t hour_ms)
+{
+    const struct checked none = {.hour_ms = hour_ms};
+    struct checked *all = (struct checked *)f->checked.data;
+    size_t count = f->checked.len / sizeof none, at = 0;
+
+    for (size_t end = count; at < end;) {
+        size_t middle = (at + end) / 2;
+        if (all[middle].hour_ms < hour_ms) {
+            at = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    if (at == count || all[at].hour_ms != hour_ms) {
+        buf_append(&f->checked, &none, sizeof none);
+        all = (struct checked *)f->checked.data;
+        memmove(all + at + 1, all + at, (count - at) * sizeof none);
+        all[at] = none;
+    }
+    return all + at;
+}
+
 static int sync_names(const struct readings_folder *f, struct err *err)
 {
     return fsync(f->fd) == 0 ? 0 : err_errno(err, "%s: fsync", f->path);
@@ -131,6 +160,9 @@ int readings_folder_prune(struct readings_folder *f,
     struct buf names = {0};
     int rc = list(f, &names, err);
 
+    if (f->checked.len / sizeof(struct checked) > 2 * p->hour_count) {
+        buf_clear(&f->checked); /* most of its hours are gone */
+    }
     for (size_t at = 0; at < names.len && rc == 0;) {
         const char *name = (const char *)names.data + at;
         uint64_t hour_ms;
@@ -159,7 +191,7 @@ static bool has_crc(int fd, off_t len, const char *hex)
 }
 
 /* Reads the mark without its checksum. Returns false if the file is damaged. */
-static bool read_mark(int fd, char mark[PARQUET_MARK_SIZE])
+static bool read_mark(int fd, bool is_checked, char mark[PARQUET_MARK_SIZE])
 {
     char tail[PARQUET_TAIL], *slash;
     off_t size = lseek(fd, 0, SEEK_END);
@@ -175,20 +207,28 @@ static bool read_mark(int fd, char mark[PARQUET_MARK_SIZE])
         return true; /* 0.3.0 wrote no checksum */
     }
     *slash = '\0';
-    return has_crc(fd, from + (off_t)at, slash + 1);
+    return is_checked || has_crc(fd, from + (off_t)at, slash + 1);
 }
 
-bool readings_folder_mark(const struct readings_folder *f, uint64_t hour_ms,
+bool readings_folder_mark(struct readings_folder *f, uint64_t hour_ms,
                           char mark[PARQUET_MARK_SIZE])
 {
     char name[TEXT_TIME_MAX];
     int fd = openat(f->fd, name_of(hour_ms, name), O_RDONLY | O_CLOEXEC);
-    bool is_whole;
+    struct stat st;
+    bool is_whole = false;
 
     if (fd < 0) {
         return false;
     }
-    is_whole = read_mark(fd, mark);
+    if (fstat(fd, &st) == 0) {
+        const struct checked now = {hour_ms, st.st_ino, (uint64_t)st.st_size,
+                                    (uint64_t)st.st_ctim.tv_sec,
+                                    (uint64_t)st.st_ctim.tv_nsec};
+        struct checked *last = checked_of(f, hour_ms);
+        is_whole = read_mark(fd, memcmp(last, &now, sizeof now) == 0, mark);
+        *last = is_whole ? now : (struct checked){.hour_ms = hour_ms};
+    }
     close(fd);
     return is_whole;
 }
@@ -367,5 +407,6 @@ void readings_folder_close(struct readings_folder *f)
 {
     close(f->fd);
     buf_free(&f->record);
+    buf_free(&f->checked);
     free(f->outside);
 }

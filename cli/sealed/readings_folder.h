@@ -27,7 +27,8 @@ struct readings_folder {
     bool bare;
     char *outside; /* the path of the record if the folder is bare */
     int fd;
-    struct buf record; /* what is recorded */
+    struct buf record;  /* what is recorded */
+    struct buf checked; /* the files whose checksum was right, by hour */
 };
 
 /* Creates and locks the folder, whose first four fields the caller has set in
@@ -44,8 +45,9 @@ void readings_folder_close(struct readings_folder *f);
 int readings_folder_record(struct readings_folder *f,
                            const struct readings_table *t, struct err *err);
 
-/* Returns false if the hour has no complete and undamaged file. */
-bool readings_folder_mark(const struct readings_folder *f, uint64_t hour_ms,
+/* Returns false if the hour has no complete and undamaged file. A file is read
+ * in full only once while the folder is open, unless it changes. */
+bool readings_folder_mark(struct readings_folder *f, uint64_t hour_ms,
                           char mark[PARQUET_MARK_SIZE]);
 
 /* Creates the temporary file. Either commit or abort closes *@fd. */

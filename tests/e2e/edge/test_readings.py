@@ -276,6 +276,32 @@ def test_every_keeps_the_folder_current_and_to_itself(place):
     assert running.returncode == -signal.SIGTERM and place.values() == [2]
 
 
+def test_every_reads_a_file_again_only_if_it_has_changed(place, store):
+    for _ in range(2):
+        place.put("".join(gathered(os.urandom(500).hex()) for _ in range(1000)))
+    place.update()
+    path = place.folder / "20200304T09.parquet"
+    good = path.read_bytes()
+    with subprocess.Popen(place.command("--output", place.folder, "--every", "1s"),
+                          env=place.env, stderr=subprocess.DEVNULL) as running:
+        def read_by_now():
+            """Waits until a pass has ended that began after this call."""
+            before = requests(store, "ListObjectsV2")
+            eventually(lambda: requests(store, "ListObjectsV2") >= before + 2)
+            with open(f"/proc/{running.pid}/io") as file:
+                return int(file.readline().split()[1])
+
+        try:
+            first = read_by_now()
+            assert read_by_now() - first < len(good)
+            damaged = place.folder.with_name("damaged")
+            damaged.write_bytes(good[:30] + bytes([good[30] ^ 1]) + good[31:])
+            damaged.replace(path)
+            eventually(lambda: path.read_bytes() == good)
+        finally:
+            running.terminate()
+
+
 def test_a_file_is_whole_or_absent_after_a_cut_at_any_write(place, tmp_path):
     library = power_cut.build_library(tmp_path)
     for i in range(2):
