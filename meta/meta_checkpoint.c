@@ -128,6 +128,36 @@ static int fold(struct meta *m, int mode)
     return rc;
 }
 
+/* A read that has outlasted one wait will probably outlast the next. So while
+ * the disk has space to spare, the WAL may grow a little between two waits. */
+static bool must_wait(struct meta *m, int pages)
+{
+    int waited = atomic_load(&m->wal_waited_pages);
+    uint64_t free_bytes, size_bytes;
+
+    return waited == 0 || pages < waited || pages > waited + WAL_PAGES_LOW ||
+           fs_space(m->dir, &free_bytes, &size_bytes, NULL) != 0 ||
+           free_bytes <= m->keep_bytes;
+}
+
+static void restart_wal(struct meta *m)
+{
+    int pages = atomic_load(&m->wal_pages);
+    int rc = fold(m, SQLITE_CHECKPOINT_RESTART);
+
+    if (rc == SQLITE_BUSY && must_wait(m, pages)) {
+        for (int i = 0; rc == SQLITE_BUSY && i < READS_WAIT_MS; i++) {
+            clock_sleep_ms(1);
+            rc = fold(m, SQLITE_CHECKPOINT_RESTART);
+        }
+        atomic_store(&m->wal_waited_pages, pages);
+    }
+    if (rc != SQLITE_BUSY) {
+        atomic_store(&m->wal_waited_pages, 0);
+    }
+    tell(m, rc);
+}
+
 void meta_keep_wal_short(struct meta *m)
 {
     bool finish, start = atomic_load(&m->wal_pages) > pages_enough(m);
@@ -136,13 +166,7 @@ void meta_keep_wal_short(struct meta *m)
     /* Deletes that outran the keeper would fill the disk with the WAL, and then
      * no checkpoint could ever be made. So they wait until it starts over. */
     if (start && atomic_load(&m->room) == META_ROOM_LOW) {
-        for (int i = 0;
-             (rc = fold(m, SQLITE_CHECKPOINT_RESTART)) == SQLITE_BUSY &&
-             i < READS_WAIT_MS;
-             i++) {
-            clock_sleep_ms(1);
-        }
-        tell(m, rc);
+        restart_wal(m);
         return;
     }
     pthread_mutex_lock(&m->apply_mutex);

@@ -214,7 +214,8 @@ struct meta {
     uint64_t erased, wal_wipe, wal_clean, clean, told_clean;
     bool telling_clean;
 
-    atomic_int wal_pages; /* in the WAL at the last commit */
+    atomic_int wal_pages;        /* in the WAL at the last commit */
+    atomic_int wal_waited_pages; /* at the last wait in vain; or 0 */
 
     /* The keeper's. */
     struct meta_db checkpoint_db;

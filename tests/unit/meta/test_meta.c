@@ -214,19 +214,15 @@ static void stall_keeper(struct work *w)
     latch_wait(&s->over, 1, STORE_WAIT_MS);
 }
 
-static void below_the_reserve_deletes_do_not_outrun_the_keeper(void **state)
+/* It holds 100 objects. */
+static struct meta *open_below_the_reserve(const char *dir)
 {
-    char *dir = temp_dir_new();
     struct meta *m = must_open(dir);
     struct meta_options o = {.dir = dir,
                              .log_segment_bytes = STORE_SEGMENT,
                              .reserve_bytes = UINT64_MAX};
-    struct stall stall = {.work.fn = stall_keeper};
-    struct buf b = {0};
     char key[16], text[4001] = "";
-    int most = 0;
 
-    (void)state;
     memset(text, 'x', sizeof text - 1);
     bucket_create(m, "b");
     for (int i = 0; i < 100; i++) {
@@ -236,27 +232,72 @@ static void below_the_reserve_deletes_do_not_outrun_the_keeper(void **state)
     meta_close(m);
     assert_int_equal(meta_open(&o, &m, NULL), 0);
     assert_int_equal(put(m, "k", "2"), ERR_FULL);
+    return m;
+}
+
+static void delete_numbered(struct meta *m, int i)
+{
+    struct buf b = {0};
+    char key[16];
+
+    snprintf(key, sizeof key, "k%d", i);
+    COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"), .key = bytes_of(key),
+            .time_ms = 1);
+    assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
+    buf_free(&b);
+}
+
+static void below_the_reserve_deletes_do_not_outrun_the_keeper(void **state)
+{
+    char *dir = temp_dir_new();
+    struct meta *m = open_below_the_reserve(dir);
+    struct stall stall = {.work.fn = stall_keeper};
+    int most = 0;
+
+    (void)state;
     latch_init(&stall.begun);
     latch_init(&stall.over);
     assert_true(workers_run(m->keeper, &stall.work));
     latch_wait(&stall.begun, 1, STORE_WAIT_MS);
     for (int i = 0; i < 100; i++) {
         int pages;
-        snprintf(key, sizeof key, "k%d", i);
-        buf_clear(&b);
-        COMMAND(&b, OBJECT_DELETE, .bucket = bytes_of("b"),
-                .key = bytes_of(key), .time_ms = 1);
-        assert_int_equal(meta_propose_wait(m, &b, NULL, NULL), 0);
+        delete_numbered(m, i);
         pages = atomic_load(&m->wal_pages);
         most = pages > most ? pages : most;
     }
     latch_signal(&stall.over);
-    buf_free(&b);
     meta_close(m);
     latch_close(&stall.begun);
     latch_close(&stall.over);
     temp_dir_free(dir);
     assert_in_range(most, 250, 300);
+}
+
+static void below_the_reserve_a_long_read_delays_few_deletes(void **state)
+{
+    char *dir = temp_dir_new();
+    struct meta *m = open_below_the_reserve(dir);
+    struct meta_db reader = {0};
+    int waits = 0, last = 0;
+
+    (void)state;
+    assert_int_equal(meta_db_open(&reader, m->db_path, META_DB_READER, NULL),
+                     0);
+    assert_int_equal(
+        meta_db_exec(&reader, "BEGIN; SELECT count(*) FROM sqlite_master",
+                     NULL),
+        0);
+    for (int i = 0; i < 100; i++) {
+        int waited;
+        delete_numbered(m, i);
+        waited = atomic_load(&m->wal_waited_pages);
+        waits += waited != last;
+        last = waited;
+    }
+    meta_db_close(&reader);
+    meta_close(m);
+    temp_dir_free(dir);
+    assert_in_range(waits, 1, last / 250);
 }
 
 struct gate {
@@ -852,6 +893,7 @@ int main(void)
         cmocka_unit_test(what_cannot_be_decoded_is_refused_before_the_log),
         cmocka_unit_test(what_not_all_servers_read_is_not_written),
         cmocka_unit_test(below_the_reserve_deletes_do_not_outrun_the_keeper),
+        cmocka_unit_test(below_the_reserve_a_long_read_delays_few_deletes),
         cmocka_unit_test(below_the_reserve_only_what_frees_is_taken),
         cmocka_unit_test(a_full_queue_says_busy),
         cmocka_unit_test(closing_answers_what_was_proposed),
