@@ -1,6 +1,8 @@
 #include "meta/meta_room.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/alarm.h"
 #include "base/clock.h"
@@ -56,6 +58,9 @@ static enum meta_room look(struct meta *m, struct err *why)
         return META_ROOM_NONE;
     }
     if (free_bytes < m->reserve_bytes) {
+        size_t len = strlen(why->text);
+        snprintf(why->text + len, sizeof why->text - len,
+                 ", enlarge that disk, or restart with a smaller --reserve");
         return META_ROOM_LOW;
     }
     why->text[0] = '\0';

@@ -262,11 +262,21 @@ static bool print_cluster(const struct json_node *json)
 static bool print_room(const struct json_node *json)
 {
     bool alone = answer_at(json, "cluster.drives?") == NULL;
+    bool filled = false;
 
     ANSWER_EACH (d, json, alone ? "drives" : "cluster.drives") {
         if (answer_is(d, "state", "full")) {
             answer_print(d, "NO ROOM    drive {id:n} takes no more data\n");
+            filled |= strstr(answer_text(d, "reason?"), "Read-only") == NULL;
         }
+    }
+    if (filled) {
+        puts(
+            "           Delete objects, or add drives. Uploads that a crash "
+            "has interrupted\n"
+            "           keep their space for --orphan-age. To free it sooner, "
+            "restart the\n"
+            "           drives' servers once with --orphan-age 5m.");
     }
     answer_print_set(json, "NO ROOM    {catalogue.no_room?}\n");
     return answer_is(json, "catalogue.no_room?", "");

@@ -4,6 +4,7 @@ refused with 507 and the reason, and on a full disk deleting goes on. All resume
 by itself. Method: a small file system that is filled to the last byte, or
 mounted anew for reading only, under a running and a killed server."""
 import glob
+import itertools
 import json
 import os
 import subprocess
@@ -123,6 +124,23 @@ def test_access_can_be_withdrawn_below_the_reserve(make_disk, serve):
     check_refused(s3, disk.path)
     s.cli("bucket", "set", "bkt", "--public-read", "off")
     assert s3.request("GET", "bkt", query={"policy": ""}).status == 404
+    assert b"a smaller --reserve" in s.cli("status", check=False).stdout
+    s.flags += ["--reserve", "32MiB"]
+    s.restart()
+    resumes(s3)
+
+
+def test_status_says_what_frees_full_drives(make_disk, serve):
+    disk = make_disk()
+    s = serve(None, *(f"--drive={disk.path}/drive{i}" for i in range(6)))
+    s3, body = s3_of(s), blob(4 * MIB)
+    numbers = itertools.count()
+    assert s3.request("PUT", "bkt").status == 200
+    assert b"--orphan-age" not in s.cli("status", check=False).stdout
+    s.flags += ["--reserve", "256MiB"]
+    s.restart()
+    eventually(lambda: s3.put("bkt", f"k{next(numbers)}", body).status == 507)
+    eventually(lambda: b"--orphan-age" in s.cli("status", check=False).stdout)
 
 
 def test_what_is_refused_while_a_disk_fills_is_never_there(make_disk, serve):
