@@ -248,9 +248,10 @@ static int cmd_put(const struct agent_config *c, char **args, struct err *err)
     return code;
 }
 
-/* Writes the answer to @fd, and closes it. */
+/* Writes the answer to @fd, and closes it. With @cuts, the file then ends where
+ * the object does. */
 static int download_to(const struct agent_config *c, const char *path, int fd,
-                       const char *file, struct err *err)
+                       bool cuts, const char *file, struct err *err)
 {
     struct ask a = {.method = "GET"};
     FILE *to = fd >= 0 ? fdopen(fd, "wb") : NULL;
@@ -260,44 +261,47 @@ static int download_to(const struct agent_config *c, const char *path, int fd,
         return err_errno(err, "open %s", file);
     }
     code = ask_path(c, &a, path, NULL, to, err);
-    if (code == 0 && (fflush(to) != 0 || (fsync(fd) != 0 && errno != EINVAL))) {
+    if (code == 0 &&
+        (fflush(to) != 0 || (cuts && ftruncate(fd, ftello(to)) != 0) ||
+         (fsync(fd) != 0 && errno != EINVAL))) {
         code = err_errno(err, "write %s", file);
     }
     fclose(to);
     return code;
 }
 
-/* Writes the answer to @file, which stays as it is unless all of the object
- * comes. A file is synced, because the owner may drop the object next. */
+/* Writes the answer to @file, and syncs it, because the owner may drop the
+ * object next. A part file replaces @file once it is whole. Where that cannot
+ * be done, as in a read-only folder or at a mount point, @file is overwritten.
+ */
 static int download(const struct agent_config *c, const char *path,
                     const char *file, struct err *err)
 {
     struct stat st;
     char *real, *part;
-    bool in_place;
     int code, fd;
 
     if (strcmp(file, "-") == 0 || special_is(file)) {
-        return download_to(c, path, special_open(file), file, err);
+        return download_to(c, path, special_open(file), false, file, err);
     }
     real = realpath(file, NULL);
     real = real != NULL ? real : mem_strdup(file);
     part = mem_printf("%s.%ld.part", real, (long)getpid());
     fd = open(part, O_WRONLY | O_CREAT | O_EXCL,
               stat(real, &st) == 0 ? st.st_mode & 0777 : 0666);
-    in_place = fd < 0 && (errno == EACCES || errno == ENAMETOOLONG);
-    if (in_place) { /* no other file can stand beside it */
-        fd = open(real, O_WRONLY | O_CREAT | O_TRUNC, 0666);
-    }
-    code = download_to(c, path, fd, file, err);
-    if (code == 0 && !in_place && rename(part, real) != 0) {
-        code = err_errno(err, "write %s", file);
-    }
-    if (code != 0 && !in_place && fd >= 0) {
-        unlink(part);
+    code = fd >= 0 ? download_to(c, path, fd, false, file, err) : 0;
+    if (fd >= 0 && code == 0 && rename(part, real) == 0) {
+        code = fs_sync_dir(dirname(real), err);
+    } else {
+        if (fd >= 0) {
+            unlink(part);
+        }
+        if (code == 0) {
+            fd = open(real, O_WRONLY | O_CREAT, 0666);
+            code = download_to(c, path, fd, true, file, err);
+        }
     }
     free(part);
-    code = code == 0 ? fs_sync_dir(dirname(real), err) : code;
     free(real);
     return code;
 }

@@ -345,8 +345,12 @@ def test_commands(make_agent, tmp_path):
     assert out.returncode == 1 and b"too large" in out.stderr
     assert [p.read_bytes() for p in tmp_path.glob("*back*")] == [b"old"]
     longest = tmp_path / ("n" * 255)  # leaves no room for the name of a part file
-    assert a.command("get", "sensors/x/y", str(longest)).returncode == 0
-    assert longest.stat().st_size > 4096
+    longest.write_bytes(bytes(16 * MIB))
+    assert a.command("get", "sensors/none", str(longest)).returncode == 1
+    assert longest.stat().st_size == 16 * MIB
+    for file in longest, tmp_path / "back":
+        assert a.command("get", "sensors/x/y", str(file)).returncode == 0
+    assert longest.read_bytes() == (tmp_path / "back").read_bytes()
     out = a.command("status", "--json")
     assert json.loads(out.stdout)["objects"] == 2
     assert re.search(r"^objects +2$", a.command("status").stdout, re.M)
