@@ -168,13 +168,19 @@ static int see_locked(struct lost_erasure *e, sqlite3_stmt *row, bool proves,
     return 0;
 }
 
+bool lost_erasure_is_by_name(const struct lost_erasure *e)
+{
+    return e->request.selector == META_ERASE_KEY ||
+           e->request.selector == META_ERASE_PREFIX;
+}
+
 int lost_erasure_add_deleted(struct lost_erasure *e, struct meta_db *survivor,
                              struct meta_db *replacement, bool descends,
                              uint64_t *doubtful, struct err *err)
 {
     const struct meta_erase *r = &e->request;
     bool exact = r->selector == META_ERASE_KEY;
-    bool by_name = exact || r->selector == META_ERASE_PREFIX;
+    bool by_name = lost_erasure_is_by_name(e);
     const char *from = by_name ? r->key : "";
     char *to = mem_printf("%s%s", from, exact ? "\x01" : "\xff");
     struct query q =

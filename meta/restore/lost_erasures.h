@@ -38,6 +38,8 @@ struct lost_erasures {
  * finished. An unfinished one may have been blocked by a lock that is lost too.
  * A request for one version names a null version that may be a new one. */
 bool lost_erasure_is_whole(const struct lost_erasure *e);
+/* Returns true if the request selects a key or a prefix. */
+bool lost_erasure_is_by_name(const struct lost_erasure *e);
 
 /* Adds the requests of the first partition @survivor, unless they have ended in
  * @replacement, which may be NULL. Those that a bucket's policy made are left

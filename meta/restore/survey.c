@@ -28,6 +28,20 @@ static void note(struct visit *v, int rc, const struct err *err)
     }
 }
 
+/* An erasure by subject or device has the whole bucket searched, for which the
+ * first one of each bucket will do. */
+static bool is_searched(const struct lost_erasure *first,
+                        const struct lost_erasure *e)
+{
+    for (; first < e && !lost_erasure_is_by_name(e); first++) {
+        if (lost_erasure_is_whole(first) && !lost_erasure_is_by_name(first) &&
+            strcmp(first->request.bucket, e->request.bucket) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void find_deleted(struct survey *s, struct visit *v, struct meta_db *old,
                          struct meta_db *made, bool continues)
 {
@@ -40,7 +54,8 @@ static void find_deleted(struct survey *s, struct visit *v, struct meta_db *old,
 
     for (size_t i = v->first_erasure; i < s->erasures.count; i++) {
         struct lost_erasure *e = &s->erasures.items[i];
-        if (lost_erasure_is_whole(e)) {
+        if (lost_erasure_is_whole(e) &&
+            !is_searched(&s->erasures.items[v->first_erasure], e)) {
             note(v,
                  lost_erasure_add_deleted(e, old, made, descends,
                                           &v->still_locked, &err),
