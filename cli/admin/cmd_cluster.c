@@ -34,6 +34,7 @@ struct progress {
     uint64_t left, homeless, degraded;
     uint64_t to_drain; /* slots on drives that are being emptied */
     uint64_t behind;   /* shards on those of them that answer */
+    uint64_t silent;   /* those of them that do not */
 };
 
 static bool is_draining(const struct json_node *status,
@@ -57,7 +58,7 @@ static int look(const struct options *o, struct progress *p, struct err *err)
     p->left = answer_u64(a.root, "cluster.layout.moves_left?");
     p->homeless = answer_u64(a.root, "cluster.layout.homeless?");
     p->degraded = answer_u64(a.root, "cluster.layout.degraded?");
-    p->to_drain = p->behind = 0;
+    p->to_drain = p->behind = p->silent = 0;
     ANSWER_EACH (d, a.root, "cluster.drives?") {
         if (is_draining(a.root, d)) {
             bool answers = answer_is(d, "state", "draining") ||
@@ -65,6 +66,7 @@ static int look(const struct options *o, struct progress *p, struct err *err)
 
             p->to_drain += answer_u64(d, "slots");
             p->behind += answers ? answer_u64(d, "shards") : 0;
+            p->silent += !answers;
         }
     }
     answer_free(&a);
@@ -131,6 +133,12 @@ static int follow(const struct options *o, struct err *err)
                        "the drain has not finished: %llu shards are left, and "
                        "none has moved for five minutes; see godwit status",
                        (unsigned long long)behind);
+    }
+    if (rc == 0 && p.silent > 0) {
+        fputs(
+            "warning: a drive that is being drained does not answer, and may "
+            "still hold shards; see godwit status\n",
+            stderr);
     }
     if (rc == 0) {
         struct result r;

@@ -34,3 +34,4 @@ def test_rebalance_waits_for_the_last_shards_of_a_drain(server):
 
     done = ask(server, status, "cluster", "rebalance")
     assert not left and b"9 shards are left to drain" in done.stdout, done
+    assert b"does not answer, and may still hold shards" in done.stderr
