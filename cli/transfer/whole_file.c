@@ -199,10 +199,15 @@ int whole_file_create(const char *path, const struct buf *b, unsigned mode,
         rc = err_errno(err, "%s", path);
         return exists ? ERR_EXISTS : rc;
     }
-    if (fs_write_all(fd, b->data, b->len) != 0 || fsync(fd) != 0) {
+    if (fs_write_all(fd, b->data, b->len) != 0 ||
+        (fsync(fd) != 0 && errno != EINVAL)) {
         rc = err_errno(err, "%s", path);
+    }
+    if (close(fd) != 0 && rc == 0) {
+        rc = err_errno(err, "%s", path);
+    }
+    if (rc != 0) {
         unlink(path);
     }
-    close(fd);
     return rc;
 }
