@@ -103,9 +103,11 @@ class Result:
     def write(self):
         os.makedirs(RESULTS, exist_ok=True)
         day = time.strftime("%Y-%m-%d", time.gmtime(self.started))
+        others = "".join(f" {name}={value}" for name, value in sorted(os.environ.items())
+                         if name in ("BENCH_PLAIN", "BENCH_LARGE_MIB"))
         lines = [f"# {self.title}", "",
                  f"Command: `bench/run.sh {self.name}` (BENCH_SECONDS="
-                 f"{self.seconds:g} BENCH_ROUNDS={ROUNDS}), {day}, commit "
+                 f"{self.seconds:g} BENCH_ROUNDS={ROUNDS}{others}), {day}, commit "
                  f"{commit()}, took {time.time() - self.started:.0f} s  ",
                  f"Machine: {machine()}", ""]
         if self.rows:
