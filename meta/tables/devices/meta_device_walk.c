@@ -13,8 +13,10 @@ const struct meta_device *device_walk_next(struct device_walk *w)
     if (w->at == w->count && w->after != NULL) {
         struct meta_device *page = NULL;
         size_t count = 0;
-        w->rc = (w->local ? meta_devices_local : meta_devices)(
-            w->meta, w->after, w->page_max, &page, &count, w->err);
+        w->rc = w->local ? meta_devices_local(w->meta, w->after, w->page_max,
+                                              &page, &count, w->err)
+                         : meta_devices(w->meta, w->after, w->page_max, &page,
+                                        &count, w->err);
         device_walk_close(w); /* only now, because @after points into it */
         w->page = page;
         w->count = count;
