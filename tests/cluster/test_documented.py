@@ -106,7 +106,8 @@ def test_the_first_hour(machines):
     sensor += WITH_SENSOR + "".join(
         docs.take("READINGS.md", command).replace("godwit", "build/godwit") + "\n"
         for command in docs.commands["READINGS.md"])
-    out = m.sh(sensor + CLEAN_UP + middle + BEFORE_CLEAN_UP + CLEAN_UP + end)
+    script = sensor + CLEAN_UP + middle + BEFORE_CLEAN_UP + CLEAN_UP + end
+    out = m.sh(script, timeout=600)  # a whole page, where 120 s are for one command
     assert "NOT FOUND" not in out
     assert re.search(r"\d +from-minio\.md\n", out)  # in the bucket that mkdir made
     link = re.search(r"http\S+/notes/README\.md\?X-Amz-Algorithm=\S+", out)[0]

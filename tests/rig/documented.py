@@ -161,10 +161,10 @@ class Machine:
             if self.host.namespace else []
         return [*enter, "bash", "-c", command]
 
-    def sh(self, command, ok=True):
+    def sh(self, command, ok=True, timeout=120):
         """Any command; its standard output."""
         done = subprocess.run(self._argv(command), cwd=self.folder,
-                              env=self.env, text=True, timeout=120,
+                              env=self.env, text=True, timeout=timeout,
                               stdin=subprocess.DEVNULL, capture_output=True)
         assert ok is None or (done.returncode == 0) == ok, (
             f"{command}\nended with {done.returncode}:\n"
