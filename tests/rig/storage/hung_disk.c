@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,11 +23,19 @@
 
 #define NEXT(name) (__extension__(__typeof__(&name)) dlsym(RTLD_NEXT, #name))
 
+/* ASan makes its folder of reports before its string functions work. */
+static bool has_begun;
+
+__attribute__((constructor)) static void begin(void)
+{
+    has_begun = true;
+}
+
 static void hang(const char *kind, const char *path)
 {
     const char *disk = getenv("HUNG_DISK"), *name = getenv("HUNG_NAME");
 
-    if (strstr(getenv("HUNG_CALLS"), kind) != NULL &&
+    if (has_begun && strstr(getenv("HUNG_CALLS"), kind) != NULL &&
         strncmp(path, disk, strlen(disk)) == 0 &&
         (name == NULL || strstr(path, name) != NULL)) {
         int fd = (int)syscall(SYS_openat, AT_FDCWD, getenv("HUNG_LOCK"),
