@@ -17,6 +17,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import Select, WebDriverWait
 
 from rig import server as server_module
+from rig.util import exclusive
 
 FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run",
          "--disable-background-networking", "--disable-component-update",
@@ -215,12 +216,13 @@ def fetch_axe():
     Fetched once, into the build folder."""
     folder = os.path.join(BUILD, "axe")
     path = os.path.join(folder, "node_modules/axe-core/axe.min.js")
-    if not os.path.exists(path):
-        try:
-            subprocess.run(["npm", "install", "--prefix", folder, "--no-audit",
-                            "--no-fund", "--silent", "axe-core@4"],
-                           timeout=60, check=True, capture_output=True)
-        except (OSError, subprocess.SubprocessError):
-            return None
+    with exclusive("axe"):  # two runs of npm in one folder remove each other's files
+        if not os.path.exists(path):
+            try:
+                subprocess.run(["npm", "install", "--prefix", folder, "--no-audit",
+                                "--no-fund", "--silent", "axe-core@4"],
+                               timeout=60, check=True, capture_output=True)
+            except (OSError, subprocess.SubprocessError):
+                return None
     with open(path, encoding="utf-8") as file:
         return file.read()
