@@ -31,7 +31,6 @@
 #define CHECK_MS (7 * DAY_MS)
 #define TIME_MAX_MS (3650 * DAY_MS)
 #define PIECE_BYTES ((uint64_t)128 << 20)
-#define TRIES 5 /* a job may change the class between read and commit */
 
 int admin_classes(struct request *r, struct err *err)
 {
@@ -444,7 +443,7 @@ static int change(struct request *r, change_fn *fn, struct err *err)
             "and must not be STANDARD",
             META_CLASS_NAME_MAX);
     }
-    for (int i = 0; i < TRIES && rc == ERR_PRECONDITION; i++) {
+    for (int i = 0; i < CLASS_TRIES && rc == ERR_PRECONDITION; i++) {
         rc = try_change(r, name, fn, &out);
     }
     admin_warn(r, out.warning);

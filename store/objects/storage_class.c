@@ -165,9 +165,8 @@ void class_command(const struct storage_class *c, bool remove, struct buf *out)
     buf_free(&document);
 }
 
-int class_update(struct store *store, const char *name,
-                 bool (*change)(struct storage_class *c, const void *arg),
-                 const void *arg, struct err *err)
+static int try_update(struct store *store, const char *name,
+                      class_change_fn *change, const void *arg, struct err *err)
 {
     struct classes all = {0};
     struct buf command = {0};
@@ -183,5 +182,16 @@ int class_update(struct store *store, const char *name,
     }
     buf_free(&command);
     classes_free(&all);
+    return rc;
+}
+
+int class_update(struct store *store, const char *name, class_change_fn *change,
+                 const void *arg, struct err *err)
+{
+    int rc = ERR_PRECONDITION;
+
+    for (int i = 0; i < CLASS_TRIES && rc == ERR_PRECONDITION; i++) {
+        rc = try_update(store, name, change, arg, err);
+    }
     return rc;
 }

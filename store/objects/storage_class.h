@@ -26,6 +26,7 @@ struct store;
 /* The longest list of zones, in bytes: 16 names of 63 bytes, with commas. */
 #define CLASS_ZONES_MAX 1024
 #define CLASS_PREFIX_MAX 47
+#define CLASS_TRIES 8 /* a job may change a class between read and commit */
 
 enum class_state {
     CLASS_OPEN,     /* it takes objects */
@@ -109,12 +110,12 @@ void class_put_members(const struct storage_class *c, struct json_writer *w);
  * @remove is true. The command fails with ERR_PRECONDITION if the class has
  * changed since it was read. */
 void class_command(const struct storage_class *c, bool remove, struct buf *out);
-/* Reads the class @name, lets the callback @change modify it, and stores the
- * result if @change returns true. Returns ERR_NOT_FOUND if there is no such
- * class, and ERR_PRECONDITION if another writer changed the class after it was
- * read. */
-int class_update(struct store *store, const char *name,
-                 bool (*change)(struct storage_class *c, const void *arg),
+/* Changes @c, and returns true if it is to be stored. */
+typedef bool class_change_fn(struct storage_class *c, const void *arg);
+/* Reads the class @name, and stores what @change makes of it. If another writer
+ * comes first, @change gets that writer's result. Returns ERR_NOT_FOUND if
+ * there is no such class. */
+int class_update(struct store *store, const char *name, class_change_fn *change,
                  const void *arg, struct err *err);
 
 #endif

@@ -19,7 +19,6 @@
 #include "store/store.h"
 
 #define SAMPLE_PAGE 1000 /* objects here that a first contact looks at */
-#define CLASS_TRIES 8
 #define ANSWER_MS 20000
 #define SAMPLES 32 /* of them are asked for at the remote */
 
@@ -194,17 +193,6 @@ static bool make_due(struct storage_class *c, const void *arg)
     return true;
 }
 
-/* The class's jobs may change it at the same time. */
-static int compare_class(struct store *store, const char *name, struct err *err)
-{
-    int rc = ERR_PRECONDITION;
-
-    for (int i = 0; i < CLASS_TRIES && rc == ERR_PRECONDITION; i++) {
-        rc = class_update(store, name, make_due, NULL, err);
-    }
-    return rc;
-}
-
 /* The earlier store has the only copies, and would keep what is deleted. */
 static int find_class_data(const struct accepting *a, struct remote_use u,
                            struct err *err)
@@ -250,7 +238,7 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
         return meta_record_change(a->store->meta, &move, err);
     }
     if (a->stage == PREPARE && u.kind == USE_CLASS && replaced) {
-        return compare_class(a->store, u.name, err);
+        return class_update(a->store, u.name, make_due, NULL, err);
     }
     if (a->stage == RELEASE && replaced) {
         return remote_record(a->store, a->remote->name, u.bucket, a->seen, NULL,
