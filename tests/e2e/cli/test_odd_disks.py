@@ -56,6 +56,8 @@ def x(server, bucket, exfat):
 
 
 def texts(site):
+    """The kernel caches a file's size for each spelling, even if it is replaced under another."""
+    run("stat", "--cached=never", site.dir, *(site.dir / name for name in site.files()))
     return sorted((site.dir / name).read_text() for name in site.files())
 
 
