@@ -428,9 +428,7 @@ static void print_level(const struct json_node *json)
     char words[TYPED_WORDS_MAX];
 
     answer_print(json, "level       {level}\nkeys        {keys}\n");
-    if (keep_ms == 0) {
-        printf("keep        for ever\n");
-    } else if (keep_ms % 86400000 == 0) {
+    if (keep_ms % 86400000 == 0) {
         printf("keep        %llud\n", (unsigned long long)keep_ms / 86400000);
     } else {
         printf("keep        %s\n", typed_duration_words(keep_ms, words));

@@ -44,7 +44,7 @@ def test_other_periods_are_repeated(make_server, tmp):
     assert "older than 6 minutes are deleted" in said(s, "audit", "level", "--keep", "6m").stderr
     assert "keep        6 minutes" in said(s, "audit", "level").stdout
     said(s, "audit", "level", "--keep", "0")
-    assert "keep        for ever" in said(s, "audit", "level").stdout
+    assert "keep        0d" in said(s, "audit", "level").stdout
     with open(f"{tmp}/policy", "w") as file:
         file.write('{"classes": {"3": {"deadline": "6m"}}}')
     said(s, "mb", "s3://sensors")
