@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/rng.h"
 #include "base/special.h"
 #include "base/text.h"
 #include "crypto/seal_key.h"
@@ -248,13 +249,14 @@ static int cmd_put(const struct agent_config *c, char **args, struct err *err)
     return code;
 }
 
-/* Writes the answer to @fd, and closes it. With @cuts, the file then ends where
- * the object does. */
+/* Writes the answer to @fd, and closes it. With @cuts, @file then ends where
+ * the object does, or is empty if only a part of the object came. */
 static int download_to(const struct agent_config *c, const char *path, int fd,
                        bool cuts, const char *file, struct err *err)
 {
     struct ask a = {.method = "GET"};
     FILE *to = fd >= 0 ? fdopen(fd, "wb") : NULL;
+    bool began;
     int code;
 
     if (to == NULL) {
@@ -266,7 +268,45 @@ static int download_to(const struct agent_config *c, const char *path, int fd,
          (fsync(fd) != 0 && errno != EINVAL))) {
         code = err_errno(err, "write %s", file);
     }
+    began = cuts && ftello(to) != 0;
     fclose(to);
+    return code != 0 && began && truncate(file, 0) != 0
+               ? err_wrap(err, code, "%s has old and new bytes", file)
+               : code;
+}
+
+/* Creates @part with the owner and the mode of @file. Returns -1 if renaming it
+ * would change more of @file than its bytes. */
+static int open_part(const char *part, const char *file)
+{
+    struct stat st;
+    int fd;
+
+    if (stat(file, &st) != 0) {
+        return open(part, O_WRONLY | O_CREAT | O_EXCL, 0666);
+    }
+    fd = st.st_nlink == 1 && access(file, W_OK) == 0
+             ? open(part, O_WRONLY | O_CREAT | O_EXCL, 0600)
+             : -1;
+    if (fd >= 0 && (fchown(fd, st.st_uid, st.st_gid) != 0 ||
+                    fchmod(fd, st.st_mode & 0777) != 0)) {
+        close(fd);
+        unlink(part);
+        return -1;
+    }
+    return fd;
+}
+
+static int overwrite(const struct agent_config *c, const char *path,
+                     const char *file, struct err *err)
+{
+    int fd = open(file, O_WRONLY | O_CREAT, 0666);
+    int code = download_to(c, path, fd, true, file, err);
+    struct stat st;
+
+    if (code != 0 && fd >= 0 && stat(file, &st) == 0 && st.st_size == 0) {
+        unlink(file); /* it would pass for an empty object */
+    }
     return code;
 }
 
@@ -277,7 +317,6 @@ static int download_to(const struct agent_config *c, const char *path, int fd,
 static int download(const struct agent_config *c, const char *path,
                     const char *file, struct err *err)
 {
-    struct stat st;
     char *real, *part;
     int code, fd;
 
@@ -286,9 +325,8 @@ static int download(const struct agent_config *c, const char *path,
     }
     real = realpath(file, NULL);
     real = real != NULL ? real : mem_strdup(file);
-    part = mem_printf("%s.%ld.part", real, (long)getpid());
-    fd = open(part, O_WRONLY | O_CREAT | O_EXCL,
-              stat(real, &st) == 0 ? st.st_mode & 0777 : 0666);
+    part = mem_printf("%s.%08x.part", real, (unsigned)rng_u64());
+    fd = open_part(part, real);
     code = fd >= 0 ? download_to(c, path, fd, false, file, err) : 0;
     if (fd >= 0 && code == 0 && rename(part, real) == 0) {
         code = fs_sync_dir(dirname(real), err);
@@ -296,10 +334,7 @@ static int download(const struct agent_config *c, const char *path,
         if (fd >= 0) {
             unlink(part);
         }
-        if (code == 0) {
-            fd = open(real, O_WRONLY | O_CREAT, 0666);
-            code = download_to(c, path, fd, true, file, err);
-        }
+        code = code == 0 ? overwrite(c, path, file, err) : code;
     }
     free(part);
     free(real);

@@ -323,6 +323,36 @@ def test_another_machine_needs_the_token(make_agent, tmp_path):
         c.close()
 
 
+def get_and_break(agent, key, file):
+    out = subprocess.run(["sh", "-c", 'trap "" XFSZ; ulimit -f 8; exec "$@"', "sh", EDGE, "get",
+                          "--data", agent.data, key, file], capture_output=True)
+    assert out.returncode == 1 and b"too large" in out.stderr
+
+
+def test_get_keeps_all_of_a_file_but_its_bytes(make_agent, tmp_path):
+    a, body = make_agent("--local-read"), os.urandom(200_000)
+    source, file, link = (tmp_path / name for name in ("source", "file", "link"))
+    source.write_bytes(body)
+    assert a.command("put", str(source), "sensors/k").returncode == 0
+    file.write_bytes(b"old")
+    file.chmod(0o666)
+    if os.geteuid() == 0:
+        os.chown(file, 12345, 12346)
+    before = file.stat()
+    assert a.command("get", "sensors/k", str(file)).returncode == 0
+    after = file.stat()
+    assert (after.st_uid, after.st_gid, after.st_mode) == (before.st_uid, before.st_gid, before.st_mode)
+
+    file.write_bytes(bytes(MIB))
+    os.link(file, link)
+    assert a.command("get", "sensors/k", str(file)).returncode == 0
+    assert link.read_bytes() == body
+    # A transfer that breaks leaves no mixture of two contents.
+    file.write_bytes(bytes(MIB))
+    get_and_break(a, "sensors/k", file)
+    assert not file.exists() and link.stat().st_size == 0
+
+
 def test_commands(make_agent, tmp_path):
     a = make_agent("--local-read")
     path = tmp_path / "reading.json"
@@ -340,9 +370,7 @@ def test_commands(make_agent, tmp_path):
     assert not (tmp_path / "none").exists()
     # A transfer that breaks leaves the file as it was.
     (tmp_path / "back").write_bytes(b"old")
-    out = subprocess.run(["sh", "-c", 'trap "" XFSZ; ulimit -f 8; exec "$@"', "sh", EDGE, "get",
-                          "--data", a.data, "sensors/x/y", tmp_path / "back"], capture_output=True)
-    assert out.returncode == 1 and b"too large" in out.stderr
+    get_and_break(a, "sensors/x/y", tmp_path / "back")
     assert [p.read_bytes() for p in tmp_path.glob("*back*")] == [b"old"]
     longest = tmp_path / ("n" * 255)  # leaves no room for the name of a part file
     longest.write_bytes(bytes(16 * MIB))
