@@ -23,7 +23,7 @@ def argv(command: str) -> list[str]:
                          "--cgroup-manager", "cgroupfs"])
     return ["unshare", "--mount-proc", "--pid", "--kill-child", "env", "BUILDAH_ISOLATION=chroot",
             "bash", "-eo", "pipefail", "-c",
-            f'mount -t tmpfs run /run; cd {shlex.quote(ROOT)}; podman() {{ {podman} "$@"; }}; '
+            f'mount -t tmpfs run /run; cd {shlex.quote(str(ROOT))}; podman() {{ {podman} "$@"; }}; '
             + command]
 
 

@@ -3,6 +3,7 @@ FUSE or NetworkManager. qemu emulates the processor, so the host needs no suppor
 for virtualization, and the guest is about ten times slower than the host.
 """
 import glob
+import os
 import shlex
 import subprocess
 
@@ -85,9 +86,9 @@ class VirtualMachine:
     def write(self, path: str, text: str, mode: str = "644") -> None:
         self.sh(f"sudo install -D -m {mode} /dev/stdin {path}", typed=text)
 
-    def receive(self, folder: str, names: list[str], command: str = "tar -x") -> None:
+    def receive(self, folder: str | os.PathLike[str], names: list[str], command: str = "tar -x") -> None:
         """Pipes a tar archive of the host's files @names in @folder into @command."""
-        run(["bash", "-eo", "pipefail", "-c", shlex.join(["tar", "-cC", folder, *names]) +
+        run(["bash", "-eo", "pipefail", "-c", shlex.join(["tar", "-cC", str(folder), *names]) +
              " | " + shlex.join(self.argv(command))])
 
     def receive_packages(self) -> None:
