@@ -131,17 +131,21 @@ class Browser:
 
     def press(self, label, css="button, a, summary"):
         """What a person would press: by its text, or by its name if it shows
-        none; in a dialog, when one is open. What is drawn anew meanwhile is looked for
-        again."""
+        none; in a dialog, when one is open. What is drawn anew or moves away
+        under the pointer is looked for again."""
         def pressed():
             found = self.run("""
                 const root = [...document.querySelectorAll("dialog[open]")].pop() ?? document;
-                return [...root.querySelectorAll(arguments[1])].find((x) =>
+                const found = [...root.querySelectorAll(arguments[1])].find((x) =>
                     (x.ariaLabel ?? x.innerText.trim()) === arguments[0] &&
-                    !x.disabled && !x.ariaDisabled)""", label, css)
+                    !x.disabled && !x.ariaDisabled);
+                window.missed = true;
+                found?.addEventListener("click", () => { window.missed = false; },
+                                        {once: true, capture: true});
+                return found;""", label, css)
             if found:
                 found.click()
-            return found
+            return found and not self.run("return window.missed")
         self.until(pressed, f'the button "{label}"')
 
     def fill(self, **fields):
