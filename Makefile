@@ -344,8 +344,9 @@ sanitize: deps deps-readers ## all tests of the programs under ASan and UBSan, t
 	    failed="$$failed thread"; \
 	$(MAKE) --no-print-directory $(JOBS) fuzz FUZZ_SECONDS=5 || failed="$$failed fuzzers"; \
 	echo "sanitize: $${failed:+failed:}$${failed:-no report}"; [ -z "$$failed" ]
+# With its usual 200 kills, the test of crashes would run so long that it counts as hung.
 sanitize-built: all $(SENDERS) $(B)/tests/godwit-next
-	$(Q)$(RUN_TESTS) $(PYTHON_TESTS)
+	$(Q)GODWIT_KILLS=60 $(RUN_TESTS) $(PYTHON_TESTS)
 
 # Fuzzers: tests/fuzz/fuzz_<name>.c with libFuzzer, FUZZ_SECONDS each.
 FUZZ := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
