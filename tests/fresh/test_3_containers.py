@@ -80,7 +80,9 @@ def test_podman_runs_the_image(docs, podman):
 
 @pytest.fixture(scope="module")
 def minio_image(docs, podman):
-    images.sh(docs.take("DROPIN.md", "docker build").replace("docker", "podman"))
+    # In another format, podman would compile the programs again.
+    images.sh(docs.take("DROPIN.md", "docker build")
+              .replace("docker build", "podman build --format docker"))
     images.send(minio_setups.IMAGE, podman, "podman load")
     return podman
 
