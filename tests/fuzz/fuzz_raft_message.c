@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "meta/raft/raft_message.h"
 
+#define NEWER_FIELDS 24 /* bytes at a note's end that release 0.3.0 omits */
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -19,7 +21,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size > 0 && raft_note_decode(data, size, &note, &terms, NULL) == 0) {
         raft_note_encode(&note, &once);
-        CHECK(once.len <= size && memcmp(once.data, data, once.len) == 0);
+        CHECK(once.len <= size || once.len == size + NEWER_FIELDS);
+        CHECK(memcmp(once.data, data, once.len < size ? once.len : size) == 0);
         buf_clear(&once);
     }
     if (raft_message_decode(data, size, &m, NULL) == 0) {
