@@ -15,9 +15,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
-#include "base/rng.h"
 #include "base/special.h"
 #include "base/text.h"
+#include "base/whole_file.h"
 #include "crypto/seal_key.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/first_start.h"
@@ -249,94 +249,104 @@ static int cmd_put(const struct agent_config *c, char **args, struct err *err)
     return code;
 }
 
-/* Writes the answer to @fd, and closes it. With @cuts, @file then ends where
- * the object does, or is empty if only a part of the object came. */
-static int download_to(const struct agent_config *c, const char *path, int fd,
-                       bool cuts, const char *file, struct err *err)
+struct download {
+    const struct agent_config *config;
+    const char *path, *file;
+    int fetched; /* a file that already holds the whole object, or -1 */
+};
+
+static int write_object(const struct download *d, FILE *to, struct err *err)
 {
     struct ask a = {.method = "GET"};
+    char block[16384];
+    ssize_t len;
+    off_t at = 0;
+
+    if (d->fetched < 0) {
+        return ask_path(d->config, &a, d->path, NULL, to, err);
+    }
+    while ((len = pread(d->fetched, block, sizeof block, at)) > 0 &&
+           fwrite(block, (size_t)len, 1, to) == 1) {
+        at += len;
+    }
+    return len == 0 ? 0 : err_errno(err, "write %s", d->file);
+}
+
+/* Writes the object to @fd, syncs it and closes it. With @cuts, the file then
+ * ends where the object does, or is empty if only a part was written. */
+static int download_to(const struct download *d, int fd, bool cuts,
+                       struct err *err)
+{
     FILE *to = fd >= 0 ? fdopen(fd, "wb") : NULL;
     bool began;
     int code;
 
     if (to == NULL) {
-        return err_errno(err, "open %s", file);
+        return err_errno(err, "open %s", d->file);
     }
-    code = ask_path(c, &a, path, NULL, to, err);
+    code = write_object(d, to, err);
     if (code == 0 &&
         (fflush(to) != 0 || (cuts && ftruncate(fd, ftello(to)) != 0) ||
          (fsync(fd) != 0 && errno != EINVAL))) {
-        code = err_errno(err, "write %s", file);
+        code = err_errno(err, "write %s", d->file);
     }
     began = cuts && ftello(to) != 0;
     fclose(to);
-    return code != 0 && began && truncate(file, 0) != 0
-               ? err_wrap(err, code, "%s has old and new bytes", file)
-               : code;
+    if (code == 0 || !began) {
+        return code;
+    }
+    return err_wrap(
+        err, code, "%s %s", d->file,
+        truncate(d->file, 0) == 0 ? "is now empty" : "has old and new bytes");
 }
 
-/* Creates @part with the owner and the mode of @file. Returns -1 if renaming it
- * would change more of @file than its bytes. */
-static int open_part(const char *part, const char *file)
+static int overwrite(const struct download *d, struct err *err)
 {
-    struct stat st;
-    int fd;
-
-    if (stat(file, &st) != 0) {
-        return open(part, O_WRONLY | O_CREAT | O_EXCL, 0666);
-    }
-    fd = st.st_nlink == 1 && access(file, W_OK) == 0
-             ? open(part, O_WRONLY | O_CREAT | O_EXCL, 0600)
-             : -1;
-    if (fd >= 0 && (fchown(fd, st.st_uid, st.st_gid) != 0 ||
-                    fchmod(fd, st.st_mode & 0777) != 0)) {
-        close(fd);
-        unlink(part);
-        return -1;
-    }
-    return fd;
+    return download_to(d, open(d->file, O_WRONLY | O_CREAT, 0666), true, err);
 }
 
-static int overwrite(const struct agent_config *c, const char *path,
-                     const char *file, struct err *err)
+/* Returns true if renaming the file @fd to @path changes only its bytes. */
+static bool can_replace(int fd, const char *path)
 {
-    int fd = open(file, O_WRONLY | O_CREAT, 0666);
-    int code = download_to(c, path, fd, true, file, err);
-    struct stat st;
+    struct stat old, new;
 
-    if (code != 0 && fd >= 0 && stat(file, &st) == 0 && st.st_size == 0) {
-        unlink(file); /* it would pass for an empty object */
+    if (lstat(path, &old) != 0) {
+        return errno == ENOENT;
     }
-    return code;
+    return fstat(fd, &new) == 0 && old.st_nlink == 1 &&
+           old.st_uid == new.st_uid &&old.st_gid == new.st_gid &&old.st_mode ==
+               new.st_mode &&access(path, W_OK) == 0;
 }
 
-/* Writes the answer to @file, and syncs it, because the owner may drop the
- * object next. A part file replaces @file once it is whole. Where that cannot
- * be done, as in a read-only folder or at a mount point, @file is overwritten.
- */
+/* Writes the object to @file, and syncs it, because the owner may drop the
+ * object next. It is fetched into a part file, which is then renamed, or else
+ * copied, as at a mount point. Without a part file, as in a read-only folder,
+ * @file is overwritten as the object arrives. */
 static int download(const struct agent_config *c, const char *path,
                     const char *file, struct err *err)
 {
-    char *real, *part;
-    int code, fd;
+    struct download d = {c, path, file, -1};
+    struct whole_file f;
+    char *real;
+    int code;
 
     if (strcmp(file, "-") == 0 || special_is(file)) {
-        return download_to(c, path, special_open(file), false, file, err);
+        return download_to(&d, special_open(file), false, err);
     }
     real = realpath(file, NULL);
     real = real != NULL ? real : mem_strdup(file);
-    part = mem_printf("%s.%08x.part", real, (unsigned)rng_u64());
-    fd = open_part(part, real);
-    code = fd >= 0 ? download_to(c, path, fd, false, file, err) : 0;
-    if (fd >= 0 && code == 0 && rename(part, real) == 0) {
-        code = fs_sync_dir(dirname(real), err);
-    } else {
-        if (fd >= 0) {
-            unlink(part);
-        }
-        code = code == 0 ? overwrite(c, path, file, err) : code;
+    if (whole_file_open(real, &f, NULL) != 0) {
+        free(real);
+        return overwrite(&d, err);
     }
-    free(part);
+    code = download_to(&d, dup(f.fd), false, err);
+    d.fetched = f.fd;
+    if (code == 0) {
+        code = can_replace(f.fd, real) && rename(f.part, real) == 0
+                   ? fs_sync_dir(dirname(real), err)
+                   : overwrite(&d, err);
+    }
+    whole_file_abort(&f);
     free(real);
     return code;
 }

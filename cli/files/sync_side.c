@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "base/text.h"
+#include "base/whole_file.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/filter.h"
@@ -68,7 +69,7 @@ static const char *add_object(struct sync_side *s, const struct s3_object *o,
     s->has_files = true;
     /* A source folder's part files are left out, so their objects stay. */
     if (!filter_selects(c->o->filter, name) ||
-        (c->direction == COPY_UP && download_is_part(name))) {
+        (c->direction == COPY_UP && whole_file_is_part(name))) {
         return NULL;
     }
     if (c->direction == COPY_DOWN) {

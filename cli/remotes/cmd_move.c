@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "base/typed.h"
+#include "base/whole_file.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
@@ -16,7 +17,6 @@
 #include "cli/remotes/move_settings.h"
 #include "cli/remotes/move_users.h"
 #include "cli/remotes/remote_ca.h"
-#include "cli/transfer/whole_file.h"
 #include "client/s3_client.h"
 #include "store/documents/move_state.h"
 

@@ -7,11 +7,11 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/whole_file.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/unseal.h"
-#include "cli/transfer/whole_file.h"
 #include "crypto/seal_key.h"
 
 struct options {

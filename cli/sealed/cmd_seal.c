@@ -10,12 +10,12 @@
 #include "base/mem.h"
 #include "base/special.h"
 #include "base/text.h"
+#include "base/whole_file.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/squeeze.h"
 #include "cli/transfer/unseal.h"
-#include "cli/transfer/whole_file.h"
 #include "crypto/age.h"
 #include "crypto/seal.h"
 

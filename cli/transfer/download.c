@@ -16,9 +16,9 @@
 #include "base/names.h"
 #include "base/special.h"
 #include "base/text.h"
+#include "base/whole_file.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/unseal.h"
-#include "cli/transfer/whole_file.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 
@@ -62,15 +62,6 @@ char *download_part_path(const char *endpoint, const char *bucket,
     buf_free(&b);
     return whole_file_part_path(path,
                                 strtoull(text_hex(sum, 8, hex), NULL, 16));
-}
-
-bool download_is_part(const char *name)
-{
-    size_t len = strlen(name), tail = 17 + strlen(DOWNLOAD_SUFFIX);
-
-    return len > tail && text_ends(name, DOWNLOAD_SUFFIX) &&
-           name[len - tail] == '.' &&
-           strspn(name + len - tail + 1, "0123456789abcdef") == 16;
 }
 
 /* Open the part file for this process alone: two that write one would spoil

@@ -21,8 +21,6 @@ struct s3_client;
 struct s3_info;
 struct unseal_identities;
 
-#define DOWNLOAD_SUFFIX ".godwit-part"
-
 struct download_options {
     struct s3_client *client;
     const char *endpoint;
@@ -35,7 +33,7 @@ struct download_options {
     const struct unseal_identities *identities;
 };
 
-/* @path may also be a special file (whole_file.h), which is written to
+/* @path may also be a special file (base/special.h), which is written to
  * directly. */
 int download_file(const struct download_options *o, const char *bucket,
                   const char *key, const char *path, struct err *err);
@@ -44,8 +42,6 @@ int download_file(const struct download_options *o, const char *bucket,
 char *download_part_path(const char *endpoint, const char *bucket,
                          const char *key, const char *etag, uint64_t size,
                          const char *path);
-
-bool download_is_part(const char *name);
 
 /* Returns the CRC64NVME of the whole object in base64, or NULL. */
 const char *download_crc_of(const struct s3_info *info);

@@ -13,6 +13,7 @@
 #include "base/fs.h"
 #include "base/mem.h"
 #include "base/special.h"
+#include "base/whole_file.h"
 #include "cli/frame/outcome.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/filter.h"
@@ -84,7 +85,7 @@ static int visit(struct folder_walk *w, int dir, const char *entry,
         rc = selected || errno != ENOENT ? err_errno(err, "%s", path) : 0;
     } else if (kind == BROKEN_LINK && selected && w->is_source) {
         rc = err_errno(err, "%s", path);
-    } else if (kind == OTHER && w->is_source && download_is_part(entry)) {
+    } else if (kind == OTHER && w->is_source && whole_file_is_part(entry)) {
         return 0;
     } else if (selected || kind != OTHER) {
         w->found(w->arg, name, &f);

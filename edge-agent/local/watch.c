@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "base/whole_file.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
@@ -156,7 +157,8 @@ static bool wanted(const char *name, const struct stat *st, bool *delivered)
 
     return last[0] == '.'
                ? watch_file_was(last, st, delivered) != NULL
-               : !text_ends(last, ".tmp") && !text_ends(last, ".part");
+               : !text_ends(last, ".tmp") && !text_ends(last, ".part") &&
+                     !whole_file_is_part(last);
 }
 
 /* watch_tree_found */

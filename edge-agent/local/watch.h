@@ -10,9 +10,9 @@
  * as it was delivered; otherwise it is delivered again. While the spool has no
  * room, files wait where they are.
  *
- * Names that begin with '.' or end in ".tmp" or ".part" are left alone, as is
- * all that is no plain file. The key is the prefix, the folder's name
- * (watch_name.h) and the file's path below the folder.
+ * Names that begin with '.' or end in ".tmp" or ".part" are left alone, as are
+ * unfinished downloads and all that is no plain file. The key is the prefix,
+ * the folder's name (watch_name.h) and the file's path below the folder.
  *
  * Threads: the agent's loop.
  */

@@ -7,6 +7,7 @@ import random
 import re
 import shutil
 import socket
+import struct
 import subprocess
 import time
 
@@ -14,11 +15,24 @@ import botocore.exceptions
 import pytest
 
 MIB = 1 << 20
+ACL = "system.posix_acl_access"
 
 
 def blob(size, seed=0):
     """@size bytes that differ by @seed and never repeat within themselves."""
     return random.Random(f"{size}/{seed}").randbytes(size)
+
+
+def share_with_one_user(path):
+    """Gives @path an ACL for its owner and one user, but not its group, and returns it."""
+    nobody = 0xffffffff
+    acl = struct.pack("<I" + "HHI" * 5, 2, 1, 6, nobody, 2, 6, 1234, 4, 0, nobody, 16, 6, nobody,
+                      32, 0, nobody)
+    try:
+        os.setxattr(path, ACL, acl)
+    except OSError as error:
+        pytest.skip(f"no ACLs here: {error}")
+    return acl
 
 
 def md5(data):

@@ -12,7 +12,6 @@ import os
 import pathlib
 import re
 import select
-import struct
 import subprocess
 import threading
 
@@ -22,7 +21,7 @@ from rig.remotes import site_group
 from rig.remotes.linked import Linked, versioned
 from rig.s3.site import Site
 from rig.server import GODWIT, environment
-from rig.util import MIB, blob, eventually
+from rig.util import ACL, MIB, blob, eventually, share_with_one_user
 
 
 class Forward(http.server.BaseHTTPRequestHandler):
@@ -127,20 +126,14 @@ def test_a_download_keeps_the_permissions_of_the_file_that_it_replaces(t):
 
 
 def test_a_download_keeps_an_acl_and_the_mode_behind_a_link(t):
-    nobody = 0xffffffff
-    acl = struct.pack("<I" + "HHI" * 5, 2, 1, 6, nobody, 2, 6, 1234, 4, 0, nobody, 16, 6, nobody,
-                      32, 0, nobody)  # the owner and one user, but not the group
     t.write("shared", "private")
-    try:
-        os.setxattr(t.dir / "shared", "system.posix_acl_access", acl)
-    except OSError as error:
-        pytest.skip(f"no ACLs here: {error}")
+    acl = share_with_one_user(t.dir / "shared")
     (t.dir / "private").chmod(0o600)
     (t.dir / "link").symlink_to("private")
     t.put("k")
     for name in "shared", "link":
         t.run("cp", f"{t.url}/k", t.dir / name)
-    assert os.getxattr(t.dir / "shared", "system.posix_acl_access") == acl
+    assert os.getxattr(t.dir / "shared", ACL) == acl
     assert (t.dir / "link").lstat().st_mode & 0o777 == 0o600
 
 

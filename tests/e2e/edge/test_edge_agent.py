@@ -347,10 +347,21 @@ def test_get_keeps_all_of_a_file_but_its_bytes(make_agent, tmp_path):
     os.link(file, link)
     assert a.command("get", "sensors/k", str(file)).returncode == 0
     assert link.read_bytes() == body
-    # A transfer that breaks leaves no mixture of two contents.
-    file.write_bytes(bytes(MIB))
-    get_and_break(a, "sensors/k", file)
-    assert not file.exists() and link.stat().st_size == 0
+    for old in bytes(MIB), b"":
+        file.write_bytes(old)
+        get_and_break(a, "sensors/k", file)
+        assert a.command("get", "sensors/none", str(file)).returncode == 1
+        assert file.read_bytes() == link.read_bytes() == old
+
+    link.unlink()
+    link.symlink_to("new")
+    assert a.command("get", "sensors/k", str(link)).returncode == 0
+    assert link.is_symlink() and (tmp_path / "new").read_bytes() == body
+    assert not list(tmp_path.glob("*part"))
+
+    acl = util.share_with_one_user(file)
+    assert a.command("get", "sensors/k", str(file)).returncode == 0
+    assert (os.getxattr(file, util.ACL), file.read_bytes()) == (acl, body)
 
 
 def test_commands(make_agent, tmp_path):
@@ -372,7 +383,7 @@ def test_commands(make_agent, tmp_path):
     (tmp_path / "back").write_bytes(b"old")
     get_and_break(a, "sensors/x/y", tmp_path / "back")
     assert [p.read_bytes() for p in tmp_path.glob("*back*")] == [b"old"]
-    longest = tmp_path / ("n" * 255)  # leaves no room for the name of a part file
+    longest = tmp_path / ("n" * 255)  # its part file's name is shortened
     longest.write_bytes(bytes(16 * MIB))
     assert a.command("get", "sensors/none", str(longest)).returncode == 1
     assert longest.stat().st_size == 16 * MIB

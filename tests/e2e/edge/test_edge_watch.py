@@ -33,6 +33,7 @@ def test_watched_files_are_taken_and_deleted(make_agent, tmp_path):
     (folder / "there").write_bytes(util.blob(300000))
     (folder / ".hidden").write_bytes(b"x")
     (folder / "half.part").write_bytes(b"x")
+    (folder / "half.0123456789abcdef.godwit-part").write_bytes(b"x")
     (folder / "link").symlink_to("/etc/passwd")
     (folder / "sub").mkdir()
     a = make_agent("--watch", str(folder), "--bucket", "files", "--prefix",
@@ -56,7 +57,7 @@ def test_watched_files_are_taken_and_deleted(make_agent, tmp_path):
     wait_for(lambda: not (folder / "there").exists())
     assert a.keys("files") == ["dev/slow", "dev/there", "dev/x"]
     wait_for(lambda: sorted(p.name for p in folder.iterdir()) == [
-        ".hidden", "half.part", "link", "sub"])
+        ".hidden", "half.0123456789abcdef.godwit-part", "half.part", "link", "sub"])
     assert a.status()["watch_taken"] == 3
 
 

@@ -1,4 +1,4 @@
-#include "cli/transfer/whole_file.h"
+#include "base/whole_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,8 +17,10 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/special.h"
-#include "cli/transfer/download.h"
+#include "base/text.h"
 
+#define SUFFIX ".godwit-part"
+#define TAIL (17 + sizeof SUFFIX - 1) /* ".<16 hex>" and SUFFIX */
 #define ACL "system.posix_acl_access"
 #define ACL_BYTES_MAX 65536 /* of any extended attribute */
 #define NO_REPLACE 1        /* RENAME_NOREPLACE, which not every libc has */
@@ -60,19 +62,27 @@ char *whole_file_part_path(const char *path, uint64_t number)
 {
     const char *slash = strrchr(path, '/');
     size_t start = slash != NULL ? (size_t)(slash - path) + 1 : 0;
-    size_t len = strlen(path), tail = 17 + strlen(DOWNLOAD_SUFFIX);
+    size_t len = strlen(path);
     char *folder = mem_printf("%.*s.", (int)start, path);
     long told = pathconf(folder, _PC_NAME_MAX);
     size_t max = told > 0 && told < NAME_MAX ? (size_t)told : NAME_MAX;
 
     /* Some disks refuse a name that ends inside a character. */
     while (len > start + 1 &&
-           (len - start + tail > max || (path[len] & 0xc0) == 0x80)) {
+           (len - start + TAIL > max || (path[len] & 0xc0) == 0x80)) {
         len--;
     }
     free(folder);
-    return mem_printf("%.*s.%016llx" DOWNLOAD_SUFFIX, (int)len, path,
+    return mem_printf("%.*s.%016llx" SUFFIX, (int)len, path,
                       (unsigned long long)number);
+}
+
+bool whole_file_is_part(const char *name)
+{
+    size_t len = strlen(name);
+
+    return len > TAIL && text_ends(name, SUFFIX) && name[len - TAIL] == '.' &&
+           strspn(name + len - TAIL + 1, "0123456789abcdef") == 16;
 }
 
 /* Sets errno if it fails. */
@@ -118,7 +128,7 @@ int whole_file_open(const char *path, struct whole_file *out, struct err *err)
         f.fd = special_open(path);
     } else {
         f.part = whole_file_part_path(path, rng_u64());
-        f.fd = open(f.part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+        f.fd = open(f.part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     }
     if (f.fd < 0) {
         int rc = err_errno(err, "%s", f.part != NULL ? f.part : path);

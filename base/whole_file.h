@@ -6,8 +6,8 @@
  *
  * Threads: one at a time.
  */
-#ifndef GODWIT_CLI_WHOLE_FILE_H
-#define GODWIT_CLI_WHOLE_FILE_H
+#ifndef GODWIT_BASE_WHOLE_FILE_H
+#define GODWIT_BASE_WHOLE_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@ struct buf;
 struct err;
 
 struct whole_file {
-    int fd;
+    int fd; /* a part file can also be read */
     char *path;
     char *part;    /* NULL for a special file */
     bool only_new; /* for whole_file_rename; may be set before the commit */
@@ -26,6 +26,7 @@ struct whole_file {
 /* Returns the name of a part file for @path, in which NAME is shortened if the
  * disk needs that. The caller frees it. */
 char *whole_file_part_path(const char *path, uint64_t number);
+bool whole_file_is_part(const char *name);
 /* Gives the file @part the name @path. With @only_new, it returns ERR_EXISTS
  * instead of replacing anything. */
 int whole_file_rename(const char *part, const char *path, bool only_new,
