@@ -23,6 +23,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         raft_note_encode(&note, &once);
         CHECK(once.len <= size || once.len == size + NEWER_FIELDS);
         CHECK(memcmp(once.data, data, once.len < size ? once.len : size) == 0);
+        for (size_t i = size; i < once.len; i++) {
+            CHECK(once.data[i] == 0);
+        }
         buf_clear(&once);
     }
     if (raft_message_decode(data, size, &m, NULL) == 0) {
