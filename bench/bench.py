@@ -51,12 +51,13 @@ def first_line(command):
 
 
 def machine():
-    cpu = "unknown"
     with open("/proc/cpuinfo") as file:
-        for line in file:
-            if line.startswith("model name"):
-                cpu = line.split(":", 1)[1].strip()
-                break
+        told = {name.strip(): value.strip()
+                for name, _, value in (line.partition(":") for line in file)}
+    # Erasure coding and checksums depend on the width of the vectors.
+    vectors = [name for flag, name in (("avx512f", "AVX-512"), ("avx2", "AVX2"))
+               if flag in told.get("flags", "").split()]
+    cpu = " with ".join([told.get("model name", "unknown"), *vectors[:1]])
     with open("/proc/meminfo") as file:
         memory = int(file.readline().split()[1]) // 1024
     disk = first_line(["findmnt", "-n", "-o", "FSTYPE,OPTIONS", "-T",

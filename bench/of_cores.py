@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 from peers import bench
-from threads import Kinds, Watch, cores, total
+from threads import Kinds, Watch, busiest, cores, total
 
 LOADS = (1, 2, 4)
 PARTITIONS = (1, 2, 4, 8)
@@ -86,11 +86,12 @@ def by_partitions(runs: dict[int, list[Run]]) -> list[str]:
         f"PUT 4 KiB with {LOADS[-1]} processes of load, by --partitions. Each "
         "partition has its own log and apply thread, but smaller batches, so a "
         "PUT costs more. The last column is computed: it is the rate at which "
-        "the busiest of these threads would be full.", "",
+        "the busiest thread would be full.", "",
         "| partitions | µs for each PUT | bytes written for each PUT "
-        "| cores that can be busy | PUTs a second at most |", "|---" * 5 + "|",
+        "| cores that can be busy | busiest thread | PUTs a second at most |", "|---" * 6 + "|",
         *[f"| {count} | {middle(count, lambda r: r.us):,.0f} "
           f"| {middle(count, lambda r: r.written):,.0f} | {busy[count]:.1f} "
+          f"| {statistics.mode(busiest(r.kinds)[1] for r in runs[count])} "
           f"| {middle(count, lambda r: cores(r.kinds) * 1e6 / r.us):,.0f} |"
           for count in runs], "",
         f"**{WANTED_CORES} cores can be busy with --partitions {enough[0]}.**"

@@ -19,22 +19,15 @@ from typing import Any
 
 import boto3
 from rig.server import Server
+from threads import process_seconds
 
 SIZES = (1000, 10000)
 ROUNDS = 3
 
 
-def server_seconds(server: Server) -> float:
-    total = 0
-    for task in os.listdir(f"/proc/{server.pid}/task"):
-        with open(f"/proc/{server.pid}/task/{task}/schedstat") as file:
-            total += int(file.read().split()[0])
-    return total / 1e9
-
-
 def cost_ms(server: Server, work: Callable[[], object]) -> float:
     def used() -> float:
-        return server_seconds(server) + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+        return process_seconds(server.pid) + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
     def once() -> float:
         before = used()

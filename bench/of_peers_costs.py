@@ -14,6 +14,7 @@ import botocore.config
 
 from peers import Peer, ratio, uncache
 from rig.server import environment
+from threads import process_seconds
 
 BUCKET = "costs"
 CONNECTIONS = 200  # of one curl
@@ -82,12 +83,11 @@ class Client:
 
     def cpu_ms(self, operation: Callable[[], None], seconds: float) -> float:
         """The server's time for each @operation, which is repeated for @seconds."""
-        clock = ~self.peer.pid << 3 | 2  # what clock_getcpuclockid gives on Linux
-        count, before, end = 0, time.clock_gettime(clock), time.monotonic() + seconds
+        count, before, end = 0, process_seconds(self.peer.pid), time.monotonic() + seconds
         while count == 0 or time.monotonic() < end:
             operation()
             count += 1
-        return (time.clock_gettime(clock) - before) * 1000 / count
+        return (process_seconds(self.peer.pid) - before) * 1000 / count
 
     def round(self, seconds: float) -> list[float]:
         """A figure for each of GOALS."""

@@ -11,6 +11,8 @@ import time
 from collections.abc import Collection
 from dataclasses import dataclass
 
+from threads import process_seconds
+
 LOOK_SECONDS = 0.05
 TAIL_BYTES = 1 << 16
 
@@ -41,8 +43,7 @@ def _cost(folder: str, seconds: float) -> Cost:
 
 def of_process(pid: int) -> Cost:
     """Since its start, including the threads that have ended."""
-    clock = (~pid << 3) | 2  # what clock_getcpuclockid gives
-    return _cost(f"/proc/{pid}", time.clock_gettime(clock))
+    return _cost(f"/proc/{pid}", process_seconds(pid))
 
 
 def of_threads(pid: int, names: Collection[str]) -> dict[str, Cost]:

@@ -14,7 +14,7 @@ import pathlib
 import subprocess
 import time
 from collections import Counter
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from rig.server import GODWIT, Server
@@ -36,7 +36,9 @@ def thread_times(server: Server) -> Counter[str]:
     """In nanoseconds of a processor, by the threads' names."""
     used: Counter[str] = Counter()
     for task in pathlib.Path(f"/proc/{server.pid}/task").iterdir():
-        used[(task / "comm").read_text().strip()] += int((task / "schedstat").read_text().split()[0])
+        with suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            name = (task / "comm").read_text().strip()
+            used[name] += int((task / "schedstat").read_text().split()[0])
     return used
 
 
