@@ -88,5 +88,7 @@ def bench(result: Any, load: Load, rounds: int, flags: list[str]) -> None:
         "The three servers and the load share this machine's cores. With 64 "
         "connections both programs put many commands into each entry and keep "
         "the cores busy, so the ratio is that of their processor times. Most of "
-        "that is HTTP and SQLite, which the log's pipeline does not shorten.")
+        "that is HTTP and SQLite, which the log's pipeline does not shorten. "
+        "The release also has no mirror and no checksums of pages; mirror.md and "
+        "checksums.md have their cost.")
     result.write()
