@@ -1,7 +1,5 @@
 /* main.c: the agent that stands on devices; find the command and run it. */
-#include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,12 +15,12 @@
 #include "base/names.h"
 #include "base/special.h"
 #include "base/text.h"
-#include "base/whole_file.h"
 #include "crypto/seal_key.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/first_start.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/local/ask.h"
+#include "edge-agent/local/save.h"
 #include "edge-agent/spool/spool.h"
 #include "edge-agent/sync/enroll.h"
 #include "edge-agent/update/launcher.h"
@@ -79,8 +77,7 @@ static int refused(const char *what, int status, const struct buf *body,
 }
 
 static int ask_path(const struct agent_config *c, struct ask *a,
-                    const char *path, struct buf *body, FILE *to,
-                    struct err *err)
+                    const char *path, struct buf *body, struct err *err)
 {
     char *socket = agent_socket(c);
     struct buf own = {0};
@@ -89,7 +86,7 @@ static int ask_path(const struct agent_config *c, struct ask *a,
 
     a->socket = socket;
     a->path = path;
-    code = ask(a, &status, body != NULL ? body : &own, to, err);
+    code = ask(a, &status, body != NULL ? body : &own, err);
     if (code == 0 && status / 100 != 2) {
         code = refused(path, status, body != NULL ? body : &own, err);
     }
@@ -104,10 +101,9 @@ static char *default_place(const struct agent_config *c)
 {
     struct ask a = {.method = "GET"};
     struct buf body = {0};
-    struct json_tree *status =
-        ask_path(c, &a, "/-/status", &body, NULL, NULL) == 0
-            ? json_tree_of((char *)body.data)
-            : NULL;
+    struct json_tree *status = ask_path(c, &a, "/-/status", &body, NULL) == 0
+                                   ? json_tree_of((char *)body.data)
+                                   : NULL;
     const char *below = json_text_or(json_tree_root(status), "below", "");
     char *place = *below != '\0' ? mem_strdup(below)
                                  : mem_printf("%s/%s", c->bucket, c->prefix);
@@ -242,112 +238,24 @@ static int cmd_put(const struct agent_config *c, char **args, struct err *err)
     a.body_len = st.st_size > sysconf(_SC_PAGESIZE) ? (uint64_t)st.st_size : 0;
     code = a.body_len == 0 ? fs_read(args[0], SIZELESS_MAX, &a.start, err) : 0;
     path = path_of(c, args[1], args[0]);
-    code = code == 0 ? ask_path(c, &a, path, NULL, NULL, err) : code;
+    code = code == 0 ? ask_path(c, &a, path, NULL, err) : code;
     free(path);
     buf_wipe(&a.start);
     close(a.body_fd);
     return code;
 }
 
-struct download {
-    const struct agent_config *config;
-    const char *path, *file;
-    int fetched; /* a file that already holds the whole object, or -1 */
-};
-
-static int write_object(const struct download *d, FILE *to, struct err *err)
-{
-    struct ask a = {.method = "GET"};
-    char block[16384];
-    ssize_t len;
-    off_t at = 0;
-
-    if (d->fetched < 0) {
-        return ask_path(d->config, &a, d->path, NULL, to, err);
-    }
-    while ((len = pread(d->fetched, block, sizeof block, at)) > 0 &&
-           fwrite(block, (size_t)len, 1, to) == 1) {
-        at += len;
-    }
-    return len == 0 ? 0 : err_errno(err, "write %s", d->file);
-}
-
-/* Writes the object to @fd, syncs it and closes it. With @cuts, the file then
- * ends where the object does, or is empty if only a part was written. */
-static int download_to(const struct download *d, int fd, bool cuts,
-                       struct err *err)
-{
-    FILE *to = fd >= 0 ? fdopen(fd, "wb") : NULL;
-    bool began;
-    int code;
-
-    if (to == NULL) {
-        return err_errno(err, "open %s", d->file);
-    }
-    code = write_object(d, to, err);
-    if (code == 0 &&
-        (fflush(to) != 0 || (cuts && ftruncate(fd, ftello(to)) != 0) ||
-         (fsync(fd) != 0 && errno != EINVAL))) {
-        code = err_errno(err, "write %s", d->file);
-    }
-    began = cuts && ftello(to) != 0;
-    fclose(to);
-    if (code == 0 || !began) {
-        return code;
-    }
-    return err_wrap(
-        err, code, "%s %s", d->file,
-        truncate(d->file, 0) == 0 ? "is now empty" : "has old and new bytes");
-}
-
-static int overwrite(const struct download *d, struct err *err)
-{
-    return download_to(d, open(d->file, O_WRONLY | O_CREAT, 0666), true, err);
-}
-
-/* Returns true if renaming the file @fd to @path changes only its bytes. */
-static bool can_replace(int fd, const char *path)
-{
-    struct stat old, new;
-
-    if (lstat(path, &old) != 0) {
-        return errno == ENOENT;
-    }
-    return fstat(fd, &new) == 0 && old.st_nlink == 1 &&
-           old.st_uid == new.st_uid &&old.st_gid == new.st_gid &&old.st_mode ==
-               new.st_mode &&access(path, W_OK) == 0;
-}
-
-/* Writes the object to @file, and syncs it, because the owner may drop the
- * object next. It is fetched into a part file, which is then renamed, or else
- * copied, as at a mount point. Without a part file, as in a read-only folder,
- * @file is overwritten as the object arrives. */
 static int download(const struct agent_config *c, const char *path,
                     const char *file, struct err *err)
 {
-    struct download d = {c, path, file, -1};
-    struct whole_file f;
-    char *real;
-    int code;
+    struct save *save;
+    int code = save_open(file, &save, err);
 
-    if (strcmp(file, "-") == 0 || special_is(file)) {
-        return download_to(&d, special_open(file), false, err);
-    }
-    real = realpath(file, NULL);
-    real = real != NULL ? real : mem_strdup(file);
-    if (whole_file_open(real, &f, NULL) != 0) {
-        free(real);
-        return overwrite(&d, err);
-    }
-    code = download_to(&d, dup(f.fd), false, err);
-    d.fetched = f.fd;
     if (code == 0) {
-        code = can_replace(f.fd, real) && rename(f.part, real) == 0
-                   ? fs_sync_dir(dirname(real), err)
-                   : overwrite(&d, err);
+        struct ask_sink to = {save_write, save};
+        struct ask a = {.method = "GET", .to = &to};
+        code = save_end(save, ask_path(c, &a, path, NULL, err), err);
     }
-    whole_file_abort(&f);
-    free(real);
     return code;
 }
 
@@ -380,7 +288,7 @@ static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
         text_uri_encode(&path, prefix, strlen(prefix), false);
         buf_str(&path, "&continuation-token=");
         text_uri_encode(&path, token, strlen(token), false);
-        code = ask_path(c, &a, (char *)path.data, &body, NULL, err);
+        code = ask_path(c, &a, (char *)path.data, &body, err);
         free(token);
         token = NULL;
         if (code == 0) {
@@ -428,7 +336,7 @@ static int cmd_status(const struct agent_config *c, char **args,
 {
     struct ask a = {.method = "GET"};
     struct buf body = {0};
-    int code = ask_path(c, &a, "/-/status", &body, NULL, err);
+    int code = ask_path(c, &a, "/-/status", &body, err);
 
     if (code == 0 && args[0] != NULL) {
         fwrite(body.data, 1, body.len, stdout);
@@ -444,7 +352,7 @@ static int cmd_flush(const struct agent_config *c, char **args, struct err *err)
     struct ask a = {.method = "POST"};
 
     (void)args;
-    return ask_path(c, &a, "/-/flush", NULL, NULL, err);
+    return ask_path(c, &a, "/-/flush", NULL, err);
 }
 
 /* ---- refused objects ---- */
@@ -504,7 +412,7 @@ static int walk_refused(const struct agent_config *c, const char *folder,
         struct buf body = {0};
         struct json_tree *page;
         before = after;
-        code = ask_path(c, &a, path, &body, NULL, err);
+        code = ask_path(c, &a, path, &body, err);
         page = json_tree_of((char *)body.data);
         for (const struct json_node *o =
                  json_first(json_tree_root(page), "objects");
@@ -528,7 +436,7 @@ static int drop_refused(const struct agent_config *c, const char *which,
     struct ask a = {.method = "DELETE"};
     char *path = mem_printf("/-/refused/%s", which);
     struct buf body = {0};
-    int code = ask_path(c, &a, path, &body, NULL, err);
+    int code = ask_path(c, &a, path, &body, err);
 
     if (code == 0) {
         struct json_tree *answer = json_tree_of((char *)body.data);

@@ -119,14 +119,15 @@ static int read_head(int fd, struct buf *b, int *status, uint64_t *length,
 }
 
 static int read_body(int fd, struct buf *b, uint64_t left, struct buf *body,
-                     FILE *to, struct err *err)
+                     const struct ask_sink *to, struct err *err)
 {
     for (;;) {
         size_t n = b->len < left ? b->len : (size_t)left;
         ssize_t got;
         if (to != NULL) {
-            if (n > 0 && fwrite(b->data, 1, n, to) != n) {
-                return err_errno(err, "write");
+            int code = to->write(to->arg, b->data, n, err);
+            if (code != 0) {
+                return code;
             }
         } else {
             buf_append(body, b->data, n);
@@ -146,8 +147,7 @@ static int read_body(int fd, struct buf *b, uint64_t left, struct buf *body,
     }
 }
 
-int ask(const struct ask *a, int *status, struct buf *body, FILE *to,
-        struct err *err)
+int ask(const struct ask *a, int *status, struct buf *body, struct err *err)
 {
     struct buf b = {0};
     uint64_t length = 0;
@@ -170,8 +170,8 @@ int ask(const struct ask *a, int *status, struct buf *body, FILE *to,
         code = read_head(fd, &b, status, &length, err);
     }
     if (code == 0) {
-        code = read_body(fd, &b, length, body, *status / 100 == 2 ? to : NULL,
-                         err);
+        code = read_body(fd, &b, length, body,
+                         *status / 100 == 2 ? a->to : NULL, err);
     }
     buf_free(&b);
     close(fd);

@@ -10,13 +10,18 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 
 #include "base/buf.h"
 
 struct err;
 
 #define ASK_HEAD_MAX (32U * 1024)
+
+struct ask_sink {
+    /* It is called at least once, with @len 0 if the body is empty. */
+    int (*write)(void *arg, const void *p, size_t len, struct err *err);
+    void *arg;
+};
 
 struct ask {
     const char *socket;
@@ -25,11 +30,12 @@ struct ask {
     struct buf start; /* of the body */
     int body_fd;      /* gives the body's further body_len bytes */
     uint64_t body_len;
+    /* Takes the body of an answer with a status of 2xx, if not NULL. */
+    const struct ask_sink *to;
 };
 
-/* Send and read the answer: its body goes to @to, or when that is NULL or the
- * status is not 2xx, to @body (appended). ERR_UNAVAILABLE: no agent listens. */
-int ask(const struct ask *a, int *status, struct buf *body, FILE *to,
-        struct err *err);
+/* Send and read the answer: a body that no sink takes is appended to
+ * @body. ERR_UNAVAILABLE: no agent listens. */
+int ask(const struct ask *a, int *status, struct buf *body, struct err *err);
 
 #endif

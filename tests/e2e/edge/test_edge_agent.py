@@ -362,6 +362,28 @@ def test_get_keeps_all_of_a_file_but_its_bytes(make_agent, tmp_path):
     acl = util.share_with_one_user(file)
     assert a.command("get", "sensors/k", str(file)).returncode == 0
     assert (os.getxattr(file, util.ACL), file.read_bytes()) == (acl, body)
+    os.setxattr(file, "trusted.x" if os.geteuid() == 0 else "user.x", b"y")
+    names = sorted(os.listxattr(file))
+    assert a.command("get", "sensors/k", str(file)).returncode == 0
+    assert sorted(os.listxattr(file)) == names
+
+
+@pytest.mark.parametrize("mounts, limit, left", [
+    ("ln small/f small/link", "unlimited", b"old" * 3000),  # no room for the second copy
+    ("mount --bind file small/f; mount -o remount,ro,bind small", "8", b"n" * 4096)],
+    ids=["full", "killed in place"])
+def test_get_neither_mixes_nor_needlessly_empties_a_file(make_agent, tmp_path, mounts, limit, left):
+    if subprocess.run(["unshare", "-rm", "true"], capture_output=True).returncode != 0:
+        pytest.skip("no mount namespaces here")
+    a = make_agent("--local-read")
+    assert a.ask("PUT", "/sensors/k", b"n" * 100_000)[0] == 200
+    (tmp_path / "small").mkdir()
+    (tmp_path / "file").write_bytes(b"old" * 3000)
+    script = f"""mount -t tmpfs -o size=160k none small; cp file small/f; {mounts}
+        if (ulimit -c 0; ulimit -f {limit}; exec "$@"); then exit 1; fi; cat small/f"""
+    out = subprocess.run(["unshare", "-rm", "sh", "-ec", script, "sh", EDGE, "get", "--data", a.data,
+                          "sensors/k", "small/f"], cwd=tmp_path, capture_output=True)
+    assert (out.returncode, out.stdout) == (0, left), out.stderr
 
 
 def test_commands(make_agent, tmp_path):
