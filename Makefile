@@ -300,6 +300,7 @@ $(B)/sim: $(call objs,tests/sim) $(call link_archives,meta)
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,meta)
 
 QUICK_TESTS := $(shell grep '^tests/' tests/quick.txt)
+SLOW_TESTS := $(shell grep '^tests/' tests/slow.txt)
 
 test: ## install what is missing, build, run the tests of every part: ten minutes
 	$(Q)packaging/deps.sh build unit test
@@ -309,7 +310,7 @@ test-all: deps deps-readers ## all tests: also sanitizers, a browser, brokers, u
 	$(Q)$(MAKE) --no-print-directory $(JOBS) TEST_SAN=$(or $(SAN),address$(comma)undefined) \
 	    all-built
 
-# What `make test` leaves out, for CI.
+# What CI runs after `make test`.
 test-rest: deps deps-readers
 	$(Q)$(MAKE) --no-print-directory $(JOBS) rest-built
 
@@ -328,7 +329,7 @@ quick-built: units
 	$(Q)$(call run_tests,$(TEST_B)) $(UNIT_TESTS) $(QUICK_TESTS)
 rest-built: tools
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim \
-	    $(filter-out $(QUICK_TESTS),$(PYTHON_TESTS))
+	    $(filter-out $(QUICK_TESTS) $(SLOW_TESTS),$(PYTHON_TESTS))
 all-built: tools
 	$(Q)$(MAKE) --no-print-directory units
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim $(UNIT_TESTS) $(PYTHON_TESTS)
