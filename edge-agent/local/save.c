@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -42,29 +43,42 @@ int save_open(const char *file, struct save **out, struct err *err)
     return 0;
 }
 
-/* Opens the file and empties it, unless its disk has no room for @size bytes.
- */
-static int empty_file(struct save *s, off_t size, struct err *err)
+/* Returns true if @size bytes would not fit even into the emptied file @fd. */
+static bool lacks_room(int fd, uint64_t size)
+{
+    struct statvfs fs;
+    struct stat st;
+    uint64_t blocks;
+
+    if (fstatvfs(fd, &fs) != 0 || fs.f_blocks == 0 || fstat(fd, &st) != 0) {
+        return false;
+    }
+    blocks = geteuid() == 0 ? fs.f_bfree : fs.f_bavail;
+    return size > blocks * fs.f_frsize + (uint64_t)st.st_blocks * 512;
+}
+
+/* Opens the file, waits for any other writer like this one, and empties the
+ * file, unless it has no room for @size bytes. */
+static int empty_file(struct save *s, uint64_t size, struct err *err)
 {
     s->fd = open(s->file, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
     if (s->fd < 0) {
         return err_errno(err, "open %s", s->file);
     }
-    if (size > 0 && fallocate(s->fd, FALLOC_FL_KEEP_SIZE, 0, size) != 0 &&
-        (errno == ENOSPC || errno == EDQUOT)) {
-        int rc = err_errno(err, "%s needs room for a second copy", s->file);
-        /* This frees what has been reserved beyond the file's end. */
-        return ftruncate(s->fd, lseek(s->fd, 0, SEEK_END)) == 0 ? rc : ERR_IO;
+    /* Not flock, which a script may hold on the file while it calls this. */
+    (void)lockf(s->fd, F_LOCK, 0); /* some file systems have no locks */
+    if (lacks_room(s->fd, size)) {
+        errno = ENOSPC;
+        return err_errno(err, "copy %s to %s", s->part.part, s->file);
     }
     s->emptied = ftruncate(s->fd, 0) == 0;
     return s->emptied ? 0 : err_errno(err, "write %s", s->file);
 }
 
-static int write_to(const struct save *s, int fd, const void *p, size_t len,
+static int write_to(int fd, const char *name, const void *p, size_t len,
                     struct err *err)
 {
-    return fs_write_all(fd, p, len) == 0 ? 0
-                                         : err_errno(err, "write %s", s->file);
+    return fs_write_all(fd, p, len) == 0 ? 0 : err_errno(err, "write %s", name);
 }
 
 int save_write(void *save, const void *p, size_t len, struct err *err)
@@ -73,23 +87,23 @@ int save_write(void *save, const void *p, size_t len, struct err *err)
     int rc;
 
     if (s->part.path != NULL) {
-        return write_to(s, s->part.fd, p, len, err);
+        return write_to(s->part.fd, s->part.part, p, len, err);
     }
     rc = s->fd < 0 ? empty_file(s, 0, err) : 0;
-    return rc == 0 ? write_to(s, s->fd, p, len, err) : rc;
+    return rc == 0 ? write_to(s->fd, s->file, p, len, err) : rc;
 }
 
 /* Returns true if renaming the file @fd to @path changes only its bytes. */
 static bool can_replace(int fd, const char *path)
 {
-    struct stat old, new;
+    struct stat old, part;
 
     if (lstat(path, &old) != 0) {
         return errno == ENOENT;
     }
-    return fstat(fd, &new) == 0 && old.st_nlink == 1 &&
-           old.st_uid == new.st_uid &&old.st_gid == new.st_gid &&old.st_mode ==
-               new.st_mode &&access(path, W_OK) == 0 &&
+    return fstat(fd, &part) == 0 && old.st_nlink == 1 &&
+           old.st_uid == part.st_uid && old.st_gid == part.st_gid &&
+           old.st_mode == part.st_mode && access(path, W_OK) == 0 &&
            listxattr(path, NULL, 0) == flistxattr(fd, NULL, 0);
 }
 
@@ -97,11 +111,11 @@ static int copy_part(struct save *s, struct err *err)
 {
     char block[16384];
     off_t size = lseek(s->part.fd, 0, SEEK_END), at = 0;
-    int rc = empty_file(s, size, err);
+    int rc = empty_file(s, (uint64_t)size, err);
 
     while (rc == 0 && at != size) {
         ssize_t len = pread(s->part.fd, block, sizeof block, at);
-        rc = len > 0 ? write_to(s, s->fd, block, (size_t)len, err)
+        rc = len > 0 ? write_to(s->fd, s->file, block, (size_t)len, err)
                      : err_errno(err, "read %s", s->part.part);
         at += len;
     }

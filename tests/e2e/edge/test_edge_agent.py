@@ -5,9 +5,11 @@ spool's folder; what it cannot do as asked it refuses.
 """
 import base64
 import concurrent.futures
+import fcntl
 import http.client
 import json
 import os
+import pathlib
 import random
 import re
 import signal
@@ -366,6 +368,20 @@ def test_get_keeps_all_of_a_file_but_its_bytes(make_agent, tmp_path):
     names = sorted(os.listxattr(file))
     assert a.command("get", "sensors/k", str(file)).returncode == 0
     assert sorted(os.listxattr(file)) == names
+
+
+def test_gets_that_write_in_place_take_turns(make_agent, tmp_path):
+    a, file = make_agent("--local-read"), tmp_path / "file"
+    a.put("sensors/k", b"new")
+    file.write_bytes(b"old")
+    os.link(file, tmp_path / "link")
+    with open(file, "r+b") as other:
+        fcntl.lockf(other, fcntl.LOCK_EX)
+        get = subprocess.Popen([EDGE, "get", "--data", a.data, "sensors/k", file])
+        util.eventually(lambda: get.poll() is not None or re.search(
+            rf"-> POSIX .* {get.pid} ", pathlib.Path("/proc/locks").read_text()))
+        assert other.read() == b"old"
+    assert get.wait() == 0 and file.read_bytes() == b"new"
 
 
 @pytest.mark.parametrize("mounts, limit, left", [
