@@ -42,7 +42,8 @@ SAN_LINK := -fsanitize=$(SAN) $(if $(findstring clang,$(CC)),,-static-libasan -s
     $(if $(shell command -v ld.lld),-fuse-ld=lld)
 ALL_CFLAGS = -std=c11 $(WARN) $(WERROR) $(CFLAGS) -fno-omit-frame-pointer -pthread \
              $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all,$(HARDEN))
-ALL_LDFLAGS = $(LDFLAGS) -pthread $(if $(SAN),$(SAN_LINK),$(HARDEN_LINK))
+ALL_LDFLAGS = $(LDFLAGS) -pthread $(if $(SAN),$(SAN_LINK),$(HARDEN_LINK)) \
+              $(if $(filter %/covered.o,$^),-Wl$(comma)--wrap=_exit)
 LIBS_base := -lm
 LIBS_crypto := -lssl -lcrypto -lisal -lxxhash -largon2
 LIBS_erasure := -lisal
@@ -103,15 +104,16 @@ objs = $(patsubst %.c,$(B)/%.o,$(call srcs,$(1)))
 all: $(B)/godwit $(B)/godwit-edge ## build build/godwit, build/godwit-edge (default)
 
 # With sanitizers, a program knows a folder for their reports (tests/sanitized.c).
-SANITIZED := $(if $(SAN),$(B)/tests/sanitized.o)
+# With COVERED, it writes its counts even if a test kills it (tests/covered.c).
+INSTRUMENTS := $(if $(SAN),$(B)/tests/sanitized.o) $(if $(COVERED),$(B)/tests/covered.o)
 $(B)/tests/sanitized.o: private CPPFLAGS += -DSANITIZER_REPORTS='"$(abspath $(B))/reports"'
 
-$(B)/godwit: $(B)/cli/main.o $(SANITIZED) $(call link_archives,cli)
+$(B)/godwit: $(B)/cli/main.o $(INSTRUMENTS) $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
 # The agent's own crypto is mbedtls: neither libcrypto nor any server code.
-$(B)/godwit-edge: $(B)/edge-agent/main.o $(SANITIZED) $(call link_archives,edge-agent)
+$(B)/godwit-edge: $(B)/edge-agent/main.o $(INSTRUMENTS) $(call link_archives,edge-agent)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,edge-agent)
 
@@ -128,7 +130,7 @@ SEND_LIBS_postgres := -lpq
 events: deps-events ## install the brokers' libraries, and build build/godwit-send-*
 	$(Q)$(MAKE) --no-print-directory events-built
 events-built: $(SENDERS)
-$(SENDERS): $(B)/godwit-send-%: $(B)/events/send/%.o $(B)/events/send/main.o $(SANITIZED) \
+$(SENDERS): $(B)/godwit-send-%: $(B)/events/send/%.o $(B)/events/send/main.o $(INSTRUMENTS) \
     $(call link_archives,events)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(SEND_LIBS_$*) $(call link_libs,events)
@@ -278,7 +280,7 @@ $(B)/tests/format-next.o: meta/format.c Makefile
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=11 \
 	    $(ALL_CFLAGS) -c -o $@ $<
-$(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(SANITIZED) $(call link_archives,cli)
+$(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(INSTRUMENTS) $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
@@ -348,6 +350,31 @@ sanitize: deps deps-readers ## all tests of the programs under ASan and UBSan, t
 # With its usual 200 kills, the test of crashes would run so long that it counts as hung.
 sanitize-built: all $(SENDERS) $(B)/tests/godwit-next
 	$(Q)GODWIT_KILLS=60 $(RUN_TESTS) $(PYTHON_TESTS)
+
+# TESTS selects tests by the beginning of their paths: TESTS="tests/unit/meta tests/e2e/s3".
+TESTS ?= tests/
+COVERED_UNITS = $(filter $(TESTS:%=$(B)/%%),$(UNIT_BIN))
+COVERED_PYTHON = $(filter $(TESTS:%=%%),$(PYTHON_TESTS))
+.PHONY: coverage coverage-built coverage-report test-released
+coverage: deps deps-readers ## which lines and branches TESTS (all) reach: build-coverage/report/
+	$(Q)packaging/deps.sh coverage
+	$(Q)$(MAKE) --no-print-directory $(JOBS) CC=gcc SAN= B=build-coverage COVERED=1 \
+	    CFLAGS="-O0 -pipe --coverage" LDFLAGS=--coverage coverage-built
+# The report is written even if a test fails.
+coverage-built: all $(SENDERS) $(B)/tests/godwit-next $(COVERED_UNITS)
+	$(if $(COVERED_UNITS)$(COVERED_PYTHON),,$(error TESTS=$(TESTS): no test's path begins so))
+	$(Q)find $(B) -name '*.gcda' -delete
+	$(Q)KEEP_COUNTS=1 $(RUN_TESTS) $(COVERED_UNITS) $(COVERED_PYTHON); status=$$?; \
+	    $(MAKE) --no-print-directory coverage-report && exit $$status
+coverage-report:
+	@mkdir -p build-coverage/report
+	$(Q)gcovr --root . --exclude-branches-by-pattern '\s*CHECK.*' --print-summary \
+	    --txt build-coverage/report/lines.txt --html-details build-coverage/report/index.html \
+	    $(FOLDERS:%=build-coverage/%)
+
+test-released: deps deps-readers ## the last release's own end-to-end TESTS (all), against these programs
+	$(Q)$(MAKE) --no-print-directory $(JOBS) all $(SENDERS) $(B)/tests/godwit-next
+	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/released/run_released.py $(TESTS)
 
 # Fuzzers: tests/fuzz/fuzz_<name>.c with libFuzzer, FUZZ_SECONDS each.
 FUZZ := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
@@ -464,6 +491,12 @@ lint-sources:
 	    --suppress=unknownMacro --suppress=varFuncNullUB -I. -D_GNU_SOURCE -DCPPCHECK \
 	    -DGODWIT_VERSION='""' -DGODWIT_COMMIT='""' -j2 $(FOLDERS)
 
+# The commands are those that make itself would run.
+compile_commands.json: FORCE $(B)/commit ## how each C file is compiled, for clangd and other tools
+	$(Q)$(MAKE) --no-print-directory --dry-run --always-make \
+	    $(patsubst %.c,$(B)/%.o,$(filter %.c,$(C_FILES))) | packaging/compile_commands.py > $(B)/$@
+	$(Q)mv $(B)/$@ $@
+
 format: ## reformat all C files
 	$(Q)clang-format -i $(C_FILES)
 
@@ -515,11 +548,11 @@ package-edge: deps-build $(B)/godwit-edge ## .deb of the static agent for ARCH
 	    $(subst x86_64,amd64,$(ARCH)) $(STATIC)/godwit-edge
 
 clean: ## remove everything built; the Debians of make portable stay
-	rm -rf build $(filter-out build-debian,$(wildcard build-*))
+	rm -rf build compile_commands.json $(filter-out build-debian,$(wildcard build-*))
 
 help: ## list the targets
 	@echo "Godwit $(VERSION). Targets:"
-	@sed -n 's/^\([a-z][a-z0-9-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 24
+	@sed -n 's/^\([a-z][a-z0-9_.-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 30
 	@echo "Knobs: CC=gcc|clang  SAN=address,undefined|thread  V=1"
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

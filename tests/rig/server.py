@@ -15,7 +15,7 @@ import urllib.request
 import boto3
 import botocore.config
 
-from rig import ROOT, sanitizers
+from rig import ROOT, counts, sanitizers
 from rig.ports import free_port
 from rig.s3.s3http import S3
 
@@ -139,7 +139,7 @@ class Server:
 
     def kill9(self):
         if self.process is not None:
-            self.process.kill()
+            counts.kill(self.process)
             self.process.wait()
             self.process = None
 

@@ -32,7 +32,7 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
-from rig import as_program
+from rig import as_program, counts
 from rig.ports import free_port
 
 _count = 0
@@ -92,7 +92,7 @@ class Process:
         return self.popen.poll() is None
 
     def kill9(self):
-        self.popen.kill()
+        counts.kill(self.popen)
         self.popen.wait()
 
     def term(self, timeout=30):

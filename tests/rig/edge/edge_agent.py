@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from rig import counts
 from rig.edge import edge_device
 from rig.edge import seal_reference
 from rig.util import eventually
@@ -77,7 +78,7 @@ class Agent:
             return f.read()
 
     def kill(self):
-        self.process.kill()
+        counts.kill(self.process)
         self.process.wait()
         self.log.close()
 

@@ -1,0 +1,75 @@
+#!/usr/bin/python3
+"""Run the last release's own end-to-end tests against the present programs.
+
+usage: run_released.py [--jobs N] PATH... [-- PYTEST-ARGUMENT...]
+
+It checks out the release in a temporary folder, and runs those of its files in tests/e2e and
+tests/cluster whose paths begin with a PATH. Only the tests in may-fail.txt may fail.
+GODWIT names the server's binary (default: build/godwit).
+"""
+from __future__ import annotations
+
+import argparse
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(HERE.parent))
+
+import may_fail  # noqa: E402
+from rig import ROOT  # noqa: E402
+from rig.releases.release import RELEASES  # noqa: E402
+from rig.server import GODWIT  # noqa: E402
+
+LAST = RELEASES[-1]
+FETCHED = ("build/pypi", "build/duckdb")  # by make deps-readers
+
+
+def check_out(tree: pathlib.Path) -> None:
+    """Makes a clone, because the release's upgrade tests build earlier commits."""
+    subprocess.run(["git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, tree], check=True)
+    subprocess.run(["git", "checkout", "--quiet", "--detach", LAST.commit], cwd=tree, check=True)
+    tree.chmod(0o755)  # Some tests run programs as another user.
+    (tree / "build").mkdir()
+    for name in FETCHED:
+        (tree / name).symlink_to(ROOT / name)
+
+
+def select(tree: pathlib.Path, beginnings: list[str]) -> list[str]:
+    files = [str(path.relative_to(tree)) for folder in ("tests/e2e", "tests/cluster")
+             for path in (tree / folder).rglob("test_*.py")]
+    for beginning in beginnings:
+        if not any(file.startswith(beginning) for file in files):
+            sys.exit(f"{beginning}: no test of release {LAST.name} has a path that begins so")
+    return sorted(file for file in files if file.startswith(tuple(beginnings)))
+
+
+def main() -> int:
+    words = sys.argv[1:]
+    end = words.index("--") if "--" in words else len(words)
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--jobs")
+    parser.add_argument("paths", nargs="+")
+    options = parser.parse_args(words[:end])
+    if why := LAST.why_not():
+        sys.exit(why)
+    try:
+        may_fail.read()
+    except ValueError as error:
+        sys.exit(str(error))
+    with tempfile.TemporaryDirectory(prefix="godwit-released.") as folder:
+        tree = pathlib.Path(folder)
+        check_out(tree)
+        jobs = ["--jobs", options.jobs] if options.jobs else []
+        return subprocess.call(
+            [sys.executable, "tests/run.py", *jobs, *select(tree, options.paths),
+             "--", "-p", "may_fail", *words[end + 1:]],
+            cwd=tree, env=dict(os.environ, GODWIT=os.path.abspath(GODWIT), PYTHONPATH=str(HERE)))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

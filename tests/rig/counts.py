@@ -1,0 +1,18 @@
+"""Kills a program without losing what it has counted for `make coverage`."""
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+import subprocess
+
+# A process that is stopped, or whose handler waits for a lock, never writes its counts.
+WRITING_SECONDS = 5
+
+
+def kill(process: subprocess.Popen[bytes]) -> None:
+    if "KEEP_COUNTS" in os.environ:
+        process.send_signal(signal.SIGPWR)  # for tests/covered.c
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(WRITING_SECONDS)
+    process.kill()
