@@ -236,6 +236,20 @@ void cluster_keep_ca(struct cluster *c, const struct meta_registry *r,
 int cluster_use_ca(struct cluster *c, struct err *err);
 cluster_answer_fn cluster_answer_ca;
 
+/* ---- voters.c ---- */
+
+#define CLUSTER_ROLL_CALL 30 /* NET_CLUSTER: nothing in, nothing out */
+
+void cluster_answer_roll_call(struct cluster *c, struct net_request *r);
+/* Makes the next change to the members of a @partition that is led here.
+ * Returns false if there is none, if it is not safe now, or if it failed. The
+ * keeper. */
+bool cluster_change_voters(struct cluster *c, unsigned partition,
+                           const struct meta_registry *r);
+/* Returns true if every partition has a quorum without @server. It blocks. */
+bool cluster_can_spare(struct cluster *c, const struct meta_registry *r,
+                       uint32_t server);
+
 /* ---- flight.c ---- */
 
 #define CLUSTER_FLIGHT 4 /* NET_CLUSTER: a run; is a put of it in flight? */

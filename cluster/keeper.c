@@ -89,6 +89,8 @@ static void on_request(void *arg, struct net_request *r)
     } else if (r->type == CLUSTER_REPLAN) {
         net_reply(c->net, r, cluster_replan(c) ? 0 : ERR_UNAVAILABLE,
                   "not the leader", NULL, 0, NULL, 0, NULL, NULL);
+    } else if (r->type == CLUSTER_ROLL_CALL) {
+        cluster_answer_roll_call(c, r);
     } else if (r->type == CLUSTER_FLIGHT) {
         cluster_answer_flight(c, r);
     } else if (r->type == CLUSTER_ARRIVALS) {
@@ -523,49 +525,6 @@ static bool found_cluster(struct cluster *c)
 
 /* ---- who votes ---- */
 
-/* One step for a partition; false: there is none, or it failed. */
-static bool care_for_members(struct cluster *c, unsigned partition,
-                             const struct meta_registry *r)
-{
-    struct meta *m = meta_partition(c->meta, partition);
-    struct meta_member members[META_MEMBERS_MAX];
-    size_t count = meta_members(m, members);
-    struct member_server *servers =
-        mem_calloc(r->server_count + 1, sizeof *servers);
-    struct member_step step;
-    uint64_t now = clock_mono_ms();
-    struct err err;
-    int rc = ERR_NOT_FOUND;
-
-    for (size_t i = 0; i < r->server_count; i++) {
-        const struct meta_server *s = &r->servers[i];
-        servers[i] =
-            (struct member_server){.id = s->id,
-                                   .in = s->state != META_SERVER_REMOVED,
-                                   .meta = (s->roles & META_SERVER_META) != 0,
-                                   .heard = s->id == c->identity.server ||
-                                            is_heard(peer_of(c, s->id), now)};
-    }
-    step = members_next(members, count, servers, r->server_count,
-                        c->identity.server, CLUSTER_VOTERS);
-    if (step.server != 0) {
-        const char *address = step.server == c->identity.server
-                                  ? cluster_address(c)
-                                  : peer_of(c, step.server)->address;
-        rc = meta_member_change(m, step.server, address, step.role, step.remove,
-                                &err);
-        log_errf(rc == 0 ? LOG_INFO : LOG_WARN, "catalogue membership change",
-                 "partition %u: server %u: %s%s%s", partition, step.server,
-                 step.remove                 ? "leaves"
-                 : step.role == META_VOTER   ? "votes"
-                 : step.role == META_STANDBY ? "stands by"
-                                             : "is added",
-                 rc == 0 ? "" : ": ", rc == 0 ? "" : err.text);
-    }
-    free(servers);
-    return rc == 0;
-}
-
 /* Leads are spread over the voters, one at a time, once nothing else moves: the
  * first partition stays with whom it elects. */
 static void spread_lead(struct cluster *c, unsigned led)
@@ -603,7 +562,7 @@ static bool care_for_partitions(struct cluster *c,
         struct meta_stats stats;
         meta_stats(m, &stats);
         if (stats.leader) {
-            more = care_for_members(c, i, r) || more;
+            more = cluster_change_voters(c, i, r) || more;
             led++;
         }
     }

@@ -7,7 +7,11 @@
  * even number of voters gains nothing, so the second server stands by until
  * there is a third.
  *
- * Pure function. Threads: any.
+ * A server that is being drained will be removed, and then nobody listens to it
+ * any more. So it gives its vote to one that stays, and the servers that stay
+ * become a majority of the voters. A successor is always promoted first.
+ *
+ * Pure functions. Threads: any.
  */
 #ifndef GODWIT_CLUSTER_MEMBERS_H
 #define GODWIT_CLUSTER_MEMBERS_H
@@ -20,15 +24,17 @@
 
 struct member_server {
     uint32_t id;
-    bool in;    /* was not removed */
-    bool meta;  /* and has the role */
-    bool heard; /* lately */
+    bool in;      /* was not removed */
+    bool meta;    /* and has the role */
+    bool heard;   /* lately */
+    bool leaving; /* is being drained */
 };
 
 struct member_step {
     uint32_t server; /* 0: nothing to do */
     enum meta_role role;
     bool remove;
+    bool lead; /* this voter is to lead, so that it can demote the leader */
 };
 
 /* The next single change that leads from @members (as the catalogue's
@@ -39,6 +45,15 @@ struct member_step members_next(const struct meta_member *members,
                                 const struct member_server *servers,
                                 size_t server_count, uint32_t self,
                                 unsigned voters_max);
+
+bool members_votes(const struct meta_member *members, size_t count,
+                   uint32_t server);
+
+/* Returns true if the servers that are in and heard are a majority of the
+ * voters. This must hold after every change. */
+bool members_have_quorum(const struct meta_member *members, size_t member_count,
+                         const struct member_server *servers,
+                         size_t server_count);
 
 /* The voter that should lead partition @partition; 0: there is none. */
 uint32_t members_lead(const struct meta_member *members, size_t count,

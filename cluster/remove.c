@@ -1,7 +1,6 @@
 /* Drains and removes servers and drives.
  *
- * All checks run before anything is proposed, and each catalogue command is
- * atomic, so a refused request changes nothing.
+ * A refused request leaves servers and drives in the states that they had.
  *
  * The layout looks complete as soon as its slots have moved off a lost drive,
  * but their shards may not be rebuilt yet. So before a forced removal, each
@@ -20,7 +19,9 @@
 #include "meta/meta.h"
 #include "node/peers.h"
 
-#define VOTERS_SAFE 3 /* so many bear the loss of one */
+/* The leaders need a few rounds of their keepers to pass a server's vote on. */
+#define SUCCESSION_MS 8000
+#define SUCCESSION_POLL_MS 100
 
 /* The registry and its layout, as they were confirmed just now. */
 struct view {
@@ -71,20 +72,40 @@ static void set_state(struct plan_drives *now, const struct view *v,
 
 /* ---- draining ---- */
 
-/* Does the catalogue bear the loss of a server now, and not without @server? */
-static bool weakens_catalogue(const struct view *v, uint32_t server)
+static bool stays_to_vote(const struct meta_server *s)
 {
-    unsigned voters = 0;
-    bool is_one = false;
+    return s != NULL && s->state == META_SERVER_JOINED &&
+           (s->roles & META_SERVER_META) != 0;
+}
+
+/* Counts the servers that could vote in the place of @server. */
+static unsigned successors_of(const struct view *v, uint32_t server)
+{
+    unsigned count = 0;
 
     for (size_t i = 0; i < v->r.server_count; i++) {
-        const struct meta_server *s = &v->r.servers[i];
-        bool keeps = s->state == META_SERVER_JOINED &&
-                     (s->roles & META_SERVER_META) != 0;
-        voters += keeps;
-        is_one = is_one || (keeps && s->id == server);
+        count +=
+            v->r.servers[i].id != server && stays_to_vote(&v->r.servers[i]);
     }
-    return is_one && voters == VOTERS_SAFE;
+    return count;
+}
+
+/* Returns what the catalogue risks without @server, or NULL. */
+static const char *catalogue_risk(const struct view *v, uint32_t server)
+{
+    if (!stays_to_vote(meta_registry_server(&v->r, server))) {
+        return NULL;
+    }
+    switch (successors_of(v, server)) {
+        case 1:
+            return "only one server holds the catalogue, so losing it stops "
+                   "all writes";
+        case 2:
+            return "only two servers hold the catalogue, so losing either of "
+                   "them can stop all writes";
+        default:
+            return NULL;
+    }
 }
 
 /* What the cluster will bear less of once it has been emptied; "" for nothing.
@@ -95,6 +116,7 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     struct plan_drives now = {0};
     struct map_survival before, after;
     char text[MAP_SURVIVES_MAX], name[32];
+    const char *risk = catalogue_risk(v, l->server);
     size_t homeless, at = 0;
 
     out[0] = '\0';
@@ -122,11 +144,9 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
                                   ? ", but not the loss of a server"
                                   : "");
     }
-    if (l->server != 0 && weakens_catalogue(v, l->server)) {
-        snprintf(out + at, CLUSTER_WARNING_MAX - at,
-                 "%swithout %s, only two servers hold the catalogue, so losing "
-                 "either of them can stop all writes",
-                 at > 0 ? "; " : "", name);
+    if (risk != NULL) {
+        snprintf(out + at, CLUSTER_WARNING_MAX - at, "%swithout %s, %s",
+                 at > 0 ? "; " : "", name, risk);
     }
 }
 
@@ -335,6 +355,58 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
     return rc;
 }
 
+static int await_successor(struct cluster *c, uint32_t server, struct err *err)
+{
+    uint64_t until_ms = clock_mono_ms() + SUCCESSION_MS;
+
+    while (clock_mono_ms() < until_ms && cluster_goes_on(c)) {
+        struct meta_registry r = {0};
+        int rc = meta_registry_get(c->meta, &r, err);
+        bool spared = rc == 0 && cluster_can_spare(c, &r, server);
+        meta_registry_free(&r);
+        if (rc != 0 || spared) {
+            return rc;
+        }
+        clock_sleep_ms(SUCCESSION_POLL_MS);
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "without server %u, the catalogue would have no majority: "
+                   "bring back or remove the servers that are down, let new "
+                   "ones catch up, and try again",
+                   server);
+}
+
+/* Returns 0 once the catalogue can do without @server. A server without data
+ * need not have been drained, but only that makes the leaders pass its vote on.
+ */
+static int release_vote(struct cluster *c, const struct view *v,
+                        uint32_t server, const struct command_actor *by,
+                        struct err *err)
+{
+    char warning[CLUSTER_WARNING_MAX];
+    int rc;
+
+    if (successors_of(v, server) == 0 && !cluster_can_spare(c, &v->r, server)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "%s: join or resume another one first",
+                       command_refusal_text(COMMAND_REFUSED_LAST_META));
+    }
+    if (!stays_to_vote(meta_registry_server(&v->r, server)) ||
+        !cluster_hears(c, server)) {
+        return await_successor(c, server, err);
+    }
+    rc = cluster_drain(c, server, 0, true, by, warning, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = await_successor(c, server, err);
+    if (rc != 0 && cluster_drain(c, server, 0, false, by, warning, NULL) != 0) {
+        return err_wrap(err, ERR_UNAVAILABLE, "server %u is left draining",
+                        server);
+    }
+    return rc;
+}
+
 /* One command removes the server with its drives. That they are still empty
  * when it is applied follows from their draining: no layout gives them any. */
 int cluster_remove_server(struct cluster *c, uint32_t server,
@@ -348,6 +420,9 @@ int cluster_remove_server(struct cluster *c, uint32_t server,
 
     if (rc == 0) {
         rc = judge(c, &v, &l, how, err);
+    }
+    if (rc == 0) {
+        rc = release_vote(c, &v, server, by, err);
     }
     if (rc == 0) {
         COMMAND(&command, SERVER_REMOVE, .server = server, .force = true);

@@ -24,7 +24,7 @@ struct world {
 static void add_server(struct world *w, uint32_t id)
 {
     w->servers[w->server_count++] =
-        (struct member_server){id, true, true, true};
+        (struct member_server){id, true, true, true, false};
 }
 
 static struct meta_member *find(struct world *w, uint32_t id)
@@ -48,7 +48,12 @@ static bool step(struct world *w, unsigned max)
     if (s.server == 0) {
         return false;
     }
-    if (s.remove) {
+    if (s.lead) { /* the first member leads */
+        struct meta_member heir = *m;
+        assert_int_equal(heir.role, META_VOTER);
+        *m = w->members[0];
+        w->members[0] = heir;
+    } else if (s.remove) {
         assert_non_null(m);
         *m = w->members[--w->member_count];
     } else if (m == NULL) {
@@ -213,6 +218,60 @@ static void every_history_comes_to_rest(void **state)
     }
 }
 
+static bool has_quorum(const struct world *w)
+{
+    return members_have_quorum(w->members, w->member_count, w->servers,
+                               w->server_count);
+}
+
+/* @drained has a bit for each of the @count servers. */
+static void drain_and_remove(unsigned count, unsigned drained)
+{
+    struct world w;
+
+    begin(&w);
+    for (uint32_t id = 2; id <= count; id++) {
+        add_server(&w, id);
+    }
+    settle(&w, 5);
+    for (unsigned i = 0; i < count; i++) {
+        w.servers[i].leaving = (drained >> i & 1) != 0;
+    }
+    assert_int_equal(settle(&w, 5) % 2, 1);
+    for (unsigned i = 0; i < count; i++) {
+        w.servers[i].in = !w.servers[i].leaving;
+    }
+    assert_true(has_quorum(&w));
+}
+
+static void all_drained_servers_can_go_at_once(void **state)
+{
+    (void)state;
+    for (unsigned count = 2; count <= MAX; count++) {
+        for (unsigned drained = 1; drained < (1u << count) - 1; drained++) {
+            drain_and_remove(count, drained);
+        }
+    }
+}
+
+static void a_drained_voter_without_a_successor_keeps_its_vote(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w);
+    add_server(&w, 2);
+    add_server(&w, 3);
+    w.servers[0].leaving = true;
+    assert_int_equal(settle(&w, 5), 3);
+    w.servers[1].leaving = true;
+    w.servers[2].heard = false;
+    assert_int_equal(settle(&w, 5), 3);
+    assert_true(has_quorum(&w));
+    w.servers[1].in = false;
+    assert_false(has_quorum(&w));
+}
+
 static void leads_are_spread_over_the_voters(void **state)
 {
     const struct meta_member members[] = {{1, META_VOTER},
@@ -239,6 +298,8 @@ int main(void)
         cmocka_unit_test(a_server_without_the_role_stands_by),
         cmocka_unit_test(a_removed_server_leaves),
         cmocka_unit_test(a_removed_leader_leaves_the_votes_to_its_successor),
+        cmocka_unit_test(all_drained_servers_can_go_at_once),
+        cmocka_unit_test(a_drained_voter_without_a_successor_keeps_its_vote),
         cmocka_unit_test(every_history_comes_to_rest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,86 @@
+"""Goal: a cluster moves to other machines, and shrinks to one server. No change of its
+members leaves the remaining servers without a quorum.
+
+Method: real servers with two partitions follow the steps of OPERATE.md. A removed server
+is killed at once, and the others must go on reading and writing."""
+from concurrent.futures import ThreadPoolExecutor
+
+from rig.cluster.changing import body, until
+from rig.cluster.cluster import Cluster, persist
+
+FLAGS = ["--drives", "2", "--partitions", "2"]
+OBJECTS = 4
+
+
+def run(member, *words):
+    done = member.cli(*words)
+    assert done.returncode == 0, done
+    return done
+
+
+def stock(member):
+    assert member.raw().request("PUT", "bkt").status == 200
+    for i in range(OBJECTS):
+        assert member.raw().put("bkt", f"k{i}", body(i)).status == 200
+
+
+def serves(member):
+    for i in range(OBJECTS):
+        assert persist(lambda: member.raw().get("bkt", f"k{i}")).body == body(i)
+        persist(lambda: member.raw().put("bkt", f"new{i}", body(i)))
+
+
+def servers(member, field):
+    return [s[field] for s in member.status()["cluster"]["servers"]]
+
+
+def test_a_store_moves_to_a_new_machine():
+    with Cluster(1, flags=FLAGS) as c:
+        old, new = c.members[0], c.add("z2")
+        stock(old)
+        new.start(old.peer_address, old.token())
+        run(new, "node", "drain", "1")
+        run(new, "cluster", "rebalance")
+        run(old, "node", "rm", "1")
+        old.kill9()
+        serves(new)
+        new.kill9()
+        serves(new.start())
+        c.settle()
+
+
+def test_three_servers_shrink_to_one_by_simultaneous_removals():
+    with Cluster(3, flags=FLAGS) as c:
+        *old, last = c.members
+        stock(last)
+        run(last, "node", "drain", "1")
+        assert "only one server holds the catalogue" in run(last, "node", "drain", "2").stderr
+        run(last, "cluster", "rebalance")
+
+        def remove(member):
+            run(last, "node", "rm", str(member.number))
+            member.kill9()
+
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(remove, old))
+        serves(last)
+        c.settle()
+
+
+def test_a_voter_stays_while_the_others_need_it():
+    """The servers without drives can be removed without a drain."""
+    with Cluster(3, flags=FLAGS, start=False) as c:
+        first, second, third = c.members
+        second.more = third.more = ["--roles", "meta,gateway"]
+        c.start()
+        stock(first)
+        until(lambda: first.log(1000).count(": votes") == 4, first.log)
+        third.kill9()  # it still counts as heard
+        refused = first.cli("node", "rm", "2")
+        assert refused.returncode == 1 and "majority" in refused.stderr, refused
+        assert servers(first, "state") == ["in"] * 3
+        serves(first)
+        until(lambda: first.cli("node", "rm", "3", "--force").returncode == 0)
+        run(first, "node", "rm", "2")
+        second.kill9()
+        serves(first)
