@@ -5,8 +5,8 @@
  * system's. A test that only wants faults copies *drive_posix() and replaces
  * the functions that shall fail, calling the originals for the rest.
  *
- * Each function gets the struct's @data first and the drive's folder as a
- * path. Errors are ERR_FULL (no space, or the file system is read-only: it can
+ * Most functions get the struct's @data first and the drive's folder as a
+ * path. Errors are ERR_FULL (no space, or the folder is unwritable: it can
  * be read, and takes nothing more), ERR_NOT_FOUND (no such file or folder),
  * ERR_LOCKED, ERR_BUSY (too many files are open: says nothing of the drive), or
  * ERR_IO.
@@ -26,6 +26,7 @@
 
 #include "base/err.h"
 
+struct disk;
 struct drive_file; /* known to the ops that opened it */
 
 enum drive_flags {
@@ -50,6 +51,12 @@ struct drive_ops {
     /* Bytes that may still be used, and the size, of the disk. */
     int (*space)(void *data, const char *dir, uint64_t *free_bytes,
                  uint64_t *size_bytes, struct err *err);
+    /* Like disk_measure. This function may be NULL. */
+    int (*measure)(const char *dir, struct disk *out, struct err *err);
+    /* Returns ERR_FULL if the folder or its file @name is read-only, or may not
+     * be written. It writes nothing. This function may be NULL. */
+    int (*check_writable)(void *data, const char *dir, const char *name,
+                          struct err *err);
     int (*rename)(void *data, const char *dir, const char *from, const char *to,
                   struct err *err);
     int (*unlink)(void *data, const char *dir, const char *name,

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/disk.h"
 #include "base/fs.h"
 #include "base/mem.h"
 
@@ -26,6 +27,27 @@ struct drive_file {
 static int full_if_read_only(int status)
 {
     return status == ERR_READ_ONLY ? ERR_FULL : status;
+}
+
+/* Describes errno after a change of @path, which may be "". A drive that may
+ * not be written can still be read, like a full one. */
+static int write_error(struct err *err, const char *verb, const char *path)
+{
+    bool refused = errno == EROFS || errno == EACCES || errno == EPERM;
+    int status = err_errno(err, "%s%s%s", verb, *path != '\0' ? " " : "", path);
+
+    return refused ? ERR_FULL : status;
+}
+
+static int open_error(struct err *err, const char *path, unsigned flags)
+{
+    if (errno == EMFILE || errno == ENFILE) {
+        return err_set(err, ERR_BUSY, "open %s: too many open files", path);
+    }
+    if (flags & DRIVE_WRITE) {
+        return write_error(err, "open", path);
+    }
+    return err_errno(err, "open %s", path);
 }
 
 static int posix_make_dir(void *data, const char *dir, struct err *err)
@@ -89,7 +111,7 @@ static int posix_rename(void *data, const char *dir, const char *from,
 
     (void)data;
     if (rename(a, b) != 0) {
-        status = full_if_read_only(err_errno(err, "rename %s to %s", a, to));
+        status = write_error(err, "rename", a);
     }
     free(a);
     free(b);
@@ -104,7 +126,7 @@ static int posix_unlink(void *data, const char *dir, const char *name,
 
     (void)data;
     if (unlink(path) != 0) {
-        status = full_if_read_only(err_errno(err, "remove %s", path));
+        status = write_error(err, "remove", path);
     }
     free(path);
     return status;
@@ -140,10 +162,7 @@ static int posix_open(void *data, const char *dir, const char *name,
     }
     fd = open_fd(path, flags);
     if (fd < 0) {
-        status =
-            errno == EMFILE || errno == ENFILE
-                ? err_set(err, ERR_BUSY, "open %s: too many open files", path)
-                : full_if_read_only(err_errno(err, "open %s", path));
+        status = open_error(err, path, flags);
         goto err_after_path;
     }
     if ((flags & DRIVE_LOCK) && flock(fd, LOCK_EX | LOCK_NB) != 0) {
@@ -179,6 +198,21 @@ static void posix_close(void *data, struct drive_file *file)
     close(file->fd);
     file->magic = 0;
     free(file);
+}
+
+static int posix_check_writable(void *data, const char *dir, const char *name,
+                                struct err *err)
+{
+    struct drive_file *file = NULL;
+    int status;
+
+    if (faccessat(AT_FDCWD, dir, W_OK, AT_EACCESS) != 0) {
+        return write_error(err, "write in", dir);
+    }
+    /* A file system that an error has made read-only may tell only now. */
+    status = posix_open(data, dir, name, DRIVE_WRITE, &file, err);
+    posix_close(data, file);
+    return status;
 }
 
 static int posix_size(void *data, struct drive_file *file, uint64_t *bytes,
@@ -255,7 +289,7 @@ static int posix_write(void *data, struct drive_file *file,
         }
         if (n <= 0) {
             errno = n == 0 ? EIO : errno;
-            return full_if_read_only(err_errno(err, "write"));
+            return write_error(err, "write", "");
         }
         offset += (uint64_t)n;
         count = skip(left, count, (size_t)n);
@@ -335,7 +369,7 @@ static int posix_allocate(void *data, struct drive_file *file, uint64_t offset,
     if (fallocate(file->fd, 0, (off_t)offset, (off_t)bytes) != 0 &&
         (errno != EOPNOTSUPP ||
          ftruncate(file->fd, (off_t)(offset + bytes)) != 0)) {
-        return full_if_read_only(err_errno(err, "allocate"));
+        return write_error(err, "allocate", "");
     }
     return 0;
 }
@@ -346,7 +380,7 @@ static int posix_truncate(void *data, struct drive_file *file, uint64_t bytes,
     (void)data;
     CHECK_OBJ(file, DRIVE_FILE_MAGIC);
     if (ftruncate(file->fd, (off_t)bytes) != 0) {
-        return full_if_read_only(err_errno(err, "truncate"));
+        return write_error(err, "truncate", "");
     }
     return 0;
 }
@@ -358,6 +392,8 @@ const struct drive_ops *drive_posix(void)
         .list = posix_list,
         .sync_dir = posix_sync_dir,
         .space = posix_space,
+        .measure = disk_measure,
+        .check_writable = posix_check_writable,
         .rename = posix_rename,
         .unlink = posix_unlink,
         .open = posix_open,

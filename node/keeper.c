@@ -58,6 +58,15 @@ void store_become(struct shard_store *s, enum drive_state state,
     }
 }
 
+int store_check_writable(struct shard_store *s, struct err *err)
+{
+    if (s->ops->check_writable == NULL) {
+        return 0;
+    }
+    return s->ops->check_writable(s->ops->data, s->path, DRIVE_IDENTITY_NAME,
+                                  err);
+}
+
 bool store_is_fatal(int status)
 {
     return status != 0 && status != ERR_FULL && status != ERR_BUSY &&
@@ -119,6 +128,7 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
     uint64_t free_bytes = 0;
     uint64_t size_bytes = 0;
     struct err why = {{0}};
+    struct disk disk = {0};
     struct volume *v;
     bool made = false;
     int status = 0, space;
@@ -142,6 +152,12 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
     damage_load(v);
     space =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, &why);
+    if (space == 0) {
+        space = store_check_writable(s, &why);
+    }
+    if (s->ops->measure != NULL) {
+        s->ops->measure(s->path, &disk, NULL);
+    }
     if (made && !first) {
         log_line(LOG_WARN, "drive came back empty and was initialized again",
                  "path", s->path, NULL);
@@ -156,6 +172,8 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
         s->segment_bytes =
             size_bytes > SMALL_DISK ? SEGMENT_BYTES_LARGE : SEGMENT_BYTES_SMALL;
     }
+    s->disk = disk;
+    s->unwritable = space == ERR_FULL;
     s->state = space == ERR_FULL ? DRIVE_FULL : DRIVE_UP;
     memcpy(s->reason, why.text, sizeof s->reason);
     s->probe_ms = clock_mono_ms();

@@ -238,6 +238,8 @@ void peers_set_failed(struct shard_store_stats *s, uint16_t drive,
 {
     s->drive = drive;
     s->state = DRIVE_FAILED;
+    s->room_bytes = 0;
+    s->unwritable = false;
     snprintf(s->reason, sizeof s->reason, "%s", why);
 }
 
@@ -255,13 +257,39 @@ enum peer_state peers_state(struct peers *p, uint16_t drive)
     return (enum peer_state)atomic_load(&d->state);
 }
 
+/* Lock held. Returns 0 unless the drive works. */
+static uint64_t file_system_of(struct peer *d)
+{
+    if (d->store != NULL) {
+        return shard_store_file_system(d->store);
+    }
+    if (atomic_load(&d->server) == NULL || d->stats.state == DRIVE_FAILED) {
+        return 0;
+    }
+    return d->stats.file_system;
+}
+
+void peers_local_stats(struct peers *p, struct shard_store *s,
+                       struct shard_store_stats *out)
+{
+    shard_store_stats(s, out);
+    out->sharing = 1;
+    pthread_mutex_lock(&p->mutex);
+    for (size_t i = 0; i < p->count && out->file_system != 0; i++) {
+        out->sharing += p->list[i]->store != s &&
+                        file_system_of(p->list[i]) == out->file_system;
+    }
+    pthread_mutex_unlock(&p->mutex);
+    out->room_bytes = out->unwritable ? 0 : out->free_bytes / out->sharing;
+}
+
 bool peers_stats(struct peers *p, uint16_t drive, struct shard_store_stats *out)
 {
     struct peer *d = find(p, drive);
     struct shard_store *s = d != NULL ? d->store : NULL;
 
     if (s != NULL) {
-        shard_store_stats(s, out);
+        peers_local_stats(p, s, out);
         return true;
     }
     if (d == NULL || atomic_load(&d->server) == NULL) {

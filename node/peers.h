@@ -105,6 +105,9 @@ enum peer_state peers_state(struct peers *p, uint16_t drive);
  * an unknown drive. */
 bool peers_stats(struct peers *p, uint16_t drive,
                  struct shard_store_stats *out);
+/* Does the same for the local drive @s. */
+void peers_local_stats(struct peers *p, struct shard_store *s,
+                       struct shard_store_stats *out);
 
 /* ---- verbs ---- */
 

@@ -70,6 +70,10 @@ static void on_stats(struct net_call *c)
             c->reply_body.len > 0 &&
             (c->reply_body.data[0] & SHARD_KNOWS_BACKGROUND) != 0;
     }
+    if (status == 0) {
+        status = shard_stats_decode_body(c->reply_body.data, c->reply_body.len,
+                                         all, count, &c->err);
+    }
     buf_free(&c->reply_head);
     buf_free(&c->reply_body);
     pthread_mutex_lock(&p->mutex);

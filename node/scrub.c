@@ -1,5 +1,7 @@
 #include "node/shard_store_private.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "base/rng.h"
 
@@ -81,4 +83,12 @@ void scrub_round(struct shard_store *s)
             return;
         }
     }
+}
+
+uint8_t scrub_percent(const struct shard_store *s)
+{
+    /* Deletes can leave less than was read, but the pass has not ended. */
+    uint64_t all = MAX(s->volume->live_bytes, s->pass_bytes + 1);
+
+    return (uint8_t)(s->pass_bytes * 100 / all);
 }

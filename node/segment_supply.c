@@ -57,17 +57,23 @@ static int extend(struct shard_store *s, struct drive_file *file, uint64_t from,
     return zero(s, file, from, to, err);
 }
 
-/* Free space now; lock held, let go for the call. */
+/* Measures the free space, and returns ERR_FULL if the drive is unwritable.
+ * Lock held, let go for the calls. */
 static int refresh_space(struct shard_store *s, struct err *err)
 {
     uint64_t free_bytes = 0;
     uint64_t size_bytes = 0;
+    bool refuses_puts = s->state == DRIVE_FULL;
     int status;
 
     pthread_mutex_unlock(&s->mutex);
     status =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, err);
+    if (status == 0 && refuses_puts) {
+        status = store_check_writable(s, err);
+    }
     pthread_mutex_lock(&s->mutex);
+    s->unwritable = status == ERR_FULL;
     if (status == 0) {
         s->free_bytes = free_bytes;
         s->size_bytes = size_bytes;

@@ -2,6 +2,7 @@
  * it (node/drive_note.h). */
 #include "node/shard_store_private.h"
 
+#include "base/clock.h"
 #include "node/drive_identity.h"
 
 int note_attach(struct shard_store *s, const struct volume *v, struct err *err)
@@ -51,6 +52,9 @@ bool note_flush(struct shard_store *s)
     pthread_mutex_lock(&s->mutex);
     s->writer_busy = false;
     pthread_cond_broadcast(&s->quiet_cond);
+    if (status == 0) {
+        s->written_ms = clock_mono_ms();
+    }
     /* A full or read-only disk takes no shards either, and gets the next note.
      */
     if (store_is_fatal(status)) {

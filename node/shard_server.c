@@ -379,20 +379,20 @@ static int list_shards(struct task *t, struct err *err)
 
 static void all_stats(struct shard_server *s, struct net_request *r)
 {
-    static const uint8_t knows = SHARD_KNOWS_BACKGROUND;
     struct shard_store_stats *all = mem_calloc(SHARD_STATS_MAX, sizeof *all);
     struct shard_store *store;
-    struct buf head = {0};
+    struct buf head = {0}, body = {0};
     uint16_t drive;
     size_t n = 0;
 
     while (n < SHARD_STATS_MAX && peers_at(s->peers, n, &drive, &store)) {
-        shard_store_stats(store, &all[n]);
+        peers_local_stats(s->peers, store, &all[n]);
         all[n++].drive = drive;
     }
     shard_stats_encode(all, n, &head);
-    net_reply(s->net, r, 0, NULL, head.data, head.len, &knows, sizeof knows,
-              NULL, NULL);
+    shard_stats_encode_body(all, n, &body);
+    net_reply(s->net, r, 0, NULL, head.data, head.len, body.data, body.len,
+              free, body.data);
     buf_free(&head);
     free(all);
 }

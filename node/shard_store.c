@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -362,6 +363,14 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)
         out->live_bytes = s->volume->data_bytes;
         out->used_bytes = s->volume->used_bytes;
         out->segments = s->volume->file_count;
+        out->scrub_percent = scrub_percent(s);
+    }
+    out->disk = s->disk.id;
+    out->file_system = s->disk.file_system;
+    out->reserve_bytes = s->reserve_bytes;
+    out->unwritable = s->state == DRIVE_FULL && s->unwritable;
+    if (s->written_ms != 0) {
+        out->write_age_ms = MAX(clock_mono_ms() - s->written_ms, 1);
     }
     out->puts = s->count_puts;
     out->gets = s->count_gets;
@@ -400,6 +409,16 @@ enum drive_state shard_store_state(struct shard_store *s)
 uint16_t shard_store_drive(const struct shard_store *s)
 {
     return s->drive;
+}
+
+uint64_t shard_store_file_system(struct shard_store *s)
+{
+    uint64_t file_system;
+
+    pthread_mutex_lock(&s->mutex);
+    file_system = s->state != DRIVE_FAILED ? s->disk.file_system : 0;
+    pthread_mutex_unlock(&s->mutex);
+    return file_system;
 }
 
 struct shard_store_losses shard_store_losses(struct shard_store *s)

@@ -14,7 +14,7 @@
  *
  * A drive is in one of three states:
  *   UP      It works normally.
- *   FULL    It has less than reserve_bytes free, or is read-only. Puts get
+ *   FULL    It has less than reserve_bytes free, or is unwritable. Puts get
  *           ERR_FULL, but reads and deletes work. It recovers when it can be
  *           written again.
  *   FAILED  Its folder is missing or gives I/O errors. All requests get ERR_IO
@@ -231,13 +231,28 @@ struct shard_store_stats {
     uint64_t corrupt; /* damaged blocks found since startup */
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
+    /* Servers up to release 0.4 do not report the next fields, which are then
+     * 0. The first two are as in base/disk.h, and stay when the drive fails. */
+    uint64_t disk;
+    uint64_t file_system;
+    /* How many working drives, of any server, are on that file system, and this
+     * drive's part of @free_bytes. The part is 0 if the drive has failed or is
+     * unwritable. peers.h sets both. */
+    uint64_t sharing;
+    uint64_t room_bytes;
+    uint64_t reserve_bytes; /* of @free_bytes, what puts may not use */
+    uint64_t write_age_ms;  /* since a write last succeeded; 0: none has */
+    /* The time since the last complete scrub began or, if there was none, since
+     * the first one began. */
+    uint64_t scrub_age_ms;
+    uint8_t scrub_percent; /* of the pass that is under way */
+    /* The drive is FULL because it is read-only, or writing is not permitted.
+     */
+    bool unwritable;
     /* The remaining fields are set only for local drives. */
     uint64_t attachment;  /* as in struct shard_note */
     uint64_t wiped_bytes; /* overwritten by shard_store_wipe since startup */
     uint64_t waiting;     /* queued puts, gets and deletes */
-    /* The time since the last complete scrub began or, if there was none, since
-     * the drive was opened. */
-    uint64_t scrub_age_ms;
 };
 
 void shard_store_stats(struct shard_store *s, struct shard_store_stats *out);
@@ -246,6 +261,8 @@ size_t shard_store_index_bytes(struct shard_store *s);
 /* Returns the drive's state. This is cheaper than shard_store_stats. */
 enum drive_state shard_store_state(struct shard_store *s);
 uint16_t shard_store_drive(const struct shard_store *s);
+/* Returns the drive's file system, or 0 if the drive has failed. */
+uint64_t shard_store_file_system(struct shard_store *s);
 
 struct shard_store_losses {
     /* How often the drive's folder was opened, which happens at the start and

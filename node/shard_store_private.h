@@ -28,6 +28,7 @@
 #include <stdatomic.h>
 
 #include "base/buf.h"
+#include "base/disk.h"
 #include "node/drive_note.h"
 #include "node/recovery.h"
 #include "node/volume.h"
@@ -85,6 +86,8 @@ struct shard_store {
     struct volume *volume;  /* NULL while FAILED */
     uint64_t segment_bytes; /* of new segments */
     uint64_t free_bytes, size_bytes;
+    struct disk disk; /* as it was when the folder was opened */
+    bool unwritable;  /* why it is FULL */
 
     struct list_node puts, background_puts, deletes, copies;
     size_t waiting;            /* puts and deletes not done */
@@ -147,6 +150,7 @@ struct shard_store {
     uint64_t probe_ms;  /* when the folder was last looked at */
     uint64_t client_ms; /* when a put or get came that was no background work */
     uint64_t write_ms;  /* when something was last put or deleted */
+    uint64_t written_ms; /* when any write last succeeded; or 0 */
 
     uint64_t count_puts, count_gets, count_deletes, count_syncs;
     uint64_t count_corrupt, count_scrubbed, count_compacted, count_wiped;
@@ -168,6 +172,8 @@ void store_fail_locked(struct shard_store *s, const struct err *why);
  * (DRIVE_FULL) for @reason. Lock held. */
 void store_become(struct shard_store *s, enum drive_state state,
                   const char *reason);
+/* Returns ERR_FULL and the reason if the drive is unwritable. No lock held. */
+int store_check_writable(struct shard_store *s, struct err *err);
 /* Does an error mean that the drive does not work? Not so when it is full, nor
  * when this process alone is short of something. */
 bool store_is_fatal(int status);
@@ -281,5 +287,6 @@ bool wipe_round(struct shard_store *s);
 bool wipe_is_wanted(const struct shard_store *s); /* lock held */
 /* Read what is due. */
 void scrub_round(struct shard_store *s);
+uint8_t scrub_percent(const struct shard_store *s); /* lock held */
 
 #endif

@@ -527,3 +527,48 @@ int shard_stats_decode(const void *p, size_t len,
     *count = n;
     return 0;
 }
+
+void shard_stats_encode_body(const struct shard_store_stats *drives,
+                             size_t count, struct buf *out)
+{
+    put_u8(out, SHARD_KNOWS_BACKGROUND);
+    for (const struct shard_store_stats *s = drives; s < drives + count; s++) {
+        put_u64(out, s->disk);
+        put_u64(out, s->file_system);
+        put_u64(out, s->sharing);
+        put_u64(out, s->room_bytes);
+        put_u64(out, s->reserve_bytes);
+        put_u64(out, s->write_age_ms);
+        put_u64(out, s->scrub_age_ms);
+        put_u8(out, s->scrub_percent);
+        put_u8(out, s->unwritable);
+    }
+}
+
+int shard_stats_decode_body(const void *p, size_t len,
+                            struct shard_store_stats *drives, size_t count,
+                            struct err *err)
+{
+    struct wire_reader r;
+
+    if (len <= 1) {
+        return 0;
+    }
+    wire_init(&r, (const uint8_t *)p + 1, len - 1);
+    for (struct shard_store_stats *s = drives; s < drives + count; s++) {
+        s->disk = get_u64(&r);
+        s->file_system = get_u64(&r);
+        s->sharing = get_u64(&r);
+        s->room_bytes = get_u64(&r);
+        s->reserve_bytes = get_u64(&r);
+        s->write_age_ms = get_u64(&r);
+        s->scrub_age_ms = get_u64(&r);
+        s->scrub_percent = get_u8(&r);
+        s->unwritable = get_u8(&r) != 0;
+    }
+    if (!wire_ok(&r)) { /* later releases may append more */
+        return err_set(err, ERR_BAD_INPUT,
+                       "shard stats: body: %zu bytes are too few", len);
+    }
+    return 0;
+}

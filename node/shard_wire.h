@@ -44,8 +44,9 @@ enum shard_verb {
 #define SHARD_LIST_MAX 1024 /* shards in one answer */
 #define SHARD_STATS_MAX 256 /* drives in one answer */
 #define SHARD_ANY_GROUP UINT32_MAX
-/* The body of the reply to STATS is a byte with these bits. Releases up to 0.3
- * send no body, and refuse a request that is marked as background work. */
+/* The body of the reply to STATS begins with a byte with these bits. Releases
+ * up to 0.3 send no body, and refuse a request that is marked as background
+ * work. */
 #define SHARD_KNOWS_BACKGROUND 1
 
 /* ---- questions ---- */
@@ -134,5 +135,14 @@ void shard_stats_encode(const struct shard_store_stats *drives, size_t count,
 int shard_stats_decode(const void *p, size_t len,
                        struct shard_store_stats **drives, size_t *count,
                        struct err *err);
+/* Encodes the body of that reply. It has the fields that servers up to release
+ * 0.4 would refuse in the head. */
+void shard_stats_encode_body(const struct shard_store_stats *drives,
+                             size_t count, struct buf *out);
+/* Completes the @drives of a decoded head. The body of an older server leaves
+ * them as they are. */
+int shard_stats_decode_body(const void *p, size_t len,
+                            struct shard_store_stats *drives, size_t count,
+                            struct err *err);
 
 #endif

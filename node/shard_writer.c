@@ -655,6 +655,7 @@ static void apply(struct batch *b)
     g->tail = b->start + b->bytes;
     s->batch_bytes = s->batch_bytes / 8 * 7 + b->bytes / 8;
     s->count_syncs += b->sync;
+    s->written_ms = now;
 }
 
 /* Zero further before the writer comes there, and have the next segment ready

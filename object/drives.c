@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #include "base/check.h"
 #include "base/err.h"
@@ -318,7 +317,7 @@ uint16_t drives_id(const struct drives *d, size_t i)
 
 void drives_stats(struct drives *d, size_t i, struct shard_store_stats *out)
 {
-    shard_store_stats(drives_store(d, i), out);
+    peers_local_stats(d->peers, drives_store(d, i), out);
 }
 
 uint64_t drives_index_bytes(struct drives *d)
@@ -410,28 +409,31 @@ int drives_check(struct drives *d, size_t i,
                          (unsigned)now.drive);
 }
 
-static int call_statvfs(const char *path, void *state, struct buf *out,
+static int call_measure(const char *path, void *state, struct buf *out,
                         struct err *err)
 {
     (void)out;
-    return statvfs(path, state) == 0 ? 0 : err_errno(err, "%s", path);
+    return disk_measure(path, state, err);
+}
+
+struct disk drives_measure(const char *path)
+{
+    struct disk disk = {0};
+
+    patience_call(path, call_measure, &disk, sizeof disk, NULL, NULL);
+    return disk;
 }
 
 uint32_t drives_weigh(const char *const *paths, size_t count, size_t i)
 {
-    struct statvfs v = {0};
-    struct stat own, other;
-    uint64_t sharing = 0, mib;
+    struct disk own = drives_measure(paths[i]);
+    uint64_t sharing = 1, mib;
 
-    if (patience_call(paths[i], call_statvfs, &v, sizeof v, NULL, NULL) != 0 ||
-        patience_stat(paths[i], &own) != 0) {
-        return 1; /* one that is not there now: its opening tells */
-    }
     for (size_t n = 0; n < count; n++) {
         sharing +=
-            patience_stat(paths[n], &other) == 0 && other.st_dev == own.st_dev;
+            n != i && drives_measure(paths[n]).file_system == own.file_system;
     }
-    mib = v.f_blocks * v.f_frsize / MIB / (sharing > 0 ? sharing : 1);
+    mib = own.size_bytes / MIB / sharing;
     return mib < 1 ? 1 : mib > UINT32_MAX ? UINT32_MAX : (uint32_t)mib;
 }
 

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/disk.h"
 #include "node/drive_peek.h"
 #include "node/shard_store.h"
 
@@ -22,6 +23,8 @@ struct peers;
 /* Like drive_peek: looks into the folder @path, which need not be open, and
  * whose disk may hang. */
 void drives_peek(const char *path, struct drive_peek *out, struct buf *note);
+/* Like disk_measure, for a disk that may hang. Returns zeros if that fails. */
+struct disk drives_measure(const char *path);
 
 /* Opens @count drives; @count may be 0. The drive in the folder @paths[i] gets
  * the id @ids[i], or the id i if @ids is NULL. A drive whose id is

@@ -5,13 +5,12 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/fs.h"
+#include "base/disk.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "cluster/survey.h"
 #include "cluster/topics.h"
-#include "crypto/digest.h"
 #include "erasure/map_list.h"
 #include "gateway/admin/admin.h"
 #include "meta/meta.h"
@@ -35,13 +34,41 @@ enum {
     VOTES = 64
 };
 
+static bool is_traced(uint64_t disk)
+{
+    return disk != 0 && disk != disk_untraced_id();
+}
+
+/* A folder whose disk is not known may lie on any of this server's disks. At
+ * worst it is the one with the most drives, or else that of the @data folder.
+ */
+static uint64_t busiest_disk(struct drives *drives, uint64_t data)
+{
+    uint64_t disks[DRIVES_MAX], busiest = data;
+    size_t most = 0;
+
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        struct shard_store_stats s;
+        size_t same = 0;
+        drives_stats(drives, i, &s);
+        disks[i] = s.disk;
+        for (size_t n = 0; n <= i; n++) {
+            same += disks[n] == s.disk;
+        }
+        if (is_traced(s.disk) && same > most) {
+            most = same;
+            busiest = s.disk;
+        }
+    }
+    return busiest;
+}
+
 static int answer(void *arg, const uint8_t *question, size_t len,
                   struct buf *out, struct err *err)
 {
     struct store *store = arg;
-    struct buf boot = {0}; /* the servers of one machine may share its disks */
     struct mirror_status m;
-    uint64_t machine;
+    uint64_t data, busiest;
     int breaks; /* so many lost drives can break the mirror */
 
     (void)question, (void)len;
@@ -52,28 +79,24 @@ static int answer(void *arg, const uint8_t *question, size_t len,
     breaks = m.contents == 0 || m.prospect.status != 0
                  ? 0
                  : (int)(m.prospect.drives - m.prospect.needed) + 1;
-    fs_read("/proc/sys/kernel/random/boot_id", 64, &boot, NULL);
-    machine = crc64nvme(0, boot.data, boot.len);
-    buf_free(&boot);
+    data = drives_measure(store->options->data).id;
+    busiest = busiest_disk(store->drives, data);
     put_u8(out, (uint8_t)m.key_threshold);
     put_u64(out, m.shares.sequence ^ load_u64(m.shares.mark));
     put_u8(out, (uint8_t)drives_count(store->drives));
     for (size_t i = 0; i < drives_count(store->drives); i++) {
         struct shard_store_stats s;
-        unsigned is = (m.late >> i & 1) * HUNG |
-                      (m.disks.inside >> i & 1) * INSIDE |
+        unsigned is = (m.late >> i & 1) * HUNG | (m.inside >> i & 1) * INSIDE |
                       (m.shared >> i & 1) * SHARE;
         drives_stats(store->drives, i, &s);
         is |= m.serving >> i & 1 && s.state != DRIVE_FAILED ? WORKS : 0;
-        is |= s.state == DRIVE_FULL && strstr(s.reason, "Read-only file")
-                  ? READ_ONLY
-                  : 0;
+        is |= s.unwritable ? READ_ONLY : 0;
         breaks -= m.serving >> i & 1 && (is & (WORKS | INSIDE)) != WORKS;
         put_u16(out, s.drive);
-        put_u64(out, machine ^ m.disks.of[i]);
+        put_u64(out, is_traced(s.disk) ? s.disk : busiest);
         put_u8(out, (uint8_t)is);
     }
-    put_u64(out, machine ^ m.disks.data);
+    put_u64(out, is_traced(data) ? data : busiest);
     put_u8(out, (uint8_t)MAX(breaks, 0));
     put_u8(out,
            (uint8_t)(root_file_confirmation(store, false, NULL) == 0 ? CONFIRMED

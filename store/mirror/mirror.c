@@ -389,7 +389,7 @@ static void show(struct mirror *m)
         .serving = m->serving,
         .late = m->working & ~m->listed,
         .shared = m->shared & m->serving,
-        .disks = m->disks,
+        .inside = m->inside,
         .shares = m->shares,
         .looked_ms = m->looked_ms,
         .k = m->shape.k,

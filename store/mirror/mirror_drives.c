@@ -31,20 +31,18 @@ static bool is_below(const char *dir, const char *top)
 static void choose_pace(struct mirror *m, uint64_t serving)
 {
     struct disk disks[MIRROR_FOLDERS_MAX] = {{0}};
-    struct disk data = disk_of(m->store->options->data);
+    struct disk data = drives_measure(m->store->options->data);
     size_t count = 0;
 
-    /* The hidden disks of a machine count as one. */
-    m->disks = (struct mirror_disks){.data = data.hidden ? 0 : data.id};
+    m->inside = 0;
     for (size_t i = 0; i < m->drive_count; i++) {
         if (serving >> i & 1) {
             const char *path = drives_path(m->store->drives, i);
-            disks[count] = disk_of(path);
-            m->disks.of[i] = disks[count].hidden ? 0 : disks[count].id;
-            m->disks.inside |=
-                (uint64_t)(disks[count++].id == data.id &&
-                           is_below(path, m->store->options->data))
-                << i;
+            disks[count] = drives_measure(path);
+            if (disk_is_same(&disks[count++], &data) &&
+                is_below(path, m->store->options->data)) {
+                m->inside |= (uint64_t)1 << i;
+            }
         }
     }
     m->pace = plan_pace(m->option, data, disks, count);

@@ -58,7 +58,7 @@ struct mirror {
     uint64_t assessed; /* sums up the listing that the prospect is of */
     struct err drive_trouble;
     struct mirror_pace pace;
-    struct mirror_disks disks;
+    uint64_t inside;     /* as in struct mirror_status */
     atomic_uint damaged; /* any thread: a partition plus 1, or 0 */
 
     /* The root key's shares. */

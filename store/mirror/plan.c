@@ -35,7 +35,7 @@ struct mirror_pace plan_pace(enum mirror_option option, struct disk data,
     bool one_disk = true, rotate = false;
 
     for (size_t i = 0; i < count; i++) {
-        one_disk = one_disk && drives[i].id == data.id;
+        one_disk = one_disk && disk_is_same(&drives[i], &data);
         rotate = rotate || drives[i].rotates;
     }
     if (option == MIRROR_WAIT) {

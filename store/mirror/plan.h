@@ -5,8 +5,8 @@
 #ifndef GODWIT_STORE_MIRROR_PLAN_H
 #define GODWIT_STORE_MIRROR_PLAN_H
 
+#include "base/disk.h"
 #include "erasure/geometry.h"
-#include "store/mirror/disk.h"
 #include "store/mirror/folder.h"
 #include "store/mirror/journal.h"
 
