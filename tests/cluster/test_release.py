@@ -18,7 +18,7 @@ from rig.cluster import cluster as cluster_module
 from rig.cluster.cluster import Cluster, Member
 from rig.cluster.history import first_write_after, gap, judge
 from rig.cluster.mirrored_cluster import await_shares, restore, three_mirrored
-from rig.releases.release import RELEASES, V0_1, V0_2, V0_3, Release
+from rig.releases.release import RELEASES, V0_1, V0_2, V0_3, V0_4, Release
 from rig.s3.s3http import S3
 from rig.server import GODWIT
 from rig.storage.mistakes import assert_has, fill
@@ -195,6 +195,7 @@ def forget_the_log(there: list[Member]) -> None:
     eventually(is_clean)
 
 
+@only(V0_1, V0_2, V0_3)
 @pytest.mark.parametrize("leading", ["release", "present"])
 def test_who_was_away_takes_a_copy_of_the_other(
         three: Cluster, released: str, note: Callable[[str], None],
@@ -220,6 +221,32 @@ def test_who_was_away_takes_a_copy_of_the_other(
     load.wait_acked(200)
     there[0].start()
     note(judge(load.stop(), least=500))
+
+
+@only(V0_4)  # It keeps the log for a server that is away.
+def test_a_new_server_takes_a_copy_of_the_other(released: str) -> None:
+    """First the release leads, and then the present program."""
+    with Cluster(1, start=False, flags=["--orphan-age", "0s"]) as c:
+        [first] = c.members
+        first.program = released
+        c.start()
+        assert first.raw().request("PUT", "bkt").status == 200
+        bodies = fill(first, "kept", 2)
+        assert first.raw().put("bkt", "erased", b"x").status == 200
+        assert first.cli("erase", "s3://bkt/erased", "--wait").returncode == 0  # and the log with it
+
+        def join(zone: str, program: str) -> None:
+            new = c.add(zone)
+            new.program = program
+            new.start(first.peer_address, first.token())
+            assert "copy taken" in new.log(1000)
+            assert_has(new, bodies)
+
+        join("z2", GODWIT)
+        join("z3", released)  # so that the cluster keeps the format of the release
+        run_with(first, GODWIT)
+        leads(c, GODWIT)
+        join("z4", released)
 
 
 @only(V0_2)
@@ -306,7 +333,7 @@ def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
     eventually(lambda: usage() == (True, 5))
 
 
-@only(V0_2, V0_3)
+@only(V0_2, V0_3, V0_4)
 def test_what_the_release_could_do_works_in_a_mixed_cluster(
         three: Cluster, released: str) -> None:
     """An upgraded leader takes the commands, and is then downgraded. All copies of the
@@ -340,7 +367,7 @@ def test_what_the_release_could_do_works_in_a_mixed_cluster(
         run(member, "audit", "verify")
 
 
-@only(V0_3)
+@only(V0_3, V0_4)
 def test_a_cluster_is_recovered_from_the_drives_of_the_release(released: str) -> None:
     """All data folders are lost. The release's archive has no mirror of a cluster, because
     that would double its size."""

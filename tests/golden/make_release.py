@@ -8,7 +8,7 @@ and leaves work unfinished: a replication backlog, waiting events, an open uploa
 and a device's spool. expect.json in the archive has what the release said of it all.
 
 An encrypted copy of a catalogue takes 0.5 to 1 MB that cannot be packed. So the archive has
-one backup, one followed copy and one mirror, all of the server `one`.
+one backup, one followed copy and one mirror, all of the server `one`. Only `drill` has another mirror.
 
 Both files are records. Make them again only to cover more, never to make a test pass.
 """
@@ -18,6 +18,7 @@ import datetime
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import sys
@@ -35,7 +36,7 @@ from rig import server  # noqa: E402
 from rig.access.issuer import Issuer  # noqa: E402
 from rig.events.receiver import Receiver  # noqa: E402
 from rig.releases.release import RELEASES, Release  # noqa: E402
-from rig.releases.released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, PORTS, Estate  # noqa: E402
+from rig.releases.released import CLOSED_PORT, CLUSTER_PORTS, HOOK_PORT, MEMBERS, Estate  # noqa: E402
 from rig.access.signin import Session, by_token  # noqa: E402
 from rig.together import put_together  # noqa: E402
 from rig.util import blob, eventually, md5, run  # noqa: E402
@@ -332,6 +333,35 @@ def followed_copy(e: Estate, expect: Expect) -> None:
     assert any("/log-" in key for key in e.raw("far").list_keys("copies"))
 
 
+def declared_upload(e: Estate, expect: Expect) -> None:
+    """An open upload has declared a tag to policies."""
+    s3, where = e["one"].client(), {"Bucket": "declared", "Key": "tagged"}
+    bucket(e, "one", "declared")
+    where["UploadId"] = s3.create_multipart_upload(**where, Tagging="kind=secret")["UploadId"]
+    tag = s3.upload_part(**where, PartNumber=1, Body=b"part")["ETag"]
+    expect["declared"] = where | {"MultipartUpload": {"Parts": [{"PartNumber": 1, "ETag": tag}]}}
+
+
+def drill(e: Estate, expect: Expect) -> None:
+    """It was restored without its catalogue and mirror, so it may have lost readings. Its root
+    key is confirmed, and its recovery is rehearsed."""
+    e.start("drill")
+    for name in "kept", "sensors":
+        bucket(e, "drill", name)
+    put(e, "drill", "kept/encrypted", 5000, **ENCRYPTED)
+    e.cli("drill", "readings s3://sensors")
+    e.cli("drill", "catalogue backup --output before-drill")
+    assert e["drill"].stop() == 0
+    for folder in e.folder / "drill/meta", *e.folder.glob("drill/drives/*/catalogue"):
+        shutil.rmtree(folder)
+    e.cli("drill", "catalogue restore --data drill --from before-drill")
+    e.start("drill")
+    for line in "catalogue resume --drill --yes", "catalogue rehearse", "kms root confirm":
+        eventually(lambda: e.attempt("drill", line).returncode == 0, timeout=120, what=line)
+    assert e.attempt("drill", "readings s3://sensors").returncode == 1
+    expect["drill"] = e.contents("drill")
+
+
 def cluster(e: Estate, expect: Expect) -> None:
     e.start("c1")
     for name in MEMBERS[1:]:
@@ -376,6 +406,8 @@ def fill(e: Estate) -> None:
         listings["one"] = [*LISTINGS["one"], "account kind", "event refused team"]
         for name in "far", "twin", *MEMBERS:
             e[name].flags += ["--catalogue-mirror", "off"]
+    if e.release.format >= 10:
+        steps = [drill, declared_upload, *steps]
     flags, ca = one.flags, one.tls_ca
     one.flags, one.tls_ca = [flag for flag in flags if flag not in ("--tls", "auto")], None
     e.start("one", "far", "twin")
@@ -394,15 +426,24 @@ def fill(e: Estate) -> None:
                           for name, lines in listings.items()}
     expect["audit"] = {name: e.cli(name, "audit ls --json").splitlines() for name in ("one", "c2")}
     e.cli("one", "catalogue backup --output backup")
+    (e.folder / "store.json").write_text(json.dumps(
+        {"buckets": {"applied": {"versioning": "on"}}, "users": {"app": {"policy": "readonly"}}}))
     expect["made"] = time.time()
     (e.folder / "expect.json").write_text(json.dumps(expect, indent=1))
 
 
-def pack(release: Release, folder: pathlib.Path) -> None:
+def pack(e: Estate) -> None:
     """The zeros of the files become holes, which take no time to unpack."""
-    names = [*PORTS, "device", "backup", "expect.json", "owner.key", "receipt", "records.json"]
+    release, folder = e.release, e.folder
+    names = [*e.servers, "device", "backup", "expect.json", "owner.key", "receipt", "records.json"]
     if release.format >= 9:
         names += ["earlier", "camera", "camera.conf", "received", "retired.key", "renewed.key"]
+    if release.format >= 10:
+        names += ["store.json"]
+    for home in folder.glob("*/home"):
+        assert home.read_text() == released.home_of(home.parent), "home_of() must write the same"
+    for home in folder.rglob("home"):  # A machine's id is confidential.
+        home.write_text(re.sub(r"(?m)^machine \w+", "machine " + "0" * 32, home.read_text()))
     for path in folder.rglob("*"):
         if path.is_file():
             run("fallocate", "--dig-holes", str(path), check=path.stat().st_size > 0)
@@ -435,7 +476,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         with released.estate(release, pathlib.Path(name)) as e:
             fill(e)
-        pack(release, pathlib.Path(name))
+        pack(e)
     with tempfile.TemporaryDirectory() as name:
         record_interface(release, pathlib.Path(name))
     soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=1)

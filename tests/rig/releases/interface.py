@@ -57,6 +57,11 @@ QUESTIONS = {8: {
         "support"],
     "far": ["remote ls"],
     "c1": ["token add", "token ls"],
+}, 10: {
+    "one": ["status --ready", "apply store.json --check", "apply store.json", "remote accept far",
+            "explain --lost --heal s3://linked", "diagnose --data one"],
+    "drill": ["catalogue rehearse", "kms root confirm", "catalogue resume",
+              "diagnose --data lost --drive drill/drives/0 --drive drill/drives/1"],
 }}
 SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}

@@ -12,6 +12,10 @@ From program format 9 on there are also:
 
     camera   an agent that takes parcels into the folder `received`
     earlier  the catalogue of `far` at an earlier time
+
+From program format 10 on there is also:
+
+    drill    a single server with three drives, which was restored and resumed as a drill
 """
 from __future__ import annotations
 
@@ -32,7 +36,8 @@ from rig.util import eventually, exclusive, md5, run
 
 GOLDEN = ROOT / "tests/golden"
 # The catalogues and the device remember these ports. The system hands out none of them.
-PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925}
+PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925,
+         "drill": 21926}
 CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
 HOOK_PORT, AGENT_PORT, CLOSED_PORT, TEAM_PORT = 21940, 21941, 21942, 21943
 MEMBERS = tuple(CLUSTER_PORTS)
@@ -58,7 +63,8 @@ class Estate:
         self.agent: subprocess.Popen[bytes] | None = None
         self.edge = os.environ.get("GODWIT_EDGE") or os.path.join(
             os.path.dirname(server_module.GODWIT), "godwit-edge")
-        self.servers = {name: self._server(name) for name in PORTS}
+        self.servers = {name: self._server(name) for name in PORTS
+                        if name != "drill" or release.format >= 10}
 
     def _server(self, name: str) -> Server:
         flags, ca = ["--name", name, "--partitions", "2" if name in MEMBERS else "0"], None
@@ -68,6 +74,8 @@ class Estate:
             ca = str(self.folder / "one/identity/ca.crt")
         if name == "far" and self.release.format >= 9:  # Parity of ciphertext cannot be packed.
             flags += ["--drives", "2", "--ec", "1+1", "--segment-bytes", "9MiB"]
+        if name == "drill":
+            flags += ["--drives", "3"]
         if name in MEMBERS:
             flags += ["--cluster", f"127.0.0.1:{CLUSTER_PORTS[name]}", "--zone", f"zone-{name}",
                       "--drives", "2"]
@@ -106,6 +114,10 @@ class Estate:
 
     def ask(self, name: str, line: str) -> Any:
         return json.loads(self.cli(name, line + " --json"))
+
+    def status(self, name: str) -> Any:
+        """What `godwit status` says, whether or not all is well."""
+        return json.loads(self.attempt(name, "status --json").stdout)
 
     def listing(self, name: str, line: str) -> Any:
         """Like ask, but without the members that change by themselves."""
@@ -201,6 +213,18 @@ def estate(release: Release, folder: pathlib.Path) -> Iterator[Estate]:
         yield made
 
 
+def home_of(data: pathlib.Path) -> str:
+    """Returns the file `home` that release 0.4.0 would have written in the folder @data."""
+    born = run("stat", "-c", "%.9W", str(data), env=environment(LC_ALL="C")).stdout.strip()
+    id_file = pathlib.Path("/etc/machine-id")
+    lasts = id_file.exists() and run("stat", "-f", "-c", "%T", str(id_file)).stdout.strip() not in (
+        "tmpfs", "overlayfs")
+    return f"born {born}\npath {data.resolve()}\nmachine {id_file.read_text() if lasts else ''}"
+
+
 def unpacked(release: Release, folder: pathlib.Path) -> contextlib.AbstractContextManager[Estate]:
+    """The stores look as if the release had run in @folder. Copies would wait to be resumed."""
     run("tar", "--no-same-owner", "-xf", str(archive(release)), cwd=folder)
+    for home in folder.glob("*/home"):
+        home.write_text(home_of(home.parent))
     return estate(release, folder)

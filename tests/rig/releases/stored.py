@@ -224,9 +224,9 @@ def remove_all_but_the_drives(folder):
             run("rm", "-r", str(path))
 
 
-class Format9:
-    """What releases store since program format 9. Each test has a new copy of the archive,
-    so that it meets the files as the release wrote them."""
+class NewCopies:
+    """Each test has a new copy of the archive, so that it meets the files as the release
+    wrote them."""
 
     @pytest.fixture
     def estate(self, tmp_path):
@@ -237,6 +237,10 @@ class Format9:
     @pytest.fixture
     def expect(self, estate):
         return recorded(estate)
+
+
+class Format9(NewCopies):
+    """What releases store since program format 9."""
 
     def test_a_lost_data_folder_comes_back_from_the_drives(self, estate, expect):
         """Two drives have lost their fragments and their shares of the root key, too."""
@@ -329,3 +333,69 @@ class Format9:
         for name in "refused", "taken", "new":
             assert (opened(name, "renewed"), opened(name, "retired")) == (name, "")
         eventually(lambda: estate.received() == expect["parcels"][1], timeout=120)
+
+
+class Format10(NewCopies):
+    """What releases store since program format 10."""
+
+    def test_a_store_knows_its_own_folder_from_a_copy(self, estate):
+        copy = estate.folder / "copy"
+        run("cp", "-a", estate["far"].data, str(copy))
+        estate.start("far")
+        assert estate.status("far")["standing"] == "live"
+        assert estate["far"].stop() == 0
+        estate["far"].data = str(copy)
+        estate.start("far")
+        assert estate.status("far")["standing"] == "copied"
+
+    def test_a_remote_bucket_that_was_made_again_is_noticed(self, estate):
+        """Nothing was ever sent there, so only the stored identity can tell."""
+        estate.start("one")
+        for line in "rb returned", "mb returned", "bucket set returned --versioning on":
+            estate.cli("one", line)
+        estate.start("far")
+        done = estate.attempt("far", "link check returned")
+        assert done.returncode == 1 and "remote accept" in done.stdout + done.stderr, done
+
+    def test_an_open_upload_is_judged_by_what_it_declared(self, estate, expect):
+        def deny(kind):
+            root.put_bucket_policy(Bucket="declared", Policy=json.dumps({
+                "Version": "2012-10-17", "Statement": [
+                    {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject",
+                     "Resource": "arn:aws:s3:::declared/*",
+                     "Condition": {"StringEquals": {"s3:RequestObjectTag/kind": kind}}}]}))
+
+        estate.start("one")
+        root, ann = estate["one"].client(), estate["one"].client(*expect["keys"]["ann"])
+        deny("secret")
+        with pytest.raises(ann.exceptions.ClientError, match="AccessDenied"):
+            ann.complete_multipart_upload(**expect["declared"])
+        deny("other")
+        ann.complete_multipart_upload(**expect["declared"])
+        reply = estate.raw("one").get("declared", "tagged")
+        assert reply.body == b"part" and not any("declared" in name for name in reply.headers)
+
+    def test_a_drill_remembers_its_restore_and_its_rehearsal(self, estate):
+        rehearsed_ms = int((estate.folder / "drill/rehearsed").read_text())
+        estate.start("drill")
+        status = estate.status("drill")
+        assert (status["standing"], status["rehearsal"]["succeeded_ms"]) == ("drill", rehearsed_ms)
+        done = estate.attempt("drill", "readings s3://sensors")
+        assert done.returncode == 1 and "restore" in done.stderr, done
+
+    def test_a_confirmed_root_key_is_not_asked_for_again(self, estate):
+        estate["drill"].flags += ["--catalogue-mirror", "off"]  # so that no drive has the key
+        estate.start("drill")
+        assert "kms root confirm" not in str(estate.status("drill"))
+        (estate.folder / "drill/key-confirmed").unlink()
+        estate["drill"].restart()
+        eventually(lambda: "kms root confirm" in str(estate.status("drill")))
+
+    def test_two_of_three_drives_bring_back_the_root_key(self, estate, expect):
+        data = estate.folder / "drill"
+        key = (data / "master.key").read_bytes()
+        remove_all_but_the_drives(data)
+        shutil.rmtree(data / "drives/0/catalogue")
+        estate.start("drill")
+        assert (data / "master.key").read_bytes() == key
+        check_contents(estate.contents("drill"), expect["drill"])
