@@ -12,7 +12,7 @@
 #include "cluster/operate.h"
 #include "cluster/plan_drives.h"
 #include "erasure/map_list.h"
-#include "erasure/map_plan.h"
+#include "erasure/map_space.h"
 #include "node/peers.h"
 
 int cluster_layout_read(const struct meta_registry *r, struct map_list *maps,
@@ -145,6 +145,7 @@ void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
 {
     struct plan_drives now = {0};
     struct map_survival s;
+    struct map_space space;
 
     *out = (struct cluster_layout){.groups = map_list_groups(maps)};
     if (maps->count == 0) {
@@ -156,10 +157,18 @@ void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
     map_survives_text(&s, out->survives);
     out->groups_degraded = s.groups_degraded;
     out->groups_lost = s.groups_lost;
-    plan_drives_look(&now, r, c->drive_peers, UINT64_MAX, clock_mono_ms());
+    space = map_space_judge(maps, now.list, now.count);
+    out->lacking_bytes = space.lacking_bytes;
+    out->unabsorbed_server = space.unabsorbed_server;
+    out->unabsorbed_bytes = space.unabsorbed_bytes;
+    /* A silent drive may return, so its slots are not counted as moves. But a
+     * rebuild that lacks space also holds up other moves. */
+    if (space.lacking_bytes == 0) {
+        plan_drives_look(&now, r, c->drive_peers, UINT64_MAX, clock_mono_ms());
+    }
     for (unsigned i = 0; i < maps->count; i++) {
         struct map_plan plan = {0};
-        if (map_plan(&maps->maps[i], now.list, now.count, &plan, NULL) == 0) {
+        if (map_space_plan(maps, i, now.list, now.count, &plan, NULL) == 0) {
             out->moves_left += plan.count;
         }
         map_plan_free(&plan);

@@ -3,7 +3,7 @@
  * that is gone is rebuilt elsewhere, what is on one that drains is copied off
  * it, and new drives get their share.
  *
- * The plan is erasure/map_plan.h's; it is kept while the drives stay as they
+ * The plan is erasure/map_space.h's; it is kept while the drives stay as they
  * were, so that no slot moves twice. A slot of a drive that is gone moves at
  * once (its new server rebuilds it: object/object_mend.h); all others are
  * copied first (copiers.h), while the mover goes on with its rounds and writes
@@ -19,7 +19,7 @@
 #include "cluster/copiers.h"
 #include "cluster/plan_drives.h"
 #include "erasure/map_list.h"
-#include "erasure/map_plan.h"
+#include "erasure/map_space.h"
 #include "meta/meta.h"
 #include "object/object_move.h"
 
@@ -178,8 +178,8 @@ static int make_plan(struct mover *v, const struct map_list *maps,
     v->outdated = false;
     for (v->map = 0; v->map < maps->count && rc == 0; v->map++) {
         map_plan_free(&v->plan);
-        rc = map_plan(&maps->maps[v->map], v->drives.list, v->drives.count,
-                      &v->plan, err);
+        rc = map_space_plan(maps, v->map, v->drives.list, v->drives.count,
+                            &v->plan, err);
         homeless += rc == 0 ? v->plan.homeless : 0;
         if (v->plan.count > 0) {
             break;

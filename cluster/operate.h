@@ -121,6 +121,11 @@ struct cluster_layout {
     /* The number of placement group slots that must still move to another
      * drive. */
     uint64_t moves_left;
+    /* As in struct map_space (erasure/map_space.h). A drive that does not
+     * answer counts as lost at once, so all servers agree. */
+    uint64_t lacking_bytes;
+    uint32_t unabsorbed_server;
+    uint64_t unabsorbed_bytes;
     char survives[160];
 };
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,

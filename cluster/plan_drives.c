@@ -25,6 +25,23 @@ static bool is_removed(const struct meta_drive *d)
            d->server_state == META_SERVER_REMOVED;
 }
 
+static void measure(struct peers *peers, struct map_drive *d)
+{
+    struct shard_store_stats s;
+    uint64_t reserve;
+
+    if (peers == NULL || !peers_stats(peers, d->id, &s) ||
+        s.state == DRIVE_FAILED || s.unwritable || s.sharing == 0) {
+        return;
+    }
+    reserve = s.reserve_bytes / s.sharing;
+    d->measured = true;
+    d->stored_bytes = s.live_bytes;
+    d->free_bytes = s.state == DRIVE_UP && s.room_bytes > reserve
+                        ? s.room_bytes - reserve
+                        : 0;
+}
+
 static struct map_drive judge(struct plan_drives *p, const struct meta_drive *d,
                               struct peers *peers, uint64_t grace_ms,
                               uint64_t now_ms)
@@ -38,6 +55,7 @@ static struct map_drive judge(struct plan_drives *p, const struct meta_drive *d,
                             .weight = d->weight,
                             .free_bytes = state == PEER_UP};
 
+    measure(peers, &out);
     if (state == PEER_UP || state == PEER_FULL) {
         *silent = 0;
     } else if (*silent == 0) {
@@ -91,7 +109,11 @@ void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
     mark_reserved(&r->layout, list, count);
     p->upset = count != p->count || p->list == NULL ||
                differ_but_for_room(list, p->list, count);
-    p->changed = p->upset || memcmp(list, p->list, count * sizeof *list) != 0;
+    p->changed = p->upset;
+    for (size_t i = 0; i < count && !p->changed; i++) {
+        p->changed = list[i].zone != p->list[i].zone ||
+                     (list[i].free_bytes > 0) != (p->list[i].free_bytes > 0);
+    }
     free(p->list);
     p->list = list;
     p->count = count;

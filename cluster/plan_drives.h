@@ -21,7 +21,7 @@ struct peers;
 struct plan_drives {
     struct map_drive *list;
     size_t count;
-    bool changed;        /* anything for a plan, since the look before */
+    bool changed;        /* more than numbers of bytes, since the last look */
     bool upset;          /* more than which drives take shards just now */
     uint64_t *silent_ms; /* [drive id] since when; 0: it answers */
     size_t silent_count;

@@ -79,6 +79,10 @@ struct map_drive {
     /* The drive's free space. If it is 0, the drive keeps the slots that it
      * has, but the planner assigns it no new ones. */
     uint64_t free_bytes;
+    uint64_t stored_bytes;
+    /* Both numbers are known, and the drive could be written if it had space.
+     * Otherwise @free_bytes says only whether it takes slots (map_space.h). */
+    bool measured;
 };
 
 #define MAP_ZONES_MAX 16

@@ -57,6 +57,7 @@ struct map_plan {
      * fair share. Drives that are within the tolerance (MAP_SLACK_PERCENT) do
      * not count towards @uneven. */
     size_t homeless, uneven;
+    bool awaits_space; /* map_space_plan has left moves out */
 };
 
 /* Creates a placement map that uses the drives that are up. @groups is its

@@ -35,6 +35,7 @@ struct progress {
     uint64_t to_drain; /* slots on drives that are being emptied */
     uint64_t behind;   /* shards on those of them that answer */
     uint64_t silent;   /* those of them that do not */
+    bool incomplete; /* shards are missing, or the servers are still checking */
 };
 
 static bool is_draining(const struct json_node *status,
@@ -58,6 +59,8 @@ static int look(const struct options *o, struct progress *p, struct err *err)
     p->left = answer_u64(a.root, "cluster.layout.moves_left?");
     p->homeless = answer_u64(a.root, "cluster.layout.homeless?");
     p->degraded = answer_u64(a.root, "cluster.layout.degraded?");
+    p->incomplete = *answer_text(a.root, "redundancy.state?") != '\0' &&
+                    !answer_is(a.root, "redundancy.state", "complete");
     p->to_drain = p->behind = p->silent = 0;
     ANSWER_EACH (d, a.root, "cluster.drives?") {
         if (is_draining(a.root, d)) {
@@ -85,6 +88,31 @@ static void show(const struct progress *p, uint64_t most, bool terminal)
     }
     fputs(terminal ? "\033[K" : "\n", stdout);
     fflush(stdout);
+}
+
+/* A lost slot has its new drive long before its shards are rebuilt there. */
+static void conclude(const struct options *o, const struct progress *p)
+{
+    struct result r;
+    struct json_writer *w = result_start(&r, STRINGS("state", "done"));
+
+    json_write_u64(w, "degraded", p->degraded);
+    json_write_u64(w, "homeless", p->homeless);
+    json_write_bool(w, "complete", p->degraded == 0 && !p->incomplete);
+    result_finish(&r, o->common.json);
+    printf("nothing is left to move; ");
+    if (p->degraded == 0 && p->incomplete) {
+        printf(
+            "not all shards have been checked and rebuilt: see godwit status");
+    } else {
+        printf("%llu placement groups are missing shards",
+               (unsigned long long)p->degraded);
+    }
+    if (p->homeless > 0) {
+        printf(
+            "; no drive is available for some shards: add a drive or a server");
+    }
+    putchar('\n');
 }
 
 /* Until nothing is left, for a time in which a plan would have been made. A
@@ -141,19 +169,7 @@ static int follow(const struct options *o, struct err *err)
             stderr);
     }
     if (rc == 0) {
-        struct result r;
-        struct json_writer *w = result_start(&r, STRINGS("state", "done"));
-
-        json_write_u64(w, "degraded", p.degraded);
-        json_write_u64(w, "homeless", p.homeless);
-        result_finish(&r, o->common.json);
-        printf(
-            "nothing is left to move; %llu placement groups are missing "
-            "shards%s\n",
-            (unsigned long long)p.degraded,
-            p.homeless > 0 ? "; no drive is available for some shards: add a "
-                             "drive or a server"
-                           : "");
+        conclude(o, &p);
     }
     return rc;
 }

@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "erasure/map_label.h"
-#include "erasure/map_plan.h"
+#include "erasure/map_space.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "object/object_move.h"
@@ -105,16 +105,23 @@ int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
     return rc;
 }
 
-/* Leaves @out empty if map @i needs no move. A lost drive keeps its slots if no
- * drive is spare or if they cannot be rebuilt, until it is removed. */
+/* A lost drive keeps its slots if no drive is spare or if they cannot be
+ * rebuilt, until it is removed. */
+static bool can_rebuild(const struct placement_map *map,
+                        const struct plan_drives *now)
+{
+    return map_usable_drives(&map->zones, now->list, now->count) >=
+               map_slots(map) &&
+           map_survives(map, now->list, now->count).groups_lost == 0;
+}
+
+/* Leaves @out empty if map @i needs no move. */
 static void plan_map(const struct store *store, const struct plan_drives *now,
                      const struct map_list *maps, unsigned i,
                      struct map_plan *out)
 {
     const struct placement_map *map = &maps->maps[i];
-    bool rebuilds = map_usable_drives(&map->zones, now->list, now->count) >=
-                        map_slots(map) &&
-                    map_survives(map, now->list, now->count).groups_lost == 0;
+    bool rebuilds = can_rebuild(map, now);
     /* A map that has never changed is left as its release made it. */
     bool plans = map_label_was_reserved(maps) || map->epoch > 1 ||
                  now->count < drives_count(store->drives);
@@ -126,7 +133,7 @@ static void plan_map(const struct store *store, const struct plan_drives *now,
         plans = plans || drives[n].state == MAP_DRIVE_GONE;
     }
     if (plans) {
-        map_plan(map, drives, now->count, out, NULL);
+        map_space_plan(maps, i, drives, now->count, out, NULL);
     }
 }
 
@@ -144,6 +151,27 @@ size_t layout_moves_left(const struct store *store, const struct map_list *maps)
     }
     plan_drives_free(&now);
     return left;
+}
+
+uint64_t layout_lacking_bytes(const struct store *store,
+                              const struct map_list *maps)
+{
+    struct plan_drives now = {0};
+    bool rebuilds = false;
+    uint64_t bytes;
+
+    look(store, &now, 0);
+    for (unsigned i = 0; i < maps->count; i++) {
+        const struct placement_map *map = &maps->maps[i];
+        rebuilds |= can_rebuild(map, &now) &&
+                    map_survives(map, now.list, now.count).groups_degraded > 0;
+    }
+    for (size_t i = 0; i < now.count && !rebuilds; i++) {
+        now.list[i].state = MAP_DRIVE_UP;
+    }
+    bytes = map_space_judge(maps, now.list, now.count).lacking_bytes;
+    plan_drives_free(&now);
+    return bytes;
 }
 
 /* ---- the moves of one map ---- */
@@ -260,6 +288,9 @@ static bool move_map(struct moving *m, const struct map_list *maps)
     bool going = true;
 
     plan_map(m->store, &m->mover->drives, maps, m->map, &m->plan);
+    if (m->plan.awaits_space) {
+        m->mover->done_epoch = 0; /* deletes may free it at any time */
+    }
     m->first = map_list_first(maps, m->map);
     m->stuck = mem_calloc(maps->maps[m->map].count, sizeof *m->stuck);
     m->copied = mem_calloc(m->plan.count + 1, sizeof *m->copied);

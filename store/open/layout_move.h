@@ -42,6 +42,10 @@ void layout_load_removals(struct store *store);
  * @maps is the layout of a single server. */
 size_t layout_moves_left(const struct store *store,
                          const struct map_list *maps);
+/* Returns the bytes to add, so that the rebuild or move that is due fits
+ * (erasure/map_space.h). A drive that has failed counts as lost at once. */
+uint64_t layout_lacking_bytes(const struct store *store,
+                              const struct map_list *maps);
 
 /* Moves slots (positions in placement groups) and their shards to the drives
  * that the layout now assigns them to. One call handles only the first
