@@ -314,6 +314,8 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
     c->zone = mem_strdup(c->zone_given ? o->zone : "default");
     c->endpoint = mem_strdup("");
     c->roles = o->roles;
+    c->search.hints = o->hints;
+    c->search.hint_count = o->hint_count;
     c->master_key_path =
         o->master_key_path != NULL ? mem_strdup(o->master_key_path) : NULL;
     c->join_secret_path =
@@ -427,6 +429,7 @@ void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
         peers_use_net(c->drive_peers, c->net, &defaults);
     }
     c->started = true;
+    c->search.last_ms = clock_mono_ms(); /* the known addresses come first */
     atomic_store(&c->start_ms, clock_mono_ms());
     meta_on_layout(m, on_layout, c);
     CHECK(pthread_create(&c->keeper, NULL, cluster_keeper_main, c) == 0);

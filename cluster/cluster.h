@@ -81,6 +81,9 @@ struct cluster_options {
     /* The address of a cluster member through which to join, or NULL. */
     const char *join;
     const char *token; /* for the first join */
+    /* Addresses at which members may be found. They are kept, not copied. */
+    char *const *hints;
+    size_t hint_count;
     /* The file with the secret that admits servers (gather.h), or NULL. */
     const char *join_secret_path;
     const char *name; /* server name; NULL: the host name */

@@ -50,6 +50,19 @@ struct renewal {
     struct err why; /* it failed last */
 };
 
+/* addresses.c. It belongs to the keeper, and to a worker while it is running.
+ */
+struct address_search {
+    char *const *hints; /* as in cluster_options */
+    size_t hint_count;
+    atomic_bool running;
+    struct work work;
+    uint64_t last_ms;        /* clock_mono_ms; only the keeper uses it */
+    size_t turn;             /* chooses the hint and the informant */
+    uint32_t informant;      /* the server to ask, or 0 */
+    struct tls_context *tls; /* for asking at the hint, or NULL */
+};
+
 struct served_topic {
     const struct topic *topic; /* NULL: nobody serves it */
     void *arg;
@@ -106,6 +119,7 @@ struct cluster {
      * thread. */
     atomic_bool removed, row_removed;
     struct renewal renewal;
+    struct address_search search;
     uint64_t ca_again_ms; /* not before */
 
     /* The mover's. */
@@ -235,6 +249,20 @@ void cluster_keep_ca(struct cluster *c, const struct meta_registry *r,
 /* The identity has another: go by it. */
 int cluster_use_ca(struct cluster *c, struct err *err);
 cluster_answer_fn cluster_answer_ca;
+
+/* ---- addresses.c ---- */
+
+#define CLUSTER_ADDRESSES 31 /* NET_CLUSTER: nothing in; ids and addresses */
+
+void cluster_answer_addresses(struct cluster *c, struct net_request *r);
+/* Asks for the addresses of silent servers, if that is due. The keeper. */
+void cluster_search_addresses(struct cluster *c, bool has_leader);
+/* Gives this server's address in a spelling that no other row of @r has. The
+ * registry refuses duplicates, so servers that have swapped their addresses
+ * would wait for each other. Until the other has moved, the port gets a leading
+ * zero. */
+char *cluster_address_to_register(const struct cluster *c,
+                                  const struct meta_registry *r);
 
 /* ---- voters.c ---- */
 

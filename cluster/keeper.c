@@ -91,6 +91,8 @@ static void on_request(void *arg, struct net_request *r)
                   "not the leader", NULL, 0, NULL, 0, NULL, NULL);
     } else if (r->type == CLUSTER_ROLL_CALL) {
         cluster_answer_roll_call(c, r);
+    } else if (r->type == CLUSTER_ADDRESSES) {
+        cluster_answer_addresses(c, r);
     } else if (r->type == CLUSTER_FLIGHT) {
         cluster_answer_flight(c, r);
     } else if (r->type == CLUSTER_ARRIVALS) {
@@ -442,9 +444,9 @@ static bool tell(struct cluster *c, struct buf *command, enum log_level level,
 
 /* Where this server is now, and what it can read, if the catalogue has it
  * otherwise. The others may have gone on to what it cannot read. */
-static void announce(struct cluster *c, const struct meta_server *own)
+static void announce(struct cluster *c, const struct meta_server *own,
+                     const char *address)
 {
-    const char *address = cluster_address(c);
     struct command_server_update u = {.server = own->id};
     struct meta_proposal p = {0};
     struct buf command = {0};
@@ -657,6 +659,7 @@ static bool round_of(struct cluster *c)
     rc = meta_registry_local(c->meta, &r, &err);
     meta_stats(c->meta, &stats);
     report_forgot(c, &stats);
+    cluster_search_addresses(c, stats.leader_server != 0);
     if (stats.leader_server != 0 && atomic_load(&c->leader_ms) == 0) {
         atomic_store(&c->leader_ms, clock_mono_ms());
     }
@@ -673,7 +676,9 @@ static bool round_of(struct cluster *c)
                 set_removed(c, true);
             } else if (r.servers[i].id == c->identity.server &&
                        stats.leader_server != 0) {
-                announce(c, &r.servers[i]);
+                char *address = cluster_address_to_register(c, &r);
+                announce(c, &r.servers[i], address);
+                free(address);
                 announce_zone(c, &r.servers[i]);
                 cluster_name_drives(c, &r);
                 cluster_place_drives(c, &r);

@@ -116,6 +116,8 @@ void net_renew(struct net *n, struct tls_context *tls);
 /* Sets the address of @server. If the address has changed, the existing
  * connections to that server are closed. */
 void net_peer(struct net *n, uint32_t server, const char *address);
+/* Returns the address of @server, which the caller frees, or NULL. */
+char *net_peer_address(struct net *n, uint32_t server);
 /* Disconnects a server that was removed from the cluster. From now on, requests
  * from that server fail with ERR_DENIED. This error tells the server that it
  * has been removed. */

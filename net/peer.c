@@ -176,6 +176,18 @@ void net_peer(struct net *n, uint32_t server, const char *address)
     pthread_mutex_unlock(&n->mutex);
 }
 
+char *net_peer_address(struct net *n, uint32_t server)
+{
+    const struct peer *p;
+    char *address;
+
+    pthread_mutex_lock(&n->mutex);
+    p = find_locked(n, server);
+    address = p != NULL ? mem_strdup(p->address) : NULL;
+    pthread_mutex_unlock(&n->mutex);
+    return address;
+}
+
 void net_forbid(struct net *n, uint32_t server)
 {
     struct peer *p;

@@ -72,7 +72,8 @@ const struct config_row server_table[] = {
         "Address at which other servers reach this one, if it differs from "
         "--cluster."),
     ROW("join", STRING, join, NULL, 0, 0, "ADDR:PORT",
-        "The --cluster address of a server to join at the first start."),
+        "The --cluster address of a server to join at the first start. Later "
+        "starts ask it for the addresses of servers that have moved."),
     ROW("token", STRING, token, NULL, 0, 0, "TOKEN",
         "Join token from `godwit token add`."),
     ROW("token-file", STRING, token_file, NULL, 0, 0, "FILE",

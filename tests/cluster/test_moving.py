@@ -1,4 +1,4 @@
-"""Goal: a cluster moves to other machines, and shrinks to one server. No change of its
+"""Goal: a cluster moves to other machines or addresses, and shrinks to one server. No change of its
 members leaves the remaining servers without a quorum.
 
 Method: real servers with two partitions follow the steps of OPERATE.md. A removed server
@@ -84,3 +84,30 @@ def test_a_voter_stays_while_the_others_need_it():
         run(first, "node", "rm", "2")
         second.kill9()
         serves(first)
+
+
+def test_servers_find_each_other_after_all_addresses_have_changed(tmp_path):
+    with Cluster(3, flags=FLAGS) as c:
+        stock(c.members[0])
+
+        def restart_at(places, hints):
+            c.kill_all()
+            for member, place in zip(c.members, places):
+                member.host, member.port, member.cluster_port = place
+            for member in c.members:
+                member.more = hints(member)
+            c.start_all()
+            for member in c.members:
+                until(lambda: servers(member, "address") == [m.peer_address for m in c.members]
+                      and all(servers(member, "heard")), c.logs)
+                serves(member)
+
+        hub = c.members[2]
+        new = [(m.host, m.port, m.host.port(9200)) for m in c.members]
+        restart_at(new, lambda m: [] if m is hub else ["--join", hub.peer_address])
+        # Each takes the address that another one had.
+        swapped = new[1:] + new[:1]
+        (tmp_path / "secret").write_text("s" * 32)
+        restart_at(swapped, lambda _: ["--join-secret-file", f"{tmp_path}/secret",
+                                       *(f"--peer={m.peer_address}" for m in c.members)])
+        restart_at(swapped, lambda _: [])
