@@ -129,9 +129,11 @@ static void tls_options(const struct http *h, struct MHD_OptionItem *out)
 }
 
 /* A socket of each loop listens on the same port: the system spreads the work
- * of accepting over them. */
+ * of accepting over them. SO_REUSEPORT would also let another server share the
+ * port. So the @first socket gets it only once it has won the port for itself.
+ */
 static int listen_at(const struct sockaddr_storage *address, socklen_t len,
-                     int *out)
+                     bool first, int *out)
 {
     int fd = socket(address->ss_family,
                     SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -141,7 +143,9 @@ static int listen_at(const struct sockaddr_storage *address, socklen_t len,
         return -1;
     }
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
+    if (!first) {
+        setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
+    }
     if (address->ss_family == AF_INET6) {
         setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
     }
@@ -152,6 +156,7 @@ static int listen_at(const struct sockaddr_storage *address, socklen_t len,
         errno = why;
         return -1;
     }
+    setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
     *out = fd;
     return 0;
 }
@@ -178,9 +183,17 @@ static struct MHD_Daemon *start_daemon(struct http_loop *l)
         tls, MHD_OPTION_END);
 }
 
-/* A loop without an @address is for devices. */
+static const char *second_address(const struct server_options *o)
+{
+    return o->admin_listen != NULL ? o->admin_listen : o->minio.console;
+}
+
+/* A loop without an @address is for devices. Only the @first loop of an address
+ * must get a socket: where the system refuses more, that loop hands connections
+ * to the others. */
 static int loop_start(struct http *h, const struct sockaddr_storage *address,
-                      socklen_t len, struct http_loop **out, struct err *err)
+                      socklen_t len, bool first, struct http_loop **out,
+                      struct err *err)
 {
     const struct server_options *o = h->gateway->store->options;
     struct http_loop *l = mem_alloc(sizeof *l);
@@ -193,8 +206,9 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
         free(l);
         return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
     }
-    if (address != NULL && listen_at(address, len, &fd) != 0) {
-        int rc = err_errno(err, "listen on %s", o->listen);
+    if (address != NULL && listen_at(address, len, first, &fd) != 0 && first) {
+        int rc = err_errno(err, "listen on %s",
+                           h->started == 0 ? o->listen : second_address(o));
         MHD_stop_daemon(l->daemon);
         free(l);
         return rc;
@@ -217,7 +231,7 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
         MHD_get_daemon_info(l->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
     l->mhd_fd.fn = on_mhd;
     loop_add_fd(l->loop, &l->mhd_fd, EPOLLIN);
-    if (address != NULL) {
+    if (fd >= 0) {
         acceptor_start(&l->acceptor, l->loop, fd, http_on_accepted);
     }
     *out = l;
@@ -290,8 +304,7 @@ static char *learn_address(const struct http_loop *l,
                       host, port);
 }
 
-/* SO_REUSEPORT lets a second server share the port in silence: see that nobody
- * answers there first. */
+/* Spares a server whose port is taken the work of opening its store. */
 static int check_port_free(const struct sockaddr_storage *address,
                            socklen_t len, const char *where, struct err *err)
 {
@@ -320,11 +333,6 @@ static int check_address(const char *listen, struct err *err)
     return rc != 0 ? rc : check_port_free(&address, len, listen, err);
 }
 
-static const char *second_address(const struct server_options *o)
-{
-    return o->admin_listen != NULL ? o->admin_listen : o->minio.console;
-}
-
 int http_check_address(const struct server_options *o, struct err *err)
 {
     const char *admin = second_address(o);
@@ -346,7 +354,7 @@ static int start_admin(struct http *h, struct err *err)
     int rc = resolve(listen, &address, &len, err);
 
     if (rc == 0) {
-        rc = loop_start(h, &address, len, &l, err);
+        rc = loop_start(h, &address, len, true, &l, err);
     }
     if (rc != 0) {
         return err_wrap(err, rc, "admin-listen");
@@ -364,7 +372,7 @@ static int start_for_devices(struct http *h, struct err *err)
     int rc = 0;
 
     while (rc == 0 && h->started < 2 * h->count) {
-        rc = loop_start(h, NULL, 0, &h->loops[h->started], err);
+        rc = loop_start(h, NULL, 0, false, &h->loops[h->started], err);
         h->started += rc == 0;
     }
     /* The gate bounds the queue: a connection has one request at a time. */
@@ -432,7 +440,8 @@ int http_open(struct gateway *g, struct http **out, struct err *err)
     h->count = want < LOOPS_MAX ? want : LOOPS_MAX;
     rc = resolve(o->listen, &address, &len, err);
     while (rc == 0 && h->started < h->count) {
-        rc = loop_start(h, &address, len, &h->loops[h->started], err);
+        rc = loop_start(h, &address, len, h->started == 0,
+                        &h->loops[h->started], err);
         if (rc == 0 && h->started++ == 0) {
             h->address = learn_address(h->loops[0], &address);
         }
