@@ -22,6 +22,7 @@ void credentials_free(struct credentials *c)
     free(c->region);
     free(c->endpoint);
     free(c->ca_file);
+    free(c->pinned_key);
     free(c->services);
     free(c->source);
     memset(c, 0, sizeof *c);
@@ -166,6 +167,8 @@ static void take_pair(struct credentials *c, const char *line, size_t len,
         set_value(&c->endpoint, value, value_len);
     } else if (is_key(line, key_len, "ca_bundle")) {
         set_value(&c->ca_file, value, value_len);
+    } else if (is_key(line, key_len, "pinned_key")) {
+        set_value(&c->pinned_key, value, value_len);
     } else if (is_key(line, key_len, "services")) {
         set_value(&c->services, value, value_len);
     } else if (is_key(line, key_len, "ignore_configured_endpoint_urls")) {

@@ -36,6 +36,7 @@ struct credentials {
     /* Says where the credentials were found. This text is used in messages. */
     char *source;
     char *ca_file;          /* the profile's ca_bundle, or NULL */
+    char *pinned_key;       /* in a server's file "control", or NULL */
     char *services;         /* the profile's section of services, or NULL */
     bool ignores_endpoints; /* its ignore_configured_endpoint_urls */
 };

@@ -30,8 +30,9 @@ struct http_client {
     struct http_endpoint endpoint;
     char *url; /* without a path */
     bool direct;
-    X509_STORE *trust; /* NULL: anyone */
-    char *untrusted;   /* what to say if no trusted CA issued the certificate */
+    X509_STORE *trust; /* NULL: anyone, or the holder of @pinned_key */
+    char *pinned_key;
+    char *untrusted; /* what to say if no trusted CA issued the certificate */
     bool to_remote;
     uint64_t connect_timeout_ms;
     uint64_t stall_timeout_ms;
@@ -183,7 +184,9 @@ int http_client_new(const struct http_client_options *options,
 
     CHECK(pthread_once(&once, init_curl) == 0);
     CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
-    if (rc == 0 && c->endpoint.tls && !options->insecure) {
+    if (options->pinned_key != NULL) {
+        c->pinned_key = mem_strdup(options->pinned_key);
+    } else if (rc == 0 && c->endpoint.tls && !options->insecure) {
         c->trust = X509_STORE_new();
         CHECK(c->trust != NULL);
         rc = options->remote != NULL ? trust_remote(c, options->remote, err)
@@ -217,6 +220,7 @@ void http_client_free(struct http_client *c)
     }
     X509_STORE_free(c->trust);
     free(c->untrusted);
+    free(c->pinned_key);
     free(c->url);
     http_endpoint_free(&c->endpoint);
     pthread_mutex_destroy(&c->mutex);
@@ -513,6 +517,7 @@ static void set_connection(struct exchange *x)
         } else {
             SET(x, SSL_VERIFYPEER, 0L);
             SET(x, SSL_VERIFYHOST, 0L);
+            SET(x, PINNEDPUBLICKEY, c->pinned_key);
         }
     }
     SET(x, PREREQFUNCTION, before_request);
@@ -567,6 +572,8 @@ static int not_connected(struct exchange *x, CURLcode code)
     } else if (code == CURLE_PEER_FAILED_VERIFICATION) {
         curl_easy_getinfo(x->easy, CURLINFO_SSL_VERIFYRESULT, &number);
         return bad_certificate(x, number);
+    } else if (code == CURLE_SSL_PINNEDPUBKEYNOTMATCH) {
+        reason = "another server answers there: it lacks the expected key";
     } else if (strstr(reason, "wrong version number") != NULL) {
         reason = "the server does not speak TLS: use http://, not https://";
     }

@@ -61,6 +61,10 @@ struct http_client_options {
      * trust store. If @insecure is set, any certificate is accepted. */
     const char *ca_file;
     bool insecure;
+    /* Unless NULL, only the holder of this key is trusted, whatever its
+     * certificate says: "sha256//" and the base64 of the public key's digest.
+     */
+    const char *pinned_key;
     const struct http_remote_trust *remote; /* replaces @ca_file, unless NULL */
     bool direct;                            /* ignore the proxy variables */
     /* The time limit for connecting, including the TLS handshake. If this is 0,

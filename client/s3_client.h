@@ -49,6 +49,7 @@ struct s3_client_options {
     const char *session_token; /* NULL unless the keys are temporary */
     const char *ca_file;       /* or NULL */
     bool insecure;
+    const char *pinned_key;                 /* as in http_client_options */
     const struct http_remote_trust *remote; /* replaces @ca_file, unless NULL */
     bool direct;                            /* ignore the proxy variables */
     /* The maximum number of attempts per request; 0 means 4. If it is 1, no

@@ -104,7 +104,7 @@ static int open_http(struct gateway *g, struct err *err)
 
 static void close_tls(struct gateway *g)
 {
-    tls_cert_leave();
+    tls_cert_leave(TLS_CLUSTER);
     tls_cert_close();
     tls_auto_free(g->tls);
     tls_files_free(g->tls_files);
@@ -157,7 +157,7 @@ int gateway_start(const struct server_options *options, struct gateway **out,
         tls_auto_start(g->tls);
     }
     if (g->tls_files != NULL) {
-        tls_files_start(g->tls_files);
+        tls_files_start(g->tls_files, g->control);
     }
     *out = g;
     return 0;
@@ -191,6 +191,7 @@ void gateway_stop(struct gateway *g)
     struct stop_limit *limit = stop_limit_new(STOP_GRACE_MS + STOP_MS);
 
     gateway_leave(g);
+    tls_cert_leave(TLS_OPERATOR); /* it wakes the job that ends next */
     control_remove(g);
     topics_close(g->store->cluster);
     http_stop(g->http, STOP_GRACE_MS);

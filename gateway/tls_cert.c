@@ -13,11 +13,14 @@
 #include "base/err.h"
 #include "base/latch.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "crypto/digest.h"
 #include "fleet/hello.h"
 #include "gateway/tls_ticket.h"
 
 #define CHAIN_MAX 16
 #define KEY_ID_MAX 64
+#define PIN_BYTES 32 /* of SHA-256 */
 #define HOST_SIZE 256
 
 /* Handshakes under way may use a certificate that has been replaced, so all
@@ -170,6 +173,21 @@ void tls_cert_validity(enum tls_source source, uint64_t *from_ms,
     *until_ms = to_ms(gnutls_x509_crt_get_expiration_time(s->names));
 }
 
+void tls_cert_pin(enum tls_source source, struct buf *out)
+{
+    const struct shown *s = atomic_load(&current[source]);
+    uint8_t digest[DIGEST_MAX];
+    char text[2 * PIN_BYTES];
+    gnutls_datum_t key;
+
+    CHECK(s != NULL);
+    CHECK(gnutls_pubkey_export2(s->chain[0].pubkey, GNUTLS_X509_FMT_DER,
+                                &key) == 0);
+    digest_of(DIGEST_SHA256, key.data, key.size, digest);
+    gnutls_free(key.data);
+    buf_printf(out, "sha256//%s", text_base64(digest, PIN_BYTES, text));
+}
+
 /* ---- to whom ---- */
 
 /* The session's choice stands in the pointer for a database of sessions, which
@@ -294,15 +312,15 @@ void tls_cert_look_now(void)
     }
 }
 
-void tls_cert_leave(void)
+void tls_cert_leave(enum tls_source source)
 {
-    for (struct keeper *k = keepers; k < keepers + TLS_SOURCES; k++) {
-        if (k->running) {
-            tell(k, &k->stopping);
-            pthread_join(k->thread, NULL);
-            pthread_cond_destroy(&k->cond);
-            k->running = false;
-        }
+    struct keeper *k = &keepers[source];
+
+    if (k->running) {
+        tell(k, &k->stopping);
+        pthread_join(k->thread, NULL);
+        pthread_cond_destroy(&k->cond);
+        k->running = false;
     }
 }
 

@@ -33,6 +33,9 @@ bool tls_cert_is_shown(enum tls_source source);
 /* Gets the times between which the certificate that is shown is valid. */
 void tls_cert_validity(enum tls_source source, uint64_t *from_ms,
                        uint64_t *until_ms);
+/* Appends the pin of the key that is shown: "sha256//" and the base64 of the
+ * digest of its SubjectPublicKeyInfo. */
+void tls_cert_pin(enum tls_source source, struct buf *out);
 /* For MHD_OPTION_HTTPS_CERT_CALLBACK. */
 void *tls_cert_callback(void);
 /* Lets a gnutls_session_t choose between both sources, by the body of its
@@ -46,8 +49,8 @@ void tls_cert_keep(enum tls_source source,
                    uint64_t (*look)(void *arg, bool asked), void *arg);
 /* Have each @look called now. */
 void tls_cert_look_now(void);
-/* End the threads. */
-void tls_cert_leave(void);
+/* Ends the thread of @source, if it has one. */
+void tls_cert_leave(enum tls_source source);
 /* Forget the certificates; the port must be closed. */
 void tls_cert_close(void);
 

@@ -14,6 +14,7 @@
 #include "base/text_file.h"
 #include "crypto/digest.h"
 #include "gateway/tls_cert.h"
+#include "store/jobs/job.h"
 #include "store/options.h"
 
 #define LOOK_MS 5000
@@ -30,6 +31,7 @@ static const struct alarm_kind expiring = {
 struct tls_files {
     const char *cert, *key;
     bool reloads;
+    struct job *told; /* of each new certificate */
     /* Of what was last looked at, good or not; the thread's once it runs. */
     uint8_t digest[DIGEST_MAX];
     struct err why; /* it was refused; "": it was not */
@@ -80,6 +82,7 @@ static void reload(struct tls_files *f, bool asked)
         err = f->why; /* what was wrong with it still is */
     }
     if (err.text[0] == '\0' && changed) {
+        job_wake(f->told);
         log_line(LOG_INFO, "https certificate loaded", "file", f->cert, NULL);
     } else if (err.text[0] == '\0' && asked) {
         log_line(LOG_INFO, "https certificate is unchanged", "file", f->cert,
@@ -147,8 +150,9 @@ static uint64_t look(void *arg, bool asked)
     return LOOK_MS;
 }
 
-void tls_files_start(struct tls_files *f)
+void tls_files_start(struct tls_files *f, struct job *told)
 {
+    f->told = told;
     f->reloads = can_be_read_again(f->cert) && can_be_read_again(f->key);
     tls_cert_keep(TLS_OPERATOR, look, f);
 }

@@ -9,14 +9,16 @@
 #define GODWIT_GATEWAY_TLS_FILES_H
 
 struct err;
+struct job;
 struct server_options;
 struct tls_files;
 
 /* ERR_BAD_INPUT, ERR_IO: the files, and what is wrong with them. @o stays. */
 int tls_files_open(const struct server_options *o, struct tls_files **out,
                    struct err *err);
-/* Watch the certificate from now on, and its files unless one is a pipe. */
-void tls_files_start(struct tls_files *f);
+/* Watch the certificate from now on, and its files unless one is a pipe. Each
+ * new certificate wakes the job @told. */
+void tls_files_start(struct tls_files *f, struct job *told);
 /* After tls_cert_leave. NULL is nothing. */
 void tls_files_free(struct tls_files *f);
 

@@ -469,6 +469,9 @@ static int open_local(const struct cli_options *o,
         options.endpoint = either(o->endpoint, keys.endpoint);
         options.direct = o->endpoint == NULL; /* it is on this machine */
         options.ca_file = either(options.ca_file, keys.ca_file);
+        if (o->endpoint == NULL && o->ca == NULL && !o->insecure) {
+            options.pinned_key = keys.pinned_key;
+        }
         options.region = keys.region;
         options.access_key = (root != NULL ? root : &keys)->access_key;
         options.secret_key = (root != NULL ? root : &keys)->secret_key;

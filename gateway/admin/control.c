@@ -16,6 +16,7 @@
 #include "base/text.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/tls_cert.h"
 #include "meta/disk/meta_reserve.h"
 #include "store/jobs/job.h"
 
@@ -40,6 +41,11 @@ static void make_text(const struct gateway *g, struct buf *out)
                g->control_secret, g->store->region, g->admin_endpoint);
     if (gateway_ca_file(g) != NULL) {
         buf_printf(out, "ca_bundle = %s\n", gateway_ca_file(g));
+    } else if (g->tls_files != NULL) {
+        /* The operator's certificate may lack this address, or have expired. */
+        buf_str(out, "pinned_key = ");
+        tls_cert_pin(TLS_OPERATOR, out);
+        buf_str(out, "\n");
     }
 }
 

@@ -94,7 +94,7 @@ static struct tls_auto *must_open(struct world *w)
 
 static void close_port(struct tls_auto *t)
 {
-    tls_cert_leave();
+    tls_cert_leave(TLS_CLUSTER);
     tls_cert_close();
     tls_auto_free(t);
 }
