@@ -546,6 +546,16 @@ static bool in_order(struct completion *c)
     return true;
 }
 
+/* A composite checksum ends in "-" and the number of parts, which minio-go
+ * leaves out. Base64 has no dash. */
+static bool is_checksum(const char *claim, const char *value)
+{
+    size_t digest_len = strcspn(value, "-");
+
+    return strcmp(claim, value) == 0 || (strlen(claim) == digest_len &&
+                                         memcmp(claim, value, digest_len) == 0);
+}
+
 /* Write the object's checksum to c->value and judge what the client said of
  * it. False: a reply was made. */
 static bool end_check(struct completion *c)
@@ -573,7 +583,7 @@ static bool end_check(struct completion *c)
                 "%s: the parts were not uploaded with this checksum",
                 r->headers[i].name);
         }
-        if (strcmp(r->headers[i].value, c->value) != 0) {
+        if (!is_checksum(r->headers[i].value, c->value)) {
             return reply_refuse(
                 r, S3_BadDigest,
                 "The %s you specified did not match the calculated "

@@ -1,6 +1,7 @@
 """Goal: a body that is not what its digests say is refused and changes
 nothing. Method: every algorithm in a header and in a trailer, right, wrong and
 malformed; aws-chunked bodies of all three kinds made by hand."""
+import base64
 import concurrent.futures
 
 import pytest
@@ -8,7 +9,7 @@ import pytest
 from rig.s3.s3http import b64, CHECKSUMS, checksum
 from rig.s3.sigv4 import (STREAMING, STREAMING_TRAILER, STREAMING_UNSIGNED_TRAILER,
                           UNSIGNED)
-from rig.util import blob, content_md5, etag
+from rig.util import blob, content_md5, etag, refused
 
 ALGORITHMS = sorted(CHECKSUMS)
 BODY = b"the bar-tailed godwit" * 100
@@ -288,3 +289,19 @@ def test_boto3_checksum_algorithms(s3, bucket):
         assert got["Body"].read() == BODY  # boto3 checks it as it reads
         assert got[f"Checksum{algorithm}"] == checksum(algorithm.lower(),
                                                        BODY)
+
+
+@pytest.mark.parametrize("algorithm", ["CRC32", "SHA256"])
+@pytest.mark.parametrize("suffix", ["", "-1"])
+def test_a_composite_checksum_needs_no_count_of_parts(s3, bucket, algorithm, suffix):
+    name, of_part = "Checksum" + algorithm, checksum(algorithm.lower(), BODY)
+    composite = checksum(algorithm.lower(), base64.b64decode(of_part))
+    begun = s3.create_multipart_upload(Bucket=bucket, Key="k", ChecksumAlgorithm=algorithm)
+    upload = {"Bucket": bucket, "Key": "k", "UploadId": begun["UploadId"]}
+    sent = s3.upload_part(**upload, PartNumber=1, Body=BODY, **{name: of_part})
+    upload["MultipartUpload"] = {"Parts": [{"PartNumber": 1, "ETag": sent["ETag"], name: of_part}]}
+    for wrong in of_part + suffix, composite + "-2", composite + "-", composite[:4]:
+        with refused(400):
+            s3.complete_multipart_upload(**upload, **{name: wrong})
+    done = s3.complete_multipart_upload(**upload, **{name: composite + suffix})
+    assert done[name] == composite + "-1"
