@@ -212,17 +212,28 @@ bool http_serves_admin(const struct request *r)
     return r->store->options->admin_listen == NULL || r->http->is_admin;
 }
 
-/* An object that a browser opens as a page, and that can act there, gets an
- * origin of its own where the console is served: what somebody stored must not
- * act as who is signed in. */
-static bool is_strange_page(const struct request *r, const char *type)
+/* Returns true if a browser may run scripts in content of this @type. It
+ * guesses the type if that is unknown or malformed. */
+static bool may_run_scripts(const char *type)
 {
-    const char *accept = request_header(r, "accept");
+    static const char *const signs[] = {"html",       "xml",     "xsl",
+                                        "multipart/", "unknown", "*"};
 
-    return r->op == S3_OP_GetObject && accept != NULL &&
-           strstr(accept, "text/html") != NULL && http_serves_admin(r) &&
-           (strcasestr(type, "html") != NULL ||
-            strcasestr(type, "xml") != NULL);
+    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
+        if (strcasestr(type, signs[i]) != NULL) {
+            return true;
+        }
+    }
+    return strchr(type, '/') == NULL;
+}
+
+/* Where the console is served, a stored page must not act as whoever is signed
+ * in. No header of the request counts, because a cache may show as a page what
+ * was fetched as a picture. */
+static bool needs_sandbox(const struct request *r, const char *type)
+{
+    return r->op == S3_OP_GetObject && http_serves_admin(r) &&
+           may_run_scripts(type);
 }
 
 /* libmicrohttpd 1.0 sends no "100 Continue" if the body is empty. boto3 would
@@ -264,8 +275,7 @@ static void add_headers(struct request *r, add_header add, void *arg)
         const char *value = name + strlen(name) + 1;
         size_t used = (size_t)(value - p) + strlen(value) + 1;
         add(arg, name, value);
-        if (strcasecmp(name, "content-type") == 0 &&
-            is_strange_page(r, value)) {
+        if (strcasecmp(name, "content-type") == 0 && needs_sandbox(r, value)) {
             add(arg, "Content-Security-Policy",
                 "sandbox allow-downloads allow-forms allow-modals "
                 "allow-popups allow-scripts");

@@ -949,4 +949,3 @@ def test_a_stored_page_has_an_origin_of_its_own(page, store):
     assert page.driver.title == "refused"
     page.driver.get(f"{store.endpoint}/-/console")
     page.find("nav#menu")
-    assert "Content-Security-Policy" not in urllib.request.urlopen(link).headers

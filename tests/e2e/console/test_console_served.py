@@ -45,6 +45,19 @@ def test_every_file_is_served_packed_and_small(store):
         assert get(store, path).status == 404
 
 
+def test_the_sandbox_of_an_object_depends_only_on_its_type(store):
+    """A cache may answer a later request of another kind."""
+    raw = store.raw()
+    store.client().create_bucket(Bucket="pages")
+    active = "image/svg+xml", "Text/HTML", "text/xsl", "unknown/unknown", "page"
+    for kind in *active, "image/png", "application/pdf":
+        raw.put("pages", "k", b"<html>", {"Content-Type": kind})
+        for headers in {}, {"Accept": "image/*"}, {"Accept": "text/html"}:
+            reply = raw.request("GET", path="/pages/k", headers=headers)
+            policy = reply.headers.get("content-security-policy", "")
+            assert (reply.status, policy.startswith("sandbox ")) == (200, kind in active), kind
+
+
 def test_the_page_allows_nothing_from_elsewhere(store):
     headers = get(store, "/-/console").headers
     policy = headers["Content-Security-Policy"]
