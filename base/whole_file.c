@@ -131,8 +131,10 @@ int whole_file_open(const char *path, struct whole_file *out, struct err *err)
         f.fd = open(f.part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
     }
     if (f.fd < 0) {
+        int why = errno;
         int rc = err_errno(err, "%s", f.part != NULL ? f.part : path);
         free(f.part);
+        errno = why;
         return rc;
     }
     if (f.part != NULL) {

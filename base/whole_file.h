@@ -32,6 +32,7 @@ bool whole_file_is_part(const char *name);
 int whole_file_rename(const char *part, const char *path, bool only_new,
                       struct err *err);
 
+/* Also sets errno if it fails. */
 int whole_file_open(const char *path, struct whole_file *out, struct err *err);
 /* A sink: @file is a struct whole_file. */
 int whole_file_write(void *file, const void *p, size_t len, struct err *err);

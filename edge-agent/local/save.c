@@ -24,6 +24,20 @@ struct save {
     bool emptied;
 };
 
+/* Succeeds without a part file only if the folder may not be written. After any
+ * other failure, such as a full disk, writing in place would risk the old
+ * bytes. */
+static int open_part(struct save *s, struct err *err)
+{
+    char *real = realpath(s->file, NULL);
+    int rc = whole_file_open(real != NULL ? real : s->file, &s->part, err);
+    bool forbidden =
+        rc != 0 && (errno == EACCES || errno == EPERM || errno == EROFS);
+
+    free(real);
+    return forbidden ? 0 : rc;
+}
+
 int save_open(const char *file, struct save **out, struct err *err)
 {
     struct save s = {.file = file, .fd = -1};
@@ -34,9 +48,10 @@ int save_open(const char *file, struct save **out, struct err *err)
             return err_errno(err, "open %s", file);
         }
     } else {
-        char *real = realpath(file, NULL);
-        (void)whole_file_open(real != NULL ? real : file, &s.part, NULL);
-        free(real);
+        int rc = open_part(&s, err);
+        if (rc != 0) {
+            return err_wrap(err, rc, "open %s", file);
+        }
     }
     *out = mem_alloc(sizeof s);
     **out = s;

@@ -2,8 +2,8 @@
  *
  * The bytes go to a part file (base/whole_file.h). When it is whole, it is
  * renamed if that changes only the file's bytes, and else copied into the file.
- * Where no part file can be made, the file is emptied when the object begins to
- * arrive. So it never holds a mixture of two contents.
+ * If the folder may not be written, the file is emptied when the object begins
+ * to arrive. So it never holds a mixture of two contents.
  *
  * Threads: one at a time.
  */

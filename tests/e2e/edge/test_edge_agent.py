@@ -386,8 +386,9 @@ def test_gets_that_write_in_place_take_turns(make_agent, tmp_path):
 
 @pytest.mark.parametrize("mounts, limit, left", [
     ("ln small/f small/link", "unlimited", b"old" * 3000),  # no room for the second copy
+    ("mount -o remount,nr_inodes=2 none small", "unlimited", b"old" * 3000),
     ("mount --bind file small/f; mount -o remount,ro,bind small", "8", b"n" * 4096)],
-    ids=["full", "killed in place"])
+    ids=["full", "out of inodes", "killed in place"])
 def test_get_neither_mixes_nor_needlessly_empties_a_file(make_agent, tmp_path, mounts, limit, left):
     if subprocess.run(["unshare", "-rm", "true"], capture_output=True).returncode != 0:
         pytest.skip("no mount namespaces here")
