@@ -120,17 +120,32 @@ static void what_cannot_be_written_yet_waits(void **state)
     world_close(w);
 }
 
+/* Returns the count of repaired shards once only @left repairs are queued. A
+ * shard can be read before it is counted, but its repair ends afterwards. */
+static uint64_t repaired_with_queue_at(struct world *w, uint64_t left)
+{
+    while (world_stats(w).repairs_waiting > left) {
+        clock_sleep_ms(1);
+    }
+    return world_stats(w).shards_repaired;
+}
+
 static void a_hung_drive_does_not_hold_up_the_others(void **state)
 {
     struct world *w = *state;
     struct buf first = {0}, second = {0};
     struct manifest m1, m2;
     struct chunk_ref c1, c2;
+    uint64_t before;
 
-    w->options.put_timeout_ms = 3000;
+    w->options.put_timeout_ms = 3600 * 1000; /* no timeout ends the hang */
     world_open(w, 0);
     assert_int_equal(world_put(w, 1, MIB, MIB, &first, NULL), 0);
     assert_int_equal(world_put(w, 2, MIB, MIB, &second, NULL), 0);
+    /* A put needs only a quorum, and a late shard would undo its deletion. */
+    assert_true(world_heals(w, &first));
+    assert_true(world_heals(w, &second));
+    before = repaired_with_queue_at(w, 0);
     m1 = decoded(&first);
     m2 = decoded(&second);
     c1 = object_chunk_ref(&m1, 0);
@@ -141,8 +156,7 @@ static void a_hung_drive_does_not_hold_up_the_others(void **state)
     object_repair_queue(w->objects, &c1, 1u << world_slot_of(w, &m1, 0));
     object_repair_queue(w->objects, &c2, 1u << world_slot_of(w, &m2, 1));
     assert_true(world_heals(w, &second));
-    /* A shard is counted only after it can be read. */
-    assert_true(world_stats(w).shards_repaired <= 1);
+    assert_int_equal(repaired_with_queue_at(w, 1) - before, 1);
     fake_disk_hang(w->disks[0], false);
     assert_true(world_heals(w, &first));
     manifest_free(&m1);
