@@ -84,12 +84,33 @@ static bool parse_number(const char *s, double *out)
     return *end == '\0';
 }
 
-/* A day, a time of RFC 3339, or seconds since 1970. */
+/* The W3C's profile of ISO 8601 may omit the day, or the seconds. */
+static bool parse_w3c_date(const char *s, uint64_t *ms)
+{
+    const size_t month_len = strlen("YYYY-MM");
+    const size_t minute_len = strlen("YYYY-MM-DDThh:mm");
+    size_t len = strlen(s);
+    char *whole;
+    bool good;
+
+    if (len == month_len) {
+        whole = mem_printf("%s-01", s);
+    } else if (len > minute_len && strchr("Z+-", s[minute_len]) != NULL) {
+        whole = mem_printf("%.*s:00%s", (int)minute_len, s, s + minute_len);
+    } else {
+        return text_parse_day_or_time(s, ms);
+    }
+    good = text_parse_day_or_time(whole, ms);
+    free(whole);
+    return good;
+}
+
+/* A bare number counts seconds since 1970, and is never a year. */
 static bool parse_date(const char *s, double *out)
 {
     uint64_t ms;
 
-    if (text_parse_day_or_time(s, &ms)) {
+    if (parse_w3c_date(s, &ms)) {
         *out = (double)ms / 1000;
         return true;
     }

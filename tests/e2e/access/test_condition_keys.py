@@ -229,3 +229,13 @@ def test_a_copy_source_with_a_slash_and_the_top_of_home_folders(server, bucket):
         assert code(ann.s3.copy_object, Bucket=bucket, Key="c", CopySource=f"{bucket}/{key}") == answer
     subprocess.run([GODWIT, "ls", f"s3://{bucket}", "--endpoint", server.endpoint], check=True,
                    env=environment(AWS_ACCESS_KEY_ID=ann.keys[0], AWS_SECRET_ACCESS_KEY=ann.keys[1]))
+
+
+@pytest.mark.parametrize("date, applies", [
+    ("2099-03", True), ("2099-03-01T00:00Z", True), ("2099-03-01T05:30+05:30", True),
+    ("2099-02-28T23:00-01:00", True), ("2099-03-01T00:01Z", False), ("2099-04", False)])
+def test_a_date_may_omit_its_seconds_or_its_day(stage, date, applies):
+    way = WAYS["copy: lock"](stage)
+    way.headers["x-amz-object-lock-retain-until-date"] = "2099-03-01T00:00:00Z"
+    assert stage.allows("user", way, [ALLOW_ALL, statement(
+        "Deny", "s3:PutObject", ("DateEquals", "s3:object-lock-retain-until-date", [date]))]) != applies
