@@ -123,6 +123,7 @@
     X(TAG_KEYS, "aws:TagKeys", OF_TAGGING " s3:UntagResource iam:Untag*") \
     X(INVENTORY_FIELDS, "s3:InventoryAccessibleOptionalFields",           \
       "s3:PutInventoryConfiguration")                                     \
+    X(OTHER_HEADER, "s3:x-amz-*", "s3:*")                                 \
     X(RESOURCE_TAG, "aws:ResourceTag/*", OF_ENTITIES)                     \
     X(IAM_TAG, "iam:ResourceTag/*", OF_PRINCIPALS)                        \
     X(POLICY_ARN, "iam:PolicyARN", "iam:Attach* iam:Detach*")             \

@@ -275,8 +275,7 @@ static void check_key(struct statement *s, const char *key, bool optional)
                s->lacking[k] != NULL) {
         say(s, LINT_IDLE, "key", key, "never occurs with ", s->lacking[k]);
     }
-    if (k == KEY_UNKNOWN ? strncasecmp(key, "s3:x-amz-", 9) == 0
-                         : is_new(k) && !claim && s->occurs) {
+    if (is_new(k) && !claim && s->occurs) {
         say_new(s, "key", key);
     }
 }

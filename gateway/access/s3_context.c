@@ -5,7 +5,6 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/http/request.h"
 #include "store/documents/minio_replica.h"
@@ -92,26 +91,16 @@ static void add_request(struct context *c, const struct request *r)
     }
 }
 
-static bool is_open(const char *const *open_keys, const char *name)
-{
-    while (open_keys != NULL && *open_keys != NULL &&
-           !text_starts(name, *open_keys)) {
-        open_keys++;
-    }
-    return open_keys != NULL && *open_keys != NULL;
-}
-
 /* Adds the values that are @implied, or the others. Returns false if they are
  * too many. */
-static bool add_values(struct context *c, const struct access_question *q,
-                       const struct buf *values, bool implied)
+static bool add_values(struct context *c, const struct buf *values,
+                       bool implied)
 {
     struct iam_key *last = NULL;
     struct s3_value v;
 
     for (size_t at = 0; s3_values_next(values, &at, &v);) {
-        if (v.implied != implied || (c->asks & action_key_bit(v.key)) == 0 ||
-            is_open(q->open_keys, v.name)) {
+        if (v.implied != implied || (c->asks & action_key_bit(v.key)) == 0) {
             continue;
         }
         if (c->text_count == VALUES_MAX) {
@@ -164,7 +153,7 @@ static struct decision judge_in_context(const struct request *r,
     MEM_UNZEROED struct context c;
     struct access_keys *given = q->keys;
     struct decision d = {.allow = false};
-    struct buf existing = {0};
+    struct buf existing = {0}, headers = {0};
     size_t count;
 
     c.keys.count = c.text_count = 0;
@@ -173,9 +162,12 @@ static struct decision judge_in_context(const struct request *r,
     if (r->existing != NULL && access_needs_tags(q)) {
         s3_values_tags(&existing, KEY_EXISTING_TAG, KEY_UNKNOWN, r->existing);
     }
+    if ((asks & action_key_bit(KEY_OTHER_HEADER)) != 0) {
+        s3_values_other_headers(&headers, r);
+    }
     q->keys = &c.keys;
-    if (add_values(&c, q, &existing, false) &&
-        add_values(&c, q, values, false)) {
+    if (add_values(&c, &existing, false) && add_values(&c, &headers, false) &&
+        add_values(&c, values, false)) {
         for (size_t i = 0; given != NULL && i < given->count; i++) {
             CHECK(c.keys.count < ACCESS_KEYS_MAX);
             c.keys.keys[c.keys.count++] = given->keys[i];
@@ -183,13 +175,14 @@ static struct decision judge_in_context(const struct request *r,
         d = access_judge(r->store, q);
     }
     count = c.keys.count;
-    if (d.allow && !add_values(&c, q, values, true)) {
+    if (d.allow && !add_values(&c, values, true)) {
         d = (struct decision){.allow = false};
     } else if (d.allow && c.keys.count > count) {
         d = access_judge(r->store, q);
     }
     q->keys = given;
     buf_free(&existing);
+    buf_wipe(&headers); /* one may be the key of SSE-C */
     return d;
 }
 

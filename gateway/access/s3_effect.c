@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -15,12 +16,12 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_tags.h"
 #include "store/identity/access.h"
-#include "store/keys/master_keys.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
 #define SSE "x-amz-server-side-encryption"
 #define METADATA "x-amz-meta-"
+/* Conditions take no encryption from the other attrs of such an upload. */
 #define NO_ENCRYPTION S3_ATTRS_DECLARED "no-encryption"
 #define DECLARING_FORMAT 10 /* older servers would keep the attrs for ever */
 
@@ -56,18 +57,6 @@ static void put(struct buf *v, unsigned key, const char *rest, const char *text)
     }
 }
 
-static bool has(const struct buf *v, enum action_key key)
-{
-    struct s3_value value;
-
-    for (size_t at = 0; s3_values_next(v, &at, &value);) {
-        if (value.key == key) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void s3_values_add(struct buf *v, enum action_key key, const char *text)
 {
     put(v, key, "", text);
@@ -96,20 +85,34 @@ static void add_new_tags(struct buf *v, const char *query)
     }
 }
 
-void s3_values_retention(struct buf *v, enum meta_lock_mode mode,
-                         uint64_t until_ms, uint64_t now_ms)
+static void add_until(struct buf *v, uint64_t until_ms, uint64_t now_ms)
 {
     char date[TEXT_TIME_MAX], days[24];
 
+    s3_values_add(v, KEY_LOCK_UNTIL, text_iso8601(until_ms, date));
+    snprintf(days, sizeof days, "%lld",
+             (long long)(until_ms - now_ms) / (long long)DAY_MS);
+    s3_values_add(v, KEY_LOCK_DAYS, days);
+}
+
+void s3_values_retention(struct buf *v, enum meta_lock_mode mode,
+                         uint64_t until_ms, uint64_t now_ms)
+{
     if (mode != META_LOCK_NONE) {
         s3_values_add(
             v, KEY_LOCK_MODE,
             mode == META_LOCK_GOVERNANCE ? "GOVERNANCE" : "COMPLIANCE");
-        s3_values_add(v, KEY_LOCK_UNTIL, text_iso8601(until_ms, date));
-        snprintf(days, sizeof days, "%lld",
-                 (long long)(until_ms - now_ms) / (long long)DAY_MS);
-        s3_values_add(v, KEY_LOCK_DAYS, days);
+        add_until(v, until_ms, now_ms);
     }
+}
+
+static enum action_key key_of_header(const char *header)
+{
+    char *name = mem_printf("s3:%s", header);
+    enum action_key key = action_key_find(name);
+
+    free(name);
+    return key;
 }
 
 /* Adds the header that has the name of @key, joined if it is repeated. A key
@@ -124,7 +127,8 @@ static void add_headers(struct buf *v, const struct request *r,
     for (size_t i = 0; i < r->header_count; i++) {
         const struct sigv4_header *h = &r->headers[i];
         if (strncasecmp(h->name, name, len + (name[len] != '*')) != 0 ||
-            request_header(r, h->name) != h->value) {
+            request_header(r, h->name) != h->value ||
+            key_of_header(h->name) != key) {
             continue;
         }
         buf_clear(&text);
@@ -137,6 +141,11 @@ static void add_headers(struct buf *v, const struct request *r,
         put(v, key, h->name + len, text.len > 0 ? (char *)text.data : "");
     }
     buf_free(&text);
+}
+
+void s3_values_other_headers(struct buf *v, const struct request *r)
+{
+    add_headers(v, r, KEY_OTHER_HEADER);
 }
 
 /* ---- ACLs ---- */
@@ -160,10 +169,10 @@ void s3_values_acl(struct buf *v, const struct acl *acl)
                            uri != NULL ? "uri" : "id", uri != NULL ? uri : id);
             }
         }
-        put(v, key | IMPLIED, "", has(v, key) ? NULL : (char *)text.data);
+        put(v, key | IMPLIED, "", (char *)text.data);
         buf_free(&text);
     }
-    if (acl_is_public(acl) && !has(v, KEY_ACL)) {
+    if (acl_is_public(acl)) {
         put(v, KEY_ACL | IMPLIED, "",
             (anybody & ACL_WRITE) != 0 ? "public-read-write"
             : anybody != 0             ? "public-read"
@@ -171,40 +180,12 @@ void s3_values_acl(struct buf *v, const struct acl *acl)
     }
 }
 
-/* Only grants to groups imply anything here, so nobody is looked up. */
-static int as_owner(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
-                    struct err *err)
-{
-    (void)id, (void)err;
-    strcpy(name, arg);
-    return 0;
-}
-
 static void add_acl(struct buf *v, const struct request *r)
 {
-    const struct s3_acl_names names = {as_owner, "owner"};
-    const char *canned = request_header(r, "x-amz-acl");
-    struct acl acl = {.count = 0};
-    struct err ignored; /* the operation refuses what is wrong */
-
-    s3_values_add(v, KEY_ACL, canned);
+    s3_values_add(v, KEY_ACL, request_header(r, "x-amz-acl"));
     for (enum action_key key = KEY_GRANT_READ; key <= KEY_GRANT_ALL; key++) {
         add_headers(v, r, key);
     }
-    if (canned == NULL ||
-        acl_canned(canned, "owner", r->key != NULL ? "owner" : NULL, &acl,
-                   &ignored) != 0) {
-        acl_begin(&acl, "owner");
-    }
-    for (size_t i = 0; i < r->header_count; i++) {
-        unsigned permission = s3_acl_header(r->headers[i].name);
-        if (permission != 0) {
-            s3_acl_grant(&acl, permission, r->headers[i].value, &names,
-                         &ignored);
-        }
-    }
-    s3_values_acl(v, &acl);
-    acl_free(&acl);
 }
 
 /* ---- new objects ---- */
@@ -223,25 +204,24 @@ static void add_encryption(struct buf *v, const struct sse_how *how)
     }
 }
 
-static bool has_encryption(const struct buf *v)
-{
-    return has(v, KEY_SSE) || has(v, KEY_SSE_CLIENT);
-}
-
 static void add_asked_encryption(struct buf *v, const struct request *r)
 {
-    const char *sse = request_header(r, SSE);
+    const char *algorithm = request_header(r, SSE "-customer-algorithm");
     const char *id = request_header(r, SSE "-aws-kms-key-id");
-    struct sse_how how = {.kind = SSE_NONE, .name = MASTER_S3};
 
-    if (request_header(r, SSE "-customer-algorithm") != NULL ||
-        request_header(r, REPLICA_SEALED_HEADER) != NULL) {
-        how.kind = SSE_C;
-    } else if (sse != NULL) {
-        how.kind = strcmp(sse, "AES256") == 0 ? SSE_S3 : SSE_KMS;
-        s3_sse_key_name(id != NULL ? id : MASTER_S3, how.name);
+    if (request_header(r, REPLICA_SEALED_HEADER) != NULL) {
+        s3_values_add(v, KEY_SSE_CLIENT, "AES256"); /* it arrives encrypted */
+        return;
     }
-    add_encryption(v, &how);
+    s3_values_add(v, KEY_SSE_CLIENT, algorithm);
+    s3_values_add(v, KEY_SSE, request_header(r, SSE));
+    if (id != NULL) {
+        char name[META_MASTER_NAME_MAX + 1];
+        char *arn = mem_printf(MASTER_KEY_ARN "%s",
+                               s3_sse_key_name(id, name) ? name : id);
+        s3_values_add(v, KEY_SSE_KEY, arn);
+        free(arn);
+    }
 }
 
 static bool add_metadata(void *v, const char *name, const char *text)
@@ -273,12 +253,11 @@ static void add_carried(struct buf *v, const struct request *r)
     if (takes(r, "x-amz-tagging-directive")) {
         add_new_tags(v, request_header(r, "x-amz-tagging"));
     }
-    if (mode != NULL && until != NULL && text_parse_iso8601(until, &ms)) {
-        s3_values_retention(v,
-                            strcmp(mode, "GOVERNANCE") == 0
-                                ? META_LOCK_GOVERNANCE
-                                : META_LOCK_COMPLIANCE,
-                            ms, r->time_ms);
+    s3_values_add(v, KEY_LOCK_MODE, mode);
+    if (until != NULL && text_parse_iso8601(until, &ms)) {
+        add_until(v, ms, r->time_ms);
+    } else {
+        s3_values_add(v, KEY_LOCK_UNTIL, until);
     }
     s3_values_add(v, KEY_HOLD,
                   request_header(r, "x-amz-object-lock-legal-hold"));
@@ -312,12 +291,33 @@ void s3_values_delivery(struct buf *v, const struct request *r,
 
 /* ---- the operation's own effect ---- */
 
+/* Policies name the source without escapes, a first slash or a version. */
+static void add_copy_source(struct buf *v, const struct request *r)
+{
+    const char *text = request_header(r, "x-amz-copy-source");
+    struct buf name = {0};
+
+    CHECK(text != NULL); /* the header makes the request a copy */
+    if (text_query_decode(&name, text, strcspn(text, "?")) && name.len > 0) {
+        text = (const char *)name.data;
+    }
+    s3_values_add(v, KEY_COPY_SOURCE, text + (text[0] == '/'));
+    buf_free(&name);
+}
+
 static void add_write(struct buf *v, const struct request *r, bool creates)
 {
     s3_values_add(v, KEY_CREATES, creates ? "true" : "false");
     if (creates) {
         s3_values_add(v, KEY_IF_MATCH, request_header(r, "if-match"));
         s3_values_add(v, KEY_IF_NONE_MATCH, request_header(r, "if-none-match"));
+    }
+    if (r->op == S3_OP_CopyObject || r->op == S3_OP_UploadPartCopy) {
+        add_copy_source(v, r);
+    }
+    if (r->op == S3_OP_CopyObject) {
+        s3_values_add(v, KEY_DIRECTIVE,
+                      request_header(r, "x-amz-metadata-directive"));
     }
     if (s3_is_put(r->op)) {
         add_headed(v, r);
@@ -362,6 +362,9 @@ static void state(struct buf *v, const struct request *r)
         case S3_OP_Reseal:
             return;
         case S3_OP_CreateBucket:
+            s3_values_add(v, KEY_OWNERSHIP,
+                          request_header(r, "x-amz-object-ownership"));
+            __attribute__((fallthrough));
         case S3_OP_PutBucketAcl:
         case S3_OP_PutObjectAcl:
             add_acl(v, r);
@@ -387,8 +390,10 @@ struct buf *s3_effect_of(struct request *r)
 
 const char *const *s3_effect_open_keys(const struct request *r)
 {
-    static const char *const of_objects[] = {"s3:x-amz-", "s3:object-lock-",
-                                             "s3:requestobjecttag", NULL};
+    static const char *const of_copies[] = {"s3:" METADATA,
+                                            "s3:requestobjecttag", NULL};
+    static const char *const of_parts[] = {"s3:x-amz-", "s3:object-lock-",
+                                           "s3:requestobjecttag", NULL};
     static const char *const of_locks[] = {"s3:object-lock-", NULL};
     static const char *const of_buckets[] = {
         "aws:requesttag/",           "aws:tagkeys",
@@ -397,10 +402,11 @@ const char *const *s3_effect_open_keys(const struct request *r)
 
     switch (r->op) {
         case S3_OP_CopyObject:
+            return of_copies;
         case S3_OP_UploadPart:
         case S3_OP_UploadPartCopy:
         case S3_OP_CompleteMultipartUpload:
-            return of_objects;
+            return of_parts;
         case S3_OP_PutObjectRetention:
         case S3_OP_PutObjectLegalHold:
             return of_locks;
@@ -414,11 +420,12 @@ const char *const *s3_effect_open_keys(const struct request *r)
     }
 }
 
-static void add_inherited(struct buf *v, const struct request *r,
-                          const struct meta_object *source)
+void s3_effect_copy(struct request *r, const struct meta_object *source)
 {
-    struct sse_how how = {.kind = SSE_NONE};
+    struct buf *v;
 
+    r->values_stated = false; /* an earlier try may have had another source */
+    v = s3_effect_of(r);
     if (!takes(r, "x-amz-metadata-directive")) {
         s3_attrs_each(source->attrs, source->attrs_len, add_metadata, v);
     }
@@ -427,33 +434,9 @@ static void add_inherited(struct buf *v, const struct request *r,
         add_new_tags(v, query);
         free(query);
     }
-    sse_default(r->store, r->bucket, r->key, false, &how);
-    if (!has_encryption(v) && how.kind == SSE_NONE) {
-        sse_how_of(source->attrs, source->attrs_len, &how);
-        how.kind = how.kind == SSE_C ? SSE_S3 : how.kind;
-        add_encryption(v, &how);
-    }
 }
 
-void s3_effect_copy(struct request *r, const char *bucket, const char *key,
-                    const struct meta_object *source)
-{
-    char *name = mem_printf("%s/%s", bucket, key);
-
-    r->values_stated = false;
-    s3_values_add(s3_effect_of(r), KEY_COPY_SOURCE, name);
-    if (r->op == S3_OP_CopyObject) {
-        s3_values_add(
-            &r->values, KEY_DIRECTIVE,
-            takes(r, "x-amz-metadata-directive") ? "REPLACE" : "COPY");
-    }
-    if (source != NULL) {
-        add_inherited(&r->values, r, source);
-    }
-    free(name);
-}
-
-/* Metadata and encryption are among the attrs anyway. */
+/* The metadata is among the attrs anyway. */
 void s3_effect_declare(struct request *r, struct buf *attrs)
 {
     struct buf v = {0};
@@ -461,12 +444,11 @@ void s3_effect_declare(struct request *r, struct buf *attrs)
 
     if (meta_format(r->store->meta) >= DECLARING_FORMAT) {
         add_headed(&v, r);
-        if (!has_encryption(s3_effect_of(r))) {
-            s3_attrs_add(attrs, NO_ENCRYPTION, "true");
-        }
+        add_asked_encryption(&v, r);
+        s3_attrs_add(attrs, NO_ENCRYPTION, "true");
     }
     for (size_t at = 0; s3_values_next(&v, &at, &value);) {
-        if (value.key != KEY_METADATA && !value.implied) {
+        if (value.key != KEY_METADATA) {
             char *name = mem_printf(S3_ATTRS_DECLARED "%s", value.name);
             s3_attrs_add(attrs, name, value.text);
             free(name);

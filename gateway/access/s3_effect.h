@@ -1,8 +1,9 @@
 /* s3_effect.h: what an operation will do, as policies see it.
  *
  * An effect is an action, a bucket or object, and values of condition keys
- * (policy/action_keys.h). The values say what will happen, so a header or
- * parameter that the operation ignores gives none, nor does a bucket's default.
+ * (policy/action_keys.h). A key that is a header has the header's value, valid
+ * or not, and none without it. Other values say what will happen. A parameter
+ * that the operation ignores gives none, nor does a bucket's default.
  * docs/reference/ACCESS.md, "Condition keys", has the rules.
  *
  * Threads: as request.h.
@@ -45,8 +46,10 @@ void s3_values_tags(struct buf *values, enum action_key each,
                     enum action_key all, const struct s3_tags *tags);
 void s3_values_retention(struct buf *values, enum meta_lock_mode mode,
                          uint64_t until_ms, uint64_t now_ms);
-/* Implies the canned ACL and the grants that @acl amounts to. */
+/* Implies the canned ACL and the grants that the @acl in a body amounts to. */
 void s3_values_acl(struct buf *values, const struct acl *acl);
+/* The x-amz- headers of @r that have no key of their own. */
+void s3_values_other_headers(struct buf *values, const struct request *r);
 /* A file of the archive that @r uploads. */
 void s3_values_member(struct buf *values, const struct request *r);
 /* An object that a device delivers in a batch, with these @attrs. */
@@ -60,10 +63,8 @@ struct buf *s3_effect_of(struct request *r);
 /* Returns the keys, as in struct iam_request, that only the handler of @r can
  * state. Returns NULL if there are none. */
 const char *const *s3_effect_open_keys(const struct request *r);
-/* Notes the object that the operation copies. If @source is not NULL, the new
- * object takes from it what the request does not replace. */
-void s3_effect_copy(struct request *r, const char *bucket, const char *key,
-                    const struct meta_object *source);
+/* Adds the metadata and the tags that a copy takes from its @source. */
+void s3_effect_copy(struct request *r, const struct meta_object *source);
 /* The first appends what a new multipart upload declares to its @attrs. The
  * second makes that the effect of a part or of the completion. */
 void s3_effect_declare(struct request *r, struct buf *attrs);

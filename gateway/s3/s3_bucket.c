@@ -155,7 +155,6 @@ static bool take_document(struct request *r, struct wish *w)
  * read. False: a reply was made. */
 static bool may_wish(struct request *r, const struct wish *w)
 {
-    s3_values_add(s3_effect_of(r), KEY_OWNERSHIP, w->ownership);
     s3_values_tags(s3_effect_of(r), KEY_REQUEST_TAG, KEY_TAG_KEYS, &w->tags);
     return s3_require_effect(r) &&
            (w->ownership == NULL ||

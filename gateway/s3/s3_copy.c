@@ -119,7 +119,6 @@ static bool parse_source(struct request *r, struct source *s)
     s->reading.bucket = s->bucket;
     s->reading.key = s->key;
     s->reading.values = &s->values;
-    s3_effect_copy(r, s->bucket, s->key, NULL);
     return s3_require_read(r, s->which != META_VERSION_CURRENT, &s->reading);
 }
 
@@ -630,7 +629,7 @@ static void copy(struct object_copy *c)
     struct request *r = c->request;
 
     for (int i = 0; i < TRIES; i++) {
-        s3_effect_copy(r, c->source.bucket, c->source.key, &c->source.object);
+        s3_effect_copy(r, &c->source.object);
         if (!s3_require_effect(r) || !judge_tags(c) || !plan(c)) {
             return;
         }

@@ -239,3 +239,29 @@ def test_a_date_may_omit_its_seconds_or_its_day(stage, date, applies):
     way.headers["x-amz-object-lock-retain-until-date"] = "2099-03-01T00:00:00Z"
     assert stage.allows("user", way, [ALLOW_ALL, statement(
         "Deny", "s3:PutObject", ("DateEquals", "s3:object-lock-retain-until-date", [date]))]) != applies
+
+
+UPLOAD_HEADERS = [SSE, f"{SSE}-aws-kms-key-id", f"{SSE}-customer-algorithm", "x-amz-acl",
+                  "x-amz-grant-read", "x-amz-storage-class", "x-amz-website-redirect-location",
+                  "x-amz-object-lock-mode", "x-amz-object-lock-legal-hold",
+                  "x-amz-object-lock-retain-until-date"]
+
+
+@pytest.mark.parametrize("name, headers", [
+    ("put over an ETag", [*UPLOAD_HEADERS, "x-amz-checksum-sha256"]),
+    ("form, stray source: nothing", [SSE, "x-amz-storage-class"]),
+    ("begin an upload, stray condition: nothing", UPLOAD_HEADERS),
+    ("copy: nothing", [*UPLOAD_HEADERS, "x-amz-copy-source", "x-amz-metadata-directive",
+                       "x-amz-tagging-directive"]),
+    ("copied part: nothing", ["x-amz-copy-source"]),
+    ("object ACL, canned", ["x-amz-acl"]),
+    ("new bucket, canned", ["x-amz-acl", "x-amz-object-ownership"])])
+def test_a_header_is_denied_before_it_is_validated(stage, name, headers):
+    for header in headers:
+        way = WAYS[name](stage)
+        (way.form or way.headers)[header] = "not valid"
+        key = "s3:" + header.replace("x-amz-object-lock", "object-lock")
+        assert not stage.allows("user", way, [ALLOW_ALL, statement(
+            "Deny", way.effects[0].action, ("StringEquals", key, ["not valid"]))]), header
+        with pytest.raises(AssertionError, match="400"):
+            stage.allows("user", way, [ALLOW_ALL])

@@ -241,21 +241,13 @@ def unless_blocked(call, bucket, acl):
     return call
 
 
-def as_canned_too(call, acl, *place):
-    """Public grants amount to a canned ACL, and these worlds ask only whether there is one."""
-    if any(isinstance(grantee, str) for grantee, _ in acl):
-        call.judge = every(call.judge, needs(call.actions[0][3:], *place,
-                                             context={"s3:x-amz-acl": "public-read"}))
-    return call
-
-
 @operation("PutBucketAcl")
 def bucket_acl(w, name):
     bucket = w.bucket()
     acl = w.acl(bucket, "WRITE")
     call = s3("PUT", bucket, None, name, "acl", headers=grant_headers(w, acl),
               effect=sets(bucket, "acl", acl))
-    return unless_blocked(as_canned_too(call, acl, bucket), bucket, acl)
+    return unless_blocked(call, bucket, acl)
 
 
 # ---- Objects ----
@@ -306,7 +298,7 @@ def object_acl(w, name):
     acl = w.acl(bucket)
     call.headers = grant_headers(w, acl)
     call.effect = sets(bucket.objects.get(key), "acl", acl)
-    as_canned_too(call, acl, bucket, key)
+    call
     # An object from before the bucket's rule on sealing keeps its ACL (POLICY.md).
     call.refused = lambda reply: reply.status == 403 and b"to be sealed" not in reply.body
     return unless_blocked(call, bucket, acl) if key in bucket.objects else call

@@ -145,11 +145,10 @@ def list_buckets(s, name):
 
 
 def acls(s):
-    """Name: the headers, and what they imply."""
-    return {
-        "canned": ({"x-amz-acl": "public-read"}, {"s3:x-amz-grant-read": ALL_USERS}),
-        "grants": ({f"x-amz-grant-{p}": f'id="{s.friend}"' for p in GRANTS}, {}),
-        "public grant": ({"x-amz-grant-read": SIGNERS}, {"s3:x-amz-acl": "authenticated-read"})}
+    """The headers of each ACL."""
+    return {"canned": {"x-amz-acl": "public-read"},
+            "grants": {f"x-amz-grant-{p}": f'id="{s.friend}"' for p in GRANTS},
+            "public grant": {"x-amz-grant-read": SIGNERS}}
 
 
 ACLS = ["canned", "grants", "public grant"]
@@ -157,12 +156,12 @@ ACLS = ["canned", "grants", "public grant"]
 
 @ways(*(f"new bucket, {acl}" for acl in ACLS))
 def new_bucket(s, name):
-    headers, implied = acls(s)[name.split(", ")[1]]
+    headers = acls(s)[name.split(", ")[1]]
     headers["x-amz-object-ownership"] = "BucketOwnerPreferred"
     values = {**keys_of(headers), "s3:LocationConstraint": "us-east-1",
               "aws:RequestTag/team": "a", "aws:TagKeys": ["team"]}
     s.as_root("DELETE", "/spare", check=False)
-    return Way("PUT", "/spare", [does(action, values, implied) for action in (
+    return Way("PUT", "/spare", [does(action, values) for action in (
         "CreateBucket", "PutBucketAcl", "PutBucketOwnershipControls", "TagResource")], {}, headers,
         xml("CreateBucketConfiguration", xml("LocationConstraint", "us-east-1"),
             tag_set("Tags", team="a")))
@@ -254,9 +253,10 @@ def put_acl(s, name):
         return xml("Grant", '<Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" '
                             f'xsi:type="{kind}">{grantee}</Grantee>', Permission=permission)
 
-    headers, implied = acls(s).get(name.split(", ")[1]) or ({}, {
+    headers = acls(s).get(name.split(", ")[1], {})
+    implied = {} if headers else {
         "s3:x-amz-acl": "public-read", "s3:x-amz-grant-read": ALL_USERS,
-        "s3:x-amz-grant-write-acp": f'id="{s.friend}"'})
+        "s3:x-amz-grant-write-acp": f'id="{s.friend}"'}
     body = "" if headers else xml("AccessControlPolicy", xml("Owner", ID=s.owner), xml(
         "AccessControlList", grant("CanonicalUser", xml("ID", s.owner), "FULL_CONTROL"),
         grant("CanonicalUser", xml("ID", s.friend), "WRITE_ACP"),
@@ -321,35 +321,36 @@ def replica(s, name):
 # ---- New objects ----
 
 def wishes(s):
-    """What an upload can ask for. Name: its headers, values, implied values, and the
+    """What an upload can ask for. Name: its headers, its values, and the
     actions that it needs besides."""
     until, lock = retained(30)
     secret = b"k" * 32
     own = {"x-amz-storage-class": "STANDARD_IA", "x-amz-meta-colour": "green",
            "x-amz-website-redirect-location": "/other"}
     return {
-        "nothing": ({}, {}, {}, []),
-        "defaults": ({}, {}, {}, []),
-        **{name: (headers, keys_of(headers), implied, ["PutObjectAcl"])
-           for name, (headers, implied) in acls(s).items()},
-        "class": ({**own, "x-amz-acl": "private"}, keys_of({**own, "x-amz-acl": "private"}), {},
+        "nothing": ({}, {}, []),
+        "defaults": ({}, {}, []),
+        **{name: (headers, keys_of(headers), ["PutObjectAcl"])
+           for name, headers in acls(s).items()},
+        "class": ({**own, "x-amz-acl": "private"}, keys_of({**own, "x-amz-acl": "private"}),
                   ["PutObjectAcl"]),
-        "tags": ({"x-amz-tagging": "colour=blue&size=9"}, NEW_TAGS, {}, ["PutObjectTagging"]),
+        "tags": ({"x-amz-tagging": "colour=blue&size=9"}, NEW_TAGS, ["PutObjectTagging"]),
         "lock": ({"x-amz-object-lock-mode": "GOVERNANCE", "x-amz-object-lock-legal-hold": "ON",
                   "x-amz-object-lock-retain-until-date": until},
-                 {**lock, "s3:object-lock-legal-hold": "ON"}, {},
+                 {**lock, "s3:object-lock-legal-hold": "ON"},
                  ["PutObjectRetention", "PutObjectLegalHold"]),
-        "AES256": ({SSE: "AES256"}, {f"s3:{SSE}": "AES256"}, {}, []),
-        "alias": ({SSE: "aws:kms", f"{SSE}-aws-kms-key-id": "alias/chosen"}, by_key("chosen"),
-                  {}, []),
+        "AES256": ({SSE: "AES256"}, {f"s3:{SSE}": "AES256"}, []),
+        "alias": ({SSE: "aws:kms", f"{SSE}-aws-kms-key-id": "alias/chosen"}, by_key("chosen"), []),
+        "unnamed key": ({SSE: "aws:kms"}, {f"s3:{SSE}": "aws:kms"}, []),
         "own key": ({f"{SSE}-customer-algorithm": "AES256",
                      f"{SSE}-customer-key": base64.b64encode(secret).decode(),
                      f"{SSE}-customer-key-MD5":
                          base64.b64encode(hashlib.md5(secret).digest()).decode()},
-                    {f"s3:{SSE}-customer-algorithm": "AES256"}, {}, [])}
+                    {f"s3:{SSE}-customer-algorithm": "AES256"}, [])}
 
 
-WISHES = ["nothing", "defaults", *ACLS, "class", "tags", "lock", "AES256", "alias", "own key"]
+WISHES = ["nothing", "defaults", *ACLS, "class", "tags", "lock", "AES256", "alias",
+          "unnamed key", "own key"]
 
 
 def each_wish(*names):
@@ -359,13 +360,13 @@ def each_wish(*names):
 def upload(s, name, method, more, carries=True):
     """@more: the values that do not come from the wish."""
     wish = name.split(": ")[1]
-    headers, values, implied, besides = wishes(s)[wish]
+    headers, values, besides = wishes(s)[wish]
     values = {**values, **more}
-    effects = [does("PutObject", values, implied if carries else {})]
+    effects = [does("PutObject", values)]
     for action in besides * carries:
         incidental = wish == "class" or action == "PutObjectTagging"
         effects.append(does(action, {**values, **{"godwit:incidental": "true"}} if incidental
-                            else values, implied))
+                            else values))
     return Way(method, s.new_path(DEFAULTS if wish == "defaults" else BUCKET), effects,
                headers=headers)
 
@@ -376,6 +377,16 @@ def put(s, name):
     way.headers.update({"If-None-Match": "*", "x-amz-metadata-directive": "REPLACE"})
     way.query = {"versionId": "null"}
     return way
+
+
+@ways("get with another header", "put with another header")
+def other_header(s, name):
+    headers = {"x-amz-colour": "grey"}
+    if name.startswith("get"):
+        return on_object(s, name, "GET", "GetObject", "", {**RED, **keys_of(headers)},
+                         headers=headers)
+    return Way("PUT", s.new_path(), [does("PutObject", {**CREATES, **keys_of(headers)})],
+               headers=headers)
 
 
 @ways("put over an ETag")
@@ -448,8 +459,7 @@ def copy(s, name):
 
 @ways("copy that inherits, stray metadata and tags")
 def inherit(s, name):
-    values = {**CREATES, **by_key("chosen"), "s3:x-amz-metadata-directive": "COPY",
-              "s3:x-amz-meta-colour": "green", "s3:RequestObjectTag/colour": "red",
+    values = {**CREATES, "s3:x-amz-meta-colour": "green", "s3:RequestObjectTag/colour": "red",
               "s3:RequestObjectTagKeys": ["colour"]}
     incidental = {"godwit:incidental": "true"}
     way = with_source(s, Way("PUT", s.new_path(), [
