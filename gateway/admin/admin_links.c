@@ -8,6 +8,7 @@
 #include "store/links/link_backlog.h"
 #include "store/links/link_check.h"
 #include "store/links/link_remote.h"
+#include "store/remotes/remote_identity.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 
@@ -89,6 +90,11 @@ static void note_link(void *wanted, const struct link_backlog *l)
     w->disabled = l->rules->disabled;
 }
 
+static void accept_destination(void *store, const struct link_backlog *l)
+{
+    remote_accept_destination(store, l->rules->remote, l->rules->bucket);
+}
+
 int admin_link_check(struct request *r, struct err *err)
 {
     struct wanted w = {.order = {.bucket = request_param(r, "bucket"),
@@ -112,6 +118,10 @@ int admin_link_check(struct request *r, struct err *err)
     }
     if (rc == 0 && !store_may_send(r->store, err)) {
         return admin_refuse(r, S3_PreconditionFailed, "%s", err->text);
+    }
+    if (rc == 0 && w.order.force) {
+        rc = link_backlog_each(r->store, w.order.bucket, accept_destination,
+                               r->store, err);
     }
     rc = rc == 0 ? link_check_start(r->store, &w.order, &check, err) : rc;
     if (rc == 0) {

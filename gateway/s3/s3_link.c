@@ -27,6 +27,7 @@
 #include "store/links/link_remote.h"
 #include "store/moves/move.h"
 #include "store/objects/link_status.h"
+#include "store/remotes/remote_identity.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 #include "store/tasks/author.h"
@@ -199,6 +200,20 @@ static bool judge_loop(struct linking *l, uint64_t site)
     return request_ok(r, rc, &err);
 }
 
+/* Whoever puts the rules means the bucket that has this name now. */
+static int try_destination(const struct linking *l, struct remote_bucket *out,
+                           struct err *err)
+{
+    struct store *store = l->request->store;
+    int rc = remote_try_bucket(store, &l->remote, l->rules.bucket, out, err);
+
+    if (rc == ERR_UNAVAILABLE && strstr(err->text, REMOTE_WRONG) != NULL &&
+        remote_accept_destination(store, l->remote.name, l->rules.bucket)) {
+        rc = remote_try_bucket(store, &l->remote, l->rules.bucket, out, err);
+    }
+    return rc;
+}
+
 static bool judge_remote(struct linking *l)
 {
     struct request *r = l->request;
@@ -220,8 +235,7 @@ static bool judge_remote(struct linking *l)
     } else if (!s3_task_allowed(r, TASK_LINK, l->value)) {
         rc = ERR_DENIED;
     } else {
-        rc = remote_try_bucket(r->store, &l->remote, rules->bucket, &there,
-                               &err);
+        rc = try_destination(l, &there, &err);
         if (rc == 0 && (there.site == l->site ||
                         (rules->options.both && there.kind != REMOTE_GODWIT))) {
             rc = err_set(&err, ERR_BAD_INPUT,

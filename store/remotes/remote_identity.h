@@ -44,5 +44,9 @@ enum remote_change {
 int remote_accept(struct store *store, const struct meta_remote *r,
                   enum remote_change change, const struct command_actor *actor,
                   struct err *err);
+/* Does the same for @bucket alone, if it was created again at the same store,
+ * and only links use it. Returns true if it has accepted the bucket. */
+bool remote_accept_destination(struct store *store, const char *remote,
+                               const char *bucket);
 
 #endif

@@ -16,6 +16,7 @@
 #include "store/objects/link_status.h"
 #include "store/objects/storage_class.h"
 #include "store/remotes/remote_identity.h"
+#include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define SAMPLE_PAGE 1000 /* objects here that a first contact looks at */
@@ -259,4 +260,62 @@ int remote_accept(struct store *store, const struct meta_remote *r,
     }
     rc = rc == 0 ? remote_record(store, r->name, "", a.seen, actor, err) : rc;
     return change == REMOTE_SAME_URL && rc == ERR_EXISTS ? 0 : rc;
+}
+
+/* ---- one destination of links ---- */
+
+struct destination {
+    struct accepting accepting;
+    const char *bucket;
+};
+
+/* A link can fill a bucket again. Any other use may have lost data with it. */
+static int accept_link(void *destination, struct remote_use u, struct err *err)
+{
+    struct destination *d = destination;
+
+    if (strcmp(u.bucket, d->bucket) != 0) {
+        return 0;
+    }
+    return u.kind == USE_LINK ? accept_use(&d->accepting, u, err)
+                              : ERR_PRECONDITION;
+}
+
+static bool is_recorded_store(struct store *store, const char *remote,
+                              struct remote_marks *seen, struct err *err)
+{
+    struct remote_marks known = {{0}};
+
+    if (meta_remote_marks(store->meta, remote, "", known.of, REMOTE_MARKS,
+                          err) != 0 ||
+        remote_verify(store, remote, "", seen, err) != 0) {
+        return false;
+    }
+    for (enum remote_mark i = MARK_PRODUCT; i < MARK_SITE; i++) {
+        if (known.of[i] != 0 && known.of[i] != seen->of[i]) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool remote_accept_destination(struct store *store, const char *remote,
+                               const char *bucket)
+{
+    struct meta_remote r = {0};
+    struct destination d = {{store, &r, .change = REMOTE_REPLACED}, bucket};
+    struct accepting *a = &d.accepting;
+    struct err err = {
+        {0}}; /* the caller's next request reports what is wrong */
+    bool good =
+        meta_remote_get(store->meta, remote, &r, &err) == 0 &&
+        !site_owns_remote(&r) &&
+        remote_verify(store, remote, bucket, &a->seen, &err) == ERR_MISMATCH &&
+        is_recorded_store(store, remote, &a->seen, &err);
+
+    for (; a->stage < DONE && good; a->stage++) {
+        good = remote_uses_each(store, remote, accept_link, &d, &err) == 0;
+    }
+    meta_remote_free(&r);
+    return good;
 }

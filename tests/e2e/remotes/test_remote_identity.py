@@ -167,6 +167,24 @@ def test_a_bucket_that_was_created_anew_is_not_the_same(remote):
     assert remote.keys(remote.there) == ["first", "second"]
 
 
+@pytest.mark.parametrize("command", ["add {0} {0}", "check {0} --force"])
+def test_an_explicit_command_fills_a_new_bucket_of_the_same_store(remote, command):
+    remote.link()
+    remote.there.cli("rb", "--force", "--versions", f"s3://{remote.name}")
+    remote.create(remote.there)
+    remote.cli("link", *command.format(remote.name).split())
+    wait(lambda: remote.keys(remote.there) == ["first"])
+
+
+def test_those_commands_accept_no_other_store(remote):
+    remote.link()
+    remote.create(remote.other)
+    remote.line.lead_to(remote.other.port)
+    for words in ("add", remote.name, remote.name), ("check", remote.name, "--force"):
+        assert "the wrong store answers" in remote.refusal("link", *words)
+    assert remote.keys(remote.other) == []
+
+
 def test_nothing_counts_while_the_destination_keeps_no_versions(remote):
     remote.line.plain = True
     remote.link()
