@@ -1,12 +1,8 @@
 #include "store/upkeep/standing.h"
 
-#include <fcntl.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/vfs.h>
 
 #include "base/alarm.h"
 #include "base/buf.h"
@@ -22,9 +18,9 @@
 #include "meta/tables/history/meta_timeline.h"
 #include "object/drives.h"
 #include "store/store.h"
+#include "store/upkeep/folder_home.h"
 #include "store/upkeep/witness.h"
 
-#define MACHINE_ID "/etc/machine-id"
 #define HOME_MAX 8192 /* a path, and two short lines */
 
 static const struct {
@@ -53,43 +49,19 @@ static atomic_bool drives_marked; /* as those of the live store */
 
 /* ---- DATA/home ---- */
 
-/* Describes the folder by what a copy does not inherit. Copied files are born
- * anew. A snapshot is not, but has another path or machine. An id that lives in
- * memory or in a container's image changes without any copy. */
-static void describe_home(const char *data, struct buf *out)
-{
-    char *path = realpath(data, NULL);
-    struct statx folder = {0};
-    struct statfs etc;
-
-    if (statx(AT_FDCWD, data, 0, STATX_BTIME, &folder) != 0 ||
-        (folder.stx_mask & STATX_BTIME) == 0) {
-        folder.stx_btime = (struct statx_timestamp){0};
-    }
-    buf_printf(out, "born %lld.%09u\npath %s\nmachine ",
-               (long long)folder.stx_btime.tv_sec, folder.stx_btime.tv_nsec,
-               path != NULL ? path : data);
-    if (statfs(MACHINE_ID, &etc) == 0 && etc.f_type != TMPFS_MAGIC &&
-        etc.f_type != OVERLAYFS_SUPER_MAGIC) {
-        fs_read(MACHINE_ID, 64, out, NULL);
-    }
-    free(path);
-}
-
 /* Returns true if DATA/home describes another folder, or cannot be read. It is
- * written if it is missing, and with @adopt. */
+ * written if it is missing, after a rename, and with @adopt. */
 static bool visit_home(const char *data, bool adopt)
 {
     char *path = mem_printf("%s/home", data);
     struct buf was = {0}, is = {0};
     struct err err = {{0}};
     int rc = fs_read(path, HOME_MAX, &was, NULL);
-    bool differs;
+    enum folder_home home =
+        rc == 0 ? folder_home_judge(data, was.data, was.len) : FOLDER_OTHER;
 
-    describe_home(data, &is);
-    differs = rc != ERR_NOT_FOUND && (rc != 0 || was.len != is.len ||
-                                      memcmp(was.data, is.data, is.len) != 0);
-    if ((adopt || rc == ERR_NOT_FOUND) &&
+    folder_home_describe(data, &is);
+    if ((adopt || rc == ERR_NOT_FOUND || home == FOLDER_RENAMED) &&
         fs_write(path, is.data, is.len, 0600, &err) != 0) {
         log_errf(LOG_WARN, "could not record where the data folder is", "%s",
                  err.text);
@@ -97,7 +69,7 @@ static bool visit_home(const char *data, bool adopt)
     buf_free(&was);
     buf_free(&is);
     free(path);
-    return differs;
+    return rc != ERR_NOT_FOUND && home == FOLDER_OTHER;
 }
 
 /* ---- DRIVE/home ---- */
@@ -109,25 +81,41 @@ struct visitor {
 
 /* The file describes the drive's folder, which a copy does not fit, and then
  * the data folder that last used it as the live store. */
+static bool serves_another(const struct buf *home, const char *dir,
+                           const char *data)
+{
+    const char *drive = home->len > 0 ? (const char *)home->data : "";
+    const char *rest = memmem(drive, home->len, "\n" FOLDER_HOME_START,
+                              strlen("\n" FOLDER_HOME_START));
+    size_t len;
+
+    if (rest == NULL) {
+        return false;
+    }
+    len = (size_t)(rest - drive);
+    return folder_home_judge(dir, drive, len) != FOLDER_OTHER &&
+           folder_home_judge(data, rest + 1, home->len - len - 1) ==
+               FOLDER_OTHER;
+}
+
 static int visit_drive(const char *dir, void *state, struct buf *out,
                        struct err *err)
 {
     const struct visitor *v = state;
     char *path = mem_printf("%s/home", dir);
     struct buf was = {0}, is = {0};
-    bool original, same;
+    bool same;
     int rc = 0;
 
     (void)out;
     fs_read(path, (size_t)2 * HOME_MAX, &was, NULL);
-    describe_home(dir, &is);
-    original = was.len > is.len && memcmp(was.data, is.data, is.len) == 0;
+    folder_home_describe(dir, &is);
     buf_char(&is, '\n');
-    describe_home(v->data, &is);
+    folder_home_describe(v->data, &is);
     same = was.len == is.len && memcmp(was.data, is.data, is.len) == 0;
     if (!same && v->adopts && fs_has(dir, "drive")) {
         rc = fs_write(path, is.data, is.len, 0600, err);
-    } else if (!same && original) {
+    } else if (!same && serves_another(&was, dir, v->data)) {
         rc = err_set(err, ERR_PRECONDITION,
                      "%s is the live store's own drive, whose shards a drill "
                      "would delete: give the drill a copy. If it is one, "

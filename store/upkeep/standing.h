@@ -3,7 +3,7 @@
  *
  * A store is not live while a doubt pauses deletion, as after a restore, and
  * while the catalogue has a doubt about DOUBT_OF_STANDING. The latter is raised
- * for a drill, and by a server whose data folder is not where it last ran
+ * for a drill, and by a server whose data folder is not the one that last ran
  * (DATA/home).
  *
  * Threads: any that is allowed to block.

@@ -7,6 +7,7 @@ run while it is stopped, so whatever changes at the far store or reaches the tar
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 
 import pytest
@@ -177,9 +178,26 @@ def test_each_fact_about_the_folder_shows_a_copy(world, line):
         assert file.read() == record
 
 
+def test_a_renamed_folder_is_no_copy_but_a_snapshot_is(world, make_server):
+    old, new = world.live.data, os.path.realpath(world.folder + "/renamed")
+    if pathlib.Path(old, "home").read_text().startswith("born 0."):
+        pytest.skip("this file system keeps no creation times")
+    os.rename(old, new)
+    renamed = make_server(data=new)
+    assert status(renamed)["standing"] == "live" and renamed.stop() == 0
+
+    # A snapshot has the creation time of a folder on another file system.
+    home = pathlib.Path(new, "home")
+    home.write_text(home.read_text().replace(f"path {new}", "path /proc/unmounted/data"))
+    assert status(renamed.start())["standing"] == "copied"
+    resume(renamed, "--yes")
+    renamed.stop()
+    os.rename(new, old)
+
+
 def test_a_store_that_knows_nothing_outside_may_be_moved(make_server, tmp):
     assert make_server(data=tmp + "/old").stop() == 0
-    os.rename(tmp + "/old", tmp + "/new")
+    copy_folder(tmp + "/old", tmp + "/new")
     moved = make_server(data=tmp + "/new")
     assert status(moved)["standing"] == "live"
     for words in ("resume", "--drill", "--live", "--yes"), ("shrink", "--drill"):
