@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +25,7 @@
 #include "meta/db/db_files.h"
 #include "meta/db/meta_db.h"
 #include "meta/db/stage.h"
+#include "meta/meta_aside.h"
 #include "meta/meta_groups.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
@@ -311,26 +313,25 @@ static char *aside_name(const char *dir)
     return name;
 }
 
+/* Not "@dir/..", which leads elsewhere if @dir is a link. */
 static int sync_parent(const char *dir, struct err *err)
 {
-    char *parent = mem_printf("%s/..", dir);
-    int rc = fs_sync_dir(parent, err);
+    char *parent = mem_strdup(dir);
+    int rc = fs_sync_dir(dirname(parent), err);
 
     free(parent);
     return rc;
 }
 
-/* A mount point cannot be renamed. A link can, but the old catalogue would stay
- * where no erasure looks for it. */
+/* A mount point cannot be renamed. */
 static int check_movable(const char *dir, struct err *err)
 {
     struct statx st;
 
     if (statx(AT_FDCWD, dir, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) == 0 &&
-        ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
-         (S_ISLNK(st.stx_mode) && fs_has(dir, CATALOGUE_FILE)))) {
+        (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) {
         return err_set(err, ERR_PRECONDITION,
-                       "%s: is a link or a mount point, which cannot be set "
+                       "%s: is a mount point, which cannot be set "
                        "aside: first move its files into a plain folder of "
                        "that name",
                        dir);
@@ -351,54 +352,6 @@ static int set_aside(const char *from, const char *dir, char **aside,
     }
     *aside = to;
     return sync_parent(to, err);
-}
-
-struct asides {
-    char **paths;
-    size_t count;
-};
-
-/* Lists what is named like @dir, a dot and more. */
-static int list_asides(const char *dir, struct asides *out, struct err *err)
-{
-    const char *slash = strrchr(dir, '/');
-    int above = slash != NULL ? (int)(slash + 1 - dir) : 0;
-    char *parent = mem_printf("%.*s.", above, dir);
-    char *start = mem_printf("%s.", dir + above);
-    DIR *d = opendir(parent);
-    int rc = d != NULL ? 0 : err_errno(err, "%s: opendir", parent);
-
-    while (rc == 0) {
-        struct dirent *e;
-        errno = 0;
-        e = readdir(d);
-        if (e == NULL) {
-            rc = errno != 0 ? err_errno(err, "%s: readdir", parent) : 0;
-            break;
-        }
-        if (text_starts(e->d_name, start)) {
-            out->paths =
-                mem_realloc(out->paths, (out->count + 1) * sizeof *out->paths);
-            out->paths[out->count++] =
-                mem_printf("%.*s%s", above, dir, e->d_name);
-        }
-    }
-    if (d != NULL) {
-        closedir(d);
-    }
-    free(start);
-    free(parent);
-    return rc;
-}
-
-int meta_find_aside(const char *dir, char **aside, struct err *err)
-{
-    struct asides found = {0};
-    int rc = list_asides(dir, &found, err);
-
-    *aside = found.count > 0 ? mem_strdup(found.paths[0]) : NULL;
-    names_free(found.paths, found.count);
-    return rc;
 }
 
 /* Adds @s's erasures to those that wait in the folder above @dir. */
@@ -429,6 +382,9 @@ int meta_set_aside(const char *dir, unsigned partitions, char **aside,
     survey_add(&s, dir);
     rc = keep_erasures(dir, &s, err);
     survey_free(&s);
+    if (rc == 0) {
+        rc = meta_aside_remember_link(dir, err);
+    }
     return rc == 0 ? set_aside(dir, dir, aside, err) : rc;
 }
 
@@ -604,6 +560,7 @@ void meta_remove_trials(const char *dir)
         }
         free(trial);
     }
+    meta_aside_forget_links(dir);
 }
 
 /* ---- going back ---- */
@@ -667,7 +624,7 @@ static int go_back(const struct meta_rebuild *r, const struct survey *s,
                    struct going_back *g, struct err *err)
 {
     struct asides found = {0};
-    int rc = list_asides(r->dir, &found, err);
+    int rc = meta_aside_list(r->dir, &found, err);
 
     stage_begin("carrying later locks and erasures over");
     g->made = s->made;
@@ -697,7 +654,7 @@ static int survey_all(const struct meta_rebuild *r, struct survey *s,
     char when[TEXT_TIME_MAX];
     bool loses_time = is_backup(r) ||
                       (r->source != NULL && (r->behind || r->seen_count == 0));
-    int rc = list_asides(r->dir, &found, err);
+    int rc = meta_aside_list(r->dir, &found, err);
 
     if (r->from != NULL && !fs_lacks(r->dir)) {
         survey_add(s, r->dir);
@@ -845,6 +802,9 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
     rc = rc == 0 ? make_folder(m->dir, r->dir, err) : rc;
     if (rc == 0 && (rc = build(r, m, err)) != 0) {
         remove_made(m->dir, r->partitions);
+    }
+    if (rc == 0) {
+        rc = meta_aside_remember_link(r->dir, err);
     }
     if (rc == 0) {
         rc = exchange(m->dir, r->dir, &r->aside, err);

@@ -111,7 +111,8 @@ struct meta_rebuild {
  * error of meta_backup_extract or meta_open. */
 int meta_rebuild(struct meta_rebuild *r, struct err *err);
 
-/* Removes the folders beside @dir that a rebuild only made to look at them. */
+/* Removes the folders beside @dir that a rebuild only made to look at them,
+ * and the links to old catalogues that are gone. */
 void meta_remove_trials(const char *dir);
 
 /* Renames the catalogue folder @dir, so that this server fetches a new copy of

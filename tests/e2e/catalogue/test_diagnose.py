@@ -393,15 +393,21 @@ def test_no_drive_is_called_missing_when_all_answer(s):
 
 
 def test_a_catalogue_behind_a_link_is_not_left_behind(s, tmp):
-    """An erasure waits for DATA/meta.aside-N, but would not see what a removed link led to."""
+    """Removing DATA/meta.aside-N removes only a link, so an erasure waits for its target."""
+    s.cli("mb", "s3://people")
     await_one_base(s)
     s.stop()
     os.rename(s.data + "/meta", tmp + "/elsewhere")
     os.symlink(tmp + "/elsewhere", s.data + "/meta")
     restore = "catalogue", "restore", "--from-drives", "--force", "--data", s.data
-    assert "is a link or a mount point" in run_godwit(*restore).stderr
-    assert glob.glob(glob.escape(s.data) + "/meta.*") == []
-    assert run_godwit(*restore, "--dry-run").returncode == 0
-    os.remove(s.data + "/meta")
-    os.rename(tmp + "/elsewhere", s.data + "/meta")
     assert run_godwit(*restore).returncode == 0
+    os.remove(*glob.glob(glob.escape(s.data) + "/meta.*"))
+    s.start().cli("catalogue", "resume", "--yes")
+    erase = "erase", "s3://people", "--recursive", "--wait"
+    assert b"/elsewhere still contains the data" in s.cli(*erase, check=False).stderr
+
+    s.stop()
+    shutil.rmtree(tmp + "/elsewhere")
+    os.rename(s.data + "/meta", tmp + "/elsewhere")
+    os.symlink(tmp + "/elsewhere", s.data + "/meta")
+    s.start().cli(*erase)

@@ -1,0 +1,132 @@
+#include "meta/meta_aside.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/names.h"
+#include "base/text.h"
+#include "meta/meta_rebuild.h"
+#include "meta/restore/replay.h"
+
+#define FORMER "-former-"
+
+/* Lists the paths that begin with @dir and @more. */
+static int list_beside(const char *dir, const char *more, struct asides *out,
+                       struct err *err)
+{
+    const char *slash = strrchr(dir, '/');
+    int above = slash != NULL ? (int)(slash + 1 - dir) : 0;
+    char *parent = mem_printf("%.*s.", above, dir);
+    char *start = mem_printf("%s%s", dir + above, more);
+    DIR *d = opendir(parent);
+    int rc = d != NULL ? 0 : err_errno(err, "%s: opendir", parent);
+
+    while (rc == 0) {
+        struct dirent *e;
+        errno = 0;
+        e = readdir(d);
+        if (e == NULL) {
+            rc = errno != 0 ? err_errno(err, "%s: readdir", parent) : 0;
+            break;
+        }
+        if (text_starts(e->d_name, start)) {
+            out->paths =
+                mem_realloc(out->paths, (out->count + 1) * sizeof *out->paths);
+            out->paths[out->count++] =
+                mem_printf("%.*s%s", above, dir, e->d_name);
+        }
+    }
+    if (d != NULL) {
+        closedir(d);
+    }
+    free(start);
+    free(parent);
+    return rc;
+}
+
+int meta_aside_list(const char *dir, struct asides *out, struct err *err)
+{
+    return list_beside(dir, ".", out, err);
+}
+
+int meta_aside_remember_link(const char *dir, struct err *err)
+{
+    struct stat st;
+    char *target, *name;
+    int rc;
+
+    if (lstat(dir, &st) != 0 || !S_ISLNK(st.st_mode) ||
+        !fs_has(dir, CATALOGUE_FILE)) {
+        return 0;
+    }
+    target = realpath(dir, NULL);
+    name = mem_printf("%s" FORMER "%llu", dir,
+                      (unsigned long long)clock_real_ms());
+    if (target == NULL || symlink(target, name) != 0) {
+        rc = err_errno(err, "%s: symlink", name);
+    } else {
+        log_errf(LOG_WARN, "a plain folder replaces the link to the catalogue",
+                 "the old catalogue stays in %s", target);
+        rc = fs_sync_dir(dirname(name), err);
+    }
+    free(name);
+    free(target);
+    return rc;
+}
+
+/* The operator may have linked @dir to the same place again. */
+static bool leads_to_old_catalogue(const char *link, const char *dir)
+{
+    char *db = mem_printf("%s/" CATALOGUE_FILE, link);
+    struct stat old, current;
+    bool gone = fs_lacks(db);
+    bool in_use = stat(link, &old) == 0 && stat(dir, &current) == 0 &&
+                  old.st_dev == current.st_dev && old.st_ino == current.st_ino;
+
+    free(db);
+    return !gone && !in_use;
+}
+
+void meta_aside_forget_links(const char *dir)
+{
+    struct asides links = {0};
+
+    list_beside(dir, FORMER, &links, NULL);
+    for (size_t i = 0; i < links.count; i++) {
+        if (!leads_to_old_catalogue(links.paths[i], dir)) {
+            unlink(links.paths[i]);
+        }
+    }
+    names_free(links.paths, links.count);
+}
+
+int meta_find_aside(const char *dir, char **aside, struct err *err)
+{
+    struct asides links = {0}, folders = {0};
+    int rc = list_beside(dir, FORMER, &links, err);
+
+    *aside = NULL;
+    for (size_t i = 0; i < links.count && *aside == NULL; i++) {
+        if (leads_to_old_catalogue(links.paths[i], dir)) {
+            char *target = realpath(links.paths[i], NULL);
+            *aside = target != NULL ? target : mem_strdup(links.paths[i]);
+        }
+    }
+    if (rc == 0 && *aside == NULL) {
+        rc = meta_aside_list(dir, &folders, err);
+        *aside = folders.count > 0 ? mem_strdup(folders.paths[0]) : NULL;
+    }
+    names_free(links.paths, links.count);
+    names_free(folders.paths, folders.count);
+    return rc;
+}
