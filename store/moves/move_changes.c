@@ -8,10 +8,14 @@
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "store/identity/access.h"
+#include "store/moves/move_freeze.h"
 #include "store/moves/move_page.h"
 #include "store/store.h"
 
 #define DEPTH_MAX 16
+#define DIGEST_BITS 52
+#define DIGEST_MARK 4
+#define POLICY 0                /* its place among the settings */
 enum { UNKNOWN, NONE, HIDDEN }; /* in place of a digest */
 
 /* The state of a move has them in this order. */
@@ -47,6 +51,12 @@ static uint64_t digest(const char **p, unsigned depth)
     return mix(sum + mix(word));
 }
 
+/* It fits a number of JSON, and differs from the three names above. */
+static uint64_t digest_of_setting(const char *text)
+{
+    return digest(&text, 0) >> (64 - DIGEST_BITS) | DIGEST_MARK;
+}
+
 int move_read_settings(struct s3_client *c, const char *bucket,
                        uint64_t out[MOVE_SETTINGS], struct err *err)
 {
@@ -58,12 +68,73 @@ int move_read_settings(struct s3_client *c, const char *bucket,
             rc != 0 ? rc : move_get_document(c, bucket, names[i], &text, err);
         bool none = got == 0 || got == ERR_NOT_FOUND || got == ERR_UNSUPPORTED;
         bool hidden = move_source_refuses(got) || (got == ERR_IO && i > 0);
-        const char *at = got == 0 ? text : "";
-        out[i] = *at != '\0' ? digest(&at, 0) >> 12 | 4 : none ? NONE : HIDDEN;
+        if (got == 0 && text[0] != '\0') {
+            out[i] = digest_of_setting(text);
+        } else {
+            out[i] = none ? NONE : HIDDEN;
+        }
         rc = hidden ? 0 : got;
         free(text);
     }
     return rc;
+}
+
+static uint64_t digest_without_layout(const char *json, size_t len)
+{
+    struct buf tight = {0};
+    bool quoted = false, escaped = false;
+    uint64_t sum;
+
+    for (size_t i = 0; i < len; i++) {
+        quoted ^= json[i] == '"' && !escaped;
+        escaped = json[i] == '\\' && !escaped;
+        if (quoted || (unsigned char)json[i] > ' ') {
+            buf_char(&tight, json[i]);
+        }
+    }
+    buf_char(&tight, '\0');
+    sum = digest_of_setting((const char *)tight.data);
+    buf_free(&tight);
+    return sum;
+}
+
+struct copied_policy {
+    uint64_t
+        recorded;  /* of the old store's text, which may have been translated */
+    uint64_t here; /* without layout, which a script that edits it changes */
+};
+
+static bool is_copied_policy(void *copied_policy, const char *text)
+{
+    const struct copied_policy *c = copied_policy;
+
+    if (text == NULL) {
+        return c->recorded == NONE;
+    }
+    return digest_of_setting(text) == c->recorded ||
+           digest_without_layout(text, strlen(text)) == c->here;
+}
+
+/* Returns true if the old store's policy has only gained Denies of writes. */
+static bool is_only_frozen(const struct move_page *p)
+{
+    struct err err = {{0}};
+    struct buf here = {0};
+    char *there = NULL;
+    bool frozen = false;
+
+    if (move_get_document(p->source.client, p->bucket, names[POLICY], &there,
+                          &err) == 0 &&
+        meta_record_get(p->store->meta, p->bucket, META_RECORD_POLICY, &here,
+                        &err) == 0) {
+        struct copied_policy c = {
+            p->state->settings[POLICY],
+            digest_without_layout((const char *)here.data, here.len)};
+        frozen = move_freeze_explains(there, is_copied_policy, &c);
+    }
+    buf_free(&here);
+    free(there);
+    return frozen;
 }
 
 /* The policy stays, because it may also deny. */
@@ -143,9 +214,15 @@ int move_find_changes(const struct move_page *p, struct move_tally *t,
                       struct err *err)
 {
     const struct move_state *s = p->state;
-    uint64_t now[MOVE_SETTINGS];
+    uint64_t now[MOVE_SETTINGS], was = s->settings[POLICY];
     int rc = move_read_settings(p->source.client, p->bucket, now, err);
 
+    if (rc == 0 && was != UNKNOWN && was != now[POLICY] && is_only_frozen(p)) {
+        move_lines_add(t->notes,
+                       "policy: the old store has a new Deny of writes, which "
+                       "was not copied");
+        now[POLICY] = was;
+    }
     for (size_t i = 0; i < MOVE_SETTINGS && rc == 0; i++) {
         if (s->settings[i] != UNKNOWN && s->settings[i] != now[i]) {
             report(p, t, "changed the setting", names[i],
@@ -154,8 +231,9 @@ int move_find_changes(const struct move_page *p, struct move_tally *t,
     }
     /* A move that an older release has started has recorded no policy. */
     if (rc == 0 && s->switched_ms == 0) {
-        uint64_t was = s->settings[0];
-        rc = guard_access(p, was ? was != now[0] : now[0] == NONE, t, err);
+        rc = guard_access(
+            p, was != UNKNOWN ? was != now[POLICY] : now[POLICY] == NONE, t,
+            err);
     }
     return rc == 0 && s->all_buckets && (p->is_proof || s->order == MOVE_SWITCH)
                ? find_buckets(p, t, err)

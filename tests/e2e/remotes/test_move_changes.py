@@ -68,6 +68,36 @@ def test_a_changed_setting_stops_the_switch_until_it_is_copied(stores):
     assert '"tagging"' in move("prove")
 
 
+def deny(old, indent=None, **actions):
+    document = json.loads(old.documents.get("policy", '{"Version": "2012-10-17", "Statement": []}'))
+    document["Statement"].append({"Effect": "Deny", "Principal": "*", **actions,
+                                  "Resource": "arn:aws:s3:::photos/*"})
+    old.documents["policy"] = json.dumps(document, indent=indent)
+
+
+@pytest.mark.parametrize("had_policy", [True, False])
+def test_a_new_deny_of_writes_neither_stops_the_switch_nor_is_copied(stores, had_policy):
+    old, move = stores
+    deny(old, Action="s3:DeleteObjectVersion")
+    if not had_policy:
+        del old.documents["policy"]
+    move.look()
+    deny(old, Action=["s3:PutObject", "s3:Delete*"])
+    assert move.look()["failed"] == 0 and "Deny of writes" in move("status")
+    deny(old, indent=2, NotAction=["s3:Get*", "s3:List*"])
+    move("switch")
+    assert is_public(move) == had_policy
+    move.s3.put_object(Bucket="photos", Key="new")
+
+
+def test_a_new_deny_that_covers_reads_is_a_change(stores):
+    old, move = stores
+    move.look()
+    deny(old, Action="s3:DeleteObject")
+    deny(old, Action=["s3:PutObject", "s3:GetObject"])
+    assert '"policy"' in move("switch", ok=False) and not is_public(move)
+
+
 def test_block_public_access_counts_and_a_new_bucket_stops_a_move_of_all(stores):
     old, move = stores
     old.documents["publicAccessBlock"] = BLOCK
