@@ -10,11 +10,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/files/copy_command.h"
+#include "cli/files/sync_mark.h"
 #include "cli/files/sync_side.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/download.h"
-
-#define STAMP_TRIES 16 /* one fails if a tick ends during it */
 
 struct options {
     struct copy_command c;
@@ -46,29 +45,20 @@ struct sync {
 
 /* ---- comparing ---- */
 
-/* Marks the file as the copy of an object. If that fails, the next run only has
- * more work. */
-static void stamp(const char *path, uint64_t time_ms, const char *etag)
+/* The ETag of a multipart upload is no MD5, and the store may have no checksum.
+ */
+static void mark_download(const struct copy_pair *i)
 {
-    struct folder_file f;
-    uint64_t set_ns = 0; /* a disk with coarse times does not keep it */
-
-    for (int n = 0; n < STAMP_TRIES && folder_stat(path, &f, NULL) == 0; n++) {
-        uint64_t ns = sync_rule_stamp_ns(time_ms, etag, &f);
-        struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
-                                    {.tv_sec = (time_t)(ns / 1000000000),
-                                     .tv_nsec = (long)(ns % 1000000000)}};
-        if (f.mtime_ns == ns || (n > 0 && f.mtime_ns != set_ns) ||
-            utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) != 0) {
-            return;
-        }
-        set_ns = ns;
+    if (strchr(i->etag, '-') != NULL) {
+        sync_mark_fingerprint(i->to, i->time_ms, i->etag, false);
+    } else {
+        sync_mark_stamp(i->to, i->time_ms, i->etag);
     }
 }
 
-static void stamp_download(const struct copy_pair *i)
+static void mark_opened(const struct copy_pair *i)
 {
-    stamp(i->to, i->time_ms, i->etag);
+    sync_mark_fingerprint(i->to, i->time_ms, i->etag, true);
 }
 
 /* Returns the CRC64NVME of the listed object, or NULL. The caller frees it. */
@@ -120,24 +110,41 @@ static bool objects_equal(const struct sync *s, const struct sync_entry *from,
     return same;
 }
 
+/* Marks an equal file again, so that the next run need not read it. */
+static bool download_equals(const struct sync *s,
+                            const struct sync_entry *object,
+                            const struct folder_file *listed)
+{
+    char *path = mem_printf("%s%s", s->target.root, object->name);
+    enum sync_mark mark =
+        sync_mark_check(path, object->time_ms, object->etag, s->rule.opens);
+    bool same = mark != SYNC_MARK_UNFIT ||
+                (!s->rule.opens && file_equals(path, &s->source, object));
+    struct folder_file now;
+
+    if (same && mark != SYNC_MARK_IN_TIME && !s->c->outcome->dry_run &&
+        folder_stat(path, &now, NULL) == 0 &&
+        now.ctime_ns == listed->ctime_ns) {
+        sync_mark_stamp(path, object->time_ms, object->etag);
+    }
+    free(path);
+    return same;
+}
+
 static bool contents_equal(const struct sync *s, const struct sync_entry *from,
                            const struct sync_entry *to)
 {
-    bool up = s->c->direction == COPY_UP;
-    struct folder_file now;
     char *path;
     bool same;
 
     if (s->c->direction == COPY_ACROSS) {
         return objects_equal(s, from, to);
     }
-    path = mem_printf("%s%s", up ? s->source.root : s->target.root, from->name);
-    same = file_equals(path, up ? &s->target : &s->source, up ? to : from);
-    if (same && !up && !s->c->outcome->dry_run &&
-        folder_stat(path, &now, NULL) == 0 &&
-        now.ctime_ns == to->file.ctime_ns) {
-        stamp(path, from->time_ms, from->etag);
+    if (s->c->direction == COPY_DOWN) {
+        return download_equals(s, from, &to->file);
     }
+    path = mem_printf("%s%s", s->source.root, from->name);
+    same = file_equals(path, &s->target, to);
     free(path);
     return same;
 }
@@ -220,7 +227,9 @@ static void copy_changed(struct sync *s)
     }
     free(s->changed);
     c->root_len = strlen(s->target.root);
-    c->copied = c->direction == COPY_DOWN ? stamp_download : NULL;
+    if (c->direction == COPY_DOWN) {
+        c->copied = s->rule.opens ? mark_opened : mark_download;
+    }
     c->progress = progress_new("sync", bytes, c->o->quiet);
     copy_all(c);
 }

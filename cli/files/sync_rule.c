@@ -4,13 +4,18 @@
 
 #include "crypto/digest.h"
 
+uint64_t sync_rule_time_with_hash_ns(uint64_t time_ms, uint64_t hash)
+{
+    return time_ms / 1000 * 1000000000 + hash % 1000000 * 1000;
+}
+
 uint64_t sync_rule_stamp_ns(uint64_t time_ms, const char *etag,
                             const struct folder_file *f)
 {
     uint64_t hash = crc64nvme(f->size, etag, strlen(etag));
 
     hash += f->ctime_ns / 1000000 / SYNC_TICK_MS;
-    return time_ms / 1000 * 1000000000 + hash % 1000000 * 1000;
+    return sync_rule_time_with_hash_ns(time_ms, hash);
 }
 
 static bool is_stamped(const struct folder_file *f,
@@ -40,7 +45,7 @@ enum sync_verdict sync_rule_judge(const struct sync_rule *r,
         return SYNC_COPY;
     }
     if (r->opens) {
-        return is_stamped(&target->file, source) ? SYNC_SAME : SYNC_COPY;
+        return is_stamped(&target->file, source) ? SYNC_SAME : SYNC_COMPARE;
     }
     if (source->file.size != target->file.size) {
         return SYNC_COPY;

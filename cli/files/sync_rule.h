@@ -49,6 +49,9 @@ bool sync_rule_trusts_time(const struct sync_rule *r,
                            const struct sync_entry *source,
                            const struct sync_entry *target);
 
+/* Returns the second of @time_ms, with @hash as its microseconds. */
+uint64_t sync_rule_time_with_hash_ns(uint64_t time_ms, uint64_t hash);
+
 /* Returns the modification time that marks the file @f as the copy of an
  * object. It has the object's second, and its microseconds are a hash of the
  * ETag, the file's size, and the tick of its ctime. So it also tells apart two

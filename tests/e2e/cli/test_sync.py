@@ -317,6 +317,27 @@ def test_the_target_is_examined_once(t, proxy):
     assert sum("?encryption" in target for _, target in asked) == 1
 
 
+@pytest.mark.parametrize("attributes", [True, False])
+def test_an_opened_file_is_fetched_again_after_an_edit_but_not_after_a_chmod(t, attributes):
+    if not attributes and subprocess.run(["unshare", "-rm", "true"], capture_output=True).returncode:
+        pytest.skip("no mount namespaces here")
+    recipient = t.server.cli("identity", "add", "--output", str(t.tmp / "key"), text=True).stdout.strip()
+    script = f"""{"" if attributes else "mount -t ramfs none out"}
+        put() {{ echo $1 | "$0" seal -r {recipient} --output - - | "$0" cp - {t.url}/f >&2; }}
+        fetch() {{ "$0" sync --json --identity key {t.url} out | tail -1; }}
+        put one; fetch
+        chmod 640 out/f; fetch
+        chmod 660 out/f; fetch
+        touch -r out/f time; echo ONE >out/f; touch -r time out/f; fetch
+        put two; fetch; grep -q two out/f"""
+    (t.tmp / "out").mkdir()
+    done = subprocess.run(
+        [*([] if attributes else ["unshare", "-rm"]), "sh", "-ec", script, GODWIT], cwd=t.tmp,
+        check=True, stdout=subprocess.PIPE, env=environment(
+            GODWIT_ENDPOINT=t.server.endpoint, AWS_SHARED_CREDENTIALS_FILE=t.server.credentials_path))
+    assert [json.loads(line)["copied"] for line in done.stdout.splitlines()] == [1, 0, 0, 1, 1]
+
+
 def test_sync_opens_sealed_objects_and_names(t):
     key = t.tmp / "key"
     recipient = t.server.cli("identity", "create", "--output", str(key)).stdout.decode().strip()
