@@ -532,5 +532,6 @@ const struct cli_command cli_audit = {
     "elsewhere and compare them. export - writes to standard output.",
     table,
     CLI_ACT(act, struct options, 1, 2),
-    .strict = true,
+    CLI_CONTRADICTIONS("export --since", "export --bucket", "export --user",
+                       "level --bucket", "level --user"),
 };

@@ -86,6 +86,40 @@ static int show(const struct options *o, const char *name, struct err *err)
     return rc;
 }
 
+/* A member has no policy of its own, so --policy can only repeat the group's.
+ */
+static int check_same_policy(const struct options *o, const char *name,
+                             struct err *err)
+{
+    struct buf policy = {0};
+    struct answer a = {0};
+    int rc = ready_policy_read(o->policy, &policy, err);
+
+    buf_char(&policy, '\0');
+    if (rc == 0) {
+        rc = cli_ask(&o->common, "GET", PATH, NULL, &a, err);
+    }
+    if (rc == 0) {
+        const struct json_node *g = answer_find(a.root, "groups", "name", name);
+        if (g != NULL && !answer_is(g, "policy", (const char *)policy.data)) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "the group does not have this policy: give either "
+                         "USER or --policy");
+        }
+    }
+    answer_free(&a);
+    buf_free(&policy);
+    return rc;
+}
+
+static int add_member(const struct options *o, const char *name,
+                      const char *user, struct err *err)
+{
+    int rc = o->policy != NULL ? check_same_policy(o, name, err) : 0;
+
+    return rc == 0 ? ask(o, "POST", name, user, err) : rc;
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
@@ -105,9 +139,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
             : o->policy != NULL || o->clear ? put(o, name, true, err)
                                             : show(o, name, err);
     } else if (strcmp(argv[1], "add") == 0 && rest == 3) {
-        rc = o->policy == NULL
-                 ? ask(o, "POST", name, user, err)
-                 : err_set(err, ERR_BAD_INPUT, "give either USER or --policy");
+        rc = add_member(o, name, user, err);
     } else if (strcmp(argv[1], "rm") == 0 && rest >= 2) {
         rc = ask(o, "DELETE", name, user, err);
     } else {
@@ -130,5 +162,5 @@ const struct cli_command cli_group = {
     "with --clear. Changes take effect at once on every server.",
     table,
     CLI_ACT(act, struct options, 1, 3),
-    .strict = true,
+    CLI_CONTRADICTIONS("rm --policy", "rm --clear"),
 };

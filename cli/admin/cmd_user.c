@@ -1,9 +1,11 @@
 /* godwit account, godwit user, godwit key: who may use the store. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json_write.h"
+#include "base/mem.h"
 #include "base/text_file.h"
 #include "cli/admin/ready_policy.h"
 #include "cli/frame/answer.h"
@@ -379,9 +381,9 @@ static int take_away(const struct options *o, const char *path,
 
 /* ---- the commands ---- */
 
-static int act_user(void *options, int rest, char **argv, struct err *err)
+static int act_on_user(struct options *o, int rest, char **argv,
+                       struct err *err)
 {
-    struct options *o = options;
     int rc;
 
     if (strcmp(argv[1], "policy") == 0 &&
@@ -414,6 +416,35 @@ static int act_user(void *options, int rest, char **argv, struct err *err)
         rc = err_set(err, ERR_BAD_INPUT,
                      "expected ls, or add, show, policy or rm NAME");
     }
+    return rc;
+}
+
+/* Only add sends --account. For other subcommands it must agree with the name,
+ * or completes it. A bare name is an account to rm, which must not guess. */
+static int act_user(void *options, int rest, char **argv, struct err *err)
+{
+    struct options o = *(const struct options *)options;
+    const char *slash;
+    char *name;
+    int rc;
+
+    if (o.account == NULL || rest != 2 || strcmp(argv[1], "add") == 0) {
+        return act_on_user(&o, rest, argv, err);
+    }
+    slash = strchr(argv[2], '/');
+    name = mem_printf("%s/%s", strcmp(o.account, "root") == 0 ? "" : o.account,
+                      slash != NULL ? slash + 1 : argv[2]);
+    o.account = NULL;
+    if (strcmp(name, argv[2]) == 0 ||
+        (slash == NULL && strcmp(argv[1], "rm") != 0)) {
+        rc = act_on_user(&o, rest, (char *[]){argv[0], argv[1], name}, err);
+    } else {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--account: works only with add, or with a name in that "
+                     "account, such as %s",
+                     name);
+    }
+    free(name);
     return rc;
 }
 
@@ -487,7 +518,7 @@ const struct cli_command cli_account = {
     account_table,
     CLI_ACT(act_account, struct options, 1, 3),
     KEY_NAMES,
-    .strict = true,
+    CLI_CONTRADICTIONS("rm --policy", "rm --access-key"),
 };
 
 const struct cli_command cli_user = {
@@ -509,7 +540,8 @@ const struct cli_command cli_user = {
     CLI_ACT(act_user, struct options, 1, 2),
     .unlisted = "list", /* scripts may read its released columns */
     KEY_NAMES,
-    .strict = true,
+    CLI_CONTRADICTIONS("rm --policy", "rm --attach", "rm --detach",
+                       "rm --clear", "rm --access-key"),
 };
 
 const struct cli_command cli_key = {
@@ -525,5 +557,5 @@ const struct cli_command cli_key = {
     CLI_ACT(act_key, struct options, 1, 2),
     .unlisted = "list", /* scripts may read its released columns */
     KEY_NAMES,
-    .strict = true,
+    CLI_CONTRADICTIONS("rm --policy", "rm --expires", "rm --old-for"),
 };

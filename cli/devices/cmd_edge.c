@@ -752,5 +752,6 @@ const struct cli_command cli_edge = {
     "(docs/start/PARCELS.md).",
     table,
     CLI_ACT(act, struct edge_options, 1, 3),
+    CLI_CONTRADICTIONS("rm --all", "rm --set", "rm --release"),
     CLI_OTHER_NAMES("limit", "uses"),
 };

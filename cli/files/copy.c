@@ -78,6 +78,25 @@ static int ask_encryption(const struct copy *c, const struct copy_pair *i,
                                        count, err);
 }
 
+/* A copy within a store keeps its type, so --content-type must agree with it.
+ */
+static int check_type(const struct copy *c, const struct copy_pair *i,
+                      struct err *err)
+{
+    struct s3_info source = {.size = 0};
+    int rc = s3_client_head_version(c->from.store->client, c->from.bucket,
+                                    i->from, c->o->version, &source, err);
+
+    if (rc == 0 && !text_ieq(source.content_type, c->o->content_type)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--content-type: a copy within a store keeps its source's "
+                     "type, %s; to change it, upload the file again",
+                     source.content_type);
+    }
+    s3_info_free(&source);
+    return rc;
+}
+
 /* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
 static int copy_within(const struct copy *c, const struct copy_pair *i,
                        bool *asked, struct err *err)
@@ -91,6 +110,9 @@ static int copy_within(const struct copy *c, const struct copy_pair *i,
     struct s3_info source = {.size = 0};
     int rc = upload_refuse_clobber(&o, to.bucket, to.key, err);
 
+    if (rc == 0 && c->o->content_type != NULL) {
+        rc = check_type(c, i, err);
+    }
     if (rc == 0 && asked != NULL) {
         rc = ask_encryption(c, i, &source, headers, &to.header_count, err);
         *asked = to.header_count > 0;

@@ -257,12 +257,6 @@ static int check(const struct copy_command *o, const struct copy *c,
                        "--metadata, --tag, --cache-control and --storage-class "
                        "work only when copying files to a store");
     }
-    if (o->copy.content_type != NULL && c->direction == COPY_ACROSS &&
-        c->from.store == c->to.store) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--content-type: a copy within a store keeps its "
-                       "source's type; to change it, upload the file again");
-    }
     if (o->encryption != NULL && c->direction != COPY_ACROSS) {
         return err_set(
             err, ERR_BAD_INPUT,

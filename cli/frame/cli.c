@@ -1,6 +1,5 @@
 #include "cli/frame/cli.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -198,21 +197,20 @@ static bool is_given(const struct config_row *r, const char *options)
     return r->type == CONFIG_BOOL && *(const bool *)value;
 }
 
-/* Refuses an option whose help begins with other subcommands than @verb, like
- * "add, set:", where ignoring it would remove or grant more than was meant. */
-static int check_strict(const struct cli_command *c, const char *options,
-                        const char *verb, struct err *err)
+static int check_contradictions(const struct cli_command *c,
+                                const char *options, const char *verb,
+                                struct err *err)
 {
-    bool lists = names_have(STRINGS("ls", "list"), verb);
-    bool removes = strcmp(verb, "rm") == 0 && verbs_has(c->usage, verb);
-
+    if (c->contradictions == NULL) {
+        return 0;
+    }
     for (const struct config_row *r = c->table; r->key != NULL; r++) {
-        size_t len = strcspn(r->help, ":");
-        if ((removes || (c->strict && !lists)) && is_given(r, options) &&
-            islower((unsigned char)r->help[0]) && r->help[len] == ':' &&
-            memmem(r->help, len, verb, strlen(verb)) == NULL) {
+        char *use = mem_printf("%s --%s", verb, r->key);
+        bool contradicts = names_have(c->contradictions, use);
+        free(use);
+        if (contradicts && is_given(r, options)) {
             return err_set(err, ERR_BAD_INPUT, "--%s: works only with %.*s",
-                           r->key, (int)len, r->help);
+                           r->key, (int)strcspn(r->help, ":"), r->help);
         }
     }
     return 0;
@@ -303,7 +301,7 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     if (cli_flags(c, options, argc, argv, rest, &err) != 0 ||
         (!ended && check_strays(c, argv, *rest, &err) != 0) ||
         verbs_respell(c->usage, c->unlisted, argv + 1, *rest, &err) != 0 ||
-        (*rest > 0 && check_strict(c, options, argv[1], &err) != 0)) {
+        (*rest > 0 && check_contradictions(c, options, argv[1], &err) != 0)) {
         fprintf(stderr, "godwit %s: %s\n", c->name, err.text);
     } else if (*rest < rest_min || *rest > rest_max) {
         fprintf(stderr, "godwit %s: too %s arguments\n", c->name,

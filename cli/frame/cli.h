@@ -41,11 +41,15 @@ struct cli_command {
     const char *unlisted;
     /* Pairs of another name for an option and its key, ending in NULL. */
     const char *const *other_names;
-    /* rm always refuses an option whose help begins with other subcommands,
-     * like "add, set:". With this, all subcommands but ls do. */
-    bool strict;
+    /* A subcommand ignores the options of others, unless it would then do more
+     * than the line says. These are such cases, like "rm --detach", ending in
+     * NULL. The option's help must begin with its own subcommands and a colon.
+     */
+    const char *const *contradictions;
 };
 
+#define CLI_CONTRADICTIONS(...) \
+    .contradictions = ((const char *const[]){__VA_ARGS__, NULL})
 #define CLI_OTHER_NAMES(...) \
     .other_names = ((const char *const[]){__VA_ARGS__, NULL})
 

@@ -185,5 +185,6 @@ const struct cli_command cli_remote = {
     "rm removes a remote that no bucket is linked to.",
     table,
     CLI_ACT(act, struct options, 1, 2),
+    CLI_CONTRADICTIONS("rm --users"),
     CLI_OTHER_NAMES("secret-file", "secret-key-file"),
 };

@@ -68,6 +68,9 @@ def test_a_content_type_is_given_or_refused(t, s3):
     assert t.keys() == ["f"]
     t.run("cp", "--to-endpoint", t.server.endpoint, *words)
     assert s3.head_object(Bucket=t.bucket, Key="g")["ContentType"] == "text/x-new"
+    for command, source, target in ("cp", "g", "a/g"), ("sync", "a", "b"), ("mv", "b/g", "h"):
+        t.run(command, *words[:2], f"{t.url}/{source}", f"{t.url}/{target}")
+    assert s3.head_object(Bucket=t.bucket, Key="h")["ContentType"] == "text/x-new"
 
 
 def test_a_list_of_metadata_gets_a_warning(t):

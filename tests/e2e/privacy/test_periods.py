@@ -135,12 +135,26 @@ def test_an_option_of_another_subcommand_is_refused(server, tmp):
                       ("group add twins twin --policy readonly", "either USER or --policy"),
                       (f"audit export {tmp}/log --bucket pay", "works only with ls"),
                       ("audit level none --user twin", "works only with ls"),
-                      ("link rm pay --prefix a/", "works only with add"),
+                      ("user rm /twin --account twin", "works only with add"),
                       ("edge rm gate --all", "works only with policy"),
                       ("erase cancel 1 --dry-run", "has no --dry-run")):
         refused = said(server, *line.split(), check=False)
         assert refused.returncode == 2 and why in refused.stderr, line
     assert "TWINKEY" in said(server, "key", "ls", "twin", "--old-for", "7d").stdout
+
+
+def test_an_option_that_contradicts_nothing_is_accepted(server):
+    for line in ("account add shop", "user add eve --account shop",
+                 "user show shop/eve --account shop",
+                 "user policy eve --account shop --policy readonly",
+                 "user rm shop/eve --account shop",
+                 "user add eve --account root --access-key FIRSTKEY --secret-key first-secret-key",
+                 "key rotate FIRSTKEY --access-key SECONDKEY --secret-key second-secret-key",
+                 "key rm SECONDKEY --access-key SECONDKEY", "user rm /eve --account root",
+                 "group add readers --policy readonly", "group add readers shop --policy readonly",
+                 "audit verify --since 1h"):
+        server.cli(*line.split())
+    assert "/eve" not in said(server, "user", "ls").stdout
 
 
 def test_no_colleague_is_called_root(server):
