@@ -22,6 +22,7 @@ struct options {
     char *names;
     char *since;
     char *until;
+    bool whole_hours;
     struct config_list where;
     char *output;
     bool bare;
@@ -47,6 +48,9 @@ static const struct config_row table[] = {
         "Default: the oldest reading."),
     CLI_TEXT("until", until, "TIME",
              "End before this age or time. Default: no end."),
+    CLI_FLAG("whole-hours", whole_hours,
+             "Take all of each hour that the period touches, so that no hour's "
+             "file is cut."),
     CLI_LIST("where", where, "NAME=VALUE",
              "Take only readings whose device, key, member or metadata field "
              "NAME has this value. If it is repeated, all must hold."),
@@ -162,6 +166,16 @@ static int take_moment(const char *option, const char *text, uint64_t now_ms,
     return rc == 0 ? 0 : err_wrap(err, rc, "--%s %s", option, text);
 }
 
+/* The warnings about what is left out then cover those hours too. */
+static void widen_to_hours(struct readings_source *s)
+{
+    s->whole_hours = true;
+    s->since_ms -= s->since_ms % READINGS_HOUR_MS;
+    if (s->until_ms != UINT64_MAX && s->until_ms % READINGS_HOUR_MS != 0) {
+        s->until_ms += READINGS_HOUR_MS - s->until_ms % READINGS_HOUR_MS;
+    }
+}
+
 static int take_period(const struct options *o, struct readings_source *s,
                        struct err *err)
 {
@@ -171,6 +185,9 @@ static int take_period(const struct options *o, struct readings_source *s,
     rc = rc != 0 ? rc : take_moment("until", o->until, now, &s->until_ms, err);
     if (rc == 0 && s->since_ms >= s->until_ms) {
         rc = err_set(err, ERR_BAD_INPUT, "--since must be before --until");
+    }
+    if (o->whole_hours) {
+        widen_to_hours(s);
     }
     return rc;
 }

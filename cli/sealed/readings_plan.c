@@ -147,6 +147,16 @@ static void add(struct readings_plan *p, const struct s3_object *listed,
     p->objects[p->count++] = o;
 }
 
+static bool is_selected(const struct readings_source *s,
+                        const struct readings_name *n, uint64_t received_ms)
+{
+    uint64_t hour_ms = hour_of(n->time_ms);
+    uint64_t end_ms =
+        s->whole_hours ? hour_ms + READINGS_HOUR_MS : reach_end(n, received_ms);
+
+    return hour_ms < s->until_ms && end_ms > s->since_ms;
+}
+
 static void take(struct listing *l, const struct readings_source *s,
                  const struct s3_object *listed)
 {
@@ -165,8 +175,7 @@ static void take(struct listing *l, const struct readings_source *s,
         bool old = n.end_ms == 0;
         see(l, (struct sighting){mem_strndup(name, n.stem_len),
                                  old ? UINT64_MAX : n.time_ms, true, old});
-        if (hour_of(n.time_ms) < s->until_ms &&
-            reach_end(&n, listed->time_ms) > s->since_ms) {
+        if (is_selected(s, &n, listed->time_ms)) {
             add(p, listed, name, &n);
         }
     } else {

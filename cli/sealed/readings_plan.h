@@ -31,6 +31,9 @@ struct readings_source {
     /* Selects the objects that reach into this period, which excludes its end.
      */
     uint64_t since_ms, until_ms;
+    /* Selects instead all objects of the hours that overlap the period, with
+     * all their readings. */
+    bool whole_hours;
 };
 
 struct readings_object {

@@ -93,6 +93,9 @@ static void digest_piece(struct digest *d, struct buf *piece)
 static void put_cuts(const struct readings_source *s,
                      const struct readings_hour *hour, struct json_writer *w)
 {
+    if (s->whole_hours) {
+        return;
+    }
     if (s->since_ms > hour->start_ms) {
         json_write_u64(w, "since", s->since_ms);
     }
@@ -206,8 +209,8 @@ static int take_reading(void *arg, const struct reading *r, struct err *err)
     struct run *run = arg;
     const struct readings_job *job = run->job;
 
-    if (r->period_ms < job->source.since_ms ||
-        r->period_ms >= job->source.until_ms) {
+    if (!job->source.whole_hours && (r->period_ms < job->source.since_ms ||
+                                     r->period_ms >= job->source.until_ms)) {
         return 0;
     }
     return readings_shape_apply(&job->shape, r, &run->untimed, take_shaped, run,

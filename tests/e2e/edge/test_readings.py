@@ -448,6 +448,19 @@ def test_senml_records_are_resolved(place):
     assert [row["time"] - NINE for row in rows] == [-60000, -60500, -3000, 0]
 
 
+def test_whole_hours_cut_no_file(place):
+    for start in NINE - HOUR, NINE, NINE + HOUR:  # each object reaches into the next hour
+        times = start, start + HOUR // 2, start + HOUR
+        place.put("".join(gathered((ms - NINE) / HOUR, ms) for ms in times), start)
+    period = "--since", iso(NINE + 1000), "--until", iso(NINE + HOUR - 1000)
+    place.update(*period)
+    assert place.values() == [0.5]
+    place.update(*period, "--whole-hours")
+    assert place.hours() == ["09"] and place.values() == [0, 0.5, 1]
+    assert [row["value"] for row in place.printed(*period, "--whole-hours")] == [0, 0.5, 1]
+    assert "1 unchanged" in place.update("--since", iso(NINE + 2000), "--whole-hours")
+
+
 # What agents of earlier releases have delivered.
 
 def test_an_old_name_does_not_hide_later_readings(place):
