@@ -1524,6 +1524,7 @@ paths:
                   replicas_confirmed_at: {type: array, items: {type: string}}
                   replicas_passed_on_by: {type: array, items: {type: string}}
                   old_store: {type: string, description: "As in the receipt"}
+                  gathered_lines_may_remain: {type: boolean, description: "With left, and in the receipt: the erased keys are under a gather rule, whose objects may hold their content too"}
                   left:
                     type: object
                     required: [devices, device_names]

@@ -243,6 +243,13 @@ static void print_left(const struct json_node *json, FILE *to)
             "The bucket was moved here from another store. The objects were "
             "not erased in that store.\n");
     }
+    if (answer_bool(json, "gathered_lines_may_remain?")) {
+        buf_str(
+            &b,
+            "Not erased: gathered readings, which may have a line with the "
+            "same content. Find such lines with godwit readings --where "
+            "key=NAME, and erase the objects TIME-ID.jsonl of their times\n");
+    }
     if (answer_u64(json, "left.later_versions?") > 0) {
         answer_format(json,
                       "Not erased: {left.later_versions:n} versions of this "
@@ -386,7 +393,7 @@ static void warn_of_left(const struct options *o, uint64_t id)
     struct answer a = {0};
     struct err err = {{0}};
 
-    if (ask_left(o, id, "all", true, &a, &err) == 0) {
+    if (ask_left(o, id, "all", o->subject != NULL || o->wait, &a, &err) == 0) {
         const struct json_node *e = answer_list(a.root, "erasures")->first;
         struct buf kept = {0};
         if (answer_u64(e, "shared?") > 0) {
@@ -469,7 +476,7 @@ static int carry_out(const struct options *o, const char *const *pairs,
         rc = order(o, pairs, &second, err);
     }
     /* The first request is the one that the devices have answered. */
-    if (rc == 0 && (o->subject != NULL || o->wait)) {
+    if (rc == 0) {
         warn_of_left(o, id);
     }
     return rc;

@@ -180,15 +180,16 @@ static int show_error(struct request *r, int rc, struct err *err)
     return admin_show_error(r, rc, err);
 }
 
-/* Writes the member "left" if @e is about a subject. The devices come first:
- * what one delivers meanwhile is then counted twice rather than never. */
+/* Writes what @e has not reached; for a subject, as "left". The devices come
+ * first: what one delivers meanwhile is then counted twice rather than never.
+ */
 static int put_left(struct request *r, const struct meta_erase *e, bool scan,
                     bool named, struct json_writer *w, struct err *err)
 {
     int rc;
 
     if (e->selector != META_ERASE_SUBJECT) {
-        return 0;
+        return subject_put_lines(r->store, e, w, err);
     }
     json_write_object(w, "left");
     rc = subject_put_devices(r->store, e, named, w, err);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json_tree.h"
@@ -10,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "fleet/edge_policy.h"
+#include "fleet/readings_name.h"
 #include "gateway/edge/device_terms.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
@@ -20,8 +22,9 @@
 #include "store/erase/erase_walk.h"
 #include "store/store.h"
 
-#define NAMES_MAX 10  /* of devices, for one line of a terminal */
-#define SCAN_MS 20000 /* a client waits a minute for its answer */
+#define NAMES_MAX 10       /* of devices, for one line of a terminal */
+#define FOLDER_SAMPLE 1000 /* entries; a folder can have millions */
+#define SCAN_MS 20000      /* a client waits a minute for its answer */
 
 /* ---- versions ---- */
 
@@ -105,18 +108,29 @@ int subject_put_versions(struct store *store, const struct meta_erase *e,
 
 /* ---- devices ---- */
 
-/* Finds the longest `wait` and `commit_delay` of a device's gather rules. */
-static void read_delays(const char *settings, uint64_t *wait_ms,
-                        uint64_t *commit_ms)
+/* Returns false if the device with these @settings has no policy. */
+static bool read_policy(const char *settings, struct edge_policy *out)
 {
     struct json_tree *tree = json_tree_of(settings);
     struct json_tree *document =
         json_tree_of(json_text_or(json_tree_root(tree), "policy.document", ""));
     const struct json_node *n = json_at(json_tree_root(document), "policy");
+    bool found =
+        n != NULL && edge_policy_read(n->raw, n->raw_len, out, NULL) == 0;
+
+    json_tree_free(document);
+    json_tree_free(tree);
+    return found;
+}
+
+/* Finds the longest `wait` and `commit_delay` of a device's gather rules. */
+static void read_delays(const char *settings, uint64_t *wait_ms,
+                        uint64_t *commit_ms)
+{
     struct edge_policy p;
 
     *wait_ms = *commit_ms = 0;
-    if (n != NULL && edge_policy_read(n->raw, n->raw_len, &p, NULL) == 0) {
+    if (read_policy(settings, &p)) {
         for (size_t i = 0; i < p.gather_count; i++) {
             const struct edge_gather *g = &p.gather[i];
             *wait_ms = g->wait_ms > *wait_ms ? g->wait_ms : *wait_ms;
@@ -125,8 +139,6 @@ static void read_delays(const char *settings, uint64_t *wait_ms,
         }
         edge_policy_free(&p);
     }
-    json_tree_free(document);
-    json_tree_free(tree);
 }
 
 /* An object of gathered readings is younger than its first reading by up to
@@ -183,4 +195,98 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
     json_write_u64(w, "devices", pending);
     json_write_u64(w, "revoked_devices", revoked);
     return device_walk_close(&walk);
+}
+
+/* ---- the lines of erased keys ---- */
+
+/* Gathered objects have a name that begins with their rule's prefix, the @len
+ * bytes of @stem. Returns true if @e selects keys of that rule, but not all. */
+static bool spares_lines(const struct meta_erase *e, const char *stem,
+                         size_t len)
+{
+    return strncmp(e->key, stem, len) == 0 &&
+           (e->selector != META_ERASE_PREFIX || e->key[len] != '\0');
+}
+
+static bool device_gathers(const struct meta_device *d,
+                           const struct meta_erase *e)
+{
+    char *prefix = device_setting(d, "prefix");
+    struct edge_policy p;
+    bool found = false;
+
+    if (text_starts(e->key, prefix) &&
+        device_setting_is(d, "bucket", e->bucket) &&
+        read_policy(d->settings, &p)) {
+        /* A sealed name does not show which rule it has matched. */
+        struct json_tree *settings = json_tree_of(d->settings);
+        bool sealed = json_is_true(json_tree_root(settings), "names");
+        for (size_t i = 0; i < p.gather_count && !found; i++) {
+            char *stem =
+                mem_printf("%s%s", prefix, sealed ? "" : p.gather[i].prefix);
+            found = spares_lines(e, stem, strlen(stem));
+            free(stem);
+        }
+        json_tree_free(settings);
+        edge_policy_free(&p);
+    }
+    free(prefix);
+    return found;
+}
+
+/* Looks for gathered objects in the folder that is the first @len bytes of the
+ * key. Names that begin with a time are usually listed first. */
+static int folder_gathers(struct store *store, const struct meta_erase *e,
+                          size_t len, bool *found, struct err *err)
+{
+    char *folder = mem_strndup(e->key, len);
+    const struct meta_list_query q = {e->bucket, folder, .delimiter = "/",
+                                      .after = "", .max = FOLDER_SAMPLE};
+    struct meta_list page = {0};
+    int rc = meta_list_versions(store->meta, &q, &page, err);
+
+    for (size_t i = 0; i < page.count && !*found; i++) {
+        const struct meta_list_entry *entry = &page.entries[i];
+        struct readings_name name = {.stem_len = len}; /* if it is sealed */
+        if (!entry->is_prefix && has(entry, EDGE_READINGS) &&
+            has(entry, EDGE_FIRST)) {
+            readings_name_parse(entry->name, &name);
+            *found = spares_lines(e, entry->name, name.stem_len);
+        }
+    }
+    meta_list_free(&page);
+    free(folder);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+/* The rules show lines that are still on a device. The objects show those of a
+ * rule or a device that is gone. */
+int subject_put_lines(struct store *store, const struct meta_erase *e,
+                      struct json_writer *w, struct err *err)
+{
+    struct readings_name name;
+    struct device_walk walk;
+    const struct meta_device *d;
+    bool found = false;
+    int rc;
+
+    CHECK(e->selector != META_ERASE_SUBJECT);
+    if (e->selector == META_ERASE_DEVICE ||
+        readings_name_parse(e->key, &name)) {
+        return 0;
+    }
+    walk = device_walk(store->meta, err);
+    while ((d = device_walk_next(&walk)) != NULL) {
+        found = found || device_gathers(d, e);
+    }
+    rc = device_walk_close(&walk);
+    for (size_t len = 0; e->key[len] != '\0' && rc == 0 && !found; len++) {
+        if (len == 0 || e->key[len - 1] == '/') {
+            rc = folder_gathers(store, e, len, &found, err);
+        }
+    }
+    if (found) {
+        json_write_bool(w, "gathered_lines_may_remain", true);
+    }
+    return rc;
 }

@@ -34,5 +34,9 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
                         bool named, struct json_writer *w, struct err *err);
 int subject_put_versions(struct store *store, const struct meta_erase *e,
                          bool named, struct json_writer *w, struct err *err);
+/* Writes the member "gathered_lines_may_remain" if @e, which is not about a
+ * subject, erases keys whose content an agent may also have gathered. */
+int subject_put_lines(struct store *store, const struct meta_erase *e,
+                      struct json_writer *w, struct err *err);
 
 #endif

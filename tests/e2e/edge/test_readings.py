@@ -175,6 +175,29 @@ def test_the_table_has_exactly_what_a_device_sent(make_device, store, tmp_path, 
         assert files == {path: path.read_bytes() for path in place.folder.iterdir()}
 
 
+def test_the_erasure_of_a_key_says_that_its_line_remains(make_device, store):
+    d = make_device()
+    give(d, {"gather": [{"prefix": "t/", "wait": "24h"}]})
+    for name in "t/a", "t/deep/b", "other":
+        d.give(name, json.dumps({"scan": "x" * 5000}))
+    d.flush()
+
+    def warns(name, *more):
+        done = store.cli("erase", f"s3://sensors/{d.key(name)}", *more, "--json",
+                         "--ca", store.tls_ca, text=True)
+        if "--wait" in more:
+            receipt = store.cli("receipt", "get", str(json.loads(done.stdout)["id"]),
+                                "--ca", store.tls_ca).stdout
+            claims = json.loads(base64.urlsafe_b64decode(receipt.split(b".")[1] + b"=="))
+            assert claims["gathered_lines_may_remain"]
+        return "Not erased: gathered readings" in done.stderr
+
+    assert warns("t/a", "--wait") and not warns("other")
+    give(d, {"gather": [{"prefix": "undelivered/"}]})
+    assert warns("t/deep/", "--recursive") and warns("undelivered/a", "--recursive")
+    assert not warns("t/", "--recursive")
+
+
 def test_one_person_is_found_and_erased(make_device, store, tmp_path):
     d = make_device("--reveal-subject", "person")
     give(d, {"gather": [{"subject": "person", "wait": "24h"}]})
