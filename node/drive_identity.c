@@ -107,6 +107,7 @@ bool drive_name_is_harmless(const char *name)
 {
     return strcmp(name, "lost+found") == 0 || strcmp(name, NEW_NAME) == 0 ||
            strcmp(name, TEST_NAME) == 0 || strcmp(name, DRIVE_NOTE_NAME) == 0 ||
+           strcmp(name, DRIVE_SCRUB_NAME) == 0 ||
            strcmp(name, FOOTER_CACHE_TABLE_NAME) == 0;
 }
 

@@ -15,6 +15,7 @@
 #include "node/drive.h"
 
 #define DRIVE_IDENTITY_BYTES 64
+#define DRIVE_SCRUB_NAME "scrub"
 #define DRIVE_IDENTITY_NAME "drive"
 
 struct drive_identity {

@@ -43,7 +43,7 @@ static struct shard_store *store_new(const struct shard_store_options *o)
                                  : CACHE_FROM_SEGMENTS;
     s->may_make = o->may_make;
     s->may_make_arg = o->arg;
-    s->pass_ms = s->passed_ms = clock_mono_ms();
+    s->scrub.passed_ms = clock_mono_ms();
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     latch_cond_init(&s->writer_cond);
     latch_cond_init(&s->reader_cond);
@@ -185,6 +185,7 @@ bool shard_store_close(struct shard_store *s)
             writer_retire(s);
         }
         keeper_seal_retired(s);
+        scrub_save(s);
         footer_cache_save(s->volume->cache);
     }
     store_free(s);
@@ -382,7 +383,7 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)
     out->attachment = s->noted.attachment;
     out->wiped_bytes = s->count_wiped;
     out->waiting = s->waiting + s->gets_waiting;
-    out->scrub_age_ms = clock_mono_ms() - s->passed_ms;
+    out->scrub_age_ms = clock_mono_ms() - s->scrub.passed_ms;
     pthread_mutex_unlock(&s->mutex);
 }
 

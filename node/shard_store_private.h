@@ -59,6 +59,18 @@ struct shard_copy {
     struct list_node node;
 };
 
+/* The keeper alone changes it. Times that are from before the machine started
+ * wrap around, so only their differences mean anything. */
+struct scrub {
+    struct shard_key at; /* the last shard that was read */
+    uint64_t round_ms;   /* when the last round was */
+    uint64_t pass_ms;    /* when the pass over all shards began, ... */
+    uint64_t passed_ms;  /* ... and the last that ended */
+    uint64_t pass_bytes;
+    uint64_t loaded_ms, saved_ms;
+    bool unsaved;
+};
+
 struct reader;
 struct sweep;
 
@@ -141,12 +153,7 @@ struct shard_store {
 
     void (*on_bad)(void *arg, const struct shard_info *bad);
     void *on_bad_arg;
-    struct shard_key scrub_at;
-    bool scrub_started;
-    uint64_t scrub_ms; /* when the last round was */
-    uint64_t pass_ms;  /* when the pass over all shards began, ... */
-    uint64_t pass_bytes;
-    uint64_t passed_ms; /* ... and the last that ended */
+    struct scrub scrub;
     uint64_t probe_ms;  /* when the folder was last looked at */
     uint64_t client_ms; /* when a put or get came that was no background work */
     uint64_t write_ms;  /* when something was last put or deleted */
@@ -285,6 +292,10 @@ int compact_segment(struct shard_store *s, struct segment *g, struct err *err);
 /* Does one step of shard_store_wipe. Returns false if there was none to do. */
 bool wipe_round(struct shard_store *s);
 bool wipe_is_wanted(const struct shard_store *s); /* lock held */
+/* Keeper, no lock held: goes on where the drive's scrub had stopped. */
+void scrub_load(struct shard_store *s);
+/* Writes that place down if it has changed. Failures only cost progress. */
+void scrub_save(struct shard_store *s);
 /* Read what is due. */
 void scrub_round(struct shard_store *s);
 uint8_t scrub_percent(const struct shard_store *s); /* lock held */

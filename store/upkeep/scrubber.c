@@ -1,7 +1,17 @@
 /* The scrubber of the catalogue: reads every page after a start, and then once
- * per --scrub-interval. Each drive scrubs its own shards (node/scrub.c). */
+ * per --scrub-interval. Each drive scrubs its own shards (node/scrub.c).
+ *
+ * A large catalogue takes longer than some servers stay up. So a start first
+ * finishes the pass that DATA/scrubbing records. */
 
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/buf.h"
 #include "base/clock.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/wire.h"
 #include "meta/meta.h"
 #include "meta/meta_damage.h"
 #include "store/jobs/jobs.h"
@@ -10,30 +20,82 @@
 /* 20 MiB/s, which leaves most of a rotating disk to the Raft log. */
 #define BYTES_PER_MS 20972
 #define NEVER_MS ((uint64_t)24 * 3600 * 1000) /* between two idle rounds */
+/* The place is saved after so many bytes, and whenever they have doubled. */
+#define FIRST_SAVE_BYTES ((uint64_t)4 << 20)
+#define PLACE_BYTES 8
 
 struct scrubber {
     struct store *store;
     struct job *job;
 };
 
+/* A wrong place does no harm, because a whole pass follows. */
+static struct meta_scrub load_place(const char *path)
+{
+    struct meta_scrub at = {0};
+    struct buf bytes = {0};
+
+    if (fs_read(path, PLACE_BYTES, &bytes, NULL) == 0 &&
+        bytes.len == PLACE_BYTES) {
+        at.partition = load_u32(bytes.data);
+        at.pages = load_u32(bytes.data + 4);
+    }
+    buf_free(&bytes);
+    return at;
+}
+
+static void save_place(const char *path, struct meta_scrub at)
+{
+    uint8_t bytes[PLACE_BYTES];
+
+    store_u32(bytes, at.partition);
+    store_u32(bytes + 4, at.pages);
+    fs_write(path, bytes, sizeof bytes, 0600, NULL); /* or more is read again */
+}
+
+static void read_from(struct scrubber *s, const char *path,
+                      struct meta_scrub at)
+{
+    uint64_t done = 0, save_at = FIRST_SAVE_BYTES;
+
+    while (job_goes_on(s->job)) {
+        uint64_t bytes = meta_scrub(s->store->meta, &at);
+        if (bytes == 0) {
+            unlink(path);
+            return;
+        }
+        done += bytes;
+        if (done >= save_at) {
+            save_place(path, at);
+            save_at *= 2;
+        }
+        job_did(s->job, bytes);
+        job_rest(s->job, bytes / BYTES_PER_MS);
+    }
+}
+
 static uint64_t scrubber_round(void *state)
 {
     struct scrubber *s = state;
     uint64_t interval_ms = s->store->options->scrub_interval_ms;
-    uint64_t began_ms = clock_mono_ms(), took_ms, bytes;
-    struct meta_scrub at = {0};
+    uint64_t began_ms = clock_mono_ms(), took_ms;
+    struct meta_scrub interrupted;
     struct meta_stats stats;
+    char *path;
 
     if (interval_ms == 0) {
         return NEVER_MS;
     }
+    path = mem_printf("%s/scrubbing", s->store->options->data);
+    interrupted = load_place(path);
+    if (interrupted.pages > 0) {
+        job_begin(s->job, 0, "reading the rest of the catalogue");
+        read_from(s, path, interrupted);
+    }
     meta_stats(s->store->meta, &stats);
     job_begin(s->job, stats.database_bytes, "reading the catalogue");
-    while (job_goes_on(s->job) &&
-           (bytes = meta_scrub(s->store->meta, &at)) > 0) {
-        job_did(s->job, bytes);
-        job_rest(s->job, bytes / BYTES_PER_MS);
-    }
+    read_from(s, path, (struct meta_scrub){0});
+    free(path);
     took_ms = clock_mono_ms() - began_ms;
     return interval_ms > took_ms ? interval_ms - took_ms : 0;
 }

@@ -14,6 +14,8 @@
 #include <cmocka.h>
 
 #include "base/log.h"
+#include "base/wire.h"
+#include "crypto/digest.h"
 #include "tests/lib/fake_disk.h"
 #include "tests/lib/shard_wait.h"
 
@@ -162,6 +164,54 @@ static void no_interval_reads_nothing(void **state)
     assert_int_equal(scrubbed(), 0);
 }
 
+#define DAY_MS ((uint64_t)24 * 3600 * 1000)
+
+/* Writes the record that docs/internals/DISK.md describes: the scrub stopped
+ * @days ago after shard 24, and its last whole pass began a day earlier. */
+static void reopen_halfway(uint64_t days, uint64_t interval_ms)
+{
+    const struct drive_ops *ops = fake_disk_ops(disk);
+    uint64_t then_ms = clock_real_ms() - days * DAY_MS;
+    uint8_t record[64] = {'G', 'W', 'S', 'C', 1};
+    struct iovec iov = {record, sizeof record};
+    struct drive_file *file;
+
+    shard_store_close(store);
+    store_u64(record + 8, 24 * 0x0500000000000000u);
+    store_u64(record + 16, 24);
+    store_u64(record + 28, 25 * SPAN);
+    store_u64(record + 36, then_ms);
+    store_u64(record + 44, then_ms);
+    store_u64(record + 52, then_ms - DAY_MS);
+    store_u32(record + 60, crc32c(0, record, 60));
+    assert_int_equal(
+        ops->open(ops->data, "fake", "scrub", DRIVE_CREATE, &file, NULL), 0);
+    assert_int_equal(ops->write(ops->data, file, &iov, 1, 0, NULL), 0);
+    ops->close(ops->data, file);
+    open_store(interval_ms);
+}
+
+static void progress_and_age_survive_a_restart(void **state)
+{
+    struct shard_store_stats stats;
+
+    (void)state;
+    reopen_halfway(400, 1000 * DAY_MS);
+    shard_store_stats(store, &stats);
+    assert_int_equal(stats.scrub_percent, 50);
+    assert_int_equal((stats.scrub_age_ms + DAY_MS / 2) / DAY_MS, 401);
+}
+
+static void the_time_before_a_start_counts_towards_a_round(void **state)
+{
+    (void)state;
+    reopen_halfway(31, 30 * DAY_MS);
+    for (int i = 0; i < 1000 && scrubbed() < 50 * SPAN; i++) {
+        clock_sleep_ms(10);
+    }
+    assert_true(scrubbed() >= 50 * SPAN);
+}
+
 /* Holds the next read of the disk back, after it has its bytes. */
 static struct drive_ops holding_ops;
 static atomic_bool holds_next;
@@ -235,6 +285,8 @@ int main(void)
         TEST(a_bad_block_is_reported_wherever_it_is),
         TEST(a_place_that_cannot_be_read_is_reported),
         TEST(no_interval_reads_nothing),
+        TEST(progress_and_age_survive_a_restart),
+        TEST(the_time_before_a_start_counts_towards_a_round),
         TEST(a_late_read_does_not_condemn_the_repaired_shard),
     };
 
