@@ -23,6 +23,7 @@
 #include "cluster/operate.h"
 #include "erasure/map_label.h"
 #include "meta/meta.h"
+#include "meta/propose.h"
 #include "object/drives.h"
 
 #define FILE_MAX 65536
@@ -300,6 +301,49 @@ static bool pass_label(struct cluster *c, const struct meta_registry *r,
     return rc == 0 || rc == ERR_PRECONDITION;
 }
 
+/* A drive that is missing since the start may share a file system with others,
+ * which then seem larger than they are. One that is not named may too. */
+static bool are_all_weighed(struct cluster *c, const struct meta_registry *r,
+                            const uint32_t *weights)
+{
+    size_t registered = 0, weighed = 0;
+
+    for (size_t i = 0; i < r->drive_count; i++) {
+        registered += r->drives[i].server == c->identity.server &&
+                      r->drives[i].state != META_DRIVE_REMOVED;
+    }
+    for (size_t i = 0; i < drives_count(c->own_drives); i++) {
+        weighed +=
+            weights[i] > 0 && !is_removed(r, drives_id(c->own_drives, i));
+    }
+    return weighed == registered;
+}
+
+/* Weights only grow, because some file systems report a size that goes up and
+ * down with their use. A disk that is too small for its weight is protected by
+ * its free bytes (erasure/map_space.h). */
+static void raise_weights(struct cluster *c, const struct meta_registry *r)
+{
+    uint32_t weights[DRIVES_MAX];
+
+    drives_weights(c->own_drives, weights);
+    for (size_t i = 0; i < drives_count(c->own_drives); i++) {
+        const struct meta_drive *d =
+            meta_registry_drive(r, drives_id(c->own_drives, i));
+        if (d == NULL || d->state == META_DRIVE_REMOVED ||
+            !drive_is_larger(weights[i], d->weight) ||
+            !are_all_weighed(c, r, weights)) {
+            continue;
+        }
+        if (PROPOSE(c->meta, NULL, DRIVE_WEIGHT, .drive = d->id,
+                    .weight = weights[i]) != 0) {
+            return; /* the next round tries again */
+        }
+        log_line(LOG_INFO, "a drive has grown, and gets a larger share",
+                 "drive", DECIMAL(d->id), "mib", DECIMAL(weights[i]), NULL);
+    }
+}
+
 void cluster_place_drives(struct cluster *c, const struct meta_registry *r)
 {
     struct meta_registry now = {0};
@@ -329,6 +373,11 @@ void cluster_place_drives(struct cluster *c, const struct meta_registry *r)
         }
     }
     meta_registry_free(&now);
+    /* Drives are still being added until the objects are served. */
+    if (c->own_drives != NULL && cluster_objects_take(c) != NULL) {
+        cluster_objects_give(c);
+        raise_weights(c, r);
+    }
 }
 
 int cluster_drive_ids(struct cluster *c, uint16_t *ids, struct err *err)

@@ -57,6 +57,28 @@ static int extend(struct shard_store *s, struct drive_file *file, uint64_t from,
     return zero(s, file, from, to, err);
 }
 
+/* An enlarged volume may lie on other disks. Lock held, let go for the call. */
+static void follow_growth(struct shard_store *s)
+{
+    struct disk disk = s->disk;
+    bool is_own;
+
+    if (s->ops->measure == NULL ||
+        !drive_is_larger(s->size_bytes, disk.size_bytes)) {
+        return;
+    }
+    pthread_mutex_unlock(&s->mutex);
+    s->ops->measure(s->path, &disk, NULL);
+    /* If the disk was just unmounted, this was the one below its mount point.
+     */
+    is_own =
+        drive_identity_check(s->ops, s->path, s->drive, s->cluster, NULL) == 0;
+    pthread_mutex_lock(&s->mutex);
+    if (is_own) {
+        s->disk = disk;
+    }
+}
+
 /* Measures the free space, and returns ERR_FULL if the drive is unwritable.
  * Lock held, let go for the calls. */
 static int refresh_space(struct shard_store *s, struct err *err)
@@ -77,6 +99,7 @@ static int refresh_space(struct shard_store *s, struct err *err)
     if (status == 0) {
         s->free_bytes = free_bytes;
         s->size_bytes = size_bytes;
+        follow_growth(s);
     }
     return status;
 }

@@ -366,6 +366,7 @@ void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)
         out->segments = s->volume->file_count;
         out->scrub_percent = scrub_percent(s);
     }
+    out->steady_size_bytes = s->disk.size_bytes;
     out->disk = s->disk.id;
     out->file_system = s->disk.file_system;
     out->reserve_bytes = s->reserve_bytes;

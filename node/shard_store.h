@@ -63,6 +63,14 @@ struct shard_key {
 #define SHARD_BLOCK ((uint32_t)65536)
 #define SHARD_BYTES_MAX ((uint32_t)8 << 20)
 
+/* A smaller difference in size is not worth moving data for. */
+#define DRIVE_GROWTH_PERCENT 5
+
+static inline bool drive_is_larger(uint64_t size, uint64_t than)
+{
+    return size > than + than / (100 / DRIVE_GROWTH_PERCENT);
+}
+
 enum drive_state { DRIVE_UP, DRIVE_FULL, DRIVE_FAILED };
 
 struct shard_store_options {
@@ -250,6 +258,9 @@ struct shard_store_stats {
      */
     bool unwritable;
     /* The remaining fields are set only for local drives. */
+    /* Like @size_bytes, but steady: it follows only a growth by more than
+     * DRIVE_GROWTH_PERCENT, or another disk, and stays when the drive fails. */
+    uint64_t steady_size_bytes;
     uint64_t attachment;  /* as in struct shard_note */
     uint64_t wiped_bytes; /* overwritten by shard_store_wipe since startup */
     uint64_t waiting;     /* queued puts, gets and deletes */

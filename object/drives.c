@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/check.h"
@@ -424,17 +425,42 @@ struct disk drives_measure(const char *path)
     return disk;
 }
 
+static uint32_t weight_of(uint64_t size_bytes, uint64_t sharing)
+{
+    return (uint32_t)MIN(MAX(size_bytes / MIB / sharing, 1), UINT32_MAX);
+}
+
 uint32_t drives_weigh(const char *const *paths, size_t count, size_t i)
 {
     struct disk own = drives_measure(paths[i]);
-    uint64_t sharing = 1, mib;
+    uint64_t sharing = 1;
 
     for (size_t n = 0; n < count; n++) {
         sharing +=
             n != i && drives_measure(paths[n]).file_system == own.file_system;
     }
-    mib = own.size_bytes / MIB / sharing;
-    return mib < 1 ? 1 : mib > UINT32_MAX ? UINT32_MAX : (uint32_t)mib;
+    return weight_of(own.size_bytes, sharing);
+}
+
+/* A drive that has failed still counts, so that it changes no other's weight.
+ */
+void drives_weights(struct drives *d, uint32_t out[DRIVES_MAX])
+{
+    uint64_t sizes[DRIVES_MAX], file_systems[DRIVES_MAX];
+
+    for (size_t i = 0; i < d->count; i++) {
+        struct shard_store_stats s;
+        shard_store_stats(drives_store(d, i), &s);
+        sizes[i] = s.steady_size_bytes;
+        file_systems[i] = s.file_system;
+    }
+    for (size_t i = 0; i < d->count; i++) {
+        uint64_t sharing = 1;
+        for (size_t n = 0; n < d->count; n++) {
+            sharing += n != i && file_systems[n] == file_systems[i];
+        }
+        out[i] = sizes[i] > 0 ? weight_of(sizes[i], sharing) : 0;
+    }
 }
 
 uint32_t drives_weight(struct drives *d, uint16_t id)

@@ -109,7 +109,10 @@ bool drives_removed(const struct drives *d, size_t i);
  * determines the drive's share of the data. It is the size, in MiB, of the disk
  * that holds the folder, divided by the number of @paths on that disk. */
 uint32_t drives_weigh(const char *const *paths, size_t count, size_t i);
-/* Returns the current weight of drive @id. */
+/* Gives the weight of each open drive, in their order, without any I/O. It is 0
+ * for a drive that has not worked since the start. */
+void drives_weights(struct drives *d, uint32_t out[DRIVES_MAX]);
+/* Measures the weight of the disk that is now in the folder of drive @id. */
 uint32_t drives_weight(struct drives *d, uint16_t id);
 
 #endif

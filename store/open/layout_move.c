@@ -1,6 +1,7 @@
 #include "store/open/layout_move.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -43,6 +44,23 @@ void layout_load_removals(struct store *store)
     }
 }
 
+/* Disks of nearly one size count as equal. A drive whose size is not known
+ * counts as the largest: it takes no slots, and so it loses none either. */
+static void weigh(struct drives *drives, uint32_t weights[DRIVES_MAX])
+{
+    uint32_t most = 1;
+
+    drives_weights(drives, weights);
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        most = MAX(most, weights[i]);
+    }
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        if (weights[i] == 0 || !drive_is_larger(most, weights[i])) {
+            weights[i] = most;
+        }
+    }
+}
+
 /* A drive that has failed for @grace_ms counts as gone. */
 static void look(const struct store *store, struct plan_drives *p,
                  uint64_t grace_ms)
@@ -50,13 +68,15 @@ static void look(const struct store *store, struct plan_drives *p,
     struct meta_drive drives[DRIVES_MAX];
     struct meta_registry r = {.drives = drives,
                               .drive_count = drives_count(store->drives)};
+    uint32_t weights[DRIVES_MAX];
 
+    weigh(store->drives, weights);
     for (size_t i = 0; i < r.drive_count; i++) {
         drives[i] = (struct meta_drive){
             .id = (uint16_t)i,
             .zone_id = 1,
             .server = 1,
-            .weight = 1,
+            .weight = weights[i],
             .state = drives_removed(store->drives, i) ? META_DRIVE_REMOVED
                                                       : META_DRIVE_UP};
     }
@@ -130,7 +150,8 @@ static void plan_map(const struct store *store, const struct plan_drives *now,
     for (size_t n = 0; n < now->count; n++) {
         drives[n] = now->list[n];
         drives[n].state = rebuilds ? drives[n].state : MAP_DRIVE_UP;
-        plans = plans || drives[n].state == MAP_DRIVE_GONE;
+        plans = plans || drives[n].state == MAP_DRIVE_GONE ||
+                drives[n].weight != drives[0].weight;
     }
     if (plans) {
         map_space_plan(maps, i, drives, now->count, out, NULL);

@@ -2,10 +2,11 @@
  * one of the k+m positions of a placement group, and all shards of a slot are
  * on one drive.
  *
- * Slots move when a drive is lost, removed or back, and when a storage class
- * reserves drives or releases them (erasure/map_label.h). The drives are judged
- * and the moves are planned as in a cluster, where cluster/mover.c makes them.
- * object/object_move.h describes the steps of a move.
+ * Slots move when a drive is lost, removed, back or enlarged, and when a
+ * storage class reserves drives or releases them (erasure/map_label.h). The
+ * drives are judged and the moves are planned as in a cluster, where
+ * cluster/mover.c makes them. object/object_move.h describes the steps of a
+ * move.
  *
  * Threads: layout_move is for the thread that calls object_settle. If
  * object_settle ran during a move, it would mistake the new copies for
