@@ -14,6 +14,7 @@
 #define SMALL_DISK ((uint64_t)4 << 40)
 #define SEGMENT_BYTES_SMALL ((uint64_t)64 << 20)
 #define SEGMENT_BYTES_LARGE ((uint64_t)256 << 20)
+#define RELEASED "the drive was removed, and its disk can be unmounted"
 #define TICK_MS_MIN 10
 #define TICK_MS_MAX 1000
 /* Each probe looks at this many segment files, which takes about 0.5 ms if the
@@ -25,21 +26,38 @@
 #define WATCH_LARGE_SEGMENTS 1024
 #define WATCH_LARGE_FILES 4
 
+/* Lock held. */
+static void take_down(struct shard_store *s, const char *reason)
+{
+    store_become(s, DRIVE_FAILED, reason);
+    pthread_cond_broadcast(&s->writer_cond);
+    pthread_cond_broadcast(&s->supplied_cond);
+    pthread_cond_broadcast(&s->keeper_cond);
+    pthread_cond_broadcast(&s->quiet_cond);
+}
+
 void store_fail_locked(struct shard_store *s, const struct err *why)
 {
     if (s->state == DRIVE_FAILED) {
         return;
     }
-    s->state = DRIVE_FAILED;
-    memcpy(s->reason, why->text, sizeof s->reason);
+    take_down(s, why->text);
     log_line(LOG_ERROR,
              "drive failed; the server keeps checking whether it works again",
              "drive", DECIMAL(s->drive), "path", s->path, "err", s->reason,
              NULL);
-    pthread_cond_broadcast(&s->writer_cond);
-    pthread_cond_broadcast(&s->supplied_cond);
-    pthread_cond_broadcast(&s->keeper_cond);
-    pthread_cond_broadcast(&s->quiet_cond);
+}
+
+void shard_store_release(struct shard_store *s)
+{
+    pthread_mutex_lock(&s->mutex);
+    if (s->state != DRIVE_FAILED) {
+        s->released = true;
+        take_down(s, RELEASED);
+        log_line(LOG_INFO, RELEASED, "drive", DECIMAL(s->drive), "path",
+                 s->path, NULL);
+    }
+    pthread_mutex_unlock(&s->mutex);
 }
 
 void store_fail(struct shard_store *s, const struct err *why)
@@ -453,6 +471,32 @@ static void open_first(struct shard_store *s)
     pthread_mutex_unlock(&s->mutex);
 }
 
+/* A copy of the drive on another disk may have come between two looks. */
+static bool is_still_there(struct shard_store *s)
+{
+    struct disk disk = s->disk;
+
+    if (drive_identity_check(s->ops, s->path, s->drive, s->cluster, NULL) ==
+        ERR_NOT_FOUND) {
+        return false;
+    }
+    if (s->ops->measure != NULL) {
+        s->ops->measure(s->path, &disk, NULL);
+    }
+    return disk.file_system == s->disk.file_system &&
+           !drive_is_larger(disk.size_bytes, s->disk.size_bytes);
+}
+
+/* While the drive has failed, only the keeper uses @released. */
+static int reattach(struct shard_store *s, struct err *err)
+{
+    if (s->released && is_still_there(s)) {
+        return err_set(err, ERR_CLOSED, RELEASED);
+    }
+    s->released = false;
+    return store_attach(s, false, err);
+}
+
 /* Lock held, let go for I/O: a failed drive is taken down and probed. */
 static void revive(struct shard_store *s)
 {
@@ -467,7 +511,7 @@ static void revive(struct shard_store *s)
     s->volume = NULL;
     pthread_mutex_unlock(&s->mutex);
     volume_free(v);
-    status = store_attach(s, false, &err);
+    status = reattach(s, &err);
     if (status == 0) {
         log_up(s);
     }

@@ -125,6 +125,10 @@ int shard_store_open(const struct shard_store_options *options,
 /* Finishes the queued requests and closes the drive. Returns false if its
  * opening still hangs: then it stays in memory, and may yet call may_make. */
 bool shard_store_close(struct shard_store *s);
+/* Closes the files of a working drive soon, so that its disk can be unmounted.
+ * The drive is FAILED until it has left its folder, and then recovers as usual.
+ */
+void shard_store_release(struct shard_store *s);
 
 struct shard_put {
     struct shard_key key;

@@ -142,6 +142,7 @@ struct shard_store {
     bool late;         /* shard_store_open has stopped waiting for that */
     int refusal;       /* its error, if that ends shard_store_open */
     atomic_uint steps; /* of its progress; needs no lock */
+    bool released;     /* and still in its folder */
     bool keeper_stop;
     bool compact_asked;         /* by a test, which waits for it */
     uint64_t copied_in_vain_ms; /* when compaction last found no room; or 0 */

@@ -28,6 +28,7 @@ struct place {
     atomic_bool asks;   /* an empty folder waits for drives_permit */
     atomic_uint permit; /* what it may become, once; or PLACEMENT_NO_DRIVE */
     atomic_bool removed;
+    uint64_t wiped; /* the attachment for which drives_wipe_once has begun */
 };
 
 struct drives {
@@ -304,6 +305,24 @@ static struct shard_store *drives_store(const struct drives *d, size_t i)
 {
     CHECK(i < d->count);
     return d->places[i].store;
+}
+
+void drives_release(struct drives *d, size_t i)
+{
+    shard_store_release(drives_store(d, i));
+}
+
+bool drives_wipe_once(struct drives *d, size_t i)
+{
+    struct shard_store *s = drives_store(d, i);
+    uint64_t attachment = shard_store_losses(s).opens;
+    int status;
+
+    if (d->places[i].wiped != attachment) {
+        d->places[i].wiped = attachment;
+        shard_store_wipe(s);
+    }
+    return shard_store_wipe_ended(s, &status, NULL);
 }
 
 const char *drives_path(const struct drives *d, size_t i)

@@ -104,6 +104,11 @@ void drives_permit(struct drives *d, uint16_t id, uint16_t as);
 void drives_note_removed(struct drives *d, uint16_t id, bool removed);
 /* Returns true if the @i-th drive has been removed from the cluster. */
 bool drives_removed(const struct drives *d, size_t i);
+/* Lets go of the @i-th drive's disk (shard_store_release). */
+void drives_release(struct drives *d, size_t i);
+/* Removes the bytes of deleted shards from the @i-th drive. One thread calls
+ * this until it returns true, which it also does if the drive refuses. */
+bool drives_wipe_once(struct drives *d, size_t i);
 
 /* Returns the weight of the drive in the folder @paths[i]. The weight
  * determines the drive's share of the data. It is the size, in MiB, of the disk

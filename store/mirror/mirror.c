@@ -315,6 +315,7 @@ static void destroy_old(struct mirror *m)
         facts.may_delete = false;
         plan(m, &facts, &doom);
     }
+    m->vacated = facts.may_delete ? m->removed & m->working : 0;
     destroy(m, &facts, &doom);
     doom_free(&doom);
     free(lines);
@@ -390,6 +391,7 @@ static void show(struct mirror *m)
         .late = m->working & ~m->listed,
         .shared = m->shared & m->serving,
         .inside = m->inside,
+        .vacated = m->vacated,
         .shares = m->shares,
         .looked_ms = m->looked_ms,
         .k = m->shape.k,

@@ -54,7 +54,8 @@ struct mirror_status {
     struct prospect prospect;       /* what the drives in service really have */
     bool unwanted;                  /* "off", "no-key" or "no-drives" */
     uint64_t serving, late, shared; /* bit i stands for drive i */
-    uint64_t inside; /* the drives that are lost with the data folder */
+    uint64_t vacated; /* removed drives with which the mirror has finished */
+    uint64_t inside;  /* the drives that are lost with the data folder */
     struct stream_name shares;
     /* @setup changes with the drives and the root key, and @contents also with
      * each base. That is 0 unless the mirror was "kept" at @looked_ms. */

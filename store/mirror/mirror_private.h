@@ -58,8 +58,8 @@ struct mirror {
     uint64_t assessed; /* sums up the listing that the prospect is of */
     struct err drive_trouble;
     struct mirror_pace pace;
-    uint64_t inside;     /* as in struct mirror_status */
-    atomic_uint damaged; /* any thread: a partition plus 1, or 0 */
+    uint64_t inside, vacated; /* as in struct mirror_status */
+    atomic_uint damaged;      /* any thread: a partition plus 1, or 0 */
 
     /* The root key's shares. */
     struct stream_name shares;

@@ -14,6 +14,7 @@
 #include "erasure/map_space.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
+#include "object/object_mend.h"
 #include "object/object_move.h"
 #include "store/open/layout.h"
 #include "store/store.h"
@@ -86,11 +87,50 @@ static void look(const struct store *store, struct plan_drives *p,
     buf_free(&r.layout);
 }
 
-int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
-                        struct err *err)
+/* Empties the slots of the working drive @id, and those that may lack shards.
+ */
+static void take_out(const struct store *store, struct map_list *maps,
+                     uint16_t id)
+{
+    struct object_owed owed;
+    uint32_t number = 0; /* of the group, across the maps */
+
+    object_owed_look(store->objects, &owed);
+    for (unsigned i = 0; i < maps->count; i++) {
+        for (uint32_t g = 0; g < maps->maps[i].count; g++, number++) {
+            uint16_t *slots = maps->maps[i].groups[g].slots;
+            uint32_t lacking = number < owed.count ? owed.slots[number] : 0;
+            for (unsigned n = 0; n < map_slots(&maps->maps[i]); n++) {
+                if (slots[n] == id || lacking >> n & 1) {
+                    slots[n] = PLACEMENT_NO_DRIVE;
+                }
+            }
+        }
+    }
+    free(owed.slots);
+}
+
+static unsigned groups_lost_without(const struct store *store, uint16_t id)
 {
     struct plan_drives now = {0};
     struct map_list maps = {0};
+    unsigned lost;
+
+    look(store, &now, 0);
+    layout_read_local(store, &maps);
+    if (drives_works(store->drives, id)) {
+        take_out(store, &maps, id);
+    }
+    lost = map_list_survives(&maps, now.list, now.count).groups_lost;
+    plan_drives_free(&now);
+    map_list_free(&maps);
+    return lost;
+}
+
+int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
+                        struct err *err)
+{
+    struct shard_store_stats drive;
     char *path;
     unsigned lost;
     int rc;
@@ -99,23 +139,23 @@ int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
         return err_set(err, ERR_NOT_FOUND, "there is no drive %u",
                        (unsigned)id);
     }
-    if (drives_works(store->drives, id)) {
+    drives_stats(store->drives, id, &drive);
+    if (drive.state == DRIVE_UP && drive.corrupt == 0) {
         return err_set(err, ERR_PRECONDITION,
                        "drive %u is healthy, and a single server removes only "
-                       "a drive that is lost",
+                       "a drive that is lost, full, unwritable or damaged",
                        (unsigned)id);
     }
-    look(store, &now, 0);
-    layout_read_local(store, &maps);
-    lost = map_list_survives(&maps, now.list, now.count).groups_lost;
-    plan_drives_free(&now);
-    map_list_free(&maps);
+    lost = groups_lost_without(store, (uint16_t)id);
     if (lost > 0 && !accept_loss) {
-        return err_set(err, ERR_PRECONDITION,
-                       "%u placement groups are unreadable: bring drives back "
-                       "first, or use --accept-loss",
-                       lost);
+        return err_set(
+            err, ERR_PRECONDITION,
+            "%u placement groups are unreadable without it: bring drives back "
+            "first, wait for repairs, or use --accept-loss",
+            lost);
     }
+    drives_release(store->drives,
+                   id); /* first: a working drive is taken back */
     path = removal_path(store, id);
     rc = fs_write(path, "", 0, 0600, err);
     free(path);

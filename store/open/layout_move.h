@@ -31,9 +31,9 @@ struct layout_mover {
     uint32_t done_epoch;
 };
 
-/* Gives up a drive that has failed, until a disk works in its folder again.
- * Returns ERR_NOT_FOUND, or ERR_PRECONDITION if it works, or if objects would
- * be unreadable and @accept_loss is false. */
+/* Gives up and closes a drive, until a disk works in its folder again. Returns
+ * ERR_NOT_FOUND, or ERR_PRECONDITION if it is healthy, or if objects would be
+ * unreadable and @accept_loss is false. */
 int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
                         struct err *err);
 /* Tells the drives, once they are open, which of them were removed. */

@@ -14,6 +14,7 @@
 #include "object/drives.h"
 #include "object/object_move.h"
 #include "store/jobs/jobs.h"
+#include "store/mirror/mirror.h"
 #include "store/open/layout_move.h"
 #include "store/store.h"
 #include "store/upkeep/search_pace.h"
@@ -123,6 +124,36 @@ static void settle(struct strays *w, bool anyway)
     }
 }
 
+/* Closes the drives that the cluster has removed. One that was removed by force
+ * may have the last copies of shards, which are handed on first. An empty one
+ * is wiped first, because no later erasure will reach it. */
+static void release_removed(struct strays *w)
+{
+    struct drives *drives = w->store->drives;
+
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        struct mirror_status mirror;
+        struct shard_info any;
+        bool finished;
+        if (!drives_removed(drives, i) || !drives_works(drives, i)) {
+            continue;
+        }
+        mirror_status(w->store->mirror, &mirror);
+        if ((mirror.vacated >> i & 1) == 0) {
+            continue;
+        }
+        if (drives_list(drives, i, NULL, &any, 1) == 0) {
+            finished = drives_wipe_once(drives, i);
+        } else {
+            settle(w, true);
+            finished = !w->waits && drives_list(drives, i, NULL, &any, 1) > 0;
+        }
+        if (finished && drives_removed(drives, i)) { /* and not replaced */
+            drives_release(drives, i);
+        }
+    }
+}
+
 static bool on_copied(void *arg, uint64_t bytes)
 {
     struct strays *w = arg;
@@ -146,6 +177,9 @@ static uint64_t strays_round(void *state)
         anyway = true;
     }
     settle(w, anyway);
+    if (w->store->cluster != NULL) {
+        release_removed(w);
+    }
     return ROUND_EVERY_MS;
 }
 

@@ -1,0 +1,191 @@
+"""Goal: disks are measured rightly, and can be enlarged, filled and replaced under a running server.
+
+Method: each drive has a small file system of its own, which needs root.
+"""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from rig import small_disk
+from rig.server import free_port
+from rig.storage.mirrored import Mirrored
+from rig.storage.mistakes import assert_has, fill, status
+from rig.util import MIB, eventually
+
+make_disk = small_disk.make_disk  # a fixture
+SIZE = 150_000
+both = pytest.mark.parametrize("clustered", [False, True], ids=["single", "cluster"])
+
+
+def succeeds(*command):
+    return subprocess.run(command, capture_output=True).returncode == 0
+
+
+@pytest.fixture
+def mount(tmp):
+    folders = []
+
+    def do(folder, *how):
+        os.makedirs(folder, exist_ok=True)
+        if not succeeds("mount", *how, folder):
+            pytest.skip("this file system cannot be mounted here")
+        folders.append(folder)
+
+    yield do
+    for folder in reversed(folders):
+        succeeds("umount", "--lazy", folder)
+
+
+@pytest.fixture
+def s(tmp, mount):
+    server = Mirrored(tmp, "--ec", "2+1", "--reserve", "1MiB", "--segment-bytes", "5MiB", drives=4, start=False)
+    yield server
+    server.close()
+
+
+def new_disk(mount, folder):
+    mount(folder, "-t", "tmpfs", "-o", "size=20m", "none")
+
+
+def enlarge(folder):
+    assert succeeds("mount", "-o", "remount,size=60m", folder)
+
+
+def start(s, mount, clustered, objects):
+    for folder in s.drives:
+        new_disk(mount, folder)
+    if clustered:
+        s.more += ["--cluster", f"127.0.0.1:{free_port()}"]
+    assert s.start().raw().request("PUT", "bkt").status == 200
+    return fill(s, "k", objects, SIZE)
+
+
+def is_whole(s):
+    now = status(s)
+    layout = now["cluster"]["layout"] if now.get("cluster") else now
+    return now["redundancy"]["state"] == "complete" and layout["moves_left"] == 0
+
+
+def first_drive(s):
+    return status(s)["drives"][0]
+
+
+@both
+def test_an_enlarged_disk_gets_more_data(s, mount, clustered):
+    bodies = start(s, mount, clustered, 60)
+    enlarge(s.drives[0])
+    eventually(lambda: first_drive(s)["shards"] >= 56 and is_whole(s), timeout=60)  # it had about 45
+    s.stop()
+    enlarge(s.drives[1])
+    s.start()
+    eventually(lambda: status(s)["drives"][1]["shards"] >= 56, timeout=60)
+    assert_has(s, bodies)
+
+
+@both
+def test_a_rebuild_that_does_not_fit_leaves_the_space_to_writes(s, mount, clustered):
+    bodies = start(s, mount, clustered, 250)
+    assert succeeds("umount", "--lazy", s.drives[0])
+    eventually(lambda: first_drive(s)["state"] == "failed")
+    before = [d["shards"] for d in status(s)["drives"]]
+    eventually(lambda: s.cli("drive", "rm", "0", "--force", check=False).returncode == 0)
+    if clustered:
+        said = json.loads(s.cli("cluster", "rebalance", "--json").stdout)
+        assert said["degraded"] > 0 and not said["complete"]
+    else:
+        assert status(s)["moves_left"] == 0
+    assert [d["shards"] for d in status(s)["drives"]] == before
+    bodies |= fill(s, "later", 5, SIZE)
+    for folder in s.drives[1:]:
+        enlarge(folder)
+    eventually(lambda: is_whole(s), timeout=60)
+    assert_has(s, bodies)
+
+
+def test_rebalance_does_not_take_moved_slots_for_rebuilt_shards(s, mount):
+    s.more += ["--repair-after", "1s"]
+    start(s, mount, True, 10)
+    s.cli("job", "pause", "mender")
+    assert succeeds("umount", "--lazy", s.drives[0])
+    eventually(lambda: status(s)["cluster"]["drives"][0]["slots"] == 0)
+    assert "not all shards have been checked and rebuilt" in s.cli("cluster", "rebalance", text=True).stdout
+
+
+def make_full(s, bodies):
+    assert not succeeds("dd", "if=/dev/zero", f"of={s.drives[0]}/filler", "bs=1M", "count=21")
+    eventually(lambda: fill(s, "more", 2, SIZE) and first_drive(s)["state"] == "full")
+    assert "Drive 0 is read-only." not in status(s)["survives"]["says"]
+
+
+def make_unwritable(s, bodies):
+    s.stop()
+    if not succeeds("chattr", "-R", "+i", s.drives[0]):
+        assert succeeds("mount", "-o", "remount,ro", s.drives[0])
+    assert first_drive(s.start())["state"] == "full"
+    assert "Drive 0 is read-only." in status(s)["survives"]["says"]
+
+
+def make_failing(s, bodies):
+    with open(pathlib.Path(s.drives[0], "00000000.seg"), "r+b") as file:
+        file.seek(8192)
+        file.write(bytes(MIB))
+    assert_has(s, bodies)
+    eventually(lambda: first_drive(s)["corrupt"] > 0)
+
+
+@both
+@pytest.mark.parametrize("spoil", [make_full, make_unwritable, make_failing])
+def test_a_disk_is_replaced_without_a_restart(s, mount, clustered, spoil):
+    bodies = start(s, mount, clustered, 30)
+    spoil(s, bodies)
+    if clustered:
+        s.cli("drive", "drain", "0")
+    remove = ["drive", "rm", "0"] + ([] if clustered else ["--force"])
+    eventually(lambda: s.cli(*remove, check=False).returncode == 0, timeout=60)
+    eventually(lambda: "can be unmounted" in first_drive(s)["reason"])
+    if clustered and spoil is make_failing:
+        left = b"".join(path.read_bytes() for path in pathlib.Path(s.drives[0]).glob("*.seg"))
+        assert not any(body[:64] in left for body in bodies.values())
+        assert not os.listdir(f"{s.drives[0]}/catalogue")
+    eventually(lambda: succeeds("umount", s.drives[0]), what="the release of the disk")
+    new_disk(mount, s.drives[0])
+    eventually(lambda: first_drive(s)["state"] == "up" and first_drive(s)["shards"] > 0 and is_whole(s), timeout=60)
+    assert_has(s, bodies)
+
+
+def test_a_full_drive_is_not_removed_while_objects_need_it(s, mount):
+    bodies = start(s, mount, False, 10)
+    make_full(s, bodies)
+    assert succeeds("umount", "--lazy", s.drives[1])
+    eventually(lambda: status(s)["drives"][1]["state"] == "failed")
+    assert b"unreadable without it" in s.cli("drive", "rm", "0", "--force", check=False).stderr
+    assert_has(s, bodies)
+
+
+def assert_share_one_disk(s):
+    s.start()
+    eventually(lambda: "4 drives share one disk" in str(status(s)["survives"]))
+
+
+def test_an_overlay_is_the_file_system_below_it(make_disk, s, mount):
+    top = make_disk(64).path
+    for name in "lower", "up per", "work":
+        os.mkdir(f"{top}/{name}")
+    mount(s.drives[0], "-t", "overlay", "-o", f"lowerdir={top}/lower,upperdir={top}/up per,workdir={top}/work", "none")
+    s.drives[1:] = [f"{top}/{name}" for name in "abc"]
+    assert_share_one_disk(s)
+
+
+@pytest.mark.skipif(not shutil.which("mkfs.btrfs"), reason="btrfs-progs is not installed")
+def test_subvolumes_share_their_own_disk(s, mount, tmp):
+    s.drives = []
+    for pool in f"{tmp}/a", f"{tmp}/b":
+        assert succeeds("truncate", "-s", "128M", f"{pool}.img") and succeeds("mkfs.btrfs", f"{pool}.img")
+        mount(pool, "-o", "loop", f"{pool}.img")
+        s.drives += [f"{pool}/{n}" for n in range(4)]
+    assert all(succeeds("btrfs", "subvolume", "create", folder) for folder in s.drives)
+    assert_share_one_disk(s)
