@@ -1,5 +1,7 @@
 # Prometheus alerts for Godwit. The description of each alert says what to do.
 # Scrape every server: http://SERVER:9000/-/metrics
+# If you scrape several clusters, give the targets of each a label "cluster". In Kubernetes,
+# the labels "namespace" and "service" already tell them apart.
 groups:
   - name: godwit
     rules:
@@ -48,7 +50,11 @@ groups:
           description: >-
             If the servers that `godwit status` names are running, check the network.
       - alert: GodwitCatalogueBehind
-        expr: max(godwit_catalogue_applied_index) - godwit_catalogue_applied_index > 20000
+        expr: >-
+          max by (job, cluster, namespace, service)
+          (godwit_catalogue_applied_index and godwit_cluster_servers > 0)
+          - on (job, cluster, namespace, service) group_right ()
+          (godwit_catalogue_applied_index and godwit_cluster_servers > 0) > 20000
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -86,7 +92,7 @@ groups:
             `godwit status` shows the reason. Mount a new disk with an empty folder at that
             drive's path (docs/operate/FAILURES.md).
       - alert: GodwitDriveFull
-        expr: godwit_drive_full == 1
+        expr: godwit_drive_full == 1 unless godwit_drive_removed == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -94,7 +100,7 @@ groups:
           description: >-
             Add a drive or a server.
       - alert: GodwitDriveFillsUp
-        expr: godwit_drive_free_bytes / godwit_drive_size_bytes < 0.1
+        expr: godwit_drive_free_bytes / godwit_drive_size_bytes < 0.1 unless godwit_drive_removed == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -102,7 +108,9 @@ groups:
           description: >-
             Add a drive or a server.
       - alert: GodwitDriveFullInAWeek
-        expr: predict_linear(godwit_drive_free_bytes[6h], 7 * 86400) < 0 and godwit_drive_size_bytes > 0
+        expr: >-
+          predict_linear(godwit_drive_free_bytes[6h], 7 * 86400) < 0 and godwit_drive_size_bytes > 0
+          unless godwit_drive_removed == 1
         for: 1h
         labels: {severity: info}
         annotations:
@@ -118,7 +126,7 @@ groups:
             Clients never receive damaged data. If the alert recurs, drain the drive and
             replace it.
       - alert: GodwitScrubLate
-        expr: godwit_drive_scrub_age_seconds > 90 * 86400
+        expr: godwit_drive_scrub_age_seconds > 90 * 86400 unless godwit_drive_removed == 1
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -189,7 +197,10 @@ groups:
           description: >-
             `godwit event ls` names the target. See "Refused events" in docs/operate/EVENTS.md.
       - alert: GodwitEventsLost
-        expr: delta(godwit_events_lost[10m]) > 0
+        # The leader reports the total, so a new leader's rise from 0 is no loss.
+        expr: >-
+          max by (job, cluster, namespace, service) (godwit_events_lost)
+          - max by (job, cluster, namespace, service) (max_over_time(godwit_events_lost[10m] offset 10m)) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} events were dropped because their target's queue was full"
