@@ -10,6 +10,8 @@
 #include "gateway/http/request.h"
 
 #define NAMES(a) (sizeof(a) / sizeof(a)[0])
+#define UNKNOWN "this sub-resource is not implemented"
+#define AMZ "x-amz-"
 
 enum level { SERVICE, BUCKET, KEY, NOWHERE };
 
@@ -103,6 +105,15 @@ static const char *const complete[] = {
     "list-type",   "versioning", "versions", "retention",  "legal-hold",
     "object-lock", "restore",    NULL};
 
+/* Arguments of operations that have no name in the query. Clients also send
+ * them empty. */
+static const char *const listing_arguments[] = {
+    "prefix",        "delimiter", "marker",   "max-keys",
+    "encoding-type", "query",     "calendar", NULL};
+static const char *const object_arguments[] = {
+    "versionId",          "uploadId",      "partNumber", "max-parts",
+    "part-number-marker", "encoding-type", NULL};
+
 const char *s3_subresource(size_t i)
 {
     if (i < NAMES(known)) {
@@ -161,15 +172,54 @@ static enum s3_op judge_put(const struct s3_route_input *in, enum s3_op op,
     return op;
 }
 
-/* S3 grows, and what is new comes as a parameter without a value: what is put
- * or deleted there must not be the object or the bucket itself. */
-static bool has_unknown_sub(const struct s3_route_input *in)
+static bool has_any_param(const struct s3_route_input *in,
+                          const char *const *names)
+{
+    for (; *names != NULL; names++) {
+        if (find_param(in, *names) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if the request would also fit @found if it were meant for an
+ * operation that is unknown here. */
+static bool is_ambiguous(const struct s3_route_input *in,
+                         const struct route *found)
+{
+    switch (found->op) {
+        /* Pages and probes add words such as ?download to these addresses, so
+         * only the names in ABSENT count there. */
+        case S3_OP_GetObject:
+        case S3_OP_HeadObject:
+        case S3_OP_HeadBucket:
+        case S3_OP_ListBuckets:
+            return false;
+        case S3_OP_ListObjects:
+            return !has_any_param(in, listing_arguments);
+        default: /* any operation on an upload has its uploadId */
+            return found->sub == NULL || strcmp(found->sub, "uploadId") == 0;
+    }
+}
+
+/* S3 names each new operation by a parameter without a value. */
+static bool is_operation_name(const struct request_param *p, bool is_read)
+{
+    if (p->value[0] != '\0' || p->name[0] == '\0') {
+        return false;
+    }
+    if (is_read && !isalpha((unsigned char)p->name[0])) {
+        return false; /* such as a timestamp that bypasses a cache */
+    }
+    return !names_have(object_arguments, p->name) &&
+           strncasecmp(p->name, AMZ, strlen(AMZ)) != 0;
+}
+
+static bool names_unknown_operation(const struct s3_route_input *in)
 {
     for (size_t i = 0; i < in->param_count; i++) {
-        const char *name = in->params[i].name;
-        if (in->params[i].value[0] == '\0' && name[0] != '\0' &&
-            strcmp(name, "versionId") != 0 && strcmp(name, "partNumber") != 0 &&
-            strncasecmp(name, "x-amz-", 6) != 0) {
+        if (is_operation_name(&in->params[i], strcmp(in->method, "GET") == 0)) {
             return true;
         }
     }
@@ -180,11 +230,8 @@ static enum s3_op judge(const struct s3_route_input *in,
                         const struct route *found, enum s3_error *refusal,
                         const char **why)
 {
-    if (found->sub == NULL &&
-        (strcmp(in->method, "PUT") == 0 || strcmp(in->method, "DELETE") == 0) &&
-        has_unknown_sub(in)) {
-        return refuse(refusal, why, S3_NotImplemented,
-                      "this sub-resource is not implemented");
+    if (is_ambiguous(in, found) && names_unknown_operation(in)) {
+        return refuse(refusal, why, S3_NotImplemented, UNKNOWN);
     }
     switch (found->op) {
         case S3_OP_PutObject:
@@ -243,7 +290,24 @@ enum s3_op s3_route(const struct s3_route_input *in, enum s3_error *refusal,
     if (sub != NULL) {
         return refuse_sub(sub, refusal, why);
     }
+    if (may_have_sub && names_unknown_operation(in)) {
+        return refuse(refusal, why, S3_NotImplemented, UNKNOWN);
+    }
     return refuse(refusal, why, S3_MethodNotAllowed, NULL);
+}
+
+const char *s3_route_absent_service(const char *authorization)
+{
+    if (authorization == NULL) {
+        return NULL;
+    }
+    if (strstr(authorization, "/s3express/aws4_request") != NULL) {
+        return "directory buckets are not implemented";
+    }
+    if (strstr(authorization, "/s3-object-lambda/aws4_request") != NULL) {
+        return "S3 Object Lambda is not implemented";
+    }
+    return NULL;
 }
 
 /* ---- names ---- */

@@ -3,7 +3,8 @@
  * Pure functions. A request is an operation by its method, whether it names a
  * bucket and a key, and its sub-resource: the one query parameter that changes
  * what is meant (?acl, ?uploads). A sub-resource that S3 has and we have not is
- * refused by name, never taken for the plain operation.
+ * refused by name, never taken for the plain operation. So is an unknown
+ * parameter without a value, unless the request shows its operation otherwise.
  *
  * Source: AWS S3 API Reference, operations; "General purpose bucket naming
  * rules"; "Naming Amazon S3 objects"; "Virtual hosting of general purpose
@@ -36,6 +37,11 @@ struct s3_route_input {
  * *@why (NULL: the table's message; static). */
 enum s3_op s3_route(const struct s3_route_input *in, enum s3_error *refusal,
                     const char **why);
+
+/* Some operations differ from ours only by the service that they are signed
+ * for. Returns the sentence that refuses a request with this Authorization
+ * header (which may be NULL), or NULL. */
+const char *s3_route_absent_service(const char *authorization);
 
 /* The sub-resource names that the router knows; NULL past the last. */
 const char *s3_subresource(size_t i);

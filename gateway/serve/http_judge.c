@@ -299,6 +299,15 @@ static void send_to_console(struct request *r)
                  strrchr(r->gateway->endpoint, ':'));
 }
 
+/* Returns false if an error reply was sent. */
+static bool check_service(struct request *r)
+{
+    const char *why =
+        s3_route_absent_service(request_header(r, "authorization"));
+
+    return why == NULL || reply_refuse(r, S3_NotImplemented, "%s", why);
+}
+
 static bool route(struct request *r)
 {
     struct s3_route_input in = {
@@ -438,7 +447,7 @@ bool http_judge_headers(struct request *r)
     if (r->op == S3_OP_Website) {
         return judge_website(r);
     }
-    if (!parse_params(r)) {
+    if (!parse_params(r) || !check_service(r)) {
         return false;
     }
     if (request_is_admin(r)) {
