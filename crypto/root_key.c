@@ -2,10 +2,8 @@
 
 #include <fcntl.h>
 #include <openssl/evp.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -152,29 +150,6 @@ int root_keys_load(const char *path, const uint8_t *salt, struct root_keys *out,
     buf_wipe(&text);
     buf_wipe(&bytes);
     return rc;
-}
-
-int root_keys_ask(const char *command, struct root_keys *out, struct err *err)
-{
-    char text[TEXT_MAX];
-    size_t len;
-    int status;
-    FILE *f = popen(command, "re");
-
-    if (f == NULL) {
-        return err_errno(err, "%s", command);
-    }
-    setvbuf(f, NULL, _IONBF, 0); /* no copy of the keys is left in one */
-    len = fread(text, 1, sizeof text, f);
-    status = pclose(f);
-    if (status != 0) {
-        status = WIFEXITED(status) ? WEXITSTATUS(status) : 128;
-        err_set(err, ERR_IO, "%s: exited with status %d", command, status);
-    }
-    status = status != 0 ? ERR_IO
-                         : root_keys_parse(command, text, len, NULL, out, err);
-    mem_wipe(text, sizeof text);
-    return status;
 }
 
 /* ---- a file of ours ---- */

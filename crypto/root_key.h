@@ -44,13 +44,9 @@ struct root_keys {
 int root_keys_parse(const char *from, const void *text, size_t len,
                     const uint8_t *salt, struct root_keys *out,
                     struct err *err);
-/* root_keys_load reads keys from a file, and returns ERR_NOT_FOUND if the file
- * is missing. root_keys_ask runs a shell command, waits for the command to
- * exit, and reads keys from the command's output. It returns ERR_IO if the
- * command fails. */
+/* Reads keys from a file. Returns ERR_NOT_FOUND if the file is missing. */
 int root_keys_load(const char *path, const uint8_t *salt, struct root_keys *out,
                    struct err *err);
-int root_keys_ask(const char *command, struct root_keys *out, struct err *err);
 
 bool root_keys_has(const struct root_keys *keys, const uint8_t key[ROOT_KEY]);
 /* Appends @key, unless it is already present or the list is full. */

@@ -1272,6 +1272,7 @@ paths:
                 properties:
                   cluster: {type: string}
                   digest: {type: integer, description: "Equal at sites that know the same changes"}
+                  can_block_sse_c: {type: boolean, description: "False while a server of this site is too old to enforce BlockedEncryptionTypes"}
                   owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
                   trouble: {type: string}
                   sites:
@@ -2030,6 +2031,7 @@ components:
       properties:
         running: {type: boolean, description: "Whether a rehearsal that was asked for has yet to end"}
         failure: {type: string, description: "Why the last such rehearsal did not succeed; empty if it did"}
+        untested: {type: string, description: "What a recovery needs and this server's rehearsals leave out; empty if nothing"}
         succeeded_ms: {$ref: "#/components/schemas/Ms"}
     Status:
       type: object

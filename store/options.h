@@ -41,6 +41,7 @@ struct server_options {
     char *tls_cert;
     char *tls_key;
     char *master_key, *master_key_passphrase, *master_key_command;
+    uint64_t master_key_check_ms; /* 0: the command may ask a person */
     char *log_level;
     uint64_t bucket_metrics, device_metrics;
     uint64_t memory_bytes; /* 0 if not given: see server_memory_bytes */

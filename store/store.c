@@ -22,6 +22,7 @@
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/master_keys.h"
+#include "store/keys/root_source.h"
 #include "store/limits/rates.h"
 #include "store/logs/audit.h"
 #include "store/logs/server_log.h"
@@ -144,6 +145,7 @@ int store_open(struct store *store, struct err *err)
 
 static void open_for_requests(struct store *store)
 {
+    root_source_forget();
     timekeeper_begin(store);
     meta_add_checksums(store->meta);
     store->jobs = jobs_start(store);

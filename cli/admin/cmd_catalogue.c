@@ -237,6 +237,19 @@ static int ask_shrink(const struct options *o, struct err *err)
     return rc;
 }
 
+static void print_rehearsed(const struct options *o, const char *untested)
+{
+    if (untested[0] == '\0') {
+        result_texts(o->common.json, STRINGS("rehearsal", "succeeded"));
+        puts("this server could read all that a recovery needs of it");
+        return;
+    }
+    result_texts(o->common.json,
+                 STRINGS("rehearsal", "succeeded", "untested", untested));
+    puts("this server could read the stored data that a recovery needs of it");
+    cli_print_line("", untested);
+}
+
 static int rehearse(const struct options *o, struct err *err)
 {
     struct answer a = {0};
@@ -251,8 +264,7 @@ static int rehearse(const struct options *o, struct err *err)
         rc = err_set(err, ERR_IO, "%s",
                      answer_text(a.root, "rehearsal.failure"));
     } else if (rc == 0) {
-        result_texts(o->common.json, STRINGS("rehearsal", "succeeded"));
-        puts("this server could read all that a recovery needs of it");
+        print_rehearsed(o, answer_text(a.root, "rehearsal.untested?"));
     }
     answer_free(&a);
     return rc;

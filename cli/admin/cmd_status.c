@@ -340,6 +340,7 @@ static void print_survival(const struct json_node *json)
     const struct json_node *s = answer_at(json, "survives");
 
     answer_print(json, "Rehearsed  {rehearsal.succeeded_ms:time|not yet}\n");
+    answer_print_set(json, "           {rehearsal.untested?}\n");
     answer_print(s,
                  "Survives   lost drives: {drives:n}; lost disks: {disks:n}; ");
     answer_print(s, answer_at(s, "drives_with_data_folders")->kind == JSON_NULL

@@ -306,7 +306,7 @@ struct survey admin_status_json(struct store *store, struct json_writer *w)
     }
     admin_follow_json(store, w);
     mirror_json(w, store->mirror);
-    rehearsal_json(w);
+    rehearsal_json(store, w);
     admin_traffic_json(w);
     json_write_object(w, "clock");
     timekeeper_json(store, w);

@@ -111,6 +111,6 @@ int admin_rehearse(struct request *r, struct err *err)
 {
     (void)err;
     rehearsal_ask();
-    rehearsal_json(r->json);
+    rehearsal_json(r->store, r->json);
     return 0;
 }

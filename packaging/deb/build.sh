@@ -40,6 +40,8 @@ add_service() {
     [ "$(cut -d. -f1 /etc/debian_version)" != 12 ] || lib=lib
     install -D -m 644 "$here/../systemd/$package.service" \
         "$tree/$lib/systemd/system/$package.service"
+    [ "$package" != godwit ] ||
+        install -D -m 644 "$here/../systemd/tpm.conf" "$tree/usr/share/godwit/tpm.conf"
     install -D -m 644 "$here/../etc/$package.conf" \
         "$tree$(cat "$here/$package/conffiles")"
     install -m 644 "$here/$package/conffiles" "$tree/DEBIAN/"

@@ -96,7 +96,7 @@ static int take_theirs(struct store *store, const struct master_roots *old,
 {
     struct root_keys theirs = {.count = 0};
     char *source = root_source_text(store);
-    int rc = root_source_read(store, &theirs, err);
+    int rc = root_source_read_again(store, &theirs, err);
 
     for (size_t i = 0; i < old->keys.count; i++) {
         if (old->in_use >> i & 1) {
@@ -244,7 +244,7 @@ static int choose(struct store *store, uint8_t keys[2 * ROOT_KEY],
         rc = err_set(err, ERR_PRECONDITION, "this server has no root key");
     } else if (!root_source_is_provided(store)) {
         rng_bytes(keys, ROOT_KEY);
-    } else if ((rc = root_source_read(store, &theirs, err)) == 0) {
+    } else if ((rc = root_source_read_again(store, &theirs, err)) == 0) {
         memcpy(keys, theirs.key[0], ROOT_KEY);
     } else {
         rc = err_wrap(err, ERR_PRECONDITION, "cannot read the new root key");

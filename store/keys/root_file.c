@@ -93,7 +93,7 @@ static int check_source(struct store *store, const uint8_t root[ROOT_KEY],
     bool none = root_source_is_none(store); /* a new key is in the own file */
     char *source = none ? root_source_file(store) : root_source_text(store);
     int rc = none ? root_keys_load(source, NULL, &found, err)
-                  : root_source_read(store, &found, err);
+                  : root_source_read_again(store, &found, err);
 
     if (rc == 0 && !root_keys_has(&found, root)) {
         rc = err_set(err, ERR_MISMATCH, "%s: holds another key", source);

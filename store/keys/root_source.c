@@ -1,15 +1,31 @@
 #include "store/keys/root_source.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/mem.h"
 #include "crypto/root_key.h"
+#include "store/keys/key_command.h"
 #include "store/options.h"
 #include "store/store.h"
 
 #define NONE "none"
+#define NOTICE_MS 10000
+#define TIMEOUT_MS 60000
+
+/* Runs of the command take turns, because a token may have only one session. */
+static pthread_mutex_t command_mutex = PTHREAD_MUTEX_INITIALIZER;
+
+/* The result of the first run, under that mutex. It belongs to the process,
+ * because a start or a restore works with several struct store. */
+static struct {
+    bool has_run;
+    int status;
+    struct err err;
+    struct root_keys keys;
+} first;
 
 int root_source_check(const struct server_options *o, struct err *err)
 {
@@ -63,9 +79,28 @@ char *root_source_text(const struct store *store)
         return mem_printf("--master-key-passphrase %s",
                           o->master_key_passphrase);
     }
-    return o->master_key_command != NULL
-               ? mem_printf("--master-key-command %s", o->master_key_command)
-               : root_source_own(store);
+    return o->master_key_command != NULL ? mem_strdup(KEY_COMMAND_NAME)
+                                         : root_source_own(store);
+}
+
+static int run_once(const char *text, struct root_keys *out, struct err *err)
+{
+    const struct key_command command = {.text = text, .notice_ms = NOTICE_MS};
+    int rc;
+
+    pthread_mutex_lock(&command_mutex);
+    if (!first.has_run) {
+        first.status = key_command_run(&command, &first.keys, &first.err);
+        first.has_run = true;
+    }
+    rc = first.status;
+    if (rc == 0) {
+        *out = first.keys;
+    } else {
+        err_set(err, rc, "%s", first.err.text);
+    }
+    pthread_mutex_unlock(&command_mutex);
+    return rc;
 }
 
 int root_source_read(const struct store *store, struct root_keys *out,
@@ -76,7 +111,7 @@ int root_source_read(const struct store *store, struct root_keys *out,
     int rc;
 
     if (o->master_key_command != NULL) {
-        rc = root_keys_ask(o->master_key_command, out, err);
+        rc = run_once(o->master_key_command, out, err);
     } else if (o->master_key_passphrase != NULL) {
         rc = root_keys_load(o->master_key_passphrase, store->cluster_id, out,
                             err);
@@ -84,5 +119,32 @@ int root_source_read(const struct store *store, struct root_keys *out,
         rc = root_keys_load(own != NULL ? own : o->master_key, NULL, out, err);
     }
     free(own);
+    return rc;
+}
+
+void root_source_forget(void)
+{
+    pthread_mutex_lock(&command_mutex);
+    mem_wipe(&first, sizeof first);
+    pthread_mutex_unlock(&command_mutex);
+}
+
+int root_source_read_again(const struct store *store, struct root_keys *out,
+                           struct err *err)
+{
+    const struct key_command command = {
+        .text = store->options->master_key_command,
+        .unattended = store->options->master_key_check_ms != 0,
+        .notice_ms = NOTICE_MS,
+        .timeout_ms = TIMEOUT_MS,
+        .cancel = &store->leaving};
+    int rc;
+
+    if (command.text == NULL) {
+        return root_source_read(store, out, err);
+    }
+    pthread_mutex_lock(&command_mutex);
+    rc = key_command_run(&command, out, err);
+    pthread_mutex_unlock(&command_mutex);
     return rc;
 }

@@ -36,9 +36,17 @@ bool root_source_is_none(const struct store *store);
  * messages. The caller frees it. */
 char *root_source_text(const struct store *store);
 
-/* Reads the root keys. Returns ERR_NOT_FOUND for a missing file, or an error of
- * root_keys_load. */
+/* Reads the root keys for a start, or for work on a stopped server. A command
+ * may ask a person, so it has no time limit, and runs only once: further calls
+ * in this process get the same result. Returns ERR_NOT_FOUND for a missing
+ * file, or an error of root_keys_load or key_command_run. */
 int root_source_read(const struct store *store, struct root_keys *out,
                      struct err *err);
+/* Wipes the result that root_source_read has kept. */
+void root_source_forget(void);
+/* Reads what the source holds now, for a running server. A command is ended
+ * after a minute, or when the server stops. */
+int root_source_read_again(const struct store *store, struct root_keys *out,
+                           struct err *err);
 
 #endif

@@ -15,6 +15,7 @@
 #include "meta/tables/history/meta_follow.h"
 #include "store/follow/follower.h"
 #include "store/jobs/jobs.h"
+#include "store/keys/root_check.h"
 #include "store/mirror/mirror.h"
 #include "store/open/way_back.h"
 #include "store/store.h"
@@ -49,12 +50,13 @@ void rehearsal_ask(void)
     job_wake(r.job);
 }
 
-void rehearsal_json(struct json_writer *w)
+void rehearsal_json(const struct store *store, struct json_writer *w)
 {
     pthread_mutex_lock(&r.mutex);
     json_write_object(w, "rehearsal");
     json_write_bool(w, "running", r.done != r.asked);
     json_write_text(w, "failure", r.failure.text);
+    json_write_text(w, "untested", root_check_untested(store));
     json_write_u64(w, "succeeded_ms", r.succeeded_ms);
     json_write_end(w);
     pthread_mutex_unlock(&r.mutex);
@@ -161,17 +163,26 @@ static int rehearse(struct err *err)
     r.fails = rc == ERR_CORRUPT || rc == ERR_BUSY ? r.fails + 1 : 0;
     r.again_ms =
         clock_mono_ms() + backoff_ms(r.fails, TRY_MS * 2, AGAIN_MAX_MS);
-    if (rc == 0) {
-        note_success(true);
-    }
     if (rc == ERR_CORRUPT) {
         alarm_raise(&failed_alarm, 0, "%s", err->text);
     } else if (rc != ERR_BUSY) {
         alarm_clear(&failed_alarm, 0);
     }
-    return rc != ERR_NOT_FOUND
-               ? rc
-               : err_set(err, rc, "this server keeps no mirror and no copy");
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    /* All of that was decrypted with the key in memory, which a recovery would
+     * not have. */
+    if (root_check_now(r.store, err) != 0) {
+        r.fails = 1;
+        r.again_ms = clock_mono_ms() + ROOT_CHECK_RETRY_MS;
+        return ERR_PRECONDITION;
+    }
+    if (rc == ERR_NOT_FOUND) {
+        return err_set(err, rc, "this server keeps no mirror and no copy");
+    }
+    note_success(true);
+    return 0;
 }
 
 static uint64_t rehearse_round(void *store)

@@ -113,7 +113,7 @@ def test_it_comes_from_where_the_operator_keeps_it(store, tmp):
     assert opens(s)
     s.stop()
     s.flags[-1] = "exit 7"
-    assert "exit 7: exited with status 7" in refused(s)
+    assert "--master-key-command: exited with status 7" in refused(s)
     assert "give only one of" in refused(s, "--master-key", path)
     write(path, "correct horse battery staple")
     p = store("--master-key-passphrase", path)

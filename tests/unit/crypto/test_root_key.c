@@ -173,20 +173,6 @@ static void a_passphrase_makes_a_key(void **state)
     assert_string_equal(text_hex(got.key[0], ROOT_KEY, hex), want);
 }
 
-static void a_command_prints_keys(void **state)
-{
-    struct root_keys got;
-    struct err err;
-
-    (void)state;
-    assert_int_equal(root_keys_ask("echo " KEY, &got, NULL), 0);
-    assert_int_equal(got.count, 1);
-    assert_int_equal(root_keys_ask("echo " KEY "; exit 3", &got, &err), ERR_IO);
-    assert_string_equal(err.text, "echo " KEY "; exit 3: exited with status 3");
-    assert_int_equal(root_keys_ask("true", &got, &err), ERR_CORRUPT);
-    assert_string_equal(err.text, "true: contains no key");
-}
-
 static void marks_tell_keys_apart(void **state)
 {
     uint8_t key[ROOT_KEY] = {1}, one[ROOT_MARK], two[ROOT_MARK];
@@ -209,7 +195,6 @@ int main(void)
         cmocka_unit_test(a_marked_passphrase_is_the_plain_one_and_the_marked),
         cmocka_unit_test(what_is_no_key_is_refused),
         cmocka_unit_test(a_passphrase_makes_a_key),
-        cmocka_unit_test(a_command_prints_keys),
         cmocka_unit_test(marks_tell_keys_apart),
     };
 
