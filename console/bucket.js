@@ -84,17 +84,23 @@ async function lock(bucket, isSet) {
 }
 
 async function encryption(bucket, isSet) {
-  const by = all(all(await get(bucket, "encryption", isSet), "Rule")[0],
-    "ApplyServerSideEncryptionByDefault")[0];
+  const rule = all(await get(bucket, "encryption", isSet), "Rule")[0];
+  const by = all(rule, "ApplyServerSideEncryptionByDefault")[0];
+  // A block of SSE-C is in the same document, and stays.
+  const block = text(rule, "BlockedEncryptionTypes", "EncryptionType") === "SSE-C"
+    ? xml("BlockedEncryptionTypes", xmlText("EncryptionType", "SSE-C")) : "";
   const [cipher, key] = [text(by, "SSEAlgorithm"), text(by, "KMSMasterKeyID")];
   const edit = () => change({ title: "Default encryption", body: [
     field("Encryption", choice("how", CIPHERS, cipher), "Existing objects are not changed."),
     field("Master key", h("input", { name: "name", value: key, placeholder: "s3" }),
       "Only for SSE-KMS.")],
-  act: ({ how, name }) => how === "" ? drop(bucket, "encryption")
-    : put(bucket, "encryption", xml("ServerSideEncryptionConfiguration",
-      xml("Rule", xml("ApplyServerSideEncryptionByDefault", xmlText("SSEAlgorithm", how),
-        how === "aws:kms" && name ? xmlText("KMSMasterKeyID", name) : "")))) });
+  act: ({ how, name }) => {
+    const id = how === "aws:kms" && name ? xmlText("KMSMasterKeyID", name) : "";
+    const chosen = how && xml("ApplyServerSideEncryptionByDefault", xmlText("SSEAlgorithm", how), id);
+    return chosen || block
+      ? put(bucket, "encryption", xml("ServerSideEncryptionConfiguration", xml("Rule", chosen, block)))
+      : drop(bucket, "encryption");
+  } });
 
   return panel("Default encryption", small("Edit", "default encryption", edit),
     h("p", {}, cipher ? badge("good", cipher === "AES256" ? "SSE-S3" : `SSE-KMS, key ${key || "s3"}`)

@@ -195,7 +195,26 @@ static int plan_public(const struct bucket *b, bool on,
     return rc;
 }
 
-/* "on" alone keeps the key that the bucket has. */
+static void write_default_encryption(const char *kms_key, bool bucket_key,
+                                     struct buf *out)
+{
+    buf_str(out, "<ApplyServerSideEncryptionByDefault>");
+    if (kms_key[0] != '\0') {
+        buf_printf(out,
+                   "<SSEAlgorithm>aws:kms</SSEAlgorithm>"
+                   "<KMSMasterKeyID>%s</KMSMasterKeyID>",
+                   kms_key);
+    } else {
+        buf_str(out, "<SSEAlgorithm>AES256</SSEAlgorithm>");
+    }
+    buf_str(out, "</ApplyServerSideEncryptionByDefault>");
+    if (bucket_key) {
+        buf_str(out, "<BucketKeyEnabled>true</BucketKeyEnabled>");
+    }
+}
+
+/* "on" alone keeps the key that the bucket has. A block of SSE-C is in the same
+ * document, and stays. */
 static int plan_encryption(const struct bucket *b,
                            const struct bucket_wishes *w,
                            struct bucket_plan *plan, struct err *err)
@@ -211,24 +230,19 @@ static int plan_encryption(const struct bucket *b,
         return rc;
     }
     document = add_step(plan, "encryption");
-    if (w->encryption == WISH_OFF) {
+    if (w->encryption == WISH_OFF && !now.blocks_sse_c) {
         return 0;
     }
-    buf_str(document, "<ServerSideEncryptionConfiguration" XMLNS
-                      "><Rule><ApplyServerSideEncryptionByDefault>");
-    if (w->kms_key[0] != '\0') {
-        buf_printf(document,
-                   "<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>%s</"
-                   "KMSMasterKeyID>",
-                   w->kms_key);
-    } else {
-        buf_str(document, "<SSEAlgorithm>AES256</SSEAlgorithm>");
+    buf_str(document, "<ServerSideEncryptionConfiguration" XMLNS "><Rule>");
+    if (w->encryption != WISH_OFF) {
+        write_default_encryption(w->kms_key, now.bucket_key, document);
     }
-    buf_printf(
-        document,
-        "</ApplyServerSideEncryptionByDefault>%s</Rule>"
-        "</ServerSideEncryptionConfiguration>",
-        now.bucket_key ? "<BucketKeyEnabled>true</BucketKeyEnabled>" : "");
+    if (now.blocks_sse_c) {
+        buf_str(document,
+                "<BlockedEncryptionTypes><EncryptionType>SSE-C"
+                "</EncryptionType></BlockedEncryptionTypes>");
+    }
+    buf_str(document, "</Rule></ServerSideEncryptionConfiguration>");
     return 0;
 }
 

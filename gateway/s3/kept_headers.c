@@ -74,7 +74,7 @@ static bool judge_redirect(struct request *r, const char *value)
 /* Of one whose name begins with x-amz-. */
 static bool judge_header(struct request *r, const char *name, const char *value)
 {
-    if (s3_sse_knows(name)) { /* s3_sse_asked */
+    if (s3_sse_knows(name, value)) { /* s3_sse_asked */
         return true;
     }
     if (is_refused(name)) {

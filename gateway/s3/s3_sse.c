@@ -4,12 +4,15 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_upload.h"
 #include "meta/meta.h"
+#include "store/identity/access.h"
 #include "store/keys/master_keys.h"
+#include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define SSE "x-amz-server-side-encryption"
@@ -81,12 +84,49 @@ static void reply_no_key(struct request *r, enum sse_kind kind, int rc,
 
 /* ---- what seals ---- */
 
+static bool is_from_site(const struct request *r)
+{
+    return r->user != NULL && r->user->root &&
+           text_starts(r->auth.access_key, SITE_KEY_PREFIX);
+}
+
+/* Enforces the bucket's BlockedEncryptionTypes. The sites of a group share that
+ * setting, so an object that one of them has accepted, perhaps before the
+ * block, must still reach the others. Returns false if an error reply was sent.
+ */
+static bool bucket_allows(struct request *r, enum sse_kind kind)
+{
+    struct err err = {{0}};
+    bool blocks = true;
+    int rc;
+
+    if (kind != SSE_C || is_from_site(r)) {
+        return true;
+    }
+    rc = sse_c_is_blocked(r->store, r->bucket, !request_on_loop(r), &blocks,
+                          &err);
+    if (!request_ok(r, rc, &err)) {
+        return false;
+    }
+    if (blocks) {
+        return reply_refuse(
+            r, S3_AccessDenied,
+            "this bucket's BlockedEncryptionTypes forbid uploads "
+            "with a customer-provided key (SSE-C)");
+    }
+    return true;
+}
+
 bool s3_sse_new_as(struct request *r, const struct sse_how *how,
                    const uint8_t *key, struct sse **out)
 {
     struct err err = {{0}};
-    int rc = sse_make(r->store, how, !request_on_loop(r), key, out, &err);
+    int rc;
 
+    if (!bucket_allows(r, how->kind)) {
+        return false;
+    }
+    rc = sse_make(r->store, how, !request_on_loop(r), key, out, &err);
     if (rc != 0) {
         reply_no_key(r, how->kind, rc, &err);
     }
@@ -132,6 +172,9 @@ static bool new_part(struct request *r, const void *attrs, size_t len,
     bool good;
 
     sse_how_of(attrs, len, &how);
+    if (!bucket_allows(r, how.kind)) {
+        return false;
+    }
     if (s3_sse_is_replica(r)) {
         return s3_sse_new_replica(r, &how, out);
     }
@@ -181,7 +224,7 @@ bool s3_sse_new(struct request *r, struct sse **out)
         return new_of_upload(r, out);
     }
     if (s3_sse_is_replica(r)) {
-        return s3_sse_new_replica(r, NULL, out);
+        return bucket_allows(r, SSE_C) && s3_sse_new_replica(r, NULL, out);
     }
     good = s3_sse_asked(r, &how) && s3_sse_new_as(r, &how, NULL, out);
     mem_wipe(&how, sizeof how);
@@ -199,7 +242,7 @@ bool s3_sse_may_complete(struct request *r, const void *attrs, size_t len)
         reply_no_key(r, how.kind, ERR_DENIED, &err);
         return false;
     }
-    return true;
+    return bucket_allows(r, how.kind);
 }
 
 /* ---- reads ---- */

@@ -34,8 +34,8 @@ bool s3_sse_asked(struct request *r, struct sse_how *how);
 /* SSE-C: the client's key, where @r has one, for the object or (@source) for
  * the source of a copy. False: a reply was made. */
 bool s3_sse_client(struct request *r, bool source, struct sse_how *how);
-/* Is the header one of those that are obeyed? */
-bool s3_sse_knows(const char *header);
+/* Is the header one of those that are obeyed, or an empty context? */
+bool s3_sse_knows(const char *header, const char *value);
 
 /* ---- what seals ---- */
 
@@ -49,7 +49,8 @@ bool s3_sse_new(struct request *r, struct sse **out);
 bool s3_sse_new_as(struct request *r, const struct sse_how *how,
                    const uint8_t *key, struct sse **out);
 /* Checks that the master key of the upload with these @attrs, if it has one, is
- * enabled. Returns false if an error reply was sent. */
+ * enabled, and that the bucket does not block its encryption. Returns false if
+ * an error reply was sent. */
 bool s3_sse_may_complete(struct request *r, const void *attrs, size_t len);
 /* What the answer says. */
 void s3_sse_reply(struct request *r, const struct sse *s);

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -17,6 +18,8 @@
 #define SSE "x-amz-server-side-encryption"
 #define KEY_ID SSE "-aws-kms-key-id"
 #define BUCKET_KEY SSE "-bucket-key-enabled"
+#define CONTEXT SSE "-context"
+#define EMPTY_CONTEXT_MAX 64 /* in base64; leaves room for white space */
 #define SOURCE "x-amz-copy-source-server-side-encryption-customer-"
 
 enum s3_error s3_sse_judge(const struct s3_sse_headers *h,
@@ -101,7 +104,32 @@ bool s3_sse_client(struct request *r, bool source, struct sse_how *how)
     return true;
 }
 
-bool s3_sse_knows(const char *header)
+/* Some clients send a context with every SSE-KMS upload, even if they have
+ * none: the base64 of {}, or of null, as Go writes a map that was never made.
+ */
+static bool is_empty_context(const char *base64)
+{
+    size_t len = strlen(base64), json_len = 0;
+    char json[EMPTY_CONTEXT_MAX];
+    struct json_tree *tree = NULL;
+    const struct json_node *root;
+    bool is_empty;
+
+    if (len == 0) {
+        return true;
+    }
+    if (len > sizeof json || !text_unbase64(base64, len, json, &json_len) ||
+        json_tree_read(json, json_len, &tree, NULL) != 0) {
+        return false;
+    }
+    root = json_tree_root(tree);
+    is_empty = root->kind == JSON_NULL ||
+               (root->kind == JSON_OBJECT && root->count == 0);
+    json_tree_free(tree);
+    return is_empty;
+}
+
+bool s3_sse_knows(const char *header, const char *value)
 {
     static const char *const known[] = {SSE,
                                         KEY_ID,
@@ -112,6 +140,9 @@ bool s3_sse_knows(const char *header)
                                         REPLICA_SEALED_HEADER,
                                         NULL};
 
+    if (text_ieq(header, CONTEXT)) {
+        return is_empty_context(value);
+    }
     return strncasecmp(header, SSE, strlen(SSE)) == 0 &&
            names_have_any_case(known, header);
 }
@@ -209,8 +240,11 @@ bool s3_sse_must_ask(struct request *r)
     if (r->op == S3_OP_UploadPart || s3_sse_is_replica(r)) {
         return true;
     }
-    if (sse != NULL || request_header(r, SSE "-customer-key") != NULL) {
-        return sse != NULL;
+    if (sse != NULL) {
+        return true;
+    }
+    if (request_header(r, SSE "-customer-key") != NULL) {
+        return !by_bucket(r, &how); /* which may block SSE-C */
     }
     return !by_bucket(r, &how) || how.kind != SSE_NONE;
 }

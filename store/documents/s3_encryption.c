@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/text.h"
 #include "store/documents/config_judge.h"
@@ -15,6 +16,37 @@
 
 #define ALIAS "alias/"
 #define ROOT "ServerSideEncryptionConfiguration"
+#define BLOCKED "BlockedEncryptionTypes"
+
+/* Releases before 0.5.0 take a document with this element for
+ * one without a default, and would store plaintext. Other sites may run such a
+ * program, so the element is stored inside an XML comment, which they skip. */
+struct tags {
+    const char *open, *close;
+};
+static const struct tags shown = {"<" BLOCKED ">", "</" BLOCKED ">"};
+static const struct tags stored = {"<!--<" BLOCKED ">", "</" BLOCKED ">-->"};
+
+/* Appends @document to @out, with the tags @from replaced by @to. */
+static void retag(const char *document, size_t len, const struct tags *from,
+                  const struct tags *to, struct buf *out)
+{
+    const char *open = memmem(document, len, from->open, strlen(from->open));
+    const char *close = memmem(document, len, from->close, strlen(from->close));
+    const char *inside, *rest;
+
+    if (open == NULL || close == NULL || close < open) {
+        buf_append(out, document, len);
+        return;
+    }
+    inside = open + strlen(from->open);
+    rest = close + strlen(from->close);
+    buf_append(out, document, (size_t)(open - document));
+    buf_str(out, to->open);
+    buf_append(out, inside, (size_t)(close - inside));
+    buf_str(out, to->close);
+    buf_append(out, rest, len - (size_t)(rest - document));
+}
 
 bool s3_sse_key_name(const char *id, char name[META_MASTER_NAME_MAX + 1])
 {
@@ -83,14 +115,39 @@ static enum s3_error read_default(const struct s3_node *by,
     return S3_OK;
 }
 
+static enum s3_error read_blocked(const struct s3_node *blocked,
+                                  struct s3_encryption *out, struct err *err)
+{
+    static const char *const names[] = {"*EncryptionType", NULL};
+    bool says_none = false;
+
+    if (s3_node_check(blocked, names, err) != 0) {
+        return s3_config_malformed(err);
+    }
+    for (const struct s3_node *n = blocked->first; n != NULL; n = n->next) {
+        if (n->first == NULL && strcmp(n->text, "SSE-C") == 0) {
+            out->blocks_sse_c = true;
+        } else if (n->first == NULL && strcmp(n->text, "NONE") == 0) {
+            says_none = true;
+        } else {
+            return s3_refuse(err, S3_MalformedXML,
+                             "EncryptionType: must be SSE-C or NONE");
+        }
+    }
+    if (says_none && out->blocks_sse_c) {
+        return s3_refuse(err, S3_InvalidArgument,
+                         BLOCKED ": NONE cannot be combined with SSE-C");
+    }
+    return S3_OK;
+}
+
 static enum s3_error read_rule(const struct s3_node *root,
                                struct s3_encryption *out, struct err *err)
 {
     static const char *const rules[] = {"!Rule", NULL};
     static const char *const names[] = {"ApplyServerSideEncryptionByDefault",
-                                        "BucketKeyEnabled",
-                                        "BlockedEncryptionTypes", NULL};
-    const struct s3_node *rule, *by, *bucket_key;
+                                        "BucketKeyEnabled", BLOCKED, NULL};
+    const struct s3_node *rule, *blocked, *by, *bucket_key;
     enum s3_error e = S3_OK;
 
     if (s3_node_check(root, rules, err) != 0) { /* AWS: one rule */
@@ -100,13 +157,12 @@ static enum s3_error read_rule(const struct s3_node *root,
     if (s3_node_check(rule, names, err) != 0) {
         return s3_config_malformed(err);
     }
-    if (s3_node_child(rule, "BlockedEncryptionTypes") != NULL) {
-        err_set(err, ERR_UNSUPPORTED,
-                "BlockedEncryptionTypes are not implemented");
-        return S3_NotImplemented;
+    blocked = s3_node_child(rule, BLOCKED);
+    if (blocked != NULL) {
+        e = read_blocked(blocked, out, err);
     }
     by = s3_node_child(rule, "ApplyServerSideEncryptionByDefault");
-    if (by != NULL) {
+    if (e == S3_OK && by != NULL) {
         e = read_default(by, out, err);
     }
     bucket_key = s3_node_child(rule, "BucketKeyEnabled");
@@ -132,7 +188,10 @@ enum s3_error s3_encryption_judge(const void *p, size_t len, struct buf *out,
     }
     e = read_rule(root, &encryption, err);
     if (e == S3_OK) {
-        s3_tree_write(root, out);
+        struct buf document = {0};
+        s3_tree_write(root, &document);
+        retag((const char *)document.data, document.len, &shown, &stored, out);
+        buf_free(&document);
     }
     s3_tree_free(root);
     return e;
@@ -141,11 +200,22 @@ enum s3_error s3_encryption_judge(const void *p, size_t len, struct buf *out,
 void s3_encryption_read(const void *p, size_t len, struct s3_encryption *out)
 {
     struct s3_node *root = NULL;
+    struct buf document = {0};
 
     *out = (struct s3_encryption){.kind = SSE_NONE};
-    if (p != NULL && s3_tree_read(p, len, ROOT, &root, NULL) == 0 &&
+    if (len == 0) {
+        return;
+    }
+    s3_encryption_show(p, len, &document);
+    if (s3_tree_read(document.data, document.len, ROOT, &root, NULL) == 0 &&
         read_rule(root, out, NULL) != S3_OK) {
         *out = (struct s3_encryption){.kind = SSE_NONE};
     }
     s3_tree_free(root);
+    buf_free(&document);
+}
+
+void s3_encryption_show(const void *p, size_t len, struct buf *out)
+{
+    retag(p, len, &stored, &shown, out);
 }

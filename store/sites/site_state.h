@@ -197,6 +197,8 @@ void site_import(const struct store *store, const struct site_item *item,
                  struct buf *out);
 /* Returns true if the sites share the bucket setting @kind. */
 bool site_shares_setting(uint64_t kind);
+/* Returns true if @item is a setting by which a bucket blocks SSE-C. */
+bool site_item_blocks_sse_c(const struct site_item *item);
 
 /* ---- site_apply.c ---- */
 

@@ -11,6 +11,7 @@
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "store/keys/remote.h"
+#include "store/objects/sse.h"
 #include "store/sites/site_group.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
@@ -22,6 +23,7 @@
 struct report {
     bool reached;
     uint64_t digest; /* of its stored items */
+    bool can_block_sse_c;
     struct site_backlog backlog;
 };
 
@@ -59,6 +61,12 @@ static void note_trouble(const struct site_item *item, struct report *out)
     site_fields_free(&name);
 }
 
+/* A server that does not answer accepts no uploads either. */
+static bool can_block_sse_c(struct store *store)
+{
+    return sse_c_check_servers(store, NULL) != ERR_UNSUPPORTED;
+}
+
 static int report_own(struct store *store, const struct site_state *s,
                       struct report *out, struct err *err)
 {
@@ -67,6 +75,7 @@ static int report_own(struct store *store, const struct site_state *s,
 
     site_compare(s, 0, &record, &wanted);
     out->reached = true;
+    out->can_block_sse_c = can_block_sse_c(store);
     out->digest = digest_of_items(&s->stored);
     out->backlog.owed += record.count + wanted.count;
     /* A bucket comes first, and its trouble explains that of its settings. */
@@ -112,12 +121,35 @@ static void report_other(struct store *store, const struct site *site,
     *out = (struct report){
         .reached = rc == 0,
         .digest = json_u64_or(json_tree_root(status), "digest", 0),
+        .can_block_sse_c =
+            json_is_true(json_tree_root(status), "can_block_sse_c"),
         .backlog.owed = json_u64_or(json_tree_root(status), "owed", 0)};
     snprintf(out->backlog.trouble, sizeof out->backlog.trouble, "%.300s",
              rc == 0 ? json_text_or(json_tree_root(status), "trouble", "")
                      : err.text);
     json_tree_free(status);
     s3_client_free(client);
+}
+
+/* A site with an older server stores a block of SSE-C without enforcing it. */
+static void note_unenforced_block(const struct site_state *s, struct report *r)
+{
+    if (r->can_block_sse_c || r->backlog.trouble[0] != '\0') {
+        return;
+    }
+    for (size_t i = 0; i < s->stored.count; i++) {
+        const struct site_item *item = &s->stored.list[i];
+        struct site_fields name;
+        if (site_item_blocks_sse_c(item)) {
+            site_split_name(item->name, &name);
+            snprintf(r->backlog.trouble, sizeof r->backlog.trouble,
+                     "bucket %.128s: SSE-C is not blocked at this site until "
+                     "all its servers are upgraded",
+                     name.at[0]);
+            site_fields_free(&name);
+            return;
+        }
+    }
 }
 
 static const char *state_of(const struct report *r, const struct report *own)
@@ -149,6 +181,7 @@ static bool put_sites(struct store *store, const struct site_state *s,
         if (site != s->own) {
             report_other(store, site, &r);
         }
+        note_unenforced_block(s, &r);
         synced = synced && strcmp(state_of(&r, own), "synced") == 0;
         json_write_object(w, NULL);
         json_write_text(w, "id", site->id);
@@ -175,6 +208,7 @@ int site_status(struct store *store, bool alone, struct json_writer *w,
     site_own_cluster(store, cluster);
     json_write_text(w, "cluster", cluster);
     json_write_u64(w, "digest", own.digest);
+    json_write_bool(w, "can_block_sse_c", can_block_sse_c(store));
     put_backlog(w, &own);
     json_write_array(w, "sites");
     if (rc == 0 && !alone && s.own != NULL) {

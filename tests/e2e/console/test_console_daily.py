@@ -58,6 +58,22 @@ def test_a_warning_has_the_remedy_of_the_health_check(page, store):
     page.look("remedy")
 
 
+def test_a_change_of_the_default_encryption_keeps_a_block(page, store):
+    raw, setting = store.raw(), {"encryption": ""}
+    block = b"<BlockedEncryptionTypes><EncryptionType>SSE-C</EncryptionType></BlockedEncryptionTypes>"
+    raw.request("PUT", "blocking")
+    raw.request("PUT", "blocking", query=setting, body=b"<ServerSideEncryptionConfiguration><Rule>"
+                + block + b"</Rule></ServerSideEncryptionConfiguration>")
+    page.go("#/bucket/blocking")
+    page.press("Edit default encryption")
+    page.choose(how="SSE-S3, with the default master key")
+    page.press("Save")
+    page.sees("The setting was saved.")
+    saved = raw.request("GET", "blocking", query=setting).body
+    assert b"AES256" in saved and block in saved
+    raw.request("DELETE", "blocking")
+
+
 def test_replication_is_set_up_from_start_to_end(page, store, axe):
     s3 = store.client()
     s3.create_bucket(Bucket="photos")

@@ -286,7 +286,7 @@ def test_headers_that_are_refused(raw, bucket, headers, code):
 
 def test_what_is_not_there_is_refused_and_not_pretended(raw, bucket):
     for headers in ([(SSE, "aws:kms:dsse")],
-                    KMS + [(SSE + "-context", "e30=")]):
+                    KMS + [(SSE + "-context", "eyJhIjoiYiJ9")]):
         assert raw.put(bucket, "k", b"x", headers).status == 501
     raw.put(bucket, "k", b"x", S3)
     for call in (raw.get, raw.head):

@@ -24,6 +24,9 @@
 #define AES BY("<SSEAlgorithm>AES256</SSEAlgorithm>")
 #define KMS(id) BY("<SSEAlgorithm>aws:kms</SSEAlgorithm>" id)
 #define ID(text) "<KMSMasterKeyID>" text "</KMSMasterKeyID>"
+#define TYPE(text) "<EncryptionType>" text "</EncryptionType>"
+#define BLOCK(types) \
+    "<BlockedEncryptionTypes>" types "</BlockedEncryptionTypes></Rule>"
 
 static void documents_are_held_to_the_schema(void **state)
 {
@@ -32,18 +35,18 @@ static void documents_are_held_to_the_schema(void **state)
         enum s3_error error;
         struct s3_encryption says;
     } rows[] = {
-        {AES "</Rule>", S3_OK, {SSE_S3, "s3", false}},
+        {AES "</Rule>", S3_OK, {SSE_S3, "s3", false, false}},
         {AES "<BucketKeyEnabled>true</BucketKeyEnabled></Rule>",
          S3_OK,
-         {SSE_S3, "s3", false}},
-        {KMS("") "</Rule>", S3_OK, {SSE_KMS, "s3", false}},
+         {SSE_S3, "s3", false, false}},
+        {KMS("") "</Rule>", S3_OK, {SSE_KMS, "s3", false, false}},
         {KMS(ID("mine")) "<BucketKeyEnabled>true</BucketKeyEnabled></Rule>",
          S3_OK,
-         {SSE_KMS, "mine", true}},
+         {SSE_KMS, "mine", true, false}},
         {KMS(ID("arn:aws:kms:r:1:key/mine")) "</Rule>",
          S3_OK,
-         {SSE_KMS, "mine", false}},
-        {"<Rule/>", S3_OK, {SSE_NONE, "", false}},
+         {SSE_KMS, "mine", false, false}},
+        {"<Rule/>", S3_OK, {SSE_NONE, "", false, false}},
         {"", S3_MalformedXML, {0}},
         {"<Rule/><Rule/>", S3_MalformedXML, {0}},
         {"<Rule><X/></Rule>", S3_MalformedXML, {0}},
@@ -57,7 +60,17 @@ static void documents_are_held_to_the_schema(void **state)
         {BY("<SSEAlgorithm>aws:kms:dsse</SSEAlgorithm>") "</Rule>",
          S3_NotImplemented,
          {0}},
-        {"<Rule><BlockedEncryptionTypes/></Rule>", S3_NotImplemented, {0}},
+        {"<Rule><BlockedEncryptionTypes/></Rule>", S3_OK, {0}},
+        {AES BLOCK(TYPE("NONE")), S3_OK, {SSE_S3, "s3", false, false}},
+        {AES BLOCK(TYPE("SSE-C")), S3_OK, {SSE_S3, "s3", false, true}},
+        {"<Rule>" BLOCK(TYPE("SSE-C")), S3_OK, {SSE_NONE, "", false, true}},
+        {AES BLOCK(TYPE("SSE-C") TYPE("NONE")), S3_InvalidArgument, {0}},
+        {AES BLOCK(TYPE("AES256")), S3_MalformedXML, {0}},
+        {AES BLOCK("--"), S3_MalformedXML, {0}},
+        {"<Rule><!--<BlockedEncryptionTypes>" TYPE(
+             "SSE-C") "</BlockedEncryptionTypes>--></Rule>",
+         S3_OK,
+         {0}},
         {BY("<SSEAlgorithm>AES256</SSEAlgorithm>" ID("k")) "</Rule>",
          S3_InvalidArgument,
          {0}},
@@ -83,6 +96,7 @@ static void documents_are_held_to_the_schema(void **state)
         assert_int_equal(got.kind, rows[i].says.kind);
         assert_string_equal(got.name, rows[i].says.name);
         assert_int_equal(got.bucket_key, rows[i].says.bucket_key);
+        assert_int_equal(got.blocks_sse_c, rows[i].says.blocks_sse_c);
         buf_free(&text);
         buf_free(&kept);
     }
