@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "meta/command/command.h"
+#include "meta/db/meta_era.h"
 #include "meta/disk/meta_stop.h"
 #include "meta/meta_core.h"
 #include "meta/meta_net_internal.h"
@@ -402,8 +403,10 @@ static void io_handed_over(void *arg, enum raft_outcome outcome)
 
 static void io_wrong(void *arg, const char *why)
 {
-    (void)arg;
+    const struct meta *m = arg;
+
     if (strcmp(why, RAFT_CORE_DIVERGED) == 0) {
+        meta_era_mark(m->dir, META_ERA_DIVERGED, NULL);
         meta_stop("the catalogue has diverged", RAFT_CORE_DIVERGED
                   ", probably because another server was rolled back. This "
                   "server's copy is unchanged. To keep it, run \"godwit "

@@ -182,6 +182,7 @@ static void look_at(struct findings *f, const char *data, struct seen *s)
         f->led = s;
     }
     if (s->sight.state == SIGHT_SOUND && s->sight.own.voters > 0 &&
+        !s->sight.diverged &&
         (f->best == NULL || is_further(&s->sight.own, &f->best->sight.own))) {
         f->best = s;
     }
@@ -400,6 +401,17 @@ static void advise_join(struct findings *f)
          "start", STRINGS("--join", through, "--token", "TOKEN"));
 }
 
+static void advise_diverged(struct findings *f)
+{
+    conclude(f, "diverged",
+             "A majority of the voters has gone on with another history. Each "
+             "side may have writes that the other lacks.");
+    say(f,
+        "To keep this server's history, stop all servers. Then run godwit "
+        "catalogue recover here, and godwit catalogue rejoin on the others.");
+    mend(f, "To keep the majority's, set this copy aside.", STRINGS("rejoin"));
+}
+
 static void advise_stopped(struct findings *f)
 {
     const struct sight *s = &f->seen->sight;
@@ -422,6 +434,10 @@ static void advise_stopped(struct findings *f)
         conclude(f, obstacle == ERR_IO ? "unreadable" : "wrong-folders",
                  why.text);
         say(f, obstacle == ERR_IO ? CORRECT_OWNER : USUAL_FOLDERS);
+        return;
+    }
+    if (s->diverged && !outdated) {
+        advise_diverged(f);
         return;
     }
     if (outdated) {

@@ -91,4 +91,15 @@ void meta_era_note(const char *dir, uint64_t era)
     free(path);
     unlink(path = mem_printf("%s/" META_ERA_OUTDATED, dir));
     free(path);
+    unlink(path = mem_printf("%s/" META_ERA_DIVERGED, dir));
+    free(path);
+}
+
+int meta_era_mark(const char *dir, const char *name, struct err *err)
+{
+    char *path = mem_printf("%s/%s", dir, name);
+    int rc = fs_write(path, "", 0, 0600, err);
+
+    free(path);
+    return rc;
 }

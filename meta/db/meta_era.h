@@ -30,7 +30,11 @@ int meta_era_set(struct sqlite3 *db, uint64_t era, struct err *err);
 /* A member notes its era in a file in @dir too, for a start at which its
  * database cannot be read. If that fails, there is no note. */
 void meta_era_note(const char *dir, uint64_t era);
-#define META_ERA_OUTDATED "outdated" /* a file that meta_era_note removes */
+/* Empty files that say why the last run ended. meta_era_note removes them. */
+#define META_ERA_OUTDATED "outdated"
+#define META_ERA_DIVERGED "diverged"
+/* Makes the empty file @name in @dir. */
+int meta_era_mark(const char *dir, const char *name, struct err *err);
 /* Returns false if there is no intact note. */
 bool meta_era_recall(const char *dir, uint64_t *out);
 

@@ -1,13 +1,13 @@
 #include "meta/restore/survivor.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
-#include "meta/db/lookup.h"
 #include "meta/db/meta_era.h"
 #include "meta/db/meta_sql.h"
 #include "meta/db/page_file.h"
@@ -16,6 +16,7 @@
 #include "meta/raft/raft_entry.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
+#include "meta/restore/history.h"
 #include "meta/restore/replay.h"
 
 /* On failure nothing is left open. */
@@ -165,13 +166,22 @@ bool survivor_continues(struct survivor *s, struct meta_db *other)
 
 /* ---- without writing ---- */
 
-/* Moves the snapshot's description on to the end of the log. */
+struct log_reading {
+    struct raft_base
+        end; /* the snapshot's description, moved on by each entry */
+    struct raft_terms terms;
+    struct history history;
+};
+
 static int note_entry(void *arg, const struct raft_log_entry *e,
                       struct err *err)
 {
-    struct raft_base *end = arg;
+    struct log_reading *log = arg;
+    struct raft_base *end = &log->end;
 
     (void)err;
+    raft_terms_add(&log->terms, e->index, e->term, 0);
+    history_add(&log->history, e);
     end->index = e->index;
     end->term = e->term;
     if (e->type == RAFT_ENTRY_MEMBERS) {
@@ -181,29 +191,82 @@ static int note_entry(void *arg, const struct raft_log_entry *e,
     return 0;
 }
 
+static int open_read_only(const char *path, const char *query,
+                          struct meta_db *db, struct err *err)
+{
+    struct buf uri = {0};
+    int rc = 0;
+
+    buf_str(&uri, "file:");
+    for (const char *c = path; *c != '\0'; c++) {
+        buf_printf(&uri, "%%%02x", (uint8_t)*c);
+    }
+    buf_printf(&uri, "?%s", query);
+    if (sqlite3_open_v2((char *)uri.data, &db->sqlite,
+                        SQLITE_OPEN_READONLY | SQLITE_OPEN_URI,
+                        NULL) != SQLITE_OK) {
+        rc = meta_db_error(db, path, err);
+    }
+    buf_free(&uri);
+    return rc;
+}
+
 /* As "immutable", the file is read without its WAL, which stays as it is. */
 static int open_checked(const char *path, struct meta_db *db, struct err *err)
 {
     uint8_t page[META_DB_PAGE];
     struct page_file f = {.fd = -1};
-    struct buf uri = {0};
     int rc = page_file_open(&f, path, err);
 
     for (uint64_t at = 0; rc == 0 && at < f.size; at += sizeof page) {
         rc = page_file_read(&f, page, sizeof page, at, err);
     }
     page_file_close(&f);
-    for (const char *c = path; *c != '\0'; c++) {
-        buf_printf(&uri, "%s%%%02x%s", c == path ? "file:" : "", (uint8_t)*c,
-                   c[1] == '\0' ? "?immutable=1" : "");
+    return rc == 0 ? open_read_only(path, "immutable=1", db, err) : rc;
+}
+
+/* Without locks, and as the only user, SQLite indexes the WAL in memory and
+ * makes no file. But it would delete the WAL of an empty database. */
+static bool open_with_wal(const char *path, struct meta_db *db)
+{
+    struct stat st;
+
+    return stat(path, &st) == 0 && st.st_size > 0 &&
+           open_read_only(path, "vfs=unix-none", db, NULL) == 0 &&
+           sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1,
+                             NULL) == SQLITE_OK &&
+           sqlite3_exec(db->sqlite, "PRAGMA locking_mode = EXCLUSIVE", NULL,
+                        NULL, NULL) == SQLITE_OK;
+}
+
+static int check_reaches(struct meta_db *db, const char *path, uint64_t index,
+                         struct err *err)
+{
+    struct query q = sql_open_once(db, NULL, "SELECT applied FROM state");
+    bool reaches =
+        query_next(&q) && (uint64_t)sqlite3_column_int64(q.row, 0) >= index;
+
+    query_close(&q);
+    return reaches ? 0
+                   : err_set(err, ERR_CORRUPT, "%s: is empty or too old", path);
+}
+
+static void describe_end(const char *dir, const struct log_reading *log,
+                         struct survivor_end *out)
+{
+    const struct raft_servers *all = &log->end.servers;
+
+    *out = (struct survivor_end){.last = {log->end.index, log->end.term},
+                                 .terms = log->terms,
+                                 .servers = all->count,
+                                 .voters = raft_servers_voters(all),
+                                 .outdated = fs_has(dir, META_ERA_OUTDATED),
+                                 .diverged = fs_has(dir, META_ERA_DIVERGED)};
+    for (unsigned i = 0, n = 0; i < all->count; i++) {
+        if (all->list[i].role == RAFT_VOTER && n < SURVIVOR_VOTERS_MAX) {
+            out->voter[n++] = all->list[i].id;
+        }
     }
-    if (rc == 0 && sqlite3_open_v2((char *)uri.data, &db->sqlite,
-                                   SQLITE_OPEN_READONLY | SQLITE_OPEN_URI,
-                                   NULL) != SQLITE_OK) {
-        rc = meta_db_error(db, path, err);
-    }
-    buf_free(&uri);
-    return rc;
 }
 
 int survivor_peek(const char *top, unsigned partition,
@@ -213,46 +276,37 @@ int survivor_peek(const char *top, unsigned partition,
     char *dir = meta_partition_dir(top, partition);
     char *path = mem_printf("%s/" CATALOGUE_FILE, dir);
     char *snapshot = mem_printf("%s/" SNAPSHOT_FILE, dir);
-    struct meta_db db = {.sqlite = NULL};
-    struct meta_state state = {0};
-    struct raft_base end = {.index = 0};
+    bool has_wal = fs_has(dir, CATALOGUE_FILE "-wal");
+    struct meta_db db = {.sqlite = NULL}, with_wal = {.sqlite = NULL};
+    struct log_reading log = {.end.index = 0};
     int rc = open_checked(path, &db, err);
 
-    rc = rc == 0 ? raft_snapshot_read(snapshot, &end, err) : rc;
-    if (rc == 0 && end.index > 0 && !fs_has(dir, CATALOGUE_FILE "-wal") &&
+    if (rc == 0) {
+        rc = raft_snapshot_read(snapshot, &log.end, err);
+    }
+    if (rc == 0 && log.end.index > 0 && !has_wal &&
         !fs_has(dir, CATALOGUE_FILE "-next")) {
-        struct query q = sql_open_once(&db, NULL, "SELECT applied FROM state");
-        if (!query_next(&q) ||
-            (uint64_t)sqlite3_column_int64(q.row, 0) < end.index) {
-            rc = err_set(err, ERR_CORRUPT, "%s: is empty or too old", path);
-        }
-        query_close(&q);
+        rc = check_reaches(&db, path, log.end.index, err);
     }
-    rc = rc == 0 ? raft_vote_check(dir, err) : rc;
-    rc = rc == 0 ? replay_read_log(dir, end.index, note_entry, &end, err) : rc;
-    *out = (struct survivor_end){.last = {end.index, end.term},
-                                 .servers = end.servers.count,
-                                 .voters = raft_servers_voters(&end.servers),
-                                 .outdated = fs_has(dir, META_ERA_OUTDATED)};
-    for (unsigned i = 0, n = 0; i < end.servers.count; i++) {
-        const struct raft_server *s = &end.servers.list[i];
-        if (s->role == RAFT_VOTER && n < SURVIVOR_VOTERS_MAX) {
-            out->voter[n++] = s->id;
-        }
+    if (rc == 0) {
+        rc = raft_vote_check(dir, err);
     }
-    rc = rc == 0 ? meta_era_get(db.sqlite, &out->era, err) : rc;
-    for (const struct meta_point *p = seen; rc == 0 && count-- > 0; p++) {
-        bool counts = p->partition == partition && p->era == out->era;
-        uint64_t passed = !counts || p->index <= end.index;
-        /* The file knows the timelines only if it lacks no entry. */
-        if (counts && meta_state_get(&db, &state, NULL) == 0 &&
-            state.applied >= end.index) {
-            lookup_passed(&db, NULL, p->timeline, p->index, &passed);
-        }
-        out->lacking =
-            passed == 0 && p->index > out->lacking ? p->index : out->lacking;
+    if (rc == 0) {
+        bool reads_wal = has_wal && open_with_wal(path, &with_wal);
+        history_init(&log.history, reads_wal ? &with_wal : &db, log.end.index,
+                     seen, count);
+        rc = replay_read_log(dir, log.end.index, note_entry, &log, err);
     }
-    raft_base_close(&end);
+    describe_end(dir, &log, out);
+    if (rc == 0) {
+        rc = meta_era_get(db.sqlite, &out->era, err);
+    }
+    if (rc == 0) {
+        out->lacking = history_lacking(&log.history, partition, out->era);
+    }
+    history_close(&log.history);
+    raft_base_close(&log.end);
+    meta_db_close(&with_wal);
     meta_db_close(&db);
     free(snapshot);
     free(path);

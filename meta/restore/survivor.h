@@ -10,6 +10,7 @@
 
 #include "meta/apply/meta_apply.h"
 #include "meta/raft/raft_tap.h"
+#include "meta/raft/raft_terms.h"
 #include "meta/tables/history/meta_timeline.h"
 
 struct survivor {
@@ -29,13 +30,15 @@ void survivor_close(struct survivor *s);
 #define SURVIVOR_VOTERS_MAX 8
 struct survivor_end {
     uint64_t era;
-    struct raft_point last; /* of the log */
+    struct raft_point last;  /* of the log */
+    struct raft_terms terms; /* of its entries after the snapshot */
     unsigned servers, voters;
     uint64_t voter[SURVIVOR_VOTERS_MAX]; /* their ids, and then zeros */
     /* The highest index that the drives have seen in this era, but that is not
      * in the catalogue's history; otherwise 0. */
     uint64_t lacking;
     bool outdated; /* its last run has met a later era */
+    bool diverged; /* its last run has met a leader with another history */
 };
 /* Finds how far @partition of the catalogue in @top reaches, and compares it
  * with the points that were @seen. It checks every page, and writes nothing.

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "meta/meta_export.h"
+#include "meta/raft/raft_terms.h"
 #include "store/mirror/chain.h"
 #include "store/mirror/data_files.h"
 
@@ -39,6 +40,12 @@ static bool is_newer(const struct chain *c, const struct prospect_rival *own,
     if (own->running != NULL) {
         return c->change.index != 0 &&
                meta_export_find(own->running, c->change) == META_LOG_LACKS;
+    }
+    if (!several && own->terms != NULL) { /* as meta_export_find will judge */
+        uint64_t term = raft_terms_at(own->terms, c->change.index);
+        if (term != 0 && term != c->change.term) {
+            return true;
+        }
     }
     /* Other servers may have acknowledged even the last frame. */
     return (several ? c->terms.last : c->change).index > own->last ||

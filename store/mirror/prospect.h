@@ -11,12 +11,14 @@
 #include "store/mirror/mirror_reader.h"
 
 struct meta;
+struct raft_terms;
 
 /* A partition of the catalogue: a running one, or else how far a stopped one
  * reaches (meta/restore/survivor.h). */
 struct prospect_rival {
     struct meta *running;
     uint64_t era, last, lacking;
+    const struct raft_terms *terms; /* or NULL */
 };
 
 struct prospect {

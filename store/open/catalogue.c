@@ -321,7 +321,7 @@ int store_catalogue_rejoin(const char *data, char **aside, struct err *err)
 /* ---- looking ---- */
 
 static int peek(const struct store *store, struct prospect_rival *rivals,
-                struct sight *out)
+                struct raft_terms *terms, struct sight *out)
 {
     char *dir = mem_printf("%s/meta", store->options->data);
     size_t count;
@@ -330,8 +330,11 @@ static int peek(const struct store *store, struct prospect_rival *rivals,
 
     for (unsigned i = store->partitions; rc == 0 && i-- > 0;) {
         rc = survivor_peek(dir, i, seen, count, &out->own, &out->why);
-        rivals[i] = (struct prospect_rival){
-            NULL, out->own.era, out->own.last.index, out->own.lacking};
+        terms[i] = out->own.terms;
+        rivals[i] =
+            (struct prospect_rival){NULL, out->own.era, out->own.last.index,
+                                    out->own.lacking, &terms[i]};
+        out->diverged |= out->own.diverged;
         out->outdated |= out->own.outdated;
         out->state = out->own.lacking != 0 ? SIGHT_BEHIND : out->state;
     }
@@ -345,6 +348,7 @@ void store_sight(const struct server_options *o,
 {
     struct prospect_rival rivals[META_PARTITIONS_MAX] = {{0}};
     struct store store = {.options = o, .partitions = 1};
+    struct raft_terms *terms;
     struct identity id;
     int rc;
 
@@ -359,9 +363,11 @@ void store_sight(const struct server_options *o,
         out->state = SIGHT_RUNNING;
         return;
     }
+    terms = mem_calloc(store.partitions, sizeof *terms);
     rc = drive_set_check_readable(o->data, &out->why);
-    rc = rc == 0 ? peek(&store, rivals, out) : rc;
+    rc = rc == 0 ? peek(&store, rivals, terms, out) : rc;
     from_drives_look(&store, others, rivals, out);
+    free(terms);
     out->state = rc == ERR_NOT_FOUND                       ? SIGHT_MISSING
                  : rc == ERR_CORRUPT                       ? SIGHT_DAMAGED
                  : rc != 0                                 ? SIGHT_UNREADABLE

@@ -65,7 +65,7 @@ struct sight {
     bool member;             /* DATA has the identity of a cluster's server */
     uint32_t server;         /* the id in that identity, or 0 */
     uint8_t cluster[16];     /* of DATA or its drives, or zeros */
-    bool outdated;           /* as in survivor_end, for any partition */
+    bool outdated, diverged; /* as in survivor_end, for any partition */
     struct survivor_end own; /* of the first partition */
     struct prospect mirror;
     bool has_drives, has_mirror; /* of its own */

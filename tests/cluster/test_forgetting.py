@@ -14,6 +14,7 @@ import pytest
 from rig import server as server_module
 from rig.cluster.cluster import Cluster, Member, persist
 from rig.releases.release import V0_2
+from rig.storage.advised import diagnose
 from rig.util import eventually
 
 WAIT = 90
@@ -165,6 +166,7 @@ def test_a_server_that_knows_better_than_its_leader_keeps_its_copy(healthy):
     witness.spawn()
     assert witness.ended() == 70
     assert "the catalogue has diverged" in witness.log()
+    assert diagnose(*witness.command()[2:])["state"] == "diverged"
     healthy.kill_all()
     done = server_module.run_godwit("catalogue", "recover", "--data",
                                     witness.data, "--yes")
