@@ -223,6 +223,11 @@ void cluster_serve_joins(struct cluster *c);
 int cluster_save_servers(const struct cluster *c,
                          const struct join_server *servers, size_t count,
                          struct err *err);
+/* Calls @fn for each of them, except for the server of @own. */
+int cluster_each_saved_server(const struct identity *own,
+                              void (*fn)(void *arg, uint32_t server,
+                                         const char *address),
+                              void *arg, struct err *err);
 int cluster_load_servers(struct cluster *c, struct err *err);
 int cluster_load_partitions(struct cluster *c, struct err *err);
 

@@ -41,9 +41,12 @@ int cluster_save_servers(const struct cluster *c,
     return rc;
 }
 
-int cluster_load_servers(struct cluster *c, struct err *err)
+int cluster_each_saved_server(const struct identity *own,
+                              void (*fn)(void *arg, uint32_t server,
+                                         const char *address),
+                              void *arg, struct err *err)
 {
-    char *path = mem_printf("%s/servers", c->identity.dir);
+    char *path = mem_printf("%s/servers", own->dir);
     struct buf text = {0};
     char *save = NULL;
     int rc = fs_read(path, SERVERS_FILE_MAX, &text, err);
@@ -59,14 +62,24 @@ int cluster_load_servers(struct cluster *c, struct err *err)
             }
             *address++ = '\0';
             if (text_u64(line, &id) && id > 0 && id <= UINT32_MAX &&
-                id != c->identity.server) {
-                cluster_meet(c, (uint32_t)id, address);
+                id != own->server) {
+                fn(arg, (uint32_t)id, address);
             }
         }
     }
     buf_free(&text);
     free(path);
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static void meet(void *c, uint32_t server, const char *address)
+{
+    cluster_meet(c, server, address);
+}
+
+int cluster_load_servers(struct cluster *c, struct err *err)
+{
+    return cluster_each_saved_server(&c->identity, meet, c, err);
 }
 
 /* ---- the partitions of the catalogue, until the store has them noted ---- */

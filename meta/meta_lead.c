@@ -502,6 +502,9 @@ void meta_open_raft(struct meta *m)
     meta_trim_open(m);
     m->given = raft_store_snapshot_index(m->store);
     m->driver = raft_driver_new(&o, &saved, &io, m);
+    if (m->net != NULL) {
+        meta_show_members(m);
+    }
     raft_store_start(m->store, m->driver);
     loop_timer_init(&m->tick, on_tick);
     loop_timer_set(m->loop, &m->tick, 0);

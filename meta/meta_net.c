@@ -7,14 +7,12 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "meta/command/command.h"
 #include "meta/command/command_batch.h"
 #include "meta/db/meta_era.h"
-#include "meta/disk/meta_stop.h"
 #include "meta/format.h"
 #include "meta/meta_net_internal.h"
 
@@ -397,7 +395,7 @@ static void serve_confirm(struct meta_net *n, struct net_request *r)
     net_reply(n->net, r, 0, NULL, head, sizeof head, NULL, 0, NULL, NULL);
 }
 
-/* Are we and who asks of one line of log? Who is of an earlier one ends, lest
+/* Are we and who asks of one line of log? If not, one of the two ends, lest
  * two catalogues be led in one cluster. */
 static bool same_era(struct meta_net *n, struct net_request *r)
 {
@@ -417,14 +415,8 @@ static bool same_era(struct meta_net *n, struct net_request *r)
         return true;
     }
     if (theirs > ours) {
-        char text[200], *note = mem_printf("%s/" META_ERA_OUTDATED, n->m->dir);
-        fs_write(note, "", 0, 0600, NULL);
-        snprintf(text, sizeof text,
-                 "another server (%u) has a newer catalogue from a restore or "
-                 "recovery; run \"godwit catalogue rejoin --data DIR\" here, "
-                 "then restart this server",
-                 r->server);
-        meta_stop("this catalogue is outdated", text);
+        meta_contest_begin(n, r->server);
+        return false;
     }
     store_u64(head, meta_stamp(n->m)); /* it is to know that, and end */
     net_send(n->net, r->server, NET_RAFT, 0, head, sizeof head, NULL, 0);
@@ -457,6 +449,8 @@ static void on_inbound(struct loop_call *call)
         meta_serve_index(n, r);
     } else if (r->type == META_CONFIRM) {
         serve_confirm(n, r);
+    } else if (r->type == META_CONTEST) {
+        meta_contest_serve(n, r);
     } else if (r->type == META_COPY_OPEN || r->type == META_COPY_READ) {
         meta_copy_serve(n->m->copy, r);
     } else {
@@ -488,6 +482,7 @@ struct meta_net *meta_net_new(struct meta *m)
     n = mem_alloc(sizeof *n);
     n->m = m;
     n->net = m->net;
+    n->opened_ms = clock_mono_ms();
     meta_readers_init(n);
     CHECK(pthread_mutex_init(&n->mutex, NULL) == 0);
     if (m->partition == 0) { /* for all */

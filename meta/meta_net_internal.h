@@ -25,7 +25,8 @@ enum {
     META_READ_INDEX = 2,
     META_CONFIRM = 3,
     META_COPY_OPEN = 4,
-    META_COPY_READ = 5
+    META_COPY_READ = 5,
+    META_CONTEST = 6
 };
 
 struct meta_net {
@@ -49,6 +50,11 @@ struct meta_net {
     unsigned forwards;
     bool asking_target;   /* meta_forgot.c */
     uint64_t era_said_ms; /* clock_mono_ms */
+
+    /* meta_contest.c; any thread. The times are by clock_mono_ms. */
+    uint64_t opened_ms;
+    atomic_uint_least64_t first_led_ms; /* 0: it has never known a leader */
+    atomic_uint rival; /* the server that is being contested, or 0 */
 
     /* Proposals of other members: requests without an answer, and when the last
      * one came (clock_mono_ms). */
@@ -78,6 +84,13 @@ void meta_call_free(struct call *c);
 uint64_t meta_other_leader(struct meta *m);
 /* Do we, and is our own first entry of the term committed? */
 bool meta_still_leads(struct meta *m);
+
+/* ---- meta_contest.c ---- */
+
+/* The server @rival has a later era. This ends one of the two processes, or
+ * else the rival's next frame tries again. */
+void meta_contest_begin(struct meta_net *n, uint32_t rival);
+void meta_contest_serve(struct meta_net *n, struct net_request *r);
 
 /* ---- meta_net_read.c ---- */
 

@@ -333,6 +333,9 @@ void meta_net_tick(struct meta_net *n)
     if (n == NULL) {
         return;
     }
+    if (atomic_load(&n->first_led_ms) == 0 && meta_raft(n->m).leader != 0) {
+        atomic_store(&n->first_led_ms, clock_mono_ms());
+    }
     list_init(&late);
     pthread_mutex_lock(&n->mutex);
     take_late(n, &late, &n->asking);

@@ -24,6 +24,7 @@
 #include "meta/command/partition.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_db.h"
+#include "meta/db/meta_era.h"
 #include "meta/db/stage.h"
 #include "meta/meta_aside.h"
 #include "meta/meta_groups.h"
@@ -703,6 +704,9 @@ static int complete(const struct meta_rebuild *r, const struct making *m,
         }
         free(path);
         free(dir);
+    }
+    if (rc == 0 && r->member && r->from == NULL && r->source == NULL) {
+        rc = meta_era_mark(m->dir, META_ERA_RECOVERED, err);
     }
     return rc == 0 ? fs_sync_dir(m->dir, err) : rc;
 }

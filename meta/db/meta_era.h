@@ -3,8 +3,9 @@
  * The log of a restored or recovered catalogue may reuse indexes that other
  * servers have for different entries. So it gets a new era: the time of the
  * restore or recovery, always later than the previous era. The first era is 0.
- * A server exits when it learns of a later era than its own. It keeps its copy
- * of the catalogue, in case an operator needs it.
+ * A server exits when it learns of a later era than its own (meta_contest.h has
+ * the exception). It keeps its copy of the catalogue, in case an operator needs
+ * it.
  *
  * The era is stored in the table "era", so it is part of every copy of the
  * catalogue. A database without that table has era 0.
@@ -33,6 +34,8 @@ void meta_era_note(const char *dir, uint64_t era);
 /* Empty files that say why the last run ended. meta_era_note removes them. */
 #define META_ERA_OUTDATED "outdated"
 #define META_ERA_DIVERGED "diverged"
+/* This one stays: the era began here, with `godwit catalogue recover`. */
+#define META_ERA_RECOVERED "recovered"
 /* Makes the empty file @name in @dir. */
 int meta_era_mark(const char *dir, const char *name, struct err *err);
 /* Returns false if there is no intact note. */

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/identity.h"
+#include "cluster/rival.h"
 #include "crypto/root_key.h"
 #include "fleet/edge_policy.h"
 #include "fleet/readings_name.h"
@@ -216,6 +217,23 @@ static int restore(struct stopped *s, struct meta_rebuild *r, struct err *err)
     return rc == 0 && !s->known ? store_write_cluster(s->store, err) : rc;
 }
 
+static int recover(const struct stopped *s, struct meta_rebuild *r,
+                   struct err *err)
+{
+    uint32_t rival = rival_find(s->options.data);
+
+    if (rival != 0) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "the majority is not lost: server %u leads it. Start this server "
+            "as usual, or run godwit diagnose. To replace the majority's "
+            "catalogue by this one, stop the other servers first",
+            rival);
+    }
+    r->replace = true;
+    return meta_rebuild(r, err);
+}
+
 /* Gets the points on the drives. The caller frees them. */
 static struct meta_point *read_seen(const struct store *store, size_t *count,
                                     bool *unmirrored)
@@ -283,8 +301,7 @@ int store_catalogue_from_drives(const struct server_options *o,
     } else if (rc == 0 && r->from != NULL) {
         rc = restore(&s, r, err);
     } else if (rc == 0) {
-        r->replace = true;
-        rc = meta_rebuild(r, err);
+        rc = recover(&s, r, err);
     }
     free(seen);
     r->seen = NULL;

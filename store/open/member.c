@@ -14,8 +14,10 @@
 #include "client/credentials.h"
 #include "cluster/cluster.h"
 #include "cluster/gather.h"
+#include "cluster/rival.h"
 #include "meta/format.h"
 #include "meta/meta.h"
+#include "meta/meta_contest.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "store/identity/access.h"
@@ -304,6 +306,18 @@ static int check_registry(struct store *store, struct err *err)
     return rc;
 }
 
+/* Ends a server that was recovered by mistake before it takes a write. */
+static void check_recovery(struct store *store)
+{
+    uint32_t rival = meta_contest_is_open(store->meta)
+                         ? rival_find(store->options->data)
+                         : 0;
+
+    if (rival != 0) {
+        meta_contest_yield(store->meta, rival);
+    }
+}
+
 int store_open_member(struct store *store, struct err *err)
 {
     const struct server_options *o = store->options;
@@ -342,6 +356,7 @@ int store_open_member(struct store *store, struct err *err)
     store->cluster_workers = workers_new("join", 2, JOIN_QUEUE_MAX);
     rc = parts_open_meta(store, err);
     if (rc == 0) {
+        check_recovery(store);
         parts_warn_of_empty_drives(store, found);
     }
     free(found);

@@ -15,7 +15,7 @@ import pytest
 from rig.cluster import cluster as cluster_module
 from rig import server as server_module
 from rig.cluster.cluster import Cluster
-from rig.storage.advised import diagnose
+from rig.storage.advised import diagnose, follow
 from rig.util import eventually
 
 ON_DISK = True  # for tests/run.py
@@ -151,6 +151,59 @@ def test_what_only_the_lost_had_is_lost_and_nothing_else(three):
     for member in three_live:
         assert all(has(member, f"new{i}", b"2") for i in range(50))
         assert member.raw().get("bkt", "missed").status == 404
+
+
+def test_a_needless_recovery_does_not_stop_the_majority(three):
+    if not three.lab.separate:
+        pytest.skip(three.lab.why)
+    first, second, stale = three.members
+    stale.stop()
+    stale.may_end = True
+    put_all(first, ["missed"])
+    recover = "recover", "--data", stale.data, "--yes", "--accept-loss"
+    assert "the majority is not lost" in catalogue(*recover, ok=False).stderr
+
+    # Cut off, neither the command nor the start can know.
+    three.lab.isolate(stale.host)
+    command = stale.host.spawn([stale.command()[0], "catalogue", *recover], stale.log_path,
+                               server_module.environment())
+    assert command.popen.wait(WAIT) == 0, stale.log()
+    put_all(stale.start(), ["astray"])
+    three.lab.heal()
+    assert stale.ended() == 70 and "working majority" in stale.log(1)
+    # Restarted, as by a service manager, it ends before it serves.
+    os.remove(stale.log_path)
+    assert stale.spawn().ended() == 70 and "serving" not in stale.log()
+    assert diagnose(*stale.command()[2:])["state"] == "diverged"
+    put_all(second, ["after"])
+
+    def accept(member, _):  # its drives have seen the other history
+        member.cli("catalogue", "resume", "--yes", "--data", member.data)
+
+    assert "catalogue rejoin" in follow([stale], lambda m: m.command()[2:],
+                                        lambda m, _: m.start(), hear=accept)
+    three.settle()
+    for member in three.members:
+        assert has(member, "missed") and has(member, "after")
+        assert member.raw().get("bkt", "astray").status == 404
+
+
+def test_lost_voters_that_return_lose_although_they_have_a_leader(three):
+    if not three.lab.separate:
+        pytest.skip(three.lab.why)
+    *lost, survivor = three.members
+    put_all(survivor, ["before"])
+    assert has(survivor, "before")
+    three.kill_all()
+    catalogue("recover", "--data", survivor.data, "--yes")
+    put_all(survivor.start(), ["after"])
+    three.lab.isolate(survivor.host)
+    for member in lost:
+        member.may_end = True
+    three.start_all()
+    three.lab.heal()
+    assert [member.ended() for member in lost] == [70, 70]
+    assert has(survivor, "after")
 
 
 def test_a_cluster_is_restored_from_a_backup(three):
