@@ -74,7 +74,7 @@ def test_a_voter_stays_while_the_others_need_it():
         second.more = third.more = ["--roles", "meta,gateway"]
         c.start()
         stock(first)
-        until(lambda: first.log(1000).count(": votes") == 4, first.log)
+        until(lambda: c.logs(1000).count(': votes"') == 4, c.logs)  # two in each partition
         third.kill9()  # it still counts as heard
         refused = first.cli("node", "rm", "2")
         assert refused.returncode == 1 and "majority" in refused.stderr, refused
