@@ -247,7 +247,7 @@ run_tests = GODWIT=$(CURDIR)/$(1)/godwit $(PYTHON) tests/run.py
 RUN_TESTS = $(call run_tests,$(B))
 E2E_TESTS := $(sort $(wildcard tests/e2e/test_*.py tests/e2e/*/test_*.py))
 CLUSTER_TESTS := $(sort $(wildcard tests/cluster/test_*.py))
-PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS)
+PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS) tests/model/test_model.py
 .PHONY: unit unit-built portable e2e cluster sim
 .PHONY: test test-all test-rest units tools quick-built rest-built all-built
 unit: unit-built ## unit tests only
@@ -263,6 +263,14 @@ e2e: all $(SENDERS) ## end-to-end tests only
 
 cluster: all $(B)/tests/godwit-next ## tests of many servers, and of histories, only
 	$(Q)$(RUN_TESTS) $(CLUSTER_TESTS)
+
+.PHONY: model
+MODEL_MINUTES ?= 10
+MODEL_SUBJECTS ?=
+model: deps ## random histories of the whole product, with real peers, for MODEL_MINUTES (10)
+	$(Q)$(MAKE) --no-print-directory $(JOBS) all
+	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/model/search.py \
+	    --minutes $(MODEL_MINUTES) --subjects $(MODEL_SUBJECTS)
 
 .PHONY: soak soak-brokers
 SOAK_MINUTES ?= 60

@@ -1,0 +1,15 @@
+"""The model test: random histories of the whole product, checked against what users expect.
+
+    search.py      the program: draws, replays, shrinks and reports histories
+    scenes.py      which subjects and which setting a seed gets
+    history.py     runs one history
+    rules.py       the six rules, and how subjects declare their steps and checks
+    ledger.py      what was acknowledged
+    world.py       the state of one history
+    machines.py    processes and clients, with a transcript of what they were told
+    peers.py       MinIO, Garage and SeaweedFS
+    subjects/      the steps and checks
+    commands.py    the commands that no step draws, and why
+    expected.py    the faults that are known, and not yet mended
+    histories/     what CI replays
+"""

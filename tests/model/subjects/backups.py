@@ -1,0 +1,52 @@
+"""Backups, and restores at any later point."""
+import copy
+import glob
+
+from model.ledger import Fate
+from model.rules import begin, need, step
+
+
+@begin
+def no_backup_yet(w):
+    w.backups = []  # files, each with the ledger of its time
+
+
+@step("catalogue backup", weight=2)
+def backup(w):
+    path = w.ledger.name("backup")
+    w.store.order(f"catalogue backup --output {path}")
+    w.backups.append((path, copy.deepcopy(w.ledger)))
+
+
+def go_back(ledger, then, report):
+    """The operator gives up the changes since the backup, but no erasure, and no revocation of
+    which the restore says nothing."""
+    for version, old in zip(ledger.versions, then.versions):
+        version.held, version.retained, version.person = old.held, old.retained, old.person
+        if version.fate is Fate.DELETED and old.fate is not Fate.DELETED:
+            version.fate = Fate.OPEN
+    for version in ledger.versions[len(then.versions):]:
+        if version.fate is not Fate.ERASED:
+            ledger.delete(version)
+    known = {erasure.number for erasure in ledger.erasures}
+    for cancelled in [erasure for erasure in then.erasures if erasure.number not in known]:
+        for old in cancelled.covers:
+            ledger.versions[then.versions.index(old)].fate = Fate.OPEN
+    ledger.secrets = [secret for secret in ledger.secrets
+                      if secret.revoked and secret.keys[0] not in report and secret.user not in report]
+
+
+@step("catalogue restore", "catalogue resume", changes=["*"], weight=2, which=("newest", "oldest"))
+def restore(w, which):
+    need(w.backups and not w.troubles)
+    if which == "oldest":
+        del w.backups[1:]
+    server, (path, then) = w.store, w.backups[-1]
+    server.stop()
+    try:
+        report = server.order(f"catalogue restore {server.folders} --from {path} --force").said
+    finally:
+        server.start()
+    go_back(w.ledger, then, report)
+    server.order("catalogue resume --yes")
+    w.shell.must("rm -rf " + " ".join(glob.glob(f"{server.data}/meta.aside-*")))

@@ -1,0 +1,73 @@
+"""Settings of the bucket and of the store, each of which must leave the others alone."""
+from model.ledger import BUCKET, KEYS
+from model.machines import ANONYMOUS, succeeded
+from model.rules import Fault, Rule, check, need, settings, step
+
+VALUES = {"public_read": ("on", "off"), "encryption": ("on", "off"), "compression": ("zstd", "off"),
+          "ec": ("3+3", "default")}
+AUDIT_LEVELS = ("all", "writes", "denied", "none")
+LIMITS = {"bytes": "10G", "objects": "1M", "requests": "100000/s"}
+
+
+@step("bucket set", changes=["bucket {name}"], weight=3, name=tuple(VALUES), to=("on", "on", "off"))
+def set_bucket(w, name, to):
+    need(name not in ("ec", "compression") or "backups" not in w.subjects)  # rewriting spoils backups
+    w.store.order(f"bucket set {BUCKET} --{name.replace('_', '-')} {VALUES[name][to == 'off']}")
+
+
+@step("limit set", changes=["limit {name}"], name=tuple(LIMITS))
+def set_limit(w, name):
+    w.store.order(f"limit set s3://{BUCKET} --{name} {LIMITS[name]}")
+
+
+@step("limit rm", changes=["limit *"], weight=0.3)
+def remove_limits(w):
+    w.store.order(f"limit rm s3://{BUCKET}")
+
+
+@step(*(f"audit level {level}" for level in AUDIT_LEVELS), weight=0.3, level=AUDIT_LEVELS)
+def set_audit_level(w, level):
+    w.store.order(f"audit level {level}")
+
+
+@step("mb", "rb", "bucket add", "bucket rm", weight=0.4, spelling=("short", "long"))
+def use_scratch_bucket(w, spelling):
+    name = w.ledger.name("scratch")
+    for command in ("mb", "rb") if spelling == "short" else ("bucket add", "bucket rm"):
+        w.store.order(f"{command} s3://{name}")
+
+
+@step("kms add", "kms rotate", "kms disable", "kms enable", weight=0.4)
+def use_master_key(w):
+    name = w.ledger.name("master")
+    for verb in "add", "rotate", "disable", "enable":
+        w.store.order(f"kms {verb} {name}")
+
+
+@step("kms root rotate", weight=0.4)
+def rotate_root_key(w):
+    need("backups" not in w.subjects)  # they would need the old key
+    w.store.order("kms root rotate")
+
+
+@step("kms root save", weight=0.3)
+def lose_root_key_file(w):
+    w.shell.must(f"rm {w.store.data}/master.key")
+    w.store.order("kms root save")
+
+
+@settings
+def bucket_and_limits(w):
+    w.buckets = w.store.ask(f"bucket show {BUCKET} --json").json
+    rows = w.store.ask("limit ls --json").json["buckets"]
+    limits = next((row["limits"] for row in rows if row["bucket"] == BUCKET), {})
+    return ({f"bucket {name}": w.buckets[name] for name in (*VALUES, "versioning", "object_lock")} |
+            {f"limit {name}": limits.get(name) for name in LIMITS})
+
+
+@check
+def public_means_everything_or_nothing(w):
+    public = w.buckets["public_read"] == "on"
+    for path in [f"{BUCKET}/{key}" for key in KEYS]:
+        if succeeded(w.store.request("HEAD", path)) and succeeded(w.store.request("HEAD", path, keys=ANONYMOUS)) != public:
+            yield Fault(Rule.TRUE, "a public bucket hides an object" if public else "a private object is public", path)

@@ -1,0 +1,188 @@
+"""Drives on small disks of their own, which are lost, filled, enlarged, replaced and removed.
+
+Each disk is a tmpfs that is bound to its drive's path, so that it can go away and come back.
+"""
+import os
+import re
+import shutil
+import types
+
+from model.ledger import BUCKET
+from model.rules import Fault, Rule, at_end, begin, need, prepare, soon, step, wait_for
+from model.world import SHARDS, Trouble
+from rig.util import MIB
+
+DISK_BYTES = 40 * MIB
+LOAD_SHARE = 0.6
+LOAD_OBJECT_BYTES = 2_000_000
+NUMBERS = tuple(range(8))
+
+
+def disk_of(path):
+    return path + ".disk"
+
+
+def attach(w, path):
+    w.shell.mount(f"--bind {disk_of(path)}", path)
+
+
+def new_disk(w, path):
+    w.shell.mount(f"-t tmpfs -o size={DISK_BYTES},mode=700 disk", disk_of(path))
+    attach(w, path)
+
+
+@prepare
+def mount_disks(w, server):
+    server.drives = [f"{server.name}-drive{n}" for n in range(w.setting["drives"])]
+    for path in server.drives:
+        new_disk(w, path)
+
+
+@begin
+def no_load_yet(w):
+    w.drives = types.SimpleNamespace(load=[])
+
+
+def all_drives(w):
+    return [(server, path) for server in w.servers for path in server.drives]
+
+
+def pick(w, drive):
+    server, path = need(all_drives(w)[drive:])[0]
+    need(server in w.usable and not any(name.endswith(path) for name in w.troubles))
+    return server, path
+
+
+def id_of(server, path):
+    return next(row["id"] for row in server.admin("status")["drives"] if row["path"].endswith(path))
+
+
+def fail(w, how, server, path, mend):
+    bearable = len(all_drives(w)) >= SHARDS and len(w.servers) != 2
+    w.troubles[f"{how} {path}"] = Trouble(mend, server, bearable=bearable)
+
+
+def all_is_readable(w):
+    return all(map(w.store.serves, w.ledger.kept())) and all(
+        w.store.get(f"{BUCKET}/{content.name}").body == bytes(content) for content in w.drives.load)
+
+
+def promised_losses(w):
+    """The most drives whose loss `godwit status` promises to survive."""
+    found = re.findall(r"(?:lost drives:|survives the loss of.* any) (\d+)(?:;| drive)", w.store.ask("status").out)
+    return max(map(int, found), default=0)
+
+
+@step(weight=4, in_outage=True, drive=NUMBERS)
+def lose_drive(w, drive):
+    server, path = pick(w, drive)
+    promised = w.must_serve and promised_losses(w)
+    w.shell.must(f"umount --lazy {path}")
+    fail(w, "lost", server, path, lambda: attach(w, path))
+    if promised:
+        wait_for(lambda: any(row["path"].endswith(path) and row["state"] != "up" for row in server.admin("status")["drives"]))
+        if not wait_for(lambda: all_is_readable(w)):
+            raise Fault(Rule.TRUE, "the store does not survive a loss that status promised it would", list(w.troubles))
+
+
+@step(weight=1.5, in_outage=True, drive=NUMBERS)
+def fill_disk(w, drive):
+    """Another program takes all free space."""
+    server, path = pick(w, drive)
+    size = shutil.disk_usage(path).total
+    w.shell.run(f"dd if=/dev/zero of={path}/filler bs=64K count={size >> 16}")
+    fail(w, "full", server, path, lambda: w.shell.must(f"rm {path}/filler"))
+
+
+@step(drive=NUMBERS)
+def boot_with_read_only_disk(w, drive):
+    server, path = pick(w, drive)
+    need(not w.failures)
+    server.stop()
+    w.shell.must(f"mount -o remount,ro {path}")
+    fail(w, "read-only", server, path, lambda: w.shell.must(f"mount -o remount,rw {path}"))
+    server.launch()
+
+
+@step(weight=2)
+def replace_disk(w):
+    name = need([name for name in w.troubles if "-drive" in name])[0]
+    how, path = name.split()
+    if how != "lost":
+        w.shell.must(f"umount --lazy {path}")
+    w.shell.must(f"umount --lazy {disk_of(path)}")
+    new_disk(w, path)
+    del w.troubles[name]
+
+
+@step(weight=1.5, drive=NUMBERS)
+def enlarge_disk(w, drive):
+    w.shell.must(f"mount -o remount,size={4 * DISK_BYTES} {pick(w, drive)[1]}")
+
+
+@step(weight=0.5)
+def add_drive(w):
+    need(w.is_cluster and not w.failures)
+    server, path = w.store, w.ledger.name(f"{w.store.name}-drive")
+    server.stop()
+    new_disk(w, path)
+    server.drives.append(path)
+    server.start()
+    server.order("cluster rebalance")
+
+
+@step("drive drain", "drive rm", drive=NUMBERS)
+def retire_drive(w, drive):
+    server, path = pick(w, drive)
+    need(w.is_cluster and not w.failures and not w.drives.load)
+    need(len(all_drives(w)) > SHARDS and len(server.drives) > 2)
+    number = id_of(server, path)
+    server.order(f"drive drain {number}")
+    server.order("cluster rebalance")
+    server.order(f"drive rm {number}")
+    server.drives.remove(path)
+    if not wait_for(lambda: w.shell.run(f"umount {path}").ok):
+        raise Fault(Rule.CALM, "a removed drive cannot be unmounted", path)
+
+
+@step("drive drain", "drive resume", "drive label", "drive unlabel", weight=0.5, drive=NUMBERS, what=("label", "drain"))
+def change_drive_and_back(w, drive, what):
+    need(not w.failures and (what == "label" or w.is_cluster and not w.drives.load))
+    number = id_of(*pick(w, drive))
+    for verb in ("label fast", "unlabel") if what == "label" else ("drain", "resume"):
+        w.store.order(f"drive {verb} {number}")
+    if what == "drain":
+        w.store.order("cluster rebalance")
+
+
+@step()
+def load_store(w):
+    def fullest():
+        return max(row["live_bytes"] / row["size_bytes"] for server in w.servers
+                   for row in server.admin("status")["drives"] if row["size_bytes"])
+
+    need(not w.failures and not w.drives.load)
+    while fullest() < LOAD_SHARE:
+        content = w.ledger.content(LOAD_OBJECT_BYTES)
+        w.store.send("PUT", f"{BUCKET}/{content.name}", body=content)
+        w.drives.load.append(content)
+
+
+@soon
+def shares_follow_sizes(w):
+    """Only a server with more drives than a chunk has shards is free to choose."""
+    if w.failures or not w.is_cluster or len(w.servers) > 1 or len(w.store.drives) <= SHARDS:
+        return
+    status = w.store.admin("status")
+    slots = {row["id"]: row["slots"] for row in status["cluster"]["drives"]}
+    shares = sorted((shutil.disk_usage(row["path"]).total, slots[row["id"]]) for row in status["drives"]
+                    if os.path.basename(row["path"]) in w.store.drives)
+    (least_bytes, least_slots), (most_bytes, most_slots) = shares[0], shares[-1]
+    if most_bytes > least_bytes and most_slots < 1.1 * least_slots:
+        yield Fault(Rule.CALM, "an enlarged disk gets no larger share", shares)
+
+
+@at_end
+def the_load_is_kept(w):
+    if not all_is_readable(w):
+        yield Fault(Rule.KEPT, "an acknowledged object of the load is gone")

@@ -1,0 +1,121 @@
+"""Erasures by every selector, which may stay blocked, and their receipts."""
+import base64
+import json
+import re
+
+from model.ledger import BUCKET, KEYS, Erasure, Fate
+from model.machines import succeeded
+from model.rules import Fault, Rule, at_end, begin, check, need, soon, step, wait_for
+
+
+def states(w):
+    return {row["id"]: row for row in w.store.admin("erasures")["erasures"]}
+
+
+def receipt_of(w, erasure):
+    signed = re.search(r"^ey[\w-]+\.([\w-]+)", w.store.ask(f"receipt get {erasure.number}").out, re.M)
+    return signed and json.loads(base64.urlsafe_b64decode(signed[1] + "=="))
+
+
+def current(w):
+    """What a plain GET gives for each key, at each store."""
+    return {(place, key): reply.body for place, store in {"store": w.store, **w.copies}.items()
+            for key in KEYS if succeeded(reply := store.get(f"{BUCKET}/{key}"))}
+
+
+@begin
+def nothing_is_erased(w):
+    w.erasure = None  # what was current before the present step, if that erases
+
+
+@step("erase", weight=3, by=("key", "folder", "person", "version"), key=KEYS)
+def erase(w, by, key):
+    person = key.partition("/")[0]
+    newest = need([v for v in w.ledger.versions if v.key == key and v.fate is not Fate.ERASED])[-1]
+    need(by != "version" or newest.id and newest.fate is Fate.KEPT)
+    need(by != "key" or key in dict(w.store.listing(BUCKET)))
+    words, matches = {
+        "key": (f"/{key}", lambda v: v.key == key),
+        "folder": (f"/{person}/ --recursive", lambda v: v.key.startswith(person)),
+        "person": (f" --subject person={person}", lambda v: v.person == person),
+        "version": (f"/{key} --version-id {newest.id}", lambda v: v is newest)}[by]
+    before = current(w)
+    w.store.order(f"erase s3://{BUCKET}{words}")
+    covers = [v for v in w.ledger.versions if matches(v) and v.fate is not Fate.ERASED]
+    w.ledger.erasures.append(Erasure(max(states(w)), by, covers))
+    w.erasure = None if w.troubles else before
+
+
+@step("erase cancel", weight=0.3)
+def cancel_erasure(w):
+    erasure = need([each for each in w.ledger.erasures if not each.done])[-1]
+    w.store.order(f"erase cancel {erasure.number}")
+    w.ledger.erasures.remove(erasure)
+
+
+@step("erase start", weight=2)
+def fetch_receipt(w):
+    erasure = need(not w.troubles and [each for each in w.ledger.erasures if each.done and not each.receipt])[-1]
+    w.store.order(f"erase start {erasure.number}")
+    if fault := await_receipt(w, erasure):
+        raise fault
+
+
+def await_receipt(w, erasure):
+    receipt = wait_for(lambda: receipt_of(w, erasure))
+    if not receipt:
+        return Fault(Rule.CALM, f"a {'finished' if erasure.done else 'blocked'} erasure gets no receipt",
+                     w.store.ask(f"erase show {erasure.number}").said, ends_history=True)
+    erasure.receipt = erasure.receipt or receipt
+    if changed := [name for name in ("versions", "done") if receipt[name] != erasure.receipt[name]]:
+        return Fault(Rule.TRUE, "a receipt changes", {name: (erasure.receipt[name], receipt[name]) for name in changed})
+    for store in w.copies.values() if receipt["replicas"] == "confirmed" else ():
+        there = store.contents(BUCKET)
+        for version in erasure.covers:
+            if bytes(version.content) in there:
+                kind = "a deleted version" if version.was_deleted else "a version"
+                return Fault(Rule.TRUE, f"a receipt confirms the replicas, but that of {kind} is served",
+                             f"{version}, erased by {erasure.selector}")
+    return None
+
+
+@soon
+def erasures_take_all_but_the_locked(w):
+    for erasure in [each for each in w.ledger.erasures if not each.done]:
+        row = states(w)[erasure.number]
+        locked = [v for v in erasure.covers if v.fate in (Fate.KEPT, Fate.OPEN) and w.ledger.is_locked(v)]
+        free = [v for v in erasure.covers if v not in locked]
+        erasure.done = row["state"] == "done"
+        if not erasure.done and (row["state"] == "running" or not locked or any(map(w.store.serves, free))):
+            yield Fault(Rule.CALM, "an erasure leaves versions that nothing locks", row, ends_history=True)
+            continue
+        for version in free:
+            if erasure.done or version.fate is Fate.KEPT:
+                version.fate = Fate.ERASED
+
+
+@check
+def an_erasure_reveals_nothing(w):
+    before, w.erasure = w.erasure, None
+    if before is None:
+        return
+    erasure = w.ledger.erasures[-1]
+    covered = {bytes(version.content): version for version in erasure.covers}
+    for (place, key), body in current(w).items():
+        if body in covered and body != before.get((place, key)):
+            yield Fault(Rule.FINAL, f"an erasure makes a hidden version current at the {place}", covered[body])
+    if erasure.done and erasure.selector != "version":
+        spared = {v.key for v in w.ledger.versions if v.fate is not Fate.ERASED}
+        listed = {key for key, _ in w.store.listing(BUCKET)}
+        if names := listed & {v.key for v in erasure.covers} - spared:
+            yield Fault(Rule.FINAL, "the name of an erased object is still listed", names, erasure.selector)
+
+
+@at_end
+def what_was_erased_has_a_true_receipt(w):
+    rows = states(w)
+    for erasure in sorted(w.ledger.erasures, key=lambda each: not each.done):
+        if (erasure.done or rows[erasure.number]["versions"]) and (fault := await_receipt(w, erasure)):
+            yield fault
+            if fault.ends_history:
+                return

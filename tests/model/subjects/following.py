@@ -1,0 +1,65 @@
+"""The continuous backup of the catalogue at the remote."""
+import types
+
+from model.ledger import KEYS
+from model.rules import Fault, Rule, at_end, begin, check, need, step, wait_for
+from model.subjects.objects import write
+
+
+@begin
+def make_bucket_for_copies(w):
+    w.remotes.peer.make_bucket("copies")
+    w.following = types.SimpleNamespace(on=False, confined=False)
+
+
+@step("catalogue follow", weight=3)
+def follow(w):
+    need(not w.following.on and not w.troubles)
+    w.following.on = w.store.order("catalogue follow far/copies", may_fail=w.following.confined).ok
+
+
+@step("catalogue follow", weight=0.3)
+def stop_following(w):
+    need(w.following.on)
+    w.store.order("catalogue follow --stop")
+    w.following.on = False
+
+
+@step("policy apply", weight=0.3)
+def confine_catalogue(w):
+    need(w.is_cluster and not w.following.confined)
+    bucket, zones = w.ledger.name("confined"), [server.options["zone"] for server in w.servers]
+    w.store.make_bucket(bucket)
+    path = w.shell.write("residency.json", {
+        "version": 1, "bucket": bucket, "residency": dict.fromkeys(("data", "catalogue", "keys", "repair"), zones)})
+    w.following.confined = w.store.order(f"policy apply {path}", may_fail=w.following.on).ok
+
+
+@check
+def residency_holds(w):
+    if w.following.on and w.following.confined:
+        yield Fault(Rule.TRUE, "a catalogue that must stay in its zones is copied to a remote")
+
+
+@at_end
+def the_copy_follows(w):
+    def files():
+        return {row.findtext("ETag") for row in w.remotes.peer.get("copies").xml.iter("Contents")}
+
+    def restore():
+        peer = w.remotes.peer
+        return w.shell.run(
+            f"godwit catalogue restore --dry-run --data trial --from s3://copies --endpoint {peer.url} "
+            f"--master-key {w.store.data}/master.key",
+            {"AWS_ACCESS_KEY_ID": peer.keys[0], "AWS_SECRET_ACCESS_KEY": peer.keys[1]}, quiet=True)
+
+    if not w.following.on:
+        return
+    w.shell.must("mkdir trial")
+    w.shell.must(f"cp -r {w.store.data}/identity trial/")
+    before = files()
+    write(w, KEYS[0], 100)
+    if not wait_for(lambda: files() - before):
+        yield Fault(Rule.CALM, "the followed copy gets no more changes", w.store.ask("catalogue follow").said)
+    elif not wait_for(lambda: restore().ok):
+        yield Fault(Rule.TRUE, "the followed copy cannot be restored", restore().said)

@@ -1,0 +1,76 @@
+"""What every history has: harmless operations, the end of troubles, and a quiet status."""
+import re
+
+from model.rules import Fault, Rule, at_end, need, step, wait_for, watch
+
+
+def complaints(result):
+    """The lines of `godwit status` that ask for attention."""
+    return re.findall(r"^(?!SERVER|DRIVE )[A-Z]{2}.*|.*SILENT.*", result.out, re.M) or result.err
+
+
+def follow_advice(server):
+    """Waits until an alarm names a complete command, and runs it."""
+    def advice():
+        return re.findall(r"godwit (\w+ (?:accept|resume|check) [a-z]+)", server.ask("status").said)
+
+    if not (commands := wait_for(advice)):
+        raise Fault(Rule.ADVICE, "status names no remedy", complaints(server.ask("status")), ends_history=True)
+    server.order(commands[0])
+    if not wait_for(lambda: commands[0] not in advice()):
+        raise Fault(Rule.ADVICE, "an alarm stays after its remedy", commands[0], ends_history=True)
+
+
+@step(weight=1.5, server=(0, 1, 2), signal=("TERM", "KILL"))
+def restart(w, server, signal):
+    need(server < len(w.servers) and not w.failures)
+    w.servers[server].stop(signal)
+    w.servers[server].start()
+
+
+@step(weight=0.15)
+def rename_data_folder(w):
+    need(not w.failures and not w.store.ca)
+    server, name = w.store, w.ledger.name("folder")
+    server.stop()
+    w.shell.must(f"mv {server.data} {name}")
+    server.data = name
+    server.start()
+    if (standing := server.admin("status")["standing"]) != "live":
+        w.report(Fault(Rule.CALM, "a store in a renamed folder is not live", standing))
+        server.order("catalogue resume --yes")
+
+
+@step("job pause", "job resume", weight=0.2, job=("janitor", "links", "eraser", "mender"))
+def pause_job_briefly(w, job):
+    w.store.order(f"job pause {job}")
+    w.store.order(f"job resume {job}")
+
+
+@step("catalogue shrink", weight=0.2)
+def shrink_catalogue(w):
+    w.store.order("catalogue shrink")
+
+
+@step(weight=3, in_outage=True)
+def mend(w):
+    need(w.troubles)
+    while w.troubles:
+        w.troubles.popitem()[1].mend()
+
+
+@watch
+def servers_serve(w):
+    for server in w.usable if w.must_serve else ():
+        if not (server.is_ready() and server.get("").status == 200):
+            yield Fault(Rule.CALM, "a sound server does not serve", server.log(), ends_history=True)
+
+
+@at_end
+def alarms_end(w):
+    if "backup-needed" in w.store.ask("status").out:
+        w.store.order(f"catalogue backup --output {w.ledger.name('backup')}")
+    if not wait_for(lambda: w.store.ask("status").ok):
+        result = w.store.ask("status")
+        for name in sorted(set(re.findall(r"^ALARM +([\w-]+)", result.out, re.M))) or ["no alarm"]:
+            yield Fault(Rule.CALM, f"status fails on a sound store, with {name}", complaints(result))

@@ -1,0 +1,76 @@
+"""Replication to the remote. What it claims is checked at the peer itself."""
+from model.ledger import BUCKET, KEYS
+from model.rules import Fault, Rule, begin, check, need, soon, step
+from model.subjects.health import follow_advice
+from model.subjects.objects import pick, write
+from model.subjects.remotes import KEEP_EVERYTHING
+
+
+def is_connected(w):
+    return "replica" in w.copies and not w.troubles
+
+
+@begin
+def make_destination(w):
+    w.remotes.peer.make_bucket(BUCKET, w.setting["bucket"])
+
+
+@step("link add", weight=15, removals=("no", "yes"))
+def link(w, removals):
+    need("replica" not in w.copies and not w.troubles)
+    w.store.order(f"link add {BUCKET} far" + " --removals" * (removals == "yes"))
+    w.copies["replica"] = w.remotes.peer
+
+
+@step("link rm", weight=0.2)
+def unlink(w):
+    need(w.copies.pop("replica", None))
+    w.store.order(f"link rm {BUCKET}")
+
+
+@step("link check", weight=0.6)
+def check_link(w):
+    need(is_connected(w))
+    w.store.order(f"link check {BUCKET}")
+
+
+@step("link check", weight=0.4, key=KEYS)
+def lose_replica(w, key):
+    version, peer = pick(w, key, "newest"), w.remotes.peer
+    need(is_connected(w) and w.setting["bucket"] == "versioned")
+    reply = peer.get(version.path)
+    need(reply.body == bytes(version.content))
+    peer.send("DELETE", version.path, {"versionId": reply.headers["x-amz-version-id"]})
+    w.store.order(f"link check {BUCKET}")
+
+
+@step("remote accept", weight=0.3)
+def replace_destination(w):
+    need(is_connected(w) and w.setting["bucket"] == "versioned" and w.setting["peer"] == "godwit")
+    w.remotes.peer.order(f"rb --force --versions s3://{BUCKET}")
+    make_destination(w)
+    write(w, KEYS[0], 100)
+    follow_advice(w.store)
+    w.store.order(f"link check {BUCKET} --force")
+
+
+@soon
+def backlog_drains(w):
+    for row in w.store.admin("links")["links"] if is_connected(w) else ():
+        if row["owed"] or row["existing"] == "walking":
+            yield Fault(Rule.CALM, "a link's backlog does not drain", row["trouble"] or row, ends_history=True)
+
+
+@check
+def completed_means_replicated(w):
+    if not is_connected(w):
+        return
+    there = w.remotes.peer.contents(BUCKET)
+    keeps_all = w.setting["peer"] in KEEP_EVERYTHING and not w.remotes.accepts
+    for version in w.ledger.kept():
+        status = w.store.request("HEAD", version.path, version.query).headers.get("x-amz-replication-status")
+        replica = there.get(bytes(version.content))
+        if not replica and (status == "COMPLETED" or keeps_all):
+            yield Fault(Rule.TRUE, "an idle link has not replicated a version", f"{version} is {status}")
+        elif status == "COMPLETED" and version.held != (replica.headers.get("x-amz-object-lock-legal-hold") == "ON"):
+            yield Fault(Rule.TRUE, "a version is COMPLETED, but its replica has another legal hold", version)

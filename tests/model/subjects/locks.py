@@ -1,0 +1,50 @@
+"""Legal holds and retentions of single versions."""
+from model.ledger import BUCKET, KEYS
+from model.rules import Fault, Rule, need, step, wait_for
+from model.subjects.objects import AGES, pick
+
+BYPASS = {"x-amz-bypass-governance-retention": "true"}
+
+
+def set_hold(w, version, held):
+    need(w.setting["bucket"] == "locked" and version.held != held)
+    w.store.send("PUT", version.path, {"legal-hold": "", **version.query},
+                 body=f"<LegalHold><Status>{'ON' if held else 'OFF'}</Status></LegalHold>")
+    version.held = held
+
+
+@step(weight=4, key=KEYS, age=AGES)
+def hold(w, key, age):
+    set_hold(w, pick(w, key, age), True)
+
+
+@step(weight=2.5, key=KEYS, age=AGES)
+def release(w, key, age):
+    set_hold(w, pick(w, key, age), False)
+
+
+@step(key=KEYS, age=AGES)
+def retain(w, key, age):
+    version = pick(w, key, age)
+    need(w.setting["bucket"] == "locked")
+    w.store.send("PUT", version.path, {"retention": "", **version.query}, body=(
+        "<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>2099-01-01T00:00:00Z</RetainUntilDate></Retention>"))
+    version.retained = True
+
+
+@step(weight=2, key=KEYS, age=AGES, call=("single", "batch"))
+def bypass_retention(w, key, age, call):
+    def mentions():
+        return w.store.ask("audit ls --json").out.count(key)
+
+    version = pick(w, key, age)
+    need(version.retained and not version.held and not w.ledger.rules)
+    before = mentions()
+    if call == "single":
+        w.store.send("DELETE", version.path, version.query, BYPASS)
+    else:
+        w.store.send("POST", BUCKET, {"delete": ""}, BYPASS,
+                     f"<Delete><Object><Key>{key}</Key><VersionId>{version.id}</VersionId></Object></Delete>")
+    w.ledger.delete(version)
+    if not wait_for(lambda: mentions() > before):
+        raise Fault(Rule.FINAL, "a retained version goes, and the audit log does not name it", version, call)

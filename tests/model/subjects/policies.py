@@ -1,0 +1,66 @@
+"""The bucket's rules, from commands and from the file of `--apply`."""
+from model.ledger import BUCKET
+from model.rules import Fault, Rule, begin, check, need, settings, step
+
+LOCKS = {"hold": {"hold": True}, "minimum": {"minimum": "1y", "mode": "governance"}}
+
+
+def document(locks):
+    rules = [{"name": name, "retention": LOCKS[name]} for name in sorted(locks)]
+    return {"version": 1, "bucket": BUCKET, "subject": "person", **({"rules": rules} if rules else {})}
+
+
+@begin
+def write_file(w):
+    w.shell.write("store.json", {"buckets": {BUCKET: {"policy": document([])}}})
+    if w.setting["start"] == "apply":
+        for server in w.servers:
+            server.options["apply"] = "store.json"
+            server.stop()
+            server.start()
+
+
+@step("policy apply", changes=["policy {lock}"], weight=2, lock=tuple(LOCKS))
+def add_rule(w, lock):
+    w.store.order("policy apply " + w.shell.write("policy.json", document(w.ledger.rules | {lock})))
+    if lock not in locks_in_force(w):
+        raise Fault(Rule.TRUE, "an applied rule is not in force", lock)
+
+
+@step("policy apply", changes=["policy {lock}"], weight=1.5, lock=tuple(LOCKS))
+def drop_rule(w, lock):
+    need(lock in w.ledger.rules)
+    w.store.order("policy apply " + w.shell.write("policy.json", document(w.ledger.rules - {lock})))
+
+
+@step("policy rm", changes=["policy minimum"])
+def remove_policy(w):
+    """Whoever tidies up may not know of a colleague's hold, so its end must be said or refused."""
+    need(w.ledger.rules)
+    w.store.order(f"policy rm {BUCKET}", may_fail="hold" in w.ledger.rules)
+
+
+@step("apply", changes=["policy minimum"], weight=0.5)
+def apply_file(w):
+    w.store.order("apply store.json", may_fail="hold" in w.ledger.rules)
+
+
+def locks_in_force(w):
+    text = w.store.ask(f"policy show {BUCKET}").out
+    return {name for name in LOCKS if f'"{name}"' in text}
+
+
+@settings
+def policy(w):
+    """A change that nobody meant is a fault of its own, after which the ledger follows the store."""
+    w.ledger.rules = locks_in_force(w)
+    return {f"policy {name}": name in w.ledger.rules for name in LOCKS}
+
+
+@check
+def retention_is_shown(w):
+    for version in w.ledger.kept() if "minimum" in w.ledger.rules else ():
+        if "x-amz-object-lock-mode" in w.store.request("HEAD", version.path, version.query).headers:
+            version.retained = True  # a retention that clients have seen outlasts its rule
+        else:
+            yield Fault(Rule.TRUE, "HEAD shows no retention for a version that a rule retains", version)

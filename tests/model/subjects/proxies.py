@@ -1,0 +1,9 @@
+"""A reverse proxy that is put in front of a remote that is in use."""
+from model.rules import need, step
+from model.subjects.remotes import put_nginx_in_front
+
+
+@step(weight=2)
+def add_proxy(w):
+    need(not w.remotes.has_proxy)
+    put_nginx_in_front(w)

@@ -1,0 +1,112 @@
+"""Another store as a remote: its keys, the spelling of its address, and its outages."""
+import dataclasses
+import os
+import re
+import types
+
+from model import peers
+from model.machines import Endpoint, iam_policy, refusal
+from model.rules import Fault, Rule, begin, need, settings, step
+from rig.cut_line import CutLine
+from rig.nginx import nginx
+
+KEEP_EVERYTHING = ("godwit", "minio")
+# The least rights that the manual names for each use.
+LEAST = {"links": ("s3:*", "data"), "classes": ("s3:*", "vault"), "migration": (["s3:Get*", "s3:List*"], "*"),
+         "following": (["s3:PutObject", "s3:GetObject*", "s3:ListBucket*", "s3:DeleteObject*"], "copies")}
+
+
+@dataclasses.dataclass
+class Remote:
+    peer: Endpoint
+    line: CutLine
+    keys: tuple
+    url: str
+    accepts: str = ""
+    has_proxy: bool = False
+
+
+def new_key(w):
+    peer, keys = w.remotes.peer, (w.ledger.name("remote"), w.ledger.name("secret-of-the-remote-"))
+    policy = iam_policy("s3:*", "*")
+    if w.setting["key"] == "least":
+        policy["Statement"] = [iam_policy(actions, bucket, f"{bucket}/*")["Statement"][0]
+                               for use, (actions, bucket) in LEAST.items() if use in w.subjects]
+    path = w.shell.write("remote.json", policy)
+    if w.setting["peer"] == "godwit":
+        peer.order(f"user add {keys[0]} --account root --access-key {keys[0]} --secret-key {keys[1]} --policy {path}")
+    else:
+        peers.mc(peer, f"admin user svcacct add peer {peer.keys[0]} --access-key {keys[0]} "
+                       f"--secret-key {keys[1]} --policy {path}")
+    return keys
+
+
+def put_nginx_in_front(w):
+    os.mkdir("nginx")
+    behind = types.SimpleNamespace(port=w.remotes.peer.port, tls_ca=None)
+    w.remotes.line.lead_to(w.shell.enter_context(nginx(os.path.abspath("nginx"), behind)))
+    w.shell.note(f"# Replace the relay on port {w.remotes.line.port} by nginx, with proxy_set_header Host $http_host.")
+    w.remotes.has_proxy = True
+
+
+def add(w, name="far"):
+    """If the command asks for consent to a loss, the operator follows that advice."""
+    remote = w.remotes
+    command = (f"remote add {name} --url {remote.url} --access-key {remote.keys[0]} "
+               f"--secret-key-file {w.shell.write('remote.secret', remote.keys[1])}")
+    result = w.store.order(f"{command} {remote.accepts}", may_fail=True)
+    if result.ok:
+        return
+    if not (advice := re.search(r"--accept [a-z,-]*[a-z]", result.said)):
+        raise refusal(command, result)
+    if w.setting["peer"] in KEEP_EVERYTHING:
+        w.report(Fault(Rule.CALM, "remote add wants consent to a loss that does not happen", result.said))
+    remote.accepts = advice[0]
+    if not (result := w.store.order(f"{command} {remote.accepts}", may_fail=True)).ok:
+        raise Fault(Rule.ADVICE, "remote add is refused with the option that it advised", result.said)
+
+
+@begin
+def add_remote(w):
+    peer = peers.start(w.shell, w.setting["peer"])
+    line = w.relay_to(peer.port)
+    w.remotes = Remote(peer, line, peer.keys, f"http://127.0.0.1:{line.port}")
+    if w.setting["key"] == "least" and w.setting["peer"] in KEEP_EVERYTHING:
+        w.remotes.keys = new_key(w)
+    if w.setting["front"] == "nginx":
+        put_nginx_in_front(w)
+    add(w)
+
+
+@step("remote add", weight=0.7)
+def give_remote_new_key(w):
+    need(w.setting["peer"] in KEEP_EVERYTHING and not w.troubles)
+    w.remotes.keys = new_key(w)
+    add(w)
+
+
+@step("remote add", changes=["remote url"], weight=0.5)
+def respell_remote(w):
+    need(not w.troubles)
+    url = w.remotes.url
+    w.remotes.url = url.rstrip("/") if url.endswith("/") else url + "/"
+    add(w)
+
+
+@step("remote add", "remote rm", weight=0.2)
+def use_second_remote(w):
+    need(not w.troubles)
+    add(w, "spare")
+    w.store.order("remote rm spare")
+
+
+@step(weight=0.5)
+def cut_off_remote(w):
+    need("classes" not in w.subjects)  # whose objects could not be read meanwhile
+    w.cut("remote", w.remotes.line)
+
+
+@settings
+def remote_settings(w):
+    row = next(row for row in w.store.admin("remotes")["remotes"] if row["name"] == "far")
+    return {f"remote {name}": row[name] for name in ("url", "region")}

@@ -1,0 +1,165 @@
+"""Users, their keys and their rights. Every secret that was ever issued is tried after each step."""
+import dataclasses
+
+from model.ledger import BUCKET, KEYS, Secret
+from model.machines import iam_policy, succeeded
+from model.rules import Fault, Rule, begin, check, need, step
+from model.subjects.objects import write
+
+KINDS = ("member", "colleague")  # of root's account, or with an account of their own
+GROUP = "uploaders"
+
+
+@dataclasses.dataclass
+class User:
+    name: str
+    spelled: str  # as commands take it
+    granted: bool = False
+    in_group: bool = False
+
+
+@begin
+def add_group(w):
+    w.rights = {}  # the newest user of each kind
+    w.store.order(f"group add {GROUP} --policy " + w.shell.write("upload.json", iam_policy("s3:PutObject", f"{BUCKET}/*")))
+
+
+def secrets_of(w, kind):
+    user = w.rights.get(kind)
+    return [secret for secret in w.ledger.secrets if user and secret.user == user.name and not secret.revoked]
+
+
+def user_of(w, kind):
+    need(secrets_of(w, kind))
+    return w.rights[kind]
+
+
+def issue(w, user, command):
+    keys = w.ledger.name("access"), w.ledger.name("secret-of-the-key-")
+    w.store.order(f"{command} --access-key {keys[0]} --secret-key {keys[1]}")
+    w.ledger.secrets.append(Secret(user.name, keys))
+
+
+def take_away(w, kind, command):
+    """Runs a command that is meant to narrow a user's rights."""
+    def readable():
+        return {key for key in KEYS if succeeded(w.store.get(f"{BUCKET}/{key}", keys=secrets_of(w, kind)[0].keys))}
+
+    before = readable()
+    w.store.order(command)
+    if gained := readable() - before:
+        w.report(Fault(Rule.APART, "taking a right away gives another", f"the {kind} now reads {gained}"))
+
+
+@step("user add", weight=5, kind=KINDS)
+def add_user(w, kind):
+    need(not secrets_of(w, kind))
+    name = w.ledger.name(kind)
+    w.rights[kind] = User(name, f"/{name}" if kind == "member" else name)
+    issue(w, w.rights[kind], f"user add {name}" + " --account root" * (kind == "member"))
+
+
+@step("user rm", weight=0.6, kind=KINDS)
+def remove_user(w, kind):
+    w.store.order(f"user rm {user_of(w, kind).spelled}")
+    for secret in secrets_of(w, kind):
+        secret.revoked = True
+
+
+@step("account add", "account rm", weight=0.3)
+def host_tenant(w):
+    name = w.ledger.name("tenant")
+    made = w.store.order(f"account add {name} --json").json
+    w.store.order(f"account rm {name}")
+    w.ledger.secrets.append(Secret(name, (made["access_key"], made["secret_key"]), revoked=True))
+
+
+@step("key add", kind=KINDS)
+def add_key(w, kind):
+    need(len(secrets_of(w, kind)) == 1)
+    issue(w, w.rights[kind], f"key add {w.rights[kind].spelled}")
+
+
+@step("key rotate", kind=KINDS)
+def rotate_key(w, kind):
+    need(len(secrets_of(w, kind)) == 1)
+    old, = secrets_of(w, kind)
+    made = w.store.order(f"key rotate {old.keys[0]} --json").json
+    w.ledger.secrets.append(Secret(old.user, (made["access_key"], made["secret_key"])))
+
+
+@step("key rm", kind=KINDS)
+def remove_key(w, kind):
+    secret = need(secrets_of(w, kind))[0]
+    w.store.order(f"key rm {secret.keys[0]}")
+    secret.revoked = True
+
+
+@step("user policy", weight=3, kind=KINDS)
+def grant(w, kind):
+    user = user_of(w, kind)
+    need(not user.granted)
+    w.store.order(f"user policy {user.spelled} --{'attach' if kind == 'member' else 'policy'} readwrite")
+    user.granted = True
+
+
+@step("user policy", weight=2, kind=KINDS)
+def revoke(w, kind):
+    user = user_of(w, kind)
+    need(user.granted)
+    take_away(w, kind, f"user policy {user.spelled} {'--detach readwrite' if kind == 'member' else '--clear'}")
+    user.granted = False
+
+
+@step("group add", weight=2)
+def join_group(w):
+    user = user_of(w, "colleague")
+    need(not user.in_group)
+    w.store.order(f"group add {GROUP} {user.name}")
+    user.in_group = True
+
+
+@step("group rm", weight=1.5)
+def leave_group(w):
+    user = user_of(w, "colleague")
+    need(user.in_group)
+    take_away(w, "colleague", f"group rm {GROUP} {user.name}")
+    user.in_group = False
+
+
+@step("group policy", weight=0.2)
+def renew_group_policy(w):
+    w.store.order(f"group policy {GROUP} --policy upload.json")
+
+
+@step(weight=3, kind=KINDS, key=KEYS)
+def put_as_user(w, kind, key):
+    user = user_of(w, kind)
+    need(user.granted or user.in_group)
+    write(w, key, 100, keys=secrets_of(w, kind)[-1].keys)
+
+
+@step(weight=3)
+def tag_user_at_other_site(w):
+    user = user_of(w, "member")
+    need(w.copies.get("site")).send(
+        "POST", "", headers={"content-type": "application/x-www-form-urlencoded"}, service="iam",
+        body=f"Action=TagUser&Version=2010-05-08&UserName={user.name}&Tags.member.1.Key=room&"
+             f"Tags.member.1.Value={w.ledger.name('room')}", may_fail=bool(w.troubles))
+
+
+@check
+def secrets_have_their_rights(w):
+    granted = {user.name for user in w.rights.values() if user.granted}
+    for store in [w.store, *([] if w.troubles else w.copies.values())]:
+        for secret in w.ledger.secrets:
+            reply = store.get(BUCKET, {"max-keys": "1"}, secret.keys)
+            detail = f"{secret.keys[0]} of {secret.user} gets {reply.status} {reply.code} at {store.name}"
+            if secret.revoked:
+                if reply.code != "InvalidAccessKeyId":
+                    yield Fault(Rule.FINAL, "a revoked key works again", detail)
+            elif secret.user in granted:
+                if not succeeded(reply):
+                    yield Fault(Rule.KEPT, "a granted right is gone", detail)
+            elif succeeded(reply):
+                yield Fault(Rule.FINAL, "a revoked right works again", detail)

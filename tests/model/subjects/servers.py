@@ -1,0 +1,144 @@
+"""Servers that are lost, replaced, added, retired and given new addresses."""
+import shlex
+
+from model.rules import Fault, Rule, need, soon, step, wait_for
+from model.subjects.views import diagnose
+from model.world import Trouble
+from rig.ports import free_port
+
+NUMBERS = (0, 1, 2)
+VOTERS = 3
+
+
+def pick(w, server):
+    chosen = need(w.servers[server:])[0]
+    need(chosen in w.usable)
+    return chosen
+
+
+def is_loaded(w):
+    return "drives" in w.subjects and bool(w.drives.load)
+
+
+@step(weight=3, in_outage=True, server=NUMBERS)
+def lose_server(w, server):
+    server = pick(w, server)
+    need(len(w.usable) > 1 and not any(trouble.server is server for trouble in w.failures))
+    server.stop("KILL")
+    w.troubles[f"down {server.name}"] = Trouble(server.launch, server, stops_server=True, bearable=len(w.servers) >= VOTERS)
+
+
+@step("cluster rebalance", weight=2)
+def await_rebuild(w):
+    need(any(name.startswith("down") for name in w.troubles))
+    w.store.order("cluster rebalance", may_fail=True)
+
+
+@step("node rm", weight=2)
+def replace_lost_server(w):
+    name = need([name for name in w.troubles if name.startswith("down")])[0]
+    lost = w.troubles[name].server
+    w.add_server()
+    if not wait_for(lambda: w.store.order(f"node rm {lost.name} --force", may_fail=True).ok):
+        raise Fault(Rule.CALM, "a lost server cannot be removed", w.shell.orders[-1][2].said, ends_history=True)
+    w.servers.remove(lost)
+    del w.troubles[name]
+    w.store.order("cluster rebalance")
+
+
+@step("token add", "cluster rebalance", weight=1.5)
+def add_server(w):
+    need(len(w.servers) < VOTERS and not w.troubles)
+    w.add_server()
+    w.store.order("cluster rebalance")
+
+
+@step("token revoke", weight=0.2)
+def withdraw_invitation(w):
+    w.store.order(f"token revoke {w.invitation().split()[-1]}")
+
+
+@step("node drain", "node rm", weight=1.5, server=NUMBERS)
+def retire_server(w, server):
+    server = pick(w, server)
+    need(len(w.servers) > 1 and not w.troubles and not is_loaded(w))
+    try:
+        for command in f"node drain {server.name}", "cluster rebalance", f"node rm {server.name}":
+            w.store.order(command)
+    except Fault as fault:
+        fault.ends_history = True
+        raise
+    w.servers.remove(server)
+    server.stop()
+
+
+@step("node drain", "node resume", weight=0.4, server=NUMBERS)
+def drain_server_and_resume(w, server):
+    server = pick(w, server)
+    need(len(w.servers) > 1 and not w.troubles and not is_loaded(w))
+    for command in f"node drain {server.name}", f"node resume {server.name}", "cluster rebalance":
+        w.store.order(command)
+
+
+@step(server=NUMBERS)
+def change_address(w, server):
+    server = pick(w, server)
+    need(not w.troubles)
+    server.stop()
+    server.options["cluster"] = f"127.0.0.1:{free_port()}"
+    server.start()
+
+
+@step(weight=0.6)
+def change_all_addresses(w):
+    need(len(w.servers) > 1 and not w.troubles)
+    for server in w.servers:
+        server.stop()
+        server.options["cluster"] = f"127.0.0.1:{free_port()}"
+    for server in w.servers:
+        server.launch("" if server is w.store else f"--join {w.store.options['cluster']}")
+    for server in w.servers:
+        server.await_ready()
+
+
+@step("catalogue rejoin", weight=0.4, server=NUMBERS)
+def rejoin(w, server):
+    server = pick(w, server)
+    need(len(w.servers) >= VOTERS and not w.troubles)
+    server.stop()
+    server.order(f"catalogue rejoin --data {server.data} --yes")
+    server.start()
+
+
+@step(weight=0.7, server=NUMBERS)
+def lose_data_folder(w, server):
+    """The operator then does what `godwit diagnose` says, and nothing else."""
+    def follow():
+        advice, printed = diagnose(w, server, others), ""
+        for todo in advice["next"]:
+            if "run" in todo:
+                printed = other.order(shlex.join(todo["run"][1:]), may_fail=True).out.strip()
+            elif todo.get("stop"):
+                server.stop()
+            elif todo.get("start") and not server.runs:
+                server.launch(shlex.join(todo.get("options", ())).replace("TOKEN", printed))
+        return advice["state"] == "well"
+
+    server = pick(w, server)
+    need(len(w.servers) >= VOTERS and server.drives and not w.troubles)
+    other = next(each for each in w.servers if each is not server)
+    others = " ".join(f"--other-data {each.data}" for each in w.servers if each is not server)
+    server.stop("KILL")
+    w.shell.must(f"rm -r {server.data}")
+    if not wait_for(follow):
+        raise Fault(Rule.ADVICE, "the advice of diagnose does not make a server well", diagnose(w, server, others),
+                    ends_history=True)
+
+
+@soon
+def three_servers_vote(w):
+    if len(w.servers) >= VOTERS and not w.troubles:
+        names = {server.name for server in w.servers}
+        rows = [row for row in w.store.admin("status")["cluster"]["servers"] if row["name"] in names]
+        if sum(row["catalogue"] in ("votes", "leads") for row in rows) < VOTERS:
+            yield Fault(Rule.CALM, "three servers do not get three votes", rows, ends_history=True)

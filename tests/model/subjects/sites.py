@@ -1,0 +1,108 @@
+"""A second site, which joins, is cut off, moves, leaves and joins again."""
+import re
+import types
+
+from model.ledger import KEYS, Fate
+from model.machines import Server
+from model.rules import Fault, Rule, begin, check, need, soon, step, wait_for
+from model.subjects.objects import write
+
+
+def url(line):
+    return f"http://127.0.0.1:{line.port}"
+
+
+def is_connected(w):
+    return "site" in w.copies and not w.troubles
+
+
+@begin
+def start_site(w):
+    other = Server(w.shell, "site")
+    other.start()
+    w.sites = types.SimpleNamespace(other=other, here=w.relay_to(w.store.port), there=w.relay_to(other.port),
+                                    id=None, revoked=set())
+    w.shell.write("site.secret", w.store.keys[1])
+
+
+def join_command(w, line):
+    return (f"site join {url(w.sites.here)} --own-url {url(line)} "
+            f"--access-key {w.store.keys[0]} --secret-key-file site.secret")
+
+
+@step("site join", weight=5)
+def join_site(w):
+    need("site" not in w.copies and not w.troubles)
+    w.sites.other.order(join_command(w, w.sites.there))
+    w.copies["site"] = w.sites.other
+    w.sites.id = re.search(r"(\w+)\*", w.sites.other.ask("site ls").out)[1]
+    w.sites.revoked.clear()
+    w.ledger.forget_deletions()
+
+
+@step("site leave", weight=1.5)
+def leave_site(w):
+    need(w.copies.pop("site", None))
+    if w.troubles:
+        w.store.order(f"site leave {w.sites.id} --force")
+    w.sites.other.order("site leave" + " --force" * bool(w.troubles))
+
+
+@step(weight=2.5)
+def cut_off_site(w):
+    need("site" in w.copies)
+    w.cut("site", w.sites.here, w.sites.there)
+
+
+@step(key=KEYS)
+def put_at_other_site(w, key):
+    need(is_connected(w))
+    write(w, key, 100, w.sites.other)
+
+
+@step("site join", weight=0.3)
+def give_site_new_address(w):
+    need(is_connected(w))
+    line = w.relay_to(w.sites.other.port)
+    result = w.sites.other.order(join_command(w, line), may_fail=True)
+    if not (result.ok and wait_for(lambda: url(line) in w.store.ask("site ls").out)):
+        raise Fault(Rule.CALM, "a site cannot change its address", result.said)
+    w.sites.there.down, w.sites.there = True, line
+
+
+def active_site_keys(w):
+    return [word for line in w.store.ask("key ls").out.splitlines() if " active " in line
+            for word in line.split() if word.endswith(w.sites.id)]
+
+
+@step("key rm", weight=1)
+def remove_key_of_lost_site(w):
+    key = need("site" in w.troubles and "site" in w.copies and active_site_keys(w))[0]
+    if w.store.order(f"key rm {key}", may_fail=True).ok:
+        w.sites.revoked.add(key)
+
+
+@soon
+def sites_get_in_sync(w):
+    """A change may pass from the second site to the first between two questions, so there are three."""
+    for site in (w.store, w.sites.other, w.store) if is_connected(w) else ():
+        rows = site.admin("site")["sites"]
+        if [row["state"] for row in rows] != ["synced"] * 2:
+            yield Fault(Rule.CALM, "the sites do not get in sync", rows, ends_history=True)
+
+
+@check
+def synced_sites_agree_with_the_ledger(w):
+    for version in w.ledger.versions if is_connected(w) else ():
+        served = w.sites.other.serves(version)
+        if version.fate is Fate.KEPT and not served:
+            yield Fault(Rule.TRUE, "a synced site lacks a version", version)
+        if version.fate is Fate.ERASED and served:
+            kind = "a deleted and then" if version.was_deleted else "an"
+            yield Fault(Rule.FINAL, f"a synced site serves {kind} erased version", version)
+
+
+@check
+def revoked_site_keys_stay_revoked(w):
+    if w.sites.revoked and (back := w.sites.revoked & set(active_site_keys(w))):
+        yield Fault(Rule.FINAL, "a site's revoked key is active again", back)

@@ -1,0 +1,99 @@
+"""status, /-/health, /-/ready, the metrics and diagnose must agree with each other, on every
+server, with what the history has broken, and with what clients experience."""
+import dataclasses
+import json
+import re
+
+from model.ledger import BUCKET, Content
+from model.machines import ANONYMOUS, succeeded
+from model.rules import Fault, Rule, begin, prepare, watch
+from model.subjects.health import complaints
+from model.subjects.objects import write
+
+PROBE = Content("probe", 150_000)
+
+
+@dataclasses.dataclass
+class View:
+    well: dict   # by the name of the view
+    ready: dict
+    health: str
+    critical: bool
+    lost: bool
+    says: list
+    lists: bool
+    reads: bool
+    write_error: str | None
+
+
+def metric(text, name):
+    return sum(map(float, re.findall(rf"^{name}(?:{{.*}})? (\S+)$", text, re.M)))
+
+
+def diagnose(w, server, more=""):
+    result = w.shell.run(f"godwit diagnose --json {server.arguments} {more}", server.env, quiet=True)
+    return result.json if result.ok else {"state": "error", "says": result.said, "next": []}
+
+
+def look(w, server):
+    listing = server.get(BUCKET)
+    lists = succeeded(listing)
+    reads = lists and all(map(server.serves, w.ledger.kept()))
+    written = server.request("PUT", f"{BUCKET}/probe", body=bytes(PROBE)) if lists else listing
+    status = w.shell.run(f"godwit status --data {server.data}", server.env, quiet=True)
+    reply = server.get("-/health", {"detail": ""}, ANONYMOUS)
+    health = json.loads(reply.body) if reply.body.startswith(b"{") else {"state": "silent", "checks": []}
+    metrics = server.get("-/metrics", keys=ANONYMOUS).body.decode()
+    diagnosis = diagnose(w, server)
+    return View(
+        well={"status": status.ok, "health": health["state"] == "ok", "diagnose": diagnosis["state"] == "well"},
+        ready={"/-/ready": server.is_ready(), "godwit_ready": metric(metrics, "godwit_ready") == 1},
+        health=health["state"], critical=not succeeded(reply), lost=metric(metrics, "godwit_chunks_lost") > 0,
+        says=[diagnosis["state"], *(row["says"] for row in health["checks"] if row["state"] != "ok"),
+              *([] if status.ok else [complaints(status)])],
+        lists=lists, reads=reads, write_error=None if succeeded(written) else f"{written.status} {written.code}")
+
+
+def disagreements(w, server, view, others):
+    """Yields the rule and the sentence for each way in which @view is wrong."""
+    content = ", ".join(name for name, well in view.well.items() if well)
+    serves = view.reads and not view.write_error
+    if content and not all(view.well.values()):
+        yield Rule.TRUE, f"all is well only for {content}"
+    elif content and (w.failures or not serves):
+        yield Rule.TRUE, "all views say that all is well, but it is not"
+    elif not content and not w.troubles:
+        yield Rule.CALM, "no view calls a sound store well"
+    if len(set(view.ready.values())) > 1:
+        yield Rule.TRUE, "/-/ready and godwit_ready disagree"
+    if view.reads and not view.ready["/-/ready"] and (serves or not any(o.ready["/-/ready"] for o in others)):
+        yield Rule.CALM, "a server that serves is not ready"
+    if view.ready["/-/ready"] and not view.lists and any(other.lists for other in others):
+        yield Rule.TRUE, "a server is ready, but refuses what the others serve"
+    if view.lists and not view.reads and not (view.critical and view.lost):
+        yield Rule.TRUE, "objects cannot be read, but /-/health or godwit_chunks_lost does not show it"
+    if view.lists and any(other.lists and other.health != view.health for other in others):
+        yield Rule.TRUE, "the servers disagree on the store's health"
+    if w.must_serve and server in w.usable and not serves:
+        yield Rule.CALM, f"a store that should bear its trouble refuses {'writes' if view.reads else 'reads'}"
+    if w.must_serve and view.lost:
+        yield Rule.CALM, "godwit_chunks_lost is raised, but nothing is lost"
+
+
+@prepare
+def repair_and_collect_soon(w, server):
+    server.options |= {"repair-after": "5s", "gc-delay": "1s", "gc-interval": "1s"}
+
+
+@begin
+def store_something(w):
+    write(w, "first", 300_000)
+
+
+@watch
+def views_agree(w):
+    views = {server: look(w, server) for server in w.servers if server.process}
+    for server, view in views.items():
+        for rule, what in disagreements(w, server, view, [v for v in views.values() if v is not view]):
+            yield Fault(rule, what, f"with {list(w.troubles)}, {server.name} has {view}",
+                        ends_history="should bear" in what)

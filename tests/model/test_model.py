@@ -1,0 +1,74 @@
+"""Replays the short histories of the model test, and tests the model test's own parts."""
+import os
+import pathlib
+import random
+import subprocess
+import sys
+
+import pytest
+
+from model import commands, expected, history, peers, scenes, subjects
+from model.rules import STEPS, Rule
+from rig import command_help
+from rig.server import GODWIT
+
+HERE = pathlib.Path(__file__).parent
+HISTORIES = sorted(HERE.glob("histories/*.txt"))
+
+
+def search(*arguments):
+    return subprocess.run([sys.executable, HERE / "search.py", "--jobs", "1", *arguments],
+                          capture_output=True, text=True, env={"MODEL_PATIENCE": "240", **os.environ})
+
+
+@pytest.mark.parametrize("path", HISTORIES, ids=lambda path: path.stem)
+def test_a_recorded_history_breaks_no_rule(path, tmp_path):
+    lines = history.read(path)
+    if missing := scenes.needs(*history.parse(lines[0])) & peers.lacking().keys():
+        pytest.skip(f"needs {', '.join(sorted(missing))}")
+    done = search(path, "--shrink-minutes", "0", "--output", tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert f"1 histories, {len(lines) - 1} steps" in done.stdout, "a step was not possible"
+
+
+def test_a_lost_object_is_reported_with_its_shortest_history(tmp_path, monkeypatch):
+    """Here `godwit catalogue shrink` deletes an object instead."""
+    faulty = tmp_path / "godwit"
+    faulty.write_text(f'#!/bin/sh\n[ "$2" != shrink ] || set -- rm s3://data/ann/a\nexec {GODWIT} "$@"\n')
+    faulty.chmod(0o700)
+    monkeypatch.setenv("GODWIT", str(faulty))
+    (tmp_path / "loss.txt").write_text("health objects\nput key=ann/a\nput key=bob/a\nshrink_catalogue\nput\n")
+    done = search(tmp_path / "loss.txt", "--output", tmp_path)
+    assert done.returncode == 1 and "Fault: an acknowledged version is gone" in done.stdout, done
+    assert history.read(tmp_path / "loss-1.txt") == ["health objects", "put key=ann/a", "shrink_catalogue"]
+    assert "\n    godwit catalogue shrink\n" in done.stdout
+
+
+def test_each_command_that_changes_something_is_drawn_or_excused():
+    table = {" ".join((name, *form)) for name in command_help.helps() for form in command_help.forms(name)}
+    changing = {command for command in table - commands.READING if command.split()[-1] not in commands.READING_VERBS}
+    drawn = {command for step in STEPS.values() for command in step.commands}
+    excused = set().union(*commands.EXCUSED.values())
+    assert changing == drawn | excused, "add a step, or a reason to tests/model/commands.py"
+    assert not drawn & excused
+
+
+def test_each_subject_can_be_selected():
+    for name in subjects.NAMES:
+        assert name in scenes.draw(random.Random(1), [name])[0]
+
+
+def test_no_seed_needs_what_the_machine_lacks():
+    everything = set().union(*scenes.NEEDS.values())
+    for seed in range(100):
+        assert not scenes.needs(*scenes.draw(random.Random(seed), lacking=everything))
+
+
+def test_a_fault_is_expected_only_after_its_cause(monkeypatch):
+    def entry_for(what, *steps):
+        return expected.entry_for(history.Finding(Rule.KEPT, what, "", ["objects", *steps], []))
+
+    monkeypatch.setattr(expected, "EXPECTED", [expected.Entry("A restore loses it.", "it is gone", "; restore$")])
+    assert entry_for("it is gone", "put", "restore", "again")
+    assert not entry_for("it is gone", "restore", "put")
+    assert not entry_for("it is back", "put", "restore")
