@@ -110,23 +110,32 @@ void meta_aside_forget_links(const char *dir)
     names_free(links.paths, links.count);
 }
 
+/* Returns the old catalogue that @path, which begins with @dir, stands for, or
+ * NULL. The caller frees it. */
+static char *old_catalogue_at(const char *path, const char *dir)
+{
+    const char *ending = path + strlen(dir);
+    char *target;
+
+    if (ending[0] == '.') {
+        return mem_strdup(path);
+    }
+    if (!text_starts(ending, FORMER) || !leads_to_old_catalogue(path, dir)) {
+        return NULL;
+    }
+    target = realpath(path, NULL);
+    return target != NULL ? target : mem_strdup(path);
+}
+
 int meta_find_aside(const char *dir, char **aside, struct err *err)
 {
-    struct asides links = {0}, folders = {0};
-    int rc = list_beside(dir, FORMER, &links, err);
+    struct asides found = {0};
+    int rc = list_beside(dir, "", &found, err);
 
     *aside = NULL;
-    for (size_t i = 0; i < links.count && *aside == NULL; i++) {
-        if (leads_to_old_catalogue(links.paths[i], dir)) {
-            char *target = realpath(links.paths[i], NULL);
-            *aside = target != NULL ? target : mem_strdup(links.paths[i]);
-        }
+    for (size_t i = 0; i < found.count && *aside == NULL; i++) {
+        *aside = old_catalogue_at(found.paths[i], dir);
     }
-    if (rc == 0 && *aside == NULL) {
-        rc = meta_aside_list(dir, &folders, err);
-        *aside = folders.count > 0 ? mem_strdup(folders.paths[0]) : NULL;
-    }
-    names_free(links.paths, links.count);
-    names_free(folders.paths, folders.count);
+    names_free(found.paths, found.count);
     return rc;
 }
