@@ -272,6 +272,10 @@ int cluster_put_in_flight(struct cluster *c, uint64_t hi, uint64_t lo,
 int cluster_arrivals(struct cluster *c, struct object_arrival *out,
                      size_t *count, struct err *err);
 
+/* Returns when this server's certificate for the others expires, or 0 in the
+ * first moment after the start. */
+uint64_t cluster_certificate_until_ms(const struct cluster *c);
+
 /* Returns true if this server was removed from the cluster, and so must not
  * serve requests. */
 bool cluster_removed(const struct cluster *c);

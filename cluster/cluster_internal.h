@@ -34,6 +34,7 @@ struct peer {
     char version[CLUSTER_VERSION_MAX + 1]; /* of its program; the mutex's */
     uint8_t ca[PKI_FINGERPRINT]; /* the CA's certificate there; the mutex's */
     struct buf alarms;           /* as it last encoded them; the mutex's */
+    int64_t offset_ms;           /* of its clock from ours; the mutex's */
     atomic_bool asked;           /* a ping is on its way */
     struct net_call ping;
     struct peer *next;
@@ -119,6 +120,7 @@ struct cluster {
      * thread. */
     atomic_bool removed, row_removed;
     struct renewal renewal;
+    atomic_uint_least64_t certificate_until_ms; /* for other threads */
     struct address_search search;
     uint64_t ca_again_ms; /* not before */
 
@@ -382,6 +384,7 @@ bool cluster_start_lasts(uint64_t start_ms, uint64_t leader_ms,
 /* Returns false if @server does not answer, and has not for some seconds. It
  * blocks for that long. Any thread. */
 bool cluster_may_run(struct cluster *c, uint32_t server);
+bool cluster_peer_is_heard(const struct peer *p, uint64_t now);
 void cluster_serve_pings(struct cluster *c);
 /* There is something to look at. Any thread. */
 void cluster_wake(struct cluster *c);

@@ -64,6 +64,7 @@ static void on_ping(struct cluster *c, struct net_request *r)
     put_text(&pong, format_program());
     put_bytes(&pong, cluster_ca(c)->info.fingerprint, PKI_FINGERPRINT);
     alarms_encode(&pong);
+    put_u64(&pong, clock_real_ms());
     net_reply(c->net, r, rc, err_text(rc), pong.data, pong.len, NULL, 0, NULL,
               NULL);
     buf_free(&pong);
@@ -143,6 +144,19 @@ bool cluster_removed(const struct cluster *c)
     return c != NULL && atomic_load(&c->removed);
 }
 
+/* Returns how far the other server's clock is ahead. That clock follows the
+ * alarms. Releases up to 0.4.0 do not send it, and count as agreeing. */
+static int64_t read_offset_ms(struct wire_reader *in)
+{
+    struct alarms skipped = {0};
+    uint64_t clock_ms;
+
+    alarms_decode(in, 0, &skipped);
+    alarms_free(&skipped);
+    clock_ms = get_u64(in);
+    return wire_ok(in) ? (int64_t)(clock_ms - clock_real_ms()) : 0;
+}
+
 /* A later version may say more behind. */
 static void read_pong(struct peer *p, const struct buf *pong)
 {
@@ -166,6 +180,7 @@ static void read_pong(struct peer *p, const struct buf *pong)
         if (wire_ok(&in)) {
             buf_append(&p->alarms, in.p, in.left);
         }
+        p->offset_ms = read_offset_ms(&in);
         pthread_mutex_unlock(&p->cluster->mutex);
     }
     free(version);
@@ -237,7 +252,7 @@ static bool is_recent(uint64_t heard, uint64_t now)
     return heard > 0 && now < heard + HEARD_MS;
 }
 
-static bool is_heard(const struct peer *p, uint64_t now)
+bool cluster_peer_is_heard(const struct peer *p, uint64_t now)
 {
     return is_recent(atomic_load(&p->heard_ms), now);
 }
@@ -264,7 +279,7 @@ bool cluster_hears(struct cluster *c, uint32_t server)
 
     pthread_mutex_lock(&c->mutex);
     for (const struct peer *p = c->peers; p != NULL && !heard; p = p->next) {
-        heard = p->id == server && is_heard(p, clock_mono_ms());
+        heard = p->id == server && cluster_peer_is_heard(p, clock_mono_ms());
     }
     pthread_mutex_unlock(&c->mutex);
     return heard;
@@ -360,7 +375,7 @@ void cluster_alarms(struct cluster *c, struct alarms *out)
     }
     pthread_mutex_lock(&c->mutex);
     for (const struct peer *p = c->peers; p != NULL; p = p->next) {
-        if (!p->removed && is_heard(p, clock_mono_ms())) {
+        if (!p->removed && cluster_peer_is_heard(p, clock_mono_ms())) {
             struct wire_reader in;
             wire_init(&in, p->alarms.data, p->alarms.len);
             alarms_decode(&in, p->id, out);
@@ -620,7 +635,8 @@ static void vote_on_time(struct cluster *c, const struct meta_registry *r)
         bool own = s->id == c->identity.server;
         const struct peer *p = own ? NULL : peer_of(c, s->id);
         if (s->state == META_SERVER_REMOVED ||
-            (s->roles & META_SERVER_META) == 0 || (!own && !is_heard(p, now))) {
+            (s->roles & META_SERVER_META) == 0 ||
+            (!own && !cluster_peer_is_heard(p, now))) {
             continue;
         }
         votes[count++] = (struct command_clock){

@@ -68,9 +68,9 @@ static void judge_empty(struct cluster_drive *d)
         snprintf(
             d->holds, room,
             "does not answer, so it may still have shards that are needed");
-    } else if (d->shards > 0) {
+    } else if (d->stats.shards > 0) {
         snprintf(d->holds, room, "is still moving %llu shards to other drives",
-                 (unsigned long long)d->shards);
+                 (unsigned long long)d->stats.shards);
     } else if (!draining) {
         snprintf(d->holds, room, "still accepts new data");
     }
@@ -109,11 +109,7 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
     out->failed = s.state == DRIVE_FAILED;
     snprintf(out->reason, sizeof out->reason, "%.150s",
              out->up ? "" : s.reason);
-    out->shards = s.shards;
-    out->live_bytes = s.live_bytes;
-    out->used_bytes = s.used_bytes;
-    out->free_bytes = s.free_bytes;
-    out->size_bytes = s.size_bytes;
+    out->stats = s;
     judge_empty(out);
 }
 

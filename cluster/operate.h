@@ -19,6 +19,7 @@
 
 #include "erasure/map_list.h"
 #include "meta/tables/registry/meta_cluster.h"
+#include "node/shard_store.h"
 
 struct cluster;
 struct command_actor;
@@ -104,7 +105,7 @@ struct cluster_drive {
     /* The reason why the drive cannot be removed without --force, for example
      * "still accepts new data". The text is "" if the drive can be removed. */
     char holds[96];
-    uint64_t shards, live_bytes, used_bytes, free_bytes, size_bytes;
+    struct shard_store_stats stats; /* as its server last published them */
 };
 /* Fills @out with the current state of the @i-th drive in the registry @r.
  * @maps must be the layout decoded from @r, or be empty if there is no layout

@@ -107,6 +107,11 @@ int cluster_answer_ended(struct cluster *c, struct net_request *r,
 
 /* ---- the one that needs it ---- */
 
+uint64_t cluster_certificate_until_ms(const struct cluster *c)
+{
+    return atomic_load(&c->certificate_until_ms);
+}
+
 /* Nobody talks to this server any more. */
 static bool has_ended(const struct cluster *c)
 {
@@ -268,6 +273,7 @@ void cluster_renew(struct cluster *c)
     struct buf cert = {0};
     int rc;
 
+    atomic_store(&c->certificate_until_ms, id->until_s * 1000);
     if (!pki_renewal_due(id->from_s, id->until_s, now_s) ||
         now_ms < n->again_ms) {
         return;

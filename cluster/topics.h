@@ -24,6 +24,7 @@ enum topic_id {
     TOPIC_TRAFFIC,
     TOPIC_INDEX,
     TOPIC_SURVIVAL,
+    TOPIC_RECORD,
     TOPICS
 };
 

@@ -1,76 +1,6 @@
-// The state of the cluster as a headline and advice, from /-/status. Pure functions.
+// Renders the findings of /-/status as headlines and advice. Pure functions.
 
-import { some, span } from "./format.js";
-
-const names = (list) => new Intl.ListFormat("en").format(list.map((s) => s.name));
-
-/**
- * An election takes less than 5 seconds.
- * @param {any} s the status
- */
-const hasNoQuorum = (s) => s.cluster && !s.catalogue.leader && !s.cluster.starting &&
-  !(s.catalogue.leaderless_ms < 5000);
-
-// Each checks one thing. The first finding is the headline. A finding gets the `remedy` of a
-// check of /-/health, and stands for that check and those that it `covers`.
-const judges = [
-  (s) => s.removed && {
-    level: "bad", title: "This server was removed from the cluster.",
-    advice: "Stop it, and open the console of another server.",
-    covers: ["ready", "catalogue", "servers", "data"],
-  },
-  (s) => hasNoQuorum(s) && {
-    level: "bad", title: "The cluster has lost its quorum.",
-    advice: "It cannot serve requests until a majority of the voting servers is running. " +
-      `Start ${names(silent(s)) || "the servers that are down"}.`,
-    remedy: "catalogue", covers: ["ready", "servers", "data"],
-  },
-  (s) => !s.ready && !hasNoQuorum(s) && {
-    level: "warn", title: "This server is starting.",
-    advice: "It is waiting for a majority of the servers. This takes seconds if they are running.",
-    remedy: "ready", covers: ["catalogue", "servers", "data"],
-  },
-  (s) => (s.cluster?.layout?.lost > 0 || s.redundancy?.state === "lost") && {
-    level: "bad", title: "Some objects cannot be read.",
-    advice: "Too many of their shards are unavailable. Nothing was deleted: bring back the " +
-      "missing drives or servers.",
-    remedy: "data",
-  },
-  (s) => silent(s).length > 0 && !hasNoQuorum(s) && {
-    level: "bad",
-    title: silent(s).length === 1 ? `Server ${names(silent(s))} is down.`
-      : `${silent(s).length} servers are down: ${names(silent(s))}.`,
-    advice: (s.catalogue.leader && !s.cluster.layout.lost
-      ? `Reads and writes still work. ${survival(s)} ` : "") +
-      `Check that ${silent(s).length === 1 ? "the server is" : "they are"} running and reachable.`,
-    remedy: "servers", covers: ["data"],
-  },
-  (s) => bad(s).length > 0 && {
-    level: "warn",
-    title: `${some(bad(s).length, "drive has", "drives have")} a problem.`,
-    advice: [...new Set(bad(s).map(why))].map((reason) => `Drive ${bad(s)
-      .filter((d) => why(d) === reason).map((d) => d.id).join(", ")}: ${reason}.`).join(" ") +
-      ` ${survival(s)}`,
-    remedy: bad(s).some((d) => d.state !== "full") ? "drives" : "space", covers: ["data"],
-  },
-  (s) => s.cluster?.layout?.degraded > 0 && !s.cluster.layout.lost && silent(s).length === 0 && {
-    level: "warn", title: "Some shards are missing.",
-    advice: "Every object can still be read. " + (s.cluster.layout.eta_s > 0
-      ? `Rebuilding takes about ${span(s.cluster.layout.eta_s)}.`
-      : "If the server or drive does not come back, its shards are rebuilt on other drives."),
-    remedy: "data",
-  },
-  (s) => (s.alarms ?? []).map((a) => ({
-    level: "warn", title: (a.server ? `Server ${a.server}: ` : "") + a.title,
-    advice: a.says, todo: a.todo, covers: ["alarms"],
-  })),
-  (s) => s.limit_warnings?.length > 0 && {
-    level: "warn", title: "Some buckets or accounts are at or near their limit.",
-    advice: `${s.limit_warnings.map((u) => `${u.bucket ? `Bucket ${u.bucket}`
-      : `Account ${u.account}`} is at ${u.percent}%.`).join(" ")} Uploads beyond a limit are ` +
-      "refused.",
-  },
-];
+import { some } from "./format.js";
 
 // The drives of a server time out before its heartbeat does.
 export const silent = (s) => (s.cluster?.servers ?? []).filter((x) => !x.awaited &&
@@ -78,9 +8,6 @@ export const silent = (s) => (s.cluster?.servers ?? []).filter((x) => !x.awaited
     drivesOf(s).some((d) => d.server === x.id && d.state === "silent")));
 export const drivesOf = (s) => s.cluster?.drives?.length
   ? s.cluster.drives : s.drives;
-const why = (d) => d.reason || d.state;
-const bad = (s) => drivesOf(s).filter((d) =>
-  !["up", "draining", "removed", "silent", "awaited"].includes(d.state));
 
 /**
  * The servers that vote on the catalogue and are running, beyond a majority.
@@ -115,37 +42,43 @@ function ofObjects(s) {
     : "If a drive fails now, data can be lost.";
 }
 
-const sentence = (text) => text && `${text[0].toUpperCase()}${text.slice(1)}.`;
-const checkOf = (s, name) => s.checks.find((c) => c.name === name);
+const sentence = (text) => text && `${text[0].toUpperCase()}${text.slice(1).replace(/\.$/, "")}.`;
 
-const TITLES = { catalogue: "The catalogue is short of disk space.",
-  space: "Disk space is running out.", memory: "This server is short of memory.",
-  data: "The data is not protected as it should be.", clock: "The clocks disagree.",
-  events: "Events are not being delivered." };
+const LEVELS = { critical: "bad", degraded: "warn", advice: "warn" };
+// A cluster may have hundreds of full drives, and the page of servers shows each.
+const DETAILS_MAX = 5;
 
-// The checks of /-/health that are not ok, and for which no finding stands.
-const otherChecks = (s, found) => s.checks.filter((c) => c.state !== "ok" &&
-  !found.some((x) => x.remedy === c.name || x.covers?.includes(c.name)))
-  .map((c) => ({ level: c.state === "failing" ? "bad" : "warn", remedy: c.name,
-    title: TITLES[c.name] ?? `The check “${c.name}” has found a problem.`,
-    advice: sentence(c.says) }));
-
-// A server or drive that is down has a finding of its own, which says more.
-function judgeShards(s, others) {
-  const r = s.redundancy;
-  return r && r.state !== "complete" && (others.length === 0 ||
-    (s.ready && ["checking", "repairing"].includes(r.state))) && {
-    level: "warn",
-    title: r.state === "checking" ? "The store is checking its shards." : "Shards may be missing.",
-    advice: sentence(checkOf(s, "data").says), remedy: "data",
-  };
+/**
+ * One notice for findings with the same title and remedy.
+ * @param {any[]} alike
+ */
+function noticeOf(alike) {
+  const [{ severity, title, todo }] = alike;
+  const details = alike.slice(0, DETAILS_MAX)
+    .map((f) => sentence(f.server ? `Server ${f.server}: ${f.says}` : f.says));
+  if (alike.length > DETAILS_MAX) details.push(`And ${alike.length - DETAILS_MAX} more.`);
+  return { level: LEVELS[severity], title, advice: details.join(" "), todo: sentence(todo) };
 }
 
-export function judge(s) {
-  const others = judges.flatMap((j) => j(s)).filter(Boolean);
-  const found = [...others, judgeShards(s, others)].filter(Boolean);
-  const all = [...found, ...otherChecks(s, found)];
-  return all.length > 0
-    ? all.map((x) => x.remedy ? { ...x, todo: sentence(checkOf(s, x.remedy).todo) } : x)
-    : [{ level: "good", title: "The store is healthy.", advice: survival(s) }];
+/**
+ * The notices for a status. The first one is the headline.
+ * @param {any} s the status
+ */
+export function notices(s) {
+  // A load balancer may pass the request to a server that is not upgraded yet.
+  if (!s.findings) {
+    return [{ level: "warn", title: "The cluster is being upgraded.",
+      advice: "A server of an earlier release has answered.", todo: "Run `godwit status`." }];
+  }
+  const groups = new Map();
+  for (const f of s.findings) {
+    groups.set(f.title + f.todo, [...groups.get(f.title + f.todo) ?? [], f]);
+  }
+  const all = [...groups.values()].map(noticeOf);
+  const worst = s.findings[0]?.severity ?? "advice";
+  if (worst === "advice") {
+    return [{ level: "good", title: "The store is healthy.", advice: survival(s) }, ...all];
+  }
+  if (worst === "degraded") all[0].advice += ` ${survival(s)}`;
+  return all;
 }

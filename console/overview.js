@@ -3,7 +3,7 @@
 import { admin } from "./api.js";
 import { badge, card, choice, facts, h, hint, live, notice, redraw, told } from "./dom.js";
 import { count, size, some, span } from "./format.js";
-import { drivesOf, judge } from "./health.js";
+import { drivesOf, notices } from "./health.js";
 import { traffic } from "./traffic.js";
 
 // ---- parts of the page ----
@@ -65,8 +65,16 @@ const start = (s) => s.catalogue.buckets === 0 && s.ready &&
     h("p", {}, "There are no buckets yet. ",
       h("a", { href: "#/buckets" }, "Create the first one"), "."));
 
+const limits = (s) => s.limit_warnings?.length > 0 && notice({
+  level: "warn", title: "Some buckets or accounts are at or near their limit.",
+  advice: `${s.limit_warnings.map((u) => `${u.bucket ? `Bucket ${u.bucket}`
+    : `Account ${u.account}`} is at ${u.percent}%.`).join(" ")} Uploads beyond a limit are refused.`,
+  todo: "Delete objects, or raise the limit.",
+});
+
 const parts = (s) => [
-  judge(s).map((x, i) => notice(x, i === 0 ? "h1" : "h2")),
+  notices(s).map((x, i) => notice(x, i === 0 ? "h1" : "h2")),
+  limits(s),
   start(s),
   h("div", { class: "tiles" }, capacity(s), contents(s), repair(s)),
 ];

@@ -5,7 +5,7 @@ import { admin, adminMaybe } from "./api.js";
 import { ask, badge, button, changed, check, command, facts, h, head, hint, live, notice, redraw,
   say, small, table, told } from "./dom.js";
 import { count, size, some, span, time } from "./format.js";
-import { caveats, drivesOf, judge, silent, spareVoters } from "./health.js";
+import { caveats, drivesOf, notices, silent, spareVoters } from "./health.js";
 
 const LEVELS = { up: "good", draining: "warn", full: "warn", awaited: "warn", removed: "off" };
 const STATES = { silent: "down", awaited: "starting" };
@@ -200,7 +200,7 @@ export async function show(_, signal) {
   async function look() {
     s = await admin("GET", "status", {}, { signal });
     redraw(body, [
-      ...judge({ ...s, limit_warnings: [] }).map((found) => notice(found)),
+      ...notices(s).map((found) => notice(found)),
       s.cluster ? moving(s.cluster) : alone(),
       s.cluster && h("div", { class: "zones" }, map(s)),
       drives(s),

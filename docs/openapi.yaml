@@ -58,7 +58,7 @@ paths:
     get:
       operationId: Health
       tags: [health]
-      summary: Is all well on this server, and if not, what is to be done?
+      summary: Is the store healthy, and if not, what is to be done?
       security: []
       parameters:
         - {name: detail, in: query, allowEmptyValue: true, description: "Every check", schema: {type: string}}
@@ -2090,6 +2090,46 @@ components:
             servers_unchecked: {type: integer, description: Servers that have not finished their check or did not answer}
             chunks_queued: {type: integer, description: "Chunks that wait for repair, summed over the servers"}
             chunks_lost: {type: integer, description: The most unreadable chunks that any server has found}
+        findings:
+          type: array
+          description: What is wrong with the store, the most severe first. Every server gives the same list (FINDINGS.md)
+          items:
+            type: object
+            required: [name, severity, server, title, says, todo, alarm]
+            properties:
+              name: {type: string, description: Later releases may add names}
+              severity: {type: string, enum: [advice, degraded, critical]}
+              server: {type: integer, description: "0 on a single server, and for the whole store"}
+              title: {type: string}
+              says: {type: string, description: The details}
+              todo: {type: string}
+              alarm: {type: boolean, description: Whether it is also in the list of alarms}
+        records:
+          type: array
+          description: What each server has measured. The findings follow from these
+          items:
+            type: object
+            required: [server, state, drives]
+            properties:
+              server: {type: integer}
+              state: {type: string, enum: [fresh, older-release, awaited, stale, silent], description: Only a fresh record has the optional members}
+              clock_ms: {$ref: "#/components/schemas/Ms"}
+              applied_index: {type: integer}
+              certificate_until_ms: {type: integer, description: "When its certificate for the other servers expires; 0 on a single server"}
+              key_source: {type: string, enum: [none, data-folder, file, passphrase, command]}
+              data_folder:
+                type: object
+                required: [takes_writes, disk, size_bytes, free_bytes, write_age_ms]
+              drives:
+                type: array
+                items:
+                  type: object
+                  required: [id, state, disk, size_bytes, free_bytes, write_age_ms, scrub_percent, scrub_age_ms]
+                  properties:
+                    state: {type: string, enum: [up, full, unwritable, failed, unreachable, awaited]}
+                    disk: {type: string, description: "Equal for folders on one disk, and zeros if unknown. It may change when a machine starts"}
+                    write_age_ms: {type: integer, description: "Since a write last succeeded; 0 if none has since the server's start"}
+                    scrub_age_ms: {type: integer, description: Since the last whole scrub began}
         alarms:
           type: array
           description: Conditions that need an operator, on this server and on those that answer it (ALARMS.md)

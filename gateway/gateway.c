@@ -18,6 +18,7 @@
 #include "gateway/tls_cert.h"
 #include "gateway/tls_files.h"
 #include "meta/tables/devices/meta_device.h"
+#include "store/health/measured.h"
 #include "store/identity/credentials.h"
 #include "store/keys/root_source.h"
 #include "store/logs/traffic.h"
@@ -90,6 +91,7 @@ static int open_http(struct gateway *g, struct err *err)
     topic_serve(g->store->cluster, &admin_support_topic, g->store);
     topic_serve(g->store->cluster, &admin_index_topic, g->store);
     topic_serve(g->store->cluster, &admin_survival_topic, g->store);
+    topic_serve(g->store->cluster, &measured_topic, g->store);
     admin_trace_open(g);
     rc = http_open(g, &g->http, err);
     if (rc != 0) {

@@ -662,6 +662,9 @@ void meta_stats(struct meta *m, struct meta_stats *out)
         .checksums = m->has_sums,
         .commands = m->shown_commands,
         .entries = m->shown_entries};
+    if (m->shown_ms != 0) {
+        out->write_age_ms = 1 + clock_mono_ms() - m->shown_ms;
+    }
     meta_lag_text(m, out->copying);
     meta_shrink_stats(m->shrink, out);
     pthread_mutex_unlock(&m->apply_mutex);

@@ -530,6 +530,7 @@ struct meta_stats {
     uint64_t buckets, objects, uploads, garbage; /* rows */
     uint64_t commands;                           /* applied since start */
     uint64_t entries;                            /* log entries since start */
+    uint64_t write_age_ms; /* since the last of them was stored; 0: none was */
     uint64_t log_bytes, database_bytes;
     /* Space in the database file that deleted rows have left unused. The value
      * may be out of date. */

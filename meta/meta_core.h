@@ -186,6 +186,7 @@ struct meta {
     struct meta_feed feed;
     struct meta_state shown;
     uint64_t shown_commands, shown_entries;
+    uint64_t shown_ms; /* clock_mono_ms when those last grew; or 0 */
     _Atomic uint64_t access_revision; /* meta_user.h */
     _Atomic uint64_t clock_ms;        /* those of shown */
     _Atomic uint64_t latest_ms;

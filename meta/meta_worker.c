@@ -168,6 +168,7 @@ static void finish(struct meta *m, struct meta_entry *list)
     } else {
         meta_feed_add(&m->feed, list);
         m->shown_entries += count;
+        m->shown_ms = clock_mono_ms();
         show_applied(m);
     }
     pthread_cond_broadcast(&m->apply_done);

@@ -93,6 +93,17 @@ struct object_put {
 
 /* ---- groups ---- */
 
+static unsigned count_well_slots(struct object_store *s, uint32_t group,
+                                 unsigned slots)
+{
+    unsigned well = 0;
+
+    for (unsigned slot = 0; slot < slots; slot++) {
+        well += object_drive_is_well(s, object_group_drive(s, group, slot));
+    }
+    return well;
+}
+
 /* A group of the range at random whose drives are all up, else the one with
  * most of those looked at. */
 static uint32_t choose_group(struct object_store *s,
@@ -105,10 +116,7 @@ static uint32_t choose_group(struct object_store *s,
 
     for (uint32_t i = 0; i < range->count && i < GROUP_TRIES_MAX; i++) {
         uint32_t id = range->first + (first + i) % range->count;
-        unsigned up = 0;
-        for (unsigned slot = 0; slot < slots; slot++) {
-            up += object_drive_is_well(s, object_group_drive(s, id, slot));
-        }
+        unsigned up = count_well_slots(s, id, slots);
         if (up == slots) {
             return id;
         }
@@ -118,6 +126,40 @@ static uint32_t choose_group(struct object_store *s,
         }
     }
     return best;
+}
+
+/* How many shards of a chunk a substitute may hold. With at most m / spare on a
+ * drive, as many drives can go as the quorum says; with local groups it matters
+ * which shards go, so each has its own drive. */
+static unsigned substitute_shards_max(const struct chunk_shape *shape)
+{
+    unsigned spare = geometry_write_quorum(shape) - shape->pieces;
+
+    return shape->l > 0 || spare == 0 ? 1 : shape->m / spare;
+}
+
+bool object_put_lacks_quorum(struct object_store *s)
+{
+    const struct group_table *t = s->table;
+    const struct group_range *range = &t->ranges[0];
+    struct chunk_shape shape =
+        geometry_shape(range->policy, GEOMETRY_CHUNK_MAX);
+    unsigned quorum = geometry_write_quorum(&shape);
+    size_t count, substitutes = 0;
+    struct peer_info *all;
+
+    for (uint32_t i = 0; i < range->count; i++) {
+        if (count_well_slots(s, range->first + i, shape_shards(&shape)) >=
+            quorum) {
+            return false;
+        }
+    }
+    all = object_all_drives(s, &count);
+    for (size_t i = 0; i < count; i++) {
+        substitutes += object_drive_is_well(s, all[i].drive);
+    }
+    free(all);
+    return substitutes * substitute_shards_max(&shape) < quorum;
 }
 
 struct object_put *object_put_open(struct object_store *s)
@@ -243,15 +285,11 @@ static void answer(struct shard_write *shard, int status, const char *why)
 }
 
 /* Another drive for a shard that @shard's own did not take: none that failed,
- * or (@late) keeps us waiting as well. Lock held. With at
- * most m / spare shards on a drive, as many drives can go as the quorum says;
- * with local groups it matters which shards go, so each has its own drive. */
+ * or (@late) keeps us waiting as well. Lock held. */
 static uint16_t substitute(struct shard_write *shard, bool late)
 {
     struct chunk_write *w = shard->chunk;
-    unsigned spare = geometry_write_quorum(&w->ref.shape) - w->ref.shape.pieces;
-    unsigned max =
-        w->ref.shape.l > 0 || spare == 0 ? 1 : w->ref.shape.m / spare;
+    unsigned max = substitute_shards_max(&w->ref.shape);
     uint16_t used[WRITES_MAX * GEOMETRY_M_MAX];
     size_t count = 0;
 

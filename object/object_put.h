@@ -101,6 +101,10 @@ void object_put_close(struct object_put *p, int stored);
  * has failed. */
 void object_put_abort(struct object_put *p);
 
+/* Returns true if too few drives take shards for a large put with the store's
+ * erasure code, even with substitutes. Any thread may call this function. */
+bool object_put_lacks_quorum(struct object_store *s);
+
 /* Calls @fn with the run of each open put. @fn must not block, or use @s. Any
  * thread may call this function. */
 void object_puts_each(struct object_store *s,

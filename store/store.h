@@ -107,6 +107,8 @@ struct store {
     struct recode *recode;
     /* What that job last counted on this server (upkeep/small_shards.h). */
     atomic_ullong shards_counted, shards_small;
+    /* What the job "mender" has counted (object/object_outage.h). */
+    atomic_ullong outage_chunks;
     /* When timekeeper_tell_soon last sent this server's time to the
      * catalogue. */
     atomic_ullong told_ms;

@@ -8,6 +8,8 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "cli/admin/follow.h"
+#include "cli/admin/older_status.h"
+#include "cli/admin/running_state.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "meta/meta_rebuild.h"
@@ -476,81 +478,72 @@ static void advise_stopped(struct findings *f)
 
 /* ---- a running server ---- */
 
-static void advise_running(struct findings *f, const struct json_node *status)
+static void advise_stop(struct findings *f, const struct json_node *status,
+                        int trouble)
 {
-    const struct json_node *drive =
-        answer_find(status, "drives", "state", "failed");
-    const struct json_node *full =
-        answer_find(status, "drives", "state", "full");
-    const struct json_node *alarm = json_first(status, "alarms");
-    const char *no_room = full != NULL
-                              ? answer_text(full, "reason")
-                              : answer_text(status, "catalogue.no_room?");
-    /* Waiting does not end a repair that has nowhere to write. */
-    bool stuck =
-        full != NULL && answer_is(status, "redundancy.state?", "repairing");
-    bool leaderless = answer_at(status, "cluster?") != NULL &&
-                      answer_u64(status, "catalogue.leader") == 0;
-    int trouble = has_alarm(status, "catalogue-rolled-back") ? SIGHT_BEHIND
-                  : has_alarm(status, "catalogue-damaged") ||
-                          has_alarm(status, "catalogue-all-damaged")
-                      ? SIGHT_DAMAGED
-                  : leaderless && !f->has_majority && f->other_data.count > 0
-                      ? SIGHT_SOUND
-                      : SIGHT_RUNNING;
+    conclude(f, troubles[trouble][0], troubles[trouble][1]);
+    step(f,
+         answer_is(status, "mirror.state", "off")
+             ? "Copy out the objects that no backup has, and stop the server."
+             : "Stop the server.",
+         "stop", NULL);
+}
 
-    if (trouble != SIGHT_RUNNING) {
-        conclude(f, troubles[trouble][0], troubles[trouble][1]);
-        step(f,
-             answer_is(status, "mirror.state", "off")
-                 ? "Copy out the objects that no backup has, and stop the "
-                   "server."
-                 : "Stop the server.",
-             "stop", NULL);
-    } else if (leaderless) {
-        conclude(f, "no-leader", "The catalogue has no leader.");
+/* Most remedies are the finding's own. Those of a recovery need more steps. */
+static void advise_on(struct findings *f, const struct json_node *status,
+                      const char *state, const struct json_node *finding)
+{
+    if (strcmp(state, "rolled-back") == 0) {
+        advise_stop(f, status, SIGHT_BEHIND);
+    } else if (strcmp(state, "catalogue-damaged") == 0) {
+        advise_stop(f, status, SIGHT_DAMAGED);
+    } else if (strcmp(state, "no-leader") == 0 && !f->has_majority &&
+               f->other_data.count > 0) {
+        advise_stop(f, status, SIGHT_SOUND);
+    } else if (strcmp(state, "no-leader") == 0) {
+        conclude(f, state, "The catalogue has no leader.");
         say(f, "Start the other servers, and wait. " NAME_OTHERS);
-    } else if (drive != NULL) {
-        conclude(f, "drive-down", answer_text(drive, "reason"));
-        say(f, CORRECT_OWNER
-            " If it is lost, mount a new disk with an empty folder, or remove "
-            "the drive with godwit drive rm N --force.");
-    } else if (!stuck && !answer_is(status, "redundancy.todo?", "")) {
-        conclude(f, answer_text(status, "redundancy.state"),
-                 answer_text(status, "redundancy.says"));
-        say(f, answer_text(status, "redundancy.todo"));
-        if (answer_is(status, "redundancy.state", "lost")) {
-            say(f,
-                "If they are lost for good, godwit explain --lost s3://BUCKET "
-                "lists the objects, and --heal fetches them from replicas. "
-                "Upload the others again, or delete them.");
-        }
-    } else if ((has_alarm(status, "catalogue-restored") ||
-                answer_is(status, "standing?", "copied")) &&
-               !has_alarm(status, "small-objects-not-found-yet")) {
-        conclude(f, "paused", "The store was restored or copied.");
+    } else if (strcmp(state, "paused") == 0) {
+        conclude(f, state, "The store was restored or copied.");
         step(f,
              "Check it, and accept it for good. If the original store still "
              "runs, add --drill.",
              NULL,
              STRINGS("godwit", "catalogue", "resume", "--yes", "--data",
                      f->server.data));
-    } else if (full != NULL || *no_room != '\0') {
-        conclude(f, "drive-full", no_room);
-        say(f, "Make room on its disk, or remount it if it is read-only.");
-    } else if (alarm != NULL) {
-        conclude(f, "alarm", answer_text(alarm, "title"));
-        say(f, answer_text(alarm, "todo"));
-    } else if (!answer_bool(status, "ready")) {
-        conclude(f, "not-ready", answer_text(status, "unready"));
-        say(f, "Wait, and read the server's log.");
-    } else if (!answer_is(status, "clock.todo?", "")) {
-        conclude(f, "clock", answer_text(status, "clock.says"));
-        say(f, answer_text(status, "clock.todo"));
     } else {
-        conclude(f, "well",
-                 "The server runs, and nothing needs to be recovered.");
+        struct buf says = {0};
+        if (answer_u64(finding, "server") != 0) {
+            answer_format(finding, "server {server:n}: ", &says);
+        }
+        answer_format(finding,
+                      answer_bool(finding, "alarm") ? "{title}" : "{says}",
+                      &says);
+        conclude(f, state, (const char *)says.data);
+        say(f, answer_text(finding, "todo"));
+        buf_free(&says);
     }
+    if (strcmp(state, "lost") == 0) {
+        say(f,
+            "If they are lost for good, godwit explain --lost s3://BUCKET "
+            "lists the objects, and --heal fetches them from replicas. "
+            "Upload the others again, or delete them.");
+    }
+}
+
+static void advise_running(struct findings *f, const struct json_node *status)
+{
+    struct answer translated = {0};
+    struct running_state first =
+        running_state(status, status_findings(status, &translated));
+
+    if (first.finding == NULL) {
+        conclude(f, first.name,
+                 "The server runs, and nothing needs to be recovered.");
+    } else {
+        advise_on(f, status, first.name, first.finding);
+    }
+    answer_free(&translated);
 }
 
 /* ---- the command ---- */

@@ -7,12 +7,11 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "cli/admin/follow.h"
+#include "cli/admin/older_status.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/table.h"
 
-/* An election takes less when a majority is there. */
-#define ELECTION_MS 5000
 /* A small store checks its shards in less time, so a script that runs the
  * command right after a start need not repeat it. */
 #define CHECK_WAIT_MS 2000
@@ -44,8 +43,7 @@ static void print_uptime(uint64_t s)
     }
 }
 
-/* One line for each drive; gives how many are not up. */
-static size_t print_drives(const struct json_node *json)
+static void print_drives(const struct json_node *json)
 {
     static const struct column columns[] = {{"DRIVE", -6, "{id:n}"},
                                             {"STATE", -7, "{state}"},
@@ -57,18 +55,15 @@ static size_t print_drives(const struct json_node *json)
                                             COLUMN_GAP,
                                             {"PATH", 0, "{path}"},
                                             COLUMNS_END};
-    size_t bad = 0;
 
     putchar('\n');
     table_head(columns);
     ANSWER_EACH (d, json, "drives") {
         table_row(columns, d, NULL);
         if (!answer_is(d, "state", "up") && !answer_is(d, "state", "removed")) {
-            bad++;
             answer_print(d, "       {reason}\n");
         }
     }
-    return bad;
 }
 
 static void print_labels(const struct json_node *json)
@@ -84,22 +79,19 @@ static void print_labels(const struct json_node *json)
     }
 }
 
-/* Returns false if slots must still move. */
-static bool print_moves(const struct json_node *layout)
+static void print_moves(const struct json_node *layout)
 {
     if (answer_u64(layout, "moves_left?") == 0) {
-        return true;
+        return;
     }
     answer_print(layout,
                  "Moving     {moves_left:n} slots are left to move (a slot is "
                  "one drive's share of a placement group)");
     answer_print_set(layout, ", about {eta_s?:n} s left");
     putchar('\n');
-    return false;
 }
 
-/* A line for each server; gives how many are not heard. */
-static size_t print_servers(const struct json_node *json)
+static void print_servers(const struct json_node *json)
 {
     const struct column columns[] = {
         {"SERVER", -7, "{id:n}"},
@@ -111,7 +103,6 @@ static size_t print_servers(const struct json_node *json)
          "{address}"},
         {"ENDPOINT", 0, "{endpoint}"},
         COLUMNS_END};
-    size_t bad = 0;
 
     putchar('\n');
     table_head(columns);
@@ -125,13 +116,10 @@ static size_t print_servers(const struct json_node *json)
         table_row(
             columns, s,
             STRINGS(state, leads ? "leads" : answer_text(s, "catalogue")));
-        bad += !heard;
     }
-    return bad;
 }
 
-/* Gives how many drives do not answer as they should, or not yet. */
-static size_t print_capacity(const struct json_node *json)
+static void print_capacity(const struct json_node *json)
 {
     size_t count = answer_list(json, "cluster.drives")->count, bad = 0,
            awaited = 0;
@@ -158,12 +146,10 @@ static size_t print_capacity(const struct json_node *json)
             "has just started\n",
             awaited);
     }
-    return bad + awaited;
 }
 
-/* Says what keeps a server, or else a drive, from being removed. Returns true
- * if nothing does. */
-static bool print_leaving(const struct json_node *json, bool server,
+/* Says what keeps a server, or else a drive, from being removed. */
+static void print_leaving(const struct json_node *json, bool server,
                           unsigned long long id)
 {
     printf("Draining   %s %llu", server ? "server" : "drive", id);
@@ -171,34 +157,28 @@ static bool print_leaving(const struct json_node *json, bool server,
         if (answer_u64(d, server ? "server" : "id") == id &&
             !answer_is(d, "holds?", "")) {
             answer_print(d, ": drive {id:n} {holds}\n");
-            return false;
+            return;
         }
     }
     printf(" is empty: godwit %s rm %llu\n", server ? "node" : "drive", id);
-    return true;
 }
 
-/* Servers and drives that are being emptied; false while one is not yet. */
-static bool print_draining(const struct json_node *json)
+static void print_draining(const struct json_node *json)
 {
-    bool empty = true;
-
     ANSWER_EACH (s, json, "cluster.servers") {
         if (answer_is(s, "state", "draining")) {
-            empty = print_leaving(json, true, answer_u64(s, "id")) && empty;
+            print_leaving(json, true, answer_u64(s, "id"));
         }
     }
     ANSWER_EACH (d, json, "cluster.drives") {
         if (answer_bool(d, "draining?")) {
-            empty = print_leaving(json, false, answer_u64(d, "id")) && empty;
+            print_leaving(json, false, answer_u64(d, "id"));
         }
     }
-    return empty;
 }
 
-/* Gives false when something is lost, degraded or not where it should be. The
- * layout is empty until the server knows its cluster. */
-static bool print_layout(const struct json_node *layout)
+/* The layout is empty until the server knows its cluster. */
+static void print_layout(const struct json_node *layout)
 {
     bool whole = answer_u64(layout, "degraded?") == 0 &&
                  answer_u64(layout, "lost?") == 0;
@@ -211,7 +191,7 @@ static bool print_layout(const struct json_node *layout)
                      "           {degraded:n} placement groups are missing "
                      "shards, {lost:n} CANNOT BE READ\n");
     }
-    return print_moves(layout) && whole;
+    print_moves(layout);
 }
 
 /* While a cluster is being upgraded: who is not yet of the newest format. */
@@ -236,50 +216,14 @@ static void print_upgrade(const struct json_node *json)
     }
 }
 
-/* Gives false when not all is well. */
-static bool print_cluster(const struct json_node *json)
+static void print_cluster(const struct json_node *json)
 {
-    size_t silent = print_servers(json);
-    size_t bad = print_capacity(json);
-    bool whole = print_layout(answer_at(json, "cluster.layout"));
-    bool empty = print_draining(json);
-    bool led = answer_u64(json, "catalogue.leader") != 0;
-
+    print_servers(json);
+    print_capacity(json);
+    print_layout(answer_at(json, "cluster.layout"));
+    print_draining(json);
     print_upgrade(json);
     answer_print_set(json, "Catalogue  {catalogue_copying?}\n");
-    if (!led && (answer_bool(json, "cluster.starting?") ||
-                 answer_u64(json, "catalogue.leaderless_ms?") < ELECTION_MS)) {
-        printf("Catalogue  has no leader yet\n");
-    } else if (!led) {
-        printf(
-            "NO LEADER  a majority of the voters is unreachable: nothing can "
-            "be written\n");
-    }
-    return silent == 0 && bad == 0 && whole && empty && led;
-}
-
-/* Says what is full or read-only. Gives false if the catalogue's disk is. */
-static bool print_room(const struct json_node *json)
-{
-    bool alone = answer_at(json, "cluster.drives?") == NULL;
-    bool filled = false;
-
-    ANSWER_EACH (d, json, alone ? "drives" : "cluster.drives") {
-        if (answer_is(d, "state", "full")) {
-            answer_print(d, "NO ROOM    drive {id:n} takes no more data\n");
-            filled |= strstr(answer_text(d, "reason?"), "Read-only") == NULL;
-        }
-    }
-    if (filled) {
-        puts(
-            "           Delete objects, or add drives. Uploads that a crash "
-            "has interrupted\n"
-            "           keep their space for --orphan-age. To free it sooner, "
-            "restart the\n"
-            "           drives' servers once with --orphan-age 5m.");
-    }
-    answer_print_set(json, "NO ROOM    {catalogue.no_room?}\n");
-    return answer_is(json, "catalogue.no_room?", "");
 }
 
 static size_t count_drives(const struct json_node *json)
@@ -372,8 +316,6 @@ static void print_index(const struct json_node *json)
 /* These do not change the exit code. */
 static void print_warnings(const struct json_node *json)
 {
-    answer_print_if(json, "clock.todo?",
-                    "CLOCK      {clock.says}\n           {clock.todo}\n");
     ANSWER_EACH (line, json, "limit_warnings?") {
         answer_print(line, answer_is(line, "bucket?", "")
                                ? "LIMIT      account/{account}"
@@ -392,62 +334,92 @@ static void print_warnings(const struct json_node *json)
     answer_print_each(json, "new_denials?", "NEW DENY   {}\n");
 }
 
-/* Returns false if an alarm is raised. */
-static bool print_alarms(const struct json_node *json)
+/* Returns the label that scripts know a kind of finding by, or NULL. */
+static const char *label_of(const struct json_node *finding)
 {
-    ANSWER_EACH (a, json, "alarms?") {
-        answer_print(a, "ALARM      {name}");
-        answer_print_set(a, " on server {server:n}");
-        answer_print(a, ": {title}\n           {says}\n           {todo}\n");
+    static const struct {
+        const char *name, *label;
+    } labels[] = {
+        {"no-quorum", "NO LEADER"},      {"no-leader-yet", "Catalogue"},
+        {"server-removed", "REMOVED"},   {"server-not-ready", "NOT READY"},
+        {"drive-full", "NO ROOM"},       {"drive-unwritable", "NO ROOM"},
+        {"data-folder-full", "NO ROOM"}, {"data-unreadable", "SHARDS"},
+        {"shards-missing", "SHARDS"},    {"shards-rebuilding", "SHARDS"},
+        {"shards-unchecked", "SHARDS"},  {"clock-wrong", "CLOCK"}};
+
+    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
+        if (answer_is(finding, "name", labels[i].name)) {
+            return labels[i].label;
+        }
     }
-    return answer_list(json, "alarms?")->count == 0;
+    return NULL;
 }
 
-/* Returns false unless every object has all its shards. Earlier releases do not
- * report on that. */
-static bool print_redundancy(const struct json_node *json)
+static const char *severity_label(const struct json_node *finding)
 {
-    answer_print_if(
-        json, "redundancy.todo?",
-        "SHARDS     {redundancy.says}\n           {redundancy.todo}\n");
-    return answer_is(json, "redundancy.todo?", "");
-}
-
-/* Gives false when the server serves nobody. */
-static bool print_ready(const struct json_node *json)
-{
-    bool ready = answer_bool(json, "ready");
-
-    if (answer_bool(json, "removed")) {
-        printf(
-            "REMOVED    this server was removed from the cluster: stop it\n");
-    } else if (!ready) {
-        answer_print(json, "NOT READY  {unready}\n");
+    if (answer_is(finding, "severity", "advice")) {
+        return "ADVICE";
     }
-    return ready;
+    return answer_is(finding, "severity", "critical") ? "CRITICAL" : "DEGRADED";
 }
 
-/* Gives false when a drive is not up. */
+static void print_finding(const struct json_node *f)
+{
+    const char *label = label_of(f);
+
+    if (answer_bool(f, "alarm")) {
+        answer_print(f, "ALARM      {name}");
+        answer_print_set(f, " on server {server:n}");
+        answer_print(f, ": {title}\n           {says}\n           {todo}\n");
+        return;
+    }
+    printf("%-11s", label != NULL ? label : severity_label(f));
+    if (label == NULL) {
+        answer_print_set(f, "{title}\n           ");
+    }
+    answer_print(f, "{says}");
+    answer_print_set(f, " (server {server:n})");
+    putchar('\n');
+    /* A hundred full drives need their remedy only once. */
+    if (f->next == NULL ||
+        !answer_is(f->next, "todo", answer_text(f, "todo"))) {
+        answer_print(f, "           {todo}\n");
+    }
+}
+
+/* Returns true if there is nothing but advice. */
+static bool print_findings(const struct json_node *json)
+{
+    struct answer translated = {0};
+    const struct json_node *findings = status_findings(json, &translated);
+    bool healthy = true;
+
+    JSON_EACH (f, findings, "") {
+        print_finding(f);
+        healthy = healthy && answer_is(f, "severity", "advice");
+    }
+    answer_free(&translated);
+    return healthy;
+}
+
+/* Returns true if the store is healthy. */
 static bool print_status(const char *endpoint, const struct json_node *json)
 {
     unsigned long long lost = answer_u64(json, "redundancy.chunks_lost?");
-    bool well = true;
+    bool healthy;
 
     fputs(endpoint, stdout);
     answer_print(json, "  godwit {version}  erasure code {ec}  up ");
     print_uptime(answer_u64(json, "uptime_s"));
     putchar('\n');
     if (answer_at(json, "cluster?") != NULL) {
-        well = print_cluster(json);
+        print_cluster(json);
     }
-    well = print_ready(json) && well;
-    well = print_room(json) && well;
-    well = print_redundancy(json) && well;
-    well = print_alarms(json) && well;
+    healthy = print_findings(json);
     print_warnings(json);
-    well = print_drives(json) == 0 && well;
+    print_drives(json);
     print_labels(json);
-    well = print_moves(json) && well;
+    print_moves(json);
     answer_print(
         answer_at(json, "catalogue"),
         "\nCatalogue  {buckets:n} buckets, {objects:n} objects, {uploads:n} "
@@ -481,7 +453,7 @@ static bool print_status(const char *endpoint, const struct json_node *json)
             ? "Recoding   {bucket}: {objects_done:n} of {objects:n} objects, "
               "about {eta_s:n} s left\n"
             : "Recoding   {bucket}: {objects_done:n} of {objects:n} objects\n");
-    return well && lost == 0;
+    return healthy;
 }
 
 static int ask(const struct cli_options *o, struct answer *a, struct err *err)

@@ -3,8 +3,7 @@
  * three shows keys, or names without --bucket-metrics or --device-metrics, so
  * they need no signature. status does.
  */
-#include <sys/stat.h>
-
+#include "gateway/admin/admin.h"
 #include "base/alarm.h"
 #include "base/clock.h"
 #include "base/json_write.h"
@@ -12,9 +11,6 @@
 #include "base/pool.h"
 #include "cluster/cluster.h"
 #include "erasure/geometry.h"
-#include "gateway/admin/admin.h"
-#include "gateway/admin/health.h"
-#include "gateway/admin/redundancy.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
 #include "gateway/serve/http.h"
@@ -22,9 +18,9 @@
 #include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "object/object_store.h"
+#include "store/health/health.h"
 #include "store/jobs/timekeeper.h"
 #include "store/mirror/mirror.h"
-#include "store/open/layout.h"
 #include "store/options.h"
 #include "store/store.h"
 #include "store/upkeep/rehearsal.h"
@@ -36,35 +32,11 @@ void admin_live(struct request *r)
     request_done(r);
 }
 
-/* An election takes about a second, and load balancers need not hear of it. */
-const char *admin_unready(struct store *store)
-{
-    struct meta_stats s;
-
-    if (cluster_removed(store->cluster)) {
-        return "removed from the cluster";
-    }
-    if (atomic_load(&store->leaving)) {
-        return "stopping";
-    }
-    if (!atomic_load(&store->ready)) {
-        return "starting";
-    }
-    if (store->options->apply != NULL && !atomic_load(&store->applied)) {
-        return "the file of --apply is not applied yet; the log says why";
-    }
-    meta_stats(store->meta, &s);
-    return s.leaderless_ms > HEALTH_LEADERLESS_MS
-               ? "the catalogue has no leader confirmed by a majority of the "
-                 "voters"
-               : NULL;
-}
-
 /* With ?after=SECONDS, a server says so only when it has served that long since
  * its start. That paces a rolling upgrade which waits for readiness. */
 void admin_ready(struct request *r)
 {
-    const char *reason = admin_unready(r->store);
+    const char *reason = health_unready(r->store);
     struct meta_stats s;
     uint64_t after_s;
 
@@ -87,9 +59,11 @@ void admin_ready(struct request *r)
     request_done(r);
 }
 
-void admin_metrics_text(struct store *store, struct buf *out)
+void admin_metrics_text(struct store *store, const struct findings *found,
+                        struct buf *out)
 {
     metrics_print(out);
+    admin_findings_metrics(store, found, out);
     alarms_print_metrics(out);
     admin_usage_metrics(store, out);
     fleet_metrics(store, out);
@@ -97,8 +71,12 @@ void admin_metrics_text(struct store *store, struct buf *out)
 
 void admin_metrics(struct request *r)
 {
+    struct health health;
+
+    health_take(r->store, &health);
     reply_typed(r, 200, "text/plain; version=0.0.4");
-    admin_metrics_text(r->store, &r->reply_body);
+    admin_metrics_text(r->store, &health.found, &r->reply_body);
+    health_free(&health);
 }
 
 /* ---- status ---- */
@@ -116,26 +94,6 @@ static bool is_removed(const struct meta_registry *r, uint16_t drive)
     return d != NULL && d->state == META_DRIVE_REMOVED;
 }
 
-/* Returns drive @i's share of the free bytes of its disk. The drives on a disk
- * share them equally, except for those that have failed. */
-static uint64_t room_of(struct drives *drives, size_t i, uint64_t free_bytes)
-{
-    struct stat own, other;
-    uint64_t sharing = 0;
-
-    if (free_bytes == 0 || stat(drives_path(drives, i), &own) != 0) {
-        return 0;
-    }
-    for (size_t n = 0; n < drives_count(drives); n++) {
-        struct shard_store_stats s;
-        drives_stats(drives, n, &s);
-        sharing += s.state != DRIVE_FAILED &&
-                   stat(drives_path(drives, n), &other) == 0 &&
-                   other.st_dev == own.st_dev;
-    }
-    return sharing > 0 ? free_bytes / sharing : free_bytes;
-}
-
 static void drive_json(struct json_writer *w, struct drives *drives,
                        const struct meta_registry *r, size_t i)
 {
@@ -149,7 +107,7 @@ static void drive_json(struct json_writer *w, struct drives *drives,
     json_write_object(w, NULL);
     json_write_u64(w, "id", s.drive);
     json_write_text(w, "path", drives_path(drives, i));
-    json_write_u64(w, "room_bytes", room_of(drives, i, s.free_bytes));
+    json_write_u64(w, "room_bytes", s.room_bytes);
     json_write_text(w, "state", state);
     json_write_text(w, "reason", s.state == DRIVE_UP ? "" : s.reason);
     json_write_u64(w, "shards", s.shards);
@@ -217,68 +175,15 @@ static void mirror_json(struct json_writer *w, struct mirror *m)
     json_write_end(w);
 }
 
-static void alarms_json(struct json_writer *w, struct cluster *cluster)
+void admin_status_json(struct store *store, const struct health *health,
+                       struct json_writer *w)
 {
-    struct alarms alarms = {0};
-
-    cluster_alarms(cluster, &alarms);
-    json_write_array(w, "alarms");
-    for (size_t i = 0; i < alarms.count; i++) {
-        const struct alarm *a = &alarms.items[i];
-        json_write_object(w, NULL);
-        json_write_text(w, "name", a->name);
-        json_write_u64(w, "server", a->server);
-        json_write_text(w, "title", a->title);
-        json_write_text(w, "says", a->says);
-        json_write_text(w, "todo", a->todo);
-        json_write_end(w);
-    }
-    json_write_end(w);
-    alarms_free(&alarms);
-}
-
-void admin_survey(struct store *store, struct survey *out)
-{
-    if (atomic_load(&store->ready)) {
-        cluster_survey(store->cluster, store->objects, out);
-    } else {
-        *out = (struct survey){.unchecked.count = 1};
-    }
-}
-
-/* Writes the two members that need a survey. */
-static struct survey survey_json(struct json_writer *w, struct store *store)
-{
-    struct redundancy r;
-    struct survey s;
-
-    admin_survey(store, &s);
-    redundancy_judge(&s, &r);
-    json_write_object(w, "redundancy");
-    json_write_text(w, "state", r.name);
-    json_write_text(w, "says", r.says);
-    json_write_text(w, "todo", r.todo);
-    json_write_u64(w, "servers_unchecked", s.unchecked.count + s.silent.count);
-    json_write_u64(w, "chunks_queued", s.chunks_queued);
-    json_write_u64(w, "chunks_lost", s.chunks_lost);
-    json_write_end(w);
-    admin_checks_json(store, &s, w);
-    return s;
-}
-
-struct survey admin_status_json(struct store *store, struct json_writer *w)
-{
+    const struct measured *m = &health->measured;
     struct object_store_stats s = {0};
-    struct meta_registry registry = {0}; /* alone it stays empty */
-    const char *unready = admin_unready(store);
+    const char *unready = health_unready(store);
     char policy[EC_POLICY_TEXT_MAX];
-    struct survey shards;
     enum standing standing;
 
-    if (store->cluster != NULL &&
-        meta_registry_local(store->meta, &registry, NULL) != 0) {
-        meta_registry_free(&registry);
-    }
     json_write_text(w, "version", format_program());
     json_write_u64(w, "uptime_s", (clock_mono_ms() - store->start_ms) / 1000);
     json_write_bool(w, "ready", unready == NULL);
@@ -287,19 +192,21 @@ struct survey admin_status_json(struct store *store, struct json_writer *w)
     json_write_text(w, "ec", ec_policy_text(store->policy, policy));
     json_write_array(w, "drives");
     for (size_t i = 0; i < drives_count(store->drives); i++) {
-        drive_json(w, store->drives, &registry, i);
+        drive_json(w, store->drives, &m->registry, i);
     }
     json_write_end(w);
     if (store->cluster != NULL) {
-        admin_cluster_json(store, &registry, w);
+        admin_cluster_json(store, health, w);
+    } else {
+        json_write_u64(w, "moves_left", m->layout.moves_left);
     }
-    admin_labels_json(store, &registry, w);
+    admin_labels_json(&m->maps, &m->registry, w);
     admin_recode_json(store, w);
     admin_jobs_json(store, w);
     admin_limits_json(store, w);
     admin_access_json(store, w);
-    shards = survey_json(w, store); /* after all that reports slots to move */
-    alarms_json(w, store->cluster);
+    admin_findings_json(store, health, w);
+    admin_records_json(m, w);
     catalogue_json(w, store->meta);
     if (standing_get(store, &standing, NULL) == 0) {
         standing_json(store, standing, w);
@@ -329,20 +236,18 @@ struct survey admin_status_json(struct store *store, struct json_writer *w)
     json_write_u64(w, "repairs_waiting", s.repairs_waiting);
     json_write_u64(w, "chunks_lost", s.chunks_lost);
     json_write_end(w);
-    meta_registry_free(&registry);
-    return shards;
 }
 
 int admin_status(struct request *r, struct err *err)
 {
     const char *span = request_param(r, "history");
-    struct map_list maps = {0};
-    struct survey shards;
+    struct health health;
 
-    layout_read_local(r->store, &maps);
-    shards = admin_status_json(r->store, r->json);
-    admin_survival_json(r->store, &maps, &shards, r->json);
-    map_list_free(&maps);
+    health_take(r->store, &health);
+    admin_status_json(r->store, &health, r->json);
+    admin_survival_json(r->store, &health.measured.maps,
+                        &health.measured.shards, r->json);
+    health_free(&health);
     admin_index_json(r->store, r->json);
     admin_denials_json(r);
     return span != NULL ? admin_history_json(r->store, span, r->json, err) : 0;

@@ -18,10 +18,13 @@
 
 struct buf;
 struct err;
+struct findings;
 struct gateway;
+struct health;
 struct key_slice;
 struct json_node;
 struct json_writer;
+struct measured;
 struct meta_bucket;
 struct map_list;
 struct meta_registry;
@@ -81,19 +84,12 @@ bool admin_may_manage_sites(struct request *r);
 
 /* ---- admin.c ---- */
 
-/* Writes the members of /-/status, and returns the survey behind them. Each
- * admin_*_json below writes a part. */
-struct survey admin_status_json(struct store *store, struct json_writer *w);
-/* Appends the text of /-/metrics. */
-void admin_metrics_text(struct store *store, struct buf *out);
-/* Why S3 is not served here, as load balancers, people and monitors are told;
- * NULL: it is. */
-const char *admin_unready(struct store *store);
-/* Asks all servers whether shards are missing (cluster/survey.h). Blocks. */
-void admin_survey(struct store *store, struct survey *out);
-/* Writes the checks of /-/health, each with its remedy: admin_health.c. */
-void admin_checks_json(struct store *store, const struct survey *shards,
+/* Writes the members of /-/status. Each admin_*_json below writes a part. */
+void admin_status_json(struct store *store, const struct health *health,
                        struct json_writer *w);
+/* Appends the text of /-/metrics. */
+void admin_metrics_text(struct store *store, const struct findings *found,
+                        struct buf *out);
 /* admin_traffic.c: writes the member "traffic"; and writes the cluster's
  * history of the span @name, for which it blocks. ERR_BAD_INPUT. */
 void admin_traffic_json(struct json_writer *w);
@@ -109,7 +105,18 @@ int admin_find_account(struct request *r, const char *shown,
 /* ---- admin_health.c ---- */
 
 /* Writes the members of /-/health. Returns false if a check fails. */
-bool admin_health_json(struct store *store, bool detail, struct json_writer *w);
+bool admin_health_json(struct store *store, const struct findings *found,
+                       bool detail, struct json_writer *w);
+/* Writes the members "redundancy", "checks", "alarms" and "findings". */
+void admin_findings_json(struct store *store, const struct health *health,
+                         struct json_writer *w);
+void admin_findings_metrics(struct store *store, const struct findings *found,
+                            struct buf *out);
+
+/* ---- admin_records.c ---- */
+
+/* Writes the member "records". */
+void admin_records_json(const struct measured *m, struct json_writer *w);
 
 /* ---- admin_index.c ---- */
 
@@ -142,6 +149,9 @@ extern const struct topic admin_support_topic;
 
 /* What Prometheus is told beside counts of requests: memory, drives, repair. */
 void admin_register_metrics(struct store *store);
+/* Appends the lines that precede the values of a gauge that is not registered.
+ */
+void admin_gauge_head(struct buf *b, const char *name, const char *help);
 
 /* ---- admin_bucket.c ---- */
 
@@ -192,16 +202,15 @@ void admin_usage_metrics(struct store *store, struct buf *b);
 
 /* ---- admin_cluster.c ---- */
 
-/* Writes the member "cluster". @r is empty while no cluster was made. */
-void admin_cluster_json(struct store *store, const struct meta_registry *r,
+/* Writes the member "cluster". */
+void admin_cluster_json(struct store *store, const struct health *health,
                         struct json_writer *w);
 
 /* ---- admin_labels.c ---- */
 
-/* Writes the member "labels" and, on a single server, "moves_left". @r is as
- * above. */
-void admin_labels_json(struct store *store, const struct meta_registry *r,
-                       struct json_writer *w);
+/* Writes the member "labels". @r is empty on a single server. */
+void admin_labels_json(const struct map_list *maps,
+                       const struct meta_registry *r, struct json_writer *w);
 /* Labels the drives that the request names, as labels_set does. */
 int admin_label_drives(struct request *r, struct err *err);
 

@@ -16,6 +16,7 @@
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
 #include "meta/tables/registry/meta_cluster.h"
+#include "store/health/health.h"
 #include "store/open/layout_move.h"
 #include "store/store.h"
 
@@ -107,19 +108,6 @@ static const char *drive_state_text(const struct cluster_drive *d)
     return is_draining(d) ? "draining" : "up";
 }
 
-/* Of the free bytes of its disk, what falls to it: by its weight, which is its
- * share of that disk. A drive that does not answer has no room. */
-static uint64_t room_of(const struct cluster_drive *d)
-{
-    uint64_t disk_mib = d->size_bytes >> 20;
-
-    if (!d->reached) {
-        return 0;
-    }
-    return disk_mib > d->row->weight ? d->free_bytes / disk_mib * d->row->weight
-                                     : d->free_bytes;
-}
-
 static const char *zone_of(const struct meta_registry *r, uint32_t server)
 {
     const struct meta_server *s = meta_registry_server(r, server);
@@ -149,12 +137,12 @@ static void drives_json(struct store *store, struct json_writer *w,
         json_write_bool(w, "draining", d.row->state == META_DRIVE_DRAINING);
         json_write_text(w, "holds", d.holds);
         json_write_u64(w, "slots", d.slots);
-        json_write_u64(w, "shards", d.shards);
-        json_write_u64(w, "live_bytes", d.live_bytes);
-        json_write_u64(w, "used_bytes", d.used_bytes);
-        json_write_u64(w, "free_bytes", d.free_bytes);
-        json_write_u64(w, "room_bytes", room_of(&d));
-        json_write_u64(w, "size_bytes", d.size_bytes);
+        json_write_u64(w, "shards", d.stats.shards);
+        json_write_u64(w, "live_bytes", d.stats.live_bytes);
+        json_write_u64(w, "used_bytes", d.stats.used_bytes);
+        json_write_u64(w, "free_bytes", d.stats.free_bytes);
+        json_write_u64(w, "room_bytes", d.stats.room_bytes);
+        json_write_u64(w, "size_bytes", d.stats.size_bytes);
         json_write_end(w);
     }
     json_write_end(w);
@@ -169,20 +157,24 @@ static uint64_t eta_s(const struct cluster_progress *p)
 }
 
 static void layout_json(struct store *store, struct json_writer *w,
-                        const struct meta_registry *r,
-                        const struct map_list *maps)
+                        const struct health *health)
 {
-    struct cluster_layout l;
+    const struct cluster_layout l = health->measured.layout;
+    const char *survives = l.survives;
     struct cluster_progress p;
 
-    cluster_layout_look(store->cluster, r, maps, &l);
+    if (!health->found.layout_holds && l.groups > 0 && l.groups_lost == 0) {
+        survives =
+            "may not survive the loss of a drive until its shards are checked "
+            "and rebuilt";
+    }
     cluster_progress(store->cluster, &p);
     json_write_object(w, "layout");
     json_write_u64(w, "epoch", l.epoch);
     json_write_u64(w, "groups", l.groups);
     json_write_u64(w, "degraded", l.groups_degraded);
     json_write_u64(w, "lost", l.groups_lost);
-    json_write_text(w, "survives", l.survives);
+    json_write_text(w, "survives", survives);
     json_write_u64(w, "moves_left", l.moves_left);
     json_write_u64(w, "moves_made", p.moves_made);
     json_write_u64(w, "moved_bytes", p.bytes);
@@ -191,10 +183,10 @@ static void layout_json(struct store *store, struct json_writer *w,
     json_write_end(w);
 }
 
-void admin_cluster_json(struct store *store, const struct meta_registry *r,
+void admin_cluster_json(struct store *store, const struct health *health,
                         struct json_writer *w)
 {
-    struct map_list maps = {0};
+    const struct meta_registry *r = &health->measured.registry;
     char hex[33];
 
     json_write_object(w, "cluster");
@@ -203,11 +195,9 @@ void admin_cluster_json(struct store *store, const struct meta_registry *r,
     json_write_u64(w, "server", cluster_server(store->cluster));
     json_write_bool(w, "starting", cluster_is_starting(store->cluster));
     if (r->server_count > 0) {
-        cluster_layout_read(r, &maps, NULL); /* else as if there were none */
         servers_json(store, w, r);
-        drives_json(store, w, r, &maps);
-        layout_json(store, w, r, &maps);
-        map_list_free(&maps);
+        drives_json(store, w, r, &health->measured.maps);
+        layout_json(store, w, health);
     } else {
         json_write_raw(w, "servers", "[]");
         json_write_raw(w, "drives", "[]");

@@ -1,129 +1,226 @@
-/* GET /-/health: is all well on this server? With ?detail every check, and what
- * is to be done. For people and monitors; load balancers ask /-/ready. Names no
- * bucket, key or path, so it needs no signature.
+/* Renders the findings (store/health/findings.h) for /-/health, /-/status and
+ * /-/metrics. /-/health needs no signature, so it omits private details.
  */
+#include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/json_write.h"
-#include "base/pool.h"
 #include "cluster/cluster.h"
 #include "gateway/admin/admin.h"
-#include "gateway/admin/health.h"
 #include "gateway/http/request.h"
-#include "meta/meta.h"
-#include "object/drives.h"
-#include "store/events/event_sender.h"
+#include "store/health/health.h"
 #include "store/store.h"
 
-static void add_drive(struct health_facts *f, const struct shard_store_stats *s)
-{
-    unsigned free_percent =
-        s->size_bytes > 0 ? (unsigned)(s->free_bytes * 100 / s->size_bytes)
-                          : 100;
+enum check_state { STATE_OK, STATE_WARNING, STATE_FAILING };
 
-    f->drives++;
-    f->drives_failed += s->state == DRIVE_FAILED;
-    f->drives_full += s->state == DRIVE_FULL;
-    f->corrupt_blocks += s->corrupt;
-    if (free_percent < f->free_percent) {
-        f->free_percent = free_percent;
-    }
+static const char *const state_names[] = {"ok", "warning", "failing"};
+
+/* What each check says while it has no finding. /-/status gives the @todo even
+ * then. */
+static const struct {
+    const char *name, *says, *todo;
+} checks[HEALTH_CHECKS] = {
+    [HEALTH_READY] = {"ready", "serves requests", "read the server's log"},
+    [HEALTH_CATALOGUE] = {"catalogue", "has a leader",
+                          "bring back a majority of the voters"},
+    [HEALTH_SERVERS] = {"servers", "all servers answer",
+                        "start the servers that are down"},
+    [HEALTH_DRIVES] = {"drives", "no drive has failed", "replace the disk"},
+    [HEALTH_SPACE] = {"space", "no drive is short of space",
+                      "add a drive or a server"},
+    [HEALTH_DATA] = {"data", "every object has all its shards", ""},
+    [HEALTH_MEMORY] = {"memory", "no upload waits for memory",
+                       "raise --memory, or add a server"},
+    [HEALTH_EVENTS] = {"events", "no target is failing",
+                       "run `godwit event ls`"},
+    [HEALTH_CLOCK] = {"clock", "the clocks agree", ""},
+    [HEALTH_ALARMS] = {"alarms", "no alarm is raised", ""},
+};
+
+static uint32_t own_id(const struct store *store)
+{
+    return store->cluster != NULL ? cluster_server(store->cluster) : 0;
 }
 
-/* @meta stays for as long as @f. */
-static void gather(struct store *store, const struct survey *shards,
-                   struct meta_stats *meta, struct health_facts *f)
+/* A monitor of the server @own also learns if requests fail only there. */
+static enum check_state state_of(const struct finding *f, uint32_t own)
 {
-    struct cluster_progress moves = {0};
-    struct shard_store_stats drive;
-    size_t servers = 0, silent = 0;
+    if (f->check == HEALTH_NO_CHECK) {
+        return STATE_OK;
+    }
+    if (f->severity == SEVERITY_CRITICAL ||
+        (f->fails_server && f->server == own)) {
+        return STATE_FAILING;
+    }
+    return STATE_WARNING;
+}
 
-    *f = (struct health_facts){.unready = admin_unready(store),
-                               .removed = cluster_removed(store->cluster),
-                               .free_percent = 100};
-    f->pool_percent = pool_used(store->pool) * 100 / pool_budget(store->pool);
-    for (size_t i = 0; i < drives_count(store->drives); i++) {
-        if (!drives_removed(store->drives, i)) {
-            drives_stats(store->drives, i, &drive);
-            add_drive(f, &drive);
+/* Returns the first of the worst findings of @check, or NULL. */
+static const struct finding *worst_of(const struct findings *found,
+                                      enum health_check check, uint32_t own,
+                                      size_t *count)
+{
+    const struct finding *worst = NULL;
+
+    *count = 0;
+    for (size_t i = 0; i < found->count; i++) {
+        const struct finding *f = &found->items[i];
+        if (f->check != check) {
+            continue;
+        }
+        ++*count;
+        if (worst == NULL || state_of(f, own) > state_of(worst, own)) {
+            worst = f;
         }
     }
-    cluster_alarms(store->cluster, &f->alarms);
-    timekeeper_facts(store, &f->time);
-    meta_stats(store->meta, meta);
-    f->leader_known = meta->leaderless_ms <= HEALTH_LEADERLESS_MS;
-    f->no_room = meta->room != META_ROOM ? meta->room_why.text : NULL;
-    f->unwritten = meta->room == META_ROOM_NONE;
-    if (store->cluster != NULL) {
-        cluster_count(store->cluster, &servers, &silent);
-        cluster_progress(store->cluster, &moves);
-    }
-    f->servers = servers;
-    f->servers_silent = silent;
-    f->slots_homeless = moves.homeless;
-    f->shards = *shards;
-    if (atomic_load(&store->ready)) {
-        event_sender_look(store->events, &f->targets_failing, &f->events_lost);
-    }
-}
-
-static enum health_state judge(struct store *store, const struct survey *shards,
-                               struct health_check checks[HEALTH_CHECKS])
-{
-    struct health_facts facts;
-    struct meta_stats meta;
-    enum health_state worst;
-
-    gather(store, shards, &meta, &facts);
-    worst = health_judge(&facts, checks);
-    alarms_free(&facts.alarms);
     return worst;
 }
 
-static void put_checks(struct json_writer *w, const struct health_check *checks,
-                       bool all_remedies)
+static void put_says(struct json_writer *w, const struct finding *f,
+                     size_t count, uint32_t own)
+{
+    struct buf says = {0};
+
+    if (f->is_alarm) {
+        json_write_textf(w, "says", "%zu raised, the first being %s: %s", count,
+                         f->name, f->title);
+        return;
+    }
+    if (f->server != 0 && f->server != own) {
+        buf_printf(&says, "server %u: ", f->server);
+    }
+    buf_str(&says, f->is_private ? f->title : f->says);
+    if (count > 1) {
+        buf_printf(&says, " (and %zu more)", count - 1);
+    }
+    json_write_text(w, "says", (const char *)says.data);
+    buf_free(&says);
+}
+
+static void put_checks(struct json_writer *w, const struct findings *found,
+                       uint32_t own, bool every_todo)
 {
     json_write_array(w, "checks");
-    for (size_t i = 0; i < HEALTH_CHECKS; i++) {
+    for (enum health_check c = 0; c < HEALTH_CHECKS; c++) {
+        size_t count;
+        const struct finding *f = worst_of(found, c, own, &count);
         json_write_object(w, NULL);
-        json_write_text(w, "name", checks[i].name);
-        json_write_text(w, "state", health_state_name(checks[i].state));
-        json_write_text(w, "says", checks[i].says);
-        json_write_text(w, "todo",
-                        all_remedies ? checks[i].remedy : checks[i].todo);
+        json_write_text(w, "name", checks[c].name);
+        if (f == NULL) {
+            json_write_text(w, "state", state_names[STATE_OK]);
+            json_write_text(w, "says", checks[c].says);
+            json_write_text(w, "todo", every_todo ? checks[c].todo : "");
+        } else {
+            json_write_text(w, "state", state_names[state_of(f, own)]);
+            put_says(w, f, count, own);
+            json_write_text(w, "todo", f->todo);
+        }
         json_write_end(w);
     }
     json_write_end(w);
 }
 
-void admin_checks_json(struct store *store, const struct survey *shards,
-                       struct json_writer *w)
+/* ---- /-/health ---- */
+
+bool admin_health_json(struct store *store, const struct findings *found,
+                       bool detail, struct json_writer *w)
 {
-    struct health_check checks[HEALTH_CHECKS];
+    enum check_state worst = STATE_OK;
 
-    judge(store, shards, checks);
-    put_checks(w, checks, true);
-}
-
-bool admin_health_json(struct store *store, bool detail, struct json_writer *w)
-{
-    struct health_check checks[HEALTH_CHECKS];
-    struct survey shards;
-    enum health_state worst;
-
-    admin_survey(store, &shards);
-    worst = judge(store, &shards, checks);
-    json_write_text(w, "state", health_state_name(worst));
-    if (detail) {
-        put_checks(w, checks, false);
+    for (size_t i = 0; i < found->count; i++) {
+        worst = MAX(worst, state_of(&found->items[i], own_id(store)));
     }
-    return worst != HEALTH_FAILING;
+    json_write_text(w, "state", state_names[worst]);
+    if (detail) {
+        put_checks(w, found, own_id(store), false);
+    }
+    return worst != STATE_FAILING;
 }
 
 void admin_health(struct request *r)
 {
     struct json_writer w = json_write_start(&r->reply_body);
     bool detail = request_param(r, "detail") != NULL;
+    struct health health;
+    bool passes;
 
-    reply_json_finish(r, admin_health_json(r->store, detail, &w) ? 200 : 503,
-                      &w);
+    health_take(r->store, &health);
+    passes = admin_health_json(r->store, &health.found, detail, &w);
+    health_free(&health);
+    reply_json_finish(r, passes ? 200 : 503, &w);
+}
+
+/* ---- /-/status ---- */
+
+static void put_findings(struct json_writer *w, const char *name,
+                         const struct findings *found, bool only_alarms)
+{
+    json_write_array(w, name);
+    for (size_t i = 0; i < found->count; i++) {
+        const struct finding *f = &found->items[i];
+        if (only_alarms && !f->is_alarm) {
+            continue;
+        }
+        json_write_object(w, NULL);
+        json_write_text(w, "name", f->name);
+        json_write_u64(w, "server", f->server);
+        json_write_text(w, "title", f->title);
+        json_write_text(w, "says", f->says);
+        json_write_text(w, "todo", f->todo);
+        if (!only_alarms) {
+            json_write_text(w, "severity", severity_name(f->severity));
+            json_write_bool(w, "alarm", f->is_alarm);
+        }
+        json_write_end(w);
+    }
+    json_write_end(w);
+}
+
+void admin_findings_json(struct store *store, const struct health *health,
+                         struct json_writer *w)
+{
+    const struct findings *found = &health->found;
+    const struct survey *shards = &health->measured.shards;
+
+    json_write_object(w, "redundancy");
+    json_write_text(w, "state", found->redundancy.name);
+    json_write_text(w, "says", found->redundancy.says);
+    json_write_text(w, "todo", found->redundancy.todo);
+    json_write_u64(w, "servers_unchecked",
+                   shards->unchecked.count + shards->silent.count);
+    json_write_u64(w, "chunks_queued", shards->chunks_queued);
+    json_write_u64(w, "chunks_lost", found->chunks_lost);
+    json_write_end(w);
+    put_checks(w, found, own_id(store), true);
+    put_findings(w, "alarms", found, true);
+    put_findings(w, "findings", found, false);
+}
+
+/* ---- /-/metrics ---- */
+
+void admin_findings_metrics(struct store *store, const struct findings *found,
+                            struct buf *out)
+{
+    size_t counts[SEVERITIES] = {0};
+    bool clock_wrong = false;
+
+    for (size_t i = 0; i < found->count; i++) {
+        const struct finding *f = &found->items[i];
+        counts[f->severity]++;
+        clock_wrong |= f->check == HEALTH_CLOCK && f->server == own_id(store);
+    }
+    admin_gauge_head(out, "godwit_findings",
+                     "Findings of the whole store, by their severity.");
+    for (enum severity s = 0; s < SEVERITIES; s++) {
+        buf_printf(out, "godwit_findings{severity=\"%s\"} %zu\n",
+                   severity_name(s), counts[s]);
+    }
+    admin_gauge_head(
+        out, "godwit_chunks_lost",
+        "Chunks that cannot be read because too many shards are missing.");
+    buf_printf(out, "godwit_chunks_lost %" PRIu64 "\n", found->chunks_lost);
+    admin_gauge_head(
+        out, "godwit_clock_wrong",
+        "1 when this machine's clock or the store's time is wrong, else 0.");
+    buf_printf(out, "godwit_clock_wrong %d\n", clock_wrong);
 }

@@ -6,12 +6,11 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "erasure/map_label.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "store/open/labels.h"
-#include "store/open/layout.h"
-#include "store/open/layout_move.h"
 #include "store/store.h"
 
 /* ---- status ---- */
@@ -33,7 +32,7 @@ static int by_name(const void *a, const void *b)
     return order != 0 ? order : x->drive - y->drive;
 }
 
-static void put_labels(const struct map_list *maps,
+void admin_labels_json(const struct map_list *maps,
                        const struct meta_registry *r, struct json_writer *w)
 {
     struct map_label *all = mem_calloc(maps->label_count + 1, sizeof *all);
@@ -61,19 +60,6 @@ static void put_labels(const struct map_list *maps,
     }
     json_write_end(w);
     free(all);
-}
-
-void admin_labels_json(struct store *store, const struct meta_registry *r,
-                       struct json_writer *w)
-{
-    struct map_list maps = {0};
-
-    layout_read_local(store, &maps);
-    put_labels(&maps, r, w);
-    if (store->cluster == NULL) {
-        json_write_u64(w, "moves_left", layout_moves_left(store, &maps));
-    }
-    map_list_free(&maps);
 }
 
 /* ---- changing ---- */

@@ -1,9 +1,10 @@
 /* What /-/metrics reads when it is asked: drives, objects, the catalogue, the
- * cluster. Nothing here waits for another server: what is told is what this one
- * knows at the moment. packaging/grafana has alerts and a dashboard for it.
+ * cluster. These are measurements of this server; admin_health.c adds the
+ * findings. packaging/grafana has alerts and a dashboard for them.
  */
 #include <pthread.h>
 
+#include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -17,7 +18,7 @@
 #include "net/net.h"
 #include "object/drives.h"
 #include "object/object_store.h"
-#include "store/jobs/timekeeper.h"
+#include "store/health/health.h"
 #include "store/store.h"
 
 #define FLEET_FRESH_MS 5000
@@ -46,7 +47,7 @@ static uint64_t peers_sent_bytes(const struct store *store)
 /* X(name, how it is registered, help, value) */
 #define PROCESS_TABLE(X)                                                    \
     X(godwit_ready, metric_gauge_fn, "1 when requests are served, else 0.", \
-      admin_unready(store) == NULL)                                         \
+      health_unready(store) == NULL)                                        \
     X(godwit_pool_used_bytes, metric_gauge_fn,                              \
       "Memory in use for object data in transit.", pool_used(store->pool))  \
     X(godwit_pool_budget_bytes, metric_gauge_fn,                            \
@@ -150,7 +151,6 @@ struct sample {
     size_t servers, silent;
     struct meta_fleet fleet;
     size_t workers;
-    struct time_facts clock;
 };
 
 static void take_object(struct store *store, struct sample *s)
@@ -175,11 +175,6 @@ static void take_workers(struct store *store, struct sample *s)
 {
     s->workers =
         workers_waiting(store->workers) + workers_waiting(store->chunk_workers);
-}
-
-static void take_clock(struct store *store, struct sample *s)
-{
-    timekeeper_facts(store, &s->clock);
 }
 
 /* Costs a walk over the devices: one for all that a page tells of them. */
@@ -219,9 +214,6 @@ static void take_fleet(struct store *store, struct sample *s)
       s->object.shards_repaired)                                               \
     X(repairs_waiting, metric_gauge_fn, object,                                \
       "Shards waiting to be rebuilt.", s->object.repairs_waiting)              \
-    X(chunks_lost, metric_gauge_fn, object,                                    \
-      "Chunks that cannot be read because too many shards are missing.",       \
-      s->object.chunks_lost)                                                   \
     X(repairs_dropped_total, metric_counter_fn, object,                        \
       "Number of repairs that were dropped because the queue was full; the "   \
       "next scan queues them again.",                                          \
@@ -266,9 +258,6 @@ static void take_fleet(struct store *store, struct sample *s)
       s->meta.waiting)                                                         \
     X(requests_waiting, metric_gauge_fn, workers,                              \
       "Requests that are waiting for a worker thread.", s->workers)            \
-    X(clock_wrong, metric_gauge_fn, clock,                                     \
-      "1 when this machine's clock or the store's time is wrong, else 0.",     \
-      time_judge(&s->clock) != TIME_GOOD)                                      \
     X(devices, metric_gauge_fn, fleet, "Devices that are enrolled.",           \
       s->fleet.devices)                                                        \
     X(devices_silent, metric_gauge_fn, fleet,                                  \
@@ -311,6 +300,11 @@ static void take_fleet(struct store *store, struct sample *s)
     }
 GAUGE_TABLE(X)
 #undef X
+
+void admin_gauge_head(struct buf *b, const char *name, const char *help)
+{
+    buf_printf(b, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
+}
 
 void admin_register_metrics(struct store *store)
 {

@@ -11,9 +11,10 @@
 #include "gateway/admin/support_system.h"
 #include "gateway/http/request.h"
 #include "object/drives.h"
+#include "store/health/health.h"
 #include "store/store.h"
 
-/* The status and the health check each survey the other servers, and may first
+/* Each server asks the others for their shards and their records, and may first
  * have to wait for another survey. */
 #define ASK_MS (5 * SURVEY_WAIT_MS)
 
@@ -30,13 +31,14 @@ static void put_system(struct json_writer *w, struct store *store)
     json_write_end(w);
 }
 
-static void put_status(struct json_writer *w, struct store *store)
+static void put_status(struct json_writer *w, struct store *store,
+                       const struct health *health)
 {
     struct buf text = {0};
     struct json_writer whole = json_write_start(&text);
     struct json_tree *tree;
 
-    admin_status_json(store, &whole);
+    admin_status_json(store, health, &whole);
     json_write_finish(&whole);
     tree = json_tree_of((const char *)text.data);
     if (tree != NULL) {
@@ -46,11 +48,12 @@ static void put_status(struct json_writer *w, struct store *store)
     buf_free(&text);
 }
 
-static void put_metrics(struct json_writer *w, struct store *store)
+static void put_metrics(struct json_writer *w, struct store *store,
+                        const struct findings *found)
 {
     struct buf all = {0}, allowed = {0};
 
-    admin_metrics_text(store, &all);
+    admin_metrics_text(store, found, &all);
     support_filter_metrics((const char *)all.data, &allowed);
     json_write_text(w, "metrics", (const char *)allowed.data);
     buf_free(&all);
@@ -61,18 +64,21 @@ static int answer(void *store, const uint8_t *question, size_t len,
                   struct buf *out, struct err *err)
 {
     struct json_writer w = json_write_start(out);
+    struct health health;
 
     (void)question;
     (void)len;
     (void)err;
     put_system(&w, store);
     support_filter_settings(&w, "settings", ((struct store *)store)->options);
-    put_status(&w, store);
+    health_take(store, &health);
+    put_status(&w, store, &health);
     json_write_object(&w, "health");
-    admin_health_json(store, true, &w);
+    admin_health_json(store, &health.found, true, &w);
     json_write_end(&w);
     log_tally_json(&w, "log");
-    put_metrics(&w, store);
+    put_metrics(&w, store, &health.found);
+    health_free(&health);
     json_write_finish(&w);
     return 0;
 }

@@ -122,11 +122,6 @@ static int largest_first(const void *a, const void *b)
     return strcmp(x->bucket, y->bucket);
 }
 
-static void put_gauge_head(struct buf *b, const char *name, const char *help)
-{
-    buf_printf(b, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name);
-}
-
 /* The first @named buckets have a line each. Their names need no escapes. */
 static void put_gauge(struct buf *b, const struct usage_report *report,
                       size_t named, enum meta_count which, const char *name,
@@ -134,7 +129,7 @@ static void put_gauge(struct buf *b, const struct usage_report *report,
 {
     uint64_t rest = 0;
 
-    put_gauge_head(b, name, help);
+    admin_gauge_head(b, name, help);
     for (size_t i = 0; i < report->bucket_count; i++) {
         const struct usage_line *line = &report->buckets[i];
         if (i < named) {
@@ -168,12 +163,12 @@ void admin_usage_metrics(struct store *store, struct buf *b)
     for (size_t i = 0; i < report.bucket_count; i++) {
         counting += !report.buckets[i].counted;
     }
-    put_gauge_head(b, "godwit_buckets_counting",
-                   "Buckets whose usage is not fully counted yet.");
+    admin_gauge_head(b, "godwit_buckets_counting",
+                     "Buckets whose usage is not fully counted yet.");
     buf_printf(b, "godwit_buckets_counting %zu\n", counting);
-    put_gauge_head(b, "godwit_limit_warnings",
-                   "Number of buckets and accounts that have reached their "
-                   "warning level or their limit.");
+    admin_gauge_head(b, "godwit_limit_warnings",
+                     "Number of buckets and accounts that have reached their "
+                     "warning level or their limit.");
     buf_printf(b, "godwit_limit_warnings %zu\n",
                find_warnings(&report, NULL, 0));
     usage_report_free(&report);

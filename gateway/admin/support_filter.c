@@ -22,13 +22,15 @@ static const char status_texts[] =
     " redundancy.todo alarms.name alarms.title alarms.todo catalogue.no_room"
     " follow.state mirror.state mirror.why mirror.restores"
     " clock.says clock.todo checks.name"
-    " checks.state checks.todo ";
+    " checks.state checks.todo findings.name findings.severity findings.title"
+    " findings.todo records.state records.key_source records.data_folder.disk"
+    " records.drives.state records.drives.disk ";
 
 static const char setting_texts[] =
     " data listen admin-listen drive catalogue-mirror ec cluster advertise join"
     " peer zone name roles region domain tls tls-name trusted-proxy log-level ";
 
-static const char metric_labels[] = " op outcome le drive job kind ";
+static const char metric_labels[] = " op outcome le drive job kind severity ";
 
 static bool is_listed(const char *list, const char *word, size_t len)
 {

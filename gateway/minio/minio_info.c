@@ -14,6 +14,7 @@
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "store/documents/s3_names.h"
+#include "store/health/health.h"
 #include "store/store.h"
 
 #define ERASURE_BACKEND 2 /* MinIO's number for it */
@@ -39,8 +40,11 @@ static void read_status(struct store *store, struct status *s)
 {
     struct buf text = {0};
     struct json_writer w = json_write_start(&text);
+    struct health health;
 
-    admin_status_json(store, &w);
+    health_take(store, &health);
+    admin_status_json(store, &health, &w);
+    health_free(&health);
     json_write_finish(&w);
     *s = (struct status){.tree = json_tree_of((const char *)text.data)};
     buf_free(&text);

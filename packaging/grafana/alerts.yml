@@ -21,8 +21,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running but cannot serve requests"
           description: >-
-            The server cannot reach a majority of the voters, lacks a drive, or was
+            The server cannot reach a majority of the voters, has a wrong clock, or was
             removed from the cluster. The server's log gives the cause.
+      - alert: GodwitCritical
+        expr: godwit_findings{severity="critical"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports that requests fail at every server"
+          description: >-
+            `godwit status` names the cause and its remedy, and docs/reference/FINDINGS.md
+            explains each finding.
       - alert: GodwitAlarm
         expr: godwit_alarms > 0
         for: 5m

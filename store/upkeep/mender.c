@@ -4,7 +4,8 @@
  * It walks all manifests when object/object_mend.h or cluster/survey.h finds a
  * reason. A walk lasts until nearly all that it finds is rebuilt, which takes
  * hours for a large drive. If a new reason comes up meanwhile, a quick walk for
- * the most endangered chunks comes in between.
+ * the most endangered chunks comes in between. While too many drives are away,
+ * that walk also counts the chunks that cannot be read.
  */
 
 #include "base/clock.h"
@@ -14,6 +15,7 @@
 #include "meta/tables/objects/meta_manifests.h"
 #include "object/drives.h"
 #include "object/object_mend.h"
+#include "object/object_outage.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 
@@ -27,10 +29,12 @@ struct mender {
     struct job *job;
     uint64_t looked_ms;
     uint64_t restart_until_ms;
-    uint64_t manifests; /* that an urgent walk has seen */
-    bool restart;       /* the urgent walk */
-    bool left_out;      /* by urgent walks since the last full one began */
-    bool failed;        /* a walk of this mending */
+    uint64_t manifests;  /* that an urgent walk has seen */
+    uint64_t outage;     /* the mark of the outage that the walk is for */
+    uint64_t unreadable; /* chunks that an urgent walk has seen */
+    bool restart;        /* the urgent walk */
+    bool left_out;       /* by urgent walks since the last full one began */
+    bool failed;         /* a walk of this mending */
 };
 
 static bool goes_on(void *arg)
@@ -44,8 +48,15 @@ static bool goes_on(void *arg)
 static bool is_wanted(struct mender *m)
 {
     struct store *store = m->store;
+    uint64_t outage = object_outage_now(store->objects).mark;
     bool wanted;
 
+    if (outage == 0) {
+        atomic_store(&store->outage_chunks, 0);
+    } else if (outage != m->outage) {
+        object_mend_request(store->objects);
+    }
+    m->outage = outage;
     if (cluster_check_is_outdated(store->cluster)) {
         object_mend_request(store->objects);
     }
@@ -75,11 +86,23 @@ static void walk(struct mender *m, meta_scan_fn fn)
     m->failed = m->failed || (rc != 0 && !m->restart);
 }
 
+/* A walk may take minutes, so a higher count is published at once. */
+static void count_unreadable(struct mender *m, const void *manifest, size_t len)
+{
+    m->unreadable += object_outage_chunks(m->store->objects, manifest, len);
+    if (m->unreadable > atomic_load(&m->store->outage_chunks)) {
+        atomic_store(&m->store->outage_chunks, m->unreadable);
+    }
+}
+
 static bool mend_urgent(void *arg, const void *manifest, size_t len)
 {
     struct mender *m = arg;
 
     m->manifests++;
+    if (m->outage != 0) {
+        count_unreadable(m, manifest, len);
+    }
     if (object_mend_urgent(m->store->objects, manifest, len, goes_on, m)) {
         m->left_out = true;
     }
@@ -91,9 +114,13 @@ static void walk_urgent(struct mender *m)
 {
     do {
         m->manifests = 0;
+        m->unreadable = 0;
         m->restart = false;
         walk(m, mend_urgent);
     } while (m->restart);
+    if (!m->failed) {
+        atomic_store(&m->store->outage_chunks, m->unreadable);
+    }
 }
 
 /* The full walk is never restarted, because where things happen often it would

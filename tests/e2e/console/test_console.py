@@ -817,44 +817,28 @@ def test_the_audit_log_is_verified_here(page):
 # ---- when not all is well: tests/cluster/test_console_pages.py has the rest ----
 
 def test_it_says_what_is_wrong_and_what_to_do(page):
-    """The first sentence, for what a cluster may say of itself."""
-    checks = [{"name": name, "state": "ok", "says": "it has not finished", "todo": "wait"}
-              for name in ("ready", "catalogue", "servers", "drives", "data")]
-
-    def judge(**more):
+    """The console renders the server's findings, and adds no judgement."""
+    def notices(*findings, **more):
         return page.driver.execute_async_script("""
-            const [more, checks, done] = arguments;
-            const drive = (id, server) => ({id, server, state: "up"});
-            const cluster = {layout: {}, servers: [{id: 1, name: "a", heard: true},
-                {id: 2, name: "b", heard: true}], drives: [drive(1, 1), drive(2, 2)]};
-            import("/-/console/health.js").then(({judge}) => done(judge({ready: true,
-                ec: "4+2", catalogue: {leader: 1}, drives: [drive(1, 1)], cluster, checks,
-                ...more}).map((x) => x.title + " " + x.advice)));""", more, checks)
+            const [status, done] = arguments;
+            import("/-/console/health.js").then(({notices}) => done(notices(status).map(
+                (x) => [x.level, x.title, x.advice, x.todo ?? ""].join("|"))));""",
+                                                {"findings": findings, **more})
 
-    silent = {"servers": [{"id": 2, "name": "b", "heard": False}], "drives": [],
-              "layout": {}}
-    assert judge()[0].startswith("The store is healthy.")
-    assert "Start b." in judge(catalogue={"leader": 0}, cluster=silent)[0]
-    assert judge(cluster=silent)[0].startswith("Server b is down.")
-    assert judge(ready=False)[0].startswith("This server is starting.")
-    assert judge(ready=False, cluster={**silent, "starting": True},
-                 catalogue={"leader": 0, "leaderless_ms": 9000})[0].startswith(
-                     "This server is starting.")
-    shards = {"state": "checking"}
-    assert judge(redundancy=shards) == [
-        "The store is checking its shards. It has not finished."]
-    assert judge(redundancy={**shards, "state": "degraded"})[0].startswith("Shards may be missing.")
-    assert "cannot be read" in judge(redundancy={**shards, "state": "lost"})[0]
-    assert judge(removed=True)[0].startswith("This server was removed")
-    assert "cannot be read" in judge(cluster={**silent, "layout": {"lost": 3}})[0]
-    failed = {"id": 4, "state": "failed", "reason": "I/O error"}
-    assert judge(cluster=None, drives=[failed])[0] == (
-        "1 drive has a problem. Drive 4: I/O error. If a drive fails now, data can be lost.")
-    six = [failed] + [{"id": i, "state": "up"} for i in range(5)]
+    def finding(severity, says="it is so", server=0):
+        return {"severity": severity, "title": "Title.", "says": says, "todo": "act", "server": server}
+
+    risk = "If a drive fails now, data can be lost."
+    assert notices() == [f"good|The store is healthy.|{risk}|"]
+    assert notices(finding("advice")) == [*notices(), "warn|Title.|It is so.|Act."]
+    assert notices(finding("critical")) == ["bad|Title.|It is so.|Act."]
+    assert notices(finding("degraded", server=2)) == [f"warn|Title.|Server 2: it is so. {risk}|Act."]
+    assert notices(*(finding("critical", says) for says in "abcdefg")) == [
+        "bad|Title.|A. B. C. D. E. And 2 more.|Act."]
     survives = {"drives": 1, "disks": 0, "drives_with_data_folders": None, "says": ["So it is."]}
-    assert judge(cluster=None, drives=six, survives=survives)[0].endswith(
+    assert notices(survives=survives)[0].endswith(
         "the loss of any 1 drive. The store survives the loss of 0 disks, and not of all data "
-        "folders. So it is.")
+        "folders. So it is.|")
 
 
 def test_a_session_that_ended_asks_to_sign_in_and_goes_on(page, store):

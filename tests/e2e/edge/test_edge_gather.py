@@ -108,6 +108,8 @@ def test_a_rule_that_gathers_nothing_is_named(make_device, store):
     util.eventually(lambda: "set its wait to 1h" in d.command("status").stdout)
     d.flush()
     util.eventually(alarm)
+    findings = json.loads(store.cli("status", "--ca", store.tls_ca, "--json").stdout)["findings"]
+    assert [f["severity"] for f in findings if f["name"] == "device-gathers-nothing"] == ["advice"]
     give(d, {"gather": [{"wait": "1h"}]})
     assert "sparse_reason" not in d.status()
 

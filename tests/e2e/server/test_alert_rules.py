@@ -91,6 +91,8 @@ HISTORIES = {
     "GodwitScrubLate": [
         drive(scrub_age_seconds=91 * 86400), drive(scrub_age_seconds=60 * 86400),
         drive(scrub_age_seconds=91 * 86400, removed=1)],
+    "GodwitCritical": [on("a", 'severity="critical"', findings=1), on("a", 'severity="critical"', findings=0),
+                       on("a", 'severity="advice"', findings=1)],
     "GodwitChunksLost": gauge("chunks_lost"),
     "GodwitRepairStands": [
         on("a", repairs_waiting=9, shards_repaired_total=4),

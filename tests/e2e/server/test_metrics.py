@@ -108,7 +108,7 @@ def test_health_says_how_it_is_and_what_to_do(make_server):
     status, answer = health({"detail": ""})
     assert (status, answer["state"]) == (200, "warning")
     drives = next(c for c in answer["checks"] if c["name"] == "drives")
-    assert drives["says"].startswith("1 of 6 local drives have failed")
+    assert drives["says"] == "A drive has failed."  # and names no path
     assert "replace the disk" in drives["todo"]
 
 

@@ -1,10 +1,10 @@
-/* redundancy.h: says whether every object has all its shards, for /-/status and
- * /-/health.
+/* redundancy.h: says whether every object has all its shards. It is a part of
+ * findings_judge.
  *
  * Threads: any; a pure function.
  */
-#ifndef GODWIT_GATEWAY_REDUNDANCY_H
-#define GODWIT_GATEWAY_REDUNDANCY_H
+#ifndef GODWIT_STORE_REDUNDANCY_H
+#define GODWIT_STORE_REDUNDANCY_H
 
 #include "cluster/survey.h"
 

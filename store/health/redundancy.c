@@ -1,4 +1,4 @@
-#include "gateway/admin/redundancy.h"
+#include "store/health/redundancy.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,0 +1,146 @@
+/* finding_kinds.h: what all findings of one kind share. Only findings.c
+ * includes this. A kind without a remedy gets one that fits the case.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_STORE_FINDING_KINDS_H
+#define GODWIT_STORE_FINDING_KINDS_H
+
+#include "store/health/findings.h"
+
+#define KIND(variable, text, its_severity, its_check, ...) \
+    static const struct finding variable = {               \
+        .name = text,                                      \
+        .severity = SEVERITY_##its_severity,               \
+        .check = HEALTH_##its_check,                       \
+        __VA_ARGS__}
+
+/* ---- servers ---- */
+
+KIND(no_quorum, "no-quorum", CRITICAL, CATALOGUE,
+     .title = "The cluster has lost its quorum.",
+     .todo =
+         "bring back a majority of the voters, or repair the network between "
+         "them");
+KIND(
+    no_leader_yet, "no-leader-yet", DEGRADED, CATALOGUE,
+    .title = "The catalogue has no leader yet.",
+    .todo = "wait: an election takes seconds if a majority of the voters runs");
+KIND(server_removed, "server-removed", DEGRADED, READY, .fails_server = true,
+     .title = "This server was removed from the cluster.",
+     .todo = "stop it, and use another server");
+KIND(server_not_ready, "server-not-ready", DEGRADED, READY,
+     .fails_server = true, .title = "A server does not serve requests.",
+     .todo = "check the server's log to find out why it is not ready");
+KIND(server_down, "server-down", DEGRADED, SERVERS, .is_private = true,
+     .title = "A server is down.",
+     .todo =
+         "start it, or repair the network; if a server is permanently lost, "
+         "remove it with `godwit node rm`");
+KIND(server_awaited, "server-awaited", DEGRADED, SERVERS, .is_private = true,
+     .title = "A server has not answered yet.",
+     .todo = "wait for up to 30 seconds, because a server has just started");
+KIND(record_stale, "record-stale", DEGRADED, SERVERS, .is_private = true,
+     .title = "A server does not report its state.",
+     .todo =
+         "check that it runs, that it is not overloaded, and that the disk of "
+         "its data folder answers");
+KIND(data_folder_full, "data-folder-full", DEGRADED, CATALOGUE,
+     .title = "The catalogue's disk takes no more data.",
+     .todo =
+         "free some space on that disk, or remount it if it is read-only; "
+         "writes then resume automatically");
+KIND(data_folder_low, "data-folder-low", ADVICE, NO_CHECK,
+     .title = "The catalogue's disk is running out of space.",
+     .todo = "free some space on that disk, or enlarge it");
+KIND(catalogue_lagging, "catalogue-lagging", ADVICE, NO_CHECK,
+     .title = "A server's catalogue is far behind.",
+     .todo = "if it does not catch up, check its disk and its network");
+KIND(clock_wrong, "clock-wrong", ADVICE, CLOCK,
+     .title = "The clocks disagree.");
+KIND(certificate_unrenewed, "certificate-unrenewed", ADVICE, NO_CHECK,
+     .title = "A server could not renew its certificate for the cluster.",
+     .todo = "remove the cause, which the server's log names");
+KIND(memory_short, "memory-short", ADVICE, MEMORY,
+     .title = "A server is short of memory.",
+     .todo = "uploads are waiting for memory: raise --memory, or add a server");
+KIND(events_undelivered, "events-undelivered", ADVICE, EVENTS,
+     .title = "Events are not being delivered.",
+     .todo = "run `godwit event ls` to see which target is failing and why");
+KIND(scrub_late, "scrub-late", ADVICE, NO_CHECK,
+     .title = "The search for bit rot is behind its schedule.",
+     .todo =
+         "keep the server running; if it does run, check whether a drive is "
+         "slow");
+
+/* ---- drives and space ---- */
+
+KIND(drive_failed, "drive-failed", DEGRADED, DRIVES, .is_private = true,
+     .title = "A drive has failed.",
+     .todo =
+         "mount its disk, or correct the owner and the permissions; if it is "
+         "lost, replace the disk and create an empty folder at the drive's "
+         "path, or run `godwit drive rm N --force`");
+KIND(drive_unreachable, "drive-unreachable", DEGRADED, DRIVES,
+     .title = "A drive has not answered.",
+     .todo =
+         "wait if a server has just started; otherwise check the drive's "
+         "server");
+KIND(drive_unwritable, "drive-unwritable", DEGRADED, SPACE, .is_private = true,
+     .title = "A drive cannot be written.",
+     .todo =
+         "check the kernel's log for errors of its disk; then remount it for "
+         "writing, correct its permissions, or replace the disk");
+KIND(drive_full, "drive-full", DEGRADED, SPACE, .is_private = true,
+     .title = "A drive is full.",
+     .todo =
+         "delete objects, enlarge the disk, or add drives. Uploads that a "
+         "crash has interrupted keep their space for --orphan-age; to free it "
+         "sooner, restart the drives' servers once with --orphan-age 5m");
+KIND(writes_refused, "writes-refused", CRITICAL, SPACE,
+     .title = "The store refuses uploads.",
+     .todo =
+         "bring back the drives that are down, and free space on those that "
+         "are full");
+KIND(space_pending, "space-pending", ADVICE, NO_CHECK,
+     .title = "The space of deleted objects is not free yet.",
+     .todo =
+         "wait, or restart the servers with a shorter --gc-delay; nothing is "
+         "freed while deletion or the job janitor is paused");
+KIND(space_low, "space-low", ADVICE, SPACE,
+     .title = "Disk space is running out.",
+     .todo =
+         "enlarge the disk, or add a drive or a server; data moves there "
+         "automatically");
+KIND(rebuild_lacks_space, "rebuild-lacks-space", DEGRADED, SPACE,
+     .title = "Shards cannot be rebuilt or moved, for lack of space.",
+     .todo =
+         "bring back what is down, add drives, enlarge disks, or delete "
+         "objects");
+KIND(loss_not_absorbed, "loss-not-absorbed", ADVICE, NO_CHECK,
+     .title = "There is too little free space to rebuild a lost server.",
+     .todo =
+         "add drives to the other servers, or be ready to replace a server at "
+         "once");
+
+/* ---- data ---- */
+
+KIND(data_unreadable, "data-unreadable", CRITICAL, DATA,
+     .title = "Some objects cannot be read.");
+KIND(shards_missing, "shards-missing", DEGRADED, DATA,
+     .title = "Shards may be missing.");
+KIND(shards_rebuilding, "shards-rebuilding", DEGRADED, DATA,
+     .title = "Shards are being rebuilt.");
+KIND(shards_unchecked, "shards-unchecked", DEGRADED, DATA,
+     .title = "The store is checking its shards.");
+KIND(data_moving, "data-moving", DEGRADED, DATA,
+     .title = "Data is moving between drives.",
+     .todo =
+         "wait before you stop a server; `godwit status` shows the progress");
+KIND(too_few_drives, "too-few-drives", ADVICE, DATA,
+     .title = "There are too few drives for the erasure code.",
+     .todo = "add a zone, server or drive");
+
+#undef KIND
+
+#endif

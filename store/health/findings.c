@@ -1,0 +1,475 @@
+#include "store/health/findings.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/typed.h"
+#include "base/units.h"
+#include "store/health/finding_kinds.h"
+
+/* An election takes less when a majority is there, so neither people nor load
+ * balancers need hear of it. */
+#define ELECTION_MS 5000
+#define FREE_LOW_PERCENT 10
+/* Large uploads wait when they have nearly three quarters (base/pool.h). */
+#define POOL_HIGH_PERCENT 70
+/* Records are not taken at the same instant, but no load commits so many log
+ * entries in between. */
+#define LAG_ENTRIES 20000
+/* Renewal begins months earlier (cluster/renew.c). */
+#define CERTIFICATE_URGENT_MS (7 * DAY_MS)
+/* A punctual scrub ends two intervals after the previous one began. */
+#define SCRUB_LATE_INTERVALS 3
+
+/* The one alarm that is only advice on tuning. It is known by its name, because
+ * servers of release 0.4.0 raise it too. */
+static const char tuning_alarm[] = "device-gathers-nothing";
+
+const char *severity_name(enum severity s)
+{
+    static const char *const names[] = {"advice", "degraded", "critical"};
+
+    CHECK(s < SEVERITIES);
+    return names[s];
+}
+
+/* The result is valid until the next call. */
+static struct finding *add(struct findings *f, const struct finding *kind,
+                           uint32_t server, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
+
+static struct finding *add(struct findings *f, const struct finding *kind,
+                           uint32_t server, const char *fmt, ...)
+{
+    char says[ALARM_TEXT_MAX + 1];
+    struct finding *added;
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(says, sizeof says, fmt, ap);
+    va_end(ap);
+    f->items = mem_realloc(f->items, (f->count + 1) * sizeof *f->items);
+    added = &f->items[f->count++];
+    *added = *kind;
+    added->server = server;
+    added->says = mem_strdup(says);
+    return added;
+}
+
+static uint64_t free_percent(uint64_t free_bytes, uint64_t size_bytes)
+{
+    return size_bytes > 0 ? free_bytes * 100 / size_bytes : 100;
+}
+
+/* What the servers' records say together. */
+struct totals {
+    size_t led;        /* servers that know a leader */
+    size_t leaderless; /* for longer than an election */
+    size_t serving;    /* servers at which no requests are known to fail */
+    uint64_t applied_index, gc_delay_ms, outage_chunks, slots_homeless;
+};
+
+static struct totals sum_up(const struct measured *m)
+{
+    struct totals t = {0};
+
+    for (size_t i = 0; i < m->server_count; i++) {
+        const struct server_record *r = &m->servers[i].record;
+        t.serving += m->servers[i].state == RECORD_OLDER;
+        if (m->servers[i].state != RECORD_FRESH) {
+            continue;
+        }
+        if (r->service.leaderless_ms > ELECTION_MS) {
+            t.leaderless++;
+        } else if (r->has_leader) {
+            t.led++;
+        }
+        t.serving += findings_unready(&r->service) == NULL &&
+                     !r->data_folder.refuses_deletes;
+        t.applied_index = MAX(t.applied_index, r->applied_index);
+        t.gc_delay_ms = MAX(t.gc_delay_ms, r->gc_delay_ms);
+        t.outage_chunks = MAX(t.outage_chunks, r->outage_chunks);
+        t.slots_homeless = MAX(t.slots_homeless, r->slots_homeless);
+    }
+    return t;
+}
+
+/* ---- servers ---- */
+
+const char *findings_unready(const struct service_record *s)
+{
+    static const char *const phases[PHASES] = {
+        [PHASE_STARTING] = "starting",
+        [PHASE_APPLYING] =
+            "the file of --apply is not applied yet; the log says why",
+        [PHASE_STOPPING] = "stopping",
+        [PHASE_REMOVED] = "removed from the cluster"};
+
+    CHECK(s->phase < PHASES);
+    if (s->phase != PHASE_SERVING) {
+        return phases[s->phase];
+    }
+    if (s->leaderless_ms > ELECTION_MS) {
+        return "the catalogue has no leader confirmed by a majority of the "
+               "voters";
+    }
+    if (s->clock_outvoted) {
+        return "its clock is over 15 minutes away from that of most servers, "
+               "so it refuses signed requests";
+    }
+    return NULL;
+}
+
+static void judge_quorum(const struct measured *m, const struct totals *t,
+                         struct findings *f)
+{
+    if (t->led > 0) {
+        return;
+    }
+    if (t->leaderless == 0 || m->starting) {
+        add(f, &no_leader_yet, 0, "has no leader yet");
+        return;
+    }
+    add(f, &no_quorum, 0,
+        "a majority of the voters is unreachable: nothing can be written");
+}
+
+static void judge_service(const struct measured_server *s,
+                          const struct totals *t, struct findings *f)
+{
+    const struct server_record *r = &s->record;
+    const char *unready = findings_unready(&r->service);
+
+    if (r->service.phase == PHASE_REMOVED) {
+        add(f, &server_removed, s->id,
+            "this server was removed from the cluster");
+    } else if (unready != NULL) {
+        struct finding *added = add(f, &server_not_ready, s->id, "%s", unready);
+        if (r->service.clock_outvoted) {
+            added->todo = "correct that server's clock";
+        }
+    }
+    if (!r->has_leader && t->led > 0) {
+        add(f, &no_leader_yet, s->id, "has no leader yet");
+    }
+    if (t->applied_index - r->applied_index > LAG_ENTRIES) {
+        add(f, &catalogue_lagging, s->id,
+            "it is %" PRIu64 " log entries behind",
+            t->applied_index - r->applied_index);
+    }
+}
+
+static void judge_data_folder(const struct measured_server *s,
+                              struct findings *f)
+{
+    const struct data_folder_record *d = &s->record.data_folder;
+    uint64_t percent = free_percent(d->free_bytes, d->size_bytes);
+
+    if (d->refuses_writes) {
+        add(f, &data_folder_full, s->id, "%s", d->why.text)->fails_server =
+            d->refuses_deletes;
+    } else if (percent < FREE_LOW_PERCENT) {
+        add(f, &data_folder_low, s->id,
+            "the disk of the data folder has %" PRIu64 "%% free", percent);
+    }
+}
+
+static void judge_upkeep(const struct measured_server *s, struct findings *f)
+{
+    const struct server_record *r = &s->record;
+    char says[TIME_SAYS_MAX], until[TEXT_TIME_MAX];
+    const char *todo = time_advice(&r->time, says);
+
+    if (todo[0] != '\0') {
+        add(f, &clock_wrong, s->id, "%s", says)->todo = todo;
+    }
+    if (r->certificate_until_ms != 0 &&
+        r->certificate_until_ms < r->time.own_ms + CERTIFICATE_URGENT_MS) {
+        text_iso8601(r->certificate_until_ms, until);
+        add(f, &certificate_unrenewed, s->id, "it is valid until %s", until);
+    }
+    if (r->pool_percent >= POOL_HIGH_PERCENT) {
+        add(f, &memory_short, s->id, "%" PRIu64 "%% of --memory is in use",
+            r->pool_percent);
+    }
+    if (r->targets_failing > 0 || r->events_lost > 0) {
+        add(f, &events_undelivered, s->id,
+            "%" PRIu64 " targets are failing, %" PRIu64 " events were lost",
+            r->targets_failing, r->events_lost);
+    }
+}
+
+static void judge_server(const struct measured_server *s,
+                         const struct totals *t, struct findings *f)
+{
+    switch (s->state) {
+        case RECORD_FRESH:
+            judge_service(s, t, f);
+            judge_data_folder(s, f);
+            judge_upkeep(s, f);
+            break;
+        case RECORD_OLDER:
+            break; /* a rolling upgrade waits for a healthy store */
+        case RECORD_AWAITED:
+            add(f, &server_awaited, s->id, "%s is awaited", s->name);
+            break;
+        case RECORD_STALE:
+            add(f, &record_stale, s->id,
+                "%s was heard a moment ago, but has sent no record", s->name);
+            break;
+        case RECORD_SILENT:
+            add(f, &server_down, s->id, "%s does not answer", s->name);
+            break;
+    }
+}
+
+/* ---- drives and space ---- */
+
+/* Returns NULL if the server was removed after its drives were listed. */
+static const struct measured_server *server_of(const struct measured *m,
+                                               const struct measured_drive *d)
+{
+    for (size_t i = 0; i < m->server_count; i++) {
+        if (m->servers[i].id == d->server) {
+            return &m->servers[i];
+        }
+    }
+    return NULL;
+}
+
+static void judge_scrub(const struct measured_drive *d, uint64_t interval_ms,
+                        struct findings *f)
+{
+    if (interval_ms > 0 &&
+        d->stats.scrub_age_ms >
+            SCRUB_LATE_INTERVALS * MAX(interval_ms, DAY_MS)) {
+        add(f, &scrub_late, d->server,
+            "drive %u was not scrubbed to its end for %" PRIu64 " days",
+            d->stats.drive, d->stats.scrub_age_ms / DAY_MS);
+    }
+}
+
+static void judge_drive(const struct measured *m,
+                        const struct measured_drive *d, struct findings *f)
+{
+    const struct measured_server *s = server_of(m, d);
+
+    if (s == NULL) {
+        return;
+    }
+    switch (d->condition) {
+        case CONDITION_UP:
+            judge_scrub(d, s->record.scrub_interval_ms, f);
+            break;
+        case CONDITION_FULL:
+        case CONDITION_UNWRITABLE:
+            add(f,
+                d->condition == CONDITION_FULL ? &drive_full
+                                               : &drive_unwritable,
+                d->server, "drive %u takes no more data: %s", d->stats.drive,
+                d->stats.reason);
+            break;
+        case CONDITION_FAILED:
+            add(f, &drive_failed, d->server, "drive %u: %s", d->stats.drive,
+                d->stats.reason);
+            break;
+        case CONDITION_UNREACHABLE:
+        case CONDITION_AWAITED:
+            /* Otherwise the server's finding stands for all its drives. */
+            if (s->state == RECORD_FRESH || s->state == RECORD_OLDER) {
+                add(f, &drive_unreachable, d->server,
+                    "drive %u has not answered", d->stats.drive);
+            }
+            break;
+    }
+}
+
+static bool has_drive(const struct measured *m, enum drive_condition condition)
+{
+    for (size_t i = 0; i < m->drive_count; i++) {
+        if (m->drives[i].condition == condition) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void judge_fullest_drive(const struct measured *m, struct findings *f)
+{
+    const struct measured_drive *fullest = NULL;
+    uint64_t least = FREE_LOW_PERCENT;
+
+    for (size_t i = 0; i < m->drive_count; i++) {
+        const struct measured_drive *d = &m->drives[i];
+        uint64_t percent =
+            free_percent(d->stats.free_bytes, d->stats.size_bytes);
+        if (d->condition == CONDITION_UP && percent < least) {
+            fullest = d;
+            least = percent;
+        }
+    }
+    if (fullest != NULL) {
+        add(f, &space_low, fullest->server,
+            "the disk of drive %u has %" PRIu64 "%% free", fullest->stats.drive,
+            least);
+    }
+}
+
+static void judge_space(const struct measured *m, const struct totals *t,
+                        struct findings *f)
+{
+    char size[TEXT_SIZE_MAX], delay[TYPED_WORDS_MAX];
+
+    if (m->lacks_write_quorum && !has_drive(m, CONDITION_AWAITED)) {
+        add(f, &writes_refused, 0,
+            "too few drives take data for the store's erasure code");
+    }
+    if (m->garbage > 0 && has_drive(m, CONDITION_FULL)) {
+        add(f, &space_pending, 0,
+            "deleted objects keep their space for --gc-delay, which is %s "
+            "(uploads that wait: %" PRIu64 ")",
+            typed_duration_words(t->gc_delay_ms, delay), m->garbage);
+    }
+    if (m->layout.lacking_bytes > 0) {
+        add(f, &rebuild_lacks_space, 0,
+            "add at least %s; the space that is left is kept for uploads",
+            text_size_human(m->layout.lacking_bytes, size));
+    } else if (m->layout.unabsorbed_bytes > 0) {
+        add(f, &loss_not_absorbed, 0,
+            "if server %u were lost, the others would need %s more",
+            m->layout.unabsorbed_server,
+            text_size_human(m->layout.unabsorbed_bytes, size));
+    }
+    judge_fullest_drive(m, f);
+}
+
+/* ---- data ---- */
+
+static void judge_shards(const struct measured *m, const struct totals *t,
+                         struct findings *f)
+{
+    static const struct finding *const kinds[] = {
+        [REDUNDANCY_CHECKING] = &shards_unchecked,
+        [REDUNDANCY_REPAIRING] = &shards_rebuilding,
+        [REDUNDANCY_DEGRADED] = &shards_missing,
+        [REDUNDANCY_LOST] = &data_unreadable};
+    struct survey shards = m->shards;
+    struct redundancy *r = &f->redundancy;
+
+    /* A count may be from before the drives came back, or from a server that
+     * has only just started. And a lost group may hold no chunk. */
+    if (m->layout.groups_lost > 0) {
+        shards.chunks_lost = MAX(shards.chunks_lost, t->outage_chunks);
+    }
+    redundancy_judge(&shards, r);
+    f->chunks_lost = shards.chunks_lost;
+    f->layout_holds = shards.unchecked.count == 0 &&
+                      shards.chunks_queued == 0 && shards.chunks_lost == 0;
+    if (r->state != REDUNDANCY_COMPLETE) {
+        add(f, kinds[r->state], 0, "%s", r->says)->todo = r->todo;
+    }
+}
+
+static void judge_moves(const struct measured *m, const struct totals *t,
+                        struct findings *f)
+{
+    if (t->slots_homeless > 0 && m->layout.lacking_bytes == 0) {
+        add(f, &too_few_drives, 0,
+            "%" PRIu64 " placement group slots have no drive to move to",
+            t->slots_homeless);
+    }
+    if (m->layout.moves_left > 0) {
+        add(f, &data_moving, 0, "%" PRIu64 " slots are left to move",
+            m->layout.moves_left);
+        return;
+    }
+    for (size_t i = 0; i < m->drive_count; i++) {
+        const struct measured_drive *d = &m->drives[i];
+        if (d->emptying) {
+            add(f, &data_moving, d->server,
+                "drive %u is being drained, and is not empty yet",
+                d->stats.drive);
+        }
+    }
+}
+
+static void judge_alarm(const struct alarm *a, struct findings *f)
+{
+    struct finding kind = {.name = a->name,
+                           .severity = SEVERITY_DEGRADED,
+                           .check = HEALTH_ALARMS,
+                           .title = a->title,
+                           .todo = a->todo,
+                           .is_private = true,
+                           .is_alarm = true};
+
+    if (strcmp(a->name, tuning_alarm) == 0) {
+        kind.severity = SEVERITY_ADVICE;
+        kind.check = HEALTH_NO_CHECK;
+    }
+    add(f, &kind, a->server, "%s", a->says);
+}
+
+/* ---- all together ---- */
+
+/* Within a severity, causes stay before their effects. */
+static void sort_by_severity(struct findings *f)
+{
+    struct finding *sorted = mem_calloc(f->count + 1, sizeof *sorted);
+    size_t count = 0;
+
+    for (unsigned severity = SEVERITIES; severity-- > 0;) {
+        for (size_t i = 0; i < f->count; i++) {
+            if (f->items[i].severity == severity) {
+                sorted[count++] = f->items[i];
+            }
+        }
+    }
+    CHECK(count == f->count);
+    free(f->items);
+    f->items = sorted;
+}
+
+void findings_judge(const struct measured *m, struct findings *out)
+{
+    const struct totals t = sum_up(m);
+
+    CHECK(m->server_count > 0);
+    *out = (struct findings){0};
+    judge_quorum(m, &t, out);
+    for (size_t i = 0; i < m->server_count; i++) {
+        judge_server(&m->servers[i], &t, out);
+    }
+    for (size_t i = 0; i < m->drive_count; i++) {
+        judge_drive(m, &m->drives[i], out);
+    }
+    judge_shards(m, &t, out);
+    judge_space(m, &t, out);
+    for (size_t i = 0; i < m->alarms.count; i++) {
+        judge_alarm(&m->alarms.items[i], out);
+    }
+    judge_moves(m, &t, out);
+    for (size_t i = 0; i < out->count; i++) {
+        CHECK(out->items[i].todo != NULL);
+        if (out->items[i].fails_server && t.serving == 0) {
+            out->items[i].severity = SEVERITY_CRITICAL;
+        }
+    }
+    sort_by_severity(out);
+}
+
+void findings_free(struct findings *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        free(f->items[i].says);
+    }
+    free(f->items);
+    *f = (struct findings){0};
+}

@@ -1,0 +1,257 @@
+#include "store/health/measured.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/pool.h"
+#include "cluster/clocks.h"
+#include "cluster/cluster.h"
+#include "cluster/topics.h"
+#include "meta/meta.h"
+#include "object/drives.h"
+#include "object/object_outage.h"
+#include "object/object_put.h"
+#include "store/events/event_sender.h"
+#include "store/keys/root_source.h"
+#include "store/open/layout.h"
+#include "store/open/layout_move.h"
+#include "store/store.h"
+
+/* ---- this server's record ---- */
+
+static enum server_phase phase_of(const struct store *store)
+{
+    if (cluster_removed(store->cluster)) {
+        return PHASE_REMOVED;
+    }
+    if (atomic_load(&store->leaving)) {
+        return PHASE_STOPPING;
+    }
+    if (!atomic_load(&store->ready)) {
+        return PHASE_STARTING;
+    }
+    if (store->options->apply != NULL && !atomic_load(&store->applied)) {
+        return PHASE_APPLYING;
+    }
+    return PHASE_SERVING;
+}
+
+struct service_record measured_service(struct store *store)
+{
+    struct meta_stats meta;
+
+    meta_stats(store->meta, &meta);
+    return (struct service_record){.phase = phase_of(store),
+                                   .leaderless_ms = meta.leaderless_ms,
+                                   .clock_outvoted = cluster_clock_is_outvoted(
+                                       store->cluster, TIMEKEEPER_APART_MS)};
+}
+
+static enum key_source key_source_of(const struct store *store)
+{
+    const struct server_options *o = store->options;
+
+    if (root_source_is_none(store)) {
+        return KEY_SOURCE_NONE;
+    }
+    if (o->master_key_command != NULL) {
+        return KEY_SOURCE_COMMAND;
+    }
+    if (o->master_key_passphrase != NULL) {
+        return KEY_SOURCE_PASSPHRASE;
+    }
+    return o->master_key != NULL ? KEY_SOURCE_FILE : KEY_SOURCE_DATA_FOLDER;
+}
+
+static struct data_folder_record measure_data_folder(
+    const struct store *store, const struct meta_stats *meta)
+{
+    /* This folder may be a link to another disk. */
+    char *path = mem_printf("%s/meta", store->options->data);
+    struct disk disk = drives_measure(path);
+
+    free(path);
+    return (struct data_folder_record){
+        .disk = disk.id,
+        .size_bytes = disk.size_bytes,
+        .free_bytes = disk.free_bytes,
+        .write_age_ms = meta->write_age_ms,
+        .refuses_writes = meta->room != META_ROOM,
+        .refuses_deletes = meta->room == META_ROOM_NONE,
+        .why = meta->room_why};
+}
+
+static void measure(struct store *store, struct server_record *r)
+{
+    struct meta_stats meta;
+
+    meta_stats(store->meta, &meta);
+    *r = (struct server_record){
+        .service = measured_service(store),
+        .has_leader = store->cluster == NULL || meta.leader_server != 0,
+        .applied_index = meta.applied_index,
+        .data_folder = measure_data_folder(store, &meta),
+        .key_source = key_source_of(store),
+        .pool_percent = pool_used(store->pool) * 100 / pool_budget(store->pool),
+        .gc_delay_ms = store->options->gc_delay_ms,
+        .scrub_interval_ms = store->options->scrub_interval_ms,
+        .outage_chunks = atomic_load(&store->outage_chunks)};
+    timekeeper_facts(store, &r->time);
+    if (store->cluster != NULL) {
+        struct cluster_progress moves;
+        cluster_progress(store->cluster, &moves);
+        r->slots_homeless = moves.homeless;
+        r->certificate_until_ms = cluster_certificate_until_ms(store->cluster);
+    }
+    if (atomic_load(&store->ready)) {
+        event_sender_look(store->events, &r->targets_failing, &r->events_lost);
+    }
+}
+
+static int answer(void *store, const uint8_t *question, size_t len,
+                  struct buf *out, struct err *err)
+{
+    struct server_record own;
+
+    (void)question, (void)len, (void)err;
+    measure(store, &own);
+    record_encode(&own, out);
+    return 0;
+}
+
+const struct topic measured_topic = {TOPIC_RECORD, SURVEY_WAIT_MS, answer};
+
+/* ---- the records of all ---- */
+
+static enum record_state take_record(struct cluster *c,
+                                     const struct topic_answer *a,
+                                     struct server_record *out)
+{
+    if (a->status == 0 && record_decode(a->bytes.data, a->bytes.len, out)) {
+        return RECORD_FRESH;
+    }
+    if (a->status == ERR_UNSUPPORTED) {
+        return RECORD_OLDER;
+    }
+    if (cluster_awaits(c, a->server)) {
+        return RECORD_AWAITED;
+    }
+    return cluster_hears(c, a->server) ? RECORD_STALE : RECORD_SILENT;
+}
+
+static void gather_servers(struct store *store, struct measured *m)
+{
+    struct topic_answers all;
+
+    topic_ask(store->cluster, &measured_topic, store, &(struct buf){0}, &all);
+    m->servers = mem_calloc(all.count, sizeof *m->servers);
+    m->server_count = all.count;
+    for (size_t i = 0; i < all.count; i++) {
+        struct measured_server *s = &m->servers[i];
+        s->id = all.items[i].server;
+        snprintf(s->name, sizeof s->name, "%s", all.items[i].name);
+        s->state = take_record(store->cluster, &all.items[i], &s->record);
+    }
+    topic_answers_free(&all);
+}
+
+static enum drive_condition condition_of(const struct shard_store_stats *s)
+{
+    if (s->state == DRIVE_FULL) {
+        return s->unwritable ? CONDITION_UNWRITABLE : CONDITION_FULL;
+    }
+    return s->state == DRIVE_UP ? CONDITION_UP : CONDITION_FAILED;
+}
+
+static void gather_own_drives(struct store *store, struct measured *m)
+{
+    m->drives = mem_calloc(drives_count(store->drives) + 1, sizeof *m->drives);
+    for (size_t i = 0; i < drives_count(store->drives); i++) {
+        if (!drives_removed(store->drives, i)) {
+            struct measured_drive *d = &m->drives[m->drive_count++];
+            drives_stats(store->drives, i, &d->stats);
+            d->condition = condition_of(&d->stats);
+        }
+    }
+    m->layout.moves_left = layout_moves_left(store, &m->maps);
+    m->layout.lacking_bytes = layout_lacking_bytes(store, &m->maps);
+    if (atomic_load(&store->ready)) {
+        m->layout.groups_lost = object_outage_now(store->objects).groups;
+    }
+}
+
+static struct measured_drive drive_of(const struct cluster_drive *seen)
+{
+    bool draining = seen->row->state == META_DRIVE_DRAINING ||
+                    seen->row->server_state == META_SERVER_DRAINING;
+    struct measured_drive d = {.server = seen->row->server,
+                               .condition = condition_of(&seen->stats),
+                               .emptying = draining && seen->holds[0] != '\0',
+                               .stats = seen->stats};
+
+    d.stats.drive = seen->row->id;
+    if (!seen->reached) {
+        d.condition = seen->awaited ? CONDITION_AWAITED : CONDITION_UNREACHABLE;
+    }
+    return d;
+}
+
+static void gather_cluster_drives(struct cluster *c, struct measured *m)
+{
+    const struct meta_registry *r = &m->registry;
+
+    m->drives = mem_calloc(r->drive_count + 1, sizeof *m->drives);
+    for (size_t i = 0; i < r->drive_count; i++) {
+        struct cluster_drive seen;
+        if (r->drives[i].state != META_DRIVE_REMOVED &&
+            r->drives[i].server_state != META_SERVER_REMOVED) {
+            cluster_drive_look(c, r, &m->maps, i, &seen);
+            m->drives[m->drive_count++] = drive_of(&seen);
+        }
+    }
+    cluster_layout_look(c, r, &m->maps, &m->layout);
+}
+
+static void gather_drives(struct store *store, struct measured *m)
+{
+    if (store->cluster == NULL) {
+        layout_read_local(store, &m->maps);
+        gather_own_drives(store, m);
+        return;
+    }
+    m->starting = cluster_is_starting(store->cluster);
+    if (meta_registry_local(store->meta, &m->registry, NULL) != 0) {
+        meta_registry_free(&m->registry); /* no cluster is known here yet */
+        return;
+    }
+    cluster_layout_read(&m->registry, &m->maps, NULL);
+    gather_cluster_drives(store->cluster, m);
+}
+
+void measured_gather(struct store *store, struct measured *out)
+{
+    struct meta_stats meta;
+
+    *out = (struct measured){.shards.unchecked.count = 1};
+    /* A slot that has moved may lack shards, so the survey comes after the
+     * count of the moves. */
+    gather_drives(store, out);
+    if (atomic_load(&store->ready)) {
+        out->lacks_write_quorum = object_put_lacks_quorum(store->objects);
+        cluster_survey(store->cluster, store->objects, &out->shards);
+    }
+    gather_servers(store, out);
+    cluster_alarms(store->cluster, &out->alarms);
+    meta_stats(store->meta, &meta);
+    out->garbage = meta.garbage;
+}
+
+void measured_free(struct measured *m)
+{
+    free(m->servers);
+    free(m->drives);
+    alarms_free(&m->alarms);
+    map_list_free(&m->maps);
+    meta_registry_free(&m->registry);
+}

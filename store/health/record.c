@@ -1,0 +1,69 @@
+#include "store/health/record.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/wire.h"
+
+#define FLAGS(X)                  \
+    X(service.clock_outvoted)     \
+    X(has_leader)                 \
+    X(time.alone)                 \
+    X(data_folder.refuses_writes) \
+    X(data_folder.refuses_deletes)
+
+#define NUMBERS(X)              \
+    X(service.leaderless_ms)    \
+    X(applied_index)            \
+    X(time.own_ms)              \
+    X(time.agreed_ms)           \
+    X(time.latest_ms)           \
+    X(data_folder.disk)         \
+    X(data_folder.size_bytes)   \
+    X(data_folder.free_bytes)   \
+    X(data_folder.write_age_ms) \
+    X(certificate_until_ms)     \
+    X(pool_percent)             \
+    X(gc_delay_ms)              \
+    X(scrub_interval_ms)        \
+    X(outage_chunks)            \
+    X(slots_homeless)           \
+    X(targets_failing)          \
+    X(events_lost)
+
+#define PUT_FLAG(field) put_u8(out, r->field);
+#define PUT_NUMBER(field) put_u64(out, r->field);
+#define GET_FLAG(field) r.field = get_u8(&in) != 0;
+#define GET_NUMBER(field) r.field = get_u64(&in);
+
+void record_encode(const struct server_record *r, struct buf *out)
+{
+    put_u8(out, (uint8_t)r->service.phase);
+    put_u8(out, (uint8_t)r->key_source);
+    FLAGS(PUT_FLAG)
+    NUMBERS(PUT_NUMBER)
+    put_text(out, r->data_folder.why.text);
+}
+
+bool record_decode(const void *p, size_t len, struct server_record *out)
+{
+    struct server_record r = {0};
+    struct wire_reader in;
+    bool valid;
+    char *why;
+
+    wire_init(&in, p, len);
+    r.service.phase = get_u8(&in);
+    r.key_source = get_u8(&in);
+    FLAGS(GET_FLAG)
+    NUMBERS(GET_NUMBER)
+    why = get_text(&in, ERR_TEXT_SIZE);
+    valid =
+        why != NULL && r.service.phase < PHASES && r.key_source < KEY_SOURCES;
+    if (valid) {
+        snprintf(r.data_folder.why.text, ERR_TEXT_SIZE, "%s", why);
+        *out = r;
+    }
+    free(why);
+    return valid;
+}
