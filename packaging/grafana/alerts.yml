@@ -61,9 +61,9 @@ groups:
       - alert: GodwitCatalogueBehind
         expr: >-
           max by (job, cluster, namespace, service)
-          (godwit_catalogue_applied_index and godwit_cluster_servers > 0)
+          (godwit_catalogue_applied_index unless godwit_cluster_servers == 0)
           - on (job, cluster, namespace, service) group_right ()
-          (godwit_catalogue_applied_index and godwit_cluster_servers > 0) > 20000
+          (godwit_catalogue_applied_index unless godwit_cluster_servers == 0) > 20000
         for: 5m
         labels: {severity: warning}
         annotations:
