@@ -18,6 +18,7 @@
 #include "cluster/join_wire.h"
 #include "cluster/key_shares.h"
 #include "cluster/topics.h"
+#include "erasure/map_space.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "net/net.h"
 #include "object/object_move.h"
@@ -62,6 +63,14 @@ struct address_search {
     size_t turn;             /* chooses the hint and the informant */
     uint32_t informant;      /* the server to ask, or 0 */
     struct tls_context *tls; /* for asking at the hint, or NULL */
+};
+
+/* What space was last found to be lacking, and for which drives (look.c). */
+struct judged_space {
+    struct map_space result;
+    uint64_t revision; /* of the registry */
+    size_t drives_gone;
+    uint64_t until_ms;
 };
 
 struct served_topic {
@@ -142,6 +151,7 @@ struct cluster {
     unsigned topics_used; /* answers under way */
     bool topics_closed;
     struct cluster_progress progress;
+    struct judged_space space;
     struct object_arrival arrivals[OBJECT_ARRIVALS_MAX]; /* arrivals.c */
     size_t arrival_count;
     struct key_shares shares; /* root_keys.c */

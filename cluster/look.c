@@ -135,6 +135,39 @@ static void look_now(struct cluster *c, const struct meta_registry *r,
     free(awaited);
 }
 
+/* Anybody may ask for the health or the metrics, and the trial plans take about
+ * 15 microseconds for each placement group. So while no drive comes or goes,
+ * their result is reused for long enough to keep them below 2% of a core. */
+static struct map_space judge_space(struct cluster *c,
+                                    const struct meta_registry *r,
+                                    const struct map_list *maps,
+                                    const struct plan_drives *now)
+{
+    const uint64_t reuse_ms_per_group = 1;
+    struct judged_space last;
+    size_t gone = 0;
+
+    for (size_t i = 0; i < now->count; i++) {
+        gone += now->list[i].state == MAP_DRIVE_GONE;
+    }
+    pthread_mutex_lock(&c->mutex);
+    last = c->space;
+    pthread_mutex_unlock(&c->mutex);
+    if (last.revision == r->cluster.revision && last.drives_gone == gone &&
+        clock_mono_ms() < last.until_ms) {
+        return last.result;
+    }
+    last.result = map_space_judge(maps, now->list, now->count);
+    last.revision = r->cluster.revision;
+    last.drives_gone = gone;
+    last.until_ms =
+        clock_mono_ms() + map_list_groups(maps) * reuse_ms_per_group;
+    pthread_mutex_lock(&c->mutex);
+    c->space = last;
+    pthread_mutex_unlock(&c->mutex);
+    return last.result;
+}
+
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
                          const struct map_list *maps,
                          struct cluster_layout *out)
@@ -153,7 +186,7 @@ void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
     map_survives_text(&s, out->survives);
     out->groups_degraded = s.groups_degraded;
     out->groups_lost = s.groups_lost;
-    space = map_space_judge(maps, now.list, now.count);
+    space = judge_space(c, r, maps, &now);
     out->lacking_bytes = space.lacking_bytes;
     out->unabsorbed_server = space.unabsorbed_server;
     out->unabsorbed_bytes = space.unabsorbed_bytes;

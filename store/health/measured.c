@@ -181,18 +181,26 @@ static void gather_own_drives(struct store *store, struct measured *m)
     }
 }
 
-static struct measured_drive drive_of(const struct cluster_drive *seen)
+static struct measured_drive drive_of(struct cluster *c,
+                                      const struct measured *m, size_t i)
 {
-    bool draining = seen->row->state == META_DRIVE_DRAINING ||
-                    seen->row->server_state == META_SERVER_DRAINING;
-    struct measured_drive d = {.server = seen->row->server,
-                               .condition = condition_of(&seen->stats),
-                               .emptying = draining && seen->holds[0] != '\0',
-                               .stats = seen->stats};
+    static const struct map_list no_maps;
+    const struct meta_drive *row = &m->registry.drives[i];
+    bool draining = row->state == META_DRIVE_DRAINING ||
+                    row->server_state == META_SERVER_DRAINING;
+    struct cluster_drive seen;
+    struct measured_drive d;
 
-    d.stats.drive = seen->row->id;
-    if (!seen->reached) {
-        d.condition = seen->awaited ? CONDITION_AWAITED : CONDITION_UNREACHABLE;
+    /* Counting a drive's slots reads the whole layout. */
+    cluster_drive_look(c, &m->registry, draining ? &m->maps : &no_maps, i,
+                       &seen);
+    d = (struct measured_drive){.server = row->server,
+                                .condition = condition_of(&seen.stats),
+                                .emptying = draining && seen.holds[0] != '\0',
+                                .stats = seen.stats};
+    d.stats.drive = row->id;
+    if (!seen.reached) {
+        d.condition = seen.awaited ? CONDITION_AWAITED : CONDITION_UNREACHABLE;
     }
     return d;
 }
@@ -203,11 +211,9 @@ static void gather_cluster_drives(struct cluster *c, struct measured *m)
 
     m->drives = mem_calloc(r->drive_count + 1, sizeof *m->drives);
     for (size_t i = 0; i < r->drive_count; i++) {
-        struct cluster_drive seen;
         if (r->drives[i].state != META_DRIVE_REMOVED &&
             r->drives[i].server_state != META_SERVER_REMOVED) {
-            cluster_drive_look(c, r, &m->maps, i, &seen);
-            m->drives[m->drive_count++] = drive_of(&seen);
+            m->drives[m->drive_count++] = drive_of(c, m, i);
         }
     }
     cluster_layout_look(c, r, &m->maps, &m->layout);
