@@ -167,7 +167,8 @@ def test_a_full_drive_is_not_removed_while_objects_need_it(s, mount):
 
 
 def assert_share_one_disk(s):
-    s.start()
+    now = status(s.start())
+    assert all(d["room_bytes"] == d["free_bytes"] // 4 for d in now["drives"])
     eventually(lambda: "4 drives share one disk" in str(status(s)["survives"]))
 
 
