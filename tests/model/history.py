@@ -100,8 +100,18 @@ class Run:
             self.report(fault)
 
     def settle(self, kind):
-        if not wait_for(lambda: not self.faults_of(kind)):
-            self.apply(kind)
+        """Waits for a moment without faults. A passing fault beside a lasting one does not count."""
+        looks = []
+
+        def is_quiet():
+            looks.append(self.faults_of(kind))
+            return not looks[-1]
+
+        if not wait_for(is_quiet):
+            last = self.faults_of(kind)
+            earlier = {fault.what for fault in looks[-1]}
+            for fault in [fault for fault in last if fault.what in earlier] or last:
+                self.report(fault)
 
     def compare_settings(self, meant):
         before = self.settings

@@ -62,6 +62,14 @@ def start_garage(shell):
     return peer
 
 
+class Seaweed(Endpoint):
+    def make_bucket(self, name, kind="plain"):
+        """Its first write to a bucket can take 20 seconds, which Godwit may take for an outage."""
+        super().make_bucket(name, kind)
+        version = self.send("PUT", f"{name}/first", body="first").headers.get("x-amz-version-id")
+        self.send("DELETE", f"{name}/first", version and {"versionId": version})
+
+
 def start(shell, make):
     if make == "godwit":
         peer = Server(shell, "peer")
@@ -72,4 +80,4 @@ def start(shell, make):
     running = other_stores.minio(find("minio")) if make == "minio" else other_stores.seaweedfs(find("weed"))
     url = shell.enter_context(running).url
     shell.note(f"# Start {make} at {url}, with the keys {' and '.join(other_stores.KEYS)}.")
-    return Endpoint(shell, urllib.parse.urlsplit(url).port, other_stores.KEYS)
+    return (Endpoint if make == "minio" else Seaweed)(shell, urllib.parse.urlsplit(url).port, other_stores.KEYS)
