@@ -402,15 +402,39 @@ static int make_folder(const char *made, const char *dir, struct err *err)
     return rc == 0 ? fs_mkdirs(made, err) : rc;
 }
 
+/* For a file system that cannot exchange two names, such as NFS. If the second
+ * step fails, the first is undone, or the server would have no catalogue. */
+static int replace_in_two_steps(const char *made, const char *dir, char **aside,
+                                struct err *err)
+{
+    char *to = aside_name(dir);
+    int rc;
+
+    if (rename(dir, to) != 0) {
+        rc = err_errno(err, "%s: rename", dir);
+        free(to);
+        return rc;
+    }
+    if (rename(made, dir) == 0) {
+        *aside = to;
+        return sync_parent(dir, err);
+    }
+    rc = err_errno(err, "%s: rename", made);
+    if (rename(to, dir) != 0) {
+        err_wrap(err, rc, "the previous catalogue is now in %s", to);
+    }
+    sync_parent(dir, NULL);
+    free(to);
+    return rc;
+}
+
 /* @made takes the place of @dir at once: no power cut leaves neither. */
 static int exchange(const char *made, const char *dir, char **aside,
                     struct err *err)
 {
     if (fs_lacks(dir)) {
-        if (rename(made, dir) != 0) {
-            return err_errno(err, "%s: rename", made);
-        }
-        return sync_parent(dir, err);
+        return rename(made, dir) == 0 ? sync_parent(dir, err)
+                                      : err_errno(err, "%s: rename", made);
     }
     if (fs_exchange(made, dir) == 0) {
         return set_aside(made, dir, aside, err);
@@ -418,14 +442,7 @@ static int exchange(const char *made, const char *dir, char **aside,
     if (errno != EINVAL && errno != ENOSYS) {
         return err_errno(err, "%s: rename", made);
     }
-    /* A file system that cannot. */
-    char *to = aside_name(dir);
-    int rc = 0;
-    if (rename(dir, to) != 0 || rename(made, dir) != 0) {
-        rc = err_errno(err, "%s: rename", dir);
-    }
-    *aside = to;
-    return rc == 0 ? sync_parent(dir, err) : rc;
+    return replace_in_two_steps(made, dir, aside, err);
 }
 
 /* ---- all of it ---- */

@@ -11,6 +11,7 @@
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -26,6 +28,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "meta/db/meta_db.h"
 #include "meta/db/meta_era.h"
 #include "meta/meta_backup.h"
@@ -56,10 +59,49 @@ struct dirent *readdir(DIR *d)
     return real(d);
 }
 
+/* NFS cannot exchange two names, and FAT has no hard links. */
+static bool simple_disk;
+static const char *immovable; /* how the path ends that cannot be renamed */
+
+/* These three are in place of libc's, too. */
+long any_call(long number, long a, long b, long c, long d, long e,
+              long f) __asm__("syscall");
+long any_call(long number, long a, long b, long c, long d, long e, long f)
+{
+    long (*real)(long, ...);
+
+    if (simple_disk && number == SYS_renameat2) {
+        errno = EINVAL;
+        return -1;
+    }
+    *(void **)&real = dlsym(RTLD_NEXT, "syscall");
+    return real(number, a, b, c, d, e, f);
+}
+
+int link(const char *from, const char *to)
+{
+    if (simple_disk && fs_lacks(to)) {
+        errno = EPERM;
+        return -1;
+    }
+    return linkat(AT_FDCWD, from, AT_FDCWD, to, 0);
+}
+
+int rename(const char *from, const char *to)
+{
+    if (immovable != NULL && text_ends(from, immovable)) {
+        errno = EIO;
+        return -1;
+    }
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+
 static int set_up(void **state)
 {
     struct world *w = mem_alloc(sizeof *w);
 
+    simple_disk = false;
+    immovable = NULL;
     w->top = temp_dir_new();
     w->dir = mem_printf("%s/meta", w->top);
     w->file = mem_printf("%s/kept", w->top);
@@ -176,6 +218,36 @@ static void a_restored_catalogue_is_as_the_backup_and_goes_on(void **state)
     r = order(w, w->file, true);
     must_rebuild(&r);
     assert_true(era_of(w->dir) > era);
+    free(r.aside);
+}
+
+static void a_simple_disk_takes_a_backup_and_a_restore(void **state)
+{
+    simple_disk = true;
+    a_restored_catalogue_is_as_the_backup_and_goes_on(state);
+}
+
+static void a_restore_that_cannot_rename_leaves_the_old_catalogue(void **state)
+{
+    static const char *const folders[] = {"/meta.new", "/meta"};
+    struct world *w = *state;
+    struct meta_rebuild r;
+
+    fill(w);
+    save(w, true);
+    simple_disk = true;
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+        r = order(w, w->file, true);
+        immovable = folders[i];
+        assert_int_equal(meta_rebuild(&r, NULL), ERR_IO);
+        assert_true(fs_has(w->dir, "catalogue.db"));
+        assert_int_equal(era_of(w->dir), 0);
+        assert_null(r.aside);
+    }
+    immovable = NULL; /* what the failures have left does not hinder the next */
+    r = order(w, w->file, true);
+    must_rebuild(&r);
+    assert_true(era_of(w->dir) > 0);
     free(r.aside);
 }
 
@@ -393,6 +465,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WORLD_TEST(a_restored_catalogue_is_as_the_backup_and_goes_on),
+        WORLD_TEST(a_simple_disk_takes_a_backup_and_a_restore),
+        WORLD_TEST(a_restore_that_cannot_rename_leaves_the_old_catalogue),
         WORLD_TEST(a_backup_is_restored_to_an_empty_folder),
         WORLD_TEST(the_log_on_top_of_the_database_is_not_lost),
         WORLD_TEST(a_full_disk_loses_nothing_of_the_log),
