@@ -10,7 +10,9 @@ import os
 
 import pytest
 
+from rig.access.access_keys import Key
 from rig.access.minio_admin import Admin
+from rig.access.users import code
 from rig.server import Server, free_port
 from rig.util import preload, run
 
@@ -277,3 +279,34 @@ def test_a_cluster_serves_it_only_on_the_admin_address(make_server):
     admin.raw.port = port
     server, = admin("GET", "info")["servers"]
     assert (server["endpoint"], server["state"], len(server["drives"])) == ("one", "online", 6)
+
+
+def test_a_key_that_one_api_has_switched_off_is_switched_on_by_the_other(make_server):
+    def by_iam(status):
+        return code(iam.update_access_key, UserName="both", AccessKeyId=access, Status=status)
+
+    def by_minio(status):
+        root("POST", "update-service-account", {"newStatus": status}, accessKey=access)
+
+    def add_key():
+        store.cli("key", "add", "both", "--access-key", access,
+                  "--secret-key", "secret-of-both")
+
+    store, access = make_server("--minio-admin"), "KEYOFBOTHAPIS001"
+    root = Admin(store, *store.credentials)
+    root.s3.request("PUT", "photos")
+    root.s3.put("photos", "a", b"12345")
+    iam = Key(store, *store.credentials).client("iam")
+    key = Admin(store, access, "secret-of-both")
+    store.cli("user", "add", "both", "--account", "root", "--attach", "readwrite")
+    add_key()
+    by_minio("off")
+    assert by_iam("active") == "ValidationError" and key.can() == NOTHING
+    assert by_iam("Active") == "OK" and key.can() == ALL
+    assert by_iam("Inactive") == "OK" and key.can() == NOTHING
+    by_minio("on")
+    assert key.can() == ALL
+    assert by_iam("Inactive") == "OK"
+    store.cli("key", "rm", access)
+    add_key()
+    assert key.can() == ALL, "a new key does not inherit the state of its namesake"

@@ -1,6 +1,7 @@
 """Going back in time ends no retention or hold, and brings nothing erased back. P7, P8."""
 import json
 import shutil
+import signal
 
 import pytest
 
@@ -8,6 +9,7 @@ from rig.server import free_port, run_godwit
 from rig.storage.following import moment
 from rig.storage.mirrored import Mirrored, await_one_base
 from rig.storage.mistakes import asides, assert_has, fill
+from rig.together import put_together
 from rig.util import blob, eventually
 
 FAR = {"ObjectLockMode": "COMPLIANCE", "ObjectLockRetainUntilDate": "2099-01-01T00:00:00Z"}
@@ -79,6 +81,29 @@ def test_later_protected_versions_stay(make):
         version = s3.head_object(Bucket=bucket, Key=key)["VersionId"]
         with pytest.raises(s3.exceptions.ClientError, match="AccessDenied"):
             s3.delete_object(Bucket=bucket, Key=key, VersionId=version)
+
+
+def test_later_protected_versions_keep_their_shared_chunk(make):
+    def share_a_chunk():
+        put_together(s.raw(), "locked", bodies, lambda: s.process.send_signal(signal.SIGSTOP),
+                     lambda: s.process.send_signal(signal.SIGCONT))
+        return b"slice_bytes" in s.cli("explain", "s3://locked/k3", "--json").stdout
+
+    s = make("--partitions", "1")
+    s3 = s.client()
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    await_one_base(s)
+    before = moment()
+    bodies = {f"k{i}": blob(5000, i) for i in range(8)}
+    eventually(share_a_chunk, timeout=120)
+    for key in "k3", "k4":
+        s3.put_object_legal_hold(Bucket="locked", Key=key, LegalHold={"Status": "ON"})
+    s.stop()
+    said = go_back(s, before)
+    assert said.returncode == 0, said
+    s.verify()
+    assert_has(s.start(), {key: bodies[key] for key in ("k3", "k4")}, "locked")
+    assert [v[0] for v in versions(s3, "locked")] == ["k3", "k4"]
 
 
 def test_later_erasures_stay_done(make, tmp_path):

@@ -28,6 +28,8 @@
 #define ANY_GET                                          \
     "{\"Effect\":\"Allow\",\"Action\":\"s3:GetObject\"," \
     "\"Resource\":\"arn:aws:s3:::b/*\""
+#define ANYONE_IF(condition) \
+    V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":{" condition "}}" END
 
 static const char *const ips[] = {"10.1.2.3"};
 static const char *const name_ann[] = {"ann"};
@@ -85,6 +87,8 @@ static void conditions_hold_as_documented(void **state)
         {"\"StringNotEqualsIgnoreCase\":{\"aws:username\":\"ANN\"}", false},
         {"\"StringNotEquals\":{\"aws:username\":[\"bob\",\"ann\"]}", false},
         {"\"StringNotEquals\":{\"aws:username\":[\"bob\",\"eve\"]}", true},
+        {"\"ArnLike\":{\"aws:PrincipalArn\":\"*\"}", true},
+        {"\"ArnLike\":{\"aws:username\":\"*\"}", false},
         {"\"StringLike\":{\"aws:username\":\"a?n\"}", true},
         {"\"StringNotLike\":{\"aws:username\":\"a?n\"}", false},
         {"\"StringEquals\":{\"aws:none\":\"\"}", false},
@@ -506,6 +510,21 @@ static void a_malformed_policy_is_refused_with_its_place(void **state)
         {V12 ANY_GET ",\"Principal\":\"*\",\"Sids\":1}" END, "Unknown field"},
         {V12 ANY_GET ",\"Principal\":\"*\",\"Condition\":[]}" END,
          "Condition: is not an object"},
+        {ANYONE_IF("\"Bool\":true"), "is not an object"},
+        {ANYONE_IF("\"StringNotEquals\":{\"aws:username\":[]}"), "Condition"},
+        {ANYONE_IF("\"StringNotEquals\":{\"aws:username\":[null]}"),
+         "is not a string"},
+        {ANYONE_IF("\"IpAddress\":{\"aws:SourceIp\":\"10.0.0.0/33\"}"),
+         "10.0.0.0/33"},
+        {ANYONE_IF("\"IpAddress\":{\"aws:SourceIp\":\"10.0.0.0/\"}"),
+         "10.0.0.0/"},
+        {ANYONE_IF("\"StringLike\":{\"s3:prefix\":\"${username}\"}"),
+         "is not a policy variable"},
+        {ANYONE_IF("\"StringLike\":{\"s3:prefix\":\"${aws:username, a }\"}"),
+         "Condition"},
+        {V12 ANY_GET
+         ",\"Principal\":{\"AWS\":\"arn:aws:iam::111122223333:user/*\"}}" END,
+         "Invalid principal"},
         {V12 ANY_GET
          ",\"Principal\":\"*\",\"Condition\":{\"Foo\":{\"a:b\":1}}}" END,
          "Condition: Foo.a:b: Invalid Condition type : Foo"},

@@ -22,6 +22,8 @@
 #define NOW_MS 1000000000ull
 #define ISS "\"iss\":\"https://Sso.example.org/x\",\"sub\":\"ann\","
 #define GOOD ISS "\"aud\":\"godwit\",\"exp\":1000300"
+#define TAGGED(tags) \
+    GOOD ",\"https://aws.amazon.com/tags\":{\"principal_tags\":" tags "}"
 
 static void put_part(struct buf *out, const char *text)
 {
@@ -119,6 +121,41 @@ static void other_algorithms_are_refused_by_name(void **state)
     }
 }
 
+/* A Deny may depend on a tag, so none is left out. */
+static void a_token_with_an_unclear_tag_is_refused(void **state)
+{
+    static const char *const claims[] = {
+        TAGGED("{\"team\":[\"a\",\"b\"]}"), TAGGED("{\"team\":[]}"),
+        TAGGED("{\"site\":\"a\",\"team\":7}"), TAGGED("{\"\":\"a\"}"),
+        TAGGED("[\"team\"]")};
+    struct err err = {{0}};
+
+    (void)state;
+    assert_int_equal(judge(TAGGED("{\"team\":[\"a\"]}"), &err), 0);
+    for (size_t i = 0; i < sizeof claims / sizeof claims[0]; i++) {
+        assert_int_equal(judge(claims[i], &err), ERR_BAD_INPUT);
+        assert_non_null(strstr(err.text, "principal_tags"));
+    }
+}
+
+static void a_header_that_is_not_understood_is_refused(void **state)
+{
+    static const struct {
+        const char *header, *named;
+    } rows[] = {{"{\"alg\":\"RS256\",\"crit\":[\"b64\"]}", "crit"},
+                {"{\"alg\":\"RS256\",\"alg\":\"none\"}", "header"}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct err err = {{0}};
+        struct web_token t;
+        assert_int_equal(read_token(rows[i].header, "{" GOOD "}", &t, &err),
+                         ERR_BAD_INPUT);
+        assert_non_null(strstr(err.text, rows[i].named));
+        web_token_free(&t);
+    }
+}
+
 static const struct iam_key *find(const struct web_token *t, const char *name)
 {
     for (size_t i = 0; i < t->key_count; i++) {
@@ -157,6 +194,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_token_is_good_within_two_minutes),
         cmocka_unit_test(other_algorithms_are_refused_by_name),
+        cmocka_unit_test(a_token_with_an_unclear_tag_is_refused),
+        cmocka_unit_test(a_header_that_is_not_understood_is_refused),
         cmocka_unit_test(policies_know_claims_and_tags),
     };
 
