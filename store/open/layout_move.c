@@ -154,12 +154,11 @@ int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
             "first, wait for repairs, or use --accept-loss",
             lost);
     }
-    drives_release(store->drives,
-                   id); /* first: a working drive is taken back */
     path = removal_path(store, id);
     rc = fs_write(path, "", 0, 0600, err);
     free(path);
     if (rc == 0) {
+        drives_release(store->drives, id); /* or it would be taken back */
         drives_note_removed(store->drives, (uint16_t)id, true);
     }
     return rc;
