@@ -77,6 +77,7 @@ def test_a_cluster_is_upgraded_and_nobody_notices(
         for member in (first, second):
             replace(load, member, GODWIT)
         await_upgraded(three, old, first, True, True, False)
+        eventually(lambda: all(d["room_bytes"] > 0 for d in first.status()["cluster"]["drives"]))
         if old is V0_1:  # It could not read a layout with labels.
             eventually(lambda: "until all servers are upgraded" in
                        first.cli("drive", "label", "hdd", "0").stderr)
