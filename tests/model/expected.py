@@ -11,7 +11,96 @@ class Entry:
     history: str  # a pattern that is found in the history's lines up to the fault, joined by "; "
 
 
+PROXIED_MINIO = "peer=minio.*(front=nginx|; add_proxy)"
+REJOINED = "; leave_site.*; join_site"
+
 EXPECTED = [
+    # Erasures, locks and restores.
+    Entry("One locked version withholds the receipt for all that was erased.",
+          "a blocked erasure gets no receipt", "; (hold|retain|add_rule).*; erase"),
+    Entry("An erasure goes on waiting for a retention that has been removed.",
+          "an erasure leaves versions that nothing locks: .*'blocked'.*'retained': [1-9]",
+          "; erase.*; (bypass_retention|drop_rule|remove_policy|apply_file|restart|rename_data_folder)[^;]*$"),
+    Entry("Erasing the newer version makes a locked older one current.",
+          "an erasure makes a hidden version current", "; (hold|retain|add_rule).*; erase[^;]*$"),
+    Entry("An erasure by subject leaves the delete markers, with their names.",
+          "the name of an erased object is still listed: person", "; delete .*; erase by=person[^;]*$"),
+    Entry("A restore rewrites receipts.", "a receipt changes", "; fetch_receipt.*; restore"),
+    Entry("A restore brings an erased version back with its old lock.",
+          "(an|a deleted and then) erased version is served", "; (hold|retain|add_rule).*; backup.*; restore[^;]*$"),
+    Entry("A restore blocks a finished erasure again.",
+          "a finished erasure gets no receipt: .*blocked", "; (hold|retain|add_rule).*; backup.*; restore"),
+    Entry("A restore repeats an erasure by subject on the old metadata.",
+          ".* erased version is served|an acknowledged version is gone",
+          "; backup.*; correct_person.*; erase by=person.*; restore[^;]*$"),
+    Entry("The audit log lacks the keys of a batch that bypasses a retention.",
+          "a retained version goes, and the audit log does not name it: batch", "; bypass_retention[^;]*$"),
+
+    # The bucket's rules, and users' rights.
+    Entry("HEAD does not show the retention of a version that is older than its rule.",
+          "HEAD shows no retention", "; add_rule lock=minimum$"),
+    Entry("policy rm ends a hold without a word.", "the setting 'policy hold' changes", "; remove_policy$"),
+    Entry("A start with --apply ends the rules that a command has added.",
+          "the setting 'policy .*' changes", "start=apply.*; (restart|rename_data_folder)[^;]*$"),
+    Entry("A rule turns Object Lock on for ever without a word.",
+          "the setting 'bucket object_lock' changes", "; add_rule[^;]*$"),
+    Entry("A colleague who loses the last policy can read their own uploads.",
+          "taking a right away gives another", "; put_as_user kind=colleague.*; leave_group$"),
+    Entry("A public bucket hides the uploads of a colleague.",
+          "a public bucket hides an object", "; put_as_user kind=colleague"),
+
+    # Remotes and replication.
+    Entry("A Godwit or a MinIO is not recognized with a narrow key.",
+          "remote add wants consent", "key=least"),
+    Entry("A MinIO is not recognized behind nginx.",
+          "remote add wants consent|.*the wrong store answers|a receipt confirms the replicas|"
+          "a version is COMPLETED, but its replica has another legal hold|anybody can read an upload", PROXIED_MINIO),
+    Entry("Garage's empty 404 is not taken for its answer.", ".*the answer 404 is not the store's", "peer=garage"),
+    Entry("An erasure misses the replicas of versions that were deleted earlier.",
+          "a receipt confirms the replicas, but that of a deleted version|"
+          "an erasure makes a hidden version current at the replica", "; (delete_version|bypass_retention).*; erase"),
+    Entry("A retained version counts as replicated to a Godwit bucket that has no Object Lock.",
+          "an idle link has not replicated a version|godwit link check is refused",
+          "bucket=versioned peer=godwit.*; add_rule lock=minimum"),
+    Entry("A rule with a retention stops a link to a bucket that has no Object Lock, without a warning.",
+          "a link's backlog does not drain: .*Object ?Lock", "bucket=versioned.*; add_rule lock=minimum"),
+    Entry("A final slash in a remote's address stops the followed copy.",
+          "the followed copy gets no more changes|status fails on a sound store, with catalogue-copy-behind|"
+          "a finished erasure gets no receipt: .*the copy of the catalogue", "; follow.*; respell_remote"),
+    Entry("The followed copy ignores residency.", "a catalogue that must stay in its zones", "; confine_catalogue"),
+
+    # Migration.
+    Entry("Clients are invited to switch before their last writes are copied.",
+          "the application misses a write at the stage CLIENTS_SWITCHED", "; start_move.*; write_as_app.*; switch_clients$"),
+    Entry("A second import of users keeps their old secrets and states.",
+          "a secret that the old store refuses|an imported user can no longer list",
+          "; import_users.*; (set_old_password|disable_old_user).*; import_users"),
+    Entry("Imported users do not see the moved buckets.", "an imported user can no longer see", "; import_users"),
+
+    # Sites.
+    Entry("A site that joins again serves what was erased or deleted in its absence.",
+          "a synced site serves .*erased version|.* erased version is served|"
+          "an erasure makes a hidden version current at the site", REJOINED),
+    Entry("A site that joins again brings revoked keys back.", "a revoked key works again", REJOINED),
+    Entry("Tagging a user at one site undoes a change of rights at the other.",
+          "a revoked right works again|a granted right is gone", "; cut_off_site.*; tag_user_at_other_site.*; mend$"),
+    Entry("No command changes a site's address.", "a site cannot change its address", "; give_site_new_address$"),
+    Entry("A site's key comes back after key rm.", "a site's revoked key is active again", "; remove_key_of_lost_site"),
+
+    # Devices.
+    Entry("A device's policy replaces that of its group, or its earlier one, without a word.",
+          "the setting 'device .*' changes", "; set_device_policy.*; set_device_policy target=(all|device)[^;]*$"),
+    Entry("A flush does not wait for watched files.", "a flush succeeds while watched files wait", "; film"),
+    Entry("A file that does not fit on the card twice stays there without an alarm.",
+          "watched files stay on an online device", "card=small.*; film"),
+    Entry("Readings are dropped for a file that is not stored either.",
+          "acknowledged readings are lost without an alarm", "card=small full=oldest.*; film"),
+    Entry("A message that cannot be redacted is dropped without an alarm.",
+          "acknowledged readings are lost without an alarm", "source=mqtt.*name=redact.*; measure value=NaN"),
+    Entry("The erasure of a device says nothing of its backlog.",
+          "readings from before a device's erasure arrive after it", "; measure.*; erase_device"),
+    Entry("godwit readings skips what arrived without a gather rule.",
+          "godwit readings leaves readings out in silence", "name=gather"),
 ]
 
 

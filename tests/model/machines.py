@@ -159,7 +159,7 @@ class Endpoint:
         """A request that changes something. @body is text or a Content."""
         query, headers, keys = query or {}, dict(headers or {}), keys or self.keys
         data = body.encode() if isinstance(body, str) else bytes(body)
-        words = ["curl", "-kX", method, f"{self.url}/{path}?{Signer.canonical_query(query.items())}".rstrip("?")]
+        words = ["curl", "-skX", method, f"{self.url}/{path}?{Signer.canonical_query(query.items())}".rstrip("?")]
         if keys != ANONYMOUS:
             words += ["--aws-sigv4", f"aws:amz:us-east-1:{service}", "-u", ":".join(keys)]
             words += ["-H", f"x-amz-content-sha256:{UNSIGNED}"] * (service == "s3")

@@ -55,7 +55,12 @@ def add_server(w):
 
 @step("token revoke", weight=0.2)
 def withdraw_invitation(w):
-    w.store.order(f"token revoke {w.invitation().split()[-1]}")
+    def tokens():
+        return {row["id"] for row in w.store.admin("tokens")["tokens"]}
+
+    before = tokens()
+    w.invitation()
+    w.store.order(f"token revoke {(tokens() - before).pop()}")
 
 
 @step("node drain", "node rm", weight=1.5, server=NUMBERS)

@@ -45,8 +45,13 @@ def look(w, server):
     health = json.loads(reply.body) if reply.body.startswith(b"{") else {"state": "silent", "checks": []}
     metrics = server.get("-/metrics", keys=ANONYMOUS).body.decode()
     diagnosis = diagnose(w, server)
+    well = {"status": status.ok, "health": health["state"] == "ok", "diagnose": diagnosis["state"] == "well"}
+    if "godwit_findings" in metrics:  # earlier releases can be tested too
+        advice = metric(metrics, 'godwit_findings{severity="advice"}')
+        well["metrics"] = metric(metrics, "godwit_findings") == advice
+        well["health"] |= health["state"] == "warning" and advice > 0 and well["metrics"]
     return View(
-        well={"status": status.ok, "health": health["state"] == "ok", "diagnose": diagnosis["state"] == "well"},
+        well=well,
         ready={"/-/ready": server.is_ready(), "godwit_ready": metric(metrics, "godwit_ready") == 1},
         health=health["state"], critical=not succeeded(reply), lost=metric(metrics, "godwit_chunks_lost") > 0,
         says=[diagnosis["state"], *(row["says"] for row in health["checks"] if row["state"] != "ok"),
