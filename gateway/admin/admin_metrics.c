@@ -111,8 +111,8 @@ struct drive_gauge {
     X(waiting, metric_gauge_fn,                                               \
       "Puts, gets and deletes queued for the drive.", s->waiting)             \
     X(scrub_age_seconds, metric_gauge_fn,                                     \
-      "Time since the last complete scrub began, or since the server "        \
-      "started.",                                                             \
+      "Time since the last complete scrub began, or since the first one "     \
+      "began.",                                                               \
       (double)s->scrub_age_ms / 1000)                                         \
     X(removed, metric_gauge_fn,                                               \
       "1 when the drive was removed from the cluster, else 0.",               \
