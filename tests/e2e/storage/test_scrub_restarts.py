@@ -1,5 +1,6 @@
 """Goal: a server that is killed more often than a scrub takes still reads everything."""
 import pathlib
+import re
 import struct
 
 from rig.storage.damage import flip_in
@@ -39,4 +40,20 @@ def test_an_interrupted_pass_over_the_catalogue_ends_and_hides_no_damage(make_se
         place.write_bytes(left)
         s.start()
         eventually(lambda: not place.exists() and "catalogue-damaged" in alarms(s))
+        s.stop()
+
+
+def test_a_start_resumes_the_pass_over_the_catalogue(make_server):
+    s = make_server()
+    assert s.raw().request("PUT", "bkt").status == 200
+    bodies = fill(s, "k", 8, 3000)
+    s.restart().stop()
+    early, late = sorted(flip_in(s.data, bodies[key])[1] for key in ("k2", "k5"))
+    assert early < late
+    for pages_read, found_first in (0, early), (early, late):
+        pathlib.Path(s.data, "scrubbing").write_bytes(struct.pack("<II", 0, pages_read))
+        s.start()
+        eventually(lambda: "catalogue-damaged" in alarms(s))
+        says = next(a["says"] for a in status(s)["alarms"] if a["name"] == "catalogue-damaged")
+        assert re.search(rf"page {found_first}\b", says), says
         s.stop()
