@@ -11,6 +11,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "cluster/operate.h"
+#include "cluster/survey.h"
+#include "erasure/map_list.h"
+#include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
 #include "object/object_move.h"
 #include "store/jobs/jobs.h"
@@ -124,6 +128,49 @@ static void settle(struct strays *w, bool anyway)
     }
 }
 
+/* Returns the slots of drive @id. Leaves @out as it is without a layout. */
+static uint32_t look_at_layout(struct store *store, uint16_t id,
+                               struct cluster_layout *out)
+{
+    struct cluster_drive drive = {0};
+    struct meta_registry r = {0};
+    struct map_list maps = {0};
+
+    if (meta_registry_local(store->meta, &r, NULL) == 0 &&
+        cluster_layout_read(&r, &maps, NULL) == 0) {
+        cluster_layout_look(store->cluster, &r, &maps, out);
+        for (size_t i = 0; i < r.drive_count; i++) {
+            if (r.drives[i].id == id) {
+                cluster_drive_look(store->cluster, &r, &maps, i, &drive);
+            }
+        }
+    }
+    map_list_free(&maps);
+    meta_registry_free(&r);
+    return drive.slots;
+}
+
+/* Returns true if no object needs the shards of the removed drive @id. */
+static bool is_dispensable(struct store *store, uint16_t id)
+{
+    struct cluster_layout layout = {0};
+    uint32_t slots = look_at_layout(store, id, &layout);
+    struct survey shards;
+
+    if (layout.groups == 0 || layout.groups_lost > 0 || layout.moves_left > 0) {
+        return false;
+    }
+    cluster_survey(store->cluster, store->objects, &shards);
+    if (shards.unchecked.count > 0 || shards.chunks_lost > 0) {
+        return false;
+    }
+    if (slots > 0) {
+        return true; /* they wait for the disk that will take its place */
+    }
+    return layout.groups_degraded == 0 && shards.silent.count == 0 &&
+           shards.chunks_queued == 0;
+}
+
 /* Closes the drives that the cluster has removed. One that was removed by force
  * may have the last copies of shards, which are handed on first. An empty one
  * is wiped first, because no later erasure will reach it. */
@@ -134,7 +181,7 @@ static void release_removed(struct strays *w)
     for (size_t i = 0; i < drives_count(drives); i++) {
         struct mirror_status mirror;
         struct shard_info any;
-        bool finished;
+        bool finished = false;
         if (!drives_removed(drives, i) || !drives_works(drives, i)) {
             continue;
         }
@@ -144,7 +191,8 @@ static void release_removed(struct strays *w)
         }
         if (drives_list(drives, i, NULL, &any, 1) == 0) {
             finished = drives_wipe_once(drives, i);
-        } else {
+        } else if (store_may_delete(w->store, NULL) &&
+                   is_dispensable(w->store, drives_id(drives, i))) {
             settle(w, true);
             finished = !w->waits && drives_list(drives, i, NULL, &any, 1) > 0;
         }

@@ -166,6 +166,38 @@ def test_a_full_drive_is_not_removed_while_objects_need_it(s, mount):
     assert_has(s, bodies)
 
 
+def rounds_of_strays(s):
+    return next(job["rounds"] for job in status(s)["jobs"] if job["name"] == "strays")
+
+
+def test_a_removed_drive_stays_open_until_it_has_handed_on_needed_shards(s, mount):
+    bodies = start(s, mount, True, 30)
+    assert succeeds("umount", "--lazy", s.drives[1])
+    for folder in s.drives[2:]:
+        assert not succeeds("dd", "if=/dev/zero", f"of={folder}/filler", "bs=1M", "count=21")
+    eventually(lambda: all(d["free_bytes"] < MIB for d in status(s)["drives"][1:]))
+    s.cli("drive", "drain", "0")
+    s.cli("drive", "rm", "0", "--force", "--accept-loss")
+    eventually(lambda: not os.listdir(f"{s.drives[0]}/catalogue"))
+    rounds = rounds_of_strays(s)
+    eventually(lambda: rounds_of_strays(s) >= rounds + 2)
+    for folder in s.drives[2:]:
+        os.unlink(f"{folder}/filler")
+    new_disk(mount, s.drives[1])
+    eventually(lambda: "can be unmounted" in first_drive(s)["reason"] and is_whole(s), timeout=60)
+    assert_has(s, bodies)
+
+
+@pytest.mark.parametrize("spoil, objects", [(make_full, 250), (make_unwritable, 30)])
+def test_a_drive_that_cannot_be_emptied_is_closed_if_no_object_needs_it(s, mount, spoil, objects):
+    bodies = start(s, mount, True, objects)
+    spoil(s, bodies)
+    s.cli("drive", "drain", "0")
+    eventually(lambda: s.cli("drive", "rm", "0", "--force", check=False).returncode == 0)
+    eventually(lambda: succeeds("umount", s.drives[0]), timeout=60, what="the release of the disk")
+    assert_has(s, bodies)
+
+
 def assert_share_one_disk(s):
     now = status(s.start())
     assert all(d["room_bytes"] == d["free_bytes"] // 4 for d in now["drives"])
