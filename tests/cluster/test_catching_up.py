@@ -12,6 +12,7 @@ import urllib.error
 
 import pytest
 
+from rig import ROOT
 from rig.cluster.cluster import Cluster, why_not
 from rig.util import eventually, preload
 
@@ -51,7 +52,7 @@ def snapshots_go_on(leader, making):
 def test_one_copy_is_enough(tmp_path):
     library, hold = tmp_path / "held_copy.so", tmp_path / "hold"
     subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
-                    pathlib.Path(__file__).with_name("held_copy.c")], check=True)
+                    ROOT / "tests/rig/cluster/held_copy.c"], check=True)
     with Cluster(1, flags=["--orphan-age", "0s"], start=False) as c:
         [leader] = c.members
         making = tmp_path / "making"
