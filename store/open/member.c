@@ -35,6 +35,9 @@
 #include "store/store.h"
 
 #define TOKEN_FILE_MAX 4096
+/* Joins and support reports wait for other servers. Some workers must be left
+ * meanwhile, or this server's record would count as stale. */
+#define CLUSTER_WORKERS 4
 #define JOIN_QUEUE_MAX 64
 #define RETRY_MS 200
 #define SAY_AGAIN_MS 30000
@@ -353,7 +356,8 @@ int store_open_member(struct store *store, struct err *err)
     found = parts_look_at_drives(store);
     drives_serve(store->drives, cluster_net(store->cluster));
     cluster_use_drives(store->cluster, store->drives);
-    store->cluster_workers = workers_new("join", 2, JOIN_QUEUE_MAX);
+    store->cluster_workers =
+        workers_new("join", CLUSTER_WORKERS, JOIN_QUEUE_MAX);
     rc = parts_open_meta(store, err);
     if (rc == 0) {
         check_recovery(store);
