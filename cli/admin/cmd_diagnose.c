@@ -502,7 +502,10 @@ static void advise_on(struct findings *f, const struct json_node *status,
         advise_stop(f, status, SIGHT_SOUND);
     } else if (strcmp(state, "no-leader") == 0) {
         conclude(f, state, "The catalogue has no leader.");
-        say(f, "Start the other servers, and wait. " NAME_OTHERS);
+        say(f,
+            "Start the other servers, and wait. If their addresses have "
+            "changed, start this one with --join and another one's new "
+            "address. " NAME_OTHERS);
     } else if (strcmp(state, "paused") == 0) {
         conclude(f, state, "The store was restored or copied.");
         step(f,
