@@ -50,10 +50,10 @@ EXPECTED = [
           "a public bucket hides an object", "; put_as_user kind=colleague"),
 
     # Remotes and replication.
-    Entry("A Godwit or a MinIO is not recognized with a narrow key.",
-          "remote add wants consent", "key=least"),
-    Entry("A MinIO is not recognized behind nginx.",
-          "remote add wants consent|.*the wrong store answers|a receipt confirms the replicas|"
+    Entry("A Godwit or a MinIO is not recognized with a narrow key, or behind nginx.",
+          "remote add wants consent", "key=least|front=nginx|; add_proxy"),
+    Entry("A MinIO behind nginx is treated as another store.",
+          ".*the wrong store answers|a receipt confirms the replicas|"
           "a version is COMPLETED, but its replica has another legal hold|anybody can read an upload", PROXIED_MINIO),
     Entry("Garage's empty 404 is not taken for its answer.", ".*the answer 404 is not the store's", "peer=garage"),
     Entry("An erasure misses the replicas of versions that were deleted earlier.",
@@ -80,7 +80,9 @@ EXPECTED = [
     # Sites.
     Entry("A site that joins again serves what was erased or deleted in its absence.",
           "a synced site serves .*erased version|.* erased version is served|"
-          "an erasure makes a hidden version current at the site", REJOINED),
+          "an erasure makes a hidden version current at the site|status fails on a sound store, with link-differs", REJOINED),
+    Entry("A site that joins again is called synced before its buckets are checked.",
+          "godwit site leave is refused: .*not all sites are synced", "; erase.*; join_site.*; leave_site$"),
     Entry("A site that joins again brings revoked keys back.", "a revoked key works again", REJOINED),
     Entry("Tagging a user at one site undoes a change of rights at the other.",
           "a revoked right works again|a granted right is gone", "; cut_off_site.*; tag_user_at_other_site.*; mend$"),

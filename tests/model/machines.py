@@ -138,7 +138,7 @@ class Endpoint:
 
     def request(self, method, path, query=(), headers=(), body=b"", keys=None, service="s3"):
         keys = keys or self.keys
-        if self.ca:  # probes trust any certificate, so that they also reach an expired one
+        if self.ca:  # the commands check the certificate; a probe may come before its CA's file
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
             line = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)

@@ -11,6 +11,7 @@ from model import commands, expected, history, peers, scenes, subjects
 from model.rules import STEPS, Rule
 from rig import command_help
 from rig.server import GODWIT
+from rig.util import same_clock
 
 HERE = pathlib.Path(__file__).parent
 HISTORIES = sorted(HERE.glob("histories/*.txt"))
@@ -24,7 +25,10 @@ def search(*arguments):
 @pytest.mark.parametrize("path", HISTORIES, ids=lambda path: path.stem)
 def test_a_recorded_history_breaks_no_rule(path, tmp_path):
     lines = history.read(path)
-    if missing := scenes.needs(*history.parse(lines[0])) & peers.lacking().keys():
+    needs = scenes.needs(*history.parse(lines[0]))
+    if needs & peers.CONDA.keys():
+        same_clock()
+    if missing := needs & peers.lacking().keys():
         pytest.skip(f"needs {', '.join(sorted(missing))}")
     done = search(path, "--shrink-minutes", "0", "--output", tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr

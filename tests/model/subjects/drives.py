@@ -155,7 +155,7 @@ def change_drive_and_back(w, drive, what):
         w.store.order("cluster rebalance")
 
 
-@step()
+@step(weight=2)
 def load_store(w):
     def fullest():
         return max(row["live_bytes"] / row["size_bytes"] for server in w.servers

@@ -30,6 +30,7 @@ def lose_server(w, server):
 
 @step("cluster rebalance", weight=2)
 def await_rebuild(w):
+    """The command may rightly say that the rest has too little space."""
     need(any(name.startswith("down") for name in w.troubles))
     w.store.order("cluster rebalance", may_fail=True)
 
