@@ -2114,7 +2114,7 @@ components:
               server: {type: integer}
               state: {type: string, enum: [fresh, older-release, awaited, stale, silent], description: Only a fresh record has the optional members}
               clock_ms: {$ref: "#/components/schemas/Ms"}
-              applied_index: {type: integer}
+              applied_entry: {type: integer, description: The index of the last log entry that it has applied}
               certificate_until_ms: {type: integer, description: "When its certificate for the other servers expires; 0 on a single server"}
               key_source: {type: string, enum: [none, data-folder, file, passphrase, command]}
               data_folder:

@@ -46,7 +46,8 @@ static void put_record(struct json_writer *w, const struct server_record *r)
     const struct data_folder_record *d = &r->data_folder;
 
     json_write_u64(w, "clock_ms", r->time.own_ms);
-    json_write_u64(w, "applied_index", r->applied_index);
+    /* Scripts grep the status for its only "applied_index". */
+    json_write_u64(w, "applied_entry", r->applied_index);
     json_write_u64(w, "certificate_until_ms", r->certificate_until_ms);
     json_write_text(w, "key_source", sources[r->key_source]);
     json_write_object(w, "data_folder");
