@@ -464,6 +464,49 @@ static int judge_format(struct request *r, const struct store_policy *policy)
                               "policy without rules");
 }
 
+/* A policy that turns Object Lock on by itself also stops the bucket's
+ * replication (lock_bucket in meta/tables/buckets/apply_policy.c), and the
+ * meaning of a released command cannot change. S3's own setting does not. */
+static int lock_if_replicated(struct request *r, const struct meta_bucket *b,
+                              const struct store_policy *policy,
+                              struct err *err)
+{
+    static const uint8_t no_default[META_LOCK_CONFIG];
+    bool will_be_refused = policy->realm != 0; /* residency forbids a link */
+    int rc;
+
+    if (!store_policy_locks(policy) || will_be_refused ||
+        b->config[META_CONFIG_REPLICATION].len == 0 ||
+        b->config[META_CONFIG_OBJECT_LOCK].len > 0) {
+        return 0;
+    }
+    rc = request_configure(r, b->name, META_CONFIG_OBJECT_LOCK,
+                           bytes_at(no_default, sizeof no_default), err);
+    buf_clear(&r->command);
+    return rc;
+}
+
+static int put(struct request *r, const struct meta_bucket *bucket,
+               const struct store_policy *policy, struct err *err)
+{
+    int rc = judge_format(r, policy);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (!is_inside(r, policy)) {
+        return ADMIN_REPLIED;
+    }
+    rc = meet_needs(r, bucket, policy, err);
+    if (rc == 0) {
+        rc = lock_if_replicated(r, bucket, policy, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return propose(r, bucket->name, r->document.data, r->document.len, err);
+}
+
 int admin_policy_put(struct request *r, struct err *err)
 {
     const struct buf *text = &r->document;
@@ -477,10 +520,8 @@ int admin_policy_put(struct request *r, struct err *err)
     rc = get_bucket(r, policy->bucket, &bucket, err);
     if (rc == 0 && request_param(r, "dry-run") != NULL) {
         rc = dry_run(r, &bucket, policy, err);
-    } else if (rc == 0 && (rc = judge_format(r, policy)) == 0) {
-        rc = is_inside(r, policy) ? meet_needs(r, &bucket, policy, err)
-                                  : ADMIN_REPLIED;
-        rc = rc == 0 ? propose(r, bucket.name, text->data, text->len, err) : rc;
+    } else if (rc == 0) {
+        rc = put(r, &bucket, policy, err);
     }
     meta_bucket_free(&bucket);
     store_policy_free(policy);

@@ -65,6 +65,16 @@ static void add_queue(struct link_backlog *b, const struct meta_queue *q,
     b->walking = b->walking || (walk != 0 && (q->walk != walk || !q->walked));
 }
 
+/* The bucket has rules, but queues no change, so an empty backlog proves
+ * nothing. Releases up to 0.4.0 leave it so when a policy first locks it. */
+static void add_stop(struct link_backlog *b)
+{
+    b->failed++;
+    snprintf(b->trouble, sizeof b->trouble,
+             "a retention rule has stopped the link: repeat godwit link add, "
+             "then run godwit link check");
+}
+
 static void add_up(const struct lists *l, struct link_backlog *b)
 {
     static const struct meta_link none = {.id = 0};
@@ -75,6 +85,10 @@ static void add_up(const struct lists *l, struct link_backlog *b)
                 ? bsearch(b->bucket, l->parts[i].links, l->parts[i].count,
                           sizeof *link, order_of_link)
                 : NULL;
+        /* The first partition has both the rules and the flag. */
+        if (i == 0 && link != NULL && !link->linked) {
+            add_stop(b);
+        }
         for (unsigned n = 0; n < META_QUEUES; n++) {
             add_queue(b, &(link != NULL ? link : &none)->queues[n],
                       s3_replication_walk(b->rules, n));

@@ -308,7 +308,9 @@ static int judge_weakening(struct step *s, uint64_t bucket,
     return rc;
 }
 
-/* Versions are kept from now on, and may be retained. */
+/* Versions are kept from now on, and may be retained. This clears
+ * BUCKET_LINKED, as it does in every release, so the gateway locks a linked
+ * bucket beforehand. */
 static int lock_bucket(struct step *s, uint64_t bucket)
 {
     static const uint8_t enabled[1] = {META_VERSIONING_ENABLED};
