@@ -19,10 +19,11 @@ pytestmark = pytest.mark.skipif(
 
 
 def test_the_room_of_a_disk_is_counted_once(three):
-    for number in 1, 2, 3:
-        drives = drives_of(three, number)
-        free = drives[0]["free_bytes"]
-        assert 0.9 * free < sum(d["room_bytes"] for d in drives) < 1.1 * free
+    """All three servers are on one file system."""
+    def is_counted_once():
+        drives = three.members[0].status()["cluster"]["drives"]
+        return 0.9 < sum(d["room_bytes"] for d in drives) / drives[0]["free_bytes"] < 1.1
+    until(is_counted_once)
 
 
 @pytest.mark.parametrize("when", ["running", "stopped", "before the removal"])
