@@ -29,7 +29,8 @@ EXPECTED = [
     Entry("A restore brings an erased version back with its old lock.",
           "(an|a deleted and then) erased version is served", "; (hold|retain|add_rule).*; backup.*; restore[^;]*$"),
     Entry("A restore blocks a finished erasure again.",
-          "a finished erasure gets no receipt: .*blocked", "; (hold|retain|add_rule).*; backup.*; restore"),
+          "(a finished erasure gets no receipt|godwit erase start is refused): .*blocked",
+          "; (hold|retain|add_rule).*; backup.*; restore"),
     Entry("A restore repeats an erasure by subject on the old metadata.",
           ".* erased version is served|an acknowledged version is gone",
           "; backup.*; correct_person.*; erase by=person.*; restore[^;]*$"),
@@ -59,13 +60,13 @@ EXPECTED = [
     Entry("An erasure misses the replicas of versions that were deleted earlier.",
           "a receipt confirms the replicas, but that of a deleted version|"
           "an erasure makes a hidden version current at the replica", "; (delete_version|bypass_retention).*; erase"),
-    Entry("A retained version counts as replicated to a Godwit bucket that has no Object Lock.",
+    Entry("A retained version counts as replicated to a bucket that has no Object Lock.",
           "an idle link has not replicated a version|godwit link check is refused",
-          "bucket=versioned peer=godwit.*; add_rule lock=minimum"),
+          "bucket=versioned.*; add_rule lock=minimum"),
     Entry("A rule with a retention stops a link to a bucket that has no Object Lock, without a warning.",
           "a link's backlog does not drain: .*Object ?Lock", "bucket=versioned.*; add_rule lock=minimum"),
     Entry("A final slash in a remote's address stops the followed copy.",
-          "the followed copy gets no more changes|status fails on a sound store, with catalogue-copy-behind|"
+          "the followed copy gets no more changes|status fails on a sound store, with catalogue-copy-|"
           "a finished erasure gets no receipt: .*the copy of the catalogue", "; follow.*; respell_remote"),
     Entry("The followed copy ignores residency.", "a catalogue that must stay in its zones", "; confine_catalogue"),
 

@@ -16,6 +16,7 @@ import random
 import signal
 import sys
 import tempfile
+import time
 import traceback
 
 from model import scenes, subjects
@@ -61,6 +62,7 @@ class Finding:
 class Outcome:
     lines: list
     findings: list = dataclasses.field(default_factory=list)
+    seconds: float = 0
     error: str = ""  # of the test itself
 
 
@@ -196,6 +198,7 @@ def run(lines, dice=None, until=None):
     @until. The calling process serves no other history, because it gets mounts of its own."""
     os.setsid()  # Ctrl-C reaches only the search, which then ends each history in good order
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    began = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="model.") as folder, Shell() as shell:
         os.chdir(folder)
         os.umask(0o077)
@@ -208,6 +211,7 @@ def run(lines, dice=None, until=None):
             pass
         except Exception:
             history.outcome.error = traceback.format_exc()
+    history.outcome.seconds = time.monotonic() - began
     return history.outcome
 
 

@@ -62,7 +62,7 @@ class Search:
 
     def record(self, name, outcome):
         self.lengths.append(len(outcome.lines) - 1)
-        print(f"{name}: {len(outcome.lines) - 1} steps of {outcome.lines[0]}")
+        print(f"{name}, {outcome.seconds:.0f} s: {len(outcome.lines) - 1} steps of {outcome.lines[0]}")
         if outcome.error:
             self.errors += 1
             print(f"{self.save(name, 'The test itself failed.', outcome.lines)}: {outcome.error}")

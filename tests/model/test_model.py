@@ -26,11 +26,11 @@ def search(*arguments):
 def test_a_recorded_history_breaks_no_rule(path, tmp_path):
     lines = history.read(path)
     needs = scenes.needs(*history.parse(lines[0]))
-    if needs & peers.CONDA.keys():
-        same_clock()
+    if needs & peers.CONDA.keys() and same_clock():
+        pytest.skip("the peer keeps the real date")
     if missing := needs & peers.lacking().keys():
         pytest.skip(f"needs {', '.join(sorted(missing))}")
-    done = search(path, "--shrink-minutes", "0", "--output", tmp_path)
+    done = search(path, "--all", "--shrink-minutes", "0", "--output", tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
     assert f"1 histories, {len(lines) - 1} steps" in done.stdout, "a step was not possible"
 
