@@ -410,7 +410,7 @@ def test_a_policy_may_ask_for_encryption(s3, raw, bucket):
     assert raw.put(bucket, "k", b"x", KMS).status == 200
     deny("StringNotEquals", KEY_ID, "s3")
     assert raw.put(bucket, "k", b"x", S3).status == 403
-    assert raw.put(bucket, "k", b"x", KMS).status == 200  # the default key
+    assert raw.put(bucket, "k", b"x", KMS).status == 403  # no header names the key
     assert raw.put(bucket, "k", b"x",
                    KMS + [(KEY_ID, "s3")]).status == 200
     deny("Null", SSE_C + "algorithm", "true")
