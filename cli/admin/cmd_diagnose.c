@@ -530,21 +530,35 @@ static void advise_on(struct findings *f, const struct json_node *status,
         say(f,
             "If they are lost for good, godwit explain --lost s3://BUCKET "
             "lists the objects, and --heal fetches them from replicas. "
-            "Upload the others again, or delete them.");
+            "Upload the others again, and delete their lost versions. A locked "
+            "version stays lost until its lock ends.");
+    }
+}
+
+/* The cause comes first, but the operator must know what it costs. */
+static void mention_critical(struct findings *f, const struct json_node *list)
+{
+    JSON_EACH (finding, list, "") {
+        if (answer_is(finding, "severity", "critical")) {
+            say(f, answer_text(finding, "title"));
+        }
     }
 }
 
 static void advise_running(struct findings *f, const struct json_node *status)
 {
     struct answer translated = {0};
-    struct running_state first =
-        running_state(status, status_findings(status, &translated));
+    const struct json_node *list = status_findings(status, &translated);
+    struct running_state first = running_state(status, list);
 
     if (first.finding == NULL) {
         conclude(f, first.name,
                  "The server runs, and nothing needs to be recovered.");
     } else {
         advise_on(f, status, first.name, first.finding);
+        if (strcmp(first.name, "drive-down") == 0) {
+            mention_critical(f, list);
+        }
     }
     answer_free(&translated);
 }

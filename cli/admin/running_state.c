@@ -16,6 +16,7 @@ static const struct rule {
     const char *finding, *state;
     enum condition condition;
 } rules[] = {
+    {"server-removed", "not-ready", IF_HERE},
     {"catalogue-rolled-back", "rolled-back", ALWAYS},
     {"catalogue-damaged", "catalogue-damaged", ALWAYS},
     {"catalogue-all-damaged", "catalogue-damaged", ALWAYS},
@@ -24,6 +25,8 @@ static const struct rule {
     {"drive-failed", "drive-down", IF_HERE},
     {"data-unreadable", "lost", ALWAYS},
     {"rebuild-lacks-space", "degraded", ALWAYS},
+    {"server-down", "degraded", ALWAYS},
+    {"drive-failed", "degraded", ALWAYS},
     {"shards-missing", "degraded", ALWAYS},
     {"shards-unchecked", "checking", ALWAYS},
     {"shards-rebuilding", "repairing", IF_WRITABLE},
@@ -32,7 +35,6 @@ static const struct rule {
     {"drive-unwritable", "drive-full", ALWAYS},
     {"data-folder-full", "drive-full", ALWAYS},
     {NULL, "alarm", IF_ALARM},
-    {"server-removed", "not-ready", IF_HERE},
     {"server-not-ready", "not-ready", IF_HERE},
     {"clock-wrong", "clock", ALWAYS},
     {"data-moving", "repairing", ALWAYS},

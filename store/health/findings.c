@@ -244,6 +244,16 @@ static const struct measured_server *server_of(const struct measured *m,
     return NULL;
 }
 
+/* Many reasons begin with the drive's number, which a finding gives anyway. */
+static const char *reason_of(const struct measured_drive *d)
+{
+    const char *reason = d->stats.reason;
+    char start[sizeof "drive 65535: "];
+
+    snprintf(start, sizeof start, "drive %u: ", d->stats.drive);
+    return text_starts(reason, start) ? reason + strlen(start) : reason;
+}
+
 static void judge_scrub(const struct measured_drive *d, uint64_t interval_ms,
                         struct findings *f)
 {
@@ -274,11 +284,11 @@ static void judge_drive(const struct measured *m,
                 d->condition == CONDITION_FULL ? &drive_full
                                                : &drive_unwritable,
                 d->server, "drive %u takes no more data: %s", d->stats.drive,
-                d->stats.reason);
+                reason_of(d));
             break;
         case CONDITION_FAILED:
             add(f, &drive_failed, d->server, "drive %u: %s", d->stats.drive,
-                d->stats.reason);
+                reason_of(d));
             break;
         case CONDITION_UNREACHABLE:
         case CONDITION_AWAITED:

@@ -50,7 +50,8 @@ void redundancy_judge(const struct survey *s, struct redundancy *out)
             s->silent.count + s->cut_off.count > 0
                 ? bring_back
                 : "all drives answer, so the shards are damaged or gone; if "
-                  "you replaced a disk, put it back",
+                  "you replaced a disk, put it back. After a restore, these "
+                  "may be objects that were deleted since the backup",
             "%llu chunks cannot be read", (unsigned long long)s->chunks_lost);
     } else if (s->silent.count > 0) {
         say(out, REDUNDANCY_DEGRADED, bring_back,

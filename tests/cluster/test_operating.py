@@ -319,6 +319,7 @@ def knows_that_it_was_removed(member):
     assert "this server was removed from the cluster" in member.log(200)
     said = member.cli("status")
     assert said.returncode == 1 and "REMOVED" in said.stdout, said
+    assert "was removed" in member.cli("diagnose", "--data", member.data).stdout
 
 
 def test_a_removed_server_knows_it(three):
