@@ -1,6 +1,7 @@
 #include "node/shard_store_private.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/latch.h"
 #include "base/mem.h"
@@ -126,6 +127,7 @@ static int check_space(struct shard_store *s, uint64_t bytes, bool inner,
         return status;
     }
     if (s->free_bytes < s->reserve_bytes + bytes) {
+        s->refused_bytes = bytes;
         say_full(s, err);
         return ERR_FULL;
     }
@@ -291,6 +293,13 @@ static void supply(struct shard_store *s, enum supply_demand what, bool asked)
     }
 }
 
+/* Puts never use the reserve, and compaction borrows little of it. So this is
+ * known before a client's put fails. Lock held. */
+static bool is_filled_by_others(const struct shard_store *s)
+{
+    return s->state == DRIVE_UP && s->free_bytes < s->reserve_bytes / 2;
+}
+
 /* Once a second: the free space, and whether a full drive is full still. That
  * there is space does not say that it can be had: a file system that an error
  * has made read-only may not say so. */
@@ -302,8 +311,13 @@ static void watch(struct shard_store *s)
 
     s->supply_busy = true;
     status = refresh_space(s, &err);
+    if (status == 0 && is_filled_by_others(s)) {
+        say_full(s, &err);
+        status = ERR_FULL;
+    }
     has_room = status == 0 && s->state == DRIVE_FULL &&
-               s->free_bytes >= s->reserve_bytes + supply_step(s);
+               s->free_bytes >=
+                   s->reserve_bytes + MAX(supply_step(s), s->refused_bytes);
     if (has_room) {
         pthread_mutex_unlock(&s->mutex);
         status = drive_write_test(s->ops, s->path, &err);

@@ -98,8 +98,10 @@ struct shard_store {
     struct volume *volume;  /* NULL while FAILED */
     uint64_t segment_bytes; /* of new segments */
     uint64_t free_bytes, size_bytes;
-    struct disk disk; /* as it was when it was opened or enlarged */
-    bool unwritable;  /* why it is FULL */
+    uint64_t
+        refused_bytes; /* that last did not fit; it is FULL until they do */
+    struct disk disk;  /* as it was when it was opened or enlarged */
+    bool unwritable;   /* why it is FULL */
 
     struct list_node puts, background_puts, deletes, copies;
     size_t waiting;            /* puts and deletes not done */

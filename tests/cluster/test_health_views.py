@@ -15,6 +15,8 @@ from rig.wall_clock import WallClock
 make_disk = small_disk.make_disk
 
 HEALTHY = {"findings": set(), "exit": 0, "health": 200, "ready": 200, "critical": 0, "diagnose": "well"}
+FULL = {"findings": {("drive-full", 0), ("writes-refused", 0)}, "exit": 1, "health": 503, "critical": 1,
+        "diagnose": "drive-full"}
 
 
 def public(server, path):
@@ -65,6 +67,7 @@ def test_unreadable_objects_are_critical_but_the_server_stays_ready():
         all_show([s], findings={("drive-failed", 0), ("data-unreadable", 0)}, exit=1, health=503,
                  critical=1, diagnose="drive-down")
         eventually(lambda: metric(s, "godwit_chunks_lost") == 2)
+        assert {"say": "Some objects cannot be read."} in diagnose("--data", s.data)["next"]
         assert [s3.get("docs", key).status for key in ("a", "inline")] == [503, 200]
         for i in range(3):
             os.rename(s.drive(i) + ".away", s.drive(i))
@@ -74,18 +77,34 @@ def test_unreadable_objects_are_critical_but_the_server_stays_ready():
         s.close()
 
 
+def on_one_drive(disk):
+    return Server(flags=["--drive", disk.path + "/drive", "--ec", "1+0", "--reserve", "16MiB", "--gc-delay", "2h",
+                         "--segment-bytes", "9MiB", "--catalogue-mirror", "off"])
+
+
 def test_a_full_store_says_that_it_waits_for_the_delay(make_disk):
     disk = make_disk(64)
-    s = Server(flags=["--drive", disk.path + "/drive", "--ec", "1+0", "--reserve", "16MiB", "--gc-delay", "2h",
-                      "--segment-bytes", "9MiB", "--catalogue-mirror", "off"])
+    s = on_one_drive(disk)
     try:
         s3 = s.raw()
         assert s3.request("PUT", "docs").status == 200
-        assert any(s3.put("docs", str(n), os.urandom(2 * MIB)).status == 507 for n in range(40))
-        all_show([s], findings={("drive-full", 0), ("writes-refused", 0)}, exit=1, health=503,
-                 critical=1, diagnose="drive-full")
+        assert any(s3.put("docs", str(n), os.urandom(8 * MIB)).status == 507 for n in range(40))
+        all_show([s], **FULL)
         assert s3.delete("docs", "0").status == 204
         assert b"--gc-delay, which is 2 hours" in s.cli("status", check=False).stdout
+    finally:
+        s.close()
+
+
+def test_a_disk_that_others_fill_is_reported_before_an_upload_fails(make_disk):
+    disk = make_disk(64)
+    s = on_one_drive(disk)
+    try:
+        all_show([s])
+        disk.fill()
+        all_show([s], **FULL)
+        disk.clear()
+        all_show([s])
     finally:
         s.close()
 
@@ -114,6 +133,7 @@ def test_every_server_reports_the_fault_of_one(tmp_path):
 
         third.kill9()
         all_show(others, findings={("server-down", 3), ("shards-missing", 0)}, exit=1, diagnose="degraded")
+        assert "godwit node rm" in diagnose("--data", others[0].data)["next"][0]["say"]
 
 
 def test_the_manual_lists_every_kind_as_the_source_has_it():
