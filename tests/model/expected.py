@@ -64,7 +64,7 @@ EXPECTED = [
           "an idle link has not replicated a version|godwit link check is refused",
           "bucket=versioned.*; add_rule lock=minimum"),
     Entry("A rule with a retention stops a link to a bucket that has no Object Lock, without a warning.",
-          "a link's backlog does not drain: .*Object ?Lock", "bucket=versioned.*; add_rule lock=minimum"),
+          "a link's backlog does not drain: .*Object ?Lock", "bucket=versioned.*; link.*; add_rule lock=minimum"),
     Entry("A final slash in a remote's address stops the followed copy.",
           "the followed copy gets no more changes|status fails on a sound store, with catalogue-copy-|"
           "a finished erasure gets no receipt: .*the copy of the catalogue", "; follow.*; respell_remote"),

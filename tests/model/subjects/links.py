@@ -18,6 +18,8 @@ def make_destination(w):
 @step("link add", weight=15, removals=("no", "yes"))
 def link(w, removals):
     need("replica" not in w.copies and not w.troubles)
+    has_locks = w.ledger.rules or any(map(w.ledger.is_locked, w.ledger.kept()))
+    need(w.setting["bucket"] == "locked" or not has_locks)  # the command warns of that
     w.store.order(f"link add {BUCKET} far" + " --removals" * (removals == "yes"))
     w.copies["replica"] = w.remotes.peer
 
