@@ -146,6 +146,9 @@ def main():
         search = Search(options, pool)
         search.side_by_side(search.files(lacking) if options.files else search.seeds(lacking))
         search.report()
+        # Leaving the block would signal the workers, and one that has just been forked can miss that.
+        pool.close()
+        pool.join()
     return 1 if search.new or search.errors else 0
 
 
