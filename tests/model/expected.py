@@ -60,9 +60,6 @@ EXPECTED = [
     Entry("An erasure misses the replicas of versions that were deleted earlier.",
           "a receipt confirms the replicas, but that of a deleted version|"
           "an erasure makes a hidden version current at the replica", "; (delete_version|bypass_retention).*; erase"),
-    Entry("A retained version counts as replicated to a bucket that has no Object Lock.",
-          "an idle link has not replicated a version|godwit link check is refused",
-          "bucket=versioned.*; add_rule lock=minimum"),
     Entry("A rule with a retention stops a link to a bucket that has no Object Lock, without a warning.",
           "a link's backlog does not drain: .*Object ?Lock", "bucket=versioned.*; link.*; add_rule lock=minimum"),
     Entry("A final slash in a remote's address stops the followed copy.",

@@ -74,6 +74,8 @@ def retire_server(w, server):
     except Fault as fault:
         fault.ends_history = True
         raise
+    if not wait_for(lambda: "removed" in diagnose(w, server)["says"]):
+        w.report(Fault(Rule.ADVICE, "diagnose does not say that a server was removed", diagnose(w, server)["says"]))
     w.servers.remove(server)
     server.stop()
 
