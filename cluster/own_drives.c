@@ -319,10 +319,22 @@ static bool are_all_weighed(struct cluster *c, const struct meta_registry *r,
     return weighed == registered;
 }
 
-/* Weights only grow, because some file systems report a size that goes up and
- * down with their use. A disk that is too small for its weight is protected by
- * its free bytes (erasure/map_space.h). */
-static void raise_weights(struct cluster *c, const struct meta_registry *r)
+/* Some file systems report a size that goes up and down with their use. So a
+ * weight shrinks only once its share has proved too large, as on a smaller disk
+ * that has replaced another. */
+static bool is_outdated(struct drives *own, size_t i, uint32_t registered,
+                        uint32_t measured)
+{
+    struct shard_store_stats s;
+
+    if (measured == 0 || !drive_is_larger(registered, measured)) {
+        return drive_is_larger(measured, registered);
+    }
+    drives_stats(own, i, &s);
+    return s.state == DRIVE_FULL && !s.unwritable;
+}
+
+static void follow_sizes(struct cluster *c, const struct meta_registry *r)
 {
     uint32_t weights[DRIVES_MAX];
 
@@ -331,7 +343,7 @@ static void raise_weights(struct cluster *c, const struct meta_registry *r)
         const struct meta_drive *d =
             meta_registry_drive(r, drives_id(c->own_drives, i));
         if (d == NULL || d->state == META_DRIVE_REMOVED ||
-            !drive_is_larger(weights[i], d->weight) ||
+            !is_outdated(c->own_drives, i, d->weight, weights[i]) ||
             !are_all_weighed(c, r, weights)) {
             continue;
         }
@@ -339,8 +351,8 @@ static void raise_weights(struct cluster *c, const struct meta_registry *r)
                     .weight = weights[i]) != 0) {
             return; /* the next round tries again */
         }
-        log_line(LOG_INFO, "a drive has grown, and gets a larger share",
-                 "drive", DECIMAL(d->id), "mib", DECIMAL(weights[i]), NULL);
+        log_line(LOG_INFO, "a drive's share now follows its new size", "drive",
+                 DECIMAL(d->id), "mib", DECIMAL(weights[i]), NULL);
     }
 }
 
@@ -376,7 +388,7 @@ void cluster_place_drives(struct cluster *c, const struct meta_registry *r)
     /* Drives are still being added until the objects are served. */
     if (c->own_drives != NULL && cluster_objects_take(c) != NULL) {
         cluster_objects_give(c);
-        raise_weights(c, r);
+        follow_sizes(c, r);
     }
 }
 
