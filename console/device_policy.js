@@ -1,4 +1,4 @@
-// The form for the policy of a device or a group (docs/start/EDGE.md). It writes only the fields that
+// The form for the policy of a device or a group (docs/reference/DEVICES.md). It writes only the fields that
 // the user has changed, so it keeps every member that it does not know.
 
 import { admin } from "./api.js";

@@ -1,7 +1,7 @@
 /* edge_policy.h: the settings that an operator sends to a device.
  *
  * The operator writes a JSON object of at most EDGE_POLICY_MAX bytes;
- * docs/start/EDGE.md lists its fields. For an omitted field the device keeps
+ * DEVICES.md lists its fields. For an omitted field the device keeps
  * its own setting. A policy with an unknown field is refused, because a device
  * must not apply only part of a policy. The error names the field.
  *

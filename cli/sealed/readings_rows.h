@@ -1,7 +1,7 @@
 /* readings_rows.h: turns the lines of an object into readings, and tests them.
  *
  * Every line that is not empty becomes one reading, whatever its bytes.
- * docs/start/EDGE.md describes the lines that agents write.
+ * docs/operate/GATHER.md describes the lines that agents write.
  *
  * Threads: any.
  */

@@ -12,7 +12,7 @@ import pytest
 
 from rig.cluster import netlab
 from rig.edge import readers
-from rig.documented import BARE, NEEDS_OWN_MACHINE, OPERATING, ROOT, Documents, Machine
+from rig.documented import BARE, DEVICES, NEEDS_OWN_MACHINE, OPERATING, ROOT, Documents, Machine
 from rig.util import eventually
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
@@ -168,8 +168,8 @@ def test_edge(machines, tmp_path):
     m.daemon("START.md", "build/godwit server --data S")
     ready(m)
     m.sh("godwit mb s3://sensors")
-    recipient = m.run("EDGE.md", "godwit identity add").split()[-1]
-    code = m.run("EDGE.md", "godwit edge enroll dev42",
+    recipient = m.run(DEVICES, "godwit identity add").split()[-1]
+    code = m.run(DEVICES, "godwit edge enroll dev42",
                  {"age1...": recipient}).split()[-1]
     # The agent's folder is DATA wherever none is named.
     data = " --data " + os.path.join(m.folder, "E")
@@ -182,37 +182,37 @@ def test_edge(machines, tmp_path):
     os.rename(os.path.join(m.folder, "build/edge"),
               os.path.join(m.folder, "build/godwit-edge"))
     del m.here["godwit-edge "]
-    agent = a_device(m, "EDGE.md", "godwit-edge enroll --gateway "
+    agent = a_device(m, DEVICES, "godwit-edge enroll --gateway "
                      "https://s3.example.org:9000", code,
                      "godwit-edge run --listen")
     delivered = "godwit cat --identity owner.key s3://sensors/dev42/reading.json"
     m.until(f"{delivered} | cmp - reading.json")  # by curl
     for number, put in enumerate(("reading.json sensors", "reading.json")):
         m.sh(f"echo '{{\"reading\": {number}}}' > reading.json")
-        m.run("EDGE.md", f"godwit-edge put {put}")
-        m.run("EDGE.md", "godwit-edge flush")
+        m.run(DEVICES, f"godwit-edge put {put}")
+        m.run(DEVICES, "godwit-edge flush")
         assert json.loads(m.sh(delivered)) == {"reading": number}
     assert row(m.sh("godwit-edge status"), "delivered_objects") == ["3"]
     assert json.loads(m.sh("godwit-edge status --json"))["objects"] == 0
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         f.write('{"version": 1, "rate": 1000000}')
-    with open(os.path.join(ROOT, "docs/start/EDGE.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "docs/reference/DEVICES.md"), encoding="utf-8") as f:
         shown = re.search(r"\n    (\{\n(?:    .*\n|\n)*?    \})\n", f.read())
     if shown:  # the document's own example
         with open(os.path.join(m.folder, "policy.json"), "w") as f:
             f.write(shown.group(1))
-    assert row(m.run("EDGE.md", "godwit edge ls"), "dev42")[0] != "new"
-    assert recipient in m.run("EDGE.md", "godwit edge show dev42")
-    m.run("EDGE.md", "godwit edge policy dev42 --set policy.json")
-    assert '"rate"' in m.run("EDGE.md", "godwit edge policy dev42 show")
-    m.run("EDGE.md", "godwit edge policy dev42 clear")
+    assert row(m.run(DEVICES, "godwit edge ls"), "dev42")[0] != "new"
+    assert recipient in m.run(DEVICES, "godwit edge show dev42")
+    m.run(DEVICES, "godwit edge policy dev42 --set policy.json")
+    assert '"rate"' in m.run(DEVICES, "godwit edge policy dev42 show")
+    m.run(DEVICES, "godwit edge policy dev42 clear")
     assert '"rate"' not in m.sh("godwit edge policy dev42 show")
-    m.run("EDGE.md", "godwit edge enroll dev43", {"age1...": recipient})
+    m.run(DEVICES, "godwit edge enroll dev43", {"age1...": recipient})
     assert recipient in m.sh("godwit edge show dev43")
     m.sh(f"godwit seal reading.json -r {recipient}; godwit cp --names owner.key "
          "reading.json.sealed s3://sensors/dev43/site/7/a.json")
-    assert "a.json" in m.run("EDGE.md", "godwit ls --names")
-    assert "reading" in m.run("EDGE.md", "godwit cat --names")
+    assert "a.json" in m.run(DEVICES, "godwit ls --names")
+    assert "reading" in m.run(DEVICES, "godwit cat --names")
     m.sh("cp build/godwit-edge-real godwit-edge; godwit mb releases; "
          f"godwit edge group cams --bucket sensors --recipient {recipient}")
     shown = [m.run("UPDATES.md", command) for command in docs.commands["UPDATES.md"]]
@@ -221,18 +221,18 @@ def test_edge(machines, tmp_path):
     shown = [m.run("PARCELS.md", command, {"age1...": recipient})
              for command in docs.commands["PARCELS.md"]]
     assert "10%" in shown[0] and "detector.onnx" in shown[-1]
-    m.run("EDGE.md", "godwit edge revoke dev42")
+    m.run(DEVICES, "godwit edge revoke dev42")
     m.sh("godwit-edge put reading.json late.json")
     m.sh("godwit-edge flush", ok=False)
-    assert "late.json" in m.run("EDGE.md", "godwit-edge ls")  # stays on the device
-    m.run("EDGE.md", "godwit edge rm dev42")
+    assert "late.json" in m.run(DEVICES, "godwit-edge ls")  # stays on the device
+    m.run(DEVICES, "godwit edge rm dev42")
     assert "dev42" not in m.sh("godwit edge ls")
     assert "reading" in m.sh(delivered)  # its objects stay
     m.run(OPERATING, "godwit erase s3://sensors --device")
     m.sh(delivered, ok=False)
-    assert "reading" in m.run("EDGE.md", "godwit cat --names")  # not this device's
+    assert "reading" in m.run(DEVICES, "godwit cat --names")  # not this device's
     stop(agent)
-    agent = m.daemon("EDGE.md", "godwit-edge run --mqtt")
+    agent = m.daemon(DEVICES, "godwit-edge run --mqtt")
     m.until("godwit-edge status | grep mqtt")
     stop(agent)
     assert m.sh("godwit-edge verify") == "1 objects, 0 damaged\n"
@@ -240,10 +240,10 @@ def test_edge(machines, tmp_path):
     os.rename(os.path.join(m.folder, "E"), os.path.join(m.folder, "E-old"))
     keys = secrets(m, "S/credentials")
     m.here["/etc/godwit/edge.keys"] = "keys"
-    m.run("EDGE.md", "printf", {"ACCESSKEY": keys["aws_access_key_id"],
+    m.run(DEVICES, "printf", {"ACCESSKEY": keys["aws_access_key_id"],
                                 "SECRETKEY": keys["aws_secret_access_key"]})
     os.chmod(os.path.join(m.folder, "keys"), 0o600)
-    command = m.text("EDGE.md", "godwit-edge run --recipient",
+    command = m.text(DEVICES, "godwit-edge run --recipient",
                      {"age1...": recipient, "dev42/": '""'})
     m.host.spawn(["bash", "-c", f"exec {command} --listen 127.0.0.1:9081 "
                   "--s3-ca S/identity/ca.crt"],

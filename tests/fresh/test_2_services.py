@@ -93,8 +93,8 @@ def test_both_services_return_after_a_reboot(machine):
 
 
 def test_networkmanager_reports_whether_the_uplink_is_metered(docs, machine):
-    docs.take("EDGE.md", "busctl")
-    script = re.search(r"    #!/bin/sh\n(?:    .*\n)+", docs.texts["EDGE.md"])[0]
+    docs.take("DEVICES.md", "busctl")
+    script = re.search(r"    #!/bin/sh\n(?:    .*\n)+", docs.texts["DEVICES.md"])[0]
     machine.write("/etc/NetworkManager/dispatcher.d/90-metered", textwrap.dedent(script), "755")
     # The dispatcher runs its scripts in order, so this one shows that an event is over.
     machine.write("/etc/NetworkManager/dispatcher.d/99-done",

@@ -34,6 +34,7 @@ NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount"
 # The operator's pages. Tests name them together, because they follow a day's work across pages.
 OPERATING = ("OPERATE.md", "HTTPS.md", "SIZING.md", "MONITOR.md", "FAILURES.md", "BACKUP.md",
              "RECOVER.md", "UPGRADE.md", "ENCRYPT.md", "ERASE.md", "AUDIT.md", "ACCOUNTS.md")
+DEVICES = ("EDGE.md", "FLEET.md", "SOURCES.md", "GATHER.md", "DEVICES.md")
 GENERATED = ("COMMANDS.md", "AGENT.md")  # they show forms of commands, and no examples
 
 
