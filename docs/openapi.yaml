@@ -404,7 +404,7 @@ paths:
       tags: [users]
       summary: All users but root
       parameters:
-        - {name: name, in: query, description: Only this user, schema: {type: string}}
+        - {name: name, in: query, description: "Only the user that this name means. A bare name means an account, or else a user in root's account", schema: {type: string}}
       responses:
         "200":
           description: With their policies
@@ -415,6 +415,7 @@ paths:
                 required: [users]
                 properties:
                   users: {type: array, items: {$ref: "#/components/schemas/User"}}
+                  name_warning: {$ref: "#/components/schemas/NameWarning"}
     post:
       operationId: AdminUserPut
       tags: [users]
@@ -540,7 +541,7 @@ paths:
     post:
       operationId: AdminGroupPut
       tags: [users]
-      summary: Make a group, or (update) give one another policy
+      summary: Make a group, or (update) give one another policy. A group /NAME or ACCOUNT/NAME holds users, any other holds accounts
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
@@ -2013,6 +2014,7 @@ components:
         mode: {enum: [none, governance, compliance]}
         at_end: {enum: [delete, erase]}
     Nothing: {type: object}
+    NameWarning: {type: string, description: "Any answer about a named user has this member if that name has two meanings"}
     Ms: {type: integer, minimum: 0, description: "Milliseconds since 1970; 0: never"}
     Count: {type: integer, minimum: 0}
     DriveState: {enum: [up, full, failed, silent, awaited, draining, removed]}
@@ -2485,6 +2487,7 @@ components:
         canonical_id: {type: string}
         expires_ms: {$ref: "#/components/schemas/Ms"}
         old_expires_ms: {$ref: "#/components/schemas/Ms"}
+        name_warning: {$ref: "#/components/schemas/NameWarning"}
         access_key: {type: string}
         secret_key: {type: string}
     Health:

@@ -32,6 +32,15 @@ void answer_free(struct answer *a)
 
 /* ---- requests ---- */
 
+static void warn_of(const struct answer *a, const char *member)
+{
+    const char *text = json_text_or(a->root, member, "");
+
+    if (text[0] != '\0') {
+        fprintf(stderr, "warning: %s\n", text);
+    }
+}
+
 /* A request with a @body is a POST. */
 static int request(struct s3_client *c, const char *method, const char *path,
                    const char *const *pairs, const struct buf *body,
@@ -46,6 +55,7 @@ static int request(struct s3_client *c, const char *method, const char *path,
         answer_free(out);
         out->text = text;
         answer_parse(out);
+        warn_of(out, "name_warning");
     } else {
         buf_wipe(&text);
     }
@@ -314,9 +324,7 @@ void answer_print_raw(const struct json_node *n)
 
 void answer_warn(const struct answer *a)
 {
-    if (!answer_is(a->root, "warning?", "")) {
-        fprintf(stderr, "warning: %s\n", answer_text(a->root, "warning"));
-    }
+    warn_of(a, "warning");
 }
 
 bool answer_show(const struct cli_options *o, const struct answer *a,

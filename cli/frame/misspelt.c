@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -12,6 +13,7 @@
 #include "gateway/access/policy_lint.h"
 #include "policy/store_policy.h"
 #include "store/identity/access.h"
+#include "store/identity/user_names.h"
 
 static void warn_about(const char *what, const char *name, const char *problem)
 {
@@ -41,24 +43,43 @@ void misspelt_policy(const char *whose, const void *p, size_t len)
 /* ---- users ---- */
 
 /* The admin API does not list root, devices, or people (PROVIDER:NAME). */
+static bool is_unlisted(const char *name)
+{
+    return strcmp(name, USER_NAMES_ROOT) == 0 ||
+           text_starts(name, ACCESS_DEVICE_PREFIX) ||
+           name[strcspn(name, "/:")] == ':';
+}
+
+/* A stored list holds full names, so that no later user changes its meaning. */
+static void check_name(const struct cli_options *o, const char *what,
+                       const char *name)
+{
+    struct answer a = {0};
+    int rc = cli_ask(o, "GET", "/-/users", STRINGS("name", name), &a, NULL);
+
+    if (rc == ERR_NOT_FOUND) {
+        warn_about(what, name,
+                   "is no account, user or role; whoever gets that name "
+                   "will have the right");
+    } else if (rc == 0 && answer_find(a.root, "users", "name", name) == NULL) {
+        const struct json_node *meant = answer_list(a.root, "users")->first;
+        char *advice =
+            mem_printf("is no full name, and grants nothing; write %s",
+                       json_text_or(meant, "name", USER_NAMES_ROOT));
+        warn_about(what, name, advice);
+        free(advice);
+    }
+    answer_free(&a);
+}
+
 static void check_names(const struct cli_options *o, const char *what,
                         char *const *names, size_t count)
 {
-    struct answer a = {0};
-    bool listed =
-        count > 0 && cli_ask(o, "GET", "/-/users", NULL, &a, NULL) == 0;
-
-    for (size_t i = 0; listed && i < count; i++) {
-        if (answer_find(a.root, "users", "name", names[i]) == NULL &&
-            strcmp(names[i], "root") != 0 &&
-            !text_starts(names[i], ACCESS_DEVICE_PREFIX) &&
-            names[i][strcspn(names[i], "/:")] != ':') {
-            warn_about(what, names[i],
-                       "is no account, user or role; whoever gets that name "
-                       "will have the right");
+    for (size_t i = 0; i < count; i++) {
+        if (!is_unlisted(names[i])) {
+            check_name(o, what, names[i]);
         }
     }
-    answer_free(&a);
 }
 
 void misspelt_rules(const struct cli_options *o, const struct store_policy *p)

@@ -3,10 +3,12 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/account_life.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/identities.h"
+#include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
@@ -107,7 +109,30 @@ bool iam_create(struct iam_call *c)
     strcpy(c->record.path, path);
     c->found.created_ms = c->r->time_ms;
     rc = identities_create(c->r, c->kind, c->row, &c->record, &err);
+    if (rc == 0 && c->kind == &iam_users) {
+        identities_warn_of_namesake(c->r, c->row);
+    }
     return is_named(c, c->name, rc, &err);
+}
+
+/* In MinIO's API, the key that is named after its user is the password. The
+ * record must remember that key before the name stops telling. Returns false if
+ * an error reply was sent. */
+static bool remember_password(struct iam_call *c)
+{
+    struct meta_key key = {.terms = NULL};
+    char entry[sizeof USER_KEYS_FORMER + META_ACCESS_KEY_MAX];
+    struct err err = {{0}};
+    int rc = meta_key_get(c->r->store->meta, name_last(c->row), &key, &err);
+    bool is_password = rc == 0 && strcmp(key.user, c->row) == 0;
+
+    snprintf(entry, sizeof entry, USER_KEYS_FORMER "%s", key.access_key);
+    meta_key_free(&key);
+    if (is_password && !iam_list_put(&c->record.about, entry, "")) {
+        return reply_refuse(c->r, S3_LimitExceeded,
+                            "the user has too many tags and former names");
+    }
+    return rc == ERR_NOT_FOUND || request_ok(c->r, rc, &err);
 }
 
 static bool rename_to(struct iam_call *c, const char *name)
@@ -118,11 +143,17 @@ static bool rename_to(struct iam_call *c, const char *name)
     if (!iam_call_row(c, c->kind, c->kind->new_name_field, name, row)) {
         return false;
     }
+    if (c->kind == &iam_users && !remember_password(c)) {
+        return false;
+    }
     command_encode(
         &c->r->command, c->kind->rename,
         &(struct command_user_rename){bytes_of(c->row), bytes_of(row)});
     if (!is_named(c, name, identities_propose_name(c->r, &err), &err)) {
         return false;
+    }
+    if (c->kind == &iam_users) {
+        identities_warn_of_namesake(c->r, row);
     }
     strcpy(c->row, row); /* its path is written there */
     c->name = name;

@@ -2,19 +2,25 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
+#include "base/json_write.h"
+#include "base/log.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "store/identity/accounts.h"
 #include "store/identity/ready_policies.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 #define TRIES 5        /* when a record changes between read and commit */
 #define NUMBER_SIZE 24 /* of a u64 as text */
+#define NAME_WARNING "name_warning"
 
 int identities_propose(struct request *r, struct err *err)
 {
@@ -177,36 +183,47 @@ int identities_row(const struct iam_sort *kind, const char *account,
     return 0;
 }
 
-static int has_user(struct request *r, const char *row, struct err *err)
-{
-    struct meta_user found = {.policy = NULL};
-    int rc = meta_user_get(r->store->meta, row, &found, err);
-
-    meta_user_free(&found);
-    return rc;
-}
-
 int identities_find_user(struct request *r, const char *name,
                          char row[META_USER_MAX + 1], struct err *err)
 {
-    static const char of_root[] = IDENTITIES_ROOT "/";
-    const char *member =
-        text_starts(name, of_root) ? name + strlen(of_root) : name;
-    int rc = has_user(r, name, err);
+    struct user_name found;
+    int rc = user_names_resolve(r->store, name, USER_NAMES_ACCOUNT_FIRST,
+                                &found, err);
 
-    if (rc == 0) {
-        snprintf(row, META_USER_MAX + 1, "%s", name);
-    } else if (rc == ERR_NOT_FOUND && (strcmp(name, IDENTITIES_ROOT) == 0 ||
-                                       strcmp(name, META_ROOT_USER) == 0)) {
-        strcpy(row, META_ROOT_USER);
-        rc = 0;
-    } else if (rc == ERR_NOT_FOUND &&
-               identities_row(&iam_users, "", member, row, NULL) == 0) {
-        rc = has_user(r, row, err);
+    CHECK(r->json != NULL);
+    if (rc != 0) {
+        return rc;
     }
-    return rc == ERR_NOT_FOUND
-               ? err_set(err, rc, "%.128s: there is no such user", name)
-               : rc;
+    if (found.namesake[0] != '\0') {
+        char *meant = user_names_describe(found.row);
+        char *other = user_names_describe(found.namesake);
+        json_write_textf(r->json, NAME_WARNING,
+                         "%s is ambiguous: here it means %s, and not %s", name,
+                         meant, other);
+        free(meant);
+        free(other);
+    }
+    strcpy(row, found.row);
+    return 0;
+}
+
+void identities_warn_of_namesake(struct request *r, const char *row)
+{
+    char *text = user_names_clash(r->store, row);
+
+    if (text == NULL) {
+        return;
+    }
+    log_errf(LOG_WARN, "a name is now ambiguous", "%s", text);
+    if (r->json != NULL) {
+        json_write_text(r->json, NAME_WARNING, text);
+    } else {
+        struct buf encoded = {0};
+        text_uri_encode(&encoded, text, strlen(text), true);
+        reply_header_text(r, "x-godwit-warning", (const char *)encoded.data);
+        buf_free(&encoded);
+    }
+    free(text);
 }
 
 /* ---- managed policies ---- */

@@ -12,8 +12,6 @@
 #include "gateway/access/iam_call.h"
 #include "store/identity/access.h"
 
-#define IDENTITIES_ROOT "root" /* what people call root and its account */
-
 /* Proposes r->command and clears it. */
 int identities_propose(struct request *r, struct err *err);
 /* The same for a command that gives a name to a user or group. Returns
@@ -43,11 +41,14 @@ int identities_change(struct request *r, const struct iam_sort *kind,
 int identities_row(const struct iam_sort *kind, const char *account,
                    const char *name, char row[META_USER_MAX + 1],
                    struct err *err);
-/* Finds the user that a person means by @name: the row of that name; or else
- * root, as META_ROOT_USER; or else NAME or root/NAME in root's account. Can
- * return ERR_NOT_FOUND. */
+/* Resolves a @name in a request of the admin API (user_names.h). If it is
+ * ambiguous, r->json gets the member "name_warning". Can return ERR_NOT_FOUND.
+ */
 int identities_find_user(struct request *r, const char *name,
                          char row[META_USER_MAX + 1], struct err *err);
+/* If the user or account that has just got the name @row has a namesake, says
+ * so in the log, and in "name_warning" or else in x-godwit-warning. */
+void identities_warn_of_namesake(struct request *r, const char *row);
 /* Finds the ARN of the managed policy @name of @account. A ready-made policy is
  * created in the account when it is first needed. Can return ERR_NOT_FOUND. */
 int identities_policy_arn(struct request *r, const char *account,

@@ -17,6 +17,10 @@
 
 struct request;
 
+/* With an access key after it, an entry of the list "about" in a user's record
+ * (iam_record.h): the key was named after the user, who was then renamed. */
+#define USER_KEYS_FORMER "former-key:"
+
 /* A key with its parsed terms. */
 struct user_key {
     struct meta_key row;

@@ -13,6 +13,19 @@
 #include "meta/tables/users/meta_group.h"
 #include "store/store.h"
 
+int user_policies_set_own(struct iam_record *record, void *text,
+                          struct err *err)
+{
+    const char *policy = text;
+
+    iam_list_remove(&record->policies, USER_POLICIES_OWN);
+    if (policy[0] != '\0' &&
+        !iam_list_put(&record->policies, USER_POLICIES_OWN, policy)) {
+        return err_set(err, ERR_LIMIT, "policy: there are too many policies");
+    }
+    return 0;
+}
+
 int user_policies_attach(struct request *r, const char *account,
                          const char *list, struct iam_record *record,
                          struct err *err)

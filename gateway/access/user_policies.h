@@ -14,6 +14,10 @@ struct request;
 /* The IAM API's name for the inline policy that --policy sets. */
 #define USER_POLICIES_OWN "default"
 
+/* Replaces the own policy in @record, or removes it if @text is "". It suits
+ * identities_change, and can return ERR_LIMIT. */
+int user_policies_set_own(struct iam_record *record, void *text,
+                          struct err *err);
 /* Adds managed or ready-made policies of @account to @record. Can return
  * ERR_NOT_FOUND and ERR_LIMIT. */
 int user_policies_attach(struct request *r, const char *account,

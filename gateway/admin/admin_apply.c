@@ -6,6 +6,7 @@
  *
  * With &check, it finds the same refusals and changes nothing.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -22,6 +23,7 @@
 #include "meta/tables/users/command_user.h"
 #include "policy/acl.h"
 #include "policy/iam_check.h"
+#include "store/identity/user_names.h"
 #include "store/keys/secret.h"
 #include "store/objects/bucket_rules.h"
 #include "store/sites/site_state.h"
@@ -244,6 +246,16 @@ static void warn_of_undeclared(struct item *it)
     user_keys_free(keys, count);
 }
 
+static void warn_of_namesake(struct item *it)
+{
+    char *text = user_names_clash(it->r->store, it->row);
+
+    if (text != NULL) {
+        buf_printf(&it->warnings, "%s\n", text);
+    }
+    free(text);
+}
+
 static int apply_user(struct request *r, const char *name, struct err *err)
 {
     struct item it = {.r = r, .writes = request_param(r, "check") == NULL};
@@ -264,6 +276,7 @@ static int apply_user(struct request *r, const char *name, struct err *err)
                                       json_text_or(k, "secret_key", ""), err),
                             "keys[%zu]", i++);
     }
+    warn_of_namesake(&it);
     warn_of_undeclared(&it);
     put_or(r, "changes", it.changes.data, "");
     put_or(r, "warnings", it.warnings.data, "");

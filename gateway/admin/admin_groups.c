@@ -1,17 +1,26 @@
 /* Groups of users below /-/: GET, POST and DELETE of /-/groups, POST and DELETE
  * of /-/groups/members. The body of the first POST is the group's policy.
+ *
+ * A group called ACCOUNT/NAME is one of IAM, and holds users of that account.
+ * Any other group holds accounts.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json_write.h"
+#include "base/mem.h"
+#include "base/names.h"
 #include "gateway/access/iam_call.h"
+#include "gateway/access/identities.h"
 #include "gateway/access/policy_lint.h"
+#include "gateway/access/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
 #include "policy/iam_check.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 static int group_json(struct request *r, const struct meta_user *group,
@@ -61,14 +70,44 @@ static int check_name(const char *name, struct err *err)
                          "+=,.@_-$");
 }
 
+static int put_in_account(struct request *r, const char *name, bool create,
+                          struct err *err)
+{
+    size_t len = strcspn(name, "/");
+    char *shown = mem_strndup(name, len);
+    char *policy =
+        mem_printf("%.*s", (int)r->document.len,
+                   r->document.len > 0 ? (char *)r->document.data : "");
+    struct iam_record record = {.path = ""};
+    char row[META_USER_MAX + 1];
+    const char *account = "";
+    int rc = len > 0 ? admin_find_account(r, shown, &account, err) : 0;
+
+    if (rc == 0) {
+        rc = identities_row(&iam_groups, account, name + len + 1, row, err);
+    }
+    if (rc == 0 && create) {
+        user_policies_set_own(&record, policy, NULL); /* the first one fits */
+        rc = identities_create(r, &iam_groups, row, &record, err);
+    } else if (rc == 0) {
+        rc = identities_change(r, &iam_groups, row, user_policies_set_own,
+                               policy, err);
+    }
+    iam_record_free(&record);
+    free(policy);
+    free(shown);
+    return admin_identity_error(r, rc, err);
+}
+
 /* A new group; or, with ?update, another policy. */
 int admin_group_put(struct request *r, struct err *err)
 {
     const char *name = request_param_text(r, "name");
     const struct buf *policy = &r->document;
     bool create = request_param(r, "update") == NULL;
+    bool in_account = strchr(name, '/') != NULL;
 
-    if (check_name(name, err) != 0) {
+    if (!in_account && check_name(name, err) != 0) {
         return ERR_BAD_INPUT;
     }
     if (policy->len > META_USER_POLICY_MAX) {
@@ -80,6 +119,9 @@ int admin_group_put(struct request *r, struct err *err)
         return admin_refuse(r, S3_MalformedPolicy, "policy: %s", err->text);
     }
     policy_lint_reply(r, policy->data, policy->len);
+    if (in_account) {
+        return put_in_account(r, name, create, err);
+    }
     COMMAND(&r->command, GROUP_PUT, .name = bytes_of(name),
             .mode = command_put_mode(create), .policy = bytes_of_buf(policy),
             .time_ms = r->time_ms);
@@ -99,30 +141,61 @@ int admin_group_remove(struct request *r, struct err *err)
     return admin_propose(r, name);
 }
 
-/* ?name and ?user. */
-static int set_member(struct request *r, bool in, struct err *err)
+/* The length of "ACCOUNT/" in @row; 0 if it is within no account. */
+static size_t account_length(const char *row)
 {
-    const char *name = request_param_text(r, "name");
-    const char *user = request_param_text(r, "user");
+    return (size_t)(name_last(row) - row);
+}
 
-    if (check_name(name, err) != 0) {
-        return ERR_BAD_INPUT;
-    }
-    if (strchr(user, '/') != NULL) {
-        return err_set(
-            err, ERR_BAD_INPUT,
-            "user: these groups hold only accounts; add a user within "
-            "an account to a group of the IAM API (AddUserToGroup), or "
-            "run godwit user policy NAME --attach");
-    }
-    if (!admin_is_user_name(user)) {
+/* Of namesakes, @user means the one that @group can hold. */
+static int find_member(struct request *r, const char *group, const char *user,
+                       struct user_name *out, struct err *err)
+{
+    size_t len = account_length(group);
+    int rc;
+
+    if (!admin_is_user_name(name_last(user))) {
         return err_set(
             err, ERR_BAD_INPUT,
             "user: a user's name must have 1 to 64 letters, digits and any of "
             "+=,.@_-$");
     }
+    rc = user_names_resolve(
+        r->store, user,
+        len > 0 ? USER_NAMES_USER_FIRST : USER_NAMES_ACCOUNT_FIRST, out, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (account_length(out->row) == len && strncmp(out->row, group, len) == 0) {
+        return 0;
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "user: the group %s holds only %s; %s needs a group with a "
+                   "name such as %.*s%s",
+                   group,
+                   len > 0 ? "users of its account"
+                           : "accounts, unlike those of the IAM API",
+                   user, (int)account_length(out->row), out->row,
+                   name_last(group));
+}
+
+/* ?name and ?user. */
+static int set_member(struct request *r, bool in, struct err *err)
+{
+    const char *name = request_param_text(r, "name");
+    struct user_name user;
+    int rc;
+
+    if ((account_length(name) == 0 || strlen(name) > META_USER_MAX) &&
+        check_name(name, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    rc = find_member(r, name, request_param_text(r, "user"), &user, err);
+    if (rc != 0) {
+        return admin_identity_error(r, rc, err);
+    }
     COMMAND(&r->command, GROUP_MEMBER, .group = bytes_of(name),
-            .user = bytes_of(user), .in = in);
+            .user = bytes_of(user.row), .in = in);
     return admin_propose(r, in ? "the group or the user" : "the group member");
 }
 

@@ -27,6 +27,7 @@
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
 #include "store/identity/person_keys.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 #define OLD_FOR "7d" /* how long a rotated key lasts by default */
@@ -166,14 +167,17 @@ int admin_keys(struct request *r, struct err *err)
 {
     const char *user = request_param(r, "user");
     char row[META_USER_MAX + 1];
-    int rc;
+    bool own = own_keys_are_asked(r);
+    int rc = user != NULL && !own ? identities_find_user(r, user, row, err) : 0;
 
+    if (rc != 0) {
+        return admin_identity_error(r, rc, err);
+    }
     json_write_array(r->json, "keys");
-    if (own_keys_are_asked(r)) {
+    if (own) {
         rc = put_keys(r, user_keys_caller(r, row), r->json, err);
     } else if (user != NULL) {
-        rc = identities_find_user(r, user, row, err);
-        rc = rc == 0 ? put_keys(r, row, r->json, err) : rc;
+        rc = put_keys(r, row, r->json, err);
     } else if (request_param(r, "all") != NULL) {
         rc = put_all_keys(r, r->json, err);
     } else {
@@ -318,9 +322,9 @@ static int add_account(struct request *r, const struct asked *a,
                                       : META_ACCOUNT_COLLEAGUE;
     int rc = check_name(r, a->name, false, err);
 
-    /* A colleague may have the name, which a move may have to bring. */
+    /* Releases let a colleague have the name, so that gets a warning. */
     if (kind != META_ACCOUNT_COLLEAGUE &&
-        strcmp(a->name, IDENTITIES_ROOT) == 0) {
+        strcmp(a->name, USER_NAMES_ROOT) == 0) {
         rc = err_set(err, ERR_BAD_INPUT, "name: is reserved for root");
     }
     if (rc == 0 && a->attach[0] != '\0') {
@@ -360,18 +364,6 @@ int admin_find_account(struct request *r, const char *shown,
                : rc;
 }
 
-static int set_inline(struct iam_record *record, void *asked, struct err *err)
-{
-    const struct asked *a = asked;
-
-    iam_list_remove(&record->policies, USER_POLICIES_OWN);
-    return a->policy[0] == '\0' ||
-                   iam_list_put(&record->policies, USER_POLICIES_OWN, a->policy)
-               ? 0
-               : err_set(err, ERR_LIMIT,
-                         "policy: the user has too many policies");
-}
-
 static bool changes_attached(const struct asked *a)
 {
     return a->attach[0] != '\0' || a->detach[0] != '\0';
@@ -397,7 +389,7 @@ static int change_policies(struct iam_record *record, void *change,
     }
     if (rc == 0 && (!changes_attached(a) ||
                     json_tree_member(c->request->body, "policy") != NULL)) {
-        rc = set_inline(record, a, err);
+        rc = user_policies_set_own(record, (void *)a->policy, err);
     }
     free(account);
     return rc;
@@ -417,7 +409,7 @@ static int add_member(struct request *r, struct asked *a,
         rc = user_policies_attach(r, account, a->attach, &record, err);
     }
     if (rc == 0) {
-        rc = set_inline(&record, a, err);
+        rc = user_policies_set_own(&record, (void *)a->policy, err);
     }
     if (rc == 0) {
         rc = identities_create(r, &iam_users, row, &record, err);
@@ -441,6 +433,7 @@ static int add_user(struct request *r, struct asked *a, struct err *err)
         rc = user_keys_add(r, row, a->access_key, a->secret_key, &key, err);
     }
     if (rc == 0) {
+        identities_warn_of_namesake(r, row);
         put_new_key(r, &key, NULL);
     }
     user_key_free(&key);

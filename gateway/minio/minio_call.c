@@ -10,6 +10,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 /* ---- the request ---- */
@@ -49,6 +50,23 @@ void minio_put_time(struct json_writer *w, const char *name, uint64_t time_ms)
 }
 
 /* ---- root's account ---- */
+
+int minio_row(struct minio_call *c, const struct iam_sort *kind,
+              const char *name, char row[META_USER_MAX + 1], struct err *err)
+{
+    struct user_name found;
+    int rc = identities_row(kind, "", name, row, err);
+
+    if (rc != 0 || kind != &iam_users) {
+        return rc;
+    }
+    rc = user_names_resolve(c->r->store, name, USER_NAMES_USER_FIRST, &found,
+                            err);
+    if (rc == 0 && strcmp(found.row, row) != 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "%s: " MINIO_IS_ACCOUNT, name);
+    }
+    return minio_found(c, kind, rc);
+}
 
 int minio_entities_read(struct minio_call *c, const struct iam_sort *kind,
                         struct minio_entities *out, struct err *err)

@@ -43,6 +43,14 @@ const char *minio_text(const struct minio_call *c, const char *name);
 /* Returns @rc. If that is ERR_NOT_FOUND, sets the error code for a @kind. */
 int minio_found(struct minio_call *c, const struct iam_sort *kind, int rc);
 
+#define MINIO_IS_ACCOUNT                                                     \
+    "is an account, which MinIO's API does not manage; use godwit user and " \
+    "godwit key"
+/* Gives the row of the @kind called @name in root's account. For a user that
+ * does not exist, it returns ERR_NOT_FOUND. */
+int minio_row(struct minio_call *c, const struct iam_sort *kind,
+              const char *name, char row[META_USER_MAX + 1], struct err *err);
+
 void minio_put_time(struct json_writer *w, const char *name, uint64_t time_ms);
 
 /* Reads all of a @kind. Call minio_entities_free even after a failure. */

@@ -12,6 +12,7 @@
 #include "gateway/minio/minio_call.h"
 #include "store/identity/minio_policy.h"
 #include "store/identity/person.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 #define LABEL_MAX 256 /* of a name or description, as in MinIO */
@@ -35,7 +36,7 @@ static int deny(struct err *err)
 static int find_user(struct minio_call *c, const char *name,
                      char row[META_USER_MAX + 1], struct err *err)
 {
-    struct meta_user found = {.policy = NULL};
+    struct user_name found;
     int rc;
 
     if (name[0] == '\0' || strcmp(name, c->r->auth.access_key) == 0) {
@@ -49,12 +50,10 @@ static int find_user(struct minio_call *c, const char *name,
         strcpy(row, META_ROOT_USER);
         return 0;
     }
-    rc = identities_row(&iam_users, "", name, row, NULL) == 0
-             ? meta_user_get(c->r->store->meta, row, &found, err)
-             : ERR_NOT_FOUND;
-    meta_user_free(&found);
-    if (rc == ERR_NOT_FOUND) { /* it may be an account, or in another one */
-        rc = identities_find_user(c->r, name, row, err);
+    rc = user_names_resolve(c->r->store, name, USER_NAMES_USER_FIRST, &found,
+                            err);
+    if (rc == 0) {
+        strcpy(row, found.row);
     }
     return minio_found(c, &iam_users, rc);
 }

@@ -305,7 +305,7 @@ static int change(struct minio_call *c, bool is_group, const char *name,
 {
     const struct iam_sort *kind = is_group ? &iam_groups : &iam_users;
     char row[META_USER_MAX + 1];
-    int rc = identities_row(kind, "", name, row, err);
+    int rc = minio_row(c, kind, name, row, err);
 
     if (rc == 0) {
         rc = identities_change(c->r, kind, row, associate, a, err);

@@ -4,12 +4,16 @@
 #include "base/err.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
+#include "base/names.h"
+#include "base/text.h"
 #include "gateway/access/account_life.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
+#include "store/identity/accounts.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 #define FORMAT_DISABLED 7 /* an older program ignores IAM_DISABLED */
@@ -50,7 +54,7 @@ static int set_status(struct minio_call *c, const struct iam_sort *kind,
     int rc = read_status(c, request_param_text(c->r, "status"), &disabled, err);
 
     if (rc == 0) {
-        rc = identities_row(kind, "", name, row, err);
+        rc = minio_row(c, kind, name, row, err);
     }
     if (rc == 0) {
         rc = identities_change(c->r, kind, row, mark, &disabled, err);
@@ -64,7 +68,7 @@ static int find(struct minio_call *c, const struct iam_sort *kind,
 {
     struct meta_user found;
     struct iam_record record;
-    int rc = identities_row(kind, "", name, row, err);
+    int rc = minio_row(c, kind, name, row, err);
 
     if (rc == 0) {
         rc = identities_read(c->r, kind, row, &found, &record, err);
@@ -114,7 +118,7 @@ static int show_one(struct minio_call *c, const struct iam_sort *kind,
     char row[META_USER_MAX + 1];
     struct meta_user found;
     struct iam_record record;
-    int rc = identities_row(kind, "", name, row, err);
+    int rc = minio_row(c, kind, name, row, err);
 
     if (rc != 0) {
         return rc;
@@ -145,7 +149,78 @@ static int put_user(struct minio_call *c, const char *row, bool disabled,
     if (rc == ERR_NOT_FOUND) {
         mark(&record, &disabled, NULL);
         rc = identities_create(c->r, &iam_users, row, &record, err);
+        if (rc == 0) {
+            identities_warn_of_namesake(c->r, row);
+        }
     }
+    iam_record_free(&record);
+    return rc;
+}
+
+/* People call a colleague a user. Whoever adds that name means to change the
+ * colleague's password, and mc could show no warning that it stays valid. */
+static int refuse_colleague(struct minio_call *c, const char *name,
+                            struct err *err)
+{
+    struct meta_account account;
+    struct user_name found;
+    int rc = user_names_resolve(c->r->store, name, USER_NAMES_USER_FIRST,
+                                &found, err);
+
+    if (rc == ERR_NOT_FOUND) {
+        return 0;
+    }
+    if (rc != 0 || found.row[0] == '/') {
+        return rc;
+    }
+    rc = accounts_read(c->r->store, found.row, &account, err);
+    if (rc != 0 || account.kind == META_ACCOUNT_TENANT) {
+        return rc;
+    }
+    return err_set(err, ERR_EXISTS, "%s: " MINIO_IS_ACCOUNT, name);
+}
+
+static int forget_entry(struct iam_record *record, void *name, struct err *err)
+{
+    (void)err;
+    iam_list_remove(&record->about, name);
+    return 0;
+}
+
+/* The key of @entry may be gone, be somebody else's, or be the password again.
+ */
+static int end_former_password(struct minio_call *c, const char *row,
+                               char *entry, struct err *err)
+{
+    const char *id = entry + strlen(USER_KEYS_FORMER);
+    struct user_key key;
+    int rc = user_keys_get(c->r, id, &key, err);
+
+    if (rc == 0 && strcmp(key.row.user, row) == 0 &&
+        strcmp(id, name_last(row)) != 0) {
+        rc = user_keys_remove(c->r, &key, err);
+    }
+    user_key_free(&key);
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
+        return rc;
+    }
+    return identities_change(c->r, &iam_users, row, forget_entry, entry, err);
+}
+
+static int end_former_passwords(struct minio_call *c, const char *row,
+                                struct err *err)
+{
+    struct meta_user found;
+    struct iam_record record;
+    int rc = identities_read(c->r, &iam_users, row, &found, &record, err);
+
+    for (size_t i = 0; rc == 0 && i < record.about.count; i++) {
+        char *entry = record.about.entries[i].name;
+        if (text_starts(entry, USER_KEYS_FORMER)) {
+            rc = end_former_password(c, row, entry, err);
+        }
+    }
+    meta_user_free(&found);
     iam_record_free(&record);
     return rc;
 }
@@ -165,6 +240,9 @@ int minio_add_user(struct minio_call *c, struct err *err)
         rc = read_status(c, status, &disabled, err);
     }
     if (rc == 0) {
+        rc = refuse_colleague(c, name, err);
+    }
+    if (rc == 0) {
         rc = user_keys_check(c->r, name, secret, err);
     }
     has_key = rc == ERR_EXISTS && user_keys_get(c->r, name, &key, NULL) == 0 &&
@@ -182,6 +260,9 @@ int minio_add_user(struct minio_call *c, struct err *err)
     }
     if (rc == 0 && !has_key) {
         rc = user_keys_add(c->r, row, name, secret, &key, err);
+    }
+    if (rc == 0) {
+        rc = end_former_passwords(c, row, err);
     }
     user_key_free(&key);
     return rc;

@@ -1,0 +1,118 @@
+#include "store/identity/user_names.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "meta/tables/users/meta_user.h"
+#include "store/store.h"
+
+#define IN_ROOT USER_NAMES_ROOT "/"
+#define MEANINGS 3 /* an account, root, and a user */
+
+static int look_up(const struct store *store, const char *row, struct err *err)
+{
+    struct meta_user found = {.policy = NULL};
+    int rc;
+
+    if (strcmp(row, META_ROOT_USER) == 0) {
+        return 0;
+    }
+    rc = meta_user_get(store->meta, row, &found, err);
+    meta_user_free(&found);
+    return rc;
+}
+
+/* Keeps the first two of @rows that exist. A row may be NULL. */
+static int choose(const struct store *store, const char *const rows[MEANINGS],
+                  struct user_name *out, struct err *err)
+{
+    struct user_name found = {.row = ""};
+
+    for (size_t i = 0; i < MEANINGS && found.namesake[0] == '\0'; i++) {
+        int rc = rows[i] != NULL ? look_up(store, rows[i], err) : ERR_NOT_FOUND;
+        if (rc == ERR_NOT_FOUND) {
+            continue;
+        }
+        if (rc != 0) {
+            return rc;
+        }
+        snprintf(found.row[0] == '\0' ? found.row : found.namesake,
+                 sizeof found.row, "%s", rows[i]);
+    }
+    if (found.row[0] == '\0') {
+        return ERR_NOT_FOUND;
+    }
+    *out = found;
+    return 0;
+}
+
+/* Returns the row that @name would have as a user in root's account, or NULL.
+ * The rows with a colon are not those of users. */
+static char *row_in_root(const char *name)
+{
+    if (text_starts(name, IN_ROOT)) {
+        name += strlen(IN_ROOT);
+    }
+    if (name[0] == '\0' || strpbrk(name, "/:") != NULL) {
+        return NULL;
+    }
+    return mem_printf("/%s", name);
+}
+
+int user_names_resolve(const struct store *store, const char *name,
+                       enum user_names_order order, struct user_name *out,
+                       struct err *err)
+{
+    char *user = row_in_root(name);
+    const char *root =
+        strcmp(name, USER_NAMES_ROOT) == 0 ? META_ROOT_USER : NULL;
+    const char *const meanings[][MEANINGS] = {
+        [USER_NAMES_ACCOUNT_FIRST] = {name, root, user},
+        [USER_NAMES_USER_FIRST] = {user, name, root},
+    };
+    int rc = choose(store, meanings[order], out, err);
+
+    free(user);
+    if (rc == ERR_NOT_FOUND) {
+        return err_set(err, rc, "%.128s: there is no such user", name);
+    }
+    return rc;
+}
+
+char *user_names_describe(const char *row)
+{
+    CHECK(row[0] != '\0');
+    if (strcmp(row, META_ROOT_USER) == 0) {
+        return mem_strdup("the store's root user");
+    }
+    return mem_printf("the %s %s",
+                      strchr(row, '/') != NULL ? "user" : "account", row);
+}
+
+char *user_names_clash(const struct store *store, const char *row)
+{
+    const char *bare = row + (row[0] == '/'), *other;
+    struct user_name found;
+    char *one, *two, *text;
+
+    if (user_names_resolve(store, bare, USER_NAMES_ACCOUNT_FIRST, &found,
+                           NULL) != 0) {
+        return NULL;
+    }
+    other = strcmp(found.row, row) == 0 ? found.namesake : found.row;
+    if (other[0] == '\0') {
+        return NULL;
+    }
+    one = user_names_describe(row);
+    two = user_names_describe(other);
+    text = mem_printf("%s has the same name as %s, but other keys and policies",
+                      one, two);
+    free(one);
+    free(two);
+    return text;
+}

@@ -1,0 +1,44 @@
+/* user_names.h: decides whom a person means by the name of a user.
+ *
+ * ACCOUNT/NAME, and /NAME or root/NAME in root's account, are full names. A
+ * bare NAME can mean a user, an account, or root. Those that share a bare name
+ * are namesakes. A "row" is a name in the catalogue (iam_record.h), or
+ * META_ROOT_USER.
+ *
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_USER_NAMES_H
+#define GODWIT_STORE_USER_NAMES_H
+
+#include "meta/command/command.h"
+
+struct err;
+struct store;
+
+#define USER_NAMES_ROOT "root" /* what people call root and its account */
+
+/* Which of several namesakes is meant. */
+enum user_names_order {
+    USER_NAMES_ACCOUNT_FIRST, /* as in the admin API: account, root, user */
+    USER_NAMES_USER_FIRST,    /* as in IAM and MinIO: user, account, root */
+};
+
+struct user_name {
+    char row[META_USER_MAX + 1];
+    char namesake[META_USER_MAX + 1]; /* "" unless the name is ambiguous */
+};
+
+/* Returns ERR_NOT_FOUND if nobody has @name. */
+int user_names_resolve(const struct store *store, const char *name,
+                       enum user_names_order order, struct user_name *out,
+                       struct err *err);
+
+/* The caller frees the results of the next functions. */
+
+/* Returns words such as "the account ann". */
+char *user_names_describe(const char *row);
+/* Returns a warning if @row, which need not exist yet, has a namesake, and
+ * otherwise NULL. */
+char *user_names_clash(const struct store *store, const char *row);
+
+#endif
