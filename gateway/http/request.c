@@ -16,6 +16,7 @@
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/usage/meta_limit.h"
+#include "meta/tables/users/revocation.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -503,6 +504,7 @@ void request_say_who(struct request *r)
 int request_propose_wait(struct request *r, struct meta_proposal *p,
                          struct err *err)
 {
+    revocation_add_option(r->store->meta, &r->command, r->time_ms);
     request_say_who(r);
     return meta_propose_wait(r->store->meta, &r->command, p, err);
 }

@@ -220,6 +220,9 @@ struct command_more {
     /* An OBJECT_PUT also aborts this multipart upload of the same key, or fails
      * with ERR_NO_UPLOAD. It has META_UPLOAD_ID bytes. */
     const uint8_t *upload;
+    /* A command on users, groups or keys records what it does in the ledger of
+     * revocations, with this time (meta/tables/users/revocation.h). */
+    uint64_t ledger_ms;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command

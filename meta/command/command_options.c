@@ -2,6 +2,7 @@
  * Each is its number in one byte, and a blob with its own fields. */
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
+#include "meta/tables/users/revocation.h"
 
 #define FORMAT_ALONE 3
 #define FORMAT_USAGE 6
@@ -72,6 +73,8 @@ static const struct option options[] = {
            {FIELD_REST(owner, 0, META_USER_MAX)}, {COMMAND_BUCKET_SHADOW}),
     OPTION(46, "upload", upload, FORMAT_USAGE,
            {FIELD_ID(upload, META_UPLOAD_ID)}, {COMMAND_OBJECT_PUT}),
+    OPTION(70, "ledger", ledger_ms, META_FORMAT_REVOCATIONS,
+           {FIELD_U64(ledger_ms, 1, REPLICA_TIME_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),
 };
 /* clang-format on */

@@ -162,6 +162,7 @@ enum command_route {
     X(USERS_FOLLOW, 171, 9, users_follow, users_follow, AUDITED, FITS, ONE) \
     X(EVENT_HOLD, 172, 9, event_hold, event_hold, UPKEEP, FITS, ONE) \
     X(SECRETS_REPLACE, 180, 9, secrets_replace, secrets_replace, UPKEEP, FITS, ONE) \
+    X(REVOCATIONS_MERGE, 185, 11, revocations_merge, revocations_merge, CHANGE, FITS, ONE) \
     X(OWED_SKIPPED, 190, 9, owed_told, owed_skipped, UPKEEP, FITS, ONE) \
     X(OWED_UNSENT, 191, 9, owed_walk, owed_walk, CHANGE, FITS, ONE) \
     X(OWED_AGAIN, 195, 9, owed_again, owed_again, CHANGE, FITS, ONE) \

@@ -544,6 +544,11 @@ static const char *const undone =
     " place TEXT NOT NULL, PRIMARY KEY (high, low, place))"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 15. meta/tables/users/revocation.h. */
+static const char *const revocations =
+    "CREATE TABLE revocation (name TEXT PRIMARY KEY, stamp INTEGER NOT NULL,"
+    " revoked INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -561,7 +566,8 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&timelines, &backups, &key_shares, &purges, &account_terms, &tasks,
      &refused, &secrets, &retention_stamps, &remote_cas, &server_keys, &follows,
      &recovered},
-    {&erasure_work, &erased_keys, &remote_marks, &undone}};
+    {&erasure_work, &erased_keys, &remote_marks, &undone},
+    {&revocations}};
 
 const char *meta_sql_step(int format, int n)
 {

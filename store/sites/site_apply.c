@@ -463,14 +463,13 @@ int site_set_remote(struct store *store, const struct site *own,
     int rc = meta_remote_get(store->meta, name, &remote, err);
 
     if (rc == ERR_NOT_FOUND && own != NULL) {
-        rc = put_new_remote(store, own, site, name, site_ca_text(ca), &command,
+        rc = put_new_remote(store, own, site, name, site_text(ca), &command,
                             err);
     } else if (rc == 0 && own == NULL) {
         COMMAND(&command, REMOTE_REMOVE, .name = bytes_of(name));
-    } else if (rc == 0 && ca != NULL &&
-               strcmp(remote.ca, site_ca_text(ca)) != 0) {
+    } else if (rc == 0 && ca != NULL && strcmp(remote.ca, site_text(ca)) != 0) {
         free(remote.ca);
-        remote.ca = mem_strdup(site_ca_text(ca));
+        remote.ca = mem_strdup(site_text(ca));
         remote_put_command(&remote, store_date_ms(store), &command);
     }
     if (command.len > 0) {

@@ -164,10 +164,9 @@ int site_invite(struct store *store, const void *p, size_t len, struct err *err)
         items.list[0].value.len == 0 || !site_read(&items.list[0], &site)) {
         rc = err_set(err, ERR_BAD_INPUT, NOT_ONE_SITE);
     } else {
-        rc = remote_read_ca(
-            store, "own_ca",
-            site_ca_text(items.count > 1 ? &items.list[1] : NULL), site.url,
-            &ca, err);
+        rc = remote_read_ca(store, "own_ca",
+                            site_text(items.count > 1 ? &items.list[1] : NULL),
+                            site.url, &ca, err);
         rc = rc == 0 ? reach(store, &site, (const char *)ca.data, err) : rc;
         rc = rc == 0 ? site_set_key(store, &site, true, err) : rc;
         site_fields_free(&site.fields);
@@ -180,7 +179,7 @@ int site_invite(struct store *store, const void *p, size_t len, struct err *err)
 static int judge_ca(const struct site_item *item, struct err *err)
 {
     struct buf bundle = {0};
-    int rc = ca_bundle_of_text(site_ca_text(item), &bundle, err);
+    int rc = ca_bundle_of_text(site_text(item), &bundle, err);
 
     if (rc == 0 && bundle.len != item->value.len - 1) {
         rc = err_set(err, ERR_BAD_INPUT, "contains more than certificates");
@@ -399,7 +398,7 @@ static void take_ca(struct joining *j, const struct site *site, uint64_t now_ms)
 {
     const struct site_item *known = site_find_ca(&j->there, site->id);
 
-    if (site_ca_text(known)[0] != '\0') {
+    if (site_text(known)[0] != '\0') {
         site_copy(known, &j->first);
     } else if (j->asked->ca[0] != '\0' &&
                strcmp(site->cluster, j->cluster) == 0 &&

@@ -155,13 +155,6 @@ const struct site_item *site_find_ca(const struct site_items *items,
     return item;
 }
 
-const char *site_ca_text(const struct site_item *item)
-{
-    return item != NULL && item->value.len > 0
-               ? (const char *)item->value.data + 1
-               : "";
-}
-
 void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT])
 {
     text_hex(store->cluster_id, sizeof store->cluster_id, out);
@@ -223,28 +216,6 @@ void site_state_free(struct site_state *s)
 
 /* ---- comparing ---- */
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct site_item *)a)->name,
-                  ((const struct site_item *)b)->name);
-}
-
-struct site_item *site_find(const struct site_items *items, const char *name)
-{
-    const struct site_item key = {.name = (char *)name};
-
-    return items->count > 0
-               ? bsearch(&key, items->list, items->count, sizeof key, by_name)
-               : NULL;
-}
-
-void site_sort(struct site_items *items)
-{
-    if (items->count > 0) {
-        qsort(items->list, items->count, sizeof *items->list, by_name);
-    }
-}
-
 uint64_t site_digest(const struct site_item *present)
 {
     return present != NULL && present->value.len > 0
@@ -260,18 +231,6 @@ uint64_t site_seen(uint64_t present, uint64_t applying)
 static bool was_seen(uint64_t seen, uint64_t digest)
 {
     return seen >> 32 == (uint32_t)digest || (uint32_t)seen == (uint32_t)digest;
-}
-
-struct site_item *site_copy(const struct site_item *item,
-                            struct site_items *out)
-{
-    struct site_item *copy = site_items_add(out, item->name);
-
-    copy->stamp = item->stamp;
-    if (item->value.len > 0) {
-        buf_append(&copy->value, item->value.data, item->value.len);
-    }
-    return copy;
 }
 
 /* @present is NULL if the item was deleted here. */

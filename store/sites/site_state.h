@@ -114,8 +114,6 @@ void site_make_ca(const char *id, const char *ca, uint64_t stamp,
 /* Finds the item with the CA of the site @id, like site_find. */
 const struct site_item *site_find_ca(const struct site_items *items,
                                      const char *id);
-/* Returns the bundle in such an item, or "" if it is NULL or was deleted. */
-const char *site_ca_text(const struct site_item *item);
 void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
 
 struct site_state {
@@ -147,9 +145,6 @@ void site_state_free(struct site_state *s);
 
 /* ---- comparing: pure ---- */
 
-/* Finds an item in a list that is in name order, or returns NULL. */
-struct site_item *site_find(const struct site_items *items, const char *name);
-void site_sort(struct site_items *items);
 /* Returns a hash of the value of the item @present. Returns 0 if @present is
  * NULL or the item was deleted. */
 uint64_t site_digest(const struct site_item *present);
@@ -161,10 +156,6 @@ uint64_t site_digest(const struct site_item *present);
  * digest of the value that the job is about to apply. The result holds 32 bits
  * of each digest, because a crash can leave the cluster with either value. */
 uint64_t site_seen(uint64_t present, uint64_t applying);
-/* Appends a new item to @out, with a copy of the name, timestamp and value of
- * @item, and returns the new item. */
-struct site_item *site_copy(const struct site_item *item,
-                            struct site_items *out);
 
 /* Compares the stored items, which describe the desired state, with this
  * cluster's actual state. The function appends to @wanted the items that must

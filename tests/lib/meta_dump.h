@@ -53,6 +53,7 @@ static const char *const dump_queries[] = {
     "SELECT 'group_member', * FROM group_member ORDER BY user, user_group",
     "SELECT 'access_key', * FROM access_key ORDER BY id",
     "SELECT 'key_terms', * FROM key_terms ORDER BY id",
+    "SELECT 'revocation', * FROM revocation ORDER BY name",
     "SELECT 'master_key', * FROM master_key ORDER BY name, number",
     "SELECT 'root_key', * FROM root_key",
     "SELECT 'secrets', * FROM secrets",

@@ -30,6 +30,57 @@ void site_items_free(struct site_items *items)
     *items = (struct site_items){.count = 0};
 }
 
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct site_item *)a)->name,
+                  ((const struct site_item *)b)->name);
+}
+
+struct site_item *site_find(const struct site_items *items, const char *name)
+{
+    const struct site_item key = {.name = (char *)name};
+
+    return items->count > 0
+               ? bsearch(&key, items->list, items->count, sizeof key, by_name)
+               : NULL;
+}
+
+void site_sort(struct site_items *items)
+{
+    if (items->count > 0) {
+        qsort(items->list, items->count, sizeof *items->list, by_name);
+    }
+}
+
+struct site_item *site_copy(const struct site_item *item,
+                            struct site_items *out)
+{
+    struct site_item *copy = site_items_add(out, item->name);
+
+    copy->stamp = item->stamp;
+    if (item->value.len > 0) {
+        buf_append(&copy->value, item->value.data, item->value.len);
+    }
+    return copy;
+}
+
+bool site_exists(const struct site_item *item)
+{
+    return item != NULL && item->value.len > 0;
+}
+
+const char *site_text(const struct site_item *item)
+{
+    return site_exists(item) ? (const char *)item->value.data + 1 : "";
+}
+
+const char *site_subject(const struct site_item *item)
+{
+    const char *end_of_kind = strchr(item->name, '\n');
+
+    return end_of_kind != NULL ? end_of_kind + 1 : "";
+}
+
 void site_item_encode(const struct site_item *item, struct buf *out)
 {
     put_text(out, item->name);

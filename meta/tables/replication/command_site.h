@@ -53,6 +53,20 @@ struct site_items {
 /* Appends a zeroed item with a copy of @name. */
 struct site_item *site_items_add(struct site_items *items, const char *name);
 void site_items_free(struct site_items *items); /* wipes the values */
+/* Finds an item in a list that is in name order, or returns NULL. */
+struct site_item *site_find(const struct site_items *items, const char *name);
+void site_sort(struct site_items *items);
+/* Appends a new item to @out, with a copy of the name, timestamp and value of
+ * @item, and returns the new item. */
+struct site_item *site_copy(const struct site_item *item,
+                            struct site_items *out);
+
+/* Returns false if @item is NULL or was deleted. */
+bool site_exists(const struct site_item *item);
+/* Returns the value after its '+', or "" unless the item exists. */
+const char *site_text(const struct site_item *item);
+/* Returns the name without its first field, which is the kind. */
+const char *site_subject(const struct site_item *item);
 
 /* Appends the encoded item. Clusters send items to each other in this form. */
 void site_item_encode(const struct site_item *item, struct buf *out);
@@ -71,5 +85,13 @@ bool command_site_items_are_valid(const void *encoded);
 FIELD_LIST(site_items, FIELD_BOOL(clear),
            FIELD_BLOB(encoded, 0, META_COMMAND_MAX, .role = AS_VALUE,
                       .valid = command_site_items_are_valid))
+
+/* Merges the facts among the @encoded items into the ledger of revocations
+ * (meta/tables/users/revocation.h). It removes no user and no key. */
+struct command_revocations_merge {
+    struct command_bytes encoded;
+};
+FIELD_LIST(revocations_merge, FIELD_BLOB(encoded, 0, META_COMMAND_MAX,
+                                         .valid = command_site_items_are_valid))
 
 #endif

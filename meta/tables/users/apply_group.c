@@ -1,6 +1,7 @@
 /* Groups of users, and who is in them. */
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
+#include "meta/tables/users/revocation.h"
 
 int apply_group_put(struct step *s, const struct command_user_put *c)
 {
@@ -29,6 +30,10 @@ int apply_group_remove(struct step *s, const struct command_user_remove *c)
         return rc;
     }
     s->a->access_changes++;
+    rc = revocation_note_group(s, REVOCATION_REMOVED, c->name);
+    if (rc != 0) {
+        return rc;
+    }
     return step_run_all(
         s, SQL("DELETE FROM group_member WHERE user_group = ?1", TEXT(c->name)),
         SQL("DELETE FROM user_group WHERE name = ?1", TEXT(c->name)));
@@ -70,6 +75,11 @@ int apply_group_member(struct step *s, const struct command_group_member *c)
         return 0;
     }
     s->a->access_changes++;
+    rc = revocation_note_member(
+        s, c->in ? REVOCATION_CREATED : REVOCATION_REMOVED, *group, *user);
+    if (rc != 0) {
+        return rc;
+    }
     return step_run(s, c->in ? SQL("INSERT INTO group_member VALUES (?2, ?1)",
                                    TEXT(*group), TEXT(*user))
                              : SQL("DELETE FROM group_member"

@@ -5,6 +5,7 @@
 #include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
 #include "meta/tables/users/command_user.h"
+#include "meta/tables/users/revocation.h"
 
 /* A statement about the table of users or that of groups. */
 #define SQL_OF(kind, before, after, ...)                               \
@@ -51,6 +52,13 @@ static int is_taken(struct step *s, const struct command_bytes *old_name,
                            TEXT(*name), TEXT(*old_name)));
 }
 
+static int note(struct step *s, enum principal kind,
+                enum revocation_event event, struct command_bytes name)
+{
+    return kind == PRINCIPAL_USER ? revocation_note_user(s, event, name)
+                                  : revocation_note_group(s, event, name);
+}
+
 int principal_put(struct step *s, const struct command_user_put *c,
                   enum principal kind)
 {
@@ -74,10 +82,15 @@ int principal_put(struct step *s, const struct command_user_put *c,
         return rc;
     }
     s->a->access_changes++;
-    return step_run(s, SQL_OF(kind, "INSERT INTO",
-                              " VALUES (?1, ?2, ?3)"
-                              " ON CONFLICT (name) DO UPDATE SET policy = ?3",
-                              TEXT(c->name), U64(c->time_ms), BLOB(c->policy)));
+    rc = step_run(s, SQL_OF(kind, "INSERT INTO",
+                            " VALUES (?1, ?2, ?3)"
+                            " ON CONFLICT (name) DO UPDATE SET policy = ?3",
+                            TEXT(c->name), U64(c->time_ms), BLOB(c->policy)));
+    if (rc != 0) {
+        return rc;
+    }
+    return note(s, kind, found ? REVOCATION_CHANGED : REVOCATION_CREATED,
+                c->name);
 }
 
 int apply_user_put(struct step *s, const struct command_user_put *c)
@@ -102,7 +115,11 @@ int principal_rename(struct step *s, const struct command_user_rename *c,
         return 0;
     }
     s->a->access_changes++;
-    return step_run_list(s, list);
+    rc = note(s, kind, REVOCATION_REMOVED, c->name);
+    if (rc == 0) {
+        rc = step_run_list(s, list);
+    }
+    return rc == 0 ? note(s, kind, REVOCATION_CREATED, c->to) : rc;
 }
 
 int apply_user_rename(struct step *s, const struct command_user_rename *c)
@@ -143,6 +160,10 @@ int apply_user_remove(struct step *s, const struct command_user_remove *c)
         return 0;
     }
     s->a->access_changes++;
+    rc = revocation_note_user(s, REVOCATION_REMOVED, c->name);
+    if (rc != 0) {
+        return rc;
+    }
     return step_run_all(
         s,
         SQL("DELETE FROM key_terms WHERE id IN (SELECT id FROM access_key"
@@ -197,9 +218,13 @@ static int put_key(struct step *s, const struct command_bytes *access_key,
         return 0;
     }
     s->a->access_changes++;
-    return step_run(s, SQL("INSERT INTO access_key VALUES (?1, ?2, ?3, ?4)",
-                           TEXT(*access_key), TEXT(*user), TEXT(*secret),
-                           U64(s->c->time_ms)));
+    rc = step_run(s, SQL("INSERT INTO access_key VALUES (?1, ?2, ?3, ?4)",
+                         TEXT(*access_key), TEXT(*user), TEXT(*secret),
+                         U64(s->c->time_ms)));
+    if (rc != 0) {
+        return rc;
+    }
+    return revocation_note_key(s, REVOCATION_CREATED, *access_key);
 }
 
 int apply_key_put(struct step *s, const struct command_key_put *c)
@@ -213,6 +238,7 @@ static int change_key(struct step *s, const struct command_key_set *c)
         step_query(s, SQL("SELECT user, terms FROM access_key"
                           " LEFT JOIN key_terms USING (id) WHERE id = ?1",
                           TEXT(c->access_key)));
+    int rc;
 
     s->status = !query_next(&q) || !column_is(q.row, 0, &c->user)
                     ? ERR_NOT_FOUND
@@ -222,8 +248,9 @@ static int change_key(struct step *s, const struct command_key_set *c)
         return q.status;
     }
     s->a->access_changes++;
-    if (c->secret.len == 0) {
-        return 0;
+    rc = revocation_note_key(s, REVOCATION_CHANGED, c->access_key);
+    if (rc != 0 || c->secret.len == 0) {
+        return rc;
     }
     return step_run(s, SQL("UPDATE access_key SET secret = ?2 WHERE id = ?1",
                            TEXT(c->access_key), TEXT(c->secret)));
@@ -276,6 +303,10 @@ int apply_key_remove(struct step *s, const struct command_key_remove *c)
         return rc;
     }
     s->a->access_changes++;
+    rc = revocation_note_key(s, REVOCATION_REMOVED, c->access_key);
+    if (rc != 0) {
+        return rc;
+    }
     return step_run_all(
         s, SQL("DELETE FROM key_terms WHERE id = ?1", TEXT(c->access_key)),
         SQL("DELETE FROM access_key WHERE id = ?1", TEXT(c->access_key)));

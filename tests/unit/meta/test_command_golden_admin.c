@@ -567,6 +567,21 @@ static void remote_identities(void)
     sample();
 }
 
+static void revocations(void)
+{
+    const struct site_item fact = {
+        .name = (char *)"access\n01", .stamp = NEAR_TIME, .value = *BUF("+1")};
+    struct buf encoded = {0};
+
+    site_item_encode(&fact, &encoded);
+    COMMAND(out, REVOCATIONS_MERGE, .encoded = bytes_of_buf(&encoded));
+    sample();
+    COMMAND(out, KEY_REMOVE, .access_key = bytes_of("access key"));
+    command_add_more(out, 0, &(struct command_more){.ledger_ms = NEAR_TIME});
+    sample();
+    buf_free(&encoded);
+}
+
 static void the_samples_are_those_of_the_golden_file(void **state)
 {
     (void)state;
@@ -584,6 +599,7 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     usage();
     upkeep();
     remote_identities();
+    revocations();
     assert_samples(GOLDEN);
 }
 
