@@ -530,3 +530,10 @@ int age_reader_final(struct age_reader *r, uint8_t *out, size_t *out_len,
     }
     return chunk_reader_final(r->chunks, out, out_len, err);
 }
+
+struct chunk_reader *age_reader_chunks(const struct age_reader *r,
+                                       size_t *offset)
+{
+    *offset = r->head_len + AGE_NONCE;
+    return r->started ? r->chunks : NULL;
+}

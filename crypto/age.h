@@ -67,4 +67,8 @@ int age_reader_update(struct age_reader *r, const void *in, size_t len,
 int age_reader_final(struct age_reader *r, uint8_t *out, size_t *out_len,
                      struct err *err);
 
+/* Like seal_opener_chunks (crypto/seal.h). */
+struct chunk_reader *age_reader_chunks(const struct age_reader *r,
+                                       size_t *offset);
+
 #endif

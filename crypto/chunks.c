@@ -313,3 +313,11 @@ int chunk_reader_final(struct chunk_reader *r, uint8_t *out, size_t *out_len,
     *out_len = (size_t)(to - out);
     return 0;
 }
+
+int chunk_reader_open(struct chunk_reader *r, uint32_t number, bool last,
+                      const void *in, size_t len, uint8_t *out, struct err *err)
+{
+    CHECK(len == CHUNK_SEALED || (last && len < CHUNK_SEALED));
+    r->chunks.next = number;
+    return reader_chunk(r, last, in, len, &out, err);
+}

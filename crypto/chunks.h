@@ -74,4 +74,11 @@ int chunk_reader_update(struct chunk_reader *r, const void *in, size_t len,
 int chunk_reader_final(struct chunk_reader *r, uint8_t *out, size_t *out_len,
                        struct err *err);
 
+/* Decrypts the one chunk @number, whose @len bytes give @len - PRIM_TAG bytes
+ * at @out. That proves nothing about other chunks, but the @last one proves the
+ * stream's length. Afterwards the reader serves only this function. */
+int chunk_reader_open(struct chunk_reader *r, uint32_t number, bool last,
+                      const void *in, size_t len, uint8_t *out,
+                      struct err *err);
+
 #endif

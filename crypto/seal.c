@@ -373,3 +373,10 @@ uint8_t seal_opener_flags(const struct seal_opener *o)
 {
     return o->flags;
 }
+
+struct chunk_reader *seal_opener_chunks(const struct seal_opener *o,
+                                        size_t *offset)
+{
+    *offset = o->head_len;
+    return o->started ? o->reader->chunks : NULL;
+}

@@ -160,4 +160,10 @@ int seal_opener_final(struct seal_opener *o, uint8_t *out, size_t *out_len,
  * some plaintext, or once seal_opener_final has succeeded. */
 uint8_t seal_opener_flags(const struct seal_opener *o);
 
+/* Returns NULL until the opener has its key. Then it lends its reader, for
+ * chunk_reader_open, and sets *@offset to where the first chunk begins. The
+ * flags are known by then. */
+struct chunk_reader *seal_opener_chunks(const struct seal_opener *o,
+                                        size_t *offset);
+
 #endif

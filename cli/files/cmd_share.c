@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/transfer/unseal.h"
 #include "client/credentials.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
@@ -89,6 +90,28 @@ static void print_link(const struct options *o, const struct cli_target *t,
     buf_free(&path);
 }
 
+/* An empty or archived object has no bytes to show, and gets no warning. */
+static void warn_if_sealed(struct s3_client *c, const struct cli_target *t,
+                           const char *version)
+{
+    struct buf first = {0};
+    const struct s3_get g = {.bucket = t->bucket,
+                             .key = t->key,
+                             .version = version,
+                             .length = UNSEAL_SNIFF,
+                             .into = &first};
+    struct err ignored;
+
+    if (s3_client_get_object(c, &g, &ignored) == 0 &&
+        unseal_is_sealed(first.data, first.len)) {
+        fputs(
+            "warning: the object is sealed, so the link gives ciphertext; for "
+            "plaintext, use the endpoint of godwit proxy\n",
+            stderr);
+    }
+    buf_free(&first);
+}
+
 /* Signing needs no server. Asking it keeps a mistyped name from becoming a link
  * that fails only for its recipient. */
 static int check_readable(const struct options *o, const struct cli_target *t,
@@ -101,6 +124,9 @@ static int check_readable(const struct options *o, const struct cli_target *t,
         return rc;
     }
     rc = s3_client_head_version(c, t->bucket, t->key, o->version, NULL, err);
+    if (rc == 0) {
+        warn_if_sealed(c, t, o->version);
+    }
     s3_client_free(c);
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", t->bucket, t->key) : 0;
 }

@@ -1,6 +1,8 @@
 #include "cli/files/copy.h"
 
 #include <search.h>
+#include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -146,20 +148,38 @@ static int refuse_spelling(const struct copy_pair *i, const char *besides,
                    i->to, besides);
 }
 
+/* A backup may copy millions of such objects, so this is said once. */
+static void tell_sealed(void)
+{
+    static atomic_flag told = ATOMIC_FLAG_INIT;
+
+    if (!atomic_flag_test_and_set(&told)) {
+        fputs(
+            "note: sealed objects are copied as ciphertext; --identity FILE "
+            "decrypts them\n",
+            stderr);
+    }
+}
+
 static int copy_down(const struct copy *c, const struct copy_pair *i,
                      struct err *err)
 {
+    bool sealed = false;
     struct download_options o = {.client = c->from.store->client,
                                  .endpoint = c->from.store->endpoint,
                                  .no_clobber = !c->o->clobber,
                                  .only_new = i->spelling == SPELLING_ABSENT,
                                  .version = c->o->version,
                                  .progress = c->progress,
-                                 .identities = c->o->identities};
+                                 .identities = c->o->identities,
+                                 .left_sealed = &sealed};
     bool astray;
     int rc = folder_make_above(c->strays, i->to, c->given_len, &astray, err);
 
     rc = rc != 0 ? rc : download_file(&o, c->from.bucket, i->from, i->to, err);
+    if (rc == 0 && sealed && !c->o->quiet) {
+        tell_sealed();
+    }
     if (rc == 0 && astray) {
         folder_stray_add(c->strays, i->to);
     }

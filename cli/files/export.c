@@ -19,10 +19,7 @@
 #include "cli/frame/stores.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_about.h"
-#include "crypto/age.h"
-#include "crypto/seal.h"
 
-#define SNIFF 21          /* bytes that tell whether an object is sealed */
 #define NAME_BYTES_MAX 96 /* of a key's end, in its file's name */
 
 struct export_run {
@@ -70,9 +67,7 @@ static int pass_on(struct fetch *f, const void *p, size_t len, struct err *err)
 static int sniff(struct fetch *f, struct err *err)
 {
     f->sniffed = true;
-    f->sealed =
-        f->first.len >= SNIFF && (seal_is_envelope(f->first.data, SNIFF) ||
-                                  age_is_file(f->first.data, SNIFF));
+    f->sealed = unseal_is_sealed(f->first.data, f->first.len);
     if (f->sealed && f->identities != NULL) {
         f->unseal = unseal_new(f->identities, whole_file_write, &f->file);
     }
@@ -87,7 +82,7 @@ static int on_bytes(void *arg, const void *p, size_t len, struct err *err)
         return pass_on(f, p, len, err);
     }
     buf_append(&f->first, p, len);
-    return f->first.len >= SNIFF ? sniff(f, err) : 0;
+    return f->first.len >= UNSEAL_SNIFF ? sniff(f, err) : 0;
 }
 
 static int put_tags(const struct copy *c, const struct s3_get *g,

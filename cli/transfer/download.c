@@ -14,6 +14,7 @@
 #include "base/fs.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/number.h"
 #include "base/special.h"
 #include "base/text.h"
 #include "base/whole_file.h"
@@ -270,14 +271,19 @@ struct pass {
     struct whole_file out;
     struct unseal *unseal; /* NULL: as stored */
     struct progress *progress;
+    uint8_t first[UNSEAL_SNIFF];
+    size_t first_len;
 };
 
 static int on_pass(void *arg, const void *p, size_t len, struct err *err)
 {
     struct pass *pass = arg;
+    size_t kept = smaller_u64(len, sizeof pass->first - pass->first_len);
     int rc = pass->unseal != NULL ? unseal_update(pass->unseal, p, len, err)
                                   : whole_file_write(&pass->out, p, len, err);
 
+    memcpy(pass->first + pass->first_len, p, kept);
+    pass->first_len += kept;
     if (rc == 0 && pass->progress != NULL) {
         progress_add(pass->progress, (int64_t)len);
     }
@@ -307,8 +313,18 @@ static int download_in_one_pass(const struct download_options *o,
     if (pass.unseal != NULL) {
         rc = rc == 0 ? unseal_final(pass.unseal, err) : rc;
         unseal_free(pass.unseal);
+    } else if (o->left_sealed != NULL) {
+        *o->left_sealed = unseal_is_sealed(pass.first, pass.first_len);
     }
     return whole_file_end(&pass.out, rc, err);
+}
+
+static bool is_sealed_file(int fd)
+{
+    uint8_t first[UNSEAL_SNIFF];
+    ssize_t len = pread(fd, first, sizeof first, 0);
+
+    return len > 0 && unseal_is_sealed(first, (size_t)len);
 }
 
 int download_file(const struct download_options *o, const char *bucket,
@@ -340,6 +356,9 @@ int download_file(const struct download_options *o, const char *bucket,
     rc = fetch(&j, err);
     if (rc == 0) {
         whole_file_inherit(j.fd, path, 0);
+    }
+    if (rc == 0 && o->left_sealed != NULL) {
+        *o->left_sealed = is_sealed_file(j.fd);
     }
     /* The disk may refuse only now what was written; then it cannot be told
      * which bytes a next run would find. */

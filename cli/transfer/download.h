@@ -31,6 +31,8 @@ struct download_options {
     /* Open what comes; NULL: as stored. Then a download begins anew each time:
      * nothing half-opened stays behind. */
     const struct unseal_identities *identities;
+    /* Unless NULL, it is set to true if what was written is still sealed. */
+    bool *left_sealed;
 };
 
 /* @path may also be a special file (base/special.h), which is written to

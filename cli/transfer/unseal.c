@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/config.h"
 #include "base/err.h"
 #include "base/fs.h"
@@ -18,7 +19,6 @@
 
 #define FILE_MAX ((size_t)64 << 10)
 #define STEP ((size_t)128 << 10)
-#define SNIFF 21 /* bytes that tell an age file */
 
 enum kind { UNKNOWN, ENVELOPE, AGE };
 
@@ -30,7 +30,7 @@ struct unseal {
     struct age_reader *age;
     struct squeeze *unpack; /* of an envelope that says so */
     size_t first_len;
-    uint8_t first[SNIFF];
+    uint8_t first[UNSEAL_SNIFF];
     uint8_t out[SEAL_OPEN_UPDATE_MAX(STEP)];
 };
 
@@ -190,6 +190,12 @@ int unseal_name(const struct seal_names *n, const char *name, char **out,
 
 /* ---- opening ---- */
 
+bool unseal_is_sealed(const void *p, size_t len)
+{
+    return len >= UNSEAL_SNIFF &&
+           (seal_is_envelope(p, len) || age_is_file(p, len));
+}
+
 struct unseal *unseal_new(const struct unseal_identities *identities,
                           int (*sink)(void *arg, const void *p, size_t len,
                                       struct err *err),
@@ -236,6 +242,17 @@ static int give(struct unseal *u, size_t len, struct err *err)
     return squeeze_update(u->unpack, u->out, len, err);
 }
 
+static int give_last(struct unseal *u, size_t len, struct err *err)
+{
+    int rc = give(u, len, err);
+
+    if (rc != 0 || !is_packed(u)) {
+        return rc;
+    }
+    return u->unpack != NULL ? squeeze_final(u->unpack, err)
+                             : err_set(err, ERR_CORRUPT, "zstd: cut");
+}
+
 static int open_bytes(struct unseal *u, const uint8_t *p, size_t len,
                       struct err *err)
 {
@@ -261,20 +278,20 @@ int unseal_update(struct unseal *u, const void *p, size_t len, struct err *err)
     const uint8_t *at = p;
 
     if (u->kind == UNKNOWN) {
-        size_t n = SNIFF - u->first_len;
+        size_t n = UNSEAL_SNIFF - u->first_len;
         n = n < len ? n : len;
         memcpy(u->first + u->first_len, at, n);
         u->first_len += n;
         at += n;
         len -= n;
-        if (u->first_len < SNIFF) {
+        if (u->first_len < UNSEAL_SNIFF) {
             return 0;
         }
-        u->kind = seal_is_envelope(u->first, SNIFF) ? ENVELOPE
-                  : age_is_file(u->first, SNIFF)    ? AGE
-                                                    : UNKNOWN;
+        u->kind = seal_is_envelope(u->first, UNSEAL_SNIFF) ? ENVELOPE
+                  : age_is_file(u->first, UNSEAL_SNIFF)    ? AGE
+                                                           : UNKNOWN;
         if (u->kind != UNKNOWN) {
-            int rc = open_bytes(u, u->first, SNIFF, err);
+            int rc = open_bytes(u, u->first, UNSEAL_SNIFF, err);
             if (rc != 0) {
                 return rc;
             }
@@ -299,14 +316,39 @@ int unseal_final(struct unseal *u, struct err *err)
     }
     rc = u->kind == ENVELOPE ? seal_opener_final(u->opener, u->out, &made, err)
                              : age_reader_final(u->age, u->out, &made, err);
-    if (rc == 0) {
-        rc = give(u, made, err);
+    return rc != 0 ? rc : give_last(u, made, err);
+}
+
+static struct chunk_reader *chunks_of(const struct unseal *u, size_t *offset)
+{
+    return u->kind == AGE ? age_reader_chunks(u->age, offset)
+                          : seal_opener_chunks(u->opener, offset);
+}
+
+bool unseal_layout(const struct unseal *u, struct unseal_layout *out)
+{
+    out->compressed = is_packed(u);
+    return chunks_of(u, &out->offset) != NULL;
+}
+
+int unseal_chunk(struct unseal *u, uint32_t number, bool last, const void *p,
+                 size_t len, struct err *err)
+{
+    size_t offset;
+    struct chunk_reader *chunks = chunks_of(u, &offset);
+    int rc;
+
+    CHECK(chunks != NULL);
+    if (number == 0) {
+        squeeze_free(u->unpack);
+        u->unpack = NULL;
     }
-    if (rc == 0 && is_packed(u)) {
-        rc = u->unpack != NULL ? squeeze_final(u->unpack, err)
-                               : err_set(err, ERR_CORRUPT, "zstd: cut");
+    rc = chunk_reader_open(chunks, number, last, p, len, u->out, err);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    return last ? give_last(u, len - PRIM_TAG, err)
+                : give(u, len - PRIM_TAG, err);
 }
 
 int unseal_check_target(const char *identity, const char *path, struct err *err)

@@ -12,7 +12,9 @@
 #ifndef GODWIT_CLI_UNSEAL_H
 #define GODWIT_CLI_UNSEAL_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "crypto/seal_key.h"
 #include "crypto/seal_name.h"
@@ -60,6 +62,10 @@ int unseal_read_names(const char *path, struct seal_names *out,
 int unseal_name(const struct seal_names *n, const char *name, char **out,
                 struct err *err);
 
+#define UNSEAL_SNIFF 21 /* bytes that tell an age file */
+/* Returns true if an object that begins with these bytes looks sealed. */
+bool unseal_is_sealed(const void *p, size_t len);
+
 /* @sink hears the text in order; what it returns ends the opening. */
 struct unseal *unseal_new(const struct unseal_identities *identities,
                           int (*sink)(void *arg, const void *p, size_t len,
@@ -71,6 +77,19 @@ void unseal_free(struct unseal *u); /* wipes; NULL is nothing */
 int unseal_update(struct unseal *u, const void *p, size_t len, struct err *err);
 /* Only now is it known that the text is whole. */
 int unseal_final(struct unseal *u, struct err *err);
+
+/* ---- single chunks (crypto/chunks.h) ---- */
+
+struct unseal_layout {
+    size_t offset;   /* of the first chunk */
+    bool compressed; /* chunks open only in order, from the first */
+};
+/* Returns false until unseal_update has taken the whole header. */
+bool unseal_layout(const struct unseal *u, struct unseal_layout *out);
+/* From then on, this may replace unseal_update and unseal_final. It gives the
+ * sink the text of one chunk. */
+int unseal_chunk(struct unseal *u, uint32_t number, bool last, const void *p,
+                 size_t len, struct err *err);
 
 /* Returns ERR_DENIED if writing @path would replace the file @identity, which
  * may be NULL. */
