@@ -427,14 +427,19 @@ static bool authenticate_v2(struct request *r, struct sigv4_request *s)
            take_payload(r);
 }
 
+static struct sigv4_request signed_part(const struct request *r)
+{
+    return (struct sigv4_request){.method = r->method,
+                                  .path = r->path,
+                                  .query = r->query,
+                                  .headers = r->headers,
+                                  .header_count = r->header_count,
+                                  .regionless = r->op == S3_OP_MinioAdmin};
+}
+
 bool s3_authenticate(struct request *r)
 {
-    struct sigv4_request s = {.method = r->method,
-                              .path = r->path,
-                              .query = r->query,
-                              .headers = r->headers,
-                              .header_count = r->header_count,
-                              .regionless = r->op == S3_OP_MinioAdmin};
+    struct sigv4_request s = signed_part(r);
     struct err err = {{0}};
     enum sigv4_status status;
     bool ours = is_administration(r);
@@ -448,6 +453,34 @@ bool s3_authenticate(struct request *r)
         return take_payload(r) && edge_authenticate(r);
     }
     return verify(r, &s, status, &err);
+}
+
+bool s3_authenticate_key(struct request *r, const char *access_key,
+                         const char *secret)
+{
+    struct sigv4_request s = signed_part(r);
+    struct sigv4_auth *v4 = &r->auth;
+    struct sigv2_auth v2;
+    struct err err = {{0}};
+    bool is_v2 = sigv2_is(&s);
+    enum sigv4_status status =
+        is_v2 ? sigv2_parse(&s, &v2, &err) : sigv4_parse(&s, v4, &err);
+
+    if (status != SIGV4_OK) {
+        return refuse(r, status, &err);
+    }
+    if (strcmp(is_v2 ? v2.access_key : v4->access_key, access_key) != 0) {
+        return reply_refuse(r, S3_InvalidAccessKeyId, NULL);
+    }
+    if (is_v2) {
+        status = sigv2_verify(&s, &v2, NULL, secret, r->time_ms, &err);
+    } else {
+        sigv4_signing_key(secret, v4->date, v4->region, v4->service,
+                          r->signing_key);
+        status =
+            sigv4_verify(&s, v4, v4->region, r->signing_key, r->time_ms, &err);
+    }
+    return status == SIGV4_OK || refuse(r, status, &err);
 }
 
 bool s3_authenticate_again(struct request *r)

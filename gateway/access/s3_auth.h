@@ -13,6 +13,10 @@ struct request;
 /* Who asks, and may they? Fills r->auth and r->signing_key. Returns false if
  * an error reply was sent. */
 bool s3_authenticate(struct request *r);
+/* For a request without a store: accepts only a signature by this one key, for
+ * any region. Returns false if an error reply was sent. */
+bool s3_authenticate_key(struct request *r, const char *access_key,
+                         const char *secret);
 /* After s3_authenticate: looks the caller up anew, and refuses credentials that
  * have ended or changed since. Returns false if an error reply was sent. */
 bool s3_authenticate_again(struct request *r);

@@ -292,7 +292,8 @@ static bool wants_region(const struct request *r, enum s3_error e)
 {
     return (e == S3_AuthorizationHeaderMalformed ||
             e == S3_AuthorizationQueryParametersError) &&
-           r->auth.region[0] != '\0' && !s3_is_region(r->store, r->auth.region);
+           r->store != NULL && r->auth.region[0] != '\0' &&
+           !s3_is_region(r->store, r->auth.region);
 }
 
 static void reply_error_text(struct request *r, enum s3_error e,

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/s3_range.h"
 #include "base/text.h"
@@ -123,6 +124,14 @@ static void reply_validators(struct request *r, const struct meta_object *o)
     s3_version_reply_read(r, o);
 }
 
+static void reply_range(struct request *r, const struct get *g)
+{
+    reply_header(r, "Content-Range", "bytes %llu-%llu/%llu",
+                 (unsigned long long)g->offset,
+                 (unsigned long long)(g->offset + g->left - 1),
+                 (unsigned long long)g->object.size_bytes);
+}
+
 static void reply_object_headers(struct request *r, const struct get *g,
                                  bool whole)
 {
@@ -151,10 +160,7 @@ static void reply_object_headers(struct request *r, const struct get *g,
         reply_header(r, "x-amz-mp-parts-count", "%u", g->object.parts);
     }
     if (!whole) {
-        reply_header(r, "Content-Range", "bytes %llu-%llu/%llu",
-                     (unsigned long long)g->offset,
-                     (unsigned long long)(g->offset + g->left - 1),
-                     (unsigned long long)g->object.size_bytes);
+        reply_range(r, g);
     }
     override_headers(r);
 }
@@ -356,6 +362,27 @@ static bool judge(struct request *r, const struct get *g)
         default:
             return true;
     }
+}
+
+int s3_get_plan(struct request *r, const struct meta_object *o,
+                uint64_t *offset, uint64_t *length)
+{
+    struct get g = {.object = *o};
+
+    CHECK(o->parts == 0);
+    if (!judge(r, &g) || !choose_bytes(r, &g)) {
+        return 0;
+    }
+    reply_validators(r, o);
+    reply_header_text(r, "Accept-Ranges", "bytes");
+    kept_headers_reply(r, o->attrs, o->attrs_len, false);
+    if (g.status == 206) {
+        reply_range(r, &g);
+    }
+    override_headers(r);
+    *offset = g.offset;
+    *length = g.left;
+    return g.status;
 }
 
 static struct get *get_new(struct request *r)

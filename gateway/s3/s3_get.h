@@ -6,6 +6,7 @@
 #define GODWIT_GATEWAY_S3_GET_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct err;
 struct meta_object;
@@ -22,5 +23,11 @@ const struct meta_object *s3_get_row(const struct request *r);
 void s3_get_answer(struct request *r);
 /* Like reply_err, for an error of store_get_take. */
 void s3_get_reply_err(struct request *r, int rc, const struct err *err);
+
+/* For an object that is in no catalogue: judges the request's conditions and
+ * range, and adds the reply's headers. Returns the status with which to send
+ * *@length bytes from *@offset, or 0 if a reply was made. */
+int s3_get_plan(struct request *r, const struct meta_object *o,
+                uint64_t *offset, uint64_t *length);
 
 #endif

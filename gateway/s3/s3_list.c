@@ -9,6 +9,8 @@
  * Source: AWS S3 API Reference, ListBuckets, ListObjects, ListObjectsV2,
  * ListObjectVersions, ListMultipartUploads.
  */
+#include "gateway/s3/s3_list.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,6 +36,7 @@
 
 struct listing {
     struct request *request;
+    s3_list_source *source; /* NULL: the catalogue */
     struct meta_list_query query;
     bool encode;  /* encoding-type=url */
     uint64_t max; /* as shown */
@@ -154,7 +157,7 @@ static void show_object(const struct listing *l, struct buf *b,
     xml_etag(b, "ETag", e->etag);
     show_checksum_kind(b, e);
     xml_u64(b, "Size", e->size_bytes);
-    if (l->owner) {
+    if (l->owner && l->source == NULL) {
         show_owner(l, b, e);
     }
     s3_attrs_show_class(e->attrs, e->attrs_len, b);
@@ -223,6 +226,9 @@ static bool read_page(const struct listing *l, struct meta_list *page,
     struct request *r = l->request;
     struct err err = {{0}};
 
+    if (l->source != NULL) {
+        return l->source(r, &l->query, page);
+    }
     if (l->query.max == 0) {
         return request_bucket(r, NULL);
     }
@@ -231,9 +237,9 @@ static bool read_page(const struct listing *l, struct meta_list *page,
 
 /* ---- ListObjects ---- */
 
-void s3_list_objects(struct request *r)
+void s3_list_from(struct request *r, s3_list_source *source)
 {
-    struct listing l = {.request = r, .owner = true};
+    struct listing l = {.request = r, .source = source, .owner = true};
     struct meta_list page = {0};
     const struct meta_list_entry *last;
     struct buf *b;
@@ -255,6 +261,11 @@ void s3_list_objects(struct request *r)
     show_entries(&l, b, &page, show_object);
     xml_close(b, "ListBucketResult");
     meta_list_free(&page);
+}
+
+void s3_list_objects(struct request *r)
+{
+    s3_list_from(r, NULL);
 }
 
 /* ---- ListObjectsV2 ---- */
@@ -303,16 +314,16 @@ static bool find_undone(struct request *r, const char *prefix, struct buf *out)
     return rc == ERR_NOT_FOUND || request_ok(r, rc, &err);
 }
 
-void s3_list_objects_v2(struct request *r)
+void s3_list_v2_from(struct request *r, s3_list_source *source)
 {
-    struct listing l = {.request = r};
+    struct listing l = {.request = r, .source = source};
     struct meta_list page = {0};
     const char *start_after = "";
     const struct meta_list_entry *last;
     struct buf *b, undone = {0};
 
     if (!v2_params(&l, &start_after) ||
-        !find_undone(r, l.query.prefix, &undone) ||
+        (source == NULL && !find_undone(r, l.query.prefix, &undone)) ||
         !read_page(&l, &page, meta_list_objects)) {
         goto out;
     }
@@ -338,6 +349,11 @@ void s3_list_objects_v2(struct request *r)
 out:
     buf_free(&undone);
     free(l.token);
+}
+
+void s3_list_objects_v2(struct request *r)
+{
+    s3_list_v2_from(r, NULL);
 }
 
 /* ---- ListObjectVersions ---- */

@@ -36,15 +36,14 @@
 #include "gateway/s3/s3_cors.h"
 #include "gateway/s3/s3_upload.h"
 #include "gateway/serve/http_internal.h"
+#include "gateway/serve/http_message.h"
 #include "gateway/serve/trace_line.h"
 #include "store/documents/replica_name.h"
 #include "store/identity/access.h"
-#include "store/identity/session.h"
 #include "store/logs/traffic.h"
 #include "store/upkeep/standing.h"
 
 #define DRAIN_MAX ((uint64_t)64 << 10) /* of a body that was refused */
-#define SEND_NOTHING 1
 
 /* ---- metrics ---- */
 
@@ -110,48 +109,15 @@ static uint64_t next_id(struct http_loop *l)
     return l->next_id += 0x9e3779b97f4a7c16u; /* even: never 0 */
 }
 
-/* A target as a proxy gets it, "http://host/path", without its head: RFC 9112
- * section 3.2.2 asks for that. */
-static const char *origin_form(const char *uri)
-{
-    const char *host = text_starts(uri, "http://")    ? uri + 7
-                       : text_starts(uri, "https://") ? uri + 8
-                                                      : NULL;
-    const char *path = host != NULL ? strchr(host, '/') : uri;
-
-    return path != NULL ? path : "/";
-}
-
-/* What of a request has to be zeroed. */
-#define REQUEST_ZEROED                \
-    (offsetof(struct request, auth) + \
-     offsetof(struct sigv4_auth, signed_headers) + 1)
-
 static struct request *request_new(struct http_loop *l, const char *uri)
 {
-    struct request *r = mem_realloc(NULL, sizeof *r);
-    char *mark;
-    uint64_t id = next_id(l);
+    struct request *r = http_message_new(uri, next_id(l));
 
-    memset(r, 0, REQUEST_ZEROED);
-    r->magic = REQUEST_MAGIC;
     r->gateway = l->http->gateway;
     r->store = r->gateway->store;
     r->http = l;
-    r->time_ms = clock_real_ms();
     r->date_ms = store_date_ms(r->store);
-    r->start_us = clock_mono_us();
     r->rate_mark_us = r->start_us;
-    text_hex(&id, sizeof id, r->id);
-    r->uri = mem_strdup(uri);
-    r->path = mem_strdup(origin_form(uri));
-    mark = strchr(r->path, '?');
-    if (mark != NULL) {
-        *mark = '\0';
-        r->query = mark + 1;
-    } else {
-        r->query = r->path + strlen(r->path);
-    }
     r->holds = 1;
     list_push(&l->requests, &r->node);
     return r;
@@ -160,34 +126,7 @@ static struct request *request_new(struct http_loop *l, const char *uri)
 static void request_free(struct request *r)
 {
     list_remove(&r->node);
-    if (r->response != NULL) { /* the client went before it was queued */
-        MHD_destroy_response(r->response);
-    }
-    if (r->stream_free != NULL) {
-        r->stream_free(r->stream);
-    }
-    if (r->state_free != NULL) {
-        r->state_free(r->state);
-    }
-    s3_upload_free(r->upload);
-    access_user_free(r->user);
-    session_free(r->session);
-    access_bucket_free(r->target);
-    for (size_t i = 0; i < r->param_count; i++) {
-        free(r->params[i].name);
-        free(r->params[i].value);
-    }
-    free(r->uri);
-    free(r->path);
-    free(r->key);
-    buf_free(&r->document);
-    buf_free(&r->values);
-    buf_free(&r->reply_headers);
-    buf_free(&r->error_more);
-    buf_free(&r->reply_body);
-    buf_free(&r->command);
-    r->magic = 0;
-    free(r);
+    http_message_free(r);
 }
 
 void request_hold(struct request *r)
@@ -307,33 +246,6 @@ static void to_text(void *text, const char *name, const char *value)
     buf_printf(text, "%s: %s\r\n", name, value);
 }
 
-/* Of a response that tells the length of a body but has none. */
-static ssize_t read_nothing(void *cls, uint64_t pos, char *out, size_t max)
-{
-    (void)cls;
-    (void)pos;
-    (void)out;
-    (void)max;
-    return MHD_CONTENT_READER_END_WITH_ERROR;
-}
-
-static bool is_bodyless(const struct request *r)
-{
-    return r->status == 304 || strcmp(r->method, "HEAD") == 0;
-}
-
-/* The length is that of the answer to a GET (RFC 9110, section 8.6), or 0 when
- * nobody knows it. It must not be MHD_SIZE_UNKNOWN: libmicrohttpd 0.9.75 then
- * sends the last chunk of a chunked body, which the client takes for the
- * beginning of its next answer. */
-static struct MHD_Response *new_bodyless(const struct request *r)
-{
-    uint64_t len = r->has_head_bytes ? r->head_bytes : r->reply_body.len;
-
-    return MHD_create_response_from_callback(len, SEND_NOTHING, read_nothing,
-                                             NULL, NULL);
-}
-
 /* The reply goes out. */
 static void note_answer(struct request *r)
 {
@@ -345,25 +257,14 @@ static void note_answer(struct request *r)
 /* Give the reply to libmicrohttpd. */
 static enum MHD_Result send_reply(struct request *r)
 {
-    struct MHD_Response *response = r->response;
+    struct MHD_Response *response;
     enum MHD_Result rc;
 
     note_answer(r);
-    if (response == NULL && is_bodyless(r)) {
-        response = new_bodyless(r);
-        CHECK(response != NULL);
-    }
-    if (response == NULL) {
-        size_t len;
-        uint8_t *data = buf_take(&r->reply_body, &len);
-        r->bytes_out += len;
-        response =
-            MHD_create_response_from_buffer(len, data, MHD_RESPMEM_MUST_FREE);
-        CHECK(response != NULL);
-    }
-    r->response = NULL;
+    response = http_message_response(r);
     /* Only a body that is all in memory has been counted by now. */
-    r->conn->promised = r->status != 204 && !is_bodyless(r) ? r->bytes_out : 0;
+    r->conn->promised =
+        r->status != 204 && !http_message_is_bodyless(r) ? r->bytes_out : 0;
     r->conn->head_is_next = true;
     request_move(r, REQUEST_SENDING);
     add_headers(r, to_response, response);
@@ -392,7 +293,7 @@ static void put_early(struct request *r, struct buf *text)
     to_text(text, "Date", text_http_date(clock_real_ms(), date));
     add_headers(r, to_text, text);
     buf_printf(text, "Content-Length: %zu\r\n\r\n", r->reply_body.len);
-    if (!is_bodyless(r)) {
+    if (!http_message_is_bodyless(r)) {
         buf_append(text, r->reply_body.data, r->reply_body.len);
         r->bytes_out += r->reply_body.len;
     }
@@ -436,7 +337,8 @@ static void on_penalty_served(struct loop_timer *t)
 static bool is_small_download(const struct request *r)
 {
     return (r->op == S3_OP_GetObject || r->op == S3_OP_Website) &&
-           r->error == S3_OK && r->response == NULL && !is_bodyless(r);
+           r->error == S3_OK && r->response == NULL &&
+           !http_message_is_bodyless(r);
 }
 
 /* There is a reply, and nothing more to come: it may go out, or who guesses at

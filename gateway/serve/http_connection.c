@@ -25,6 +25,7 @@
 #include "gateway/http/request.h"
 #include "gateway/serve/gate.h"
 #include "gateway/serve/http_internal.h"
+#include "gateway/serve/http_socket.h"
 
 /* Operators get in when S3 has all connections that there may be. */
 #define ADMIN_BEYOND 16
@@ -128,16 +129,14 @@ static void note_peer(struct http_connection *conn, bool https)
     if (a->sa_family == AF_INET) {
         const struct sockaddr_in *in = (const void *)a;
         address = &in->sin_addr;
-        conn->is_private = ntohl(in->sin_addr.s_addr) >> 24 == 127;
     } else if (a->sa_family == AF_INET6) {
         const struct sockaddr_in6 *in = (const void *)a;
         address = &in->sin6_addr;
-        conn->is_private = IN6_IS_ADDR_LOOPBACK(&in->sin6_addr);
     }
     if (address != NULL) {
         inet_ntop(a->sa_family, address, conn->address, sizeof conn->address);
     }
-    conn->is_private = conn->is_private || https;
+    conn->is_private = https || http_socket_is_loopback(a);
 }
 
 static void begin(struct http_loop *l, struct MHD_Connection *c,

@@ -24,6 +24,7 @@
 #include "gateway/s3/s3_post.h"
 #include "gateway/s3/s3_upload.h"
 #include "gateway/serve/http_internal.h"
+#include "gateway/serve/http_message.h"
 #include "store/documents/s3_names.h"
 
 struct header_walk {
@@ -230,6 +231,11 @@ static bool parse_target(struct request *r)
     p += len;
     p += *p == '/';
     return set_key(r, p);
+}
+
+bool http_message_parse(struct request *r)
+{
+    return check_headers(r) && parse_params(r) && parse_target(r);
 }
 
 static bool is_path_of(const struct s3_operation *o, const char *path)

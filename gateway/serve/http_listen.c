@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <microhttpd.h>
-#include <netdb.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +27,7 @@
 #include "gateway/s3/s3_upload.h"
 #include "gateway/serve/gate.h"
 #include "gateway/serve/http_internal.h"
+#include "gateway/serve/http_socket.h"
 #include "gateway/tls_auto.h"
 #include "gateway/tls_cert.h"
 
@@ -44,7 +44,6 @@ _Static_assert(REQUEST_HEADER_BYTES_MAX + 64 * REQUEST_HEADERS_MAX +
  * an upload, or few and answered by an object's, so it needs less. */
 #define DEVICE_MEMORY ((size_t)28 << 10)
 #define TICK_MS 1000
-#define BACKLOG 1024
 /* Without --connections: room for 10,000 agents with two each, beside others;
  * and the number below which a low limit on open files is worth a warning. */
 #define CONNECTIONS_MOST 30000
@@ -128,39 +127,6 @@ static void tls_options(const struct http *h, struct MHD_OptionItem *out)
     *out = (struct MHD_OptionItem){MHD_OPTION_END, 0, NULL};
 }
 
-/* A socket of each loop listens on the same port: the system spreads the work
- * of accepting over them. SO_REUSEPORT would also let another server share the
- * port. So the @first socket gets it only once it has won the port for itself.
- */
-static int listen_at(const struct sockaddr_storage *address, socklen_t len,
-                     bool first, int *out)
-{
-    int fd = socket(address->ss_family,
-                    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int on = 1;
-
-    if (fd < 0) {
-        return -1;
-    }
-    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (!first) {
-        setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
-    }
-    if (address->ss_family == AF_INET6) {
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
-    }
-    if (bind(fd, (const struct sockaddr *)address, len) != 0 ||
-        listen(fd, BACKLOG) != 0) {
-        int why = errno;
-        close(fd);
-        errno = why;
-        return -1;
-    }
-    setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
-    *out = fd;
-    return 0;
-}
-
 static struct MHD_Daemon *start_daemon(struct http_loop *l)
 {
     bool https = gateway_is_https(l->http->gateway);
@@ -197,6 +163,7 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
 {
     const struct server_options *o = h->gateway->store->options;
     struct http_loop *l = mem_alloc(sizeof *l);
+    enum http_port port = first ? HTTP_PORT_FIRST : HTTP_PORT_JOINED;
     int fd = -1;
 
     l->http = h;
@@ -206,7 +173,8 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
         free(l);
         return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
     }
-    if (address != NULL && listen_at(address, len, first, &fd) != 0 && first) {
+    if (address != NULL && http_socket_listen(address, len, port, &fd) != 0 &&
+        first) {
         int rc = err_errno(err, "listen on %s",
                            h->started == 0 ? o->listen : second_address(o));
         MHD_stop_daemon(l->daemon);
@@ -254,56 +222,6 @@ static void loop_close(struct http_loop *l)
     free(l);
 }
 
-/* "127.0.0.1:9000", "[::1]:9000", "host:9000". */
-static int resolve(const char *listen, struct sockaddr_storage *out,
-                   socklen_t *len, struct err *err)
-{
-    const char *colon = strrchr(listen, ':');
-    struct addrinfo hints = {.ai_family = AF_UNSPEC,
-                             .ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_PASSIVE};
-    struct addrinfo *found = NULL;
-    char *host;
-    size_t host_len;
-    int rc;
-
-    if (colon == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "listen: %s is not ADDR:PORT",
-                       listen);
-    }
-    host_len = (size_t)(colon - listen);
-    if (host_len >= 2 && listen[0] == '[' && colon[-1] == ']') {
-        host = mem_strndup(listen + 1, host_len - 2);
-    } else {
-        host = mem_strndup(listen, host_len);
-    }
-    rc = getaddrinfo(host[0] != '\0' ? host : NULL, colon + 1, &hints, &found);
-    free(host);
-    if (rc != 0) {
-        return err_set(err, rc == EAI_AGAIN ? ERR_UNAVAILABLE : ERR_BAD_INPUT,
-                       "listen: %s: %s", listen, gai_strerror(rc));
-    }
-    memcpy(out, found->ai_addr, found->ai_addrlen);
-    *len = found->ai_addrlen;
-    freeaddrinfo(found);
-    return 0;
-}
-
-/* With port 0 all loops must share the port that the first one got. */
-static char *learn_address(const struct http_loop *l,
-                           struct sockaddr_storage *address)
-{
-    socklen_t len = sizeof *address;
-    char host[NI_MAXHOST], port[NI_MAXSERV];
-
-    CHECK(getsockname(l->acceptor.fd.fd, (struct sockaddr *)address, &len) ==
-          0);
-    CHECK(getnameinfo((struct sockaddr *)address, len, host, sizeof host, port,
-                      sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0);
-    return mem_printf(address->ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s",
-                      host, port);
-}
-
 /* Spares a server whose port is taken the work of opening its store. */
 static int check_port_free(const struct sockaddr_storage *address,
                            socklen_t len, const char *where, struct err *err)
@@ -328,7 +246,7 @@ static int check_address(const char *listen, struct err *err)
 {
     struct sockaddr_storage address = {0};
     socklen_t len = 0;
-    int rc = resolve(listen, &address, &len, err);
+    int rc = http_socket_resolve(listen, &address, &len, err);
 
     return rc != 0 ? rc : check_port_free(&address, len, listen, err);
 }
@@ -351,7 +269,7 @@ static int start_admin(struct http *h, struct err *err)
     struct sockaddr_storage address = {0};
     struct http_loop *l;
     socklen_t len = 0;
-    int rc = resolve(listen, &address, &len, err);
+    int rc = http_socket_resolve(listen, &address, &len, err);
 
     if (rc == 0) {
         rc = loop_start(h, &address, len, true, &l, err);
@@ -360,7 +278,7 @@ static int start_admin(struct http *h, struct err *err)
         return err_wrap(err, rc, "admin-listen");
     }
     l->is_admin = true;
-    h->admin_address = learn_address(l, &address);
+    h->admin_address = http_socket_address(l->acceptor.fd.fd, &address);
     h->loops[h->started++] = l;
     return 0;
 }
@@ -438,12 +356,14 @@ int http_open(struct gateway *g, struct http **out, struct err *err)
     h->files = files_max();
     h->gate = new_gate(o, h->files);
     h->count = want < LOOPS_MAX ? want : LOOPS_MAX;
-    rc = resolve(o->listen, &address, &len, err);
+    rc = http_socket_resolve(o->listen, &address, &len, err);
     while (rc == 0 && h->started < h->count) {
         rc = loop_start(h, &address, len, h->started == 0,
                         &h->loops[h->started], err);
         if (rc == 0 && h->started++ == 0) {
-            h->address = learn_address(h->loops[0], &address);
+            /* With port 0, all loops share the port that this one got. */
+            h->address =
+                http_socket_address(h->loops[0]->acceptor.fd.fd, &address);
         }
     }
     if (rc == 0 && g->tls != NULL) {

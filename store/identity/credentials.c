@@ -27,10 +27,9 @@ static void random_text(char *out, size_t len, const char *alphabet)
     out[len] = '\0';
 }
 
-int credentials_save(const char *data, const struct credentials *keys,
-                     size_t count, struct err *err)
+int credentials_write(const char *path, const struct credentials *keys,
+                      size_t count, struct err *err)
 {
-    char *path = mem_printf("%s/credentials", data);
     struct buf text = {0};
     int rc;
 
@@ -43,6 +42,15 @@ int credentials_save(const char *data, const struct credentials *keys,
     }
     rc = fs_write(path, text.data, text.len, 0600, err);
     buf_wipe(&text);
+    return rc;
+}
+
+int credentials_save(const char *data, const struct credentials *keys,
+                     size_t count, struct err *err)
+{
+    char *path = mem_printf("%s/credentials", data);
+    int rc = credentials_write(path, keys, count, err);
+
     free(path);
     return rc;
 }
@@ -159,13 +167,18 @@ static int read_all(const char *data, struct root_credentials *out,
     return rc;
 }
 
+void credentials_generate(struct credentials *c)
+{
+    c->access_key = mem_alloc(ACCESS_KEY_LEN + 1);
+    c->secret_key = mem_alloc(SECRET_KEY_LEN + 1);
+    credentials_draw(c->access_key, c->secret_key);
+}
+
 static int make(const char *data, struct root_credentials *out, struct err *err)
 {
     struct credentials *c = &out->keys[out->count++];
 
-    c->access_key = mem_alloc(ACCESS_KEY_LEN + 1);
-    c->secret_key = mem_alloc(SECRET_KEY_LEN + 1);
-    credentials_draw(c->access_key, c->secret_key);
+    credentials_generate(c);
     return credentials_save(data, c, 1, err);
 }
 

@@ -22,8 +22,13 @@ void credentials_reload(struct store *store);
 /* Writes one or two key pairs, the newest first, to DATA/credentials. */
 int credentials_save(const char *data, const struct credentials *keys,
                      size_t count, struct err *err);
+/* The same to any file. */
+int credentials_write(const char *path, const struct credentials *keys,
+                      size_t count, struct err *err);
 
 /* Generates a random access key of 20 characters and a secret of 40. */
 void credentials_draw(char access_key[21], char secret_key[41]);
+/* The same into an empty @c; free it with credentials_free. */
+void credentials_generate(struct credentials *c);
 
 #endif

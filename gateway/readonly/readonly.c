@@ -1,0 +1,256 @@
+#include "gateway/readonly/readonly.h"
+
+#include <microhttpd.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "gateway/access/s3_auth.h"
+#include "gateway/http/request.h"
+#include "gateway/readonly/readonly_s3.h"
+#include "gateway/serve/http_internal.h"
+#include "gateway/serve/http_message.h"
+#include "gateway/serve/http_socket.h"
+#include "gateway/tls_cert.h"
+#include "gateway/tls_files.h"
+#include "store/options.h"
+
+#define READONLY_MAGIC 0x47524f31u
+#define CONNECTION_MEMORY ((size_t)64 << 10) /* the longest headers fit */
+#define IDLE_S 30u
+#define PAUSE_S \
+    3600u /* within an answer: a player that is paused reads nothing */
+/* Otherwise the kernel would take megabytes that a player never reads. */
+#define UNSENT_MAX (32 << 10)
+
+struct readonly {
+    uint32_t magic;
+    struct readonly_options options;
+    struct tls_files *tls; /* NULL: plain HTTP */
+    struct MHD_Daemon *daemon;
+    char *url;
+};
+
+/* ---- requests ---- */
+
+/* The latest target as it was sent, which is what a signature covers. The
+ * connection owns it, because a malformed request is never completed. */
+static struct buf *uri_of(struct MHD_Connection *c)
+{
+    return MHD_get_connection_info(c, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
+        ->socket_context;
+}
+
+static void on_connection(void *arg, struct MHD_Connection *c, void **uri,
+                          enum MHD_ConnectionNotificationCode code)
+{
+    (void)arg;
+    (void)c;
+    if (code == MHD_CONNECTION_NOTIFY_STARTED) {
+        *uri = mem_alloc(sizeof(struct buf));
+    } else {
+        buf_free(*uri);
+        free(*uri);
+    }
+}
+
+static void *on_uri(void *arg, const char *uri, struct MHD_Connection *c)
+{
+    (void)arg;
+    buf_clear(uri_of(c));
+    buf_printf(uri_of(c), "%s", uri != NULL ? uri : "");
+    return NULL;
+}
+
+static enum MHD_Result send_reply(struct request *r)
+{
+    struct MHD_Response *response = http_message_response(r);
+    enum MHD_Result result;
+
+    reply_header_text(r, "x-amz-request-id", r->id);
+    for (size_t at = 0; at < r->reply_headers.len;) {
+        const char *name = (const char *)r->reply_headers.data + at;
+        const char *value = name + strlen(name) + 1;
+
+        MHD_add_response_header(response, name, value);
+        at += strlen(name) + 1 + strlen(value) + 1;
+    }
+    result = MHD_queue_response(r->connection, (unsigned)r->status, response);
+    MHD_destroy_response(response);
+    return result;
+}
+
+static enum MHD_Result answer(struct readonly_options *o,
+                              struct MHD_Connection *c, const char *method)
+{
+    struct request *r =
+        http_message_new((const char *)uri_of(c)->data, rng_u64());
+    enum MHD_Result result;
+
+    r->connection = c;
+    r->method = method;
+    if (http_message_parse(r) &&
+        s3_authenticate_key(r, o->access_key, o->secret_key)) {
+        MHD_set_connection_option(c, MHD_CONNECTION_OPTION_TIMEOUT, PAUSE_S);
+        readonly_s3_answer(r, &o->source);
+    }
+    CHECK(r->status != 0);
+    result = send_reply(r);
+    http_message_free(r);
+    return result;
+}
+
+/* An answer at the first call ends the connection. So only a client that waits
+ * before it sends a body gets one then. Other bodies are discarded. */
+static enum MHD_Result on_request(void *arg, struct MHD_Connection *c,
+                                  const char *url, const char *method,
+                                  const char *version, const char *data,
+                                  size_t *len, void **seen)
+{
+    struct readonly *e = arg;
+    bool is_first = *seen == NULL;
+    bool waits =
+        MHD_lookup_connection_value(c, MHD_HEADER_KIND, "Expect") != NULL;
+
+    (void)url;
+    (void)version;
+    (void)data;
+    CHECK_OBJ(e, READONLY_MAGIC);
+    *seen = e;
+    if (*len > 0 || (is_first && !waits)) {
+        *len = 0;
+        return MHD_YES;
+    }
+    return answer(&e->options, c, method);
+}
+
+static void on_completed(void *arg, struct MHD_Connection *c, void **seen,
+                         enum MHD_RequestTerminationCode code)
+{
+    (void)arg;
+    (void)seen;
+    if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK) {
+        MHD_set_connection_option(c, MHD_CONNECTION_OPTION_TIMEOUT, IDLE_S);
+    }
+}
+
+/* ---- start and stop ---- */
+
+static int open_tls(struct readonly *e, struct err *err)
+{
+    const struct server_options files = {.tls_cert = e->options.tls_cert,
+                                         .tls_key = e->options.tls_key};
+    int rc = tls_files_open(&files, &e->tls, err);
+
+    if (rc == 0) {
+        tls_files_start(e->tls, NULL);
+    }
+    return rc;
+}
+
+static int open_socket(struct readonly *e, int *fd, struct err *err)
+{
+    const char *listen = e->options.listen;
+    struct sockaddr_storage address = {0};
+    socklen_t len = 0;
+    int unsent = UNSENT_MAX;
+    char *text;
+    int rc = http_socket_resolve(listen, &address, &len, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (e->tls == NULL &&
+        !http_socket_is_loopback((struct sockaddr *)&address)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--listen: %s is not a loopback address, so it needs "
+                       "--tls-cert and --tls-key",
+                       listen);
+    }
+    if (http_socket_listen(&address, len, HTTP_PORT_ALONE, fd) != 0) {
+        return err_errno(err, "listen on %s", listen);
+    }
+    setsockopt(*fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
+    text = http_socket_address(*fd, &address);
+    e->url = mem_printf("%s://%s", e->tls != NULL ? "https" : "http", text);
+    free(text);
+    return 0;
+}
+
+static int start_daemon(struct readonly *e, struct err *err)
+{
+    struct MHD_OptionItem tls[] = {
+        {MHD_OPTION_HTTPS_CERT_CALLBACK, 0, tls_cert_callback()},
+        {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)http_handshake_priorities()},
+        {MHD_OPTION_END, 0, NULL}};
+    unsigned flags = MHD_USE_THREAD_PER_CONNECTION |
+                     MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
+    int fd = -1;
+    int rc = open_socket(e, &fd, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (e->tls != NULL) {
+        flags |= MHD_USE_TLS;
+    } else {
+        tls[0].option = MHD_OPTION_END;
+    }
+    e->daemon = MHD_start_daemon(
+        flags, 0, NULL, NULL, on_request, e, MHD_OPTION_LISTEN_SOCKET, fd,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY,
+        MHD_OPTION_CONNECTION_LIMIT, READONLY_CONNECTIONS_MAX,
+        MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, MHD_OPTION_STRICT_FOR_CLIENT, 1,
+        MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL, MHD_OPTION_NOTIFY_COMPLETED,
+        on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
+        MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+    if (e->daemon == NULL) {
+        return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
+    }
+    return 0;
+}
+
+int readonly_start(const struct readonly_options *o, struct readonly **out,
+                   struct err *err)
+{
+    struct readonly *e = mem_alloc(sizeof *e);
+    int rc = 0;
+
+    CHECK((o->tls_cert == NULL) == (o->tls_key == NULL));
+    CHECK(o->secret_key[0] != '\0');
+    e->magic = READONLY_MAGIC;
+    e->options = *o;
+    if (o->tls_cert != NULL) {
+        rc = open_tls(e, err);
+    }
+    if (rc == 0) {
+        rc = start_daemon(e, err);
+    }
+    if (rc != 0) {
+        readonly_stop(e);
+        return rc;
+    }
+    *out = e;
+    return 0;
+}
+
+void readonly_stop(struct readonly *e)
+{
+    if (e->daemon != NULL) {
+        MHD_stop_daemon(e->daemon);
+    }
+    tls_cert_leave(TLS_OPERATOR);
+    tls_files_free(e->tls);
+    tls_cert_close();
+    free(e->url);
+    free(e);
+}
+
+const char *readonly_url(const struct readonly *e)
+{
+    return e->url;
+}
