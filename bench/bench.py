@@ -643,6 +643,12 @@ def bench_moves():
                      DEFAULTS, ROUNDS)
 
 
+def bench_proxy():
+    """Sealed objects through the decrypting proxy."""
+    import of_proxy
+    of_proxy.measure(Result("proxy", "The decrypting proxy, against godwit cat"), ROUNDS)
+
+
 def bench_readings():
     """Sealed readings as a table."""
     import of_readings
@@ -684,7 +690,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links, "fleet": bench_fleet,
            "moves": bench_moves, "ceilings": bench_ceilings,
-           "readings": bench_readings, "growth": bench_growth,
+           "readings": bench_readings, "proxy": bench_proxy, "growth": bench_growth,
            "sync": bench_sync, "checksums": bench_checksums,
            "hardening": bench_hardening, **SIZE}
 

@@ -4,7 +4,7 @@
 #
 # NAME: codec small large memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves peers peers-cluster
-# ceilings growth readings sync checksums hardening fleet;
+# ceilings growth readings proxy sync checksums hardening fleet;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.
@@ -19,6 +19,7 @@
 # peers measures with TLS and without, and leaves the README alone if its rounds are
 # shorter than 3 s. BENCH_PLAIN (all; for example MinIO,nginx) names the peers that also
 # run without TLS, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets.
+# proxy needs ffmpeg, and takes BENCH_LARGE_MIB as the size of its video.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
 # the sizes of its fleets.
 # size-census needs Chromium and about 45 GB; CENSUS_OBJECTS has its two sizes.

@@ -79,7 +79,7 @@ int cli_as_minio(int argc, char **argv);
     X(account) X(user) X(access) X(key) X(group) X(kms)                       \
     X(event) X(erase) X(receipt) X(audit) X(edge) X(token) X(node) X(drive)   \
     X(catalogue) X(bucket) X(clock) X(cluster) X(job) X(identity) X(seal)     \
-    X(open_command) X(reseal)                                                 \
+    X(open_command) X(reseal) X(proxy)                                        \
     X(verify) X(bench) X(simulate) X(policy) X(remote)                        \
     X(link) X(site) X(move) X(provider) X(usage_command) X(limit) X(class)  \
     X(apply) X(completion)

@@ -13,7 +13,7 @@ import pytest
 from rig.cluster import netlab
 from rig.edge import readers
 from rig.documented import BARE, DEVICES, NEEDS_OWN_MACHINE, OPERATING, ROOT, Documents, Machine
-from rig.util import eventually
+from rig.util import eventually, need
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
                                 reason=str(netlab.why_not()))
@@ -931,6 +931,20 @@ def test_sync(machines):
     assert m.run("SYNC.md", "godwit cat", {"ID": first}) == "1\n"
     m.run("SYNC.md", "godwit cp --version-id", {"ID": first})
     assert m.sh("godwit cat s3://photos/a.jpg") == "1\n"
+
+
+def test_from_a_camera_to_playback(machines):
+    script = docs.pasted("CAMERA.md")
+    need("ffmpeg")
+    m = machines()
+    m.sh(f"mkdir bare; ln -s $(which godwit godwit-edge {' '.join(BARE)}) bare")
+    out = m.sh("exec 2>&1\n" + script)
+    assert "NOT FOUND" not in out
+    shown = re.findall(r"^```\n(.*?)^```", docs.texts["CAMERA.md"], re.M | re.S)
+    assert shown and all(text in out for text in shown), out
+    m.sh("godwit open sealed.bin --identity owner.key --output clip.mp4 && "
+         "ffmpeg -v error -ss 7 -i clip.mp4 -frames:v 1 same.png && cmp frame.png same.png")
+    assert m.sh("grep -rlF ftypisom .") == "./clip.mp4\n"
 
 
 def test_nothing_is_left():

@@ -7,7 +7,7 @@ READING = {
     "completion zsh", "diagnose", "du", "edge groups", "edge keygen", "edge sign", "event refused", "explain",
     "find", "identity add", "move status", "open", "policy check", "policy diff", "policy dry-run",
     "policy explain", "policy template encrypted", "policy template expiring", "policy template personal",
-    "policy template records", "provider test", "readings", "receipt get", "receipt key", "seal", "share",
+    "policy template records", "provider test", "proxy", "readings", "receipt get", "receipt key", "seal", "share",
     "simulate", "stat", "status", "support", "trace", "usage", "help", "man", "version",
 }
 

@@ -20,7 +20,7 @@ from rig.util import blob, eventually
 
 # They work on objects with the user's keys, or need no server.
 WITHOUT_DATA = set("""mb rb ls find cp mv sync du cat rm stat share readings reseal bench identity seal
-    open simulate completion help man version""".split())
+    open proxy simulate completion help man version""".split())
 
 # "NAME = " keeps the first document for later lines. "!" marks what this one server must refuse, "~"
 # what is repeated until it succeeds, and "-" a listing that is empty.
@@ -97,7 +97,7 @@ def documents(text):
 
 
 def test_the_story_has_every_subcommand():
-    lines = [line.split() for _, _, line in steps(STORY + STOPPED.lstrip())] + [["server"]]
+    lines = [line.split() for _, _, line in steps(STORY + STOPPED.lstrip())] + [["server"], ["proxy"]]
     assert [(name, *form) for name in helps() for form in forms(name)
             if not any(words[:len(form) + 1] == [name, *form] for words in lines)] == []
 

@@ -1,0 +1,187 @@
+/* godwit proxy: a read-only S3 endpoint that opens sealed objects. */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/names.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/proxy/plain_view.h"
+#include "cli/transfer/unseal.h"
+#include "client/credentials.h"
+#include "client/s3_client.h"
+#include "gateway/readonly/readonly.h"
+#include "store/identity/credentials.h"
+
+#define SECRET_MIN 16 /* characters; nothing slows down a guesser */
+
+struct options {
+    struct cli_options common;
+    char *identity, *names, *credentials;
+    char *listen, *tls_cert, *tls_key;
+};
+
+static const struct config_row table[] = {
+    CLI_TEXT("identity", identity, "FILE",
+             "Open sealed objects with the identities in FILE. Required."),
+    CLI_TEXT("credentials", credentials, "FILE",
+             "The access key that clients must sign with, in the format of "
+             "~/.aws/credentials. If FILE is missing, it is created with a new "
+             "key. Required."),
+    CLI_TEXT("names", names, "FILE",
+             "Serve only the objects whose names are sealed with the first "
+             "identity in FILE, under their plain names."),
+    CLI_ROW(struct options, "listen", STRING, listen, "127.0.0.1:9070", 0, 0,
+            "ADDR:PORT",
+            "Address to serve. Any but the loopback needs --tls-cert."),
+    CLI_TEXT("tls-cert", tls_cert, "FILE",
+             "Serve HTTPS with this certificate chain (PEM). It is reloaded "
+             "when it changes."),
+    CLI_TEXT("tls-key", tls_key, "FILE",
+             "The private key of --tls-cert (PEM)."),
+    CLI_ROW_JSON_AS(struct options, "Print the address as JSON."),
+    CLI_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
+struct secrets {
+    struct unseal_identities identities;
+    struct seal_names names;
+    struct credentials store, clients;
+};
+
+static int read_client_key(const char *path, struct secrets *s, struct err *err)
+{
+    int rc;
+
+    if (fs_lacks(path)) {
+        credentials_generate(&s->clients);
+        return credentials_write(path, &s->clients, 1, err);
+    }
+    rc = credentials_of_file(path, &s->clients, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (strcmp(s->clients.secret_key, s->store.secret_key) == 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s has the key that is used for the store; the proxy "
+                       "needs one of its own, which no server knows",
+                       path);
+    }
+    if (strlen(s->clients.secret_key) < SECRET_MIN) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: the secret key must have at least %d characters",
+                       path, SECRET_MIN);
+    }
+    return 0;
+}
+
+static int read_secrets(const struct options *o, struct secrets *s,
+                        struct err *err)
+{
+    int rc = unseal_read_identities(o->identity, &s->identities, err);
+
+    if (rc == 0 && o->names != NULL) {
+        rc = unseal_read_names(o->names, &s->names, err);
+    }
+    if (rc == 0) {
+        rc = cli_credentials(&o->common, &s->store, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    rc = read_client_key(o->credentials, s, err);
+    return rc == 0 ? 0 : err_wrap(err, rc, "--credentials");
+}
+
+static int serve(const struct options *o, const struct secrets *s,
+                 struct s3_client *client, struct err *err)
+{
+    struct plain_view *view = plain_view_new(
+        client, &s->identities, o->names != NULL ? &s->names : NULL);
+    const struct readonly_options how = {.listen = o->listen,
+                                         .tls_cert = o->tls_cert,
+                                         .tls_key = o->tls_key,
+                                         .access_key = s->clients.access_key,
+                                         .secret_key = s->clients.secret_key,
+                                         .source = plain_view_source(view)};
+    struct readonly *endpoint;
+    sigset_t ends;
+    int rc, number;
+
+    sigemptyset(&ends);
+    sigaddset(&ends, SIGINT);
+    sigaddset(&ends, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &ends, NULL); /* before any thread is made */
+    rc = readonly_start(&how, &endpoint, err);
+    if (rc == 0) {
+        const char *url = readonly_url(endpoint);
+
+        if (result_texts(o->common.json, STRINGS("endpoint", url, "credentials",
+                                                 o->credentials))) {
+            printf("Serving plaintext at %s, for the key in %s\n", url,
+                   o->credentials);
+        }
+        fflush(stdout);
+        CHECK(sigwait(&ends, &number) == 0);
+        s3_client_break(client);
+        readonly_stop(endpoint);
+    }
+    plain_view_free(view);
+    return rc;
+}
+
+static int act(void *options, int rest, char **argv, struct err *err)
+{
+    const struct options *o = options;
+    struct secrets s = {.identities.count = 0};
+    struct s3_client *client = NULL;
+    int rc;
+
+    (void)rest;
+    (void)argv;
+    if (o->identity == NULL || o->credentials == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--identity FILE and --credentials FILE are required; "
+                       "the second file is created if it is missing");
+    }
+    if ((o->tls_cert == NULL) != (o->tls_key == NULL)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--tls-cert and --tls-key must be given together");
+    }
+    rc = read_secrets(o, &s, err);
+    if (rc == 0) {
+        rc = cli_open(&o->common, &client, err);
+    }
+    if (rc == 0) {
+        prctl(PR_SET_DUMPABLE, 0); /* a core dump would hold plaintext */
+        rc = serve(o, &s, client, err);
+    }
+    s3_client_free(client);
+    unseal_identities_free(&s.identities);
+    mem_wipe(&s.names, sizeof s.names);
+    credentials_free(&s.store);
+    credentials_free(&s.clients);
+    return rc;
+}
+
+const struct cli_command cli_proxy = {
+    "proxy",
+    "[options] --identity FILE --credentials FILE",
+    "serve sealed objects as plaintext to any S3 client",
+    "Serve a read-only S3 endpoint that decrypts the sealed objects of the "
+    "store at --endpoint. Run it where the owner's identity is: the store sees "
+    "neither that key nor any plaintext, and no plaintext is written to "
+    "disk.\n\n"
+    "Clients can list, HEAD and GET, with ranges and presigned links. They "
+    "sign with the key in --credentials, and can read whatever this command "
+    "may read at the store. An object that is damaged, not sealed, or sealed "
+    "to others gives an error (docs/reference/PROXY.md).",
+    table,
+    CLI_ACT(act, struct options, 0, 0),
+};
