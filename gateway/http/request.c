@@ -505,7 +505,7 @@ void request_say_who(struct request *r)
 int request_propose_wait(struct request *r, struct meta_proposal *p,
                          struct err *err)
 {
-    revocation_add_option(r->store->meta, &r->command, r->time_ms);
+    revocation_add_option(&r->command, meta_format(r->store->meta), r->time_ms);
     request_say_who(r);
     return meta_propose_wait(r->store->meta, &r->command, p, err);
 }

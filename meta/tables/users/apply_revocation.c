@@ -1,7 +1,6 @@
 /* Writes the ledger of revocations (meta/tables/users/revocation.h). */
 #include "base/check.h"
 #include "meta/apply/apply_step.h"
-#include "meta/meta.h"
 #include "meta/tables/users/revocation.h"
 
 /* Each has the last three arguments of revocation_name as its columns. */
@@ -34,14 +33,14 @@ static bool changes_access(enum command_type type)
     }
 }
 
-void revocation_add_option(struct meta *m, struct buf *command,
+void revocation_add_option(struct buf *command, uint32_t format,
                            uint64_t time_ms)
 {
     struct command c;
 
     /* The first byte is the type, so an upload is not decoded for this. */
     if (command->len > 0 && changes_access(command->data[0]) &&
-        meta_format(m) >= META_FORMAT_REVOCATIONS &&
+        format >= META_FORMAT_REVOCATIONS &&
         command_decode(command->data, command->len, &c, NULL) == 0 &&
         c.more.actor.p == NULL) {
         command_add_more(command, 0,

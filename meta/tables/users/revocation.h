@@ -21,7 +21,6 @@
 #include "meta/tables/replication/command_site.h"
 
 struct err;
-struct meta;
 struct meta_db;
 struct step;
 
@@ -73,9 +72,9 @@ void revocation_make(const char *name, uint64_t stamp, bool revokes,
 
 /* ---- apply_revocation.c ---- */
 
-/* If @command changes a user, a group or a key, and all servers keep the
- * ledger, this adds the option that records the change there. */
-void revocation_add_option(struct meta *m, struct buf *command,
+/* If @command changes a user, a group or a key, and the cluster's @format has
+ * the ledger, this adds the option that records the change there. */
+void revocation_add_option(struct buf *command, uint32_t format,
                            uint64_t time_ms);
 
 enum revocation_event {
