@@ -99,12 +99,58 @@ static int put_in_account(struct request *r, const char *name, bool create,
     return admin_identity_error(r, rc, err);
 }
 
+/* A policy needs a statement, and everybody may ask who they are. */
+#define NO_RIGHTS                                                           \
+    "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Sid\":\"LeftItsGroup\"," \
+    "\"Effect\":\"Allow\",\"Action\":\"sts:GetCallerIdentity\","            \
+    "\"Resource\":\"*\"}]}"
+
+/* Does nothing if the account has got a policy in the meantime, or is gone. */
+static int give_empty_policy(struct request *r, const char *account,
+                             struct err *err)
+{
+    int rc;
+
+    COMMAND(&r->command, USER_PUT, .name = bytes_of(account),
+            .mode = COMMAND_PUT_REPLACE, .read = bytes_of(""),
+            .policy = bytes_of(NO_RIGHTS), .time_ms = r->time_ms);
+    rc = request_propose_wait(r, NULL, err);
+    buf_clear(&r->command);
+    return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* An account without any policy has an owner's rights. So before the member
+ * @user, or every member if that is NULL, loses the policy of the group @name,
+ * it gets one of its own that adds no right. */
+static int keep_restricted(struct request *r, const char *name,
+                           const char *user, struct err *err)
+{
+    struct meta_user group = {.policy = NULL}, *members = NULL;
+    bool holds_accounts = strchr(name, '/') == NULL;
+    size_t count = 0;
+    int rc = meta_group_get(r->store->meta, name, &group, err);
+
+    if (rc == 0 && holds_accounts && group.policy != NULL) {
+        rc = meta_group_members(r->store->meta, name, &members, &count, err);
+    }
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (members[i].policy == NULL &&
+            (user == NULL || strcmp(user, members[i].name) == 0)) {
+            rc = give_empty_policy(r, members[i].name, err);
+        }
+    }
+    iam_call_free_rows(members, count);
+    meta_user_free(&group);
+    return rc == ERR_NOT_FOUND ? 0 : rc; /* the change itself reports that */
+}
+
 /* A new group; or, with ?update, another policy. */
 int admin_group_put(struct request *r, struct err *err)
 {
     const char *name = request_param_text(r, "name");
     const struct buf *policy = &r->document;
     bool create = request_param(r, "update") == NULL;
+    int rc;
     bool in_account = strchr(name, '/') != NULL;
 
     if (!in_account && check_name(name, err) != 0) {
@@ -117,6 +163,10 @@ int admin_group_put(struct request *r, struct err *err)
     if (policy->len > 0 &&
         iam_check_arns(policy->data, policy->len, err) != 0) {
         return admin_refuse(r, S3_MalformedPolicy, "policy: %s", err->text);
+    }
+    rc = !create && policy->len == 0 ? keep_restricted(r, name, NULL, err) : 0;
+    if (rc != 0) {
+        return rc;
     }
     policy_lint_reply(r, policy->data, policy->len);
     if (in_account) {
@@ -132,10 +182,15 @@ int admin_group_put(struct request *r, struct err *err)
 int admin_group_remove(struct request *r, struct err *err)
 {
     const char *name = request_param_text(r, "name");
+    int rc;
 
     if (name[0] == '\0' || strlen(name) > META_USER_MAX) {
         return err_set(err, ERR_BAD_INPUT,
                        "name: the group's name is missing or too long");
+    }
+    rc = keep_restricted(r, name, NULL, err);
+    if (rc != 0) {
+        return rc;
     }
     COMMAND(&r->command, GROUP_REMOVE, .name = bytes_of(name));
     return admin_propose(r, name);
@@ -193,6 +248,10 @@ static int set_member(struct request *r, bool in, struct err *err)
     rc = find_member(r, name, request_param_text(r, "user"), &user, err);
     if (rc != 0) {
         return admin_identity_error(r, rc, err);
+    }
+    rc = in ? 0 : keep_restricted(r, name, user.row, err);
+    if (rc != 0) {
+        return rc;
     }
     COMMAND(&r->command, GROUP_MEMBER, .group = bytes_of(name),
             .user = bytes_of(user.row), .in = in);

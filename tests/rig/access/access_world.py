@@ -463,6 +463,8 @@ class World:
         elif not group or not self.iam("RemoveUserFromGroup" if leaves else "AddUserToGroup",
                                        group, UserName=who.name):
             return
+        if leaves and group.policies and not (who.within or who.policies):
+            who.policies = {"first": []}  # it stays restricted
         who.groups = [] if leaves else [group]
 
     def add_key(self, who=None, name=None, policy=None):
