@@ -31,6 +31,7 @@
 #include "base/err.h"
 #include "meta/command/command.h"
 #include "meta/command/partition.h"
+#include "policy/version_lock.h"
 
 struct meta;
 struct net;
@@ -311,6 +312,11 @@ struct meta_object {
     /* True for a delete marker, which has only a version and a time. */
     bool is_marker;
     bool is_replica; /* replicated from elsewhere (command_link.h) */
+    /* What Object Lock alone locks, and what it and the bucket's policy do. */
+    struct version_lock own_lock, whole_lock;
+    /* True if no link has queued what the policy now adds (rule_lock.h). */
+    bool has_unqueued_lock;
+    /* The next four fields are @whole_lock as S3 shows it. */
     bool hold;
     /* True if the legal hold (@hold) was explicitly turned on or off. */
     bool hold_said;

@@ -61,25 +61,65 @@ void store_policy_care(const struct store_policy *p, const void *key,
     }
 }
 
+static struct version_lock lock_of(const struct store_care *c,
+                                   uint64_t modified_ms)
+{
+    uint64_t until_ms = modified_ms + c->minimum_ms;
+
+    return (struct version_lock){
+        .hold = c->hold_by != NULL,
+        .compliance_ms = c->mode == STORE_MODE_COMPLIANCE ? until_ms : 0,
+        .governance_ms = c->mode == STORE_MODE_GOVERNANCE ? until_ms : 0};
+}
+
+struct version_lock store_policy_lock(const struct store_policy *p,
+                                      const void *key, size_t key_len,
+                                      uint64_t modified_ms)
+{
+    struct store_care care;
+
+    store_policy_care(p, key, key_len, &care);
+    return lock_of(&care, modified_ms);
+}
+
+/* No key below a prefix is locked less than the prefix itself. */
+struct version_lock store_policy_unlocks(const struct store_rule *rule,
+                                         const struct store_policy *new)
+{
+    struct store_care alone = {.minimum_ms = 0};
+
+    add_rule(&alone, rule);
+    return version_lock_beyond(
+        lock_of(&alone, 0),
+        store_policy_lock(new, rule->prefix, strlen(rule->prefix), 0), 0);
+}
+
+bool store_policy_ends_lock(const struct store_rule *rule,
+                            const struct store_policy *new)
+{
+    static const struct version_lock none;
+
+    return version_lock_exceeds(store_policy_unlocks(rule, new), none, 0);
+}
+
 static void judge_kept(const struct store_care *c,
                        const struct store_version *v, uint64_t now_ms,
                        struct store_verdict *out)
 {
-    uint64_t rule_ms = c->minimum_ms > 0 ? v->modified_ms + c->minimum_ms : 0;
+    struct version_lock all =
+        version_lock_union(v->own, lock_of(c, v->modified_ms));
+    uint64_t until_ms = version_lock_until(all, false, now_ms);
 
-    if (v->hold || c->hold_by != NULL) {
+    if (all.hold) {
         out->kept = STORE_KEPT_HOLD;
-        out->kept_by = v->hold ? NULL : c->hold_by;
-    } else if (v->mode != STORE_MODE_NONE && v->retain_ms > now_ms &&
-               v->retain_ms >= rule_ms) {
+        out->kept_by = v->own.hold ? NULL : c->hold_by;
+    } else if (until_ms != 0) {
+        bool own = until_ms == version_lock_until(v->own, false, now_ms);
         out->kept = STORE_KEPT_RETENTION;
-        out->until_ms = v->retain_ms;
-        out->mode = v->mode;
-    } else if (rule_ms > now_ms) {
-        out->kept = STORE_KEPT_RETENTION;
-        out->until_ms = rule_ms;
-        out->mode = c->mode;
-        out->kept_by = c->minimum_by;
+        out->until_ms = until_ms;
+        out->mode = until_ms == all.compliance_ms ? STORE_MODE_COMPLIANCE
+                                                  : STORE_MODE_GOVERNANCE;
+        out->kept_by = own ? NULL : c->minimum_by;
     }
 }
 

@@ -33,6 +33,7 @@
 
 #include "erasure/geometry.h"
 #include "policy/object_facts.h"
+#include "policy/version_lock.h"
 
 struct err;
 
@@ -142,6 +143,7 @@ struct store_policy {
      * because every server has the whole catalogue and may take part in
      * repairs, and so must satisfy all three lists. */
     struct store_zones servers;
+    bool catalogue_confined, keys_confined; /* the document has these lists */
     /* The name of the metadata field that identifies the person whose data an
      * object contains (the data subject), or NULL. */
     char *subject;
@@ -186,15 +188,26 @@ struct store_care {
 void store_policy_care(const struct store_policy *p, const void *key,
                        size_t key_len, struct store_care *out);
 
+/* Returns what the rules lock of a version of @key that was written at
+ * @modified_ms. @p may be NULL. */
+struct version_lock store_policy_lock(const struct store_policy *p,
+                                      const void *key, size_t key_len,
+                                      uint64_t modified_ms);
+/* Returns the part of the hold and minimum of @rule that the policy @new, which
+ * may be NULL, lacks. The times are ages. */
+struct version_lock store_policy_unlocks(const struct store_rule *rule,
+                                         const struct store_policy *new);
+/* Returns true if there is such a part. */
+bool store_policy_ends_lock(const struct store_rule *rule,
+                            const struct store_policy *new);
+
 /* The facts about an object version that the rules need, taken from the
  * catalogue. */
 struct store_version {
     const char *key;
     uint64_t modified_ms;
-    bool is_marker, hold;
-    enum store_mode mode; /* the version's own Object Lock mode */
-    /* When the version's own Object Lock retention ends. */
-    uint64_t retain_ms;
+    bool is_marker;
+    struct version_lock own; /* its Object Lock settings */
     bool is_latest;
     /* For a noncurrent version, the number of newer noncurrent versions. */
     size_t newer;

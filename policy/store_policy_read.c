@@ -620,13 +620,19 @@ static int read_residency(void *out, const struct json_node *n,
         {"data", read_data_zones, 0},        {"parity", pass, 0},
         {"catalogue", read_server_zones, 0}, {"keys", read_server_zones, 0},
         {"repair", read_server_zones, 0},    {NULL, NULL, 0}};
+    struct store_policy *p = out;
     const struct json_node *parity;
     int rc = json_take_members(out, n, at, members, err);
 
     if (rc == 0 && !has(n, "data")) {
         return json_refuse(err, at, "data: is missing");
     }
-    parity = rc == 0 ? json_tree_member(n, "parity") : NULL;
+    if (rc != 0) {
+        return rc;
+    }
+    p->catalogue_confined = has(n, "catalogue");
+    p->keys_confined = has(n, "keys");
+    parity = json_tree_member(n, "parity");
     return parity != NULL ? judge_parity(out, parity, at, err) : rc;
 }
 

@@ -63,10 +63,11 @@ static void show_link(void *request, const struct link_backlog *l)
                     !s3_link_is_open(&rules->options, clock_real_ms()));
     json_write_bool(w, "disabled", rules->disabled);
     show_check(w, l->check);
-    json_write_text(w, "existing",
-                    rules->walk == 0 ? ""
-                    : l->walking     ? "walking"
-                                     : "done");
+    if (l->walking) {
+        json_write_text(w, "existing", "walking");
+    } else {
+        json_write_text(w, "existing", rules->walk != 0 ? "done" : "");
+    }
     json_write_end(w);
 }
 

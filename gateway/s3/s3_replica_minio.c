@@ -11,6 +11,7 @@
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -179,14 +180,15 @@ static bool set_changed(struct request *r, const struct meta_object *o,
         tags.replica.stamp = stamp_of(r, o, MINIO_TAGS_TIME, last->tags_stamp);
     }
     if (request_header(r, "x-amz-object-lock-legal-hold") != NULL &&
-        m->hold != o->hold) {
+        m->hold != o->own_lock.hold) {
         hold.replica.stamp = stamp_of(r, o, MINIO_HOLD_TIME, last->hold_stamp);
     }
     return (tags.replica.stamp == 0 ||
             set(r, COMMAND_OBJECT_TAGS, "s3:ReplicateTags", &tags)) &&
            (hold.replica.stamp == 0 ||
             set(r, COMMAND_OBJECT_HOLD, "s3:PutObjectLegalHold", &hold)) &&
-           ((m->retain_ms <= o->retain_ms && m->lock <= o->lock) ||
+           (!version_lock_exceeds(meta_lock_of_row(0, m->lock, m->retain_ms),
+                                  o->own_lock, 0) ||
             set(r, COMMAND_OBJECT_RETAIN, "s3:PutObjectRetention", &lock));
 }
 

@@ -110,34 +110,21 @@ static bool read_version(struct request *r, const char *etag, struct reseal *x)
  * any byte is sent. */
 static bool judge_locks(struct request *r, const struct reseal *x)
 {
-    const struct meta_object *o = &x->old;
-    uint64_t strict_ms = 0, until_ms = 0;
+    const struct version_lock lock = x->old.whole_lock;
     char date[TEXT_TIME_MAX];
-    struct store_care care;
     struct meta_stats stats;
 
     meta_stats(r->store->meta, &stats);
-    store_policy_care(r->target->demands, r->key, strlen(r->key), &care);
-    if (o->lock != META_LOCK_NONE) {
-        until_ms = o->retain_ms;
-        strict_ms = o->lock == META_LOCK_COMPLIANCE ? until_ms : 0;
-    }
-    if (care.minimum_ms > 0) {
-        uint64_t rule_ms = o->modified_ms + care.minimum_ms;
-        until_ms = larger_u64(until_ms, rule_ms);
-        strict_ms = larger_u64(
-            strict_ms, care.mode == STORE_MODE_COMPLIANCE ? rule_ms : 0);
-    }
-    if (o->hold || care.hold_by != NULL) {
+    if (lock.hold) {
         reply_error(r, S3_AccessDenied, "the version is under a legal hold");
-    } else if (strict_ms > stats.clock_ms) {
+    } else if (lock.compliance_ms > stats.clock_ms) {
         reply_error(r, S3_AccessDenied,
                     "the version is retained in compliance mode until %s",
-                    text_iso8601(strict_ms, date));
-    } else if (until_ms > stats.clock_ms && !x->bypass) {
+                    text_iso8601(lock.compliance_ms, date));
+    } else if (lock.governance_ms > stats.clock_ms && !x->bypass) {
         reply_error(r, S3_AccessDenied,
                     "the version is retained in governance mode until %s",
-                    text_iso8601(until_ms, date));
+                    text_iso8601(lock.governance_ms, date));
     } else {
         return true;
     }

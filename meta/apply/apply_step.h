@@ -18,6 +18,7 @@
 #include "meta/db/lookup.h"
 #include "meta/tables/events/event.h"
 #include "meta/tables/replication/command_link.h"
+#include "policy/version_lock.h"
 
 #define APPLY_RUN_LOW_BITS 0xffffffu /* of a chunk id: place in its run */
 #define META_IDS_PER_ENTRY 1024      /* ids by place in an entry */
@@ -109,10 +110,7 @@ struct version_row {
     uint8_t lock;
     uint64_t retain_ms;
     bool in_history;
-    /* By the bucket's policy: policy_see. */
-    bool rule_hold;
-    uint8_t rule_lock;
-    uint64_t rule_ms;
+    struct version_lock by_rules; /* of the bucket's policy: policy_see */
 };
 /* The columns that the tables version and history share. */
 #define VERSION_COLUMNS                                                 \
@@ -501,6 +499,9 @@ int principal_rename(struct step *s, const struct command_user_rename *c,
 
 /* The command was applied: if it is a change, let the audit log tell of it. */
 int audit_note_change(struct step *s);
+/* Logs one deletion of an OBJECTS_DELETE as if it were an OBJECT_DELETE. */
+int audit_note_deletion(struct step *s, const struct command_bytes *key,
+                        uint64_t version);
 /* Adds a word such as "state=up" to the command's audit entry. */
 void audit_detail(struct step *s, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -122,6 +122,7 @@ void command_encode(struct buf *out, enum command_type type,
 struct command_actor {
     uint32_t server;
     const char *request, *user, *access_key, *address; /* or NULL */
+    const char *session; /* command_more.session, or NULL */
 };
 /* Adds @actor to the last command in @out. That command begins at offset
  * @start. Does nothing if that command already has an actor. Call this after
@@ -157,6 +158,9 @@ struct meta_content {
     const void *manifest;
     size_t manifest_len;
 };
+
+#define META_FORMAT_LOCKS 11
+#define META_SESSION_MAX 384 /* leaves room in an audit entry's detail */
 
 /* Optional fields of a command. A zeroed struct sets none of them. */
 struct command_more {
@@ -220,6 +224,13 @@ struct command_more {
     /* An OBJECT_PUT also aborts this multipart upload of the same key, or fails
      * with ERR_NO_UPLOAD. It has META_UPLOAD_ID bytes. */
     const uint8_t *upload;
+    /* The next three need META_FORMAT_LOCKS. */
+    /* BUCKET_CONFIG: a policy that enables Object Lock leaves the link on. */
+    bool keeps_link;
+    /* OBJECTS_DELETE with @bypass: each deletion gets an audit entry. */
+    bool itemized;
+    /* Words for the audit log that say who has assumed the actor's role. */
+    struct command_bytes session;
     /* A command on users, groups or keys records what it does in the ledger of
      * revocations, with this time (meta/tables/users/revocation.h). */
     uint64_t ledger_ms;

@@ -28,8 +28,8 @@ typedef struct command_more self;
             .format = __VA_ARGS__                                \
     }
 
-/* In the order of the log. The actor is last, so that it can be added behind
- * any other. */
+/* In the order of the log. The actor and its session are last, so that they can
+ * be added behind any other. */
 /* clang-format off */
 static const struct option options[] = {
     OPTION(1, "version", version, 1, {FIELD_U64(version, FIELD_ANY)}),
@@ -73,8 +73,14 @@ static const struct option options[] = {
            {FIELD_REST(owner, 0, META_USER_MAX)}, {COMMAND_BUCKET_SHADOW}),
     OPTION(46, "upload", upload, FORMAT_USAGE,
            {FIELD_ID(upload, META_UPLOAD_ID)}, {COMMAND_OBJECT_PUT}),
+    OPTION(60, "keeps_link", keeps_link, META_FORMAT_LOCKS,
+           .only = {COMMAND_BUCKET_CONFIG}),
+    OPTION(61, "itemized", itemized, META_FORMAT_LOCKS,
+           .only = {COMMAND_OBJECTS_DELETE}),
     OPTION(70, "ledger", ledger_ms, META_FORMAT_REVOCATIONS,
            {FIELD_U64(ledger_ms, 1, REPLICA_TIME_MAX)}),
+    OPTION(254, "session", session.len, META_FORMAT_LOCKS,
+           {FIELD_REST(session, 1, META_SESSION_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),
 };
 /* clang-format on */
@@ -140,7 +146,8 @@ void command_add_actor(struct buf *out, size_t start,
     put_short(&value, actor->access_key, 128);
     put_short(&value, actor->address, 64);
     command_add_more(out, start,
-                     &(struct command_more){.actor = bytes_of_buf(&value)});
+                     &(struct command_more){.session = bytes_of(actor->session),
+                                            .actor = bytes_of_buf(&value)});
     buf_free(&value);
 }
 

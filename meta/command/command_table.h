@@ -165,6 +165,8 @@ enum command_route {
     X(REVOCATIONS_MERGE, 185, 11, revocations_merge, revocations_merge, CHANGE, FITS, ONE) \
     X(OWED_SKIPPED, 190, 9, owed_told, owed_skipped, UPKEEP, FITS, ONE) \
     X(OWED_UNSENT, 191, 9, owed_walk, owed_walk, CHANGE, FITS, ONE) \
+    X(OWED_LOCK, 192, 11, owed_lock, owed_lock, UPKEEP, FITS, ONE) \
+    X(OWED_LOCKS, 193, 11, owed_locks, owed_locks, UPKEEP, FITS, ONE) \
     X(OWED_AGAIN, 195, 9, owed_again, owed_again, CHANGE, FITS, ONE) \
     X(REPLICA_MARK, 196, 9, replica_mark, replica_mark, CHANGE, FITS, ONE) \
     X(MOVE_REPAIR, 200, 9, move_repair, move_repair, CHANGE, FITS, ONE) \

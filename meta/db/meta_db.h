@@ -62,6 +62,7 @@ enum {
     VERSION_RETENTION_STAMPED = 512,
     VERSION_IS_WEAKENED = 1024, /* that row records a bypass */
     VERSION_IS_RESEALED = 2048, /* its size may have changed: apply_reseal.c */
+    VERSION_HAS_RULE_LOCK = 32768, /* it has a row in the table rule_lock */
 };
 /* The higher bits hold the time in ms until which governance mode retains the
  * version, in addition to its lock. */

@@ -544,6 +544,17 @@ static const char *const undone =
     " place TEXT NOT NULL, PRIMARY KEY (high, low, place))"
     " STRICT, WITHOUT ROWID;";
 
+/* Format 15. meta/tables/replication/rule_lock.h. */
+static const char *const rule_locks =
+    "CREATE TABLE rule_lock ("
+    " bucket INTEGER NOT NULL, key INTEGER NOT NULL, version INTEGER NOT NULL,"
+    " hold INTEGER NOT NULL, compliance INTEGER NOT NULL,"
+    " governance INTEGER NOT NULL,"
+    " PRIMARY KEY (bucket, key, version)) STRICT, WITHOUT ROWID;"
+    "CREATE TABLE rule_scan ("
+    " bucket INTEGER PRIMARY KEY, policy BLOB NOT NULL, key BLOB NOT NULL,"
+    " seq INTEGER NOT NULL, done INTEGER NOT NULL) STRICT;";
+
 /* Format 15. meta/tables/users/revocation.h. */
 static const char *const revocations =
     "CREATE TABLE revocation (name TEXT PRIMARY KEY, stamp INTEGER NOT NULL,"
@@ -567,7 +578,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
      &refused, &secrets, &retention_stamps, &remote_cas, &server_keys, &follows,
      &recovered},
     {&erasure_work, &erased_keys, &remote_marks, &undone},
-    {&revocations}};
+    {&revocations, &rule_locks}};
 
 const char *meta_sql_step(int format, int n)
 {

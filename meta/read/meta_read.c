@@ -13,6 +13,7 @@
 #include "meta/read/meta_internal.h"
 #include "meta/tables/objects/meta_bundle.h"
 #include "meta/tables/objects/meta_cursor.h"
+#include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/users/meta_user.h"
 
 /* Steps to the row, or ends the query with the error @missing. */
@@ -188,21 +189,6 @@ static int object_content(struct meta_db *db, bool with_content,
     return query_close(&q);
 }
 
-/* Of two retentions the one that counts now. */
-static void read_lock(sqlite3_stmt *s, struct meta_object *o)
-{
-    uint64_t governed_ms =
-        column_u64(s, VERSION_COLUMN_FLAGS) >> VERSION_GOVERNED_SHIFT;
-
-    o->lock = (enum meta_lock_mode)sqlite3_column_int(s, VERSION_COLUMN_LOCK);
-    o->retain_ms = column_u64(s, VERSION_COLUMN_RETAIN);
-    if (governed_ms > o->retain_ms &&
-        (o->lock != META_LOCK_COMPLIANCE || o->retain_ms <= clock_real_ms())) {
-        o->lock = META_LOCK_GOVERNANCE;
-        o->retain_ms = governed_ms;
-    }
-}
-
 static uint64_t name_of_row(sqlite3_stmt *s)
 {
     return version_name_in_row(column_u64(s, VERSION_COLUMN_FLAGS),
@@ -220,10 +206,11 @@ static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
     o->body = column_u64(s, VERSION_COLUMN_BODY);
     o->attrs = meta_column_bytes(s, VERSION_COLUMN_ATTRS, &o->attrs_len);
     o->is_marker = (flags & VERSION_IS_MARKER) != 0;
-    o->hold = (flags & VERSION_HELD) != 0;
     o->is_replica = (flags & VERSION_IS_REPLICA) != 0;
     o->hold_said = (flags & VERSION_HOLD_SAID) != 0;
-    read_lock(s, o);
+    o->own_lock =
+        meta_lock_of_row(flags, (unsigned)column_u64(s, VERSION_COLUMN_LOCK),
+                         column_u64(s, VERSION_COLUMN_RETAIN));
     o->tags = meta_column_bytes(s, VERSION_COLUMN_TAGS, &o->tags_len);
     o->is_moved = (flags & VERSION_IS_MOVED) != 0;
     o->is_unsent = (flags & VERSION_IS_UNSENT) != 0;
@@ -296,9 +283,13 @@ static int get_version(struct meta *m, bool local, const char *bucket,
     }
     rc = read_bucket(db, bucket, &id, &versioned, err);
     if (rc == 0 && find_version(db, id, key, which, versioned, &q, err)) {
+        uint64_t flags = column_u64(q.row, VERSION_COLUMN_FLAGS);
         object_row(q.row, versioned, &o);
         query_close(&q);
-        rc = o.is_marker ? 0 : object_content(db, with_content, &o, err);
+        rc = meta_lock_read(db, key, flags, &o, err);
+        if (rc == 0 && !o.is_marker) {
+            rc = object_content(db, with_content, &o, err);
+        }
     } else if (rc == 0) {
         rc = q.status != 0 ? q.status
                            : err_set(err, missing, "%s", err_text(missing));

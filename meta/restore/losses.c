@@ -10,6 +10,8 @@
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/keys/command_secret.h"
+#include "meta/tables/objects/meta_lock.h"
+#include "policy/store_policy.h"
 
 #define NAMES_MAX 20
 #define NAME_BYTES_MAX 200
@@ -59,6 +61,9 @@ static const struct loss_kind kinds[] = {
      "SELECT k.id, k.id, secret, " TERMS " FROM " KEY_WITH_TERMS,
      NONE(KEY_WITH_TERMS " WHERE k.id = ?1 AND secret = ?2 AND " TERMS
                          " = ?3")},
+    {"buckets whose policy loses a hold or a minimum, until you apply it again",
+     OF_NEWER, false, "SELECT name, name, id FROM bucket",
+     "SELECT ?2 FROM bucket WHERE name = ?1"},
     {"users that get their old policy back", OF_BACKUP, false,
      "SELECT name, name, policy FROM user",
      "SELECT 1 FROM user WHERE name = ?1 AND policy <> ?2"},
@@ -137,13 +142,14 @@ static const struct loss_kind kinds[] = {
 
 _Static_assert(sizeof kinds / sizeof kinds[0] == LOSS_KINDS, "a sum for each");
 
-#define KEYS_KIND 1 /* its row above */
+enum { KEYS_KIND = 1, RULES_KIND }; /* their rows above */
 
 struct sum {
     uint64_t *count;
     struct buf *names;
     const struct meta_rebuild_keys *keys;
     struct meta_db *newer, *backup;
+    size_t kind;
 };
 
 static bool add_row(void *arg, sqlite3_stmt *row)
@@ -213,6 +219,35 @@ static bool add_key(void *arg, sqlite3_stmt *row)
     return same || add_row(arg, row);
 }
 
+/* Counts a bucket unless its old policy is known to lock as much. */
+static bool add_rules(void *arg, sqlite3_stmt *row)
+{
+    const struct sum *s = arg;
+    const struct store_policy *then, *now;
+    uint64_t bucket = column_u64(row, 2);
+    bool loses = meta_policy_of(s->newer, bucket, &now, NULL) != 0 ||
+                 meta_policy_of(s->backup, bucket, &then, NULL) != 0;
+
+    for (size_t i = 0; !loses && now != NULL && i < now->count; i++) {
+        loses = store_policy_ends_lock(&now->rules[i], then);
+    }
+    return !loses || add_row(arg, row);
+}
+
+static bool add_loss(void *arg, sqlite3_stmt *row)
+{
+    const struct sum *s = arg;
+
+    switch (s->kind) {
+        case KEYS_KIND:
+            return add_key(arg, row);
+        case RULES_KIND:
+            return add_rules(arg, row);
+        default:
+            return add_row(arg, row);
+    }
+}
+
 int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
                struct meta_db *backup, struct err *err)
 {
@@ -220,15 +255,15 @@ int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
 
     for (size_t i = 0; i < LOSS_KINDS; i++) {
         const struct loss_kind *k = &kinds[i];
-        struct sum sum = {&l->count[i], &l->names[i], &l->keys, newer, backup};
+        struct sum sum = {&l->count[i], &l->names[i], &l->keys,
+                          newer,        backup,       i};
         int rc = 0;
         if (partition == 0 || k->everywhere) {
             stage_begin("finding what would be undone, %zu of %d", i + 1,
                         LOSS_KINDS);
             rc = survivor_join(k->rows == OF_NEWER ? newer : backup, k->select,
                                k->rows == OF_NEWER ? backup : newer, k->probe,
-                               i == KEYS_KIND ? add_key : add_row, &sum,
-                               first == 0 ? err : NULL);
+                               add_loss, &sum, first == 0 ? err : NULL);
         }
         first = first != 0 ? first : rc;
     }

@@ -14,7 +14,7 @@
 struct err;
 struct meta_db;
 
-#define LOSS_KINDS 24
+#define LOSS_KINDS 25
 
 /* The sums over all partitions. They start zeroed. */
 struct losses {

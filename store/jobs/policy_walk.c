@@ -71,9 +71,7 @@ int policy_read_lock(struct store *store, const char *bucket,
     int rc = meta_listed_get(store->meta, bucket, e, false, &o, err);
 
     if (rc == 0) {
-        v->hold = o.hold;
-        v->mode = (enum store_mode)o.lock;
-        v->retain_ms = o.retain_ms;
+        v->own = o.own_lock;
     }
     meta_object_free(&o);
     /* Gone since it was listed: nothing keeps it. */
@@ -91,10 +89,6 @@ int policy_see_lock(const struct policy_walk *w, const struct policy_seen *seen,
     }
     return rc;
 }
-
-_Static_assert((int)STORE_MODE_COMPLIANCE == (int)META_LOCK_COMPLIANCE &&
-                   (int)STORE_MODE_GOVERNANCE == (int)META_LOCK_GOVERNANCE,
-               "one is the other");
 
 bool policy_is_within(const struct store *store, uint32_t realm,
                       const uint8_t *manifest, size_t len)

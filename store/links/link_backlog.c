@@ -89,6 +89,7 @@ static void add_up(const struct lists *l, struct link_backlog *b)
         if (i == 0 && link != NULL && !link->linked) {
             add_stop(b);
         }
+        b->walking = b->walking || (link != NULL && link->scans_locks);
         for (unsigned n = 0; n < META_QUEUES; n++) {
             add_queue(b, &(link != NULL ? link : &none)->queues[n],
                       s3_replication_walk(b->rules, n));

@@ -467,6 +467,20 @@ static int walk(const struct lane *l, const struct meta_queue *q,
                : 0;
 }
 
+/* Queues the next locks that a change of the bucket's policy has set or ended.
+ * Refused changes must not hold it up, since they may wait for one of those. */
+static int scan_locks(const struct lane *l, const struct meta_link *link,
+                      struct err *err)
+{
+    const struct meta_queue *q = &link->queues[l->queue];
+
+    if (!link->scans_locks || q->owed - q->failed >= WALK_OWED_MAX) {
+        return 0;
+    }
+    return PROPOSE(l->base.part, err, OWED_LOCKS, .bucket = bytes_of(l->bucket),
+                   .time_ms = clock_real_ms());
+}
+
 /* ---- looking ---- */
 
 static struct lane *lane_of(struct link_sender *s, struct meta *part,
@@ -672,7 +686,8 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
         }
         return;
     }
-    if (link->linked && walk(l, &link->queues[l->queue], &err) != 0) {
+    if (link->linked && (walk(l, &link->queues[l->queue], &err) != 0 ||
+                         scan_locks(l, link, &err) != 0)) {
         log_errf(LOG_WARN, "the scan of existing objects is stuck", "%s: %s",
                  l->bucket, err.text);
     }
@@ -692,7 +707,8 @@ static void add_seen(struct seen *seen, const struct lane *l,
 {
     const struct meta_queue *q = &link->queues[l->queue];
 
-    seen->owed += q->owed + (link->linked && is_walking(l, q));
+    seen->owed +=
+        q->owed + (link->scans_locks || (link->linked && is_walking(l, q)));
     seen->bytes += q->bytes;
     seen->failed += q->failed;
     if (q->owed > 0 &&

@@ -218,24 +218,36 @@ static int send_hold(const struct named *n, uint64_t stamp, bool on,
     return post(n, pairs, NULL, NULL, err);
 }
 
+static int send_until(const struct named *n, const char *mode,
+                      uint64_t until_ms, uint64_t stamp, struct err *err)
+{
+    const char *pairs[] = {
+        REPLICA_SUBRESOURCE, "retention", "mode",         mode, "until",
+        DECIMAL(until_ms),   "stamp",     DECIMAL(stamp), NULL};
+
+    return post(n, pairs, NULL, NULL, err);
+}
+
+/* The site merges retentions, so it also gets a governance retention that
+ * outlasts one in compliance mode. */
 static int send_retention(const struct named *n, const struct meta_object *o,
                           uint64_t stamp, struct err *err)
 {
     const char *mode = link_retention(o);
-    const char *pairs[] = {
-        REPLICA_SUBRESOURCE,
-        "retention",
-        "mode",
-        mode != NULL ? mode : "GOVERNANCE",
-        "until",
-        DECIMAL(mode != NULL ? o->retain_ms : REPLICA_NOT_RETAINED),
-        "stamp",
-        DECIMAL(stamp),
-        NULL};
+    int rc;
 
-    return mode != NULL || stamp != REPLICA_NEVER_WEAKENED
-               ? post(n, pairs, NULL, NULL, err)
-               : 0;
+    if (mode == NULL) {
+        return stamp != REPLICA_NEVER_WEAKENED
+                   ? send_until(n, "GOVERNANCE", REPLICA_NOT_RETAINED, stamp,
+                                err)
+                   : 0;
+    }
+    rc = send_until(n, mode, o->retain_ms, stamp, err);
+    if (rc == 0 && o->whole_lock.governance_ms > o->retain_ms) {
+        rc = send_until(n, "GOVERNANCE", o->whole_lock.governance_ms, stamp,
+                        err);
+    }
+    return rc;
 }
 
 /* The values are read after their stamps. An old value under a new stamp would

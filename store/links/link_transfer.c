@@ -3,8 +3,11 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "meta/meta.h"
+#include "meta/propose.h"
+#include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/replication/meta_link.h"
 #include "meta/tables/users/command_user.h"
 #include "store/documents/replica_name.h"
@@ -72,14 +75,41 @@ int link_read_replica(const struct link_transfer *t, uint64_t modified_ms,
                            out, err);
 }
 
-int link_read_version(const struct link_transfer *t, bool with_content,
-                      struct meta_object *out, struct err *err)
+static int read_version(const struct link_transfer *t, bool with_content,
+                        struct meta_object *out, struct err *err)
 {
     uint64_t which = t->owed->version;
 
     which |= which != META_VERSION_NULL ? META_VERSION_NUMBER : 0;
     return meta_version_get(t->store->meta, t->bucket, t->owed->key, which,
                             with_content, out, err);
+}
+
+/* A rule's lock is recorded before it is sent, or its end could be missed. */
+int link_read_version(const struct link_transfer *t, bool with_content,
+                      struct meta_object *out, struct err *err)
+{
+    int rc = read_version(t, with_content, out, err);
+
+    if (rc != 0 || !out->has_unqueued_lock) {
+        return rc;
+    }
+    if (meta_format(t->store->meta) < META_FORMAT_LOCKS) {
+        meta_lock_hide_rules(out);
+        return 0;
+    }
+    meta_object_free(out);
+    rc = PROPOSE(t->store->meta, err, OWED_LOCK, .bucket = bytes_of(t->bucket),
+                 .key = bytes_of(t->owed->key), .number = t->owed->version,
+                 .time_ms = clock_real_ms());
+    if (rc == 0) {
+        rc = read_version(t, with_content, out, err);
+    }
+    if (rc == 0 && out->has_unqueued_lock) { /* it has changed again */
+        meta_object_free(out);
+        return LINK_LATER;
+    }
+    return rc;
 }
 
 static int find_site(const struct link_transfer *t, uint64_t *site,

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_about.h"
+#include "meta/tables/objects/meta_lock.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_tags.h"
 
@@ -149,11 +150,14 @@ static bool add_attr(void *facts, const char *name, const char *value)
 int move_facts_of(const struct meta_object *o, struct move_facts *out,
                   struct err *err)
 {
+    struct meta_object own = *o;
+
+    meta_lock_hide_rules(&own); /* the old store knows nothing of them */
     s3_attrs_each(o->attrs, o->attrs_len, add_attr, out);
     buf_append(&out->tags, o->tags, o->tags_len);
-    out->lock = o->lock;
-    out->retain_ms = o->retain_ms;
-    out->hold = o->hold;
+    out->lock = own.lock;
+    out->retain_ms = own.retain_ms;
+    out->hold = own.hold;
     return move_facts_finish(out, err);
 }
 

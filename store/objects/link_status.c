@@ -23,6 +23,10 @@ static struct facts facts_of(struct store *store,
     uint64_t walked;
 
     f.owed = meta_owed_of(store->meta, bucket, key, o->number, &walked);
+    if (f.owed == META_OWED_NOTHING && o->has_unqueued_lock &&
+        meta_format(store->meta) >= META_FORMAT_LOCKS) {
+        f.owed = META_OWED_PENDING;
+    }
     f.walking = rules->walk != 0 && walked != rules->walk;
     return f;
 }

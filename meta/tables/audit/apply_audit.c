@@ -157,7 +157,6 @@ static void set_actor(struct audit_entry *e, const struct command *c)
     }
 }
 
-/* @detail may be NULL. */
 static int add_change(struct step *s, struct log *l, const char *operation,
                       const struct buf *detail)
 {
@@ -169,7 +168,9 @@ static int add_change(struct step *s, struct log *l, const char *operation,
         .time_ms = c->time_ms,
         .version = version != NULL ? *version : c->more.version,
         .device = device != NULL ? *device : c->more.device};
+    struct buf words = {0};
     char hashed[72];
+    int rc;
 
     audit_set_text(&e, AUDIT_TEXT_OPERATION, operation);
     audit_set_bytes(&e, AUDIT_TEXT_BUCKET, c->bucket.p, c->bucket.len);
@@ -179,11 +180,17 @@ static int add_change(struct step *s, struct log *l, const char *operation,
                        (const char *)c->key.p, c->key.len, hashed);
         audit_set_text(&e, AUDIT_TEXT_KEY, hashed);
     }
-    if (detail != NULL) {
-        audit_set_bytes(&e, AUDIT_TEXT_DETAIL, detail->data, detail->len);
+    /* The session comes first, where no other word can pose as it. */
+    if (c->more.session.len > 0) {
+        buf_append(&words, c->more.session.p, c->more.session.len);
+        buf_str(&words, detail->len > 0 ? " " : "");
     }
+    buf_append(&words, detail->data, detail->len);
+    audit_set_bytes(&e, AUDIT_TEXT_DETAIL, words.data, words.len);
     set_actor(&e, c);
-    return log_add_entry(s, l, &e);
+    rc = log_add_entry(s, l, &e);
+    buf_free(&words);
+    return rc;
 }
 
 /* Of a catalogue in partitions only the first tells of what is no object: the
@@ -212,6 +219,20 @@ int audit_note_change(struct step *s)
         buf_free(&detail);
     }
     return rc == 0 ? log_set(s, &l) : rc;
+}
+
+int audit_note_deletion(struct step *s, const struct command_bytes *key,
+                        uint64_t version)
+{
+    struct command one = {.type = COMMAND_OBJECT_DELETE,
+                          .bucket = s->c->bucket,
+                          .key = *key,
+                          .time_ms = s->c->time_ms,
+                          .more = s->c->more};
+    struct step alone = {.a = s->a, .db = s->db, .c = &one, .err = s->err};
+
+    one.more.version = version;
+    return audit_note_change(&alone);
 }
 
 /* ---- the commands ---- */

@@ -14,6 +14,7 @@
 #include "erasure/map_list.h"
 #include "meta/apply/apply_step.h"
 #include "meta/tables/classes/command_away.h"
+#include "meta/tables/objects/meta_lock.h"
 #include "policy/store_policy.h"
 
 /* What was read last, kept with its bytes: as long as they are the same, it is
@@ -33,33 +34,46 @@ void meta_policy_free(struct meta_policy *p)
     }
 }
 
-static int keep(struct step *s, struct command_bytes text)
+static int keep(struct meta_db *db, struct command_bytes text, struct err *err)
 {
-    struct meta_policy *m = s->db->policy;
+    struct meta_policy *m = db->policy;
     struct store_policy *p;
     int rc;
 
     if (m != NULL && bytes_same(bytes_at(m->bytes, m->len), text)) {
         return 0;
     }
-    rc = store_policy_read(text.p, text.len, &p, s->err);
+    rc = store_policy_read(text.p, text.len, &p, err);
     if (rc != 0) {
-        return err_wrap(s->err, ERR_CORRUPT, "stored bucket policy");
+        return err_wrap(err, ERR_CORRUPT, "stored bucket policy");
     }
     meta_policy_free(m);
     m = mem_alloc(sizeof *m);
     m->policy = p;
     m->bytes = mem_dup(text.p, text.len);
     m->len = text.len;
-    s->db->policy = m;
+    db->policy = m;
     return 0;
+}
+
+int meta_policy_of(struct meta_db *db, uint64_t bucket,
+                   const struct store_policy **out, struct err *err)
+{
+    struct query q = lookup_config(db, err, bucket, META_CONFIG_STORE_POLICY);
+
+    *out = NULL;
+    if (query_next(&q) &&
+        (q.status = keep(db, column_bytes(q.row, 0), err)) == 0) {
+        *out = db->policy->policy;
+    }
+    return query_close(&q);
 }
 
 /* That of the bucket which step_bucket found; NULL: none. Until the next. */
 static int policy_of(struct step *s, uint64_t bucket,
                      const struct store_policy **out)
 {
-    struct query q;
+    int rc;
 
     *out = NULL;
     if ((s->bucket_flags & BUCKET_RULED) == 0) {
@@ -70,12 +84,11 @@ static int policy_of(struct step *s, uint64_t bucket,
         *out = s->db->policy->policy;
         return 0;
     }
-    q = lookup_config(s->db, s->err, bucket, META_CONFIG_STORE_POLICY);
-    if (query_next(&q) && (q.status = keep(s, column_bytes(q.row, 0))) == 0) {
+    rc = meta_policy_of(s->db, bucket, out, s->err);
+    if (*out != NULL) {
         s->ruled = bucket;
-        *out = s->db->policy->policy;
     }
-    return query_close(&q);
+    return rc;
 }
 
 /* ---- versions ---- */
@@ -91,21 +104,14 @@ int policy_see(struct step *s, uint64_t bucket, const struct command_bytes *key,
                struct version_row *v)
 {
     const struct store_policy *p;
-    struct store_care care;
-    int rc = 0;
+    int rc;
 
-    v->rule_hold = false;
-    v->rule_lock = META_LOCK_NONE;
-    v->rule_ms = 0;
-    if (v->there && (v->flags & VERSION_IS_MARKER) == 0) {
-        rc = policy_of(s, bucket, &p);
-        if (rc == 0 && p != NULL) {
-            store_policy_care(p, key->p, key->len, &care);
-            v->rule_hold = care.hold_by != NULL;
-            v->rule_lock = lock_of(care.mode);
-            v->rule_ms = v->modified_ms + care.minimum_ms;
-        }
+    v->by_rules = (struct version_lock){.hold = false};
+    if (!v->there || (v->flags & VERSION_IS_MARKER) != 0) {
+        return 0;
     }
+    rc = policy_of(s, bucket, &p);
+    v->by_rules = store_policy_lock(p, key->p, key->len, v->modified_ms);
     return rc;
 }
 
@@ -278,7 +284,7 @@ int policy_judge_zone(struct step *s, const struct command_bytes *zone,
 
     while (query_next(&q)) {
         const struct store_policy *p;
-        if ((q.status = keep(s, column_bytes(q.row, 0))) != 0) {
+        if ((q.status = keep(s->db, column_bytes(q.row, 0), s->err)) != 0) {
             continue;
         }
         p = s->db->policy->policy;
@@ -308,20 +314,20 @@ static int judge_weakening(struct step *s, uint64_t bucket,
     return rc;
 }
 
-/* Versions are kept from now on, and may be retained. This clears
- * BUCKET_LINKED, as it does in every release, so the gateway locks a linked
- * bucket beforehand. */
+/* Versions are kept from now on, and may be retained. Without the option
+ * keeps_link, which older releases lack, this stops the bucket's link. */
 static int lock_bucket(struct step *s, uint64_t bucket)
 {
     static const uint8_t enabled[1] = {META_VERSIONING_ENABLED};
     static const uint8_t no_default[META_LOCK_CONFIG];
+    uint64_t link = s->c->more.keeps_link ? BUCKET_LINKED | BUCKET_ORDERED : 0;
     int rc;
 
     if ((s->bucket_flags & BUCKET_LOCKED) != 0) {
         return 0;
     }
-    s->bucket_flags =
-        (s->bucket_flags & BUCKET_TELLS) | BUCKET_VERSIONED | BUCKET_LOCKED;
+    s->bucket_flags = (s->bucket_flags & (BUCKET_TELLS | link)) |
+                      BUCKET_VERSIONED | BUCKET_LOCKED;
     rc = version_config_put(s, bucket, META_CONFIG_VERSIONING, enabled,
                             sizeof enabled);
     return rc == 0 ? version_config_put(s, bucket, META_CONFIG_OBJECT_LOCK,

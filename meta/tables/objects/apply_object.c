@@ -136,6 +136,9 @@ int apply_objects_delete(struct step *s, const struct command_objects_delete *c)
         }
         s->version = 0;
         rc = delete_one(s, bucket, &item.key, which, &item.etag, &none, i);
+        if (rc == 0 && s->status == 0 && s->c->more.itemized) {
+            rc = audit_note_deletion(s, &item.key, which);
+        }
         if (rc == 0 && s->codes != NULL) {
             s->codes[i] = code_of(s, which);
         }

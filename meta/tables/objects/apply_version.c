@@ -13,7 +13,9 @@
 #include "base/wire.h"
 #include "meta/command/partition.h"
 #include "meta/tables/moves/apply_move.h"
+#include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/objects/version_order.h"
+#include "meta/tables/replication/rule_lock.h"
 
 #define SPARE_NUMBERS (NUMBERS_PER_COMMAND - META_DELETE_MAX)
 
@@ -140,31 +142,18 @@ static bool is_retained(const struct step *s, const struct version_row *v)
     return v->retain_ms > s->a->state.clock_ms;
 }
 
-/* Until when @lock keeps it; 0: it does not. */
-static uint64_t kept_until(const struct step *s, uint8_t lock,
-                           uint64_t retain_ms, bool bypass)
-{
-    bool holds = lock == META_LOCK_COMPLIANCE ||
-                 (lock == META_LOCK_GOVERNANCE && !bypass);
-
-    return holds && retain_ms > s->a->state.clock_ms ? retain_ms : 0;
-}
-
 enum version_kept version_kept(const struct step *s,
                                const struct version_row *v, bool bypass,
                                uint64_t *until_ms)
 {
-    uint64_t own = kept_until(s, v->lock, v->retain_ms, bypass);
-    uint64_t rule = kept_until(s, v->rule_lock, v->rule_ms, bypass);
-    uint64_t governed = kept_until(s, META_LOCK_GOVERNANCE,
-                                   v->flags >> VERSION_GOVERNED_SHIFT, bypass);
+    struct version_lock lock = version_lock_union(
+        meta_lock_of_row(v->flags, v->lock, v->retain_ms), v->by_rules);
 
-    *until_ms = own > rule ? own : rule;
-    *until_ms = governed > *until_ms ? governed : *until_ms;
+    *until_ms = version_lock_until(lock, bypass, s->a->state.clock_ms);
     if (!v->there) {
         return VERSION_FREE;
     }
-    if ((v->flags & VERSION_HELD) != 0 || v->rule_hold) {
+    if (lock.hold) {
         return VERSION_ON_HOLD;
     }
     return *until_ms > 0 ? VERSION_RETAINED : VERSION_FREE;
@@ -467,6 +456,22 @@ static uint64_t name_of(struct step *s, const struct version_row *v)
     return has_history(s) ? v->name : META_VERSION_CURRENT;
 }
 
+/* A rule's lock may have ended just now, and must end at the remote first. */
+static int replicate_removal(struct step *s, uint64_t bucket,
+                             const struct command_bytes *key,
+                             struct version_row v)
+{
+    int rc = rule_lock_note_removed(s, bucket, key, &v);
+
+    if (rc == 0) {
+        rc = link_note_removed(s, bucket, key, &v);
+    }
+    if (rc == 0) {
+        rc = replica_note_removed(s, bucket, key, &v);
+    }
+    return rc == 0 ? retention_note_removed(s, bucket, key, &v) : rc;
+}
+
 int version_remove(struct step *s, uint64_t bucket,
                    const struct command_bytes *key, const struct version_row *v)
 {
@@ -485,13 +490,7 @@ int version_remove(struct step *s, uint64_t bucket,
         rc = due_note(s, bucket, key, left);
     }
     if (rc == 0) {
-        rc = link_note_removed(s, bucket, key, v);
-    }
-    if (rc == 0) {
-        rc = replica_note_removed(s, bucket, key, v);
-    }
-    if (rc == 0) {
-        rc = retention_note_removed(s, bucket, key, v);
+        rc = replicate_removal(s, bucket, key, *v);
     }
     if (rc == 0) {
         rc = move_note_gone(s, bucket, key, v->name, v->modified_ms);
@@ -788,6 +787,9 @@ int apply_object_set(struct step *s, const struct command_object_set *c)
                                s->c->type == COMMAND_OBJECT_TAGS
                                    ? META_OWED_TAGS
                                    : META_OWED_LOCK);
+    }
+    if (rc == 0 && s->c->type == COMMAND_OBJECT_HOLD) {
+        rc = rule_lock_note_hold(s, bucket, &v);
     }
     if (rc == 0 && s->c->type == COMMAND_OBJECT_TAGS) {
         rc = event_note_set(

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/tables/buckets/command_record.h"
+#include "meta/tables/replication/rule_lock.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
 
@@ -360,6 +361,7 @@ int link_flags(struct step *s, uint64_t bucket, uint64_t flags)
     if (is) {
         return make_queue(s, bucket);
     }
+    rc = rule_lock_rescan(s, bucket);
     /* The sender discards the rows that are left. */
     for (unsigned i = 0; i < META_QUEUES && rc == 0; i++) {
         rc = set_walk(s, META_QUEUE_ID(bucket, i), 0, &none, false);
@@ -369,7 +371,9 @@ int link_flags(struct step *s, uint64_t bucket, uint64_t flags)
 
 int link_remove(struct step *s, uint64_t bucket)
 {
-    int rc = 0;
+    int rc = step_run_all(
+        s, SQL("DELETE FROM rule_lock WHERE bucket = ?1", U64(bucket)),
+        SQL("DELETE FROM rule_scan WHERE bucket = ?1", U64(bucket)));
 
     for (unsigned n = 0; n < META_QUEUES && rc == 0; n++) {
         const struct sql_value queue = U64(META_QUEUE_ID(bucket, n));

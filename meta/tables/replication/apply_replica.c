@@ -13,6 +13,7 @@
 #include "crypto/digest.h"
 #include "meta/tables/moves/apply_move.h"
 #include "meta/tables/moves/command_move.h"
+#include "meta/tables/replication/rule_lock.h"
 
 struct replica_row {
     bool there;
@@ -503,6 +504,21 @@ int replica_stamp(struct step *s, uint64_t bucket, struct version_row *v,
     }
     *stamp = c->more.replica.site != 0 ? c->more.replica.stamp
                                        : next_stamp(c, *stamp);
+    v->flags |= r.site == 0 ? VERSION_IS_STAMPED : 0;
+    return write_row(s, bucket, &r);
+}
+
+int replica_stamp_hold(struct step *s, uint64_t bucket,
+                       const struct command_bytes *key, struct version_row *v)
+{
+    struct replica_row r;
+    int rc = read_of(s, bucket, key, v, &r);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* As for a client's change, a hold wins a tie. */
+    r.hold_stamp = next_stamp(s->c, r.hold_stamp) | v->by_rules.hold;
     v->flags |= r.site == 0 ? VERSION_IS_STAMPED : 0;
     return write_row(s, bucket, &r);
 }

@@ -14,6 +14,7 @@
 #include "meta/apply/apply_step.h"
 
 #include "base/number.h"
+#include "meta/tables/replication/rule_lock.h"
 
 /* A row of the table retention_stamp. */
 struct stamps {
@@ -27,6 +28,7 @@ struct stamps {
         U64(version_number_of(v))
 
 static int read_stamps(struct step *s, uint64_t bucket,
+                       const struct command_bytes *key,
                        const struct version_row *v, struct stamps *out)
 {
     struct query q;
@@ -37,11 +39,12 @@ static int read_stamps(struct step *s, uint64_t bucket,
     }
     q = step_query(
         s, SQL("SELECT weakened, changed FROM retention_stamp" OF_VERSION,
-               VERSION_KEY(bucket, &s->c->key, v)));
+               VERSION_KEY(bucket, key, v)));
     return QUERY_ROW(q, NULL, TO(out->weakened), TO(out->changed));
 }
 
-static int write_stamps(struct step *s, uint64_t bucket, struct version_row *v,
+static int write_stamps(struct step *s, uint64_t bucket,
+                        const struct command_bytes *key, struct version_row *v,
                         const struct stamps *stamps)
 {
     v->flags |= VERSION_RETENTION_STAMPED;
@@ -49,8 +52,8 @@ static int write_stamps(struct step *s, uint64_t bucket, struct version_row *v,
         stamps->weakened != REPLICA_NEVER_WEAKENED ? VERSION_IS_WEAKENED : 0;
     return step_run(s, SQL("INSERT OR REPLACE INTO retention_stamp"
                            " VALUES (?1, ?2, ?3, ?4, ?5)",
-                           VERSION_KEY(bucket, &s->c->key, v),
-                           U64(stamps->weakened), U64(stamps->changed)));
+                           VERSION_KEY(bucket, key, v), U64(stamps->weakened),
+                           U64(stamps->changed)));
 }
 
 int retention_note_removed(struct step *s, uint64_t bucket,
@@ -106,14 +109,17 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
     const struct command *c = s->c;
     uint64_t stamp = c->more.replica.stamp; /* 0 from a site of release 0.2.0 */
     struct stamps own;
-    bool newer;
+    bool newer, echo = false;
     int rc;
 
     if (stamp == 0 || !timeline_has_begun(s)) {
         *changed = add_retention(c, v);
         return 0;
     }
-    rc = read_stamps(s, bucket, v, &own);
+    rc = read_stamps(s, bucket, &c->key, v, &own);
+    if (rc == 0) {
+        rc = rule_lock_is_echo(s, bucket, v, &echo);
+    }
     newer = stamp > own.weakened;
     if (newer && stamp > own.changed) {
         v->flags &= VERSION_FLAGS;
@@ -127,7 +133,7 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
         drop_lock(v);
     }
     *changed =
-        c->more.retain_ms != REPLICA_NOT_RETAINED &&
+        !echo && c->more.retain_ms != REPLICA_NOT_RETAINED &&
         (stamp >= own.weakened || c->more.lock == META_LOCK_COMPLIANCE) &&
         add_retention(c, v);
     if (rc != 0 || !newer) {
@@ -135,10 +141,32 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
     }
     *changed = true;
     own.weakened = stamp;
-    return write_stamps(s, bucket, v, &own);
+    return write_stamps(s, bucket, &c->key, v, &own);
 }
 
-/* ---- a change by a client ---- */
+/* ---- a change by a client, or by a rule ---- */
+
+static int stamp_change(struct step *s, uint64_t bucket,
+                        const struct command_bytes *key, struct version_row *v,
+                        bool weakens)
+{
+    struct stamps own;
+    int rc = read_stamps(s, bucket, key, v, &own);
+    uint64_t last_ms =
+        larger_u64(own.weakened, own.changed) >> REPLICA_STAMP_SHIFT;
+
+    own.changed = (larger_u64(s->c->time_ms, last_ms + 1) & REPLICA_TIME_MAX)
+                  << REPLICA_STAMP_SHIFT;
+    own.weakened = weakens ? own.changed : own.weakened;
+    return rc == 0 ? write_stamps(s, bucket, key, v, &own) : rc;
+}
+
+int retention_stamp_bypass(struct step *s, uint64_t bucket,
+                           const struct command_bytes *key,
+                           struct version_row *v)
+{
+    return stamp_change(s, bucket, key, v, true);
+}
 
 int retention_set(struct step *s, uint64_t bucket, struct version_row *v)
 {
@@ -147,8 +175,6 @@ int retention_set(struct step *s, uint64_t bucket, struct version_row *v)
         larger_u64(v->retain_ms, v->flags >> VERSION_GOVERNED_SHIFT);
     bool weakens = c->more.bypass && until_ms > larger_u64(s->a->state.clock_ms,
                                                            c->more.retain_ms);
-    struct stamps own;
-    uint64_t last_ms;
     bool stamps;
     int rc = link_stamps_changes(s, bucket, &stamps);
 
@@ -159,10 +185,5 @@ int retention_set(struct step *s, uint64_t bucket, struct version_row *v)
         (!stamps && (v->flags & VERSION_IS_REPLICA) == 0)) {
         return rc;
     }
-    rc = read_stamps(s, bucket, v, &own);
-    last_ms = larger_u64(own.weakened, own.changed) >> REPLICA_STAMP_SHIFT;
-    own.changed = (larger_u64(c->time_ms, last_ms + 1) & REPLICA_TIME_MAX)
-                  << REPLICA_STAMP_SHIFT;
-    own.weakened = weakens ? own.changed : own.weakened;
-    return rc == 0 ? write_stamps(s, bucket, v, &own) : rc;
+    return stamp_change(s, bucket, &c->key, v, weakens);
 }

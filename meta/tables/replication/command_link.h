@@ -292,6 +292,23 @@ FIELD_LIST(owed_walk, FIELD_BUCKET(bucket), FIELD_U64(id, FIELD_ANY),
            FIELD_TEXT(reached, 0, META_KEY_MAX), FIELD_BOOL(end),
            FIELD_TIME(time_ms), FIELD_ITEMS(items, walked, 0, META_DELETE_MAX))
 
+/* Queues the lock of the version with this @number, if what the bucket's policy
+ * adds to it has changed (rule_lock.h). Fails with ERR_NO_BUCKET. */
+struct command_owed_lock {
+    struct command_bytes bucket, key;
+    uint64_t number, time_ms;
+};
+FIELD_LIST(owed_lock, FIELD_BUCKET(bucket), FIELD_KEY(key),
+           FIELD_U64(number, 1, INT64_MAX), FIELD_TIME(time_ms))
+
+/* The same for the bucket's next versions in one partition. This scan begins
+ * again whenever the policy has changed. */
+struct command_owed_locks {
+    struct command_bytes bucket;
+    uint64_t time_ms;
+};
+FIELD_LIST(owed_locks, FIELD_BUCKET(bucket), FIELD_TIME(time_ms))
+
 /* After this command, each new version in the bucket gets an id that is unique
  * across sites (version_name_shared). The command cannot be undone while the
  * bucket exists. Propose the command to every partition. Fails with

@@ -106,7 +106,7 @@ static void link_row(sqlite3_stmt *s, void *row)
 {
     struct meta_link *l = row;
 
-    READ_ROW(s, TO(l->id), TO(l->bucket), TO(l->linked));
+    READ_ROW(s, TO(l->id), TO(l->bucket), TO(l->linked), TO(l->scans_locks));
 }
 
 static void link_drop(void *row)
@@ -171,6 +171,7 @@ static int read_queue(struct meta_db *db, uint64_t id, struct meta_queue *l,
 int meta_links(struct meta *one, struct meta_link **out, size_t *count,
                struct err *err)
 {
+    bool can_scan = meta_format(one) >= META_FORMAT_LOCKS;
     struct meta_db *db;
     struct query q;
     int rc = meta_read_begin(one, &db, err);
@@ -182,8 +183,15 @@ int meta_links(struct meta *one, struct meta_link **out, size_t *count,
     }
     q = sql_open(
         db, err,
-        SQL("SELECT l.bucket, b.name, b.flags & 64 <> 0 FROM link l"
-            " CROSS JOIN bucket b ON b.id = l.bucket ORDER BY b.name"));
+        SQL("SELECT l.bucket, b.name, b.flags & ?1 <> 0,"
+            " ?4 AND b.flags & ?2 = ?2 AND (s.done IS 0"
+            " OR ifnull(s.policy, x'') <> ifnull(c.value, x''))"
+            " FROM link l CROSS JOIN bucket b ON b.id = l.bucket"
+            " LEFT JOIN rule_scan s ON s.bucket = b.id"
+            " LEFT JOIN bucket_config c ON c.bucket = b.id AND c.kind = ?3"
+            " ORDER BY b.name",
+            U64(BUCKET_LINKED), U64(BUCKET_LINKED | BUCKET_LOCKED),
+            U64(META_CONFIG_STORE_POLICY), U64(can_scan)));
     rc = QUERY_ROWS(q, link_row, link_drop, out, count);
     for (size_t i = 0; rc == 0 && i < *count; i++) {
         struct meta_link *l = &(*out)[i];

@@ -61,6 +61,7 @@ struct meta_link {
     char bucket[META_BUCKET_MAX + 1];
     /* False if replication was turned off; the backlog must then be dropped. */
     bool linked;
+    bool scans_locks; /* OWED_LOCKS has work to do */
     struct meta_queue queues[META_QUEUES];
 };
 /* Lists the replicated buckets and their backlogs in the partition @one

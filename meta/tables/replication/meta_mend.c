@@ -32,7 +32,8 @@ static int read_traits(struct meta_db *db, uint64_t bucket,
         out->stamped = (flags & VERSION_IS_STAMPED) != 0;
         out->weakened = (flags & VERSION_IS_WEAKENED) != 0;
         out->locked = column_u64(q.row, 1) != META_LOCK_NONE ||
-                      (flags & (VERSION_HELD | VERSION_HOLD_SAID)) != 0;
+                      (flags & (VERSION_HELD | VERSION_HOLD_SAID |
+                                VERSION_HAS_RULE_LOCK)) != 0;
         out->tagged = column_u64(q.row, 2) > 0;
         out->key_owed = column_u64(q.row, 3) != 0;
     }

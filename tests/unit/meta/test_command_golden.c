@@ -50,7 +50,7 @@ static const struct meta_content small = {.size_bytes = 6,
 static const struct meta_content large = {U64(1), NULL, BLOB(MANIFEST)};
 static const struct meta_content slice = {U64(1), NULL, BLOB(SLICE)};
 static const struct command_actor actor = {U32(1), "request", "user",
-                                           "access-key", "address"};
+                                           "access-key", "address", NULL};
 
 static void buckets(void)
 {
@@ -547,6 +547,26 @@ static void replication(void)
     sample();
 }
 
+static void locks(void)
+{
+    const struct command_deleted key = {.key = bytes_of("key")};
+
+    COMMAND(out, OWED_LOCK, .bucket = bytes_of("bucket"), .key = key.key,
+            .number = 7, .time_ms = TIME);
+    sample();
+    COMMAND(out, OWED_LOCKS, .bucket = bytes_of("bucket"), .time_ms = TIME);
+    sample();
+    COMMAND(out, BUCKET_CONFIG, .bucket = bytes_of("bucket"),
+            .kind = META_CONFIG_STORE_POLICY);
+    command_add_more(out, 0, &(struct command_more){.keeps_link = true});
+    sample();
+    COMMAND(out, OBJECTS_DELETE, .bucket = bytes_of("bucket"),
+            .keys = COMMAND_LIST(&key, 1), .time_ms = TIME);
+    command_add_more(out, 0, &(struct command_more){.itemized = true});
+    command_add_actor(out, 0, &(struct command_actor){.session = "who"});
+    sample();
+}
+
 static void the_samples_are_those_of_the_golden_file(void **state)
 {
     (void)state;
@@ -565,6 +585,7 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     reseals();
     put_with(&(struct command_more){.replica = {REPLICA}, .ordered = true});
     sample();
+    locks();
     assert_samples(GOLDEN);
 }
 

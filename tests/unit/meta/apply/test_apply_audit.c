@@ -227,7 +227,7 @@ static void a_refused_change_leaves_nothing(void **state)
 
 static void a_change_tells_who_and_no_secret(void **state)
 {
-    struct command_actor who = {2, "req", "alice", "AKIA", "::1"};
+    struct command_actor who = {2, "req", "alice", "AKIA", "::1", NULL};
     uint8_t bytes[AUDIT_HEAD + AUDIT_DRAFT_MAX];
     struct audit_entry e;
     struct base b;

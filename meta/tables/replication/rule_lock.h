@@ -1,0 +1,56 @@
+/* rule_lock.h: replicates the locks that come from a bucket's policy.
+ *
+ * A rule locks or releases many versions without changing their rows. The table
+ * rule_lock has, for a version of a linked bucket, what the rules added to its
+ * own lock when that was last queued. Where they now add something else, the
+ * change is stamped and queued as a client's would be. That happens in a scan
+ * after each change of the policy (OWED_LOCKS, with its progress in the table
+ * rule_scan), before a version is sent (OWED_LOCK), and when it is removed.
+ *
+ * Only these two commands make rows, so older programs apply all others alike.
+ *
+ * Threads: that of the connection.
+ */
+#ifndef GODWIT_META_RULE_LOCK_H
+#define GODWIT_META_RULE_LOCK_H
+
+#include "policy/version_lock.h"
+
+struct command_bytes;
+struct err;
+struct meta_db;
+struct step;
+struct version_row;
+
+/* Reads the row of the version with this @number, or zeroes @out. */
+int rule_lock_read(struct meta_db *db, uint64_t bucket,
+                   const struct command_bytes *key, uint64_t number,
+                   struct version_lock *out, struct err *err);
+/* Retentions that have ended make no difference. */
+bool rule_lock_differs(struct version_lock added, struct version_lock queued,
+                       uint64_t now_ms);
+
+/* @v is being removed, and may get other flags. */
+int rule_lock_note_removed(struct step *s, uint64_t bucket,
+                           const struct command_bytes *key,
+                           struct version_row *v);
+/* The command has set the hold of @v. Another site may have lifted the hold
+ * that it got from a rule here, so that one is to be sent again. */
+int rule_lock_note_hold(struct step *s, uint64_t bucket,
+                        const struct version_row *v);
+/* Sets *@is if the command's retention is one that a rule here has given to the
+ * other site. It must not become that of @v, and so outlast the rule. */
+int rule_lock_is_echo(struct step *s, uint64_t bucket,
+                      const struct version_row *v, bool *is);
+/* Makes the bucket's scan begin again. */
+int rule_lock_rescan(struct step *s, uint64_t bucket);
+
+/* These two stamp a change that a rule has made, and set flags of @v. They are
+ * in apply_replica.c and apply_retention.c. */
+int replica_stamp_hold(struct step *s, uint64_t bucket,
+                       const struct command_bytes *key, struct version_row *v);
+int retention_stamp_bypass(struct step *s, uint64_t bucket,
+                           const struct command_bytes *key,
+                           struct version_row *v);
+
+#endif
