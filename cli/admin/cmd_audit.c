@@ -150,12 +150,23 @@ static uint64_t time_of(const struct json_node *json)
     return time_ms > clock_ms ? time_ms : clock_ms;
 }
 
+/* What a user does in a role is the user's too. */
+static bool is_of_user(const struct json_node *json, const char *name)
+{
+    char *words = mem_printf("assumed_by=%s ", name);
+    bool is = answer_is(json, "user", name) ||
+              text_starts(answer_text(json, "detail"), words);
+
+    free(words);
+    return is;
+}
+
 static bool is_asked(const struct options *o, const struct json_node *json,
                      const char *bucket, const char *other, uint64_t since)
 {
     return (bucket == NULL || answer_is(json, "bucket", bucket)) &&
-           (o->user == NULL || answer_is(json, "user", o->user) ||
-            (other[0] != '\0' && answer_is(json, "user", other))) &&
+           (o->user == NULL || is_of_user(json, o->user) ||
+            (other[0] != '\0' && is_of_user(json, other))) &&
            time_of(json) >= since;
 }
 

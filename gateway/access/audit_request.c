@@ -10,6 +10,7 @@
 #include "policy/store_policy.h"
 #include "store/documents/version_id.h"
 #include "store/identity/access.h"
+#include "store/identity/session.h"
 #include "store/logs/audit.h"
 #include "store/store.h"
 
@@ -112,6 +113,21 @@ bool audit_is_stranger(const struct request *r)
     return r->user == NULL || r->rule == AUDIT_BY_SIGNATURE;
 }
 
+/* Adds @e with its detail: who has assumed the role, and then @reason. */
+static void add(const struct request *r, struct audit_entry e,
+                const char *reason)
+{
+    bool stranger = audit_is_stranger(r);
+    const char *who =
+        r->session != NULL && !stranger ? r->session->assumed_by : "";
+    char detail[META_SESSION_MAX + 1 + ERR_TEXT_SIZE];
+
+    snprintf(detail, sizeof detail, "%s%s%s", who,
+             who[0] != '\0' && reason[0] != '\0' ? " " : "", reason);
+    audit_set_text(&e, AUDIT_TEXT_DETAIL, detail);
+    audit_add(r->store->audit, &e, e.denied && stranger);
+}
+
 static bool is_of_signature(enum s3_error e)
 {
     return e == S3_InvalidAccessKeyId || e == S3_SignatureDoesNotMatch ||
@@ -134,6 +150,7 @@ void audit_reply(struct request *r)
                             .status = (uint16_t)r->status,
                             .denied = r->status == 403};
     char hashed[72], begin[BEGIN_SIZE];
+    bool hides_key;
 
     if (a == NULL) {
         return;
@@ -153,10 +170,8 @@ void audit_reply(struct request *r)
     audit_set_text(&e, AUDIT_TEXT_OPERATION, s3_operation(r->op)->name);
     set_who(r, &e, begin);
     set_key(r, &e, r->bucket, r->key, hashed);
-    if (e.denied && !(r->key != NULL && audit_hashes_keys(a))) {
-        audit_set_text(&e, AUDIT_TEXT_DETAIL, r->err.text);
-    }
-    audit_add(a, &e, e.denied && audit_is_stranger(r));
+    hides_key = r->key != NULL && audit_hashes_keys(a);
+    add(r, e, e.denied && !hides_key ? r->err.text : "");
 }
 
 void audit_key(struct request *r, const char *operation, const char *bucket,
@@ -176,7 +191,7 @@ void audit_key(struct request *r, const char *operation, const char *bucket,
     audit_set_text(&e, AUDIT_TEXT_OPERATION, operation);
     set_who(r, &e, begin);
     set_key(r, &e, bucket, key, hashed);
-    audit_add(r->store->audit, &e, denied && audit_is_stranger(r));
+    add(r, e, "");
 }
 
 int audit_set(struct request *r, const struct audit_settings *set,

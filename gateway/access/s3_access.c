@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "gateway/access/audit_request.h"
 #include "gateway/access/own_keys.h"
 #include "gateway/access/s3_actions.h"
 #include "gateway/access/s3_context.h"
@@ -244,7 +243,6 @@ bool s3_require_read(struct request *r, bool version, struct s3_reading *a)
         q.action.opens = true;
         a->permit = permit_of(r, &q, a->values, true);
         rc = goes_ahead(a->permit) ? 0 : ERR_DENIED;
-        audit_key(r, "GetObject", a->bucket, a->key, 0, rc != 0);
     }
     return (rc == ERR_DENIED ? refuse_read(r) : answer(r, rc, &err)) &&
            (a->from == NULL || (owner_expected(r, SOURCE_OWNER, a->from) &&

@@ -23,6 +23,7 @@
 #include "gateway/edge/backlog_pace.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/access_line.h"
 #include "gateway/s3/edge_open.h"
 #include "gateway/s3/envelope.h"
 #include "gateway/s3/s3_sse.h"
@@ -47,7 +48,7 @@ struct item {
     uint64_t sequence;
     const char *bucket, *key;
     enum batch_status status;
-    bool proposed;
+    bool deletes, proposed;
 };
 
 struct batch {
@@ -132,6 +133,18 @@ static bool may_put(const struct batch *b, const struct batch_object *o,
     return good;
 }
 
+static void log_item(const struct batch *b, const struct item *item, int status)
+{
+    const struct access_line_object o = {
+        .operation = item->deletes ? "BATCH.DELETE.OBJECT" : "BATCH.PUT.OBJECT",
+        .bucket = item->bucket,
+        .key = item->key,
+        .status = item->deletes ? 204 : 200,
+        .error = s3_error_of(status)};
+
+    access_line_object(b->r, &o);
+}
+
 /* May it be, and go on? Sets the item's status otherwise. */
 static bool judge(struct batch *b, const struct batch_object *o,
                   const char *bucket, struct item *item)
@@ -160,6 +173,9 @@ static bool judge(struct batch *b, const struct batch_object *o,
                 &err);
         return false;
     }
+    item->bucket = bucket;
+    item->key = o->key;
+    item->deletes = (o->flags & BATCH_DELETE) != 0;
     item->status = BATCH_DENIED;
     good = (o->flags & BATCH_DELETE) != 0
                ? s3_may(b->r, "s3:DeleteObject", bucket, o->key)
@@ -168,6 +184,9 @@ static bool judge(struct batch *b, const struct batch_object *o,
     audit_key(b->r,
               (o->flags & BATCH_DELETE) != 0 ? "DeleteObject" : "PutObject",
               bucket, o->key, 0, !good);
+    if (!good) {
+        log_item(b, item, ERR_DENIED);
+    }
     return good;
 }
 
@@ -300,8 +319,6 @@ static void prepare(struct batch *b, const struct batch_object *o,
         return;
     }
     item->status = BATCH_RETRY;
-    item->bucket = bucket;
-    item->key = o->key;
     if (meta_knows_fleets(b->r->store->meta)) {
         more.mark = batch_mark(o->key, o->time_ms, o->len + o->segment_len);
     }
@@ -366,6 +383,17 @@ static void retry_over_limit(struct batch *b)
         if (item->proposed) {
             meta_limit_retry(b->r->store->meta, item->bucket, item->key,
                              &item->command, &item->proposal);
+        }
+    }
+}
+
+/* A repeated delivery has changed nothing. */
+static void log_all(const struct batch *b)
+{
+    for (size_t i = 0; i < b->count; i++) {
+        const struct item *item = &b->items[i];
+        if (item->proposed && item->proposal.status != ERR_EXISTS) {
+            log_item(b, item, item->proposal.status);
         }
     }
 }
@@ -518,6 +546,7 @@ void edge_batch(struct request *r)
             propose_all(&b);
             backlog_leave(b.count);
             retry_over_limit(&b);
+            log_all(&b);
             answer(&b);
         }
         for (size_t i = 0; i < b.count; i++) {

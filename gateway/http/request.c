@@ -20,6 +20,7 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/identity/session.h"
 #include "store/jobs/policy_walk.h"
 #include "store/logs/audit.h"
 #include "store/store.h"
@@ -492,6 +493,10 @@ void request_who(const struct request *r, struct command_actor *out)
         .access_key = r->auth.access_key,
         .address = r->peer,
     };
+    if (r->session != NULL &&
+        meta_format(r->store->meta) >= META_FORMAT_LOCKS) {
+        out->session = r->session->assumed_by;
+    }
 }
 
 void request_say_who(struct request *r)

@@ -18,6 +18,7 @@
 #include "gateway/s3/s3_upload.h"
 #include "store/documents/owner_id.h"
 #include "store/identity/access.h"
+#include "store/identity/session.h"
 #include "store/logs/server_log.h"
 
 static const char *resource_of(const struct request *r)
@@ -184,25 +185,44 @@ static void put_security(struct buf *b, const struct request *r)
                     : NULL);
 }
 
+/* As on AWS, a member of an account goes by its ARN. Whoever assumes a role
+ * chooses the session's name, so the field also says who that was. */
+static void put_requester(struct buf *b, const struct request *r)
+{
+    const char *person = r->session != NULL ? r->session->assumed_by : "";
+    struct session_names names;
+
+    if (r->user == NULL || r->rule == AUDIT_BY_SIGNATURE) {
+        put_word(b, NULL);
+    } else if (person[0] != '\0') {
+        session_names(r->user, &r->session->claims, &names);
+        buf_printf(b, " %s;%.*s", names.arn, (int)strcspn(person, " "), person);
+    } else if (r->user->member) {
+        buf_char(b, ' ');
+        session_log_word(b, r->user->arn);
+    } else {
+        put_word(b, r->user->canonical_id);
+    }
+}
+
 /* Up to the operation. */
-static void put_who(struct buf *b, const struct request *r)
+static void put_who(struct buf *b, const struct request *r, const char *owner,
+                    const char *bucket)
 {
     char id[65];
 
-    owner_id(r->target->owner, id);
-    buf_printf(b, "%s %s", id, r->bucket);
+    owner_id(owner, id);
+    buf_printf(b, "%s %s", id, bucket);
     put_time(b, r->time_ms);
     put_word(b, r->peer);
-    put_word(b, r->user != NULL && r->rule != AUDIT_BY_SIGNATURE
-                    ? r->user->canonical_id
-                    : NULL);
+    put_requester(b, r);
     put_word(b, r->id);
 }
 
 static void put_key(struct buf *b, const char *key)
 {
     buf_char(b, ' ');
-    if (key != NULL) {
+    if (key != NULL && key[0] != '\0') {
         text_uri_encode(b, key, strlen(key), true);
     } else {
         buf_char(b, '-');
@@ -218,7 +238,7 @@ static void put_line(struct buf *b, const struct request *r)
     char *from = without_secrets(referer != NULL ? referer : "");
     char *line = mem_printf("%s %s HTTP/1.1", r->method, uri);
 
-    put_who(b, r);
+    put_who(b, r, r->target->owner, r->bucket);
     buf_printf(b, " %s.%s.%s", r->op == S3_OP_Website ? "WEBSITE" : "REST",
                verb_of(r), resource_of(r));
     put_key(b, r->key);
@@ -240,53 +260,60 @@ static void put_line(struct buf *b, const struct request *r)
     free(uri);
 }
 
-static void put_deleted(struct buf *b, const struct request *r, const char *key,
-                        enum s3_error error)
+static void put_object(struct buf *b, const struct request *r,
+                       const char *owner, const struct access_line_object *o)
 {
-    put_who(b, r);
-    buf_str(b, " BATCH.DELETE.OBJECT");
-    put_key(b, key);
+    bool failed = o->error != S3_OK;
+
+    put_who(b, r, owner, o->bucket);
+    put_word(b, o->operation);
+    put_key(b, o->key);
     put_word(b, NULL); /* request-URI */
-    put_count(b, error == S3_OK ? 204 : (uint64_t)s3_error_status(error), true);
-    put_word(b, error != S3_OK ? s3_error_code(error) : NULL);
-    buf_str(b, " - - - - - - - -"); /* bytes to host id */
+    put_count(b, (uint64_t)(failed ? s3_error_status(o->error) : o->status),
+              true);
+    put_word(b, failed ? s3_error_code(o->error) : NULL);
+    buf_str(b, " - - - - - -"); /* bytes to user agent */
+    put_key(b, o->version);
+    put_word(b, NULL); /* host id */
     put_security(b, r);
     buf_char(b, '\n');
 }
 
 /* ---- requests ---- */
 
-static bool is_logged(const struct request *r)
+static bool is_logged(const struct request *r, const struct access_bucket *b)
 {
-    return r->store->server_logs != NULL && r->target != NULL &&
-           r->target->logging != NULL;
+    return r->store->server_logs != NULL && b != NULL && b->logging != NULL;
 }
 
-static void add(const struct request *r, const struct buf *line)
+/* Frees @line. */
+static void add(const struct request *r, const char *bucket,
+                const struct access_bucket *b, struct buf *line)
 {
-    server_logs_add(r->store->server_logs, r->bucket, r->target->owner,
-                    r->target->logging, line->data, line->len);
+    server_logs_add(r->store->server_logs, bucket, b->owner, b->logging,
+                    line->data, line->len);
+    buf_free(line);
 }
 
 void access_line_request(const struct request *r)
 {
     struct buf line = {0};
 
-    if (is_logged(r)) {
+    if (is_logged(r, r->target)) {
         put_line(&line, r);
-        add(r, &line);
-        buf_free(&line);
+        add(r, r->bucket, r->target, &line);
     }
 }
 
-void access_line_deleted(const struct request *r, const char *key,
-                         enum s3_error error)
+void access_line_object(const struct request *r,
+                        const struct access_line_object *o)
 {
+    struct access_bucket *b = NULL;
     struct buf line = {0};
 
-    if (is_logged(r)) {
-        put_deleted(&line, r, key, error);
-        add(r, &line);
-        buf_free(&line);
+    if (access_bucket(r->store, o->bucket, &b, NULL) == 0 && is_logged(r, b)) {
+        put_object(&line, r, b->owner, o);
+        add(r, o->bucket, b, &line);
     }
+    access_bucket_free(b);
 }

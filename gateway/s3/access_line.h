@@ -13,8 +13,17 @@ struct request;
 /* Log @r if its bucket is logged: its answer was sent, or nobody waits for it
  * any more. */
 void access_line_request(const struct request *r);
-/* The same of one key of DeleteObjects. */
-void access_line_deleted(const struct request *r, const char *key,
-                         enum s3_error error);
+
+/* An object that a request reads or changes, but that its URL does not name. */
+struct access_line_object {
+    const char *operation; /* such as "BATCH.DELETE.OBJECT" */
+    const char *bucket, *key;
+    const char *version; /* or NULL */
+    int status;          /* unless there is an @error */
+    enum s3_error error;
+};
+/* Logs @o if its own bucket is logged. A worker may call it. */
+void access_line_object(const struct request *r,
+                        const struct access_line_object *o);
 
 #endif

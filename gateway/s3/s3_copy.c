@@ -15,10 +15,12 @@
 #include "base/mem.h"
 #include "base/s3_range.h"
 #include "base/text.h"
+#include "gateway/access/audit_request.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/access_line.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_get.h"
@@ -34,6 +36,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
+#include "store/documents/version_id.h"
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
@@ -62,6 +65,27 @@ struct source {
     struct meta_object object;
     bool away; /* some of its bytes are at a remote */
 };
+
+/* Unless the source was @read, the reply says why not. */
+static void log_source(struct request *r, const struct source *s, bool read)
+{
+    const struct meta_object *o = &s->object;
+    char id[VERSION_ID_TEXT];
+    const struct access_line_object line = {
+        .operation = r->op == S3_OP_CopyObject ? "REST.COPY.OBJECT_GET"
+                                               : "REST.COPY.PART_GET",
+        .bucket = s->bucket,
+        .key = s->key,
+        .version = o->version != META_VERSION_CURRENT
+                       ? version_id_shown(o->version, o->id, id)
+                       : NULL,
+        .status = 200,
+        .error = read ? S3_OK : r->error};
+
+    audit_key(r, "GetObject", s->bucket, s->key, s->which,
+              line.error == S3_AccessDenied);
+    access_line_object(r, &line);
+}
 
 static void source_free(struct source *s)
 {
@@ -119,7 +143,11 @@ static bool parse_source(struct request *r, struct source *s)
     s->reading.bucket = s->bucket;
     s->reading.key = s->key;
     s->reading.values = &s->values;
-    return s3_require_read(r, s->which != META_VERSION_CURRENT, &s->reading);
+    good = s3_require_read(r, s->which != META_VERSION_CURRENT, &s->reading);
+    if (!good) {
+        log_source(r, s, false);
+    }
+    return good;
 }
 
 /* The conditions on the source; a copy answers 412 where a GET would answer
@@ -148,7 +176,7 @@ static int find_away(struct request *r, struct source *s, struct err *err)
 }
 
 /* Read the source's row anew and judge it. False: a reply was made. */
-static bool read_source(struct request *r, struct source *s)
+static bool find_source(struct request *r, struct source *s)
 {
     struct err err = {{0}};
     int rc;
@@ -178,6 +206,14 @@ static bool read_source(struct request *r, struct source *s)
         return reply_refuse(r, S3_NoSuchKey, NULL);
     }
     return s3_object_allowed(r, &s->reading, &s->object) && judge_source(r, s);
+}
+
+static bool read_source(struct request *r, struct source *s)
+{
+    bool read = find_source(r, s);
+
+    log_source(r, s, read);
+    return read;
 }
 
 static bool judge_size(struct request *r, uint64_t bytes)

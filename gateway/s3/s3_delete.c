@@ -23,6 +23,7 @@
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
 #include "store/jobs/timekeeper.h"
+#include "store/store.h"
 
 /* ---- DeleteObject ---- */
 
@@ -185,7 +186,9 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
 
     size_t *at = mem_calloc(d->count, sizeof *at);
     uint64_t *versions = mem_calloc(d->count, sizeof *versions);
-    struct command_more more = {.bypass = bypass};
+    struct command_more more = {
+        .bypass = bypass,
+        .itemized = bypass && meta_format(r->store->meta) >= META_FORMAT_LOCKS};
     uint8_t *codes = mem_alloc(META_DELETE_MAX);
     uint64_t *markers = mem_calloc(META_DELETE_MAX, sizeof *markers);
     struct meta_proposal proposal = {.codes = codes, .markers = markers};
@@ -225,7 +228,9 @@ static int delete_keys(struct request *r, const struct xml_delete *d,
     }
     for (size_t i = 0; rc == 0 && i < d->count; i++) {
         tell_audit(r, d->keys[i], &outcomes[i]);
-        access_line_deleted(r, d->keys[i], outcomes[i].error);
+        access_line_object(r, &(struct access_line_object){
+                                  "BATCH.DELETE.OBJECT", r->bucket, d->keys[i],
+                                  d->versions[i], 204, outcomes[i].error});
     }
     free(versions);
     free(keys);

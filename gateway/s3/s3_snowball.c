@@ -15,6 +15,7 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/access_line.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_more.h"
@@ -153,6 +154,13 @@ static void item_free(struct item *item, bool stored)
     *item = (struct item){.key = NULL};
 }
 
+static void log_member(const struct request *r, const char *key, int status)
+{
+    access_line_object(
+        r, &(struct access_line_object){"BATCH.PUT.OBJECT", r->bucket, key,
+                                        NULL, 200, s3_error_of(status)});
+}
+
 /* Name all that waits. The first that the catalogue refuses is told in @err;
  * with ignore_errors it is skipped. */
 static int end_round(struct snowball *s, struct err *err)
@@ -182,6 +190,7 @@ static int end_round(struct snowball *s, struct err *err)
         meta_limit_retry(s->r->store->meta, s->r->bucket, item->key,
                          &item->command, &item->proposal);
         status = item->proposal.status;
+        log_member(s->r, item->key, status);
         if (status == 0) {
             s->extracted++;
         } else if (rc == 0) {
@@ -309,6 +318,7 @@ static int judge(struct snowball *s, const struct tar_member *m, char **out,
     good = may_put(s->r, name);
     audit_key(s->r, "PutObject", s->r->bucket, name, 0, !good);
     if (!good) {
+        log_member(s->r, name, ERR_DENIED);
         free(name);
         return err_set(err, ERR_DENIED, "%.200s: access denied", m->path);
     }

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
 #include "store/identity/person.h"
@@ -87,6 +89,52 @@ int session_read_context(const struct session_claims *c, struct iam_list *out,
                                  "the session's context is damaged");
 }
 
+void session_log_word(struct buf *out, const char *text)
+{
+    for (const uint8_t *p = (const uint8_t *)text; *p != '\0'; p++) {
+        if (*p <= ' ' || *p > '~' || *p == '"' || *p == '%') {
+            buf_printf(out, "%%%02X", *p);
+        } else {
+            buf_char(out, (char)*p);
+        }
+    }
+}
+
+/* web_token_context puts the subject first, under the name ADDRESS:sub. */
+static void put_subject(struct buf *out, const struct session_claims *c)
+{
+    struct wire_reader r;
+    char *name, *subject;
+
+    wire_init(&r, c->context, c->context_len);
+    name = get_text(&r, sizeof c->context);
+    subject = get_text(&r, sizeof c->context);
+    if (name != NULL && subject != NULL) {
+        session_log_word(out, name);
+        buf_char(out, ':');
+        session_log_word(out, subject);
+    }
+    free(name);
+    free(subject);
+}
+
+static void name_person(struct session *s)
+{
+    struct buf words = {0};
+
+    buf_str(&words, "assumed_by=");
+    if (s->claims.kind == SESSION_WEB) {
+        put_subject(&words, &s->claims);
+    } else {
+        session_log_word(&words, s->claims.user);
+    }
+    buf_str(&words, " session=");
+    session_log_word(&words, s->claims.name);
+    snprintf(s->assumed_by, sizeof s->assumed_by, "%.*s", (int)words.len,
+             (const char *)words.data);
+    buf_free(&words);
+}
+
 static int open_token(const uint8_t root[ROOT_KEY], const char *token,
                       struct session **out, struct err *err)
 {
@@ -104,6 +152,9 @@ static int open_token(const uint8_t root[ROOT_KEY], const char *token,
     if (rc != 0) { /* never as if it had no policy */
         session_free(s);
         return ERR_BAD_INPUT;
+    }
+    if (s->claims.role[0] != '\0') {
+        name_person(s);
     }
     session_keys(root, s->id, &s->keys);
     *out = s;

@@ -37,6 +37,9 @@ struct session {
     struct iam_policy *policy; /* NULL: no session policy */
     struct iam_list context;   /* condition keys and their values */
     uint8_t id[SESSION_ID];
+    /* For the logs: "assumed_by=WHO session=NAME", or "" without a role. WHO is
+     * a user's name, or the issuer and subject of a web identity token. */
+    char assumed_by[META_SESSION_MAX + 1];
     /* The two fields below cache the result of the last check that the session
      * is still valid. The mutex of the session cache guards them. */
     /* The revision of the catalogue's access data (meta_access_revision) at
@@ -63,6 +66,9 @@ void session_free(struct session *s); /* accepts NULL */
  * not changed since then. */
 bool session_is_of(const struct store *store, const struct session *s,
                    const struct access_user *u);
+
+/* Appends @text, which may have any bytes, as one word of a log. */
+void session_log_word(struct buf *out, const char *text);
 
 /* Adds the condition keys of @c to @out, or returns ERR_BAD_INPUT. */
 int session_read_context(const struct session_claims *c, struct iam_list *out,

@@ -7,6 +7,7 @@ import hashlib
 import json
 import re
 import struct
+import tarfile
 import time
 import urllib.parse
 
@@ -598,3 +599,42 @@ def test_changes_of_master_keys_and_bypassed_locks_name_their_author(make_server
 
     s3.put_object_legal_hold(Bucket="locked", Key="k", VersionId=held, LegalHold={"Status": "ON"})
     assert b"stay readable" in s.cli("erase", "s3://locked/k").stderr
+
+
+def test_both_logs_name_who_has_assumed_a_role_and_each_object(logging_store):
+    def client(service, access, secret, token=None):
+        return boto3.client(service, endpoint_url=s.endpoint, region_name="us-east-1", aws_access_key_id=access,
+                            aws_secret_access_key=secret, aws_session_token=token)
+
+    def logged(operation):
+        return eventually(lambda: [x for x in log_lines(root, "journal", "") if x["operation"] == operation])[0]
+
+    s, root = logging_store, logging_store.client()
+    for bucket in "files", "journal", "elsewhere":
+        root.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=bucket == "files")
+    enable(root, "files", "journal", "")
+    objects = [{"Key": key, "VersionId": root.put_object(
+        Bucket="files", Key=key, ObjectLockMode=mode, ObjectLockRetainUntilDate="2099-01-01")["VersionId"]}
+        for key, mode in (("goes", "GOVERNANCE"), ("stays", "COMPLIANCE"))]
+    iam = client("iam", *s.credentials)
+    role = iam.create_role(RoleName="clerk", AssumeRolePolicyDocument=json.dumps({"Statement": [{
+        "Effect": "Allow", "Action": "sts:AssumeRole",
+        "Principal": {"AWS": iam.create_user(UserName="ann")["User"]["Arn"]}}]}))["Role"]["Arn"]
+    iam.attach_role_policy(RoleName="clerk", PolicyArn="arn:aws:iam::aws:policy/AmazonS3FullAccess")
+    key = iam.create_access_key(UserName="ann")["AccessKey"]
+    keys = client("sts", key["AccessKeyId"], key["SecretAccessKey"]).assume_role(
+        RoleArn=role, RoleSessionName="bob")["Credentials"]
+    clerk = client("s3", keys["AccessKeyId"], keys["SecretAccessKey"], keys["SessionToken"])
+
+    clerk.copy_object(Bucket="elsewhere", Key="copy", CopySource="files/goes")
+    clerk.delete_objects(Bucket="files", Delete={"Objects": objects}, BypassGovernanceRetention=True)
+    archive = tarfile.TarInfo("member").tobuf() + bytes(1024)
+    clerk.put_object(Bucket="files", Key="all.tar", Body=archive, Metadata={"snowball-auto-extract": "true"})
+
+    told(s, key="stays", denied=True, detail="assumed_by=/ann session=bob")
+    assert [(e["key"], e["detail"]) for e in entries(s, "--user", "ann") if e["operation"] == "OBJECT_DELETE"] == [
+        ("goes", "assumed_by=/ann session=bob bypass")]
+    for line in logged("REST.COPY.OBJECT_GET"), logged("BATCH.DELETE.OBJECT"):
+        assert {"Key": line["key"], "VersionId": line["version"]} == objects[0]
+        assert line["requester"].endswith(":assumed-role/clerk/bob;assumed_by=/ann")
+    assert logged("BATCH.PUT.OBJECT")["key"] == "member"
