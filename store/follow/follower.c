@@ -27,6 +27,7 @@
 #include "store/keys/remote.h"
 #include "store/store.h"
 #include "store/tasks/author.h"
+#include "store/tasks/residency.h"
 #include "store/tasks/task.h"
 
 #define IDLE_MS 1000
@@ -185,7 +186,7 @@ static int get_remote(struct store *store, const char *name,
                      author_name(&author), name);
     }
     author_free(&author);
-    return rc;
+    return rc == 0 ? residency_check_copy(store, err) : rc;
 }
 
 static void set_client(struct run *r, struct s3_client *client)

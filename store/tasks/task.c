@@ -23,6 +23,7 @@
 #include "store/store.h"
 #include "store/tasks/author.h"
 #include "store/tasks/grantees.h"
+#include "store/tasks/residency.h"
 
 #define ADD_REMOTE "godwit:AdminRemotePut"
 #define ADD_TARGET "godwit:AdminEventTarget"
@@ -597,6 +598,9 @@ int task_check(struct store *store, const struct task *t, struct err *err)
 {
     int rc = t->kind == TASK_LOG ? check_log_target(store, t, err) : 0;
 
+    if (rc == 0) {
+        rc = residency_check_task(store, t, err);
+    }
     if (rc != 0) {
         return rc;
     }
