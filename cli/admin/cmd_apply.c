@@ -20,6 +20,7 @@
 #include "cli/admin/cmd_apply.h"
 #include "cli/admin/ready_policy.h"
 #include "cli/buckets/bucket_change.h"
+#include "cli/buckets/lock_warnings.h"
 #include "cli/buckets/policy_diff.h"
 #include "cli/buckets/policy_words.h"
 #include "cli/frame/answer.h"
@@ -30,6 +31,7 @@
 #include "gateway/access/policy_lint.h"
 #include "policy/decision.h"
 #include "policy/iam_check.h"
+#include "policy/kept_locks.h"
 #include "policy/store_policy.h"
 #include "store/documents/s3_names.h"
 #include "store/identity/ready_policies.h"
@@ -251,10 +253,10 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
                        struct err *err)
 {
     struct store_policy *policy = NULL;
-    struct buf text = {0}, periods = {0};
+    struct buf text = {0}, periods = {0}, locks = {0};
     int rc = store_policy_read(n->raw, n->raw_len, &policy, err);
 
-    buf_printf(&text, "%.*s", (int)n->raw_len, n->raw);
+    kept_locks_add(was, n, &text, &locks);
     if (rc == 0 && strcmp(policy->bucket, d->name) != 0) {
         rc = err_set(err, ERR_BAD_INPUT, "bucket: must be %s", d->name);
     } else if (rc == 0 && store_policy_locks(policy) &&
@@ -267,11 +269,16 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
             store_policy_locks(policy)
                 ? "the policy enables versioning and Object Lock permanently"
                 : NULL);
+        if (d->client != NULL && !d->writes) {
+            lock_warnings_link(d->client, policy, &locks);
+        }
         rc = d->writes
                  ? answer_post(d->client, "/-/policy", NULL, &text, NULL, err)
                  : 0;
     }
+    say(d, &d->warnings, "", locks.data);
     store_policy_free(policy);
+    buf_free(&locks);
     buf_free(&periods);
     buf_free(&text);
     return err_wrap(err, rc, "policy");

@@ -6,6 +6,7 @@
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/text_file.h"
+#include "cli/buckets/lock_warnings.h"
 #include "cli/buckets/policy_diff.h"
 #include "cli/buckets/policy_template.h"
 #include "cli/buckets/policy_words.h"
@@ -15,6 +16,7 @@
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
 #include "cli/frame/slices.h"
+#include "client/s3_client.h"
 #include "policy/store_policy.h"
 
 #define PATH "/-/policy"
@@ -160,6 +162,27 @@ static int show(const struct cli_options *o, const char *bucket,
     return rc;
 }
 
+/* A file replaces the whole policy, and so can end a lock by mistake. @new is
+ * NULL for a removal. A dry run has its own line about Object Lock. */
+static void warn_of_locks(const struct cli_options *o, const char *bucket,
+                          const struct store_policy *new, bool applies)
+{
+    struct s3_client *client = NULL;
+    struct buf lines = {0};
+    struct err err = {{0}};
+
+    if (cli_open_admin(o, &client, &err) != 0) {
+        return; /* the request that follows reports it */
+    }
+    lock_warnings_ended(client, bucket, new, &lines);
+    if (applies) {
+        lock_warnings_enabled(client, new, &lines);
+    }
+    lock_warnings_link(client, new, &lines);
+    lock_warnings_print(&lines);
+    s3_client_free(client);
+}
+
 /* @verb is "show", "explain" or "rm". */
 static int with_target(const struct cli_options *o, const char *verb,
                        const char *name, struct err *err)
@@ -176,6 +199,7 @@ static int with_target(const struct cli_options *o, const char *verb,
         rc = cli_show(o, "GET", PATH, STRINGS("bucket", t.bucket, "key", t.key),
                       print_explained, err);
     } else if (strcmp(verb, "rm") == 0) {
+        warn_of_locks(o, t.bucket, NULL, true);
         rc =
             cli_show(o, "DELETE", PATH, STRINGS("bucket", t.bucket), NULL, err);
     } else {
@@ -269,25 +293,6 @@ static void print_periods(const struct cli_options *o,
     buf_free(&words);
 }
 
-/* A file replaces the whole policy, and so can end a hold by mistake. */
-static void warn_of_holds(const struct cli_options *o,
-                          const struct store_policy *new)
-{
-    struct answer a = {0};
-
-    cli_ask(o, "GET", PATH, STRINGS("bucket", new->bucket), &a, NULL);
-    ANSWER_EACH (r, a.root, "policy.rules?") {
-        const char *prefix = answer_text(r, "prefix?");
-        struct store_care care;
-        store_policy_care(new, prefix, strlen(prefix), &care);
-        if (answer_bool(r, "retention.hold?") && care.hold_by == NULL) {
-            fprintf(stderr, "warning: this ends a hold: %.*s\n",
-                    (int)r->raw_len, r->raw);
-        }
-    }
-    answer_free(&a);
-}
-
 /* Read here first: an error names the file. */
 static int with_file(const struct cli_options *o, const char *verb,
                      const char *path, struct err *err)
@@ -303,7 +308,7 @@ static int with_file(const struct cli_options *o, const char *verb,
     if (rc == 0 && strcmp(verb, "check") == 0) {
         result_texts(o->json, STRINGS("file", path, "bucket", policy->bucket));
     } else if (rc == 0) {
-        warn_of_holds(o, policy);
+        warn_of_locks(o, policy->bucket, policy, strcmp(verb, "apply") == 0);
         rc = strcmp(verb, "diff") == 0 ? diff(o, &file, policy->bucket, err)
              : strcmp(verb, "dry-run") == 0
                  ? dry_run(o, &file, err)

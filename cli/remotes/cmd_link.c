@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/buckets/lock_warnings.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
@@ -267,23 +268,14 @@ static int replace_rules(const struct options *o, struct s3_client *client,
 static void warn_of_locks(struct s3_client *c, const char *bucket,
                           const struct s3_link_plan *to)
 {
-    struct answer a = {0};
+    struct buf lines = {0};
     struct err err = {{0}};
     char *here = NULL;
 
-    if (s3_client_get_document(c, bucket, "object-lock", &here, &err) == 0 &&
-        (answer_ask(c, "GET", "/-/moves/source",
-                    STRINGS("remote", to->remote, "bucket", to->bucket,
-                            "setting", "object-lock"),
-                    &a, &err) != 0 ||
-         strstr(answer_text(a.root, "document"), ">Enabled<") == NULL)) {
-        fprintf(stderr,
-                WARNING
-                "the destination %s Object Lock, so "
-                "locked versions can fail or arrive unlocked\n",
-                a.root != NULL ? "lacks" : "may lack");
+    if (s3_client_get_document(c, bucket, "object-lock", &here, &err) == 0) {
+        lock_warnings_destination(c, to->remote, to->bucket, &lines);
     }
-    answer_free(&a);
+    lock_warnings_print(&lines);
     free(here);
 }
 

@@ -23,6 +23,7 @@
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/registry/meta_cluster.h"
+#include "policy/kept_locks.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
 #include "store/jobs/key_slice.h"
@@ -32,6 +33,7 @@
 #include "store/open/layout.h"
 #include "store/open/open.h"
 #include "store/store.h"
+#include "store/tasks/residency.h"
 #include "store/upkeep/recode.h"
 
 /* Versions that an answer names, and the others of the last one's key. */
@@ -351,6 +353,10 @@ static int meet_need(struct store *store, const struct meta_bucket *bucket,
     size_t i = (n - 1) / 2;
 
     if (n == 0) {
+        int rc = residency_check_policy(store, bucket, policy, err);
+        if (rc != 0) {
+            return rc == ERR_DENIED ? ERR_PRECONDITION : rc;
+        }
         bucket_rule_of(store, bucket, &now);
         return policy->realm == 0 ? 0
                                   : err_wrap(err,
@@ -429,6 +435,11 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     return report_json(&p, bucket->name, policy, err);
 }
 
+static bool can_keep_link(const struct request *r)
+{
+    return meta_format(r->store->meta) >= META_FORMAT_LOCKS;
+}
+
 static int propose(struct request *r, const char *bucket, const void *value,
                    size_t len, struct err *err)
 {
@@ -440,6 +451,10 @@ static int propose(struct request *r, const char *bucket, const void *value,
     }
     COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
             .kind = META_CONFIG_STORE_POLICY, .value = bytes_at(value, len));
+    if (can_keep_link(r)) {
+        command_add_more(&r->command, 0,
+                         &(struct command_more){.keeps_link = true});
+    }
     rc = request_propose_wait(r, &p, err);
     bucket_rules_forget(r->store, bucket);
     if (rc == 0 && device_policy_renew_all(r, bucket, err) != 0) {
@@ -464,9 +479,8 @@ static int judge_format(struct request *r, const struct store_policy *policy)
                               "policy without rules");
 }
 
-/* A policy that turns Object Lock on by itself also stops the bucket's
- * replication (lock_bucket in meta/tables/buckets/apply_policy.c), and the
- * meaning of a released command cannot change. S3's own setting does not. */
+/* Until all servers are upgraded, a policy that turns Object Lock on by itself
+ * also stops the bucket's replication. S3's own setting does not. */
 static int lock_if_replicated(struct request *r, const struct meta_bucket *b,
                               const struct store_policy *policy,
                               struct err *err)
@@ -498,7 +512,7 @@ static int put(struct request *r, const struct meta_bucket *bucket,
         return ADMIN_REPLIED;
     }
     rc = meet_needs(r, bucket, policy, err);
-    if (rc == 0) {
+    if (rc == 0 && !can_keep_link(r)) {
         rc = lock_if_replicated(r, bucket, policy, err);
     }
     if (rc != 0) {
@@ -552,13 +566,35 @@ static int judge_new(struct request *r, const struct meta_bucket *b,
     return rc;
 }
 
+/* godwit apply will add the locks that the @document lacks. */
+static int judge_declared(struct request *r, const struct meta_bucket *b,
+                          const struct store_policy *old,
+                          const struct json_node *document, struct err *err)
+{
+    const struct meta_config *c = &b->config[META_CONFIG_STORE_POLICY];
+    const char *present = c->value != NULL ? (const char *)c->value : "";
+    struct store_policy *policy = NULL;
+    struct buf text = {0}, lines = {0};
+    int rc;
+
+    kept_locks_add(present, document, &text, &lines);
+    rc = store_policy_read(text.data, text.len, &policy, err);
+    if (rc == 0 && strcmp(present, (const char *)text.data) != 0) {
+        rc = judge_new(r, b, old, policy, err);
+    }
+    store_policy_free(policy);
+    buf_free(&lines);
+    buf_free(&text);
+    return rc;
+}
+
 /* What stays as it is, is not judged, so that lost drives refuse no file. */
 int admin_policy_judge(struct request *r, struct meta_bucket *b, const char *ec,
                        const struct json_node *document, struct err *err)
 {
     struct meta_config *code = &b->config[META_CONFIG_ERASURE];
     const struct meta_config *was = &b->config[META_CONFIG_STORE_POLICY];
-    struct store_policy *old = policy_of_bucket(b), *policy = NULL;
+    struct store_policy *old = policy_of_bucket(b);
     struct ec_policy wanted = r->store->policy;
     int rc = 0;
 
@@ -573,11 +609,8 @@ int admin_policy_judge(struct request *r, struct meta_bucket *b, const char *ec,
     if (rc == 0 && document != NULL &&
         (was->len != document->raw_len ||
          memcmp(was->value, document->raw, was->len) != 0)) {
-        rc = store_policy_read(document->raw, document->raw_len, &policy, err);
-        rc = rc == 0 ? judge_new(r, b, old, policy, err) : rc;
-        err_wrap(err, rc, "policy");
+        rc = err_wrap(err, judge_declared(r, b, old, document, err), "policy");
     }
-    store_policy_free(policy);
     store_policy_free(old);
     return rc;
 }

@@ -34,19 +34,8 @@ EXPECTED = [
     Entry("A restore repeats an erasure by subject on the old metadata.",
           ".* erased version is served|an acknowledged version is gone",
           "; backup.*; correct_person.*; erase by=person.*; restore[^;]*$"),
-    Entry("The audit log lacks the keys of a batch that bypasses a retention.",
-          "a retained version goes, and the audit log does not name it: batch", "; bypass_retention[^;]*$"),
 
     # The bucket's rules, and users' rights.
-    Entry("HEAD does not show the retention of a version that is older than its rule.",
-          "HEAD shows no retention", "; add_rule lock=minimum$"),
-    Entry("policy rm ends a hold without a word.", "the setting 'policy hold' changes", "; remove_policy$"),
-    Entry("A start with --apply ends the rules that a command has added.",
-          "the setting 'policy .*' changes", "start=apply.*; (restart|rename_data_folder)[^;]*$"),
-    Entry("A rule turns Object Lock on for ever without a word.",
-          "the setting 'bucket object_lock' changes", "; add_rule[^;]*$"),
-    Entry("A colleague who loses the last policy can read their own uploads.",
-          "taking a right away gives another", "; put_as_user kind=colleague.*; leave_group$"),
     Entry("A public bucket hides the uploads of a colleague.",
           "a public bucket hides an object", "; put_as_user kind=colleague"),
 
@@ -60,12 +49,9 @@ EXPECTED = [
     Entry("An erasure misses the replicas of versions that were deleted earlier.",
           "a receipt confirms the replicas, but that of a deleted version|"
           "an erasure makes a hidden version current at the replica", "; (delete_version|bypass_retention).*; erase"),
-    Entry("A rule with a retention stops a link to a bucket that has no Object Lock, without a warning.",
-          "a link's backlog does not drain: .*Object ?Lock", "bucket=versioned.*; link.*; add_rule lock=minimum"),
     Entry("A final slash in a remote's address stops the followed copy.",
           "the followed copy gets no more changes|status fails on a sound store, with catalogue-copy-|"
           "a finished erasure gets no receipt: .*the copy of the catalogue", "; follow.*; respell_remote"),
-    Entry("The followed copy ignores residency.", "a catalogue that must stay in its zones", "; confine_catalogue"),
 
     # Migration.
     Entry("Clients are invited to switch before their last writes are copied.",

@@ -19,7 +19,7 @@ def test_losing_a_group_gives_no_right(server, kind, name, loss):
     for call in s3.get_object, s3.put_object:
         with refused(403):
             call(**note)
-    server.cli(kind, "policy", name, "--clear")
+    server.cli("user", "policy", name, "--clear")
     s3.get_object(**note)
 
 

@@ -169,7 +169,7 @@ def test_a_policy_that_ends_a_hold_says_so(server, bucket, tmp):
         return file.name
 
     for wider in "gate/1/", "gate/":
-        assert said(server, "policy", "apply", holding(wider)).stderr == ""
+        assert "hold" not in said(server, "policy", "apply", holding(wider)).stderr
     for verb in "dry-run", "apply":
         warning = said(server, "policy", verb, holding("door/")).stderr
         assert "this ends a hold" in warning and '"gate/"' in warning

@@ -14,6 +14,7 @@ def pick(w, key, age):
 
 def record(w, key, content, reply, person=None):
     version = Version(key, reply.headers.get("x-amz-version-id"), content, person)
+    version.retained = "minimum" in w.ledger.rules  # this retention outlasts its rule
     w.ledger.add(version)
     return version
 

@@ -22,7 +22,9 @@ def write_file(w):
 
 @step("policy apply", changes=["policy {lock}"], weight=2, lock=tuple(LOCKS))
 def add_rule(w, lock):
-    w.store.order("policy apply " + w.shell.write("policy.json", document(w.ledger.rules | {lock})))
+    said = w.store.order("policy apply " + w.shell.write("policy.json", document(w.ledger.rules | {lock}))).said
+    if "locked versions can fail" in said and w.setting["bucket"] != "locked" and w.copies.pop("replica", None):
+        w.store.order(f"link rm {BUCKET}")  # not every peer can enable Object Lock later
     if lock not in locks_in_force(w):
         raise Fault(Rule.TRUE, "an applied rule is not in force", lock)
 
@@ -40,9 +42,9 @@ def remove_policy(w):
     w.store.order(f"policy rm {BUCKET}", may_fail="hold" in w.ledger.rules)
 
 
-@step("apply", changes=["policy minimum"], weight=0.5)
+@step("apply", weight=0.5)
 def apply_file(w):
-    w.store.order("apply store.json", may_fail="hold" in w.ledger.rules)
+    w.store.order("apply store.json")
 
 
 def locks_in_force(w):
@@ -58,9 +60,10 @@ def policy(w):
 
 
 @check
-def retention_is_shown(w):
-    for version in w.ledger.kept() if "minimum" in w.ledger.rules else ():
-        if "x-amz-object-lock-mode" in w.store.request("HEAD", version.path, version.query).headers:
-            version.retained = True  # a retention that clients have seen outlasts its rule
-        else:
+def locks_are_shown(w):
+    for version in w.ledger.kept() if w.ledger.rules else ():
+        headers = w.store.request("HEAD", version.path, version.query).headers
+        if "minimum" in w.ledger.rules and "x-amz-object-lock-mode" not in headers:
             yield Fault(Rule.TRUE, "HEAD shows no retention for a version that a rule retains", version)
+        if "hold" in w.ledger.rules and headers.get("x-amz-object-lock-legal-hold") != "ON":
+            yield Fault(Rule.TRUE, "HEAD shows no legal hold for a version that a rule holds", version)

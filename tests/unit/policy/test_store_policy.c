@@ -13,9 +13,12 @@
 
 #include <cmocka.h>
 
+#include "base/buf.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "policy/kept_locks.h"
 #include "policy/store_policy.h"
 
 #define DAY ((uint64_t)86400000)
@@ -384,6 +387,67 @@ static void servers_stand_where_all_that_they_have_may_be(void **state)
                "servers may run only in zones that are in all of these lists");
 }
 
+#define RULE(name, prefix, retention)             \
+    "{\"name\":\"" name "\",\"prefix\":\"" prefix \
+    "\",\"retention\":{" retention "}}"
+#define POLICY(rules) "{\"version\":1,\"bucket\":\"abc\",\"rules\":[" rules "]}"
+#define HOLD "\"hold\":true"
+#define DAYS(n) "\"minimum\":\"" #n "d\""
+#define STRICT(n) DAYS(n) ",\"mode\":\"compliance\""
+
+static void a_rule_adds_only_what_the_version_lacks(void **state)
+{
+    struct store_policy *p = read_rules(RULE("a", "p", STRICT(2)));
+    const struct version_lock own = {.governance_ms = 9 * DAY};
+    struct version_lock rule = store_policy_lock(p, "pq", 2, DAY);
+    struct version_lock all = version_lock_union(own, rule);
+
+    (void)state;
+    assert_int_equal(version_lock_until(all, false, DAY), 9 * DAY);
+    assert_int_equal(version_lock_until(all, true, DAY), 3 * DAY);
+    assert_int_equal(version_lock_until(all, true, 3 * DAY), 0);
+    assert_true(version_lock_exceeds(rule, own, DAY));
+    assert_false(version_lock_exceeds(rule, own, 3 * DAY));
+    assert_false(
+        version_lock_exceeds(store_policy_lock(p, "q", 1, DAY), own, 0));
+    store_policy_free(p);
+}
+
+/* Applying the file once more must change nothing. */
+static void assert_kept(const char *present, const char *file,
+                        const char *result)
+{
+    struct json_tree *tree = json_tree_of(file);
+
+    for (int again = 0; again < 2; again++) {
+        struct buf out = {0}, lines = {0};
+        kept_locks_add(again ? result : present, json_tree_root(tree), &out,
+                       &lines);
+        assert_string_equal((char *)out.data, result);
+        assert_int_equal(lines.len > 0, strcmp(file, result) != 0);
+        buf_free(&out);
+        buf_free(&lines);
+    }
+    json_tree_free(tree);
+}
+
+static void a_declared_policy_keeps_the_locks_that_it_lacks(void **state)
+{
+    const char *file = POLICY(RULE("a", "p", DAYS(2)));
+
+    (void)state;
+    assert_kept("", file, file);
+    assert_kept(POLICY(RULE("b", "pq", DAYS(1))), file, file);
+    assert_kept(POLICY(RULE("a", "p", STRICT(2))), file, file);
+    assert_kept(POLICY(RULE("b", "p", HOLD ",\"maximum\":\"9d\"")), file,
+                POLICY(RULE("a", "p", DAYS(2)) "," RULE("b", "p", HOLD)));
+    assert_kept(POLICY(RULE("b", "p", STRICT(1))), file,
+                POLICY(RULE("a", "p", DAYS(2)) "," RULE("b", "p", STRICT(1))));
+    assert_kept(
+        POLICY(RULE("a", "", DAYS(2))), file,
+        POLICY(RULE("a", "p", DAYS(2)) "," RULE("kept-1", "", DAYS(2))));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -396,6 +460,8 @@ int main(void)
         cmocka_unit_test(the_strictest_of_all_rules_decides),
         cmocka_unit_test(each_sealing_is_what_it_says),
         cmocka_unit_test(an_envelope_is_for_those_that_are_named),
+        cmocka_unit_test(a_rule_adds_only_what_the_version_lacks),
+        cmocka_unit_test(a_declared_policy_keeps_the_locks_that_it_lacks),
         cmocka_unit_test(compliance_only_gets_stricter),
         cmocka_unit_test(servers_stand_where_all_that_they_have_may_be),
     };

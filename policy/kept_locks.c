@@ -1,0 +1,122 @@
+#include "policy/kept_locks.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
+#include "policy/store_policy.h"
+
+struct merge {
+    struct store_policy *old, *new;
+    struct json_writer w;
+    unsigned renamed; /* the last number in a name that was made up */
+};
+
+static bool has_rule(const struct store_policy *p, const char *name)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        if (strcmp(p->rules[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_kept(const struct merge *m, const struct store_rule *rule)
+{
+    return store_policy_ends_lock(rule, m->new) &&
+           !(has_rule(m->new, rule->name) &&
+             store_policy_unlocks(rule, m->new).compliance_ms != 0);
+}
+
+/* @n may be NULL. */
+static void copy(struct json_writer *w, const struct json_node *n)
+{
+    if (n != NULL) {
+        buf_append(json_write_value(w, n->name), n->raw, n->raw_len);
+    }
+}
+
+static void write_name(struct merge *m, const char *own)
+{
+    char name[STORE_POLICY_NAME_MAX + 1];
+
+    if (!has_rule(m->new, own)) {
+        json_write_text(&m->w, "name", own);
+        return;
+    }
+    do {
+        snprintf(name, sizeof name, "kept-%u", ++m->renamed);
+    } while (has_rule(m->old, name) || has_rule(m->new, name));
+    json_write_text(&m->w, "name", name);
+}
+
+static void write_lock(struct merge *m, const struct json_node *rule)
+{
+    json_write_object(&m->w, NULL);
+    write_name(m, json_text_or(rule, "name", ""));
+    copy(&m->w, json_at(rule, "about"));
+    copy(&m->w, json_at(rule, "prefix"));
+    json_write_object(&m->w, "retention");
+    copy(&m->w, json_at(rule, "retention.hold"));
+    copy(&m->w, json_at(rule, "retention.minimum"));
+    copy(&m->w, json_at(rule, "retention.mode"));
+    json_write_end(&m->w);
+    json_write_end(&m->w);
+}
+
+static void write_policy(struct merge *m, const char *present,
+                         const struct json_node *next)
+{
+    struct json_tree *tree = json_tree_of(present);
+    size_t i = 0;
+
+    for (const struct json_node *n = next->first; n != NULL; n = n->next) {
+        if (strcmp(n->name, "rules") != 0) {
+            copy(&m->w, n);
+        }
+    }
+    json_write_array(&m->w, "rules");
+    JSON_EACH (rule, next, "rules") {
+        copy(&m->w, rule);
+    }
+    JSON_EACH (rule, json_tree_root(tree), "rules") {
+        if (is_kept(m, &m->old->rules[i++])) {
+            write_lock(m, rule);
+        }
+    }
+    json_write_finish(&m->w);
+    json_tree_free(tree);
+}
+
+void kept_locks_add(const char *present, const struct json_node *next,
+                    struct buf *out, struct buf *lines)
+{
+    struct merge m = {.old = NULL};
+    bool valid =
+        store_policy_read(present, strlen(present), &m.old, NULL) == 0 &&
+        store_policy_read(next->raw, next->raw_len, &m.new, NULL) == 0;
+    size_t before = lines->len;
+
+    for (size_t i = 0; valid && i < m.old->count; i++) {
+        const struct store_rule *rule = &m.old->rules[i];
+        if (is_kept(&m, rule)) {
+            buf_printf(
+                lines,
+                "the %s of rule %s stays, although the file lacks it; use "
+                "godwit policy apply to change it\n",
+                store_policy_unlocks(rule, m.new).hold ? "hold" : "minimum",
+                rule->name);
+        }
+    }
+    if (lines->len > before) {
+        m.w = json_write_start(out);
+        write_policy(&m, present, next);
+    } else {
+        buf_append(out, next->raw, next->raw_len);
+    }
+    store_policy_free(m.old);
+    store_policy_free(m.new);
+}

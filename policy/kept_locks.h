@@ -1,0 +1,24 @@
+/* kept_locks.h: adds to a bucket's next policy the locks that it would end.
+ *
+ * A declarative file is applied again and again, and knows nothing of a hold
+ * that somebody has added since.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_POLICY_KEPT_LOCKS_H
+#define GODWIT_POLICY_KEPT_LOCKS_H
+
+struct buf;
+struct json_node;
+
+/* Appends the policy @next to @out, with a rule for each hold or minimum of the
+ * policy @present that it lacks. Appends a line about each to @lines. Such a
+ * rule keeps its name if that is free.
+ *
+ * @next is appended as it is if either is no valid policy. A rule of @next that
+ * weakens its namesake in compliance mode is a mistake, and is left to be
+ * refused. */
+void kept_locks_add(const char *present, const struct json_node *next,
+                    struct buf *out, struct buf *lines);
+
+#endif

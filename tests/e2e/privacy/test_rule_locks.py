@@ -1,0 +1,167 @@
+"""Goal: the holds and minimums of a bucket's policy are reported, replicated and guarded as Object Lock is,
+and none ends in silence; P7. Method: two linked stores, of which the first has two partitions."""
+import contextlib
+import io
+import json
+import tarfile
+
+import pytest
+
+from rig.remotes.linked import Linked, keys_of, versioned
+from rig.server import Server, run_godwit
+from rig.util import eventually, refused
+
+HOLD = {"name": "court", "retention": {"hold": True}}
+YEAR = {"name": "year", "retention": {"minimum": "1y"}}
+
+
+def keys_flags(server, folder):
+    (folder / "secret").write_text(server.credentials[1])
+    return "--access-key", server.credentials[0], "--secret-file", str(folder / "secret")
+
+
+@pytest.fixture(scope="module")
+def pair(tmp_path_factory):
+    with Linked("--partitions", "2") as both:
+        both.there.cli("remote", "add", "home", "--url", both.here.endpoint,
+                       *keys_flags(both.here, tmp_path_factory.mktemp("keys")))
+        yield both
+
+
+def document(bucket, *rules):
+    return {"version": 1, "bucket": bucket, "subject": "person", "rules": rules}
+
+
+@pytest.fixture
+def set_rules(tmp_path):
+    def run(server, bucket, *rules):
+        (tmp_path / "policy.json").write_text(json.dumps(document(bucket, *rules)))
+        return server.cli("policy", "apply", str(tmp_path / "policy.json")).stderr.decode()
+    return run
+
+
+def link(pair, bucket, *flags):
+    versioned(pair.root, bucket)
+    pair.far.s3.create_bucket(Bucket=bucket, ObjectLockEnabledForBucket=True)
+    pair.here.cli("link", "add", bucket, "dr", *flags)
+
+
+def put(caller, bucket, key, **more):
+    version = caller.s3.put_object(Bucket=bucket, Key=key, Body=b"x", **more)["VersionId"]
+    return {"Bucket": bucket, "Key": key, "VersionId": version}
+
+
+def lock(caller, version):
+    head = caller.s3.head_object(**version)
+    return head.get("ObjectLockLegalHoldStatus") == "ON", head.get("ObjectLockMode")
+
+
+def settle(pair, bucket):
+    def is_idle(server):
+        links = json.loads(server.cli("link", "ls", "--json").stdout)["links"]
+        return all(row["owed"] == 0 and row["existing"] != "walking" for row in links if row["bucket"] == bucket)
+    eventually(lambda: is_idle(pair.here) and is_idle(pair.there) and is_idle(pair.here), timeout=120)
+
+
+@pytest.mark.parametrize("bucket, flags", [("one-way", []), ("two-way", ["--both"])])
+def test_locks_begin_and_end_on_both_sides(pair, set_rules, bucket, flags):
+    link(pair, bucket, *flags)
+    old = [put(pair.root, bucket, key) for key in "aabcd"]
+    pair.root.s3.delete_object(Bucket=bucket, Key="b")
+    settle(pair, bucket)
+    said = set_rules(pair.here, bucket, HOLD, YEAR)
+    assert "Object Lock permanently" in said and "destination" not in said
+    new, own = put(pair.root, bucket, "new"), put(pair.root, bucket, "own", ObjectLockLegalHoldStatus="ON")
+    settle(pair, bucket)
+    for side in pair.root, pair.far:
+        assert {lock(side, version) for version in (*old, new, own)} == {(True, "GOVERNANCE")}
+        assert side.s3.get_object_legal_hold(**old[0])["LegalHold"] == {"Status": "ON"}
+    assert (pair.root.s3.get_object_retention(**old[0])["Retention"] ==
+            pair.far.s3.get_object_retention(**old[0])["Retention"])
+
+    said = pair.here.cli("policy", "rm", bucket).stderr.decode()
+    assert 'ends a hold: rule "court"' in said and "shortens a minimum" in said
+    settle(pair, bucket)
+    for side in pair.root, pair.far:
+        assert {lock(side, version) for version in old} == {(False, None)}
+        assert (lock(side, new), lock(side, own)) == ((False, "GOVERNANCE"), (True, "GOVERNANCE"))
+
+
+def test_a_hold_of_both_sides_lasts_until_both_have_ended_it(pair, set_rules):
+    link(pair, "shared", "--both")
+    set_rules(pair.here, "shared", HOLD)
+    version = put(pair.far, "shared", "theirs")
+    eventually(lambda: lock(pair.far, version)[0])
+    set_rules(pair.there, "shared", HOLD)
+    for server, held in (pair.here, True), (pair.there, False):
+        set_rules(server, "shared")
+        settle(pair, "shared")
+        eventually(lambda: lock(pair.root, version) == lock(pair.far, version) == (held, None))
+
+
+def test_a_deletion_may_overtake_the_scan(pair, set_rules):
+    link(pair, "hasty", "--removals")
+    version = put(pair.root, "hasty", "old")
+    set_rules(pair.here, "hasty", HOLD, YEAR)
+    settle(pair, "hasty")
+    with refused(403):
+        pair.far.s3.delete_object(**version)
+    pair.here.cli("job", "pause", "links")
+    set_rules(pair.here, "hasty")
+    pair.root.s3.delete_object(**version)
+    pair.here.cli("job", "resume", "links")
+    eventually(lambda: keys_of(pair.far, "hasty") == [])
+
+
+def test_the_scan_reaches_the_end_of_a_long_bucket(pair, set_rules):
+    versioned(pair.root, "long")
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for number in range(1200):
+            tar.addfile(tarfile.TarInfo(f"a/{number}"))
+    pair.root.s3.put_object(Bucket="long", Key="all.tar", Body=archive.getvalue(),
+                            Metadata={"snowball-auto-extract": "true"})
+    assert len(keys_of(pair.root, "long")) == 1000
+    pair.far.s3.create_bucket(Bucket="long", ObjectLockEnabledForBucket=True)
+    pair.here.cli("link", "add", "long", "dr", "--prefix", "z")
+    last = put(pair.root, "long", "z")
+    settle(pair, "long")
+    set_rules(pair.here, "long", {"name": "law", "prefix": "z", "retention": {"minimum": "1y", "mode": "compliance"}})
+    settle(pair, "long")
+    assert lock(pair.far, last) == (False, "COMPLIANCE")
+
+
+def test_a_destination_without_object_lock_is_named(pair, set_rules):
+    versioned(pair.root, "plain")
+    versioned(pair.far, "plain")
+    pair.here.cli("link", "add", "plain", "dr")
+    assert set_rules(pair.here, "plain") == ""
+    assert "lacks Object Lock" in set_rules(pair.here, "plain", YEAR)
+    assert "permanently" not in set_rules(pair.here, "plain", YEAR, HOLD)
+
+
+def test_a_hold_reaches_the_other_site(set_rules, tmp_path):
+    with Linked() as sites:
+        sites.there.cli("site", "join", sites.here.endpoint, *keys_flags(sites.here, tmp_path))
+        versioned(sites.root, "group")
+        version = put(sites.root, "group", "old")
+        eventually(lambda: sites.there.raw().request("HEAD", path="/group/old").status == 200)
+        assert "destination" not in set_rules(sites.here, "group", HOLD)
+        eventually(lambda: lock(sites.far, version)[0], timeout=60)
+        set_rules(sites.here, "group")
+        eventually(lambda: not lock(sites.far, version)[0], timeout=60)
+
+
+def test_no_restart_ends_a_lock_and_a_restore_says_that_it_would(set_rules, tmp_path):
+    file, backup = tmp_path / "store.json", str(tmp_path / "backup")
+    file.write_text(json.dumps({"buckets": {name: {"policy": document(name)} for name in ("held", "free")}}))
+    with contextlib.closing(Server(flags=["--apply", str(file)])) as server:
+        server.cli("catalogue", "backup", "--output", backup)
+        set_rules(server, "held", HOLD, YEAR)
+        server.restart()
+        again = server.cli("apply", str(file))
+        assert again.stdout == b"no difference\n" and b"the hold of rule court stays" in again.stderr
+        assert json.loads(server.cli("policy", "show", "held").stdout)["rules"] == [HOLD, YEAR]
+        server.stop()
+        said = run_godwit("catalogue", "restore", "--data", server.data, "--from", backup, "--dry-run")
+        assert "loses a hold or a minimum, until you apply it again: 1 (held)" in said.stdout + said.stderr
