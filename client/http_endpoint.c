@@ -110,6 +110,30 @@ void http_endpoint_free(struct http_endpoint *e)
     memset(e, 0, sizeof *e);
 }
 
+static bool is_same_host(const char *a, const char *b)
+{
+    size_t len = strlen(a) - text_ends(a, ".");
+    struct in6_addr x, y;
+
+    if (inet_pton(AF_INET6, a, &x) == 1 && inet_pton(AF_INET6, b, &y) == 1) {
+        return memcmp(&x, &y, sizeof x) == 0;
+    }
+    return len == strlen(b) - text_ends(b, ".") && strncasecmp(a, b, len) == 0;
+}
+
+bool http_endpoint_same(const char *a, const char *b)
+{
+    struct http_endpoint x = {0}, y = {0};
+    bool same = http_endpoint_parse(a, &x, NULL) == 0 &&
+                http_endpoint_parse(b, &y, NULL) == 0 && x.tls == y.tls &&
+                is_same_host(x.host, y.host) &&
+                strtoul(x.port, NULL, 10) == strtoul(y.port, NULL, 10);
+
+    http_endpoint_free(&x);
+    http_endpoint_free(&y);
+    return same;
+}
+
 bool http_endpoint_is_loopback(const struct http_endpoint *e)
 {
     struct in_addr v4;

@@ -28,6 +28,9 @@ void http_url_split(const char *url, char **endpoint, const char **path);
 /* Like http_endpoint_parse, but the URL may have a path. */
 int http_url_endpoint(const char *url, struct http_endpoint *out,
                       struct err *err);
+/* Returns true if @a and @b are valid, and spell the same scheme, host and
+ * port. */
+bool http_endpoint_same(const char *a, const char *b);
 /* Returns true for 127.0.0.0/8, ::1 and localhost. */
 bool http_endpoint_is_loopback(const struct http_endpoint *e);
 

@@ -33,22 +33,6 @@
 #define EMPTY_SHA256 \
     "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
-struct s3_client {
-    struct http_client *http;
-    char *region;
-    char *access_key;
-    char *secret_key;
-    char *session_token; /* or NULL */
-    unsigned attempts_max;
-    bool tls;
-    bool to_remote;     /* of a server, which takes no large answers */
-    s3_guard_fn *guard; /* or NULL */
-    void *guard_arg;
-    bool (*may_change)(void *arg, struct err *why);
-    void *may_change_arg;
-    atomic_bool no_checksums; /* the store takes only requests without them */
-};
-
 int s3_client_new(const struct s3_client_options *options,
                   struct s3_client **out, struct err *err)
 {
@@ -95,6 +79,11 @@ void s3_client_guard(struct s3_client *c, s3_guard_fn *fn, void *arg)
 {
     c->guard = fn;
     c->guard_arg = arg;
+}
+
+void *s3_client_guard_arg(const struct s3_client *c)
+{
+    return c->guard_arg;
 }
 
 void s3_client_free(struct s3_client *c)
@@ -207,25 +196,9 @@ static struct s3_outcome classify(const struct http_response *r,
     return s3_answer_classify(&a, expected);
 }
 
-enum s3_product s3_client_product(const struct http_response *r)
-{
-    static const char *const names[] = {[S3_PRODUCT_GODWIT] = "Godwit",
-                                        [S3_PRODUCT_MINIO] = "MinIO",
-                                        [S3_PRODUCT_AWS] = "AmazonS3"};
-    const char *server = http_response_header(r, "server");
-
-    for (size_t i = 1; server != NULL && i < sizeof names / sizeof *names;
-         i++) {
-        if (strncasecmp(server, names[i], strlen(names[i])) == 0) {
-            return (enum s3_product)i;
-        }
-    }
-    return S3_PRODUCT_OTHER;
-}
-
 static struct s3_peer peer_of(const struct http_response *r)
 {
-    struct s3_peer peer = {.product = s3_client_product(r)};
+    struct s3_peer peer = {.offer = s3_trial_offer(r)};
 
     text_parse_http_date(http_response_text(r, "date"), &peer.time_ms);
     return peer;
@@ -248,7 +221,7 @@ static bool may_refuse_checksums(const struct http_response *r,
                  strcasestr((char *)r->body.data, "checksum") != NULL;
 
     return (r->status == 501 || (r->status == 400 && named)) &&
-           s3_client_product(r) != S3_PRODUCT_GODWIT &&
+           s3_trial_offer(r) != REMOTE_GODWIT &&
            o->verdict == S3_VERDICT_SETTINGS && !text_ends(o->code, "Mismatch");
 }
 
@@ -679,7 +652,9 @@ static int guarded_attempt(struct s3_client *c, struct s3_call *k,
     }
     x.response = r;
     x.anonymous = classify(r, &any).anonymous;
-    if (rc == 0 && (r->status != status || classify(r, &any).foreign)) {
+    x.bare = k->setting && x.anonymous && r->status == 404 && r->body.len == 0;
+    if (rc == 0 && !x.bare &&
+        (r->status != status || classify(r, &any).foreign)) {
         rc = err_set(err, ERR_IO, "the answer %d is not the store's", status);
     }
     r->body.len = head ? 0 : r->body.len;

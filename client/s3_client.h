@@ -81,11 +81,16 @@ struct s3_exchange {
     uint64_t sent_us;
     const struct http_response *response; /* NULL: it is not sent yet */
     bool anonymous;                       /* as in struct s3_outcome */
+    /* The answer is a 404 without a body or a request id, to a request for a
+     * bucket's setting. Only the guard can tell whether it is the store's. */
+    bool bare;
 };
 typedef int s3_guard_fn(void *arg, const struct s3_exchange *, struct err *);
 /* Has @fn approve each attempt, and then its answer. A foreign answer
  * (base/s3_answer.h) then gives ERR_IO. The client frees @arg. */
 void s3_client_guard(struct s3_client *c, s3_guard_fn *fn, void *arg);
+/* Returns that @arg, or NULL if the client has no guard. */
+void *s3_client_guard_arg(const struct s3_client *c);
 
 /* Maps an S3 error code to an ERR_* code, such as NoSuchKey to ERR_NO_KEY. Uses
  * @status if the code is empty or unknown. Never returns 0. */
@@ -110,22 +115,6 @@ int s3_client_create_bucket(struct s3_client *c, const char *bucket,
                             bool locked, struct err *err);
 int s3_client_head_bucket(struct s3_client *c, const char *bucket,
                           struct err *err);
-/* What any answer tells of its server, even a refusal. */
-enum s3_product {
-    S3_PRODUCT_OTHER,
-    S3_PRODUCT_GODWIT,
-    S3_PRODUCT_MINIO,
-    S3_PRODUCT_AWS
-};
-struct s3_peer {
-    enum s3_product product;
-    uint64_t time_ms; /* its clock, or 0 */
-};
-
-enum s3_product s3_client_product(const struct http_response *r);
-/* Like s3_client_head_bucket, and fills @peer if there is any answer. */
-int s3_client_greet(struct s3_client *c, const char *bucket,
-                    struct s3_peer *peer, struct err *err);
 int s3_client_delete_bucket(struct s3_client *c, const char *bucket,
                             struct err *err);
 
@@ -363,8 +352,8 @@ struct s3_part {
     unsigned number; /* 1..S3_CLIENT_PARTS_MAX */
     uint64_t size;
     char *etag; /* with its quotes */
-    /* The part's CRC64NVME checksum in base64, or "" if the ListParts response
-     * does not include it. */
+    /* The part's CRC64NVME checksum in base64, or "" if the store has not told
+     * it. */
     char crc64nvme[16];
 };
 struct s3_parts {
@@ -389,9 +378,10 @@ struct s3_client_upload {
  * upload's encryption, or "". The caller frees both strings. */
 int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
                             char **id, char **encryption, struct err *err);
+/* Fills @out, whose ETag the caller frees. */
 int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
                           unsigned number, const struct s3_body *body,
-                          char **etag, struct err *err);
+                          struct s3_part *out, struct err *err);
 /* Lists all parts of an upload, ordered by number. */
 int s3_client_list_parts(struct s3_client *c, const struct s3_client_upload *u,
                          struct s3_parts *out, struct err *err);

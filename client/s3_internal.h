@@ -5,13 +5,33 @@
 #ifndef GODWIT_CLIENT_S3_INTERNAL_H
 #define GODWIT_CLIENT_S3_INTERNAL_H
 
+#include <stdatomic.h>
+
 #include "base/buf.h"
 #include "base/s3_answer.h"
 #include "client/http_client.h"
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 
 /* What an object may have of its own, and what a call says besides. */
 #define S3_CALL_HEADERS_MAX (HTTP_HEADERS_MAX + 16)
+
+struct s3_client {
+    struct http_client *http;
+    char *region;
+    char *access_key;
+    char *secret_key;
+    char *session_token; /* or NULL */
+    unsigned attempts_max;
+    bool tls;
+    bool to_remote;     /* of a server, which takes no large answers */
+    s3_guard_fn *guard; /* or NULL */
+    void *guard_arg;
+    bool (*may_change)(void *arg, struct err *why);
+    void *may_change_arg;
+    atomic_bool no_checksums; /* the store takes only requests without them */
+    atomic_bool interop;      /* it lists versions as S3 does only on request */
+};
 
 struct s3_call {
     const char *method;
@@ -28,6 +48,7 @@ struct s3_call {
     int (*sink)(void *arg, const struct http_response *r, const void *p,
                 size_t len, struct err *err);
     void *sink_arg;
+    bool setting;         /* it reads a setting that the bucket may lack */
     bool once;            /* the caller tries again by itself */
     struct s3_peer *peer; /* is filled by each answer; or NULL */
     /* What shows success. s3_call adds the checksum of the body. */

@@ -469,7 +469,8 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
     return rc;
 }
 
-static int get_versions(struct s3_client *c, const struct s3_list_versions *l,
+static int ask_versions(struct s3_client *c, const struct s3_list_versions *l,
+                        bool interop, bool *other_format,
                         struct s3_versions *out, struct err *err)
 {
     struct s3_call k = {.method = "GET", .bucket = l->bucket};
@@ -486,7 +487,11 @@ static int get_versions(struct s3_client *c, const struct s3_list_versions *l,
     if (l->with_metadata) {
         s3_query(&k, "metadata", "true");
     }
+    if (interop) {
+        s3_call_header(&k, "x-amz-interop-list-objects-format", "enabled");
+    }
     rc = call_and_walk(c, &k, take_versions, &listing, err);
+    *other_format = rc == 0 && !listing.is_listing;
     if (rc == 0) {
         rc = end_versions(&v, &listing, err);
     }
@@ -496,6 +501,20 @@ static int get_versions(struct s3_client *c, const struct s3_list_versions *l,
     }
     *out = v;
     return 0;
+}
+
+/* Google's store has a format of its own, unless it is asked for S3's. */
+static int get_versions(struct s3_client *c, const struct s3_list_versions *l,
+                        struct s3_versions *out, struct err *err)
+{
+    bool interop = atomic_load(&c->interop), other_format;
+    int rc = ask_versions(c, l, interop, &other_format, out, err);
+
+    if (other_format && !interop) {
+        rc = ask_versions(c, l, true, &other_format, out, err);
+        atomic_store(&c->interop, rc == 0);
+    }
+    return rc;
 }
 
 int s3_client_list_versions(struct s3_client *c,
@@ -627,9 +646,16 @@ int s3_client_create_upload(struct s3_client *c, const struct s3_put *p,
     return 0;
 }
 
+/* The checksum goes into a document again, so it must not end an element. */
+static void set_checksum(struct s3_part *part, const char *text)
+{
+    snprintf(part->crc64nvme, sizeof part->crc64nvme, "%.*s",
+             (int)strcspn(text, "<&"), text);
+}
+
 int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
                           unsigned number, const struct s3_body *body,
-                          char **etag, struct err *err)
+                          struct s3_part *out, struct err *err)
 {
     struct s3_call k = {.method = "PUT",
                         .bucket = u->bucket,
@@ -647,7 +673,10 @@ int s3_client_upload_part(struct s3_client *c, const struct s3_client_upload *u,
     }
     rc = s3_call(c, &k, &r, err);
     if (rc == 0) {
-        *etag = mem_strdup(http_response_text(&r, "etag"));
+        *out = (struct s3_part){
+            number, body->size,
+            .etag = mem_strdup(http_response_text(&r, "etag"))};
+        set_checksum(out, http_response_text(&r, "x-amz-checksum-crc64nvme"));
         http_response_free(&r);
     }
     return rc;
@@ -690,8 +719,7 @@ static int take_parts(void *arg, const char *path, const char *text,
     } else if (strcmp(path, "ListPartsResult/Part/ETag") == 0) {
         replace(&last->etag, mem_strdup(text));
     } else if (strcmp(path, "ListPartsResult/Part/ChecksumCRC64NVME") == 0) {
-        snprintf(last->crc64nvme, sizeof last->crc64nvme, "%.*s",
-                 (int)strcspn(text, "<&"), text);
+        set_checksum(last, text);
     } else if (strcmp(path, "ListPartsResult/NextPartNumberMarker") == 0) {
         rc = *text == '\0' ? 0 : take_u64(&page->next, text, err);
     } else if (strcmp(path, "ListPartsResult/IsTruncated") == 0) {
@@ -795,17 +823,37 @@ static int complete(struct s3_client *c, const struct s3_client_upload *u,
     return rc;
 }
 
+static bool have_checksums(const struct s3_parts *p)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        if (p->items[i].crc64nvme[0] == '\0') {
+            return false;
+        }
+    }
+    return p->count > 0;
+}
+
+/* Some stores want to be told the checksum of each part once more. Listing the
+ * parts needs a right of its own, so that is the last resort. */
 int s3_client_complete_upload(struct s3_client *c,
                               const struct s3_client_upload *u,
                               const struct s3_part *parts, size_t count,
                               struct err *err)
 {
+    const struct s3_parts sent = {(struct s3_part *)parts, count};
     struct s3_parts listed = {.count = 0};
     int rc = complete(c, u, parts, count, &listed, err);
 
-    /* MinIO wants to be told the checksum of each part once more. */
-    if (rc == ERR_BAD_PART && s3_client_list_parts(c, u, &listed, NULL) == 0 &&
-        listed.count > 0 && listed.items[0].crc64nvme[0] != '\0') {
+    if (rc != ERR_BAD_PART) {
+        return rc;
+    }
+    if (have_checksums(&sent)) {
+        return complete(c, u, parts, count, &sent, err);
+    }
+    if (s3_client_list_parts(c, u, &listed, NULL) == ERR_DENIED) {
+        return err_wrap(err, rc, "the key lacks s3:ListMultipartUploadParts");
+    }
+    if (have_checksums(&listed)) {
         rc = complete(c, u, parts, count, &listed, err);
     }
     s3_parts_free(&listed);

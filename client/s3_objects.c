@@ -11,16 +11,55 @@
 #include "client/xml_walk.h"
 #include "crypto/digest.h"
 
+static void xml_escaped(struct buf *b, const char *s)
+{
+    for (; *s != '\0'; s++) {
+        unsigned char ch = (unsigned char)*s;
+        if (ch == '<' || ch == '&' || ch == '>' || ch < ' ') {
+            /* XML 1.0 has no way for most control bytes; a server that
+             * refuses them says so. */
+            buf_printf(b, "&#%u;", ch);
+        } else {
+            buf_char(b, (char)ch);
+        }
+    }
+}
+
 /* ---- buckets ---- */
 
-int s3_client_create_bucket(struct s3_client *c, const char *bucket,
-                            bool locked, struct err *err)
+static int create_bucket(struct s3_client *c, const char *bucket, bool locked,
+                         const struct s3_body *body, struct err *err)
 {
-    struct s3_call k = {.method = "PUT", .bucket = bucket};
+    struct s3_call k = {
+        .method = "PUT", .bucket = bucket, .body = body, .no_crc = true};
 
     s3_call_header(&k, "x-amz-bucket-object-lock-enabled",
                    locked ? "true" : NULL);
     return s3_call_plain(c, &k, err);
+}
+
+/* Many stores sign for any region, and refuse it as a location. So the location
+ * is named only if the store asks for it, as AWS does outside us-east-1. */
+int s3_client_create_bucket(struct s3_client *c, const char *bucket,
+                            bool locked, struct err *err)
+{
+    struct err why = {{0}};
+    struct buf xml = {0};
+    int rc = create_bucket(c, bucket, locked, NULL, &why);
+
+    if (rc == 0) {
+        return 0;
+    }
+    if (strstr(why.text, "LocationConstraint") == NULL) {
+        return err_set(err, rc, "%s", why.text);
+    }
+    buf_str(&xml, "<CreateBucketConfiguration><LocationConstraint>");
+    xml_escaped(&xml, c->region);
+    buf_str(&xml, "</LocationConstraint></CreateBucketConfiguration>");
+    rc = create_bucket(c, bucket, locked,
+                       &(struct s3_body){xml.data, .size = xml.len}, err);
+    buf_free(&xml);
+    return rc;
 }
 
 int s3_client_head_bucket(struct s3_client *c, const char *bucket,
@@ -59,6 +98,19 @@ void s3_call_about(struct s3_call *k, const struct s3_put *p)
     }
 }
 
+/* A key that ends with a slash has only the null version at some stores. */
+static int check_version(const struct s3_put *p, const struct http_response *r,
+                         struct err *err)
+{
+    const char *id = http_response_header(r, "x-amz-version-id");
+
+    if (p->version == NULL || id == NULL || strcmp(id, p->version) == 0 ||
+        text_ends(p->key, "/")) {
+        return 0;
+    }
+    return err_set(err, ERR_MISMATCH, "the store has not kept the version id");
+}
+
 int s3_client_put_object(struct s3_client *c, const struct s3_put *p,
                          char **etag, struct err *err)
 {
@@ -75,6 +127,9 @@ int s3_client_put_object(struct s3_client *c, const struct s3_put *p,
     s3_call_header(&k, "if-none-match", p->if_none_match);
     k.conditional = p->if_match != NULL || p->if_none_match != NULL;
     rc = s3_call(c, &k, &r, err);
+    if (rc == 0) {
+        rc = check_version(p, &r, err);
+    }
     if (rc == 0 && etag != NULL) {
         *etag = mem_strdup(http_response_text(&r, "etag"));
     }
@@ -414,20 +469,6 @@ int s3_client_delete_matching(struct s3_client *c, const char *bucket,
     return s3_call_plain(c, &k, err);
 }
 
-static void xml_escaped(struct buf *b, const char *s)
-{
-    for (; *s != '\0'; s++) {
-        unsigned char ch = (unsigned char)*s;
-        if (ch == '<' || ch == '&' || ch == '>' || ch < ' ') {
-            /* XML 1.0 has no way for most control bytes; a server that
-             * refuses them says so. */
-            buf_printf(b, "&#%u;", ch);
-        } else {
-            buf_char(b, (char)ch);
-        }
-    }
-}
-
 struct delete_reply {
     void (*failed)(void *arg, const char *key, const char *why);
     void *arg;
@@ -562,7 +603,7 @@ int s3_client_put_document(struct s3_client *c, const char *bucket,
 int s3_client_get_document(struct s3_client *c, const char *bucket,
                            const char *sub, char **out, struct err *err)
 {
-    struct s3_call k = {.method = "GET", .bucket = bucket};
+    struct s3_call k = {.method = "GET", .bucket = bucket, .setting = true};
     struct http_response r = {0};
     int rc;
 

@@ -959,7 +959,8 @@ paths:
           application/json:
             schema:
               type: object
-              required: [name, url, region, access_key, secret]
+              required: [name]
+              description: A new remote needs url, access_key and secret. An existing one keeps what is not named.
               properties:
                 name: {type: string, maxLength: 63}
                 url: {type: string, maxLength: 1024}
@@ -968,6 +969,7 @@ paths:
                 secret: {type: string, maxLength: 128}
                 users: {type: string, maxLength: 4096, description: "Who may replicate to it (docs/reference/ACCESS.md), separated by commas, or *"}
                 accept: {type: string, description: "What may be lost in a store other than Godwit or MinIO: ids,times"}
+                assume: {type: string, enum: ["", literal-keys], description: "What to assume where it cannot be tested"}
                 ca: {type: string, description: "The only CA certificates to trust for it, as PEM of up to 32 KiB. Empty: the system's. Absent: as before"}
       responses:
         "200":
@@ -1015,7 +1017,7 @@ paths:
       operationId: AdminRemoteAccept
       tags: [buckets]
       summary: Take the store that answers at a remote's address, and check the remote's links
-      description: "docs/operate/LINKS.md. The remote of a site cannot be accepted."
+      description: "docs/operate/REMOTES.md. The remote of a site cannot be accepted."
       parameters:
         - {name: name, in: query, required: true, description: "Of the remote", schema: {type: string}}
       responses:
@@ -2570,9 +2572,12 @@ components:
         users: {type: string}
         created_ms: {$ref: "#/components/schemas/Ms"}
         ca: {$ref: "#/components/schemas/RemoteCa"}
+        store: {type: string, enum: ["", Godwit, MinIO, S3], description: "The protocol that it speaks; empty until that is recorded"}
+        assume: {type: string}
     RemoteStored:
       type: object
       properties:
+        users: {type: string}
         store: {type: string, enum: [Godwit, MinIO, S3]}
         ca: {$ref: "#/components/schemas/RemoteCa"}
     RemoteCa:

@@ -76,8 +76,8 @@ static int ask_encryption(const struct copy *c, const struct copy_pair *i,
                                     i->from, c->o->version, source, err);
 
     return rc != 0 ? rc
-                   : target_encryption(c->target, &source->response, headers,
-                                       count, err);
+                   : target_encryption(c->target, i->to, &source->response,
+                                       headers, count, err);
 }
 
 /* A copy within a store keeps its type, so --content-type must agree with it.
@@ -861,6 +861,7 @@ int copy_init(struct copy *c, struct err *err)
     pthread_mutex_init(&c->mutex, NULL);
     c->target->client = c->to.store->client;
     c->target->bucket = c->to.bucket;
+    c->target->dry_run = c->outcome->dry_run;
     c->target->same_store = c->from.store == c->to.store;
     if (c->direction == COPY_ACROSS ||
         (c->direction == COPY_UP && (c->o->exact || c->outcome->dry_run))) {

@@ -11,6 +11,8 @@
 #include "cli/remotes/remote_ca.h"
 #include "cli/remotes/remote_secret.h"
 
+#define DEFAULT_REGION "us-east-1"
+
 struct options {
     struct cli_options common;
     char *url;
@@ -21,14 +23,15 @@ struct options {
     bool system_ca;
     char *users;
     char *accept;
+    char *assume;
 };
 
 static const struct config_row table[] = {
     CLI_ROW_DATA(struct options),
     CLI_TEXT("url", url, "URL", "add: the store, https://HOST[:PORT]."),
-    CLI_ROW(struct options, "remote-region", STRING, region, "us-east-1", 0, 0,
-            "NAME",
-            "add: the region used to sign requests to the other store."),
+    CLI_TEXT("remote-region", region, "NAME",
+             "add: the region used to sign requests to the other store. A new "
+             "remote has " DEFAULT_REGION "."),
     CLI_TEXT("access-key", access_key, "KEY",
              "add: the access key for the other store."),
     CLI_TEXT("secret-key-file", secret_file, "FILE",
@@ -41,15 +44,19 @@ static const struct config_row table[] = {
         "auto, this is its DATA/identity/ca.crt."),
     CLI_FLAG("system-ca", system_ca,
              "add, trust: drop the remote's CA, and trust the system's CAs."),
-    CLI_ROW(struct options, "users", STRING, users, "", 0, 0, "LIST",
-            "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
-            "account) who may replicate to this remote, separated by commas, "
-            "or *. Administrators always may."),
+    CLI_TEXT("users", users, "LIST",
+             "add: the accounts and users (ACCOUNT/NAME, or /NAME in root's "
+             "account) who may replicate to this remote, separated by commas, "
+             "or *. Administrators always may."),
     CLI_ROW(
         struct options, "accept", STRING, accept, "", 0, 0, "LIST",
         "add: the object properties that replicas are allowed to lose. Stores "
         "other than Godwit and MinIO cannot preserve all properties. Run add "
         "without this option to see which ones would be lost."),
+    CLI_TEXT("assume", assume, "ABILITY",
+             "add: what to assume where it cannot be tested. literal-keys says "
+             "that the store keeps keys such as a//b as they are. An empty "
+             "value takes that back."),
     CLI_ROW_JSON(struct options),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
@@ -88,32 +95,58 @@ static int show_ca(const struct options *o, const char *name,
     return 0;
 }
 
-static int add(const struct options *o, const char *name, struct err *err)
+static int post(const struct options *o, const char *name, const char *region,
+                const struct buf *secret, struct answer *a, struct err *err)
 {
-    struct buf secret = {0}, body = {0};
-    struct answer a = {0};
-    struct json_writer w;
-    int rc;
+    struct buf body = {0};
+    struct json_writer w = json_write_start(&body);
+    int rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
 
-    if (o->url == NULL || o->access_key == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
-    }
-    cli_tidy_list(o->users);
-    w = json_write_start(&body);
-    rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
-    rc = rc == 0 ? remote_secret_read(o->secret_file, &secret, err) : rc;
     if (rc == 0) {
         cli_write_texts(
             &w, STRINGS("ca", o->system_ca ? "" : NULL, "name", name, "url",
-                        o->url, "region", o->region, "access_key",
-                        o->access_key, "secret", (const char *)secret.data,
-                        "users", o->users, "accept", o->accept));
+                        o->url, "region", region, "access_key", o->access_key,
+                        "secret", (const char *)secret->data, "users", o->users,
+                        "accept", o->accept, "assume", o->assume));
         json_write_finish(&w);
-        rc = cli_post(&o->common, "/-/remotes", NULL, &body, &a, err);
+        rc = cli_post(&o->common, "/-/remotes", NULL, &body, a, err);
+    }
+    buf_wipe(&body);
+    return rc;
+}
+
+static int add(const struct options *o, const char *name, struct err *err)
+{
+    struct buf secret = {0};
+    struct answer a = {0};
+    int rc = 0;
+
+    cli_tidy_list(o->users);
+    if (o->access_key != NULL || o->secret_file != NULL) {
+        rc = remote_secret_read(o->secret_file, &secret, err);
+    }
+    if (rc == 0) {
+        rc = post(o, name, o->region, &secret, &a, err);
+    }
+    /* Servers up to 0.4.0 need a region in every request. */
+    if (rc != 0 && o->region == NULL &&
+        strstr(err->text, "region: must have") != NULL) {
+        rc = post(o, name, DEFAULT_REGION, &secret, &a, err);
+    }
+    if (rc != 0 &&
+        ((o->url == NULL && strstr(err->text, "url: must have") != NULL) ||
+         (o->access_key == NULL &&
+          strstr(err->text, "access_key: must have") != NULL))) {
+        rc = err_set(err, ERR_BAD_INPUT, "--url and --access-key are needed");
     }
     rc = rc == 0 ? show_ca(o, name, a.root, err) : rc;
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         const char *store = answer_text(a.root, "store");
+        const char *users = answer_text(a.root, "users?");
+        if (o->users == NULL && users[0] != '\0') {
+            printf("Its users are still %s; --users \"\" removes them.\n",
+                   users);
+        }
         if (strcmp(store, "Godwit") == 0 || strcmp(store, "MinIO") == 0) {
             printf(
                 "The remote %s runs %s, so replicas keep their version ids, "
@@ -128,7 +161,6 @@ static int add(const struct options *o, const char *name, struct err *err)
         misspelt_users(&o->common, o->users);
     }
     buf_wipe(&secret);
-    buf_wipe(&body);
     answer_free(&a);
     return rc;
 }
@@ -174,8 +206,8 @@ const struct cli_command cli_remote = {
     "manage other stores that buckets replicate to",
     "A remote is another S3 store, together with an access key for that store. "
     "add prompts for the secret, tests the key, and lists what the other store "
-    "does not preserve. Repeat add to change a remote; it keeps its CA unless "
-    "you give --remote-ca or --system-ca. To link a bucket, use "
+    "does not preserve. Repeat add to change a remote; only what you name "
+    "changes. To link a bucket, use "
     "godwit link, or call PutBucketReplication with the destination "
     "arn:aws:s3:NAME::BUCKET.\n\n"
     "trust tests and replaces only the CA of a remote. For a site of a site "

@@ -158,7 +158,7 @@ static int send_part(struct job *j, struct err *err)
     u = upload_of(j);
     if (rc == 0) {
         rc = s3_client_upload_part(j->how->client, &u, part.number, &body,
-                                   &part.etag, err);
+                                   &part, err);
     }
     if (rc == 0) {
         j->parts.items = mem_realloc(j->parts.items, part.number * sizeof part);

@@ -1,16 +1,20 @@
 #include "cli/transfer/target.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
-#include "cli/transfer/download.h"
 
 #define KIND "x-amz-server-side-encryption"
 #define KEY KIND "-aws-kms-key-id"
+
+/* Copies take turns, so that each trial is made once. */
+static pthread_mutex_t trying = PTHREAD_MUTEX_INITIALIZER;
 
 int target_examine(struct target *t, struct err *err)
 {
@@ -19,7 +23,7 @@ int target_examine(struct target *t, struct err *err)
         uint64_t here_ms = clock_real_ms();
         t->missing =
             s3_client_greet(t->client, t->bucket, &peer, NULL) == ERR_NO_BUCKET;
-        t->product = peer.product;
+        t->kind = peer.offer;
         t->ahead_ms = peer.time_ms > here_ms ? peer.time_ms - here_ms : 0;
         t->greeted = true;
     }
@@ -55,14 +59,14 @@ void target_read_default(struct target *t)
 
 bool target_keeps_keys(const struct target *t)
 {
-    return t->product == S3_PRODUCT_GODWIT || t->product == S3_PRODUCT_AWS;
+    return t->kind == REMOTE_GODWIT;
 }
 
 bool target_needs_asking(const struct target *t)
 {
     /* Godwit's CopyObject keeps the encryption unless the bucket has a
      * default. */
-    bool inherits = t->same_store && t->product == S3_PRODUCT_GODWIT;
+    bool inherits = t->same_store && t->kind == REMOTE_GODWIT;
 
     if (t->wish != TARGET_WISH_NONE) {
         return t->wish == TARGET_WISH_SOURCE;
@@ -75,52 +79,85 @@ bool target_needs_asking(const struct target *t)
             return t->same_store;
         case TARGET_SSE_KMS:
             return false;
-        default: /* AWS encrypts every object */
-            return !inherits && t->product != S3_PRODUCT_AWS;
+        default:
+            return !inherits;
     }
 }
 
-int target_encryption(const struct target *t,
+/* A dry run cannot try, and so reports no refusal that may not come. */
+static bool encrypts_anyway(struct target *t, const char *key)
+{
+    char *folder = mem_strndup(key, (size_t)(name_last(key) - key));
+    bool encrypts;
+
+    pthread_mutex_lock(&trying);
+    if (!t->tried_upload && !t->dry_run) {
+        int rc =
+            s3_trial_upload(t->client, t->bucket, folder, &t->encrypts, NULL);
+        t->tried_upload = rc == 0 || s3_trial_is_refusal(rc);
+    }
+    encrypts = t->encrypts || t->dry_run;
+    pthread_mutex_unlock(&trying);
+    free(folder);
+    return encrypts;
+}
+
+int target_encryption(struct target *t, const char *key,
                       const struct http_response *source,
                       struct http_header out[TARGET_HEADERS_MAX], size_t *count,
                       struct err *err)
 {
     const char *kind = http_response_header(source, KIND);
-    const char *key = http_response_header(source, KEY);
+    const char *master = http_response_header(source, KEY);
+    bool unknown = t->encryption == TARGET_UNKNOWN;
 
-    if (kind != NULL && key != NULL && t->same_store) {
-        out[0] = (struct http_header){KIND, kind};
-        out[1] = (struct http_header){KEY, key};
-        *count = 2;
-    } else {
-        out[0] = (struct http_header){KIND, "AES256"};
-        *count = kind != NULL;
-    }
-    return *count > 0 && t->encryption == TARGET_UNKNOWN
-               ? err_set(err, ERR_UNSUPPORTED,
-                         "the target's default encryption cannot be read")
-               : 0;
-}
-
-int target_check_key(const struct target *t, const char *key, struct err *err)
-{
-    char *name, *path = NULL;
-    bool is_path;
-
-    if (target_keeps_keys(t)) {
+    *count = 0;
+    if (kind == NULL || (unknown && encrypts_anyway(t, key))) {
         return 0;
     }
-    name = mem_strndup(key, strlen(key) - text_ends(key, "/"));
-    is_path = download_name(name, &path) == NULL && strcmp(path, name) == 0;
-    free(path);
-    free(name);
-    return is_path
-               ? 0
-               : err_set(err, ERR_DENIED,
-                         "%s: not copied: that store may take this key for "
-                         "another, and replace its object; godwit cp copies it "
-                         "nevertheless",
-                         key);
+    if (master != NULL && t->same_store) {
+        out[(*count)++] = (struct http_header){KIND, kind};
+        out[(*count)++] = (struct http_header){KEY, master};
+    } else {
+        out[(*count)++] = (struct http_header){KIND, "AES256"};
+    }
+    return unknown ? err_set(err, ERR_UNSUPPORTED,
+                             "the target's default encryption cannot be read")
+                   : 0;
+}
+
+int target_check_key(struct target *t, const char *key, struct err *err)
+{
+    struct err why = {{0}};
+    int rc;
+
+    if (target_keeps_keys(t) || s3_trial_forms(key, 0) == 0) {
+        return 0;
+    }
+    pthread_mutex_lock(&trying);
+    t->keys.read_only = t->dry_run;
+    rc = s3_trial_key(t->client, t->bucket, key, 0, &t->keys, &why);
+    pthread_mutex_unlock(&trying);
+    if (rc == 0 || (rc == ERR_PRECONDITION && t->dry_run)) {
+        return 0;
+    }
+    return err_set(err, ERR_DENIED,
+                   "%s: not copied: %s; godwit cp copies it nevertheless", key,
+                   why.text);
+}
+
+static int try_minio(struct target *t, bool *speaks, struct err *err)
+{
+    int rc = 0;
+
+    pthread_mutex_lock(&trying);
+    if (t->kind == REMOTE_PLAIN && !t->tried_minio) {
+        rc = s3_trial_minio(t->client, t->bucket, &t->speaks_minio, err);
+        t->tried_minio = rc == 0;
+    }
+    *speaks = t->kind == REMOTE_MINIO || t->speaks_minio;
+    pthread_mutex_unlock(&trying);
+    return rc;
 }
 
 /* MinIO does list "a/b" if that is the prefix, so only "a" itself can tell. */
@@ -142,18 +179,22 @@ static int check_above(const struct target *t, const char *key, struct err *err)
     return rc == ERR_NO_KEY || rc == ERR_DENIED ? 0 : rc;
 }
 
-int target_check_listed(const struct target *t, const char *key,
-                        struct err *err)
+int target_check_listed(struct target *t, const char *key, struct err *err)
 {
     const struct s3_list l = {
         .bucket = t->bucket, .prefix = key, .max_keys = 1};
     struct s3_page p = {0};
+    bool is_minio;
     int rc;
 
     if (target_keeps_keys(t) || text_ends(key, "/")) {
         return 0;
     }
-    if (t->product == S3_PRODUCT_MINIO) {
+    rc = try_minio(t, &is_minio, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (is_minio) {
         return check_above(t, key, err);
     }
     rc = s3_client_list_objects(t->client, &l, &p, err);

@@ -4,12 +4,14 @@
  * its source's. And many stores treat a key as a path: MinIO stores "/a" as
  * "a", and does not list "a/b" while there is an "a".
  *
- * Threads: any that only read the target; each function blocks its caller.
+ * Threads: one examines the target and reads its default; then any may use it.
+ * Each function blocks its caller.
  */
 #ifndef GODWIT_CLI_TARGET_H
 #define GODWIT_CLI_TARGET_H
 
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 
 #define TARGET_HEADERS_MAX 2
 
@@ -29,12 +31,16 @@ struct target {
     struct s3_client *client;
     const char *bucket;
     bool same_store; /* as the source's, so it has the same master keys */
+    bool dry_run;    /* no trial may write */
     enum target_wish wish;
     /* What the functions below have found out. It starts as zeroes. */
     bool greeted, missing;
-    enum s3_product product;
+    enum remote_kind kind;
     uint64_t ahead_ms; /* how far its clock is ahead, or 0 */
     enum target_default encryption;
+    /* The results of trials (client/s3_trial.h), which a mutex guards. */
+    bool tried_minio, speaks_minio, tried_upload, encrypts;
+    struct s3_key_trials keys;
 };
 
 /* Each asks the store only the first time. target_examine fails only if there
@@ -42,23 +48,23 @@ struct target {
 int target_examine(struct target *t, struct err *err);
 void target_read_default(struct target *t);
 
-/* Returns true if the store is known to take every key as it is. */
+/* Returns true if the store takes every key as it is, without a trial. */
 bool target_keeps_keys(const struct target *t);
 
 /* Returns false if no copy needs target_encryption. */
 bool target_needs_asking(const struct target *t);
 /* Writes the headers that keep the encryption of the object whose HEAD or GET
  * got @source. They point into @source, and *@count is 0 if the object is not
- * encrypted. Returns ERR_UNSUPPORTED if they might override a default key. */
-int target_encryption(const struct target *t,
+ * encrypted, or if the bucket encrypts its copy at @key anyway. Returns
+ * ERR_UNSUPPORTED if they might override a default key. */
+int target_encryption(struct target *t, const char *key,
                       const struct http_response *source,
                       struct http_header out[TARGET_HEADERS_MAX], size_t *count,
                       struct err *err);
 
 /* Returns ERR_DENIED if @key might be stored as another. */
-int target_check_key(const struct target *t, const char *key, struct err *err);
+int target_check_key(struct target *t, const char *key, struct err *err);
 /* Returns ERR_NOT_FOUND if a listing lacks @key, which has just been stored. */
-int target_check_listed(const struct target *t, const char *key,
-                        struct err *err);
+int target_check_listed(struct target *t, const char *key, struct err *err);
 
 #endif

@@ -18,6 +18,7 @@
 /* The object that is copied. */
 struct source {
     struct transfer_source of;
+    const char *to_key;
     uint64_t whole_max; /* more bytes are read in parts */
     /* Known when its head came: */
     uint64_t size;
@@ -35,7 +36,8 @@ static int take_encryption(struct source *s, const struct http_response *r,
 {
     struct http_header headers[TARGET_HEADERS_MAX];
     size_t count;
-    int rc = target_encryption(s->of.encryption, r, headers, &count, err);
+    int rc =
+        target_encryption(s->of.encryption, s->to_key, r, headers, &count, err);
 
     for (size_t i = 0; i < count; i++) {
         s3_about_add(&s->about, headers[i].name, mem_strdup(headers[i].value));
@@ -139,7 +141,8 @@ int transfer_object(const struct upload_options *o,
                     const struct transfer_source *from, const char *bucket,
                     const char *key, struct err *err)
 {
-    struct source s = {.of = *from, .whole_max = o->multipart_min};
+    struct source s = {
+        .of = *from, .to_key = key, .whole_max = o->multipart_min};
     struct upload_options to = *o;
     int rc = upload_refuse_clobber(o, bucket, key, err);
 

@@ -26,7 +26,7 @@ struct transfer_source {
     const char *version; /* NULL: the current one */
     /* If not NULL, the copy asks this target for the source's encryption, and
      * *@asked says whether there was any. */
-    const struct target *encryption;
+    struct target *encryption;
     bool *asked;
 };
 

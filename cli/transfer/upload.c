@@ -179,7 +179,7 @@ static void send_parts(void *arg, size_t thread)
     for (;;) {
         struct s3_body b = body_of(j->o);
         struct err err = {{0}};
-        char *etag = NULL;
+        struct s3_part part = {.etag = NULL};
         unsigned number;
         int rc = 0;
         pthread_mutex_lock(&j->mutex);
@@ -196,16 +196,14 @@ static void send_parts(void *arg, size_t thread)
         }
         if (rc == 0) {
             rc = s3_client_upload_part(j->o->client, &j->upload, number, &b,
-                                       &etag, &err);
+                                       &part, &err);
         }
         pthread_mutex_lock(&j->mutex);
         if (rc != 0) {
             err_wrap(&err, rc, "part %u", number);
             fail_job(j, rc, &err);
         } else {
-            j->parts[number - 1].number = number;
-            j->parts[number - 1].size = b.size;
-            j->parts[number - 1].etag = etag;
+            j->parts[number - 1] = part;
         }
         pthread_mutex_unlock(&j->mutex);
     }
@@ -670,9 +668,8 @@ int upload_stream(const struct upload_options *o, int fd, const char *bucket,
     }
     j.upload.id = id;
     reserve_part(&j, 1);
-    rc = s3_client_upload_part(o->client, &j.upload, 1, &body, &j.parts[0].etag,
-                               err);
-    j.parts[0].number = 1;
+    rc =
+        s3_client_upload_part(o->client, &j.upload, 1, &body, &j.parts[0], err);
     if (rc == 0) {
         j.next = 2;
         rc = run_job(&j, err);

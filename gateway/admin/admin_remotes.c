@@ -5,6 +5,7 @@
 #include "base/json_write.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "client/http_endpoint.h"
 #include "crypto/ca_bundle.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
@@ -14,11 +15,30 @@
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
 #include "store/remotes/remote_identity.h"
+#include "store/remotes/remote_marks.h"
 #include "store/sites/site_group.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define LOSES "ids,times"
+#define LITERAL_KEYS "literal-keys"
+#define DEFAULT_REGION "us-east-1"
+#define ACCEPT_MAX 64 /* more than all that can be accepted */
+
+static int write_abilities(struct request *r, const char *name, struct err *err)
+{
+    struct remote_marks m;
+    int rc = remote_recorded(r->store, name, "", &m, err);
+    uint64_t protocol = remote_marks_protocol(&m);
+
+    json_write_text(
+        r->json, "store",
+        protocol != 0 ? remote_kind_name(remote_kind_of(protocol)) : "");
+    json_write_text(
+        r->json, "assume",
+        (m.of[MARK_ASSUMED] & REMOTE_LITERAL_KEYS) != 0 ? LITERAL_KEYS : "");
+    return rc;
+}
 
 int admin_remotes(struct request *r, struct err *err)
 {
@@ -28,7 +48,7 @@ int admin_remotes(struct request *r, struct err *err)
     int rc = meta_remotes(r->store->meta, &list, &count, err);
 
     json_write_array(w, "remotes");
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && rc == 0; i++) {
         json_write_object(w, NULL);
         json_write_text(w, "name", list[i].name);
         json_write_text(w, "url", list[i].url);
@@ -37,6 +57,7 @@ int admin_remotes(struct request *r, struct err *err)
         json_write_text(w, "users", list[i].users);
         json_write_u64(w, "created_ms", list[i].created_ms);
         ca_bundle_describe(list[i].ca, w, "ca");
+        rc = write_abilities(r, list[i].name, err);
         json_write_end(w);
     }
     meta_remotes_free(list, count);
@@ -96,7 +117,7 @@ static int save(struct request *r, const struct meta_remote *remote,
 {
     struct meta_remote old = {0};
     int rc = meta_remote_get(r->store->meta, remote->name, &old, NULL);
-    bool same_url = rc != 0 || strcmp(old.url, remote->url) == 0;
+    bool same_url = rc != 0 || http_endpoint_same(old.url, remote->url);
 
     remote_put_command(remote, r->time_ms, &r->command);
     rc = request_propose_wait(r, NULL, err);
@@ -117,75 +138,178 @@ static int save(struct request *r, const struct meta_remote *remote,
                             META_REMOTES_MAX);
     }
     json_write_text(r->json, "store", remote_kind_name(kind));
+    json_write_text(r->json, "users", remote->users);
     ca_bundle_describe(remote->ca, r->json, "ca");
     return rc;
 }
 
-static int put_remote(struct request *r, struct meta_remote *remote,
-                      const char *secret, const char *accept, struct err *err)
+/* A request to add or change a remote. What it does not name is NULL. */
+struct wish {
+    const char *name, *url, *region, *access_key, *secret, *users, *ca;
+    const char *accept, *assume;
+    struct meta_remote old; /* zeroed for a new remote */
+};
+
+static char *choose(const char *named, char *old, const char *otherwise)
+{
+    if (named != NULL) {
+        return (char *)named;
+    }
+    return old != NULL ? old : (char *)otherwise;
+}
+
+/* The result borrows from @w. Receipts, proofs and the followed copy name a
+ * remote by its address, so that keeps its first spelling. */
+static struct meta_remote merge(const struct wish *w)
+{
+    struct meta_remote m = w->old;
+
+    m.name = (char *)w->name;
+    if (m.url == NULL ||
+        (w->url != NULL && !http_endpoint_same(w->url, m.url))) {
+        m.url = choose(w->url, NULL, "");
+    }
+    m.region = choose(w->region, m.region, DEFAULT_REGION);
+    m.access_key = choose(w->access_key, m.access_key, "");
+    m.users = choose(w->users, m.users, "");
+    return m;
+}
+
+static int check_fields(const struct wish *w, const struct meta_remote *m,
+                        struct err *err)
+{
+    if (!(fits("url", m->url, 1, META_REMOTE_URL_MAX, err) &&
+          fits("region", m->region, 1, META_REMOTE_REGION_MAX, err) &&
+          fits("access_key", m->access_key, 1, META_ACCESS_KEY_MAX, err) &&
+          fits("users", m->users, 0, META_REMOTE_USERS_MAX, err) &&
+          fits("accept", w->accept, 0, ACCEPT_MAX, err))) {
+        return ERR_BAD_INPUT;
+    }
+    if ((w->access_key != NULL || w->secret != NULL) &&
+        !fits("secret", choose(w->secret, NULL, ""), 1, META_SECRET_KEY_MAX,
+              err)) {
+        return ERR_BAD_INPUT;
+    }
+    if (strstr(m->users, ", ") != NULL || strstr(m->users, " ,") != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "users: must be separated by commas without spaces");
+    }
+    if (w->assume != NULL &&
+        !names_have(STRINGS("", LITERAL_KEYS), w->assume)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "assume: must be " LITERAL_KEYS ", or empty");
+    }
+    return 0;
+}
+
+/* Whoever added a plain store has given the consent already. */
+static bool has_consent(struct store *store, const struct wish *w)
+{
+    struct remote_marks m;
+
+    if (strcmp(w->accept, LOSES) == 0) {
+        return true;
+    }
+    return remote_recorded(store, w->name, "", &m, NULL) == 0 &&
+           remote_marks_exist(&m) &&
+           remote_kind_of(remote_marks_protocol(&m)) == REMOTE_PLAIN;
+}
+
+static int assume(struct request *r, const struct wish *w, struct err *err)
+{
+    struct command_actor actor;
+    struct remote_marks m;
+    int rc = remote_recorded(r->store, w->name, "", &m, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    request_who(r, &actor);
+    m.of[MARK_ASSUMED] = w->assume[0] != '\0' ? REMOTE_LITERAL_KEYS : 0;
+    return remote_record(r->store, w->name, "", m, &actor, err);
+}
+
+/* Nothing is stored unless the store has passed the trials. */
+static int put_remote(struct request *r, const struct wish *w,
+                      const struct meta_remote *remote, struct err *err)
 {
     enum remote_kind kind = REMOTE_PLAIN;
-    struct buf sealed = {0};
-    int rc = remote_seal(r->store, remote->name, secret, &sealed, err);
+    int rc = remote_try(r->store, remote, &kind, err);
 
-    remote->secret = sealed.data;
-    remote->secret_len = sealed.len;
-    rc = rc == 0 ? remote_try(r->store, remote, &kind, err) : rc;
+    if (rc == 0 && w->old.name != NULL &&
+        strcmp(remote->access_key, w->old.access_key) != 0) {
+        rc = remote_try_rights(r->store, &w->old, remote, err);
+    }
     if (rc != 0) {
-        rc = err_wrap(err, ERR_BAD_INPUT, "%s", remote->name);
-    } else if (kind == REMOTE_PLAIN && strcmp(accept, LOSES) != 0) {
-        rc = admin_refuse(
+        return err_wrap(err, ERR_BAD_INPUT, "%s", remote->name);
+    }
+    if (kind == REMOTE_PLAIN && !has_consent(r->store, w)) {
+        return admin_refuse(
             r, S3_PreconditionFailed,
-            "%s accepts the access key, but does not identify itself "
-            "as Godwit or MinIO, so replicas there will not keep their "
+            "%s accepts the access key, but speaks only plain S3, so replicas "
+            "there will not keep their "
             "version ids and times. To allow this, add --accept " LOSES,
             remote->name);
-    } else {
-        rc = save(r, remote, kind, err);
+    }
+    rc = save(r, remote, kind, err);
+    return rc == 0 && w->assume != NULL ? assume(r, w, err) : rc;
+}
+
+static int apply_wish(struct request *r, const struct wish *w, struct err *err)
+{
+    struct meta_remote remote = merge(w);
+    struct buf ca = {0}, sealed = {0};
+    int rc = check_fields(w, &remote, err);
+
+    if (rc == 0) {
+        rc = read_ca(r, w->ca, &remote, &ca, err);
+        remote.ca = (char *)ca.data;
+    }
+    if (rc == 0 && w->secret != NULL) {
+        if (remote_seal(r->store, w->name, w->secret, &sealed, err) != 0) {
+            rc = err_wrap(err, ERR_BAD_INPUT, "%s", w->name);
+        }
+        remote.secret = sealed.data;
+        remote.secret_len = sealed.len;
+    }
+    if (rc == 0) {
+        rc = put_remote(r, w, &remote, err);
     }
     buf_free(&sealed);
+    buf_free(&ca);
     return rc;
 }
 
 int admin_remote_put(struct request *r, struct err *err)
 {
-    const char *name = "", *url = "", *region = "", *key = "", *secret = "";
-    const char *users = "", *accept = "", *ca_text = NULL;
+    struct wish w = {.name = "", .accept = ""};
     const struct admin_member members[] = {
-        {"name", &name},      {"url", &url},       {"region", &region},
-        {"access_key", &key}, {"secret", &secret}, {"users", &users},
-        {"accept", &accept},  {"ca", &ca_text},    {0}};
-    struct meta_remote remote;
-    struct buf ca = {0};
+        {"name", &w.name},     {"url", &w.url},
+        {"region", &w.region}, {"access_key", &w.access_key},
+        {"secret", &w.secret}, {"users", &w.users},
+        {"accept", &w.accept}, {"assume", &w.assume},
+        {"ca", &w.ca},         {0}};
     int rc;
 
     if (admin_read_body(r, members, err) != 0 ||
-        !fits("name", name, 1, META_REMOTE_NAME_MAX, err)) {
+        !fits("name", w.name, 1, META_REMOTE_NAME_MAX, err)) {
         return ERR_BAD_INPUT;
     }
-    remote = (struct meta_remote){.name = (char *)name,
-                                  .url = (char *)url,
-                                  .region = (char *)region,
-                                  .access_key = (char *)key,
-                                  .users = (char *)users};
-    rc = check_name(r, name, err);
-    if (rc == 0 && !(fits("url", url, 1, META_REMOTE_URL_MAX, err) &&
-                     fits("region", region, 1, META_REMOTE_REGION_MAX, err) &&
-                     fits("access_key", key, 1, META_ACCESS_KEY_MAX, err) &&
-                     fits("users", users, 0, META_REMOTE_USERS_MAX, err) &&
-                     fits("accept", accept, 0, 64, err) &&
-                     fits("secret", secret, 1, META_SECRET_KEY_MAX, err))) {
-        rc = ERR_BAD_INPUT;
+    if (w.assume != NULL &&
+        meta_format(r->store->meta) < REMOTE_FORMAT_TRIALS) {
+        return admin_refuse(
+            r, S3_PreconditionFailed,
+            "assume: all servers of the cluster must be upgraded first");
     }
-    if (rc == 0 &&
-        (strstr(users, ", ") != NULL || strstr(users, " ,") != NULL)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "users: must be separated by commas without spaces");
+    rc = check_name(r, w.name, err);
+    if (rc != 0) {
+        return rc;
     }
-    rc = rc == 0 ? read_ca(r, ca_text, &remote, &ca, err) : rc;
-    remote.ca = (char *)ca.data;
-    rc = rc == 0 ? put_remote(r, &remote, secret, accept, err) : rc;
-    buf_free(&ca);
+    rc = meta_remote_get(r->store->meta, w.name, &w.old, err);
+    if (rc == 0 || rc == ERR_NOT_FOUND) {
+        rc = apply_wish(r, &w, err);
+    }
+    meta_remote_free(&w.old);
     return rc;
 }
 

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "base/rng.h"
+#include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/meta_export.h"
@@ -207,7 +208,7 @@ static int reach(struct follower *f, bool anew, struct err *err)
     struct s3_client *client;
     int rc = get_remote(f->store, at->remote, &at->author, &remote, err);
 
-    if (rc == 0 && strcmp(remote.url, at->url) != 0) {
+    if (rc == 0 && !http_endpoint_same(remote.url, at->url)) {
         rc = err_set(err, ERR_PRECONDITION,
                      "the remote has another address now: run godwit catalogue "
                      "follow again");

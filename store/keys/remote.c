@@ -152,6 +152,13 @@ void remote_put_command(const struct meta_remote *r, uint64_t time_ms,
     command_remote_put(out, &c, r->ca, time_ms);
 }
 
+int remote_recorded(struct store *store, const char *remote, const char *bucket,
+                    struct remote_marks *out, struct err *err)
+{
+    return meta_remote_marks(store->meta, remote, bucket, out->of, REMOTE_MARKS,
+                             err);
+}
+
 int remote_record(struct store *store, const char *remote, const char *bucket,
                   struct remote_marks m, const struct command_actor *actor,
                   struct err *err)
@@ -159,11 +166,12 @@ int remote_record(struct store *store, const char *remote, const char *bucket,
     uint8_t row[sizeof m];
     struct remote_marks old = {{0}};
     struct buf command = {0};
-    int rc = meta_remote_marks(store->meta, remote, bucket, old.of,
-                               REMOTE_MARKS, err);
+    int rc = remote_recorded(store, remote, bucket, &old, err);
 
     for (size_t i = 0; i < REMOTE_MARKS; i++) {
-        m.of[i] = bucket[0] != '\0' || i < MARK_SITE ? m.of[i] : 0;
+        if (bucket[0] == '\0' && i >= MARK_SITE && i <= MARK_NAMING) {
+            m.of[i] = 0;
+        }
         store_u64(row + 8 * i, m.of[i]);
     }
     COMMAND(&command, REMOTE_IDENTITY, .name = bytes_of(remote),

@@ -11,6 +11,7 @@
 
 #include <stdint.h>
 
+#include "client/s3_trial.h"
 #include "meta/command/command.h"
 
 struct buf;
@@ -58,19 +59,37 @@ void remote_put_command(const struct meta_remote *r, uint64_t time_ms,
                         struct buf *out);
 
 #define REMOTE_WRONG "the wrong store answers" /* begins such errors */
-/* How a store and its buckets are recognized. The order is that on disk. */
+/* The identity and abilities of a store and of its buckets. The order is that
+ * on disk. */
 enum remote_mark {
-    MARK_PRODUCT,    /* 1 + enum s3_product */
+    MARK_PRODUCT,    /* only 0.4.0 writes it: the name in the header Server */
     MARK_GODWIT,     /* replica_store */
     MARK_DEPLOYMENT, /* a hash of MinIO's deployment id */
-    MARK_SITE,       /* replica_site; this and the rest are a bucket's */
+    MARK_SITE,       /* replica_site; the first that only a bucket has */
     MARK_CREATED,    /* in milliseconds */
-    MARK_VERSIONING, /* 1: not enabled; 2: enabled */
+    MARK_VERSIONING, /* MARK_OF whether it is enabled */
+    MARK_REDATED,    /* 1 if MARK_CREATED has changed under the same contents */
+    MARK_NAMING,     /* MARK_OF the protocol that links use; a bucket's last */
+    MARK_PROTOCOL,   /* MARK_OF its enum remote_kind */
+    MARK_ASSUMED,    /* what the operator has stated of the store */
     REMOTE_MARKS
 };
+#define MARK_OF(value) (1u + (value))
+#define REMOTE_LITERAL_KEYS 1u /* in MARK_ASSUMED: keys are not paths */
 struct remote_marks {
     uint64_t of[REMOTE_MARKS]; /* 0: unknown */
 };
+/* Returns the protocol in a MARK_PROTOCOL or MARK_NAMING. */
+static inline enum remote_kind remote_kind_of(uint64_t mark)
+{
+    return mark != 0 ? (enum remote_kind)(mark - MARK_OF(0)) : REMOTE_PLAIN;
+}
+/* Gets the marks of @bucket, as the guard of @client has last verified them. */
+int remote_guard_marks(struct s3_client *client, const char *bucket,
+                       struct remote_marks *out, struct err *err);
+/* Reads what remote_record has stored. */
+int remote_recorded(struct store *store, const char *remote, const char *bucket,
+                    struct remote_marks *out, struct err *err);
 /* Records them once all servers are upgraded; @bucket "" means the store. */
 int remote_record(struct store *store, const char *remote, const char *bucket,
                   struct remote_marks m, const struct command_actor *actor,

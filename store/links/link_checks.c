@@ -111,7 +111,7 @@ static int open_link(struct turn *t, struct err *err)
         rc = remote_ask_bucket(c->transfer.client, rules->bucket, &c->remote,
                                err);
     }
-    c->remote.kind = rules->ordered ? c->remote.kind : REMOTE_PLAIN;
+    c->remote.kind = rules->ordered ? c->remote.naming : REMOTE_PLAIN;
     meta_bucket_free(&bucket);
     return rc;
 }

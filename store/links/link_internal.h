@@ -15,6 +15,8 @@ struct meta_replica;
 struct s3_versions;
 
 #define LINK_SOURCE "x-amz-meta-godwit-source"
+#define LINK_STILL_THERE \
+    "the other store still has the replica after it confirmed the deletion"
 
 /* ---- link_object.c ---- */
 

@@ -155,6 +155,19 @@ static int find_id(const struct link_transfer *t, uint64_t name,
     return rc;
 }
 
+/* An erasure counts only once the store says that the version is gone. */
+static int erase(const struct link_transfer *t, const struct link_removal *what,
+                 const char *id, struct err *err)
+{
+    bool known = false;
+    int rc = link_plain_drop(t, what, id, err);
+
+    if (rc == 0 && what->remove) {
+        rc = ask(t, id, &known, err);
+    }
+    return rc == 0 && known ? err_set(err, ERR_MISMATCH, LINK_STILL_THERE) : rc;
+}
+
 int link_minio_remove(const struct link_transfer *t,
                       const struct link_removal *what, struct err *err)
 {
@@ -171,5 +184,15 @@ int link_minio_remove(const struct link_transfer *t,
     if (rc == 0) { /* or a removal might go back and forth between two stores */
         rc = ask(t, id, &known, err);
     }
-    return rc == 0 && known ? link_plain_drop(t, what, id, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    if ((t->owed->what & META_OWED_ERASED) == 0) {
+        return known ? link_plain_drop(t, what, id, err) : 0;
+    }
+    if (!known && link_minio_lacks_key(t->owed->key)) {
+        return 0;
+    }
+    /* An earlier release may have sent it as plain S3, through a proxy. */
+    return known ? erase(t, what, id, err) : link_plain_remove(t, what, err);
 }

@@ -418,8 +418,7 @@ static int put_sealed_part(const struct link_transfer *t,
 
     u.headers = headers;
     u.header_count = checksum != NULL && checksum[0] != '\0' ? 2 : 1;
-    rc = s3_client_upload_part(t->client, &u, out->number, &body, &out->etag,
-                               err);
+    rc = s3_client_upload_part(t->client, &u, out->number, &body, out, err);
     store_get_close(&s->reader); /* it refers to the part */
     free(salt);
     return rc;
@@ -440,9 +439,9 @@ static int put_part(const struct link_transfer *t, const struct meta_object *o,
         free(out->etag);
         *out = (struct s3_part){.number = number, .size = part.size_bytes};
         body = body_of(s, part.offset, part.size_bytes);
-        rc = s->sealed ? put_sealed_part(t, *u, &part, s, out, err)
-                       : s3_client_upload_part(t->client, u, number, &body,
-                                               &out->etag, err);
+        rc = s->sealed
+                 ? put_sealed_part(t, *u, &part, s, out, err)
+                 : s3_client_upload_part(t->client, u, number, &body, out, err);
     }
     meta_part_free(&part);
     return rc;

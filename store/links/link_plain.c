@@ -114,7 +114,9 @@ static int look_at(const struct link_transfer *t, const char *version,
     if (value != NULL && strcmp(value, s->source) == 0) {
         char **id =
             s->like == NULL || is_like(&info, s->like) ? &s->id : &s->damaged;
-        value = http_response_header(&info.response, "x-amz-version-id");
+        value = version != NULL
+                    ? version
+                    : http_response_header(&info.response, "x-amz-version-id");
         free(*id);
         *id = mem_strdup(value != NULL ? value : "null");
     }
@@ -148,6 +150,10 @@ static int find_there(const struct link_transfer *t, struct search *s,
     bool more = true;
     int rc = look_at(t, NULL, s, err);
 
+    if (s->id != NULL && strcmp(s->id, "null") == 0) {
+        free(s->id); /* some stores give ids only in their listings */
+        s->id = NULL;
+    }
     while (rc == 0 && s->id == NULL && more) {
         rc = link_next_versions(t, &last, &more, err);
         for (size_t i = 0; rc == 0 && i < last.count && s->id == NULL; i++) {
@@ -394,9 +400,7 @@ int link_plain_remove(const struct link_transfer *t,
                 s.source);
     while (rc == 0 && (rc = find_there(t, &s, err)) == 0 && s.id != NULL) {
         rc = last != NULL && strcmp(last, s.id) == 0
-                 ? err_set(err, ERR_MISMATCH,
-                           "the other store still has the replica after it "
-                           "confirmed the deletion")
+                 ? err_set(err, ERR_MISMATCH, LINK_STILL_THERE)
                  : link_plain_drop(t, what, s.id, err);
         free(last);
         last = s.id;

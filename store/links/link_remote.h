@@ -9,38 +9,38 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/s3_trial.h"
+
 struct err;
 struct meta_remote;
 struct s3_client;
 struct store;
 
-/* The kind of store that a remote is. Unlike a plain S3 store, Godwit and MinIO
- * give a replica the version id, time and ETag of the original. */
-enum remote_kind { REMOTE_PLAIN, REMOTE_GODWIT, REMOTE_MINIO };
 /* Returns "S3", "Godwit" or "MinIO". */
 const char *remote_kind_name(enum remote_kind kind);
 
 /* Checks that the remote store answers and accepts the access key in @r, and
- * finds out what kind of store the remote is. If the access key is not allowed
- * to list buckets, the kind cannot be determined, and *@kind is set to
- * REMOTE_PLAIN. Blocks for a few seconds at most. */
+ * finds out which protocol it speaks. The key needs no right for that. Blocks
+ * for a few seconds at most. */
 int remote_try(struct store *store, const struct meta_remote *r,
                enum remote_kind *kind, struct err *err);
 
 struct remote_bucket {
-    enum remote_kind kind;
+    enum remote_kind kind;   /* the protocol that the store speaks */
+    enum remote_kind naming; /* the one by which links name replicas there */
     /* The number that identifies the remote bucket in replication requests
      * (store/documents/replica_name.h). It is meaningful only if the remote
      * store is another Godwit. */
     uint64_t site;
     bool versioned;
 };
-/* Finds out what kind of store @client connects to, and whether @bucket is
- * versioned there. */
+/* Gets the recorded protocols of @bucket, and asks whether it is versioned.
+ * @out has the protocols even if the store refuses that question. */
 int remote_ask_bucket(struct s3_client *client, const char *bucket,
                       struct remote_bucket *out, struct err *err);
 /* Like remote_ask_bucket, but returns ERR_BUCKET_STATE if the remote @bucket is
- * not versioned, because overwritten objects would be lost there. */
+ * not versioned, because overwritten objects would be lost there, or if its
+ * versions cannot be listed. */
 int remote_try_bucket(struct store *store, const struct meta_remote *r,
                       const char *bucket, struct remote_bucket *out,
                       struct err *err);

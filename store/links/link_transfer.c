@@ -13,6 +13,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
+#include "store/keys/remote.h"
 #include "store/links/link_internal.h"
 #include "store/links/link_remote.h"
 #include "store/store.h"
@@ -28,7 +29,7 @@ void link_shared_reset(struct link_shared *s)
 {
     atomic_store(&s->site, LINK_SITE_UNKNOWN);
     atomic_store(&s->silent_until_ms, 0);
-    s->forms_tried = s->forms_kept = 0;
+    s->forms = (struct s3_key_trials){.tried = 0};
     for (unsigned i = 0; i < LINK_UPLOADS; i++) {
         free(s->uploads[i].id);
         s->uploads[i].id = NULL;
@@ -130,9 +131,11 @@ static int find_site(const struct link_transfer *t, uint64_t *site,
         return err_set(err, ERR_UNAVAILABLE,
                        "the remote does not answer like a Godwit server");
     }
-    *site = there.kind == REMOTE_GODWIT  ? there.site
-            : there.kind == REMOTE_MINIO ? LINK_SITE_MINIO
-                                         : LINK_SITE_PLAIN;
+    *site = there.site;
+    if (there.naming != REMOTE_GODWIT) {
+        *site =
+            there.naming == REMOTE_MINIO ? LINK_SITE_MINIO : LINK_SITE_PLAIN;
+    }
     atomic_store(&t->shared->site, *site);
     return 0;
 }
@@ -157,12 +160,25 @@ static int find_allowed_site(const struct link_transfer *t, uint64_t *site,
     return of_one_key(task_check_site(t->store, t->rules, *site, err));
 }
 
+/* Earlier releases changed the protocol when a proxy came or went, so a bucket
+ * with plain replicas may also have some that MinIO's protocol has named. */
 static int remove_there(const struct link_transfer *t, uint64_t site,
                         const struct link_removal *what, struct err *err)
 {
-    return site == LINK_SITE_PLAIN   ? link_plain_remove(t, what, err)
-           : site == LINK_SITE_MINIO ? link_minio_remove(t, what, err)
-                                     : link_site_remove(t, what, err);
+    struct remote_marks known;
+    int rc;
+
+    if (site == LINK_SITE_MINIO) {
+        return link_minio_remove(t, what, err);
+    }
+    if (site != LINK_SITE_PLAIN) {
+        return link_site_remove(t, what, err);
+    }
+    rc = remote_guard_marks(t->client, t->rules->bucket, &known, err);
+    if (rc == 0 && known.of[MARK_PROTOCOL] == MARK_OF(REMOTE_MINIO)) {
+        rc = link_minio_remove(t, what, err);
+    }
+    return rc != 0 ? rc : link_plain_remove(t, what, err);
 }
 
 static int send_removal(const struct link_transfer *t, struct err *err)

@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/s3_trial.h"
 #include "meta/command/command.h"
 #include "object/pace.h"
 
@@ -54,7 +55,7 @@ struct link_shared {
 
     /* Guards what is known of unusual forms of keys (link_keys.c). */
     pthread_mutex_t probing;
-    unsigned forms_tried, forms_kept;
+    struct s3_key_trials forms;
     uint64_t forms_until_ms; /* then the refused ones are tried again */
 
     pthread_mutex_t mutex; /* guards the fields below */

@@ -528,15 +528,15 @@ static void take_listed(const struct s3_version *v, struct move_facts *out)
 }
 
 /* Only some stores count an object's tags in the answer to a HEAD. */
-static bool may_have_tags(const struct http_response *r)
+static bool may_have_tags(const struct move_source *s,
+                          const struct http_response *r)
 {
     const char *count = http_response_header(r, "x-amz-tagging-count");
-    enum s3_product product = s3_client_product(r);
 
     if (count != NULL) {
         return strcmp(count, "0") != 0;
     }
-    return product != S3_PRODUCT_MINIO && product != S3_PRODUCT_GODWIT;
+    return s->kind == REMOTE_PLAIN;
 }
 
 static int take_tags(const struct move_source *s, const struct s3_version *v,
@@ -588,7 +588,7 @@ static int ask_for(const struct move_source *s, const struct s3_version *v,
     for (size_t i = 0; i < r->header_count; i++) {
         move_facts_add(&out->facts, r->headers[i].name, r->headers[i].value);
     }
-    if (rc == 0 && may_have_tags(r)) {
+    if (rc == 0 && may_have_tags(s, r)) {
         rc = take_tags(s, v, &out->facts, err);
     }
     s3_info_free(&info);

@@ -14,6 +14,7 @@
 #include "meta/propose.h"
 #include "meta/tables/classes/command_away.h"
 #include "store/keys/master_keys.h"
+#include "store/keys/remote.h"
 #include "store/objects/away.h"
 #include "store/objects/away_get.h"
 #include "store/objects/away_remote.h"
@@ -319,6 +320,37 @@ int away_thaw(struct store *store, const struct meta_away *a, struct err *err)
                    : err_wrap(err, ERR_UNAVAILABLE, "restore at %s", a->remote);
 }
 
+/* Some stores give the ids of versions only in their listings. A key that is
+ * written once has far less than a page of them. */
+static int delete_without_id(struct s3_client *client, const char *bucket,
+                             const char *key, bool *more, struct err *err)
+{
+    const struct s3_list_versions l = {bucket, .prefix = key};
+    struct s3_versions page = {.count = 0};
+    struct remote_marks marks;
+    int rc = remote_guard_marks(client, bucket, &marks, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    *more = marks.of[MARK_VERSIONING] == MARK_OF(true);
+    if (!*more) {
+        return s3_client_delete_object(client, bucket, key, err);
+    }
+    rc = s3_client_list_versions(client, &l, &page, err);
+    for (size_t i = 0; i < page.count && rc == 0; i++) {
+        if (strcmp(page.items[i].key, key) == 0) {
+            rc = s3_client_delete_version(client, bucket, key,
+                                          page.items[i].version, err);
+        }
+    }
+    s3_versions_free(&page);
+    /* An object from before the versioning has no id either. */
+    return rc == ERR_DENIED
+               ? s3_client_delete_version(client, bucket, key, "null", err)
+               : rc;
+}
+
 int away_delete_key(struct s3_client *client, const char *bucket,
                     const char *key, struct err *err)
 {
@@ -336,8 +368,9 @@ int away_delete_key(struct s3_client *client, const char *bucket,
                        : rc;
         }
         version = http_response_header(&info.response, "x-amz-version-id");
-        more = version != NULL;
-        rc = s3_client_delete_version(client, bucket, key, version, err);
+        rc = version != NULL
+                 ? s3_client_delete_version(client, bucket, key, version, err)
+                 : delete_without_id(client, bucket, key, &more, err);
         s3_info_free(&info);
     }
     return rc == 0 && more ? err_set(err, ERR_IO,
@@ -386,9 +419,23 @@ static int try_reading(struct s3_client *client, const struct s3_put *put,
 struct remote_rule {
     const char *prefix; /* of the class */
     bool expires, spares;
+    bool has_prefix, meets; /* a rule may have several prefixes */
 };
 
-/* Other stores have elements that this store's own parser would refuse. */
+/* A class's objects are current versions without tags. */
+static bool spares_current_data(const char *path, const char *text)
+{
+    return (text_ends(path, "/Tag/Key") && text[0] != '\0') ||
+           (text_ends(path, "/Status") && strcmp(text, "Disabled") == 0) ||
+           (text_ends(path, "/IsLive") && text_ieq(text, "false")) ||
+           (text_ends(path, "/NumberOfNewerVersions") &&
+            strcmp(text, "0") != 0) ||
+           text_ends(path, "/DaysSinceNoncurrentTime") ||
+           text_ends(path, "/NoncurrentTimeBefore");
+}
+
+/* Other stores have elements that this store's own parser would refuse.
+ * Google's rules have an Action and a Condition. */
 static int judge_rule(void *rule, const char *path, const char *text,
                       struct err *err)
 {
@@ -398,21 +445,23 @@ static int judge_rule(void *rule, const char *path, const char *text,
         return 0;
     }
     if (text_ends(path, "/Rule")) {
-        if (r->expires && !r->spares) {
+        if (r->expires && !r->spares && (r->meets || !r->has_prefix)) {
             return err_set(err, ERR_PRECONDITION,
                            "a lifecycle rule of the remote's bucket deletes "
                            "what the class stores below %s",
                            r->prefix);
         }
-        r->expires = r->spares = false;
+        *r = (struct remote_rule){.prefix = r->prefix};
     }
     r->expires |= text_ends(path, "/Expiration/Days") ||
-                  text_ends(path, "/Expiration/Date");
-    r->spares |=
-        (text_ends(path, "/Tag/Key") && text[0] != '\0') ||
-        (text_ends(path, "/Status") && strcmp(text, "Disabled") == 0) ||
-        (text_ends(path, "/Prefix") && !text_starts(r->prefix, text) &&
-         !text_starts(text, r->prefix));
+                  text_ends(path, "/Expiration/Date") ||
+                  text_ends(path, "/Action/Delete");
+    r->spares |= spares_current_data(path, text);
+    if (text_ends(path, "/Prefix")) {
+        r->has_prefix = true;
+        r->meets |=
+            text_starts(r->prefix, text) || text_starts(text, r->prefix);
+    }
     return 0;
 }
 

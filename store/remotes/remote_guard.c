@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json_tree.h"
@@ -15,12 +16,12 @@
 #include "store/documents/replica_name.h"
 #include "store/objects/away_remote.h"
 #include "store/remotes/remote_identity.h"
+#include "store/remotes/remote_marks.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define FRESH_US 2000000 /* no store is wiped and set up again so fast */
 #define SLOTS 4          /* a client serves one bucket, or a few of classes */
-#define IS(product) (1u + S3_PRODUCT_##product)
 #define MINIO_INFO "/minio/admin/v3/info"
 #define ACCEPT "; if it was replaced, run godwit remote accept %s"
 #define IS_OWN REMOTE_WRONG ": it is this store itself; correct the address"
@@ -30,6 +31,7 @@
 #define LEAVE "remove it with godwit site leave --force"
 #define IS_OTHER_SITE REMOTE_WRONG "; if the site was replaced, " LEAVE
 #define IS_EMPTY REMOTE_WRONG ", for it lacks what it had" ACCEPT
+#define NOT_ITS_ANSWER "the answer 404 is not the store's"
 #define UNVERSIONED "the remote's bucket is no longer versioned"
 
 /* One look at who answers. */
@@ -41,9 +43,12 @@ struct contact {
     bool is_site; /* the sites create and delete their buckets together */
     bool quick;   /* it spares MinIO's admin API */
     struct remote_marks known, seen;
-    bool recorded, used; /* the bucket has marks; it has a use */
-    bool unproved;       /* the store has refused to show what it has */
-    bool numbered;       /* the store's answers have request ids */
+    bool recorded, used;   /* the bucket has marks; it has a use */
+    bool linked, followed; /* it has such a use */
+    bool plain;            /* its store has been tried, and speaks only S3 */
+    bool tried;            /* the store has not offered its protocol */
+    bool unproved;         /* the store has refused to show what it has */
+    bool numbered;         /* the store's answers have request ids */
     uint64_t revision, began_us, ended_us;
     int rc;
     struct err err;
@@ -63,18 +68,11 @@ static struct remote_marks marks_of(const struct http_response *r)
 {
     const char *id = http_response_header(r, REPLICA_STORE_HEADER);
     const char *site = http_response_header(r, REPLICA_SITE_HEADER);
-    struct remote_marks m = {{[MARK_PRODUCT] = 1 + s3_client_product(r)}};
+    struct remote_marks m = {{[MARK_PROTOCOL] = MARK_OF(s3_trial_offer(r))}};
 
     text_u64(id != NULL ? id : "", &m.of[MARK_GODWIT]);
     text_u64(site != NULL ? site : "", &m.of[MARK_SITE]);
     return m;
-}
-
-/* The store may not allow a question, or not know it. */
-static bool is_refusal(int rc)
-{
-    return rc == ERR_DENIED || rc == ERR_UNSUPPORTED || rc == ERR_BAD_INPUT ||
-           rc == ERR_NOT_FOUND || rc == ERR_NO_KEY || rc == ERR_LIMIT;
 }
 
 static void ask_deployment(struct contact *c)
@@ -99,56 +97,75 @@ static int ask_versioning(struct contact *c, struct err *err)
         s3_client_get_document(c->client, c->bucket, "versioning", &s, err);
 
     if (rc == 0 && strstr(s, "VersioningConfiguration") != NULL) {
-        c->seen.of[MARK_VERSIONING] = 1 + (strstr(s, ">Enabled<") != NULL);
+        c->seen.of[MARK_VERSIONING] = MARK_OF(strstr(s, ">Enabled<") != NULL);
     } else if (rc == 0 && !c->numbered && strstr(s, "<ListBucket") == NULL) {
         rc = err_set(err, ERR_IO, "the answer is not that of an S3 store");
     }
     free(s);
-    return is_refusal(rc) ? 0 : rc;
+    return s3_trial_is_refusal(rc) ? 0 : rc;
 }
 
-/* At AWS, a bucket's creation date changes with its settings. */
-static int ask(struct contact *c, struct err *err)
+static int ask_date(struct contact *c, struct err *err)
 {
-    uint64_t *known = c->known.of, *seen = c->seen.of;
     struct s3_buckets all = {.count = 0};
-    int rc = c->bucket[0] != '\0' ? ask_versioning(c, err) : 0;
-    bool dated = seen[MARK_SITE] == 0 && seen[MARK_PRODUCT] != IS(AWS);
+    int rc = s3_client_list_buckets(c->client, &all, err);
 
-    if (rc == 0 &&
-        (known[MARK_CREATED] != 0 || (dated && known[MARK_VERSIONING] == 0))) {
-        rc = s3_client_list_buckets(c->client, &all, err);
-    }
     for (size_t i = 0; i < all.count; i++) {
         if (strcmp(all.items[i].name, c->bucket) == 0) {
-            seen[MARK_CREATED] = all.items[i].time_ms;
+            c->seen.of[MARK_CREATED] = all.items[i].time_ms;
         }
     }
-    if (!c->quick &&
-        (known[MARK_PRODUCT] != 0 ? known[MARK_DEPLOYMENT] != 0 && rc == 0
-                                  : seen[MARK_PRODUCT] == IS(MINIO))) {
-        ask_deployment(c);
-    }
     s3_buckets_free(&all);
-    return is_refusal(rc) ? 0 : rc;
+    return s3_trial_is_refusal(rc) ? 0 : rc;
 }
 
-/* Returns ERR_MISMATCH unless @seen fits what is known. A proxy can hide the
- * product, so that counts only if no other mark can be compared. */
+/* Plain S3 works anywhere. MinIO's protocol is tried again unless the bucket is
+ * evidently the same. */
+static int try_protocol(struct contact *c, struct err *err)
+{
+    uint64_t *known = c->known.of, *seen = c->seen.of;
+    bool speaks = known[MARK_PROTOCOL] == MARK_OF(REMOTE_MINIO) &&
+                  known[MARK_CREATED] != 0 &&
+                  known[MARK_CREATED] == seen[MARK_CREATED];
+    int rc = 0;
+
+    if (!speaks && !c->plain) {
+        rc = s3_trial_minio(c->client, c->bucket[0] != '\0' ? c->bucket : NULL,
+                            &speaks, err);
+    }
+    seen[MARK_PROTOCOL] = MARK_OF(speaks ? REMOTE_MINIO : REMOTE_PLAIN);
+    c->tried = true;
+    return rc;
+}
+
+/* Fills c->seen, of which the first answer gives the ids and the offer. */
+static int ask(struct contact *c, struct err *err)
+{
+    const uint64_t *known = c->known.of, *seen = c->seen.of;
+    int rc = c->bucket[0] != '\0' ? ask_versioning(c, err) : 0;
+    bool needs_date = seen[MARK_SITE] == 0 && known[MARK_VERSIONING] == 0;
+
+    if (rc == 0 && (known[MARK_CREATED] != 0 || needs_date)) {
+        rc = ask_date(c, err);
+    }
+    if (rc == 0 && seen[MARK_PROTOCOL] == MARK_OF(REMOTE_PLAIN)) {
+        rc = try_protocol(c, err);
+    }
+    if (rc == 0 && !c->quick && seen[MARK_PROTOCOL] == MARK_OF(REMOTE_MINIO) &&
+        (known[MARK_PROTOCOL] == 0 || known[MARK_DEPLOYMENT] != 0)) {
+        ask_deployment(c);
+    }
+    return rc;
+}
+
+/* Returns ERR_MISMATCH if @seen are the marks of another store or bucket. */
 static int judge(const struct contact *c, const struct remote_marks *seen,
                  bool may_loop, struct err *err)
 {
     const uint64_t *a = c->known.of, *b = seen->of;
     bool own = b[MARK_GODWIT] == replica_store(c->store->cluster_id);
-    bool common = false, differs = false;
+    bool differs = remote_marks_compare(&c->known, seen) == REMOTE_OTHER;
 
-    for (int i = MARK_GODWIT; i <= MARK_CREATED; i++) {
-        common = common || (a[i] != 0 && b[i] != 0);
-        differs = differs || (a[i] != 0 && b[i] != 0 && a[i] != b[i]);
-    }
-    if (!common && a[MARK_PRODUCT] != 0) {
-        differs = a[MARK_PRODUCT] != b[MARK_PRODUCT];
-    }
     if (own && (!may_loop || (differs && a[MARK_GODWIT] != b[MARK_GODWIT]))) {
         return err_set(err, may_loop ? ERR_MISMATCH : ERR_BUCKET_STATE, IS_OWN);
     }
@@ -156,6 +173,26 @@ static int judge(const struct contact *c, const struct remote_marks *seen,
         return err_set(err, ERR_MISMATCH, IS_OTHER_SITE);
     }
     return differs ? err_set(err, ERR_MISMATCH, IS_OTHER, c->remote) : 0;
+}
+
+static bool is_redated(const struct contact *c)
+{
+    return remote_marks_compare(&c->known, &c->seen) == REMOTE_REDATED;
+}
+
+/* Returns ERR_MISMATCH unless the bucket with a new date is still that of @u.
+ */
+static int judge_contents(struct contact *c, struct remote_use u,
+                          struct err *err)
+{
+    int rc =
+        remote_use_survives(c->store, c->client, u, c->seen.of[MARK_CREATED],
+                            c->known.of[MARK_REDATED] != 0, err);
+
+    if (rc == ERR_MISMATCH || s3_trial_is_refusal(rc)) {
+        return err_set(err, ERR_MISMATCH, IS_OTHER, c->remote);
+    }
+    return rc;
 }
 
 /* Only a link may lead back to this store, and only to another bucket. */
@@ -169,63 +206,111 @@ static int judge_use(void *contact, struct remote_use u, struct err *err)
         return 0;
     }
     c->used = true;
+    c->linked |= link;
+    c->followed |= u.kind == USE_FOLLOW;
     rc = judge(c, &c->seen, link && strcmp(u.name, u.bucket) != 0, err);
-    if (rc == 0 && link && c->seen.of[MARK_VERSIONING] == 1) {
+    if (rc == 0 && link && c->seen.of[MARK_VERSIONING] == MARK_OF(false)) {
         rc = err_set(err, ERR_BUCKET_STATE, UNVERSIONED);
+    }
+    if (rc == 0 && is_redated(c)) {
+        return judge_contents(c, u, err);
     }
     if (rc != 0 || c->recorded ||
         meta_format(c->store->meta) < META_FORMAT_MARKS) {
         return rc;
     }
     rc = remote_use_agrees(c->store, c->client, u, err);
-    if (is_refusal(rc)) {
+    if (s3_trial_is_refusal(rc)) {
         c->unproved = true;
         return 0;
     }
     return rc == ERR_MISMATCH ? err_set(err, rc, IS_EMPTY, c->remote) : rc;
 }
 
+/* @row is what was recorded of this very bucket. */
+static uint64_t naming_of(const struct contact *c,
+                          const struct remote_marks *row)
+{
+    const struct remote_naming n = {
+        .protocol = remote_kind_of(c->seen.of[MARK_PROTOCOL]),
+        .offered = !c->tried,
+        .product = row->of[MARK_PRODUCT],
+        .old_sender = (c->linked && !c->recorded) ||
+                      meta_format(c->store->meta) < REMOTE_FORMAT_TRIALS};
+
+    if (row->of[MARK_NAMING] != 0) {
+        return row->of[MARK_NAMING];
+    }
+    return MARK_OF(remote_marks_naming(n));
+}
+
+static void take_marks(struct remote_marks *to, const struct remote_marks *from)
+{
+    for (int i = 0; i < REMOTE_MARKS; i++) {
+        to->of[i] = from->of[i] != 0 ? from->of[i] : to->of[i];
+    }
+}
+
 /* Judges marks that are not all recorded, and records them. A bucket of the
  * right store is taken as it is if it has no use, because one is beginning. */
 static int meet(struct contact *c, struct remote_marks store, struct err *err)
 {
-    struct remote_marks *m = &c->known;
+    struct remote_marks row = {{0}};
     int rc = remote_uses_each(c->store, c->remote, judge_use, c, err);
+    bool only_date;
 
-    *m = c->used ? *m : store;
-    if (rc != 0 || (rc = judge(c, &c->seen, true, err)) != 0 || c->unproved) {
+    if (c->recorded &&
+        remote_marks_compare(&c->known, &c->seen) != REMOTE_OTHER) {
+        row = c->known;
+    }
+    if (!c->used) {
+        c->known = store;
+    }
+    if (rc != 0 || (rc = judge(c, &c->seen, true, err)) != 0) {
         return rc;
     }
-    for (int i = 0; i < REMOTE_MARKS; i++) {
-        m->of[i] = c->seen.of[i] != 0 ? c->seen.of[i] : m->of[i];
+    c->known.of[MARK_NAMING] = naming_of(c, &row);
+    c->known.of[MARK_PROTOCOL] = c->seen.of[MARK_PROTOCOL];
+    if (c->unproved) {
+        return 0;
     }
-    rc = c->used ? remote_record(c->store, c->remote, "", *m, NULL, err) : 0;
-    return rc != 0
-               ? rc
-               : remote_record(c->store, c->remote, c->bucket, *m, NULL, err);
+    only_date = is_redated(c) && row.of[MARK_REDATED] != 0;
+    c->known.of[MARK_REDATED] |= is_redated(c);
+    take_marks(&c->known, &c->seen);
+    if (only_date && c->followed) {
+        return 0; /* the record would be copied, and change the date again */
+    }
+    if (c->used) {
+        take_marks(&store, &c->seen);
+        rc = remote_record(c->store, c->remote, "", store, NULL, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return remote_record(c->store, c->remote, c->bucket, c->known, NULL, err);
 }
 
 static int make_contact(struct contact *c, struct err *err)
 {
     struct remote_marks store = {{0}};
-    struct meta *m = c->store->meta;
-    int rc = meta_remote_marks(m, c->remote, "", store.of, REMOTE_MARKS, err);
+    int rc = remote_recorded(c->store, c->remote, "", &store, err);
     bool news = false;
 
     if (rc != 0 || c->bucket[0] == '\0') {
         c->known = store;
         return rc;
     }
-    rc = meta_remote_marks(m, c->remote, c->bucket, c->known.of, REMOTE_MARKS,
-                           err);
-    c->recorded = c->known.of[MARK_PRODUCT] != 0;
+    rc = remote_recorded(c->store, c->remote, c->bucket, &c->known, err);
+    c->recorded = remote_marks_exist(&c->known);
+    c->plain = store.of[MARK_PROTOCOL] == MARK_OF(REMOTE_PLAIN);
     c->known = c->recorded ? c->known : store;
     current = c;
     rc = rc == 0 ? ask(c, err) : rc;
     for (int i = 0; i < REMOTE_MARKS; i++) {
         news = news || (c->seen.of[i] != 0 && c->seen.of[i] != c->known.of[i]);
     }
-    if (rc == 0 && (news || !c->recorded || judge(c, &c->seen, false, err))) {
+    if (rc == 0 && (news || c->known.of[MARK_NAMING] == 0 ||
+                    judge(c, &c->seen, false, err))) {
         rc = meet(c, store, err);
     }
     current = NULL;
@@ -282,12 +367,23 @@ static bool raises_doubt(const struct contact *c, const struct s3_exchange *x)
 {
     const char *id = http_response_header(x->response, "x-amz-version-id");
 
-    if (x->reads) {
+    if (x->reads || x->bare) {
         return x->response->status / 100 == 4;
     }
     return x->response->new_connection || (c->numbered && x->anonymous) ||
-           (x->uploads && c->known.of[MARK_VERSIONING] == 2 &&
+           (x->uploads && c->known.of[MARK_VERSIONING] == MARK_OF(true) &&
             (id == NULL || strcmp(id, "null") == 0));
+}
+
+/* Only a Godwit says in each answer who it is. */
+static int judge_sender(const struct contact *c, struct remote_marks seen,
+                        bool may_loop, struct err *err)
+{
+    if (seen.of[MARK_PROTOCOL] != MARK_OF(REMOTE_GODWIT) &&
+        c->known.of[MARK_GODWIT] == 0) {
+        return 0;
+    }
+    return judge(c, &seen, may_loop, err);
 }
 
 static int judge_answer(struct guard *g, const struct s3_exchange *x,
@@ -305,16 +401,22 @@ static int judge_answer(struct guard *g, const struct s3_exchange *x,
     if (rc == 0 && g->blank.is_site && x->anonymous) {
         return err_set(err, ERR_IO, "the answer is not that of a Godwit");
     }
-    if (rc == 0 && (judge(&c, &seen, c.known.of[MARK_GODWIT] != 0, err) != 0 ||
-                    (seen.of[MARK_GODWIT] == 0 && raises_doubt(&c, x)))) {
+    if (rc == 0 &&
+        (judge_sender(&c, seen, c.known.of[MARK_GODWIT] != 0, err) != 0 ||
+         (seen.of[MARK_GODWIT] == 0 && raises_doubt(&c, x)))) {
         rc = check(g, x, x->sent_us, &c, err);
     }
-    /* MinIO omits its name in some answers. The new contact has vouched. */
-    if (rc == 0 && c.known.of[MARK_PRODUCT] == IS(MINIO) && !x->anonymous &&
-        http_response_header(x->response, "server") == NULL) {
-        return 0;
+    /* The new contact has shown whether the store answers in this way. */
+    if (rc == 0 && x->bare && (c.numbered || c.rc != 0)) {
+        return err_set(err, ERR_IO, NOT_ITS_ANSWER);
     }
-    return rc == 0 ? judge(&c, &seen, !g->blank.is_site, err) : rc;
+    return rc == 0 ? judge_sender(&c, seen, !g->blank.is_site, err) : rc;
+}
+
+/* The work waits for the right store, as it does during an outage. */
+static int as_outage(int rc)
+{
+    return rc == ERR_MISMATCH || rc == ERR_BUCKET_STATE ? ERR_UNAVAILABLE : rc;
 }
 
 /* The bytes of a read carry their own proof, and a 5xx counts for nothing. */
@@ -329,12 +431,28 @@ static int guard_exchange(void *guard, const struct s3_exchange *x,
         rc = check(guard, x, since_us, &(struct contact){0}, err);
     } else if (current == NULL && x->response->status < 500) {
         rc = judge_answer(guard, x, err);
+    } else if (current != NULL && x->bare) {
+        rc = err_set(err, ERR_IO, NOT_ITS_ANSWER);
     } else if (current != NULL && x->response != NULL &&
-               current->seen.of[MARK_PRODUCT] == 0) {
+               current->seen.of[MARK_PROTOCOL] == 0) {
         current->seen = marks_of(x->response);
         current->numbered = !x->anonymous;
     }
-    return rc == ERR_MISMATCH || rc == ERR_BUCKET_STATE ? ERR_UNAVAILABLE : rc;
+    return as_outage(rc);
+}
+
+int remote_guard_marks(struct s3_client *client, const char *bucket,
+                       struct remote_marks *out, struct err *err)
+{
+    struct guard *g = s3_client_guard_arg(client);
+    struct contact c;
+    int rc;
+
+    CHECK(g != NULL);
+    CHECK(current == NULL);
+    rc = check(g, &(struct s3_exchange){.bucket = bucket}, 0, &c, err);
+    *out = c.known;
+    return as_outage(rc);
 }
 
 void remote_guard(struct store *store, const struct meta_remote *r,

@@ -3,7 +3,7 @@
  *
  * Every request of a client from remote_client passes through remote_guard.c,
  * and fails with ERR_UNAVAILABLE unless the store has the recorded marks.
- * docs/operate/LINKS.md says when each kind of store is asked for them.
+ * docs/reference/STORES.md says when each kind of store is asked for them.
  *
  * Threads: any that is allowed to block.
  */
@@ -32,6 +32,16 @@ int remote_uses_each(struct store *store, const char *remote, remote_use_fn *fn,
 /* Returns ERR_MISMATCH if the remote has nothing of what @u has left there. */
 int remote_use_agrees(struct store *store, struct s3_client *client,
                       struct remote_use u, struct err *err);
+/* Returns ERR_MISMATCH unless the contents show that the bucket of @u, whose
+ * date is now @date_ms, is the same as before. @redates says that it has
+ * changed its date earlier. */
+int remote_use_survives(struct store *store, struct s3_client *client,
+                        struct remote_use u, uint64_t date_ms, bool redates,
+                        struct err *err);
+/* Returns ERR_DENIED, and names the right, if a use of the remote @old would
+ * lose one with the key of @next. */
+int remote_try_rights(struct store *store, const struct meta_remote *old,
+                      const struct meta_remote *next, struct err *err);
 
 enum remote_change {
     REMOTE_SAME_URL, /* a remote that is in use keeps its store */

@@ -3,25 +3,26 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
+#include "meta/propose.h"
 #include "meta/tables/buckets/meta_record.h"
-#include "meta/tables/classes/meta_away.h"
+#include "meta/tables/history/command_follow.h"
 #include "meta/tables/history/meta_follow.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/move_state.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_check.h"
 #include "store/links/link_destinations.h"
-#include "store/objects/link_status.h"
 #include "store/objects/storage_class.h"
 #include "store/remotes/remote_identity.h"
+#include "store/remotes/remote_marks.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 
-#define SAMPLE_PAGE 1000 /* objects here that a first contact looks at */
 #define ANSWER_MS 20000
-#define SAMPLES 32 /* of them are asked for at the remote */
 
 static int each_of_kind(struct store *store, const char *remote, int kind,
                         remote_use_fn *fn, void *arg, struct err *err)
@@ -50,6 +51,20 @@ static int each_of_kind(struct store *store, const char *remote, int kind,
     return rc;
 }
 
+static int call_for_follow(const char *path, remote_use_fn *fn, void *arg,
+                           struct err *err)
+{
+    char *bucket = mem_printf("%s%s", path, text_ends(path, "/") ? "" : "/");
+    char *slash = strchr(bucket, '/');
+    int rc;
+
+    *slash = '\0';
+    rc = fn(arg, (struct remote_use){USE_FOLLOW, bucket, slash + 1, "", NULL},
+            err);
+    free(bucket);
+    return rc;
+}
+
 int remote_uses_each(struct store *store, const char *remote, remote_use_fn *fn,
                      void *arg, struct err *err)
 {
@@ -71,78 +86,81 @@ int remote_uses_each(struct store *store, const char *remote, remote_use_fn *fn,
     }
     rc = rc == 0 ? meta_follows_get(store->meta, &f, err) : rc;
     if (rc == 0 && f.active != NULL && strcmp(f.active->remote, remote) == 0) {
-        f.active->path[strcspn(f.active->path, "/")] = '\0';
-        rc = fn(arg,
-                (struct remote_use){USE_FOLLOW, f.active->path, "", "", NULL},
-                err);
+        rc = call_for_follow(f.active->path, fn, arg, err);
     }
     meta_follows_free(&f);
     classes_free(&all);
     return rc;
 }
 
-/* Returns true if the remote has confirmed @key, or is its origin. */
-static bool was_there(struct store *s, struct remote_use u, const char *key)
-{
-    struct meta_object o = {0};
-    bool was = meta_object_get(s->meta, u.name, key, false, &o, NULL) == 0;
+/* ---- another key ---- */
 
-    was = was &&
-          (u.kind == USE_MOVE ? o.is_moved
-                              : strcmp(link_status(s, u.rules, u.name, key, &o),
-                                       "COMPLETED") == 0);
-    meta_object_free(&o);
-    return was;
-}
+enum right { RIGHT_LIST, RIGHT_VERSIONING, RIGHT_PUT, RIGHTS };
 
-/* One object is enough, because the remote may have let others expire.
- * Encryption may change its ETag or prevent a HEAD, so it is listed. */
-static int objects_agree(struct store *store, struct s3_client *client,
-                         struct remote_use u, struct err *err)
-{
-    const struct meta_list_query q = {u.name, u.prefix, .delimiter = "",
-                                      .after = "", .max = SAMPLE_PAGE};
-    struct meta_list page = {0};
-    int rc = meta_list_objects(store->meta, &q, &page, err);
+static const char *const right_names[RIGHTS] = {
+    "s3:ListBucket", "s3:GetBucketVersioning", "s3:PutObject"};
 
-    for (size_t i = page.count, asked = 0; i-- > 0 && asked < SAMPLES;) {
-        const struct meta_list_entry *e = &page.entries[i];
-        const struct s3_list l = {u.bucket, e->name, .max_keys = 1};
-        struct s3_page p = {0};
-        if (was_there(store, u, e->name)) {
-            rc = s3_client_list_objects(client, &l, &p, err);
-            if (rc == 0 && (p.object_count == 0 ||
-                            strcmp(p.objects[0].key, e->name) != 0 ||
-                            p.objects[0].size != e->size_bytes)) {
-                rc = ERR_MISMATCH;
-            }
-            asked = rc == ERR_MISMATCH ? asked + 1 : SAMPLES;
-        }
-        s3_page_free(&p);
-    }
-    meta_list_free(&page);
-    return rc;
-}
-
-/* A class has a random prefix. A followed copy that is lost is written anew. */
-int remote_use_agrees(struct store *store, struct s3_client *client,
-                      struct remote_use u, struct err *err)
+/* Returns true if @u needs @right, and the store knows the key but denies it.
+ */
+static bool lacks(struct s3_client *client, struct remote_use u,
+                  enum right right)
 {
     const struct s3_list l = {u.bucket, u.prefix, .max_keys = 1};
-    struct meta_away_count count = {0};
     struct s3_page page = {0};
-    int rc = u.kind == USE_FOLLOW ? 0
-             : u.kind == USE_CLASS
-                 ? meta_away_count(store->meta, u.name, false, &count, err)
-                 : objects_agree(store, client, u, err);
+    struct err why = {{0}};
+    char *document = NULL;
+    bool encrypts;
 
-    if (rc == 0 && count.runs > count.missing) {
-        rc = s3_client_list_objects(client, &l, &page, err);
-        rc = rc == 0 && page.object_count == 0 ? ERR_MISMATCH : rc;
+    if (right == RIGHT_LIST) {
+        s3_client_list_objects(client, &l, &page, &why);
+    } else if (right == RIGHT_VERSIONING && u.kind == USE_LINK) {
+        s3_client_get_document(client, u.bucket, "versioning", &document, &why);
+    } else if (right == RIGHT_PUT && u.kind != USE_MOVE) {
+        s3_trial_upload(client, u.bucket, u.prefix, &encrypts, &why);
     }
     s3_page_free(&page);
+    free(document);
+    return text_starts(why.text, "AccessDenied");
+}
+
+struct key_change {
+    struct s3_client *old, *next;
+};
+
+/* A policy may deny a trial to both keys, and allow the real requests. */
+static int compare_rights(void *change, struct remote_use u, struct err *err)
+{
+    const struct key_change *k = change;
+
+    for (enum right right = 0; right < RIGHTS; right++) {
+        if (lacks(k->next, u, right) &&
+            (k->old == NULL || !lacks(k->old, u, right))) {
+            return err_set(err, ERR_DENIED,
+                           "the key lacks %s on the bucket %s, which is in use",
+                           right_names[right], u.bucket);
+        }
+    }
+    return 0;
+}
+
+int remote_try_rights(struct store *store, const struct meta_remote *old,
+                      const struct meta_remote *next, struct err *err)
+{
+    struct key_change k = {NULL, NULL};
+    int rc = remote_client_to_try(store, next, REMOTE_CA_OPTION, ANSWER_MS,
+                                  &k.next, err);
+
+    if (rc == 0) { /* the old secret may have been lost with a root key */
+        remote_client_to_try(store, old, REMOTE_CA_OPTION, ANSWER_MS, &k.old,
+                             &(struct err){{0}});
+        rc = remote_uses_each(store, old->name, compare_rights, &k, err);
+    }
+    s3_client_free(k.old);
+    s3_client_free(k.next);
     return rc;
 }
+
+/* ---- another store ---- */
 
 struct accepting {
     struct store *store;
@@ -248,18 +266,46 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
     return replaced ? 0 : rc;
 }
 
+/* A place is known by its address, and receipts go on naming the earlier one.
+ */
+static int lead_follow(struct store *store, const struct meta_remote *r,
+                       struct err *err)
+{
+    struct meta_follows all = {.count = 0};
+    int rc = meta_follows_get(store->meta, &all, err);
+    const struct meta_follow *at = all.active;
+
+    if (rc == 0 && at != NULL && strcmp(at->remote, r->name) == 0 &&
+        !http_endpoint_same(at->url, r->url)) {
+        rc = PROPOSE(store->meta, err, FOLLOW_SET, .remote = bytes_of(r->name),
+                     .url = bytes_of(r->url), .path = bytes_of(at->path),
+                     .author = bytes_of_buf(&at->author),
+                     .time_ms = store_date_ms(store));
+    }
+    meta_follows_free(&all);
+    return rc;
+}
+
 int remote_accept(struct store *store, const struct meta_remote *r,
                   enum remote_change change, const struct command_actor *actor,
                   struct err *err)
 {
     struct accepting a = {store, r, .change = change};
-    int rc = remote_verify(store, r->name, "", &a.seen, err);
+    struct remote_marks known = {{0}};
+    int rc = remote_recorded(store, r->name, "", &known, err);
 
+    if (rc == 0) {
+        rc = remote_verify(store, r->name, "", &a.seen, err);
+    }
     for (; a.stage < DONE && rc == 0; a.stage++) {
         rc = remote_uses_each(store, r->name, accept_use, &a, err);
     }
-    rc = rc == 0 ? remote_record(store, r->name, "", a.seen, actor, err) : rc;
-    return change == REMOTE_SAME_URL && rc == ERR_EXISTS ? 0 : rc;
+    if (rc != 0) {
+        return change == REMOTE_SAME_URL && rc == ERR_EXISTS ? 0 : rc;
+    }
+    a.seen.of[MARK_ASSUMED] = known.of[MARK_ASSUMED];
+    rc = remote_record(store, r->name, "", a.seen, actor, err);
+    return rc != 0 ? rc : lead_follow(store, r, err);
 }
 
 /* ---- one destination of links ---- */
@@ -286,17 +332,16 @@ static bool is_recorded_store(struct store *store, const char *remote,
 {
     struct remote_marks known = {{0}};
 
-    if (meta_remote_marks(store->meta, remote, "", known.of, REMOTE_MARKS,
-                          err) != 0 ||
+    if (remote_recorded(store, remote, "", &known, err) != 0 ||
         remote_verify(store, remote, "", seen, err) != 0) {
         return false;
     }
-    for (enum remote_mark i = MARK_PRODUCT; i < MARK_SITE; i++) {
+    for (enum remote_mark i = MARK_GODWIT; i < MARK_SITE; i++) {
         if (known.of[i] != 0 && known.of[i] != seen->of[i]) {
             return false;
         }
     }
-    return true;
+    return remote_marks_compare(&known, seen) == REMOTE_SAME;
 }
 
 bool remote_accept_destination(struct store *store, const char *remote,

@@ -658,7 +658,7 @@ def test_links(machines):
     m.run("LINKS.md", "godwit bucket add", {"--profile dr": "--data there"})
     m.run("LINKS.md", "godwit bucket set")
     m.sh("echo before > before; godwit cp before s3://photos")
-    m.run("LINKS.md", "godwit remote add dr", {
+    m.run("REMOTES.md", "godwit remote add dr", {
         "https://s3.example.org": "http://127.0.0.1:9300",
         "KEY": keys["aws_access_key_id"] + " --secret-file secret"})
     m.run("LINKS.md", "godwit link add")

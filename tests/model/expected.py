@@ -11,7 +11,6 @@ class Entry:
     history: str  # a pattern that is found in the history's lines up to the fault, joined by "; "
 
 
-PROXIED_MINIO = "peer=minio.*(front=nginx|; add_proxy)"
 REJOINED = "; leave_site.*; join_site"
 
 EXPECTED = [
@@ -40,18 +39,9 @@ EXPECTED = [
           "a public bucket hides an object", "; put_as_user kind=colleague"),
 
     # Remotes and replication.
-    Entry("A Godwit or a MinIO is not recognized with a narrow key, or behind nginx.",
-          "remote add wants consent", "key=least|front=nginx|; add_proxy"),
-    Entry("A MinIO behind nginx is treated as another store.",
-          ".*the wrong store answers|a receipt confirms the replicas|"
-          "a version is COMPLETED, but its replica has another legal hold|anybody can read an upload", PROXIED_MINIO),
-    Entry("Garage's empty 404 is not taken for its answer.", ".*the answer 404 is not the store's", "peer=garage"),
     Entry("An erasure misses the replicas of versions that were deleted earlier.",
           "a receipt confirms the replicas, but that of a deleted version|"
           "an erasure makes a hidden version current at the replica", "; (delete_version|bypass_retention).*; erase"),
-    Entry("A final slash in a remote's address stops the followed copy.",
-          "the followed copy gets no more changes|status fails on a sound store, with catalogue-copy-|"
-          "a finished erasure gets no receipt: .*the copy of the catalogue", "; follow.*; respell_remote"),
 
     # Migration.
     Entry("Clients are invited to switch before their last writes are copied.",

@@ -38,7 +38,7 @@ class Forward(http.server.BaseHTTPRequestHandler):
         answer = store.getresponse()
         self.send_response_only(answer.status)
         for name, value in answer.getheaders():
-            if name.lower() not in ("connection", "transfer-encoding", "server"):
+            if not name.lower().startswith(("connection", "transfer-encoding", "server", "x-godwit-s")):
                 self.send_header(name, value)
         self.send_header("Server", self.server.name)
         self.end_headers()
@@ -249,17 +249,16 @@ def test_a_full_target_is_no_reason_to_do_without_encryption(t, e):
 
 
 def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, proxy):
-    far = *IN_PARTS, "--to-endpoint", proxy()
+    far = *IN_PARTS, "--to-endpoint", proxy(lambda _, target: "probe" in target, name="AmazonS3")
     e.default(SSEAlgorithm="aws:kms", KMSMasterKeyID="theirs")
     e.deny("s3:GetEncryptionConfiguration")
     assert e.copied("cp", "-r", *far) == "theirs theirs theirs warning"
-    assert e.copied("cp", "-r", "--dry-run", *far) == "missing missing missing warning"
     assert e.copied("sync") == "theirs theirs theirs"
     doubt = {"code": 1, "told": "default encryption cannot be read"}
-    assert e.copied("sync", "--dry-run", *far, **doubt) == "missing missing missing"
+    assert e.copied("sync", "--dry-run", *far) == "missing missing missing"
     assert e.copied("sync", *far, **doubt) == "theirs missing missing"
     assert e.copied("sync", "--encryption", "source", *far) == "theirs AES256 AES256"
-    assert e.copied("sync", "--to-endpoint", proxy(name="AmazonS3")) == "theirs theirs theirs"
+    assert e.copied("sync", "--to-endpoint", proxy()) == "theirs theirs theirs"  # as a trial shows
     e.deny("s3:GetEncryptionConfiguration", "s3:ListBucket")
     assert e.copied("mv", "-r") == "theirs theirs theirs" and t.keys() == []
 
@@ -573,14 +572,14 @@ def test_mv_keeps_a_source_that_failed_or_changed(t, proxy):
         assert t.read("f") == b"F"
 
 
-@pytest.mark.parametrize("name", ["MinIO", "Other"])
+@pytest.mark.parametrize("name", ["MinIO", "AmazonS3"])
 def test_a_store_that_treats_keys_as_paths_costs_no_object(t, proxy, s3, name):
     def without_g_h(body):
         def blank(entry):
             return b" " * len(entry[0]) if re.search(b"<Key>g(/|%2F)h<", entry[0]) else entry[0]
         return re.sub(b"<Contents>.*?</Contents>", blank, body)
 
-    store, paths = proxy(edits=without_g_h, name=name), f"paths-{name.lower()}"
+    store, paths = proxy(lambda _, target: "//" in target and 400, without_g_h, name), f"paths-{name.lower()}"
     s3.create_bucket(Bucket=paths)
     for key in "/lead", "lead", "g", "g/h":
         s3.put_object(Bucket=t.bucket, Key=key)
@@ -596,6 +595,14 @@ def test_a_store_that_treats_keys_as_paths_costs_no_object(t, proxy, s3, name):
     t.fails(1, "g/h: not deleted", *back,
             proxy(lambda _, target: target.endswith("g/h"), without_g_h, name))
     assert "g/h" in t.keys()
+
+
+def test_a_store_that_keeps_unusual_keys_gets_them_and_no_probe(t, proxy, s3):
+    s3.create_bucket(Bucket="literal")
+    for key in "a//b", "a/b":
+        s3.put_object(Bucket=t.bucket, Key=key)
+    t.run("mv", "-r", t.url, "s3://literal", "--to-endpoint", proxy())
+    assert [row["Key"] for row in s3.list_object_versions(Bucket="literal")["Versions"]] == ["a//b", "a/b"]
 
 
 @pytest.mark.parametrize("second_address", [False, True])

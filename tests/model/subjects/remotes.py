@@ -85,7 +85,7 @@ def give_remote_new_key(w):
     add(w)
 
 
-@step("remote add", changes=["remote url"], weight=0.5)
+@step("remote add", weight=0.5)
 def respell_remote(w):
     need(not w.troubles)
     url = w.remotes.url

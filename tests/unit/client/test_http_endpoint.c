@@ -48,6 +48,17 @@ static void endpoints_are_taken_apart(void **state)
     }
 }
 
+static void the_spelling_of_an_address_does_not_count(void **state)
+{
+    (void)state;
+    assert_true(http_endpoint_same("https://h.org", "HTTPS://H.org.:0443/"));
+    assert_true(http_endpoint_same("http://[::1]", "http://[0:0::01]:80"));
+    assert_false(http_endpoint_same("https://h:9", "http://h:9"));
+    assert_false(http_endpoint_same("https://h:9", "https://h:90"));
+    assert_false(http_endpoint_same("https://h", "https://h2"));
+    assert_false(http_endpoint_same("h", "h"));
+}
+
 static void bad_endpoints_are_refused(void **state)
 {
     static const char *const urls[] = {
@@ -91,6 +102,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(endpoints_are_taken_apart),
+        cmocka_unit_test(the_spelling_of_an_address_does_not_count),
         cmocka_unit_test(bad_endpoints_are_refused),
     };
 

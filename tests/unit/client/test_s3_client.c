@@ -280,7 +280,7 @@ static void a_200_without_evidence_is_repeated_and_fails(void **state)
     struct canned_server *s;
     struct s3_client *c;
     size_t failures;
-    char *etag;
+    struct s3_part part;
 
     (void)state;
     for (size_t i = 0; i < COUNT(replies); i++) {
@@ -290,7 +290,7 @@ static void a_200_without_evidence_is_repeated_and_fails(void **state)
     s = canned_start(replies, COUNT(replies));
     c = client_of(s);
     assert_int_equal(s3_client_put_object(c, &p, NULL, NULL), ERR_IO);
-    assert_int_equal(s3_client_upload_part(c, &u, 1, &p.body, &etag, NULL),
+    assert_int_equal(s3_client_upload_part(c, &u, 1, &p.body, &part, NULL),
                      ERR_IO);
     assert_int_equal(s3_client_complete_upload(c, &u, NULL, 0, NULL), ERR_IO);
     assert_int_equal(s3_client_copy_object(
@@ -781,14 +781,14 @@ static void an_upload_in_parts_goes_its_way(void **state)
     struct s3_body body = {.data = "hello", .size = 5};
     struct s3_parts parts;
     char *id;
-    char *etag;
+    struct s3_part part;
 
     (void)state;
     assert_int_equal(s3_client_create_upload(c, &p, &id, NULL, NULL), 0);
     assert_string_equal(id, "id+1");
     u.id = id;
-    assert_int_equal(s3_client_upload_part(c, &u, 1, &body, &etag, NULL), 0);
-    assert_string_equal(etag, "\"p1\"");
+    assert_int_equal(s3_client_upload_part(c, &u, 1, &body, &part, NULL), 0);
+    assert_string_equal(part.etag, "\"p1\"");
     assert_int_equal(s3_client_list_parts(c, &u, &parts, NULL), 0);
     assert_int_equal(parts.count, 2);
     assert_int_equal(parts.items[1].number, 3);
@@ -810,7 +810,7 @@ static void an_upload_in_parts_goes_its_way(void **state)
     /* There it would speak of the whole object. */
     assert_null(strstr(canned_request(s, 4), "x-amz-checksum-crc64nvme"));
     free(id);
-    free(etag);
+    free(part.etag);
     s3_parts_free(&parts);
     s3_client_free(c);
     canned_stop(s);

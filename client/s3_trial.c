@@ -1,0 +1,102 @@
+#include "client/s3_trial.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/rng.h"
+#include "base/text.h"
+#include "client/s3_internal.h"
+
+#define BAD_REQUEST 400
+
+bool s3_trial_is_refusal(int rc)
+{
+    return rc == ERR_DENIED || rc == ERR_UNSUPPORTED || rc == ERR_BAD_INPUT ||
+           rc == ERR_NOT_FOUND || rc == ERR_NO_KEY || rc == ERR_LIMIT;
+}
+
+/* Godwit's own headers pass a proxy. Server is only a hint: it spares a trial,
+ * and before 0.4.0 a Godwit had nothing else in most answers. */
+enum remote_kind s3_trial_offer(const struct http_response *r)
+{
+    const char *hint = http_response_text(r, "server");
+
+    if (http_response_header(r, "x-godwit-store") != NULL ||
+        http_response_header(r, "x-godwit-site") != NULL ||
+        text_ieq(hint, "Godwit")) {
+        return REMOTE_GODWIT;
+    }
+    return text_ieq(hint, "MinIO") ? REMOTE_MINIO : REMOTE_PLAIN;
+}
+
+/* Asks for an absent object, with @value in a header that takes a boolean. */
+static int send_flag(struct s3_client *c, const char *bucket, const char *value,
+                     bool *rejected, struct err *err)
+{
+    struct s3_call k = {
+        .method = "HEAD", .bucket = bucket, .key = S3_TRIAL_NAME};
+    int rc;
+
+    s3_call_header(&k, "x-minio-source-deletemarker", value);
+    rc = s3_call_plain(c, &k, err);
+    *rejected = k.status == BAD_REQUEST;
+    return s3_trial_is_refusal(rc) ? 0 : rc;
+}
+
+/* Only a store that reads the header tells a bad value from a good one. MinIO
+ * does so before it looks at rights or buckets (cmd/object-api-options.go). */
+int s3_trial_minio(struct s3_client *c, const char *bucket, bool *speaks,
+                   struct err *err)
+{
+    char *unused =
+        mem_printf("godwit-probe-%016llx", (unsigned long long)rng_u64());
+    const char *where = bucket != NULL ? bucket : unused;
+    bool rejects_bad = false, rejects_good = false;
+    int rc = send_flag(c, where, "trial", &rejects_bad, err);
+
+    if (rc == 0 && rejects_bad) {
+        rc = send_flag(c, where, "false", &rejects_good, err);
+    }
+    free(unused);
+    *speaks = rc == 0 && rejects_bad && !rejects_good;
+    return rc;
+}
+
+int s3_trial_access_key(struct s3_client *c, struct s3_peer *peer,
+                        struct err *err)
+{
+    struct s3_call k = {.method = "GET", .peer = peer};
+    struct http_response r = {0};
+    int rc = s3_call(c, &k, &r, err);
+
+    if (rc != 0) {
+        return text_starts(err->text, "AccessDenied") ? 0 : rc;
+    }
+    if (r.body.len == 0 ||
+        strstr((char *)r.body.data, "ListAllMyBuckets") == NULL) {
+        rc = err_set(err, ERR_CORRUPT, "it does not answer like an S3 store");
+    }
+    http_response_free(&r);
+    return rc;
+}
+
+int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
+                    bool *encrypts, struct err *err)
+{
+    char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
+    const struct s3_put put = {.bucket = bucket, .key = key};
+    char *id, *encryption;
+    int rc = s3_client_create_upload(c, &put, &id, &encryption, err);
+
+    if (rc == 0) {
+        const struct s3_client_upload u = {bucket, key, .id = id};
+        *encrypts = encryption[0] != '\0';
+        s3_client_abort_upload(c, &u, NULL); /* it holds no bytes */
+        free(encryption);
+        free(id);
+    }
+    free(key);
+    return rc;
+}

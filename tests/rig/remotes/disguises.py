@@ -1,0 +1,164 @@
+"""Relays that hide a Godwit, and give it the habits of another store.
+
+Each mock of a cloud store has only the habits that its docstring names, with their source.
+"""
+import collections
+import datetime
+import http.client
+import http.server
+import re
+import threading
+from urllib.parse import parse_qsl
+
+HIDDEN = ("x-godwit-", "server", "x-amz-request-id", "transfer-encoding", "connection")
+
+
+def error(status, code):
+    return status, f"<Error><Code>{code}</Code></Error>".encode()
+
+
+class Request(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def log_message(self, *_):
+        pass
+
+    def forward(self):
+        line = http.client.HTTPConnection("127.0.0.1", self.server.behind)
+        line.request(self.command, self.path, self.body, dict(self.headers))
+        reply = line.getresponse()
+        headers = {name.lower(): value for name, value in reply.getheaders()
+                   if not name.lower().startswith(HIDDEN)}
+        body = self.server.edit(self, headers, reply.read())
+        line.close()
+        return reply.status, body, headers
+
+    def serve(self):
+        path, _, query = self.path.partition("?")
+        self.bucket, _, self.key = path[1:].partition("/")
+        self.query = dict(parse_qsl(query, keep_blank_values=True))
+        self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        own = self.server.answer(self)
+        status, body, headers = (*own, {}) if own else self.forward()
+        if self.command != "HEAD" or own:
+            headers["content-length"] = len(body)
+        self.send_response_only(status)
+        for name, value in (headers | self.server.headers).items():
+            self.send_header(name, value)
+        self.end_headers()
+        if self.command != "HEAD":
+            self.wfile.write(body)
+
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = serve
+
+
+class Plain(http.server.ThreadingHTTPServer):
+    """A store that sends neither a name nor request ids. behind: the Godwit's port."""
+
+    request_queue_size = 128
+    headers = {}
+
+    def __init__(self, behind):
+        super().__init__(("127.0.0.1", 0), Request)
+        self.behind, self.port = behind, self.server_port
+        self.url = f"http://127.0.0.1:{self.port}"
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    def handle_error(self, request, client_address):
+        """Servers are stopped while they ask."""
+
+    def answer(self, request):
+        """May return a status and a body, in place of the Godwit's."""
+
+    def edit(self, request, headers, body):
+        """Returns the body of the Godwit's answer, and may change its headers."""
+        return body
+
+
+class Minio(Plain):
+    """MinIO behind a proxy. It reads its replication headers, and wants the parts' checksums again."""
+
+    headers = {"server": "nginx", "x-amz-request-id": "1"}
+
+    def answer(self, request):
+        if request.headers.get("x-minio-source-deletemarker", "false") not in ("true", "false"):
+            return error(400, "InvalidArgument")
+        if request.command == "POST" and "uploadId" in request.query and b"Checksum" not in request.body:
+            return error(400, "InvalidPart")
+        return None
+
+
+class Folders(Plain):
+    """A store on a file system, where each write changes the bucket's date."""
+
+    def __init__(self, behind):
+        self.changes = collections.Counter()
+        super().__init__(behind)
+
+    def changes_date(self, request):
+        return request.command in ("PUT", "DELETE")
+
+    def edit(self, request, headers, body):
+        def redate(row):
+            seconds = self.changes[re.search(rb"<Name>(.*?)<", row[0])[1].decode()]
+            made = re.search(rb"<CreationDate>([-\dT:]*)", row[0])[1]
+            date = datetime.datetime.fromisoformat(made.decode()) + datetime.timedelta(seconds=seconds)
+            return row[0].replace(made, date.isoformat().encode())
+
+        self.changes[request.bucket] += self.changes_date(request)
+        return body if request.bucket else re.sub(rb"<Bucket>.*?</Bucket>", redate, body)
+
+
+class Aws(Folders):
+    """A bucket's CreationDate can change with its settings, and a bucket outside us-east-1 needs a
+    LocationConstraint. Source: the S3 API Reference, "Bucket" and "CreateBucketConfiguration"."""
+
+    headers = {"server": "AmazonS3", "x-amz-request-id": "1"}
+
+    def changes_date(self, request):
+        return request.command == "PUT" and not request.key
+
+    def answer(self, request):
+        region = request.headers["Authorization"].split("/")[2]
+        creates = request.command == "PUT" and not request.key and not request.query
+        if creates and region != "us-east-1" and f">{region}<".encode() not in request.body:
+            return error(400, "IllegalLocationConstraintException")
+        return None
+
+
+class Google(Plain):
+    """Versions are generations, which are listed in S3's format only on request. Lifecycle rules have an
+    Action and a Condition, and no rules are an empty document. Source: Cloud Storage's XML API, "HTTP
+    headers and query string parameters", "List objects" and "Get bucket lifecycle"."""
+
+    headers = {"server": "UploadServer", "x-guploader-uploadid": "1"}
+    rules = ""
+
+    def answer(self, request):
+        if "lifecycle" in request.query:
+            return 200, f"<LifecycleConfiguration>{self.rules}</LifecycleConfiguration>".encode()
+        return None
+
+    def edit(self, request, headers, body):
+        headers.pop("x-amz-checksum-crc64nvme", None)
+        if "x-amz-version-id" in headers:
+            headers["x-goog-generation"] = headers.pop("x-amz-version-id")
+        if "versions" in request.query and request.headers["x-amz-interop-list-objects-format"] != "enabled":
+            return re.sub(rb"(</?)VersionId", rb"\1Generation", body.replace(b"ListVersions", b"ListBucket"))
+        return body
+
+
+class R2(Plain):
+    """It lacks versions, tags and most settings of a bucket. Source: R2's "S3 API compatibility"."""
+
+    headers = {"server": "cloudflare"}
+    lacks = {"acl", "inventory", "logging", "notification", "object-lock", "ownershipControls", "policy",
+             "publicAccessBlock", "replication", "tagging", "versioning", "versions", "website"}
+
+    def answer(self, request):
+        return error(501, "NotImplemented") if self.lacks & request.query.keys() else None
