@@ -342,6 +342,11 @@ int fs_lock(const char *path, int *fd, struct err *err)
     do {
         rc = flock(new_fd, LOCK_EX | LOCK_NB);
     } while (rc != 0 && errno == EINTR);
+    if (rc != 0 && errno == EBADF) {
+        close(new_fd);
+        return err_set(err, ERR_READ_ONLY,
+                       "%s: a read-only NFS mount cannot be locked", path);
+    }
     if (rc != 0) {
         rc = errno == EWOULDBLOCK
                  ? err_set(err, ERR_LOCKED, "%s: in use by another process",

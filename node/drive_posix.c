@@ -148,6 +148,30 @@ static int open_fd(const char *path, unsigned flags)
     return open(path, mode, 0600);
 }
 
+/* Locks the file @path, which is open as *@fd. NFS locks only what is open for
+ * writing (flock(2), "NFS details"), so there *@fd is replaced. Elsewhere a
+ * read-only drive can be locked too. */
+static int lock_fd(const char *path, unsigned flags, int *fd, struct err *err)
+{
+    int rc = flock(*fd, LOCK_EX | LOCK_NB);
+
+    if (rc != 0 && errno == EBADF) {
+        int writable = open_fd(path, flags | DRIVE_WRITE);
+        if (writable < 0) {
+            return err_errno(err, "lock %s: NFS locks only writable files",
+                             path);
+        }
+        close(*fd);
+        *fd = writable;
+        rc = flock(*fd, LOCK_EX | LOCK_NB);
+    }
+    if (rc != 0 && errno == EWOULDBLOCK) {
+        return err_set(err, ERR_LOCKED, "%s is in use by another process",
+                       path);
+    }
+    return rc == 0 ? 0 : err_errno(err, "lock %s", path);
+}
+
 static int posix_open(void *data, const char *dir, const char *name,
                       unsigned flags, struct drive_file **out, struct err *err)
 {
@@ -165,11 +189,10 @@ static int posix_open(void *data, const char *dir, const char *name,
         status = open_error(err, path, flags);
         goto err_after_path;
     }
-    if ((flags & DRIVE_LOCK) && flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        status = errno == EWOULDBLOCK
-                     ? err_set(err, ERR_LOCKED,
-                               "%s is in use by another process", path)
-                     : err_errno(err, "lock %s", path);
+    if (flags & DRIVE_LOCK) {
+        status = lock_fd(path, flags, &fd, err);
+    }
+    if (status != 0) {
         close(fd);
         goto err_after_path;
     }

@@ -2,12 +2,17 @@
  *
  * Method: a folder under /tmp, with direct and with buffered I/O.
  */
+#include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -122,6 +127,31 @@ static void a_lock_is_taken_once(void **state)
     ops->close(ops->data, b);
 }
 
+static bool as_nfs;
+
+int flock(int fd, int operation)
+{
+    if (as_nfs && (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY) {
+        errno = EBADF;
+        return -1;
+    }
+    return (int)syscall(SYS_flock, fd, operation);
+}
+
+static void nfs_gets_a_writable_file_to_lock(void **state)
+{
+    struct drive_file *f;
+    struct err err;
+
+    as_nfs = true;
+    a_lock_is_taken_once(state);
+    /* Not even root can open a folder for writing. */
+    assert_int_not_equal(ops->open(ops->data, dir, ".", DRIVE_LOCK, &f, &err),
+                         0);
+    assert_non_null(strstr(err.text, "NFS locks only writable files"));
+    as_nfs = false;
+}
+
 static void what_is_missing_is_not_found(void **state)
 {
     char none[96];
@@ -185,6 +215,7 @@ int main(void)
         cmocka_unit_test(what_is_written_is_read),
         cmocka_unit_test(sync_of_a_removed_file_fails),
         cmocka_unit_test(a_lock_is_taken_once),
+        cmocka_unit_test(nfs_gets_a_writable_file_to_lock),
         cmocka_unit_test(what_is_missing_is_not_found),
         cmocka_unit_test(a_folder_tells_its_names_and_space),
     };
