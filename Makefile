@@ -52,7 +52,12 @@ LIBS_meta := -lsqlite3
 LIBS_client := -lcurl -lssl -lcrypto -lexpat
 LIBS_gateway := -lmicrohttpd -lgnutls -lldap -llber
 LIBS_edge-agent := -lzstd
-LIBS_crypto_mbed := -lmbedtls -lmbedx509 -lmbedcrypto
+# Arch keeps mbedtls 3 beside version 4, in folders that a cross compiler must not use.
+ifneq ($(and $(filter cc gcc clang,$(CC)),$(wildcard /usr/include/mbedtls3)),)
+CPPFLAGS += -isystem /usr/include/mbedtls3
+MBED_PATH := -L/usr/lib/mbedtls3 -Wl,-rpath,/usr/lib/mbedtls3
+endif
+LIBS_crypto_mbed := $(MBED_PATH) -lmbedtls -lmbedx509 -lmbedcrypto
 
 # Who may include whom: tests/layers.sh reads these lines. A unit test of a
 # folder links only what its folder may use.
@@ -185,7 +190,7 @@ $(foreach f,$(FOLDERS),$(eval $(call folder_rules,$(f))))
 # The agent's crypto: what is portable in crypto/, over mbedtls instead of
 # libcrypto. Only the agent links it, and the tests of the same files once more.
 MBED := pki_token prim_hkdf hpke bech32 chunks seal_key seal_name seal age
-MBED_LIBS := -lmbedcrypto
+MBED_LIBS := $(MBED_PATH) -lmbedcrypto
 $(B)/libcrypto_mbed.a: $(call objs,crypto/mbed) $(MBED:%=$(B)/crypto/%.o)
 	@rm -f $@
 	$(Q)ar rcs $@ $^

@@ -9,6 +9,7 @@ list=$(dirname "$0")/deps.txt
 root=${SYSTEM_ROOT:-}
 [ $# -gt 0 ] || set -- build events unit test more
 PATH=$PATH:$root/usr/sbin:$root/sbin
+CPPFLAGS="${CPPFLAGS:-} -I$root/usr/include/mbedtls3" # Arch's place, as in the Makefile
 
 release() {
     sed -n "s/^$1=//p" "$root/etc/os-release" 2>/dev/null | tr -d '"'
@@ -28,7 +29,7 @@ is_there() {
     [ -z "${FOR:-}" ] || set -- "$1" ""
     case $2 in
     "") is_installed "$1" ;;
-    *.h) echo "#include <$2>" | ${CC:-gcc} ${CPPFLAGS:-} -M -x c - >/dev/null 2>&1 ;;
+    *.h) echo "#include <$2>" | ${CC:-gcc} $CPPFLAGS -M -x c - >/dev/null 2>&1 ;;
     *.pc) pkg-config --exists "${2%.pc}" 2>/dev/null ;;
     *.py) "${PYTHON:-/usr/bin/python3}" -c "import importlib.util as u
 exit(not u.find_spec('${2%.py}'))" 2>/dev/null ;;

@@ -1,10 +1,5 @@
 #include "crypto/prim.h"
 
-#include <mbedtls/chachapoly.h>
-#include <mbedtls/ecp.h>
-#include <mbedtls/gcm.h>
-#include <mbedtls/md5.h>
-#include <mbedtls/sha256.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>

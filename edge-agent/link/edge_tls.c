@@ -6,15 +6,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include <mbedtls/ecp.h>
-#include <mbedtls/error.h>
-#include <mbedtls/oid.h>
-#include <mbedtls/pem.h>
-#include <mbedtls/pk.h>
-#include <mbedtls/ssl.h>
-#include <mbedtls/x509_crt.h>
-#include <mbedtls/x509_csr.h>
-
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
@@ -34,6 +25,8 @@
     "auto, or is behind a TLS proxy"
 /* RFC 5280, section 4.2.1.6: iPAddress is [7] in GeneralName. */
 #define SAN_IP (MBEDTLS_ASN1_CONTEXT_SPECIFIC | 7)
+/* RFC 8446, sections 5.1 and 6: the record of an unencrypted alert. */
+enum { ALERT_TYPE_AT = 0, ALERT_REASON_AT = 6, ALERT_BYTES };
 
 struct edge_tls_trust {
     mbedtls_ssl_config config;
@@ -42,7 +35,8 @@ struct edge_tls_trust {
     mbedtls_pk_context key;
     uint64_t now_ms;
     bool anybody;
-    bool by_key; /* the CA is believed for its key, whatever its dates */
+    bool by_key;       /* the CA is believed for its key, whatever its dates */
+    const char *offer; /* the versions of TLS, for messages */
 };
 
 struct edge_tls {
@@ -53,7 +47,9 @@ struct edge_tls {
     bool is_ip;
     uint8_t ip[16];
     size_t ip_len;
-    uint32_t flags; /* why the server was refused */
+    uint32_t flags;             /* why the server was refused */
+    uint8_t first[ALERT_BYTES]; /* what the server sent first */
+    size_t first_len;
 };
 
 static int from_mbed(struct err *err, int code, int mbed, const char *what)
@@ -109,12 +105,18 @@ static int parse_key(const struct buf *pem, mbedtls_pk_context *out,
 /* ---- trust ---- */
 
 static const int cluster_suites[] = {HELLO_AGENT_SUITES, 0};
-static const int other_suites[] = {HELLO_OTHER_SUITES, 0};
+static const int other_suites[] = {
+#if MBED_HAS_TLS13
+    MBEDTLS_TLS1_3_AES_128_GCM_SHA256, MBEDTLS_TLS1_3_AES_256_GCM_SHA384,
+    MBEDTLS_TLS1_3_CHACHA20_POLY1305_SHA256,
+#endif
+    HELLO_OTHER_SUITES, 0};
 
 static struct edge_tls_trust *trust_new(const int *suites)
 {
     struct edge_tls_trust *t = mem_alloc(sizeof *t);
 
+    t->offer = "TLS 1.2";
     mbedtls_ssl_config_init(&t->config);
     mbedtls_x509_crt_init(&t->ca);
     mbedtls_x509_crt_init(&t->cert);
@@ -205,6 +207,18 @@ static int read_key(const char *path, mbedtls_pk_context *out, struct err *err)
     return mbed == 0 ? code : from_mbed(err, ERR_BAD_INPUT, mbed, path);
 }
 
+/* Not for the cluster, which knows its agents by their offer (fleet/hello.h).
+ */
+static void offer_tls13(struct edge_tls_trust *t)
+{
+#if MBED_HAS_TLS13
+    mbedtls_ssl_conf_max_tls_version(&t->config, MBEDTLS_SSL_VERSION_TLS1_3);
+    t->offer = "TLS 1.2 and 1.3";
+#else
+    t->offer = "TLS 1.2; this agent's mbedtls lacks TLS 1.3";
+#endif
+}
+
 int edge_tls_trust_file(const char *path, struct edge_tls_trust **out,
                         struct err *err)
 {
@@ -216,6 +230,7 @@ int edge_tls_trust_file(const char *path, struct edge_tls_trust **out,
         return code;
     }
     mbedtls_ssl_conf_ca_chain(&t->config, &t->ca, NULL);
+    offer_tls13(t);
     *out = t;
     return 0;
 }
@@ -355,6 +370,9 @@ static int on_recv(void *arg, unsigned char *p, size_t len)
                                                  : MBEDTLS_ERR_SSL_CONN_EOF;
     }
     s->wire_bytes += (uint64_t)n;
+    for (ssize_t i = 0; i < n && s->first_len < sizeof s->first; i++) {
+        s->first[s->first_len++] = p[i];
+    }
     return n == 0 ? MBEDTLS_ERR_SSL_CONN_EOF : (int)n;
 }
 
@@ -426,6 +444,15 @@ static int broken(int mbed, struct err *err)
     return from_mbed(err, ERR_IO, mbed, "TLS");
 }
 
+/* Returns true if the server answered the ClientHello with an alert for this
+ * @reason. mbedtls does not tell which alert it got. */
+static bool refused_hello(const struct edge_tls *s, uint8_t reason)
+{
+    return s->first_len == ALERT_BYTES &&
+           s->first[ALERT_TYPE_AT] == MBEDTLS_SSL_MSG_ALERT &&
+           s->first[ALERT_REASON_AT] == reason;
+}
+
 int edge_tls_handshake(struct edge_tls *s, enum edge_tls_want *want,
                        struct err *err)
 {
@@ -444,7 +471,19 @@ int edge_tls_handshake(struct edge_tls *s, enum edge_tls_want *want,
                        "could not verify that the server is the gateway: %s",
                        why_refused(s->flags));
     }
-    return mbed == 0 ? 0 : broken(mbed, err);
+    if (mbed == 0) {
+        return 0;
+    }
+    if (refused_hello(s, MBEDTLS_SSL_ALERT_MSG_PROTOCOL_VERSION)) {
+        return err_set(err, ERR_DENIED, "the server refuses %s",
+                       s->trust->offer);
+    }
+    if (refused_hello(s, MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE)) {
+        return err_set(err, ERR_DENIED,
+                       "the server refuses the agent's ciphers of %s",
+                       s->trust->offer);
+    }
+    return broken(mbed, err);
 }
 
 int edge_tls_read(struct edge_tls *s, void *p, size_t len, size_t *n,

@@ -4,7 +4,8 @@
  * TLS 1.2 with ECDHE and AEAD ciphers, no tickets, no renegotiation. The only
  * authority is the cluster's own CA. The server's certificate must be issued
  * by it for servers, and name the host that was asked for: a DNS name, or an IP
- * address in subjectAltName.
+ * address in subjectAltName. Brokers and other stores have their authorities in
+ * a file, and are offered TLS 1.3 too if mbedtls has it.
  *
  * Time: a device may have no clock, or one that went on where it had stopped.
  * So a certificate that is "not yet valid" passes; one that had expired by the

@@ -7,10 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
@@ -43,6 +45,8 @@
 #define PORT 1883u
 #define TLS_PORT 8883u
 #define ERROR_MAX 256
+/* AWS IoT Core disconnects a client that names more topics in one packet. */
+#define SUBSCRIBE_TOPICS_MAX 8u
 /* Objects of gathered readings bring their marks out of order, by at most
  * INTAKE_MARKS_MAX places. */
 #define SEEN_SLOTS (MQTT_SEEN + INTAKE_MARKS_MAX)
@@ -78,6 +82,7 @@ struct mqtt {
     uint64_t connection;     /* their count */
     struct loop_timer timer; /* the phase's; pings; the next try */
     unsigned failures;
+    unsigned subacks_due;
     size_t address; /* of those that its name has, the one to try */
     bool heard;     /* since the last ping */
     struct buf in, out;
@@ -453,13 +458,36 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
 static void subscribe(struct mqtt *m)
 {
     const struct mqtt_session *s = &m->session;
+    uint16_t id = 0;
 
     m->phase = SUBSCRIBE;
+    m->subacks_due = 0;
     for (size_t i = 0; i < s->removed_count; i++) {
-        mqtt_put_unsubscribe(&m->out, (uint16_t)(i + 2), s->removed[i]);
+        mqtt_put_unsubscribe(&m->out, ++id, s->removed[i]);
     }
-    mqtt_put_subscribe(&m->out, 1, s->topics->items, s->topics->count);
+    for (size_t i = 0; i < s->topics->count; i += SUBSCRIBE_TOPICS_MAX) {
+        mqtt_put_subscribe(&m->out, ++id, s->topics->items + i,
+                           MIN(s->topics->count - i, SUBSCRIBE_TOPICS_MAX));
+        m->subacks_due++;
+    }
     flush(m);
+}
+
+static void take_suback(struct mqtt *m, const struct mqtt_packet *p)
+{
+    CHECK(m->subacks_due > 0);
+    if (p->code != 0) {
+        fail(m, "the broker refused the subscription to a --mqtt-topic");
+        return;
+    }
+    if (--m->subacks_due > 0) {
+        return;
+    }
+    m->phase = UP;
+    m->failures = 0;
+    m->error[0] = '\0';
+    log_line(LOG_INFO, "subscribed", "broker", m->url.authority, NULL);
+    loop_timer_set(m->loop, &m->timer, PING_MS);
 }
 
 static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
@@ -472,15 +500,8 @@ static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
         snprintf(why, sizeof why, "the broker refused the connection: %s",
                  mqtt_refusal(p->code));
         fail(m, why);
-    } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE &&
-               p->code == 0) {
-        m->phase = UP;
-        m->failures = 0;
-        m->error[0] = '\0';
-        log_line(LOG_INFO, "subscribed", "broker", m->url.authority, NULL);
-        loop_timer_set(m->loop, &m->timer, PING_MS);
     } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE) {
-        fail(m, "the broker refused the subscription to a --mqtt-topic");
+        take_suback(m, p);
     } else if (p->type != MQTT_PINGRESP && p->type != MQTT_UNSUBACK) {
         fail(m, "the broker sent an unexpected packet");
     }

@@ -4,6 +4,7 @@ either is killed, and a repeat becomes none.
 The broker is Debian's mosquitto, and for the moment between an object's commit
 and its PUBACK one of our own, written from the standard.
 """
+import contextlib
 import re
 import socket
 import subprocess
@@ -192,6 +193,45 @@ def test_a_broker_knows_its_devices_by_certificate(tmp_path, make_agent, new_key
         assert a.status()["mqtt"] == "down"
     finally:
         b.stop()
+
+
+def test_tls_1_3_is_spoken_or_named_as_the_cause(tmp_path):
+    ca = edge_gateway.Ca(tmp_path)
+    cert = ca.server()
+    with open(edge_agent.EDGE, "rb") as program:
+        lacks_it = b"mbedtls lacks TLS 1.3" in program.read()
+    (tmp_path / "login").write_text("edge\nsecret\n")
+    with contextlib.ExitStack() as started:
+        b = Broker(tmp_path, f"certfile {cert}", f"keyfile {cert}", "tls_version tlsv1.3")
+        started.callback(b.stop)
+        a = edge_agent.Agent(tmp_path, "--mqtt", f"mqtts://127.0.0.1:{b.port}", "--mqtt-ca", ca.path,
+                             "--mqtt-topic", "a", "--mqtt-login-file", str(tmp_path / "login"))
+        started.callback(a.kill)
+        if lacks_it:
+            util.eventually(lambda: "refuses TLS 1.2; this agent's mbedtls lacks TLS 1.3"
+                            in a.status()["source_error"])
+            return
+        util.eventually(lambda: a.status()["mqtt"] == "up")
+        b.publish("a", ["b"], "--cafile", ca.path)
+        util.eventually(lambda: a.status()["mqtt_taken"] == 1)
+
+
+def test_topics_are_subscribed_eight_at_a_time(tmp_path):
+    with listening() as listener:
+        a = edge_agent.Agent(tmp_path, "--mqtt", f"mqtt://127.0.0.1:{listener.getsockname()[1]}",
+                             *(f"--mqtt-topic=t{n}" for n in range(9)))
+        try:
+            wire = Wire(listener, subscribes=False)
+            first, second = wire.packet()[1], wire.packet()[1]
+            assert first[2:] == b"".join(b"\0\2t%d\1" % n for n in range(8))
+            assert second[2:] == b"\0\2t8\1" and first[:2] != second[:2]
+            wire.socket.sendall(b"\x90\x0a" + first[:2] + b"\1" * 8)
+            wire.publish(1, b"its PUBACK shows that the SUBACK was read")
+            assert wire.acknowledged() == 1 and a.status()["mqtt"] == "down"
+            wire.socket.sendall(b"\x90\x03" + second[:2] + b"\1")
+            util.eventually(lambda: a.status()["mqtt"] == "up")
+        finally:
+            a.kill()
 
 
 def test_bad_settings_are_named(tmp_path):

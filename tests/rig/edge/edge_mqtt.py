@@ -50,11 +50,13 @@ class Broker:
 class Wire:
     """One connection of a broker, byte by byte."""
 
-    def __init__(self, listener):
+    def __init__(self, listener, subscribes=True):
         self.socket = listener.accept()[0]
         self.socket.settimeout(30)
         assert self.packet()[0] == 0x10
         self.socket.sendall(b"\x20\x02\x01\x00")
+        if not subscribes:
+            return
         first, body = self.packet()
         assert first == 0x82 and body[2:] == b"\0\x09sensors/#\x01"
         self.socket.sendall(b"\x90\x03" + body[:2] + b"\x01")
