@@ -6,6 +6,7 @@
 #
 # podman needs --format docker to keep the health checks.
 ARG BASE=docker.io/library/debian:12-slim
+ARG MC_BASE=docker.io/library/debian:13-slim
 
 FROM ${BASE} AS build
 WORKDIR /src
@@ -38,12 +39,20 @@ HEALTHCHECK --interval=30s CMD ["/usr/bin/godwit-edge", "status"]
 ENTRYPOINT ["/usr/bin/godwit-edge"]
 CMD ["run", "--listen", "127.0.0.1:9080"]
 
+# Only Debian 13 packages MinIO's client. That program runs on Debian 12 too.
+FROM ${MC_BASE} AS mc
+RUN apt-get update -q && apt-get install -y -q --no-install-recommends minio-client
+
 # In MinIO's place (docs/start/DROPIN.md): as root, and without a health check.
 FROM base AS minio
 COPY --from=build /out/server.packages /tmp/packages
 RUN echo curl >>/tmp/packages && install-packages /tmp/packages && ln -s godwit /usr/bin/minio
 COPY --from=build /out/server/ /
-COPY packaging/container/docker-entrypoint.sh packaging/container/mc /usr/bin/
+COPY packaging/container/docker-entrypoint.sh /usr/bin/
+COPY --from=mc /usr/bin/minio-client /usr/bin/mc
+COPY --from=mc /usr/share/doc/minio-client/copyright /usr/share/doc/minio-client/
+# A chosen user has no home folder.
+ENV MC_CONFIG_DIR=/tmp/.mc
 VOLUME /data
 EXPOSE 9000
 ENTRYPOINT ["/usr/bin/docker-entrypoint.sh"]

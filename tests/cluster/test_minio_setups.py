@@ -18,6 +18,7 @@ from rig.server import GODWIT, environment
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None, reason=str(netlab.why_not()))
 
 STAGE = read("Dockerfile").split(" AS minio\n")[1].split("\nFROM ")[0]
+MC = os.environ.get("MC") or shutil.which("minio-client")
 
 
 def instruction(name):
@@ -30,6 +31,8 @@ class Folders:
         for name in "bin", "certs", "data":
             (top / name).mkdir()
         (top / "bin/minio").symlink_to(os.path.abspath(GODWIT))
+        if MC:
+            (top / "bin/mc").symlink_to(MC)
         for script in re.search(r"^COPY (packaging.*) /usr/bin/$", STAGE, re.M)[1].split():
             shutil.copy(os.path.join(ROOT, script), top / "bin")
         self.env = environment(PATH=f"{top}/bin:/usr/sbin:/usr/bin:/sbin:/bin", HOME=str(top))
@@ -71,6 +74,8 @@ def host():
 
 @pytest.mark.parametrize("setup", minio_setups.SETUPS, ids=str)
 def test_a_setup(host, tmp_path, setup):
+    if setup.habits & {"mc ready", "full mc"} and not MC:
+        pytest.skip("needs Debian 13's minio-client, or MinIO's client in $MC")
     minio_setups.try_out(setup, Folders(host, tmp_path))
 
 
@@ -84,4 +89,3 @@ def test_the_compose_file_of_the_readme(host, tmp_path):
     setup, box = minio_setups.Setup(1), Folders(host, tmp_path)
     setup.command = re.search(r"^     command: (.*)", read("README.md"), re.M)[1].split()
     minio_setups.try_out(setup, box)
-    assert not box.succeeds("mc mb local/more") and b"knows only 'mc ready local'" in box.said.stderr

@@ -1,6 +1,6 @@
 """Builds the container images on this machine: a virtual one would compile for an hour.
 
-No registry is asked: a minimal Debian stands in for the base image. The layers are kept
+No registry is asked: a minimal Debian stands in for each base image. The layers are kept
 beside that Debian for later runs.
 """
 import os
@@ -11,7 +11,8 @@ import debian
 from rig.documented import ROOT
 from reference import read
 
-BASE = re.search(r"^ARG BASE=(\S+)", read("Dockerfile"), re.M)[1]
+BASES = re.findall(r"^ARG \w*BASE=(\S+:(\d+)-slim)", read("Dockerfile"), re.M)  # image, release
+BASE = BASES[0][0]
 FOLDER = os.path.join(debian.KEPT, "images")
 PAUSE = "localhost/pause:latest"  # holds a pod's namespaces
 
@@ -34,8 +35,9 @@ def sh(command: str) -> str:
 def import_base() -> None:
     left_out = [f"--exclude=./{folder}/*" for folder in (
         "dev", "usr/share/doc", "usr/share/locale", "usr/share/man", "var/lib/apt/lists")]
-    tar = shlex.join(["tar", "-cC", debian.minimal().root, *left_out, "."])
-    sh(f"podman image exists {BASE} || {tar} | podman import - {BASE}")
+    for image, release in BASES:
+        tar = shlex.join(["tar", "-cC", debian.minimal(release).root, *left_out, "."])
+        sh(f"podman image exists {image} || {tar} | podman import - {image}")
     sh(f"mkdir /run/empty; printf 'FROM {BASE}\\nENTRYPOINT [\"sleep\", \"infinity\"]\\n' | "
        f"podman build -t {PAUSE} -f - /run/empty")
 

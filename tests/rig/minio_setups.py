@@ -18,12 +18,12 @@ HABITS = {
     "domain": [1, 8, 20], "public metrics": [4, 9, 17, 22],
     "the word minio": [2, 6, 21], "mkdir": [7, 10, 11, 14, 18, 25],
     "curl inside": [1, 2, 5, 7, 12, 15, 19, 24], "live from outside": [3, 16],
-    "ready from outside": [20], "mc ready": [4, 10, 13],
+    "ready from outside": [20], "mc ready": [4, 10, 13], "full mc": [26],
     "lasting volume": [*range(0, 17), 26, 27], "chosen user": [6, 11, 16, 21],
     # These cannot work.
-    "several servers": [26, 27], "full mc": [28], "late mkdir": [29], "line in the log": [30],
+    "several servers": [27, 28], "late mkdir": [29], "line in the log": [30],
     "keys in config.json": [31], "another program": [32]}
-WORKING = 26
+WORKING = 27
 
 
 class Setup:
@@ -50,7 +50,6 @@ class Setup:
             self.command.insert(0, "minio")
         for habit, script in (
                 ("mkdir", f"mkdir -p /data/made && exec minio {line}"),
-                ("full mc", f"mc alias set s {self.url} {USER} {PASSWORD} && exec minio {line}"),
                 ("late mkdir", f"exec minio {line}"), ("another program", f"exec fork-of-it {line}")):
             if habit in has:
                 self.entry_point, self.command = "sh", ["-c", script]
@@ -88,6 +87,10 @@ def works(setup, box):
         ("ready from outside", f"curl -f {url}/minio/health/ready"),
         ("public metrics", f"curl -f -o /dev/null {url}/-/metrics"),
         ("console address", f"curl -kfIL {url.rsplit(':', 1)[0]}:9001/ | grep text/html"),
+        ("full mc", f"mc alias set s {url} {USER} {PASSWORD} && mc mb --ignore-existing s/open && "
+         "mc anonymous set download s/open && mc cp /bin/ls s/open && "
+         f"curl -f {url}/open/ls | cmp - /bin/ls && mc admin user add s app app-secret && "
+         "mc admin policy attach s readwrite --user app"),
         ("late mkdir", "mkdir /data/made")) if habit in has]
     if not has & {"mkdir", "late mkdir"}:
         steps.append(f"{s3} -X PUT {url}/made")
@@ -107,7 +110,7 @@ def try_out(setup, box):
     """@box starts and stops the set-up, and runs commands beside it, as Container does."""
     try:
         assert works(setup, box) == (setup.number < WORKING), (setup.habits, box.said, box.log())
-        assert ("This is Godwit" in box.log()) == (not setup.habits & {"full mc", "another program"})
+        assert ("This is Godwit" in box.log()) == ("another program" not in setup.habits)
     finally:
         box.stop()
 
