@@ -293,16 +293,11 @@ static enum s3_op minio_probe(const struct request *r)
                : S3_OP_NONE;
 }
 
-/* MinIO's console has a port of its own, and Godwit's is at the S3 port. */
-static void send_to_console(struct request *r)
+/* MinIO's --console-address. Only the browser knows its public address, and may
+ * be unable to reach the S3 port. So it serves all that the console needs. */
+static bool is_at_console_port(const struct request *r)
 {
-    const char *given = request_header(r, "host");
-    const char *host = given != NULL ? given : "localhost";
-    size_t len = host[0] == '[' ? strcspn(host, "]") + 1 : strcspn(host, ":");
-
-    reply(r, 302);
-    reply_header(r, "Location", "//%.*s%s" CONSOLE_PATH, (int)len, host,
-                 strrchr(r->gateway->endpoint, ':'));
+    return r->http->is_admin && r->store->options->minio.console != NULL;
 }
 
 /* Returns false if an error reply was sent. */
@@ -398,10 +393,17 @@ static bool is_visit(const struct request *r)
 {
     const char *accept = request_header(r, "accept");
 
+    if (request_header(r, "authorization") != NULL) {
+        return false;
+    }
+    if (is_at_console_port(r)) { /* bookmarks lead to /login or /browser */
+        return (strcmp(r->method, "GET") == 0 ||
+                strcmp(r->method, "HEAD") == 0) &&
+               strstr(r->uri, "Signature=") == NULL;
+    }
     return !r->by_host && strcmp(r->method, "GET") == 0 &&
            strcmp(r->uri, "/") == 0 && accept != NULL &&
-           strstr(accept, "text/html") != NULL &&
-           request_header(r, "authorization") == NULL && http_serves_admin(r);
+           strstr(accept, "text/html") != NULL && http_serves_admin(r);
 }
 
 /* Returns false, after an error reply, if the server is still starting or was
@@ -445,11 +447,9 @@ bool http_judge_headers(struct request *r)
     if (!check_headers(r) || !http_judge_forwarded(r)) {
         return false;
     }
-    if (r->http->is_admin && r->store->options->minio.console != NULL) {
-        send_to_console(r);
-        return false;
+    if (!is_at_console_port(r)) { /* console.DOMAIN is no bucket */
+        parse_host(r);
     }
-    parse_host(r);
     if (r->op == S3_OP_Website) {
         return judge_website(r);
     }

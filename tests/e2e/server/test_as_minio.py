@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-from rig.server import GODWIT, Server, environment, free_port, run_godwit
+from rig.as_minio import KEYS, Minio
+from rig.server import Server, environment, free_port, run_godwit
 from rig.util import blob, eventually
 
-KEYS = {"MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password"}
 ANY_PORT = "127.0.0.1:0"
 
 
@@ -23,19 +23,6 @@ def fill_as_minio(volume):
     for name in ".minio.sys/format.json", "cluster/a/xl.meta", "meta/catalogue.db/xl.meta":
         (volume / name).parent.mkdir(parents=True, exist_ok=True)
         (volume / name).write_text("of MinIO")
-
-
-class Minio(Server):
-    credentials = ("admin", "password")
-
-    def __init__(self, top, *words, env=KEYS, start=True):
-        self.link = top / "minio"
-        if not self.link.exists():
-            self.link.symlink_to(os.path.abspath(GODWIT))
-        super().__init__(str(top), map(str, words), {"HOME": str(top), **env}, start=start)
-
-    def command(self):
-        return [self.link, "server", "-address", f"127.0.0.1:{self.port}", *self.flags]
 
 
 @pytest.fixture
@@ -203,10 +190,12 @@ def test_settings_are_honoured_or_logged(minio, tmp_path):
         {"AllowedOrigins": ["http://own.test"], "AllowedMethods": ["PUT"]}]})
     assert preflight(server, "meta").status == 403
 
-    s3.port = console  # serves nothing, even with a signature
-    for host, name in ("store.test:9001", "store.test"), ("[::1]:9001", "[::1]"):
-        sent = s3.get("meta", "a", host=host)
-        assert (sent.status, sent.headers["location"]) == (302, f"//{name}:{server.port}/-/console")
+    s3.port = console
+    for host in "store.test:19001", "console.a.test":  # a mapped port, and a proxy below the domain
+        sent = s3.request("GET", path="/", host=host, sign=False)
+        assert (sent.status, sent.headers["location"]) == (302, "/-/console")
+        assert s3.request("GET", path="/-/console", host=host, sign=False).status == 200
+        assert s3.get("meta", "a", host=host).body == b"1"
 
 
 def test_without_keys_minioadmin_is_refused(minio, tmp_path):
