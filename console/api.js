@@ -41,7 +41,12 @@ const policy = globalThis.trustedTypes?.createPolicy("godwit-xml", {
   createHTML: (text) => text, // read by parseXml alone, as XML, never shown
 });
 
-export function parseXml(text) {
+// A key may have characters that XML 1.0 cannot carry, not even as a reference.
+const NOT_XML = /[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/;
+
+export function parseXml(given) {
+  const text = given.split(NOT_XML).join("\ufffd").replace(/&#(x[\da-f]+|\d+);/gi,
+    (whole, code) => NOT_XML.test(String.fromCodePoint(Number(`0${code}`))) ? "\ufffd" : whole);
   const trusted = policy ? policy.createHTML(text) : text;
   return new DOMParser().parseFromString(trusted, "application/xml")
     .documentElement;
@@ -272,7 +277,13 @@ export async function s3(method, bucket, key, more = {}) {
 // @which: [key, version or nothing] each, a thousand at most. Also of keys that no
 // browser can name in a path.
 export async function deleteObjects(bucket, which) {
-  const body = xml("Delete", ...which.map(([key, version]) => xml("Object",
+  for (const [key, versionId] of which.filter(([key]) => NOT_XML.test(key))) {
+    // With its slashes encoded, a browser removes no ".." from the key.
+    await send("DELETE", `${pathOf(bucket)}/${encode(key)}`, { query: { versionId } });
+  }
+  const plain = which.filter(([key]) => !NOT_XML.test(key));
+  if (plain.length === 0) return;
+  const body = xml("Delete", ...plain.map(([key, version]) => xml("Object",
     xmlText("Key", key), version ? xmlText("VersionId", version) : "")));
   const sum = btoa(String.fromCharCode(...sha256(body)));
   const answer = await s3("POST", bucket, undefined, { query: { delete: "" },

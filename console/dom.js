@@ -42,20 +42,31 @@ const ICONS = {
   audit: "M3.5 2.5h9v11h-9zM6 6h4M6 8.5h4M6 11h2",
   folder: "M2 4h4.5l1.5 1.5h6v7H2z",
   file: "M4 2.5h5l3 3v8H4zM9 2.5v3h3",
+  text: "M4 2.5h5l3 3v8H4zM6.2 8h3.6M6.2 10.7h3.6",
+  image: "M2.5 3h11v10h-11zM2.5 11.5L6 8l5 5M10.5 6h.01",
+  video: "M2 4h8.5v8H2zM10.5 7L14 5v6l-3.5-2",
+  audio: "M6 11.7V4l7-1.5v7.7M6 11.7a1.7 1.7 0 1 0 0 .1M13 10.2a1.7 1.7 0 1 0 0 .1",
+  archive: "M2 3h12v3H2zM3 6v7h10V6M6.5 8.7h3",
+  table: "M2.5 3h11v10h-11zM2.5 6.4h11M2.5 9.7h11M6.5 3v10",
+  code: "M5 4.5L1.8 8 5 11.5M11 4.5L14.2 8 11 11.5M9 3.5l-2 9",
   menu: "M2.5 4.5h11M2.5 8h11M2.5 11.5h11",
   theme: "M8 2.5v11a5.5 5.5 0 0 0 0-11zM8 2.5a5.5 5.5 0 0 0 0 11",
   out: "M9.5 3h-6v10h6M7 8h7M11.5 5.5L14 8l-2.5 2.5",
 };
 
 export const icon = (name) =>
-  svg("svg", { class: "icon", viewBox: "0 0 16 16", "aria-hidden": "true" },
+  svg("svg", { class: "icon", "data-icon": name, viewBox: "0 0 16 16", "aria-hidden": "true" },
     svg("path", { d: ICONS[name] }));
 
+// Every button that leads to a loss is red, and the one that confirms it is filled.
+const DESTROYS = /^(Delete|Remove|Revoke|Erase)\b/;
+const styleOf = (label, kind) => DESTROYS.test(label) ? `${kind} destroys` : kind;
+
 export const button = (label, onclick, kind = "") =>
-  h("button", { type: "button", class: kind, onclick }, label);
+  h("button", { type: "button", class: styleOf(label, kind), onclick }, label);
 // One of many that look alike: its name says @of what it is.
 export const small = (label, of, onclick) => h("button", { type: "button",
-  class: "small", "aria-label": `${label} ${of}`, onclick }, label);
+  class: styleOf(label, "small"), "aria-label": `${label} ${of}`, onclick }, label);
 export const badge = (level, label) =>
   h("span", { class: `badge ${level}` }, label);
 
@@ -81,10 +92,11 @@ export function redraw(parent, nodes) {
 
 /**
  * How it is, in a sentence, and what to do. In `todo`, commands stand between backticks.
- * @param {{ level: string, title: string, advice: unknown, todo?: string }} finding
+ * @param {{ level: string, title: string, advice: unknown, todo?: string, topic?: string }} finding
  */
-export const notice = ({ level, title, advice, todo }, tag = "h2") =>
-  h("section", { class: `health ${level}` }, h(tag, {}, title), h("p", {}, advice),
+export const notice = ({ level, title, advice, todo, topic }, tag = "h2") =>
+  h("section", { class: `health ${level}` }, topic && h("small", {}, topic),
+    h(tag, {}, title), h("p", {}, advice),
     todo && h("p", {}, h("b", {}, "What to do: "),
       todo.split("`").map((part, i) => i % 2 ? h("code", {}, part) : part)));
 
@@ -199,14 +211,20 @@ export const crumbs = (...places) =>
     places.map(([name, href]) => h("li", { "aria-current": !href && "page" },
       href ? h("a", { href }, name) : name))));
 
-// @columns: [title, kind]; @rows: arrays of cells. On a phone a row becomes a block, in which
-// each cell shows its title.
+// @sort: { direction, turn }, if a click on the title sorts the table.
+function heading([title, kind, sort]) {
+  const cell = (content) =>
+    h("th", { scope: "col", class: kind, "aria-sort": sort?.direction }, content);
+  if (sort) return cell(button(title, sort.turn, "sort"));
+  return cell(title && kind !== "pick" ? title : h("span", { class: "unseen" }, title || "Actions"));
+}
+
+// @columns: [title, kind, sort]; @rows: arrays of cells. On a phone a row becomes a block, in
+// which each cell shows its title.
 export const table = (label, columns, rows) =>
   h("div", { class: "scroll", tabindex: "0", role: "group", "aria-label": label },
     h("table", {},
-      h("thead", {}, h("tr", {}, columns.map(([title, kind]) =>
-        h("th", { scope: "col", class: kind }, title && kind !== "pick" ? title
-          : h("span", { class: "unseen" }, title || "Actions"))))),
+      h("thead", {}, h("tr", {}, columns.map(heading))),
       h("tbody", {}, rows.map((cells) => h("tr", {}, cells.map((cell, i) =>
         h("td", { class: columns[i][1], "data-title": columns[i][0] }, cell)))))));
 
@@ -271,19 +289,24 @@ export function row(fields, verb, send) {
 
 /**
  * A dialog with a form. `act` gets the form's data and keeps the dialog open by throwing.
- * Returns the result of `act`, or null if the user left the dialog.
+ * Returns the result of `act`, or null if the user left the dialog. `instead` labels a
+ * further button, and is the result if that is pressed.
  * @param {{ title: string, body: unknown, act?: (form: any) => unknown, verb?: string,
- *   danger?: boolean, wide?: boolean }} dialog
+ *   danger?: boolean, wide?: boolean, instead?: string }} dialog
  * @returns {Promise<any>}
  */
-export function ask({ title, body, act, verb = "Save", danger = false, wide = false }) {
+export function ask({ title, body, act, verb = "Save", danger = false, wide = false, instead }) {
   return new Promise((resolve) => {
     const wrong = h("p", { class: "wrong", role: "alert" });
     const go = h("button", { class: danger ? "danger" : "primary" }, verb);
     const form = h("form", { method: "dialog" },
       h("h2", {}, title), body, wrong, h("div", { class: "said", role: "status" }),
       h("div", { class: "actions" },
-        button(act ? "Cancel" : "Close", () => dialog.close()), act && go));
+        button(act ? "Cancel" : "Close", () => dialog.close()),
+        instead && button(instead, () => {
+          result = instead;
+          dialog.close();
+        }), act && go));
     const dialog = h("dialog", { "aria-label": title, class: wide && "wide" }, form);
     let result = null;
     form.addEventListener("submit", async (event) => {

@@ -128,5 +128,5 @@ export async function show([bucket], signal) {
   await live(look, signal);
   return { title: "Erasures", content: [
     head("Erasures",
-      button("Erase…", () => begin(bucket).catch(told), "primary")), body] };
+      button("Erase…", () => begin(bucket).catch(told))), body] };
 }

@@ -1,4 +1,4 @@
-// Renders the findings of /-/status as headlines and advice. Pure functions.
+// Renders the findings of /-/status and the store's redundancy as notices. Pure functions.
 
 import { some } from "./format.js";
 
@@ -20,29 +20,59 @@ export function spareVoters(s, without) {
     Math.floor(voters.length / 2) - 1;
 }
 
-// What `godwit status` adds to the number of drives.
-export const caveats = ({ survives: v }) => !v ? [] : [
-  `The store survives the loss of ${some(v.disks, "disk")}, ${v.drives_with_data_folders === null
-    ? "and not of all data folders"
-    : `or of all data folders and ${some(v.drives_with_data_folders, "drive")}`}.`, ...v.says];
+/** @param {any} s the status */
+export const hasParity = (s) => !/^\d+(\+0)+$/.test(s.ec);
 
-// Which failures the store survives now.
-export const survival = (s) => [ofObjects(s), ...caveats(s)].join(" ");
+// ---- redundancy ----
 
-function ofObjects(s) {
-  const said = s.cluster?.layout?.survives;
-  if (said) {
-    return (said.endsWith("no drive") ? "If a drive fails now, data can be lost."
-      : `The data ${said.replace(/\bnode/, "server")}.`) +
-      (s.cluster.servers.length > 1 && spareVoters(s) === 0
-        ? " If a voting server stops now, the cluster loses its quorum." : "");
+function ofDisks(s) {
+  if (s.survives.disks > 0) {
+    return `The store survives the failure of any ${some(s.survives.disks, "disk")}.`;
   }
-  const left = s.survives?.drives ?? 0;
-  return left > 0 ? `The data survives the loss of any ${some(left, "drive")}.`
-    : "If a drive fails now, data can be lost.";
+  if (!hasParity(s)) return "The store has no redundancy.";
+  if (s.redundancy?.state === "checking") return "Redundancy is being checked.";
+  if ((s.redundancy?.state ?? "complete") !== "complete") return "Redundancy is reduced.";
+  return "One failed disk can lose data.";
 }
 
-const sentence = (text) => text && `${text[0].toUpperCase()}${text.slice(1).replace(/\.$/, "")}.`;
+function ofDrives(s) {
+  if (!hasParity(s)) {
+    return `Objects have no parity (${s.ec}), so a failed disk loses data. Keep a backup.`;
+  }
+  const said = s.cluster?.layout?.survives;
+  if (said?.endsWith("no drive")) return "If a drive fails now, data can be lost.";
+  if (said) return `The data ${said.replace(/\bnode/, "server")}.`;
+  return s.survives.drives > 0 &&
+    `The data survives the loss of any ${some(s.survives.drives, "drive")}.`;
+}
+
+const ofQuorum = (s) => s.cluster?.servers.length > 1 && spareVoters(s) === 0 &&
+  "If a voting server stops now, the cluster loses its quorum.";
+
+const ofFolders = (s) => hasParity(s) && s.survives.drives_with_data_folders === null &&
+  "If all data folders are lost, the drives cannot restore the store.";
+
+// What limits the number of drives that may fail.
+export const caveats = (s) =>
+  s.survives ? [ofDisks(s), ofFolders(s), ...s.survives.says].filter(Boolean) : [];
+
+/**
+ * The notice on which failures the store survives now. A healthy store may survive none.
+ * @param {any} s the status
+ */
+export function redundancy(s) {
+  if (!s.survives) {
+    return { level: "warn", title: "Redundancy is unknown.", advice: "This server cannot tell yet." };
+  }
+  const [title, ...limits] = caveats(s);
+  return { level: s.survives.disks > 0 ? "good" : "warn", title,
+    advice: [ofDrives(s), ofQuorum(s), ...limits].filter(Boolean).join(" ") };
+}
+
+// ---- health ----
+
+export const sentence = (text) =>
+  text && `${text[0].toUpperCase()}${text.slice(1).replace(/\.$/, "")}.`;
 
 const LEVELS = { critical: "bad", degraded: "warn", advice: "warn" };
 // A cluster may have hundreds of full drives, and the page of servers shows each.
@@ -77,8 +107,8 @@ export function notices(s) {
   const all = [...groups.values()].map(noticeOf);
   const worst = s.findings[0]?.severity ?? "advice";
   if (worst === "advice") {
-    return [{ level: "good", title: "The store is healthy.", advice: survival(s) }, ...all];
+    all.unshift({ level: "good", title: "The store is healthy.",
+      advice: "All servers and drives work, and no data is known to be missing." });
   }
-  if (worst === "degraded") all[0].advice += ` ${survival(s)}`;
   return all;
 }

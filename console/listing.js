@@ -1,12 +1,14 @@
 // Lists the objects of a bucket, page by page.
 
 import { all, pathOf, s3, send, text } from "./api.js";
+import { count } from "./format.js";
 
 /**
  * @typedef {{ key: string, size: number, modified: string }} Entry
  * @typedef {Entry & { meta: any }} Found
  * @typedef {{ folders: string[], objects: Entry[], next?: string, note?: string }} Page
- * @typedef {{ bucket: string, prefix: string, deleted?: boolean, signal?: AbortSignal }} Place
+ * @typedef {{ bucket: string, prefix: string, deleted?: boolean, most?: number,
+ *   signal?: AbortSignal }} Place
  */
 
 export const PAGE = 200;
@@ -21,10 +23,10 @@ export const PARTIAL = "There are too many objects to search them all, so newer 
  * @param {Place} place @param {string} [after] @param {boolean} [deep] into subfolders, too
  * @returns {Promise<Page>}
  */
-export async function list({ bucket, prefix, deleted, signal }, after, deep) {
+export async function list({ bucket, prefix, deleted, most = PAGE, signal }, after, deep) {
   const [marker, version] = deleted && after ? JSON.parse(after) : [];
   const answer = await s3("GET", bucket, undefined, { signal, query: {
-    delimiter: deep ? undefined : "/", "encoding-type": "url", "max-keys": deep ? SCAN : PAGE,
+    delimiter: deep ? undefined : "/", "encoding-type": "url", "max-keys": deep ? SCAN : most,
     prefix, ...(deleted ? { versions: "", "key-marker": marker, "version-id-marker": version }
       : { "list-type": 2, "continuation-token": after }) } });
   const name = (/** @type {Element | null} */ node, /** @type {string} */ field) =>
@@ -44,6 +46,13 @@ export async function list({ bucket, prefix, deleted, signal }, after, deep) {
 }
 
 /**
+ * Is there an object with this key? It would be the first that begins with the key.
+ * @param {string} bucket @param {string} key @param {AbortSignal} signal
+ */
+export const exists = async (bucket, key, signal) =>
+  (await list({ bucket, prefix: key, most: 1, signal })).objects[0]?.key === key;
+
+/**
  * Every page below a prefix, subfolders included.
  * @param {Place} place
  */
@@ -60,11 +69,12 @@ export async function* pages(place) {
  * Reads pages until there are enough matches, because a page may have none.
  * @param {(after?: string) => Promise<Page>} read @param {string} [after]
  */
-async function gather(read, after) {
+async function gather(read, after, enough = PAGE) {
   /** @type {Page} */
   const found = { folders: [], objects: [], next: after };
-  for (let i = 0; i === 0 || (found.next && i < SCANS_MAX && found.objects.length < PAGE); i++) {
+  for (let i = 0; i === 0 || (found.next && i < SCANS_MAX && found.objects.length < enough); i++) {
     const page = await read(found.next);
+    found.folders.push(...page.folders ?? []); // an expression finds no folders
     found.objects.push(...page.objects);
     found.next = page.next;
   }
@@ -87,6 +97,36 @@ export const SEARCHES = {
     (await send("GET", pathOf(bucket), { signal, query: {
       query, prefix, "max-keys": PAGE, "continuation-token": next } })).json(), after),
 };
+
+/** @type {Record<string, (a: Entry, b: Entry) => number>} */
+const COMPARE = {
+  name: () => 0, // as they were listed
+  size: (a, b) => a.size - b.size,
+  modified: (a, b) => Date.parse(a.modified) - Date.parse(b.modified),
+};
+
+/**
+ * S3 lists by name only, so this reads a whole listing and sorts it. Folders come first.
+ * @param {Place} place @param {(place: Place, after?: string) => Promise<Page>} read
+ * @param {string} column a key of COMPARE @param {boolean} descending
+ * @returns {Promise<(after?: string) => Page>} gives the sorted pages
+ */
+export async function sorted(place, read, column, descending) {
+  const whole = await gather((next) => read({ ...place, most: SCAN }, next), undefined, Infinity);
+  const { folders, objects } = whole;
+  const total = folders.length + objects.length;
+
+  objects.sort(COMPARE[column]);
+  if (descending) objects.reverse();
+  if (descending && column === "name") folders.reverse();
+  return (after = "0") => {
+    const [from, to] = [Number(after), Number(after) + PAGE];
+    return { folders: folders.slice(from, to),
+      objects: objects.slice(Math.max(from - folders.length, 0), Math.max(to - folders.length, 0)),
+      next: to < total ? String(to) : undefined,
+      note: whole.next && `Only the first ${count(total)} names are sorted; there may be more.` };
+  };
+}
 
 /**
  * The catalogue is ordered by name, so this searches ever longer periods until one has enough.

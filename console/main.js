@@ -23,22 +23,33 @@ import * as replication from "./replication.js";
 import * as servers from "./servers.js";
 import * as users from "./users.js";
 
-// The menu: name, title, page, and the admin operations of which the page needs one.
-// #/NAME/ARGUMENT/... shows pages[NAME](arguments, life).
-const menu = [
-  ["overview", "Overview", overview.show, "Status"],
-  ["buckets", "Buckets", buckets.show],
-  ["servers", "Servers", servers.show, "Status"],
-  ["devices", "Devices", devices.show, "AdminDevices"],
-  ["users", "Users and groups", users.show, "AdminUsers"],
-  ["keys", "Access keys", keys.show, "AdminKeys", "OwnKeys"],
-  ["encryption", "Encryption", encryption.show, "AdminMasterKeys"],
-  ["events", "Events", events.show, "AdminEvents"],
-  ["replication", "Replication", replication.show, "AdminLinks"],
-  ["erasures", "Erasures", erasures.show, "AdminErasures"],
-  ["audit", "Audit log", audit.show, "AdminAudit"],
-];
-const offered = () => menu.filter(([, , , ...needs]) => !needs.length || needs.some(may));
+// The menu's groups. An entry has a name, a title, a page, and the admin operations of which
+// the page needs one. #/NAME/ARGUMENT/... shows pages[NAME](arguments, life).
+const sections = {
+  Store: [
+    ["overview", "Overview", overview.show, "Status"],
+    ["buckets", "Buckets", buckets.show],
+    ["servers", "Servers", servers.show, "Status"],
+  ],
+  Access: [
+    ["users", "Users and groups", users.show, "AdminUsers"],
+    ["keys", "Access keys", keys.show, "AdminKeys", "OwnKeys"],
+  ],
+  Connections: [
+    ["devices", "Devices", devices.show, "AdminDevices"],
+    ["replication", "Replication", replication.show, "AdminLinks"],
+    ["events", "Events", events.show, "AdminEvents"],
+  ],
+  Privacy: [
+    ["encryption", "Encryption", encryption.show, "AdminMasterKeys"],
+    ["erasures", "Erasures", erasures.show, "AdminErasures"],
+    ["audit", "Audit log", audit.show, "AdminAudit"],
+  ],
+};
+const UNGROUPED_MAX = 4; // so short a menu needs no headings
+const menu = Object.values(sections).flat();
+const offered = (entries = menu) =>
+  entries.filter(([, , , ...needs]) => !needs.length || needs.some(may));
 const home = () => offered()[0][0];
 const pages = { ...Object.fromEntries(menu.map(([n, , show]) => [n, show])),
   bucket: bucket.show, calendar: calendar.show, deleted: objects.showDeleted,
@@ -85,12 +96,19 @@ function leave() {
 
 // ---- the frame ----
 
+function menuContent() {
+  const links = (entries) => offered(entries).map(([name, title]) =>
+    h("a", { href: `#/${name}`, "data-page": name }, icon(name), title));
+  if (offered().length <= UNGROUPED_MAX) return links(menu);
+  return Object.entries(sections).map(([title, entries]) => offered(entries).length > 0 &&
+    h("div", { role: "group", "aria-label": title },
+      h("small", { "aria-hidden": "true" }, title), links(entries)));
+}
+
 async function frame() {
   await loadPermissions();
   if (!who()) return; // the session has expired
-  const nav = h("nav", { id: "menu", "aria-label": "Pages" },
-    offered().map(([name, title]) =>
-      h("a", { href: `#/${name}`, "data-page": name }, icon(name), title)));
+  const nav = h("nav", { id: "menu", "aria-label": "Pages" }, menuContent());
   const toggle = h("button", { type: "button", class: "quiet menu-button",
     "aria-expanded": "false", "aria-controls": "menu",
     "aria-label": "Menu", onclick: () => open(!isShown()) }, icon("menu"));

@@ -8,6 +8,7 @@ import { quoted, size, some, span, time } from "./format.js";
 import { path } from "./objects.js";
 import { preview } from "./preview.js";
 import { modeField } from "./retention.js";
+import { undoNote } from "./undo.js";
 
 // ---- acting ----
 
@@ -38,8 +39,8 @@ async function share(bucket, key, versionId) {
 }
 
 const remove = (bucket, key, versionId) => sure("Delete",
-  versionId ? `this version of ${key}` : key, versionId ? "This cannot be undone."
-    : "The object can be restored only if the bucket has versioning.",
+  versionId ? `this version of ${key}` : key,
+  versionId ? h("span", { class: "wrong" }, "This cannot be undone.") : undoNote(bucket),
   () => deleteObjects(bucket, [[key, versionId]]),
   versionId ? undefined : pageOf("objects", bucket, key.slice(0, key.lastIndexOf("/") + 1)));
 

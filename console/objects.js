@@ -6,14 +6,30 @@ import { tabs } from "./buckets.js";
 import { ask, button, changed, choice, crumbs, empty, field, h, hint, icon, pageOf, say, table,
   told } from "./dom.js";
 import { size, some, time } from "./format.js";
-import { list, newestPage, pages, SEARCHES } from "./listing.js";
-import { dropped, upload } from "./upload.js";
+import { list, newestPage, pages, SEARCHES, sorted } from "./listing.js";
+import { firstNames, undoNote } from "./undo.js";
+import { agreed, dropped, upload } from "./upload.js";
 
 /** @typedef {import("./listing.js").Place} Place @typedef {import("./listing.js").Page} Page */
 
 const TYPING_MS = 200; // a search waits this long for the next letter
 const DELETE_MAX = 1000; // keys in one request
-const NAMES_SHOWN = 8;
+const BY_NAME = "name ascending"; // as S3 lists
+const ORDERS = [[BY_NAME, "By name"], ["name descending", "By name, reversed"],
+  ["size descending", "Largest first"], ["size ascending", "Smallest first"],
+  ["modified ascending", "By date"], ["modified descending", "By date, reversed"]];
+
+// A listing has no content types, so the end of the name chooses the icon.
+const TYPES = Object.entries({
+  image: /\.(png|jpe?g|gif|webp|avif|svg|bmp|tiff?|heic|ico)$/i,
+  video: /\.(mp4|m4v|mov|mkv|webm|avi|mpe?g)$/i,
+  audio: /\.(mp3|m4a|wav|flac|ogg|opus|aac)$/i,
+  archive: /\.(zip|tar|t?gz|bz2|xz|zst|7z|rar|deb|rpm|iso)$/i,
+  table: /\.([ct]sv|parquet|avro|orc|xlsx?|ods|sqlite|db)$/i,
+  code: /\.(jsonl?|ya?ml|toml|xml|html?|css|js|py|sh|sql|[ch]|go|rs|java)$/i,
+  text: /\.(txt|md|log|pdf|docx?|odt|rtf)$/i,
+});
+const typeOf = (key) => TYPES.find(([, ending]) => ending.test(key))?.[0] ?? "file";
 
 // The path from the bucket down to the prefix, each part a link.
 export function path(bucket, prefix, last) {
@@ -30,7 +46,8 @@ export function path(bucket, prefix, last) {
 /** @param {Place} place @param {[string, File][]} files each with its path */
 async function store({ bucket, prefix }, files) {
   const here = location.hash;
-  if (await upload(bucket, prefix, files) > 0 && location.hash === here) changed();
+  const stored = await upload(bucket, prefix, await agreed(bucket, prefix, files));
+  if (stored > 0 && location.hash === here) changed();
 }
 
 /** @param {Place} place */
@@ -68,7 +85,6 @@ async function deleteAll(bucket, folders, keys, tell, signal) {
 
 /** @param {string} bucket @param {string[]} folders @param {string[]} keys */
 async function remove(bucket, folders, keys) {
-  const names = [...folders, ...keys];
   const what = [folders.length > 0 && some(folders.length, "folder"),
     keys.length > 0 && some(keys.length, "object")].filter(Boolean).join(" and ");
   const progress = h("p", { class: "hint", role: "status" });
@@ -78,10 +94,7 @@ async function remove(bucket, folders, keys) {
   const done = await ask({ title: `Delete ${what}?`, verb: "Delete", danger: true,
     body: [folders.length > 0 &&
       h("p", { class: "warn" }, "Everything in a folder is deleted, too."),
-    h("p", {}, "Deleted objects can be restored only if the bucket has versioning."),
-    h("ul", { class: "names" }, names.slice(0, NAMES_SHOWN).map((key) => h("li", {}, key)),
-      names.length > NAMES_SHOWN && h("li", {}, `and ${names.length - NAMES_SHOWN} more`)),
-    progress],
+    h("p", {}, undoNote(bucket)), firstNames([...folders, ...keys]), progress],
     act: () => running = deleteAll(bucket, folders, keys, (n) => {
       progress.textContent = `${some(n, "object")} deleted so far.`;
     }, stop.signal) });
@@ -95,11 +108,27 @@ async function remove(bucket, folders, keys) {
 // ---- parts of the page ----
 
 /**
+ * A column whose title sets the @order. That list stays, because a phone shows no titles.
+ * @param {HTMLSelectElement} order @param {string} title @param {string} [kind]
+ */
+function sortable(order, title, kind) {
+  const column = title.toLowerCase();
+  const [by, way] = order.value.split(" ");
+  const direction = by === column && way;
+
+  return [title, kind, { direction, turn: () => {
+    order.value = `${column} ${direction === "ascending" ? "descending" : "ascending"}`;
+    order.dispatchEvent(new Event("change"));
+  } }];
+}
+
+/**
  * The table of one listing, with a bar of actions for the rows that are selected.
  * @param {Place} place @param {Page} page
  * @param {Set<unknown>} selected outlives the table when more rows are loaded
+ * @param {HTMLSelectElement} order
  */
-function listing({ bucket, prefix, deleted }, { folders, objects }, selected) {
+function listing({ bucket, prefix, deleted }, { folders, objects }, selected, order) {
   const box = (row) => h("input", { type: "checkbox", checked: selected.has(row),
     "aria-label": `Select ${row.key ?? row}`, onchange: update });
   const boxes = new Map([...folders, ...objects].map((row) => [row, box(row)]));
@@ -130,13 +159,14 @@ function listing({ bucket, prefix, deleted }, { folders, objects }, selected) {
   return [!deleted && h("div", { class: "selection" },
     h("label", { class: "check" }, every, label), actions),
   table("Objects", deleted ? [["Name"], ["Deleted", "side"]]
-    : [["Select", "pick"], ["Name"], ["Size", "number"], ["Modified", "side"]], [
+    : [["Select", "pick"], sortable(order, "Name"), sortable(order, "Size", "number"),
+      sortable(order, "Modified", "side")], [
     ...folders.map((folder) => [...pick(folder),
       link(pageOf(deleted ? "deleted" : "objects", bucket, folder), "folder", folder),
       ...deleted ? [""] : ["", ""]]),
     ...objects.map((o) => [...pick(o), o.key.endsWith("/") && o.size === 0 && !deleted
       ? link(pageOf("objects", bucket, o.key), "folder", o.key)
-      : link(pageOf("object", bucket, o.key), "file", o.key),
+      : link(pageOf("object", bucket, o.key), typeOf(o.key), o.key),
     ...deleted ? [] : [size(o.size)], time(o.modified)])])].filter(Boolean);
 }
 
@@ -188,6 +218,19 @@ const nothing = ({ prefix, deleted }, words, { next, note }) => next || note
 const PLACEHOLDERS = { contains: "Search all subfolders",
   prefix: "Start of the name", expression: "size > 1MiB and age < 7d" };
 
+/**
+ * Returns the function that reads the pages of a search, or of the folder, in this order.
+ * @param {Place} place @param {string} order @param {string} search @param {string} words
+ */
+async function reader(place, order, search, words) {
+  const byName = (at, after) => words ? SEARCHES[search](at, words, after) : list(at, after);
+  if (order === BY_NAME) return byName;
+  if (order === "newest") return (at) => newestPage(at, search, words);
+  const [column, direction] = order.split(" ");
+  const pageAt = await sorted(place, byName, column, direction === "descending");
+  return (_, after) => pageAt(after);
+}
+
 export const showDeleted = (place, signal) => show(place, signal, true);
 
 export async function show([bucket, prefix = ""], signal, deleted = false) {
@@ -198,10 +241,12 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     ...deleted ? [] : [["expression", "Expression"]]], "contains", "Kind of search");
   const find = h("input", { type: "search", "aria-label": "Search",
     placeholder: PLACEHOLDERS.contains });
-  const order = choice("order", [["", "By name"], ["newest", "Newest first"]], "", "Order");
+  const order = choice("order", ORDERS, BY_NAME, "Order");
+  order.append(h("optgroup", { label: "With subfolders" },
+    h("option", { value: "newest" }, "Newest first")));
   const note = h("p", { class: "warn", role: "status" });
   const selected = new Set();
-  let shown, timer, words = "", asked = new AbortController();
+  let shown, readMore, timer, words = "", asked = new AbortController();
 
   async function look(after) {
     clearTimeout(timer);
@@ -209,18 +254,21 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     const mine = asked = new AbortController();
     const at = { ...place, signal: AbortSignal.any([signal, mine.signal]) };
     if (!after) words = find.value;
-    note.textContent = order.value && "Searching for the newest objects…";
-    const page = await (order.value ? newestPage(at, mode.value, words)
-      : words ? SEARCHES[mode.value](at, words, after) : list(at, after));
+    note.textContent = order.value === BY_NAME ? "" : "Sorting…";
+    const read = after ? readMore : await reader(at, order.value, mode.value, words);
+    const page = await read(at, after);
     if (mine !== asked) return;
+    readMore = read;
     note.textContent = page.note ?? "";
     const objects = page.objects.filter((o) => o.key !== prefix); // not the folder itself
     shown = after ? { folders: [...shown.folders, ...page.folders],
       objects: [...shown.objects, ...objects] } : { folders: page.folders, objects };
     if (!after) selected.clear();
     const count = shown.folders.length + shown.objects.length;
-    body.replaceChildren(...count > 0 ? listing(place, shown, selected)
+    const byTitle = document.activeElement.matches("th button");
+    body.replaceChildren(...count > 0 ? listing(place, shown, selected, order)
       : [nothing(place, words, page)]);
+    if (byTitle) body.querySelector("[aria-sort] button")?.focus();
     more.replaceChildren(hint(count > 0 && some(count, "item"), count > 0 && page.next && " so far"),
       page.next ? button(words ? "Search further" : "Show more", () => again(page.next)) : "");
   }

@@ -1,12 +1,22 @@
-// How is it? A sentence, then capacity, traffic, repair, jobs.
+// The overview: health and redundancy, then capacity, repair, traffic and jobs.
 
 import { admin } from "./api.js";
 import { badge, card, choice, facts, h, hint, live, notice, redraw, told } from "./dom.js";
 import { count, size, some, span } from "./format.js";
-import { drivesOf, notices } from "./health.js";
+import { drivesOf, hasParity, notices, redundancy, sentence } from "./health.js";
 import { traffic } from "./traffic.js";
 
 // ---- parts of the page ----
+
+/**
+ * Health and redundancy side by side, and further findings below.
+ * @param {any} s the status @param {string} [tag] of the headline
+ */
+export function condition(s, tag) {
+  const [health, ...more] = notices(s);
+  return [h("div", { class: "tiles wide" }, notice({ ...health, topic: "Health" }, tag),
+    notice({ ...redundancy(s), topic: "Redundancy" })), ...more.map((found) => notice(found))];
+}
 
 function capacity(s) {
   const drives = drivesOf(s).filter((d) => d.state !== "removed");
@@ -20,7 +30,8 @@ function capacity(s) {
       "aria-label": `${Math.round(share * 100)}% used` }),
     hint(`${size(used)} used on `,
       h("a", { href: "#/servers" }, some(drives.length, "drive")),
-      `. Objects and their parity (${s.ec}) take ${size(sum("live_bytes"))} of that.`));
+      ". Objects", hasParity(s) && ` and their parity (${s.ec})`,
+      ` take ${size(sum("live_bytes"))} of that.`));
 }
 
 const contents = (s) =>
@@ -43,12 +54,18 @@ function repair(s) {
       `This server has ${some(s.object.repairs_waiting, "shard")} to rebuild.`,
   ].filter(Boolean);
 
-  return card("Repair",
-    work.length > 0 ? work.map((words) => h("p", {}, words))
-      : [h("p", { class: "big" }, "Nothing", h("small", {}, " to do")),
-        hint(s.object.shards_repaired > 0
-          ? `${some(s.object.shards_repaired, "shard")} rebuilt since this server started.`
-          : "Lost and damaged shards are rebuilt automatically.")]);
+  if (work.length > 0) return card("Repair", work.map((words) => h("p", {}, words)));
+  if (!hasParity(s)) {
+    return card("Repair", h("p", { class: "big" }, "No parity"),
+      hint("Damage is detected, but objects without parity cannot be rebuilt."));
+  }
+  if (s.redundancy && s.redundancy.state !== "complete") {
+    return card("Repair", h("p", {}, sentence(s.redundancy.says)));
+  }
+  return card("Repair", h("p", { class: "big" }, "Nothing", h("small", {}, " to do")),
+    hint(s.object.shards_repaired > 0
+      ? `${some(s.object.shards_repaired, "shard")} rebuilt since this server started.`
+      : "Lost and damaged shards are rebuilt from parity automatically."));
 }
 
 // Only the jobs that have a task or are paused; `godwit job ls` lists all.
@@ -73,7 +90,7 @@ const limits = (s) => s.limit_warnings?.length > 0 && notice({
 });
 
 const parts = (s) => [
-  notices(s).map((x, i) => notice(x, i === 0 ? "h1" : "h2")),
+  condition(s, "h1"),
   limits(s),
   start(s),
   h("div", { class: "tiles" }, capacity(s), contents(s), repair(s)),

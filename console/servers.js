@@ -2,10 +2,11 @@
 // each of them.
 
 import { admin, adminMaybe } from "./api.js";
-import { ask, badge, button, changed, check, command, facts, h, head, hint, live, notice, redraw,
+import { ask, badge, button, changed, check, command, facts, h, head, hint, live, redraw,
   say, small, table, told } from "./dom.js";
 import { count, size, some, span, time } from "./format.js";
-import { caveats, drivesOf, notices, silent, spareVoters } from "./health.js";
+import { caveats, drivesOf, silent, spareVoters } from "./health.js";
+import { condition } from "./overview.js";
 
 const LEVELS = { up: "good", draining: "warn", full: "warn", awaited: "warn", removed: "off" };
 const STATES = { silent: "down", awaited: "starting" };
@@ -74,7 +75,7 @@ const drain = async (part) => ask({ title: `Drain ${part.name}?`, verb: "Drain",
 
 /** @param {Part} part @param {boolean} isDown */
 async function remove(part, isDown) {
-  const lost = check("force", "It is lost for good. Rebuild its data on the other drives.");
+  const lost = check("force", "It is lost for good. Rebuild its data from parity, if there is any.");
   report(await ask({ title: `Remove ${part.name}?`, verb: "Remove", danger: true,
     body: [h("p", {}, "This cannot be undone. ", isDown
       ? "The cluster refuses the removal if objects would be lost." : "It must be empty first."),
@@ -200,7 +201,7 @@ export async function show(_, signal) {
   async function look() {
     s = await admin("GET", "status", {}, { signal });
     redraw(body, [
-      ...notices(s).map((found) => notice(found)),
+      ...condition(s),
       s.cluster ? moving(s.cluster) : alone(),
       s.cluster && h("div", { class: "zones" }, map(s)),
       drives(s),

@@ -41,7 +41,8 @@ export function signHeaders(keys, now, request) {
   if (keys.token) signed["x-amz-security-token"] = keys.token;
   const names = Object.keys(signed).sort();
   const lines = names.map((n) => `${n}:${String(signed[n]).trim()}\n`).join("");
-  const canonical = [method, path, query, lines, names.join(";"), payload];
+  // S3 signs a key's slashes as slashes, even if they travel encoded.
+  const canonical = [method, path.replaceAll("%2F", "/"), query, lines, names.join(";"), payload];
   signed.authorization = `${ALGORITHM} Credential=` +
     `${credential(keys, service, time)}, SignedHeaders=${names.join(";")}, ` +
     `Signature=${signature(keys, service, time, canonical.join("\n"))}`;

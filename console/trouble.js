@@ -6,7 +6,7 @@ const known = {
   InvalidClientTokenId: ["This access key does not exist.",
     "Check that you copied all of it."],
   SignatureDoesNotMatch: ["The secret key is wrong.",
-    "Type it again."],
+    "Type it again. If it is right, a proxy may be changing the Host header or its port."],
   Unreachable: ["This server does not respond.",
     "Check that it is running and that this machine can reach it. In a cluster, " +
     "every other server has this console, too."],

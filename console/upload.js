@@ -3,14 +3,17 @@
 
 import { all, failed, parseXml, pathOf, prepare, s3, send, text, xml, xmlText, ApiError }
   from "./api.js";
-import { say, transfer } from "./dom.js";
+import { ask, h, say, transfer } from "./dom.js";
 import { size, some } from "./format.js";
+import { exists } from "./listing.js";
+import { firstNames, undoNote } from "./undo.js";
 
 const MIB = 1 << 20;
 const PART = 8 * MIB;
 const PARTS_MAX = 9000;
 const AT_ONCE = 3; // files, and parts of one file
 const WAIT_MAX_MS = 30000;
+const SKIP = "Skip existing";
 const ENCRYPTION = ["x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id"];
 
 // ---- one request with a body, and how far it is ----
@@ -161,6 +164,53 @@ async function inParts(task) {
 const whole = (task) => patiently(task, () =>
   put(pathOf(task.bucket, task.key), { headers: { "content-type": task.type } },
     task.file, task.progress, task.signal));
+
+// ---- before objects are replaced ----
+
+/**
+ * Finds the names that are taken, or that could not be checked. Null if the user stops it.
+ * @param {string} bucket @param {string} prefix @param {string[]} names
+ */
+async function findTaken(bucket, prefix, names) {
+  const job = transfer("Looking for existing objects");
+  const [queue, taken] = [names.entries(), new Set()];
+  let isSure = true;
+
+  await Promise.all(Array.from({ length: AT_ONCE }, async () => {
+    for (const [i, name] of queue) {
+      if (job.signal.aborted) return;
+      const task = { signal: job.signal, tell: (words) => job.progress(i / names.length, words) };
+      try {
+        if (await patiently(task, () => exists(bucket, prefix + name, job.signal))) taken.add(name);
+      } catch { // a user may be allowed to write what they cannot list
+        isSure = false;
+        taken.add(name);
+      }
+    }
+  }));
+  job.end();
+  return job.signal.aborted ? null : { taken, isSure };
+}
+
+/**
+ * Asks if files would replace objects, and returns those that are to be uploaded.
+ * @param {string} bucket @param {string} prefix @param {[string, File][]} files with their paths
+ */
+export async function agreed(bucket, prefix, files) {
+  const found = await findTaken(bucket, prefix, files.map(([name]) => name));
+  if (!found) return [];
+  const { taken, isSure } = found;
+  if (taken.size === 0) return files;
+  const fresh = files.filter(([name]) => !taken.has(name));
+  const answer = await ask({ title: `Replace ${some(taken.size, "object")}?`,
+    verb: "Replace", danger: true, instead: fresh.length > 0 ? SKIP : undefined, act: () => true,
+    body: [h("p", {}, isSure ? `Already in ${bucket}/${prefix}:`
+      : `These may exist in ${bucket}/${prefix}, which could not be checked:`),
+    firstNames([...taken].sort()), h("p", {}, undoNote(bucket))] });
+
+  if (!answer) return [];
+  return answer === SKIP ? fresh : files;
+}
 
 // ---- many files ----
 

@@ -295,8 +295,9 @@ void admin_survival_json(struct store *store, const struct map_list *maps,
     if (known && (f.key & (HAS_KEY | CONFIRMED)) == HAS_KEY &&
         f.shares < MAX(f.threshold, 1)) {
         json_write_text(w, NULL,
-                        "The drives cannot yield the root key. Keep a copy of "
-                        "it elsewhere, and then run: godwit kms root confirm");
+                        "The root key cannot be recovered from the drives. "
+                        "Keep a copy of it elsewhere, and then run: "
+                        "godwit kms root confirm");
     }
     json_write_end(w);
     json_write_end(w);

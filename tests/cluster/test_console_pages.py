@@ -128,7 +128,7 @@ def test_a_server_goes_and_all_pages_go_on(cluster, page, axe):
     look_at(page, {"overview": " is down.", "servers": " is down."}, "gone", axe)
     page.go("#/overview")
     page.sees(" is down.", "h1")
-    page.sees("If a voting server stops now, the cluster loses its quorum.", ".health")
+    page.sees("If a voting server stops now, the cluster loses its quorum.", ".health + .health")
     page.sees("if a server is permanently lost, remove it with godwit node", ".health")
     page.sees(f"The charts lack server {name}: it does not answer.")
     assert page.find(".area.part").get_attribute("d")

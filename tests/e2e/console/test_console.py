@@ -20,6 +20,7 @@ import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
+from rig.as_minio import Minio
 from rig.console import browser as browser_module
 from rig.console import console_fixtures
 from rig.console.console_fixtures import put_many
@@ -59,6 +60,7 @@ def test_overview_says_that_the_store_is_healthy(page):
     page.go("#/overview")
     page.sees("The store is healthy.", "h1")
     page.sees("Response time")
+    page.sees("Audit log", "#menu [aria-label=Privacy]")
 
 
 def test_a_bucket_is_made_filled_and_read(page, store, tmp):
@@ -298,6 +300,78 @@ def test_folders_are_made_and_deleted_with_what_is_in_them(page, store):
     page.sees("Deleted 1 folder.")
     left = s3.list_objects_v2(Bucket="shelf")["Contents"]
     assert [o["Key"] for o in left] == ["new year/", "old-letter"]
+
+
+def test_keys_that_xml_cannot_carry_are_deleted(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="controls")
+    for key in "a/plain", "a/red\x1b[0m", "a/\uffff", "a/../bell\x07", "bell\x07":
+        s3.put_object(Bucket="controls", Key=key, Body=b"")
+    page.go("#/objects/controls")
+    page.press("Select a/", "input")
+    page.press("Delete")
+    page.press("Delete")
+    page.settled()
+    assert [o["Key"] for o in s3.list_objects_v2(Bucket="controls")["Contents"]] == ["bell\x07"]
+
+
+def test_delete_says_whether_it_can_be_undone(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="undo")
+    s3.put_object(Bucket="undo", Key="a", Body=b"a")
+    page.go("#/object/undo/a")
+    for status, words in ((None, "cannot be undone, because"), ("Enabled", "This can be undone:"),
+                          ("Suspended", "cannot be undone, except")):
+        if status:
+            s3.put_bucket_versioning(Bucket="undo", VersioningConfiguration={"Status": status})
+        page.press("Delete", ".destroys")
+        page.sees(words, "dialog")
+        page.press("Cancel")
+        page.settled()
+
+
+def test_an_upload_asks_before_it_replaces(page, store, tmp_path):
+    s3 = store.client()
+    s3.create_bucket(Bucket="twice")
+    for key in "in/old", "in/newer":
+        s3.put_object(Bucket="twice", Key=key, Body=b"1")
+    for name in "old", "new":
+        (tmp_path / name).write_text("22")
+    page.go("#/objects/twice/in%2F")
+    for question, answer, said, sizes in (
+            ("1 object", "Cancel", "", {"in/old": 1}),
+            ("1 object", "Skip existing", "Uploaded new.", {"in/old": 1, "in/new": 2}),
+            ("2 objects", "Replace", "Uploaded 2 files.", {"in/old": 2, "in/new": 2})):
+        page.find("input[type=file]").send_keys(f"{tmp_path}/old\n{tmp_path}/new")
+        page.sees(f"Replace {question}?", "dialog")
+        page.picture("replace")
+        page.press(answer)
+        page.sees(said)
+        page.settled()
+        stored = s3.list_objects_v2(Bucket="twice")["Contents"]
+        assert {o["Key"]: o["Size"] for o in stored} == {"in/newer": 1, **sizes}
+
+
+def test_a_column_sorts_the_whole_folder(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="sorted")
+    put_many(s3, "sorted", ["dir/a", *(f"m{i:03}" for i in range(200))])  # more than a page
+    for key, size in ("x.JPG", 100), ("y.csv", 20), ("z.zip", 3):
+        s3.put_object(Bucket="sorted", Key=key, Body=bytes(size))
+    page.go("#/objects/sorted")
+    for title, way, first in (("Name", "descending", ["z.zip", "y.csv"]),
+                              ("Size", "ascending", ["m000", "m001"]),
+                              ("Size", "descending", ["x.JPG", "y.csv"])):
+        page.press(title)
+        page.sees(title, f"[aria-sort={way}]")
+        assert names_shown(page)[:3] == ["dir/", *first]
+        assert page.run("return document.activeElement.innerText") == title
+    icons = page.run("return [...document.querySelectorAll('a.main svg')].map((i) => i.dataset.icon)")
+    assert icons[:5] == ["folder", "image", "table", "archive", "file"]
+    page.picture("sorted")
+    page.press("Show more")
+    page.sees("204 items")
+    assert len(set(names_shown(page))) == 204
 
 
 def test_json_sound_video_and_pdf_are_shown(page, store):
@@ -753,6 +827,31 @@ def test_what_devices_say_of_themselves_is_shown(axe):
             page.close()
 
 
+def test_the_console_port_of_minio_is_all_that_a_browser_needs(page, store, tmp_path):
+    """Its one volume has no parity."""
+    port = free_port()
+    minio = Minio(tmp_path, "--console-address", f"127.0.0.1:{port}", tmp_path / "volume")
+    try:
+        minio.client().create_bucket(Bucket="first")
+        minio.raw().put("first", "a", b"seen")
+        page.driver.get(f"http://127.0.0.1:{port}/login")
+        page.fill(access="admin", secret="password")
+        page.press("Sign in")
+        page.sees("The store is healthy.", ".health.good")
+        page.sees("The store has no redundancy.", ".health.warn")
+        assert "cannot be rebuilt" in page.text() and "are rebuilt" not in page.text()
+        page.look("no-parity")
+        page.go("#/object/first/a")
+        page.press("Share")
+        page.press("Create the link")
+        link = page.find("dialog code").text
+        assert f":{port}/" in link and urllib.request.urlopen(link).read() == b"seen"
+    finally:
+        page.driver.get(f"{store.endpoint}/-/console")
+        minio.close()
+    page.find("nav#menu")
+
+
 def test_a_server_gets_its_command(page):
     page.go("#/servers")
     page.press("Add a server")
@@ -828,17 +927,29 @@ def test_it_says_what_is_wrong_and_what_to_do(page):
     def finding(severity, says="it is so", server=0):
         return {"severity": severity, "title": "Title.", "says": says, "todo": "act", "server": server}
 
-    risk = "If a drive fails now, data can be lost."
-    assert notices() == [f"good|The store is healthy.|{risk}|"]
+    assert notices()[0].startswith("good|The store is healthy.|")
     assert notices(finding("advice")) == [*notices(), "warn|Title.|It is so.|Act."]
     assert notices(finding("critical")) == ["bad|Title.|It is so.|Act."]
-    assert notices(finding("degraded", server=2)) == [f"warn|Title.|Server 2: it is so. {risk}|Act."]
+    assert notices(finding("degraded", server=2)) == ["warn|Title.|Server 2: it is so.|Act."]
     assert notices(*(finding("critical", says) for says in "abcdefg")) == [
         "bad|Title.|A. B. C. D. E. And 2 more.|Act."]
-    survives = {"drives": 1, "disks": 0, "drives_with_data_folders": None, "says": ["So it is."]}
-    assert notices(survives=survives)[0].endswith(
-        "the loss of any 1 drive. The store survives the loss of 0 disks, and not of all data "
-        "folders. So it is.|")
+
+
+def test_redundancy_is_a_fact_beside_health(page):
+    def told(ec, drives, disks, state="complete"):
+        return page.driver.execute_async_script("""
+            const [status, done] = arguments;
+            import("/-/console/health.js").then(({redundancy}) =>
+                done(Object.values(redundancy(status)).join("|")));""", {
+            "ec": ec, "redundancy": {"state": state}, "survives": {
+                "drives": drives, "disks": disks, "drives_with_data_folders": 0, "says": ["So."]}})
+
+    assert told("4+2", 2, 2).startswith("good|The store survives the failure of any 2 disks.|")
+    assert told("4+2", 2, 0) == ("warn|One failed disk can lose data.|"
+                                 "The data survives the loss of any 2 drives. So.")
+    assert told("4+2", 0, 0, "checking") == "warn|Redundancy is being checked.|So."
+    assert told("4+2", 0, 0, "repairing") == "warn|Redundancy is reduced.|So."
+    assert told("1+0", 0, 0).startswith("warn|The store has no redundancy.|")
 
 
 def test_a_session_that_ended_asks_to_sign_in_and_goes_on(page, store):
