@@ -6,6 +6,8 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/dual_stack.h"
+
 /* At most so many in a row: others wait for the loop, too. */
 #define RUN_MAX 64
 
@@ -19,6 +21,7 @@ static enum outcome accept_one(const struct acceptor *a, struct accepted *c)
                         SOCK_NONBLOCK | SOCK_CLOEXEC);
     } while (c->fd < 0 && (errno == EINTR || errno == ECONNABORTED));
     if (c->fd >= 0) {
+        dual_stack_unmap(&c->peer, &c->peer_len);
         return TAKEN;
     }
     return errno == EAGAIN                      ? NOBODY_WAITS

@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/dual_stack.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -106,7 +107,8 @@ static void add_domain(struct tls_auto *t, const char *domain)
 static int collect_names(struct tls_auto *t, struct err *err)
 {
     const struct server_options *o = t->store->options;
-    char *listen = host_of(o->listen);
+    char *listen =
+        dual_stack_is(o->listen) ? mem_strdup("0.0.0.0") : host_of(o->listen);
     char host[256] = {0};
 
     for (size_t i = 0; i < o->tls_name.count; i++) {

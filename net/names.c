@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/dual_stack.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "net/net_internal.h"
@@ -21,7 +22,9 @@ int net_names_find(const char *address, int flags, struct addrinfo **found)
     bool brackets = address[0] == '[';
     char *name = mem_strndup(address + brackets,
                              (size_t)(colon - address) - 2 * brackets);
-    int rc = getaddrinfo(name, colon + 1, &hints, found);
+    bool any = (flags & AI_PASSIVE) && dual_stack_is(address);
+    int rc =
+        getaddrinfo(any ? dual_stack_host() : name, colon + 1, &hints, found);
 
     free(name);
     return rc;

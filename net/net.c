@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/dual_stack.h"
 #include "base/latch.h"
 #include "base/mem.h"
 #include "base/pool.h"
@@ -493,7 +494,7 @@ static int listen_on(struct net *n, const char *where, struct err *err)
     struct sockaddr_storage got;
     socklen_t len = sizeof got;
     char host[NI_MAXHOST], port[NI_MAXSERV];
-    int on = 1, rc;
+    int on = 1, off = 0, rc;
 
     if (strchr(where, ':') == NULL) {
         return err_set(err, ERR_BAD_INPUT, "cluster: %s is not ADDR:PORT",
@@ -507,6 +508,9 @@ static int listen_on(struct net *n, const char *where, struct err *err)
     n->listen_fd =
         socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     setsockopt(n->listen_fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (found->ai_family == AF_INET6 && dual_stack_is(where)) {
+        setsockopt(n->listen_fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    }
     if (n->listen_fd < 0 ||
         bind(n->listen_fd, found->ai_addr, found->ai_addrlen) != 0 ||
         listen(n->listen_fd, BACKLOG) != 0) {

@@ -31,7 +31,8 @@ const struct config_row server_table[] = {
     ROW("data", STRING, data, NULL, 0, 0, "DIR",
         "The server's data folder; created if missing. Required."),
     ROW("listen", STRING, listen, "127.0.0.1:9000", 0, 0, "ADDR:PORT",
-        "Address to serve S3 on; port 0 picks a free port."),
+        "Address to serve S3 on; * means all IPv4 and IPv6 addresses, and port "
+        "0 picks a free port."),
     ROW("admin-listen", STRING, admin_listen, NULL, 0, 0, "ADDR:PORT",
         "Serve the console and admin API only at this address. --listen still "
         "serves S3, /-/live, /-/ready and devices."),

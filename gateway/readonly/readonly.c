@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/dual_stack.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "gateway/access/s3_auth.h"
@@ -171,7 +172,8 @@ static int open_socket(struct readonly *e, int *fd, struct err *err)
                        "--tls-cert and --tls-key",
                        listen);
     }
-    if (http_socket_listen(&address, len, HTTP_PORT_ALONE, fd) != 0) {
+    if (http_socket_listen(&address, len, dual_stack_is(listen),
+                           HTTP_PORT_ALONE, fd) != 0) {
         return err_errno(err, "listen on %s", listen);
     }
     setsockopt(*fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);

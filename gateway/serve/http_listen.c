@@ -17,6 +17,7 @@
 #include <unistd.h>
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/dual_stack.h"
 #include "base/lane.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -162,6 +163,7 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
                       struct err *err)
 {
     const struct server_options *o = h->gateway->store->options;
+    const char *where = h->started < h->count ? o->listen : second_address(o);
     struct http_loop *l = mem_alloc(sizeof *l);
     enum http_port port = first ? HTTP_PORT_FIRST : HTTP_PORT_JOINED;
     int fd = -1;
@@ -173,10 +175,11 @@ static int loop_start(struct http *h, const struct sockaddr_storage *address,
         free(l);
         return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
     }
-    if (address != NULL && http_socket_listen(address, len, port, &fd) != 0 &&
+    if (address != NULL &&
+        http_socket_listen(address, len, dual_stack_is(where), port, &fd) !=
+            0 &&
         first) {
-        int rc = err_errno(err, "listen on %s",
-                           h->started == 0 ? o->listen : second_address(o));
+        int rc = err_errno(err, "listen on %s", where);
         MHD_stop_daemon(l->daemon);
         free(l);
         return rc;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/dual_stack.h"
 #include "base/err.h"
 #include "base/mem.h"
 
@@ -18,7 +19,7 @@
  * port. So the first socket gets it only once it has won the port for itself.
  */
 int http_socket_listen(const struct sockaddr_storage *address, socklen_t len,
-                       enum http_port port, int *out)
+                       bool dual_stack, enum http_port port, int *out)
 {
     int fd = socket(address->ss_family,
                     SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -32,7 +33,8 @@ int http_socket_listen(const struct sockaddr_storage *address, socklen_t len,
         setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
     }
     if (address->ss_family == AF_INET6) {
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+        int only = !dual_stack;
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof only);
     }
     if (bind(fd, (const struct sockaddr *)address, len) != 0 ||
         listen(fd, BACKLOG) != 0) {
@@ -65,7 +67,9 @@ int http_socket_resolve(const char *listen, struct sockaddr_storage *out,
                        listen);
     }
     host_len = (size_t)(colon - listen);
-    if (host_len >= 2 && listen[0] == '[' && colon[-1] == ']') {
+    if (dual_stack_is(listen)) {
+        host = mem_strdup(dual_stack_host());
+    } else if (host_len >= 2 && listen[0] == '[' && colon[-1] == ']') {
         host = mem_strndup(listen + 1, host_len - 2);
     } else {
         host = mem_strndup(listen, host_len);
@@ -82,6 +86,14 @@ int http_socket_resolve(const char *listen, struct sockaddr_storage *out,
     return 0;
 }
 
+static bool takes_both_families(int fd)
+{
+    int only = 1;
+    socklen_t len = sizeof only;
+
+    return getsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, &len) == 0 && !only;
+}
+
 char *http_socket_address(int fd, struct sockaddr_storage *address)
 {
     socklen_t len = sizeof *address;
@@ -90,6 +102,9 @@ char *http_socket_address(int fd, struct sockaddr_storage *address)
     CHECK(getsockname(fd, (struct sockaddr *)address, &len) == 0);
     CHECK(getnameinfo((struct sockaddr *)address, len, host, sizeof host, port,
                       sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0);
+    if (address->ss_family == AF_INET6 && takes_both_families(fd)) {
+        return mem_printf("0.0.0.0:%s", port); /* many containers lack ::1 */
+    }
     return mem_printf(address->ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s",
                       host, port);
 }

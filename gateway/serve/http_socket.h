@@ -16,10 +16,11 @@ enum http_port {
     HTTP_PORT_JOINED, /* a first socket has it */
 };
 
-/* Opens a socket that does not block. Returns 0, or -1 with errno set. */
+/* Opens a socket that does not block. With @dual_stack, an IPv6 socket takes
+ * IPv4 too. Returns 0, or -1 with errno set. */
 int http_socket_listen(const struct sockaddr_storage *address, socklen_t len,
-                       enum http_port port, int *out);
-/* Takes "127.0.0.1:9000", "[::1]:9000" or "host:9000". */
+                       bool dual_stack, enum http_port port, int *out);
+/* Takes "127.0.0.1:9000", "[::1]:9000", "host:9000" or "*:9000". */
 int http_socket_resolve(const char *listen, struct sockaddr_storage *out,
                         socklen_t *len, struct err *err);
 /* Gets the @address of @fd, and returns it as text, which the caller frees. */

@@ -115,7 +115,7 @@ spec:
           env:
             - {name: GODWIT, value: /usr/bin/godwit}
             - {name: DATA, value: /var/lib/godwit}
-            - {name: LISTEN, value: 0.0.0.0}
+            - {name: LISTEN, value: "*"} # IPv4 and IPv6
             - {name: SERVICE, value: godwit-servers}
             - {name: TOKEN, value: /token/token}
             - name: POD

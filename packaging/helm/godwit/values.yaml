@@ -55,6 +55,8 @@ resources:
 service:
   type: ClusterIP
   port: 9000
+  # The servers listen on IPv4 and IPv6. With PreferDualStack, the Service offers both.
+  ipFamilyPolicy: ""  # empty: the cluster's primary family
   annotations: {}
 
 ingress:

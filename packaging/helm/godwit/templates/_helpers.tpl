@@ -20,8 +20,8 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* The servers' options, but for the peers. A change restarts the servers. */}}
 {{- define "godwit.options" -}}
 data = /var/lib/godwit
-listen = 0.0.0.0:9000
-cluster = 0.0.0.0:9100
+listen = *:9000
+cluster = *:9100
 join-secret-file = /secrets/join/joinSecret
 {{- if .Values.drives.size }}
 {{- range until (int .Values.drives.count) }}
@@ -51,7 +51,12 @@ apply = /config/apply.json
 {{- end }}
 {{- range $name, $value := .Values.options }}
 {{- range ternary $value (list $value) (kindIs "slice" $value) }}
+{{- /* Helm reads a bare off as false. Every switch of the server takes on and off too. */}}
+{{- if kindIs "bool" . }}
+{{ $name }} = {{ ternary "on" "off" . }}
+{{- else }}
 {{ $name }} = {{ ternary . (toJson .) (kindIs "string" .) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

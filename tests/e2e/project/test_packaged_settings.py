@@ -1,0 +1,77 @@
+"""Goal: what the chart, the units and the example files say works with the programs.
+
+Method: their settings are applied without Kubernetes or systemd; tests/fresh has those.
+"""
+import http.client
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+
+import pytest
+
+from reference import read
+from rig import ROOT
+from rig.server import Server, free_port
+
+CHART = "packaging/helm/godwit"
+
+
+def has_ipv6():
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        return False
+    return True
+
+
+def test_the_charts_addresses_serve_both_families():
+    hosts = dict(re.findall(r"^(listen|cluster) = (.*):", read(f"{CHART}/templates/_helpers.tpl"), re.M))
+    port, peers = free_port(), free_port()
+    store = Server(port=port, flags=["--listen", f"{hosts['listen']}:{port}", "--cluster",
+                                     f"{hosts['cluster']}:{peers}", "--advertise", f"localhost:{peers}"])
+    try:
+        store.cli("mb", "near")
+        store.client().put_bucket_policy(Bucket="near", Policy=json.dumps({"Statement": [{
+            "Effect": "Allow", "Principal": "*", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::near",
+            "Condition": {"StringEquals": {"aws:SourceIp": "127.0.0.1"}}}]}))
+        for host, status in [("127.0.0.1", 200), *[("::1", 403)] * has_ipv6()]:
+            socket.create_connection((host, peers)).close()
+            connection = http.client.HTTPConnection(host, port)
+            connection.request("GET", "/near")
+            assert connection.getresponse().status == status
+            connection.close()
+    finally:
+        store.close()
+
+
+@pytest.mark.skipif(not shutil.which("helm"), reason="PATH must have helm")
+def test_the_chart_passes_off_as_written():
+    made = subprocess.check_output(["helm", "template", "store", f"{ROOT}/{CHART}", "-f", "-"], text=True, input="""
+        options: {catalogue-mirror: off, minio-admin: true, bundle: 0}
+        service: {ipFamilyPolicy: PreferDualStack}""")
+    assert {"catalogue-mirror = off", "minio-admin = on", "bundle = 0",
+            "ipFamilyPolicy: PreferDualStack"} <= {line.strip() for line in made.splitlines()}
+
+
+def test_the_agents_example_command_works_with_the_proc_of_its_unit():
+    unit = dict(re.findall(r"^(\w+)=(.*)", read("packaging/systemd/godwit-edge.service"), re.M))
+    options = f"hidepid={unit['ProtectProc']}" + ",subset=pid" * (unit.get("ProcSubset") == "pid")
+    command = re.search(r"^#command = [^=]+=(.*)", read("packaging/etc/godwit-edge.conf"), re.M)[1]
+
+    def run(line):
+        return subprocess.run(["unshare", "--mount", "sh", "-c", f"mount -t proc -o {options} proc /proc && {line}"],
+                              capture_output=True, text=True, check=False)
+    if run(f"command -v {command}").returncode != 0:
+        pytest.skip(f"needs root and {command}")
+    assert "load average" in run(command).stdout
+
+
+def test_mbedtls_4_is_refused_by_name(tmp_path):
+    os.mkdir(tmp_path / "mbedtls")
+    (tmp_path / "mbedtls/version.h").write_text("#define MBEDTLS_VERSION_MAJOR 4\n")
+    done = subprocess.run(["gcc", "-E", "-nostdinc", "-I", tmp_path, f"{ROOT}/crypto/mbed/mbed.h"],
+                          capture_output=True, text=True, check=False)
+    assert "needs mbedtls 3.6 or 2.28" in done.stderr.splitlines()[0]
