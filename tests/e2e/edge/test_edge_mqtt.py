@@ -216,6 +216,19 @@ def test_tls_1_3_is_spoken_or_named_as_the_cause(tmp_path):
         util.eventually(lambda: a.status()["mqtt_taken"] == 1)
 
 
+def test_a_broker_with_the_certificate_of_another_address_is_refused(tmp_path):
+    """The agent checks addresses itself, in whichever version of TLS it speaks."""
+    ca = edge_gateway.Ca(tmp_path)
+    cert = ca.server(names=("127.0.0.2",))
+    with contextlib.ExitStack() as started:
+        b = Broker(tmp_path, f"certfile {cert}", f"keyfile {cert}")
+        started.callback(b.stop)
+        a = edge_agent.Agent(tmp_path, "--mqtt", f"mqtts://127.0.0.1:{b.port}", "--mqtt-ca", ca.path,
+                             "--mqtt-topic", "a")
+        started.callback(a.kill)
+        util.eventually(lambda: "does not name the host" in a.text())
+
+
 def test_topics_are_subscribed_eight_at_a_time(tmp_path):
     with listening() as listener:
         a = edge_agent.Agent(tmp_path, "--mqtt", f"mqtt://127.0.0.1:{listener.getsockname()[1]}",
