@@ -39,8 +39,9 @@ function ofDrives(s) {
   if (!hasParity(s)) {
     return `Objects have no parity (${s.ec}), so a failed disk loses data. Keep a backup.`;
   }
+  // Drives that may fail are no comfort if their disk may not. The caveats give the reason.
+  if (s.survives.disks === 0 && s.survives.drives > 0 && limits(s).length > 0) return false;
   const said = s.cluster?.layout?.survives;
-  if (said?.endsWith("no drive")) return "If a drive fails now, data can be lost.";
   if (said) return `The data ${said.replace(/\bnode/, "server")}.`;
   return s.survives.drives > 0 &&
     `The data survives the loss of any ${some(s.survives.drives, "drive")}.`;
@@ -52,7 +53,10 @@ const ofQuorum = (s) => s.cluster?.servers.length > 1 && spareVoters(s) === 0 &&
 const ofFolders = (s) => hasParity(s) && s.survives.drives_with_data_folders === null &&
   "If all data folders are lost, the drives cannot restore the store.";
 
-// What limits the number of drives that may fail.
+// The server's own reasons are more exact.
+const limits = (s) => s.survives.says.length > 0 ? s.survives.says : [ofFolders(s)].filter(Boolean);
+
+// What the number of drives that may fail does not tell.
 export const caveats = (s) =>
   s.survives ? [ofDisks(s), ofFolders(s), ...s.survives.says].filter(Boolean) : [];
 
@@ -64,9 +68,8 @@ export function redundancy(s) {
   if (!s.survives) {
     return { level: "warn", title: "Redundancy is unknown.", advice: "This server cannot tell yet." };
   }
-  const [title, ...limits] = caveats(s);
-  return { level: s.survives.disks > 0 ? "good" : "warn", title,
-    advice: [ofDrives(s), ofQuorum(s), ...limits].filter(Boolean).join(" ") };
+  return { level: s.survives.disks > 0 ? "good" : "warn", title: ofDisks(s),
+    advice: [ofDrives(s), ofQuorum(s), ...limits(s)].filter(Boolean).join(" ") };
 }
 
 // ---- health ----

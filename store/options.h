@@ -16,7 +16,7 @@ struct err;
 /* It is set only under the name `minio` (docs/start/DROPIN.md). */
 struct minio_habits {
     struct config_list volumes; /* their empty folders become buckets */
-    const char *console;        /* an address that redirects to the console */
+    const char *console;        /* a second address for the console */
 };
 
 struct server_options {

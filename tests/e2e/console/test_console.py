@@ -344,7 +344,6 @@ def test_an_upload_asks_before_it_replaces(page, store, tmp_path):
             ("2 objects", "Replace", "Uploaded 2 files.", {"in/old": 2, "in/new": 2})):
         page.find("input[type=file]").send_keys(f"{tmp_path}/old\n{tmp_path}/new")
         page.sees(f"Replace {question}?", "dialog")
-        page.picture("replace")
         page.press(answer)
         page.sees(said)
         page.settled()
@@ -944,9 +943,9 @@ def test_redundancy_is_a_fact_beside_health(page):
             "ec": ec, "redundancy": {"state": state}, "survives": {
                 "drives": drives, "disks": disks, "drives_with_data_folders": 0, "says": ["So."]}})
 
-    assert told("4+2", 2, 2).startswith("good|The store survives the failure of any 2 disks.|")
-    assert told("4+2", 2, 0) == ("warn|One failed disk can lose data.|"
+    assert told("4+2", 2, 1) == ("good|The store survives the failure of any 1 disk.|"
                                  "The data survives the loss of any 2 drives. So.")
+    assert told("4+2", 2, 0) == "warn|One failed disk can lose data.|So."
     assert told("4+2", 0, 0, "checking") == "warn|Redundancy is being checked.|So."
     assert told("4+2", 0, 0, "repairing") == "warn|Redundancy is reduced.|So."
     assert told("1+0", 0, 0).startswith("warn|The store has no redundancy.|")
