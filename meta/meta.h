@@ -415,7 +415,7 @@ struct meta_list_query {
     uint64_t after_version;
     /* The page size, from 1 to 1000. Both keys and common prefixes count. */
     size_t max;
-    bool with_tags; /* objects only */
+    bool with_tags; /* not of uploads */
 };
 
 struct meta_list_entry {

@@ -290,7 +290,15 @@ bool s3_object_allowed(struct request *r, const struct s3_reading *a,
 bool s3_listed_allowed(struct request *r, const char *action, const char *key,
                        const struct meta_object *o)
 {
-    struct s3_reading a = {.action = action, .bucket = r->bucket, .key = key};
+    return s3_listed_allowed_with(r, action, key, o, NULL);
+}
+
+bool s3_listed_allowed_with(struct request *r, const char *action,
+                            const char *key, const struct meta_object *o,
+                            const struct buf *values)
+{
+    struct s3_reading a = {
+        .action = action, .bucket = r->bucket, .key = key, .values = values};
     enum audit_rule rule = r->rule; /* that of the operation itself */
     bool good = find_bucket(r, r->bucket, &a.from, NULL) == 0 &&
                 judge_object(r, &a, o, false);

@@ -89,6 +89,10 @@ bool s3_target_allowed(struct request *r, const struct meta_object *o);
  * @o? It sends no reply. */
 bool s3_listed_allowed(struct request *r, const char *action, const char *key,
                        const struct meta_object *o);
+/* The same with the @values (s3_effect.h) that reading it would have. */
+bool s3_listed_allowed_with(struct request *r, const char *action,
+                            const char *key, const struct meta_object *o,
+                            const struct buf *values);
 /* There is no such key, or version, in @bucket: may that be told? False: a
  * reply was made. */
 bool s3_may_be_told(struct request *r, const char *bucket, const char *key);

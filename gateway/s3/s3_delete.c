@@ -16,6 +16,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/s3_conditions.h"
+#include "gateway/s3/s3_extension.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
 #include "meta/tables/objects/command_object.h"
@@ -54,6 +55,14 @@ void s3_delete_object(struct request *r)
         } else {
             s3_minio_marker(r);
         }
+        return;
+    }
+    if (s3_extension_purges(r) && request_on_loop(r)) {
+        request_in_worker(r, s3_delete_object);
+        return;
+    }
+    if (s3_extension_purges(r) && !s3_extension_check_purge(r)) {
+        request_done(r);
         return;
     }
     if (!s3_version_param(r, &more.version) || !s3_bypass(r, &more.bypass) ||

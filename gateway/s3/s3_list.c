@@ -22,6 +22,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/s3_extension.h"
 #include "gateway/s3/s3_token.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/documents/s3_attrs.h"
@@ -161,6 +162,9 @@ static void show_object(const struct listing *l, struct buf *b,
         show_owner(l, b, e);
     }
     s3_attrs_show_class(e->attrs, e->attrs_len, b);
+    if (l->query.with_tags) {
+        s3_extension_show_metadata(l->request, e, b);
+    }
     xml_close(b, "Contents");
 }
 
@@ -288,6 +292,7 @@ static bool v2_params(struct listing *l, const char **start_after)
         !s3_token_param(r, &l->token)) {
         return false;
     }
+    l->query.with_tags = s3_extension_lists_metadata(r);
     l->owner = fetch != NULL && text_ieq(fetch, "true");
     l->query.after = l->token[0] != '\0' ? l->token : *start_after;
     return true;
@@ -368,6 +373,7 @@ static bool versions_params(struct listing *l)
         !key_param(r, "key-marker", &l->query.after)) {
         return false;
     }
+    l->query.with_tags = s3_extension_lists_metadata(r);
     if (marker == NULL || marker[0] == '\0') {
         return true;
     }
@@ -406,6 +412,9 @@ static void show_version(const struct listing *l, struct buf *b,
                   s3_hidden_root(l->request));
     } else {
         show_owner(l, b, e);
+    }
+    if (l->query.with_tags && !e->is_marker) {
+        s3_extension_show_metadata(l->request, e, b);
     }
     xml_close(b, element);
 }

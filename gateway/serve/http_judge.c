@@ -21,6 +21,7 @@
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
 #include "gateway/s3/s3_control.h"
+#include "gateway/s3/s3_extension.h"
 #include "gateway/s3/s3_post.h"
 #include "gateway/s3/s3_upload.h"
 #include "gateway/serve/http_internal.h"
@@ -484,7 +485,8 @@ bool http_judge_headers(struct request *r)
     } else if (sts_is(r)) { /* its signature is of its body */
         r->op = iam_is(r) ? S3_OP_Iam : S3_OP_Sts;
         r->auth.payload = SIGV4_PAYLOAD_UNSIGNED;
-    } else if (!s3_authenticate(r) || (!control && !route(r))) {
+    } else if (!s3_extension_check(r) || !s3_authenticate(r) ||
+               (!control && !route(r))) {
         return false;
     }
     if (!is_serving(r)) {

@@ -126,9 +126,9 @@ static int number_of_removed(struct walk *w, struct err *err)
     return query_close(&q);
 }
 
-/* The columns of meta_versions_from, but without the tags. */
+/* The columns of meta_versions_from. */
 #define HISTORY                                                           \
-    "SELECT key, size, modified, etag, attrs, seq, flags, NULL, name, id" \
+    "SELECT key, size, modified, etag, attrs, seq, flags, tags, name, id" \
     " FROM history WHERE bucket = ?1"
 
 static void seek(struct walk *w, struct rows *t, struct err *err)
@@ -265,6 +265,9 @@ static void take(struct walk *w, struct rows *t, struct meta_list_entry *e)
     e->modified_ms = column_u64(t->q.row, 2);
     column_text(t->q.row, 3, e->etag, META_ETAG_MAX);
     e->attrs = meta_column_bytes(t->q.row, 4, &e->attrs_len);
+    if (w->q->with_tags) {
+        e->tags = meta_column_bytes(t->q.row, 7, &e->tags_len);
+    }
     e->version = version_name_in_row(flags, t->seq, column_u64(t->q.row, 8));
     if (version_name_is_hashed(e->version)) {
         e->id = meta_column_text(t->q.row, 9);
