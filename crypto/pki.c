@@ -840,3 +840,22 @@ bool pki_is_signed(const struct buf *key, const void *p, size_t len,
     EVP_PKEY_free(k);
     return ok;
 }
+
+int pki_unlock_key(struct buf *pem, const char *password, struct err *err)
+{
+    BIO *bio = BIO_new_mem_buf(pem->data, (int)pem->len);
+    EVP_PKEY *key =
+        bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, NULL, (void *)password)
+                    : NULL;
+
+    BIO_free(bio);
+    ERR_clear_error();
+    if (key == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "the password is wrong, or this is no private key");
+    }
+    buf_wipe(pem);
+    write_key(key, pem);
+    EVP_PKEY_free(key);
+    return 0;
+}

@@ -189,4 +189,8 @@ bool pki_secret_parse(const char *text, uint8_t out[PKI_TOKEN_SECRET]);
 #define PKI_NAMES_TEXT 44 /* with its NUL */
 void pki_names_format(const uint8_t key[32], char out[PKI_NAMES_TEXT]);
 
+/* Replaces the private key in @pem, which may be encrypted with @password, by
+ * its plain form. Can return ERR_BAD_INPUT. */
+int pki_unlock_key(struct buf *pem, const char *password, struct err *err);
+
 #endif

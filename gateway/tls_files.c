@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "crypto/digest.h"
+#include "crypto/pki.h"
 #include "gateway/tls_cert.h"
 #include "store/jobs/job.h"
 #include "store/options.h"
@@ -30,6 +31,7 @@ static const struct alarm_kind expiring = {
 
 struct tls_files {
     const char *cert, *key;
+    const char *password; /* of the key, or NULL */
     bool reloads;
     struct job *told; /* of each new certificate */
     /* Of what was last looked at, good or not; the thread's once it runs. */
@@ -63,6 +65,10 @@ static int load(struct tls_files *f, bool *changed, struct err *err)
     digest_final(&d, digest);
     *changed = memcmp(digest, f->digest, sizeof digest) != 0;
     memcpy(f->digest, digest, sizeof digest);
+    if (rc == 0 && *changed && f->password != NULL) {
+        rc = err_wrap(err, pki_unlock_key(&key, f->password, err),
+                      "tls-key %s, MINIO_CERT_PASSWD", f->key);
+    }
     if (rc == 0 && *changed &&
         (rc = tls_cert_show(TLS_OPERATOR, &cert, &key, err)) != 0) {
         rc = err_wrap(err, rc, "tls-cert %s, tls-key %s", f->cert, f->key);
@@ -121,6 +127,7 @@ int tls_files_open(const struct server_options *o, struct tls_files **out,
 
     f->cert = o->tls_cert;
     f->key = o->tls_key;
+    f->password = o->minio.key_password;
     rc = load(f, &changed, err);
     if (rc != 0) {
         free(f);

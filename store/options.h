@@ -17,6 +17,7 @@ struct err;
 struct minio_habits {
     struct config_list volumes; /* their empty folders become buckets */
     const char *console;        /* a second address for the console */
+    const char *key_password;   /* of --tls-key, or NULL */
 };
 
 struct server_options {
@@ -24,6 +25,7 @@ struct server_options {
     char *listen;
     char *admin_listen;
     bool minio_admin;
+    bool ignore_public_acls;
     struct minio_habits minio;
     bool accept_new_drives;
     uint64_t drives;

@@ -23,6 +23,7 @@
 #define VOLUMES_MAX 64 /* as DRIVES_MAX */
 #define STRIPE_MAX 16  /* as MinIO's erasure sets */
 #define CLASS "MINIO_STORAGE_CLASS_STANDARD"
+#define SECRETS "/run/secrets/"
 #define MORE "; see docs/start/DROPIN.md"
 #define IGNORE(...) log_errf(LOG_WARN, "this setting is ignored", __VA_ARGS__)
 #define REFUSE(...) (err_set(err, ERR_BAD_INPUT, __VA_ARGS__), ERR_BAD_INPUT)
@@ -63,17 +64,21 @@ static const char *take(const char *name, const char *otherwise)
     return value != NULL && value[0] != '\0' ? value : otherwise;
 }
 
-/* The file that @name_FILE names has priority over the variable @name. */
-static int take_key(const char *name, const char *ours, struct err *err)
+/* The file that @name_FILE names has priority over the variable @name. If it
+ * does not exist, *@lacking becomes @name. */
+static int take_key(const char *name, const char *ours, const char **lacking,
+                    struct err *err)
 {
     char *file_name = mem_printf("%s_FILE", name);
     const char *value = take(name, NULL), *file = take(file_name, NULL);
-    char *secret = mem_printf("/run/secrets/%s", file != NULL ? file : "");
+    char *secret = mem_printf(SECRETS "%s", file != NULL ? file : "");
     struct buf text = {0};
     int rc = 0;
 
     file = file != NULL && access(secret, F_OK) == 0 ? secret : file;
-    if (file != NULL && (value == NULL || !fs_lacks(file))) {
+    if (file != NULL && fs_lacks(file)) {
+        *lacking = name;
+    } else if (file != NULL) {
         rc = text_file_value(file, KEY_FILE_MAX, &text, err);
         value = (const char *)text.data;
     }
@@ -84,6 +89,38 @@ static int take_key(const char *name, const char *ours, struct err *err)
     free(secret);
     free(file_name);
     return rc == 0 ? 0 : err_wrap(err, rc, "%s_FILE", name);
+}
+
+/* MinIO's image names files that need not exist. One is missed only if nothing
+ * else gives the key. */
+static int take_either(const char *older, const char *newer, const char *ours,
+                       struct err *err)
+{
+    const char *lacking = NULL;
+
+    if (take_key(older, ours, &lacking, err) != 0 ||
+        take_key(newer, ours, &lacking, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    if (lacking != NULL && getenv(ours) == NULL) {
+        return REFUSE("%s_FILE: the file does not exist, and %s is not set",
+                      lacking, newer);
+    }
+    return 0;
+}
+
+/* MinIO's image sets these too, and a container that is made again keeps them.
+ */
+static void drop_image_default(const char *name, const char *file)
+{
+    const char *value = getenv(name);
+    char *secret = mem_printf(SECRETS "%s", file);
+
+    if (value != NULL && strcmp(value, file) == 0 && fs_lacks(file) &&
+        fs_lacks(secret)) {
+        unsetenv(name);
+    }
+    free(secret);
 }
 
 /* The server would refuse them too, but under its own names. */
@@ -101,11 +138,32 @@ static int check_keys(const char *id, const char *key, struct err *err)
                      META_ACCESS_KEY_MIN, META_SECRET_KEY_MIN);
 }
 
-/* Expands ranges such as {1...4} and {01...12}. Each volume is a drive. */
+/* {1...4}, {01...12}, or in hexadecimal, {a...d}. */
+struct range {
+    unsigned from, to;
+    bool hex;
+    int width, len; /* of each number, and of the range's text */
+};
+
+static bool read_range(const char *text, struct range *out)
+{
+    struct range r = {.len = 0};
+
+    if (sscanf(text, "{%6u...%6u}%n", &r.from, &r.to, &r.len) != 2 ||
+        r.len == 0) {
+        r.hex = sscanf(text, "{%6x...%6x}%n", &r.from, &r.to, &r.len) == 2;
+    }
+    r.width = text[1] == '0' ? (int)strcspn(text + 1, ".") : 0;
+    *out = r;
+    return r.len > 0 && r.from <= r.to;
+}
+
+/* Expands ranges. Each volume is a drive. */
 static int take_volume(const char *path, struct err *err)
 {
     const char *range = strchr(path, '{');
-    int from = 0, to = 0, len = 0, rc = 0;
+    struct range r;
+    int rc = 0;
 
     if (path[0] == '\0' || strstr(path, "://") != NULL ||
         s.minio.volumes.count == VOLUMES_MAX) {
@@ -114,27 +172,39 @@ static int take_volume(const char *path, struct err *err)
             "Godwit's Helm chart" MORE,
             path, VOLUMES_MAX);
     }
-    if (range == NULL ||
-        sscanf(range, "{%6d...%6d}%n", &from, &to, &len) != 2 || len == 0 ||
-        from > to) {
+    if (range == NULL || !read_range(range, &r)) {
         ADD(minio.volumes, "%s", path);
         ADD(words, "--drive=%s/.godwit-drive", path);
         return 0;
     }
-    for (int n = from; rc == 0 && n <= to; n++) {
-        char *one = mem_printf(
-            "%.*s%0*d%s", (int)(range - path), path,
-            range[1] == '0' ? (int)strcspn(range + 1, ".") : 0, n, range + len);
+    for (unsigned n = r.from; rc == 0 && n <= r.to; n++) {
+        char *one =
+            mem_printf(r.hex ? "%.*s%0*x%s" : "%.*s%0*u%s", (int)(range - path),
+                       path, r.width, n, range + r.len);
         rc = take_volume(one, err);
         free(one);
     }
     return rc;
 }
 
+/* MinIO accepts a URL, which then matches no request. */
+static void take_domain(void)
+{
+    const char *domain = take("MINIO_DOMAIN", "");
+    size_t len = strcspn(domain, ",");
+
+    if (memchr(domain, '/', len) != NULL) {
+        IGNORE("MINIO_DOMAIN, which is a URL instead of a name");
+        len = 0;
+    } else if (domain[len] != '\0') {
+        IGNORE("MINIO_DOMAIN, except its first name");
+    }
+    ADD(words, "--domain=%.*s", (int)len, domain);
+}
+
 static void take_network(void)
 {
     const char *listen = take("MINIO_ADDRESS", ":9000");
-    const char *domain = take("MINIO_DOMAIN", "");
     const char *console = take("MINIO_CONSOLE_ADDRESS", NULL);
     const char *region =
         take("MINIO_SITE_REGION",
@@ -147,10 +217,7 @@ static void take_network(void)
     listen = s.address != NULL ? s.address : listen;
     s.minio.console = s.console != NULL ? s.console : console;
     ADD(words, "--listen=%s%s", listen[0] == ':' ? "0.0.0.0" : "", listen);
-    ADD(words, "--domain=%.*s", (int)strcspn(domain, ","), domain);
-    if (strchr(domain, ',') != NULL) {
-        IGNORE("MINIO_DOMAIN, except its first name");
-    }
+    take_domain();
     if (region != NULL) {
         ADD(words, "--region=%s", region);
     }
@@ -159,6 +226,7 @@ static void take_network(void)
         fs_has(dir, "public.crt")) {
         ADD(words, "--tls-cert=%s/public.crt", dir);
         ADD(words, "--tls-key=%s/private.key", dir);
+        s.minio.key_password = take("MINIO_CERT_PASSWD", NULL);
     } else if (s.certs != NULL || s.config != NULL ||
                (access(dir, F_OK) == 0 && fs_has(dir, "private.key"))) {
         IGNORE("the folder %s, which has no public.crt", dir);
@@ -248,11 +316,12 @@ int cli_as_minio(int argc, char **argv)
     ADD(words, "server");
     ADD(words, "--minio-admin");
     ADD(words, "--reserve=32MiB"); /* a volume is often small */
+    drop_image_default("MINIO_KMS_SECRET_KEY_FILE", "kms_master_key");
+    drop_image_default("MINIO_CONFIG_ENV_FILE", "config.env");
     if (take_arguments(argc, argv, &err) != 0 ||
-        take_key("MINIO_ACCESS_KEY", id, &err) != 0 ||
-        take_key("MINIO_SECRET_KEY", key, &err) != 0 ||
-        take_key("MINIO_ROOT_USER", id, &err) != 0 ||
-        take_key("MINIO_ROOT_PASSWORD", key, &err) != 0 ||
+        take_either("MINIO_ACCESS_KEY", "MINIO_ROOT_USER", id, &err) != 0 ||
+        take_either("MINIO_SECRET_KEY", "MINIO_ROOT_PASSWORD", key, &err) !=
+            0 ||
         check_keys(getenv(id), getenv(key), &err) != 0 ||
         judge_others(&err) != 0) {
         fprintf(stderr, "godwit: %s\n", err.text);

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_acl.h"
@@ -19,10 +20,12 @@
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/identity/accounts.h"
+#include "store/options.h"
 #include "store/store.h"
 
 #define TRIES 5 /* when an object changes between read and commit */
 #define FULL_CONTROL_OF_OWNER "bucket-owner-full-control"
+#define PUBLIC_WARNING_MS (3600 * 1000) /* between two lines of the log */
 
 /* ---- who has a canonical id ---- */
 
@@ -231,6 +234,26 @@ static const char *owner_of_put(const struct request *r,
                : r->user->owner;
 }
 
+/* An application that was set up for MinIO may send such an ACL unawares. */
+static void warn_of_public_upload(const struct request *r,
+                                  const struct acl *acl)
+{
+    static atomic_ullong next_ms;
+    unsigned long long due_ms = atomic_load(&next_ms);
+
+    if (r->store->options->minio.volumes.count > 0 && acl_is_public(acl) &&
+        (r->target->block & ACCESS_IGNORE_ACLS) == 0 && r->time_ms >= due_ms &&
+        atomic_compare_exchange_strong(&next_ms, &due_ms,
+                                       r->time_ms + PUBLIC_WARNING_MS)) {
+        log_line(LOG_WARN,
+                 "an upload's ACL makes it public, which MinIO would not do",
+                 "bucket", r->bucket, "todo",
+                 "to keep such objects private, add --ignore-public-acls to "
+                 "GODWIT_OPTIONS",
+                 NULL);
+    }
+}
+
 bool s3_grants_put(struct request *r, struct buf *attrs)
 {
     const struct access_bucket *b;
@@ -253,6 +276,8 @@ bool s3_grants_put(struct request *r, struct buf *attrs)
     good = take_headers(r, &p, &acl);
     if (good && acl.owner[0] == '\0') {
         make_private(&acl, p.owner);
+    } else if (good) {
+        warn_of_public_upload(r, &acl);
     }
     if (good && !p.enforced &&
         (strcmp(p.owner, b->owner) != 0 ||

@@ -16,6 +16,7 @@
 #include "store/documents/s3_website.h"
 #include "store/identity/access.h"
 #include "store/identity/accounts.h"
+#include "store/options.h"
 #include "store/store.h"
 
 unsigned access_block_of(const void *document, size_t len)
@@ -148,6 +149,9 @@ int access_bucket_read(const struct store *store, const char *bucket,
     access_account(b->owner, b->account);
     b->site = replica_site(store->cluster_id, &row);
     b->block = access_block_of(block->value, block->len);
+    if (store->options != NULL && store->options->ignore_public_acls) {
+        b->block |= ACCESS_IGNORE_ACLS;
+    }
     b->requester_pays = requester_pays(pays->value, pays->len);
     s3_encryption_read(encryption->value, encryption->len, &b->encryption);
     if (policy->value != NULL && iam_read(IAM_RESOURCE, bucket, policy->value,

@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from rig.as_minio import KEYS, Minio
+from rig.s3.s3http import S3
 from rig.server import Server, environment, free_port, run_godwit
 from rig.util import blob, eventually
 
@@ -196,6 +197,40 @@ def test_settings_are_honoured_or_logged(minio, tmp_path):
         assert (sent.status, sent.headers["location"]) == (302, "/-/console")
         assert s3.request("GET", path="/-/console", host=host, sign=False).status == 200
         assert s3.get("meta", "a", host=host).body == b"1"
+
+
+def test_it_starts_with_what_minio_lets_pass(minio, tmp_path):
+    server = minio(f"{tmp_path}/sd{{a...b}}", env={
+        **KEYS, "MINIO_ACCESS_KEY_FILE": "access_key", "MINIO_SECRET_KEY_FILE": "secret_key",
+        "MINIO_KMS_SECRET_KEY_FILE": "kms_master_key", "MINIO_CONFIG_ENV_FILE": "config.env",
+        "MINIO_DOMAIN": "https://s3.test"})
+    assert server.raw().request("GET").status == 200 and "MINIO_DOMAIN, which is a URL" in server.log()
+    assert (tmp_path / "sdb/.godwit-drive").is_dir()
+
+
+def test_a_private_key_may_have_a_password(minio, tmp_path):
+    subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -passout pass:word -subj /CN=x "
+                   "-addext subjectAltName=IP:127.0.0.1 -keyout private.key -out public.crt".split(),
+                   cwd=tmp_path, check=True, capture_output=True)
+    server = minio("-S", tmp_path, tmp_path / "volume", env={**KEYS, "MINIO_CERT_PASSWD": "wrong"}, start=False)
+    assert "MINIO_CERT_PASSWD: the password is wrong" in refusal(server)
+    server.env["MINIO_CERT_PASSWD"] = "word"
+    server.start(wait=False)
+    eventually(lambda: "Godwit serves" in server.log())
+    assert S3("127.0.0.1", server.port, *server.credentials, ca=str(tmp_path / "public.crt")).request(
+        "GET", path="/-/live", sign=False).status == 200
+
+
+def test_a_public_acl_is_logged_or_ignored(minio, tmp_path):
+    for options, status, warnings in ("", 200, 1), ("--ignore-public-acls", 403, 0):
+        server = minio(tmp_path / "volume", env={**KEYS, "GODWIT_OPTIONS": options})
+        before = server.log(10000).count("MinIO would not do")
+        server.raw().request("PUT", "photos")
+        for key in "ab":
+            assert server.raw().put("photos", key, headers={"x-amz-acl": "public-read"}).status == 200
+        assert server.raw().get("photos", "a", sign=False).status == status
+        server.stop()
+        assert server.log(10000).count("MinIO would not do") == before + warnings
 
 
 def test_without_keys_minioadmin_is_refused(minio, tmp_path):
