@@ -76,6 +76,7 @@ paths:
       summary: The web page; its files are below this path
       description: >-
         /-/console/buckets and /-/console/permissions tell the console what the user may use.
+        /-/console/principal gives it the ARN for a name.
         They need a signature but no permission, and may change with the console.
         /-/console/sign-in names the identity providers, and needs no signature.
       security: []
@@ -509,7 +510,8 @@ paths:
                   document: {type: string, description: "The text of its policy, or empty"}
                   ec: {type: string, description: "As it was set for the bucket, or default"}
                   compression: {type: string, description: "Likewise"}
-                  settings: {type: object, description: "The bucket's versioning, object-lock, encryption and publicAccessBlock as S3's documents, or empty; and an empty acl unless that is public"}
+                  settings: {type: object, description: "The bucket's versioning, object-lock, encryption, cors, lifecycle and publicAccessBlock as S3's documents, or empty; and an empty acl unless that is public"}
+                  unknown_principals: {type: array, items: {type: object, required: [user, warning]}, description: "Those in bucket_policy that name nobody; user is who would have that ARN in root's account, or empty"}
                   changes: {type: string, description: "A line for each of the user's keys that is added or changed"}
                   warnings: {type: string, description: "A line for each thing about the user that stays as it is"}
         "400": {$ref: "#/components/responses/Error"}
@@ -2080,6 +2082,7 @@ components:
           properties:
             count: {type: integer}
             names: {type: string, description: "The first 20, separated by commas"}
+        access_advice: {type: array, items: {type: string}, description: "About public buckets that hide the uploads of other accounts"}
         idle_denials: {type: array, description: "Stored Denies with an action, key or ARN that never occurs. The last line may count those left out", items: {type: string}}
         new_denials: {type: array, description: "Stored statements that are judged differently since the upgrade", items: {type: string}}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
@@ -2445,6 +2448,7 @@ components:
         canonical_id: {type: string, pattern: "^[0-9a-f]{64}$"}
         created_ms: {$ref: "#/components/schemas/Ms"}
         policy: {type: string, description: "An IAM policy, as text; \"\": none"}
+        arn: {type: string, description: "How a policy names it; only in the answer for one name"}
         kind: {enum: [tenant, colleague, unknown, user, role, policy]}
         state: {enum: [active, disabled]}
     AccessCan:

@@ -128,7 +128,7 @@ static struct iam_verdict ask(const struct question *q,
     char action[ACTION_MAX];
 
     if (policy == NULL) {
-        return (struct iam_verdict){IAM_NOTHING, NULL};
+        return (struct iam_verdict){.effect = IAM_NOTHING};
     }
     snprintf(action, sizeof action, "%s", q->action);
     text_lower(action);
@@ -231,7 +231,8 @@ static struct decision by_bucket(const struct question *q, unsigned permission)
                      NULL);
 }
 
-/* The bucket's owner can grant only the objects that it owns. */
+/* The bucket's owner can grant only the objects that it owns, unless its policy
+ * says that it is for any owner. */
 static struct decision by_object(const struct question *q, struct decision d,
                                  unsigned permission)
 {
@@ -243,6 +244,9 @@ static struct decision by_object(const struct question *q, struct decision d,
     }
     if (d.allow && strcmp(acl->owner, q->what->owner) == 0) {
         return d;
+    }
+    if (d.allow && q->resource.any_owner && permission == ACL_READ) {
+        return allow(DECISION_BY_BUCKET_POLICY, q->resource.statement);
     }
     if (belongs_to(q->who, acl->owner)) {
         return as_owner(q);

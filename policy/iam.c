@@ -275,10 +275,10 @@ struct iam_verdict iam_explain(const struct iam_policy *p,
         const struct statement *s = p->order[i];
         if ((many || passes(&p->sieves[i], &a)) && applies(s, &a)) {
             return (struct iam_verdict){s->deny ? IAM_DENY : IAM_ALLOW,
-                                        s->label};
+                                        s->label, s->any_owner};
         }
     }
-    return (struct iam_verdict){IAM_NOTHING, NULL};
+    return (struct iam_verdict){.effect = IAM_NOTHING};
 }
 
 bool iam_is_public(const struct iam_policy *p)

@@ -38,6 +38,10 @@ struct iam_policy;
 #define IAM_IDENTITY_BYTES_MAX (1 << 20) /* more than IAM's 6,144 */
 #define IAM_PATTERN_MAX 2048             /* bytes of one pattern */
 
+/* As on AWS, a bucket's policy grants no reading of objects that other accounts
+ * own. An Allow with this Sid does. */
+#define IAM_SID_ANY_OWNER "GodwitAnyOwner"
+
 enum iam_kind {
     IAM_IDENTITY, /* user or group policy: no Principal */
     IAM_RESOURCE, /* bucket policy: Principal in each statement */
@@ -134,6 +138,7 @@ struct iam_verdict {
     /* Names the statement that decided, such as "readonly, statement 2". It
      * belongs to the policy, and is NULL for IAM_NOTHING. */
     const char *statement;
+    bool any_owner; /* an Allow with IAM_SID_ANY_OWNER applies */
 };
 struct iam_verdict iam_explain(const struct iam_policy *p,
                                const struct iam_request *q);

@@ -30,6 +30,7 @@ struct principal {
 struct statement {
     char *label;
     bool deny;
+    bool any_owner; /* an Allow with IAM_SID_ANY_OWNER */
     bool has_principal;
     bool not_principal;
     struct principal *principals;

@@ -537,20 +537,31 @@ static struct sieve sieve_of(struct iam_policy *p, const struct statement *s)
     return v;
 }
 
+/* The first statement that applies decides, so the stronger come first. */
+enum rank { RANK_DENY, RANK_ANY_OWNER, RANK_ALLOW, RANKS };
+
+static enum rank rank_of(const struct statement *s)
+{
+    if (s->deny) {
+        return RANK_DENY;
+    }
+    return s->any_owner ? RANK_ANY_OWNER : RANK_ALLOW;
+}
+
 static void put_denials_first(struct iam_policy *p)
 {
     size_t n = 0;
 
     p->order = mem_calloc(p->count + 1, sizeof *p->order);
     p->sieves = mem_calloc(p->count + 1, sizeof *p->sieves);
-    for (int deny = 1; deny >= 0; deny--) {
+    for (enum rank rank = RANK_DENY; rank < RANKS; rank++) {
         for (size_t i = 0; i < p->count; i++) {
-            if (p->statements[i].deny == (deny == 1)) {
+            if (rank_of(&p->statements[i]) == rank) {
                 p->sieves[n] = sieve_of(p, &p->statements[i]);
                 p->order[n++] = &p->statements[i];
             }
         }
-        p->denials = deny == 1 ? n : p->denials;
+        p->denials = rank == RANK_DENY ? n : p->denials;
     }
 }
 
@@ -622,6 +633,8 @@ static int add_document(struct reading *r, const struct iam_text *text)
             struct statement *s = &p->statements[p->count++];
             *s = (struct statement){.label = label_of(text->name, n, i)};
             rc = read_statement(r, n, s);
+            s->any_owner =
+                !s->deny && json_is_text(n, "Sid", IAM_SID_ANY_OWNER);
             if (rc != 0) {
                 err_wrap(r->err, rc, "Statement[%zu]", i);
             }

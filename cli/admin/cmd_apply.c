@@ -33,6 +33,7 @@
 #include "policy/iam_check.h"
 #include "policy/kept_locks.h"
 #include "policy/store_policy.h"
+#include "store/documents/rules_json.h"
 #include "store/documents/s3_names.h"
 #include "store/identity/ready_policies.h"
 
@@ -284,6 +285,87 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
     return err_wrap(err, rc, "policy");
 }
 
+static const struct rules_kind cors_rules = {"cors", "CORSConfiguration",
+                                             "CORSRules", s3_cors_judge};
+
+static void say_new_rules(struct declaration *d, const struct rules_kind *kind,
+                          bool had_rules, const struct buf *next)
+{
+    if (next->len == 0) {
+        say(d, &d->changes, kind->sub, ": remove all rules");
+        return;
+    }
+    say(d, &d->changes, kind->sub,
+        had_rules ? ": replace all rules" : ": add the rules");
+    if (strstr((const char *)next->data, "Expiration>") != NULL) {
+        say(d, &d->warnings, "",
+            "lifecycle rules also expire the objects that exist already");
+    }
+}
+
+/* Says how the rules of @kind differ from the bucket's, and puts them. */
+static int apply_s3_rules(struct declaration *d, const struct bucket *b,
+                          const struct rules_kind *kind,
+                          const struct json_node *bucket, struct err *err)
+{
+    const struct json_node *n = json_at(bucket, kind->sub);
+    struct bucket_plan plan = {.steps = {{.sub = kind->sub}}, .count = 1};
+    struct buf *next = &plan.steps[0].document, now = {0};
+    char *was = NULL;
+    int rc;
+
+    if (n == NULL) {
+        return 0;
+    }
+    rc = rules_json_read(kind, n, next, err);
+    if (rc == 0) {
+        rc = bucket_document(b, kind->sub, &was, err);
+    }
+    /* The stored form is the same however the rules were written. */
+    if (was != NULL &&
+        kind->judge(was, strlen(was), &now, &(struct err){{0}}) != S3_OK) {
+        buf_str(&now, was);
+    }
+    if (rc == 0 &&
+        (now.len != next->len ||
+         (now.len > 0 && memcmp(now.data, next->data, now.len) != 0))) {
+        say_new_rules(d, kind, was != NULL, next);
+        if (d->writes) {
+            rc = bucket_plan_apply(b, &plan, err);
+        } else if (!b->absent) {
+            rc = bucket_step_check(b, &plan.steps[0], err);
+        }
+    }
+    bucket_plan_free(&plan);
+    buf_free(&now);
+    free(was);
+    return err_wrap(err, rc, "%s", kind->sub);
+}
+
+/* The reach that "public_read" has in a bucket whose policy is @was; see
+ * keeps_reach in bucket_change.h. */
+static enum public_reach reach_in(const char *bucket, const char *was)
+{
+    struct public_read now = {.on = false};
+
+    public_read_of(bucket, was, &now, NULL);
+    return now.on && !now.any_owner ? PUBLIC_OWN_OBJECTS : PUBLIC_ALL_OBJECTS;
+}
+
+/* A user that the file declares is made after the buckets. */
+static void say_unknown_principals(struct declaration *d,
+                                   const struct json_node *answer)
+{
+    const struct json_node *users = json_at(d->file.root, "users");
+
+    JSON_EACH (p, answer, "unknown_principals") {
+        if (users == NULL ||
+            json_tree_member(users, json_text_or(p, "user", "")) == NULL) {
+            say(d, &d->warnings, "", json_text_or(p, "warning", ""));
+        }
+    }
+}
+
 /* S3's bucket policy, with the statement of @public_read if that is on. */
 static int apply_access(struct declaration *d, const struct bucket *b,
                         const struct json_node *n, enum wish public_read,
@@ -296,8 +378,8 @@ static int apply_access(struct declaration *d, const struct bucket *b,
     int rc = bucket_document(b, "policy", &was, err);
 
     rc = rc == 0 ? bucket_public(b, text, &p, err) : rc;
-    if (rc == 0 && public_read == WISH_ON && !p.read.on) {
-        rc = public_read_set(b->name, text, true, &next, err);
+    if (rc == 0 && public_read == WISH_ON) {
+        rc = public_read_set(b->name, text, reach_in(b->name, was), &next, err);
     } else {
         buf_str(&next, text);
     }
@@ -340,7 +422,7 @@ static int read_bucket(const struct json_node *n, struct bucket_wishes *out,
         n,
         STRINGS("?versioning", "?object_lock", "?retention", "?encryption",
                 "\"kms_key", "?public_read", "?compression", "\"ec", "{policy",
-                "{bucket_policy"),
+                "{bucket_policy", "{cors", "{lifecycle"),
         err);
 
     if (!s3_bucket_name_valid(n->name, &why)) {
@@ -384,13 +466,21 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
             STRINGS("bucket", b.name, "ec", ec, "compression", compression),
             NULL, err);
     }
+    w.keeps_reach = true;
     w.public_read = access != NULL ? WISH_KEEP : public_read;
     rc = rc == 0 ? apply_settings(d, &b, n, &w, err) : rc;
     if (rc == 0 && rules != NULL) {
         rc = apply_rules(d, rules, &w, json_text_or(now.root, "document", ""),
                          err);
     }
+    if (rc == 0) {
+        rc = apply_s3_rules(d, &b, &cors_rules, n, err);
+    }
+    if (rc == 0) {
+        rc = apply_s3_rules(d, &b, &rules_json_lifecycle, n, err);
+    }
     if (rc == 0 && access != NULL) {
+        say_unknown_principals(d, now.root);
         rc = apply_access(d, &b, access, public_read, err);
     }
     answer_free(&now);
@@ -523,17 +613,54 @@ static int walk(struct declaration *d, struct err *err)
     return rc == 0 ? walk_items(d, "users", "user", apply_user, err) : rc;
 }
 
+/* Returns what people have written in the place of JSON, or NULL. */
+static const char *other_syntax(const char *text)
+{
+    const char *first = text + strspn(text, " \t\r\n");
+    bool quoted = false;
+
+    if (text_starts(first, "---") || (isalpha((unsigned char)*first) &&
+                                      first[strcspn(first, ":\n")] == ':')) {
+        return "this looks like YAML, but the file must be JSON";
+    }
+    for (const char *c = first; *c != '\0'; c++) {
+        if (*c == '\\' && c[1] != '\0') {
+            c++;
+        } else if (*c == '"') {
+            quoted = !quoted;
+        } else if (quoted && *c == '\n') {
+            return NULL; /* a quote is missing */
+        } else if (!quoted && (*c == '#' || text_starts(c, "//") ||
+                               text_starts(c, "/*"))) {
+            return "the file must be JSON without comments, and not YAML";
+        }
+    }
+    return NULL;
+}
+
+static int parse_file(struct declaration *d, struct err *err)
+{
+    struct answer *f = &d->file;
+    int rc = json_tree_read(f->text.data, f->text.len, &f->tree, err);
+    const char *other = rc != 0 && f->text.len > 0
+                            ? other_syntax((const char *)f->text.data)
+                            : NULL;
+
+    if (other != NULL) {
+        err_wrap(err, rc, "%s", other);
+    }
+    return err_wrap(err, rc, "%s", d->path);
+}
+
 static int read_file(struct declaration *d, struct err *err)
 {
     struct answer *f = &d->file;
     int rc = text_file_read(d->path, JSON_TREE_BYTES_MAX, TEXT_FILE_NO_COMMENTS,
                             &f->text, err);
 
-    rc = rc != 0 ? rc
-                 : err_wrap(
-                       err,
-                       json_tree_read(f->text.data, f->text.len, &f->tree, err),
-                       "%s", d->path);
+    if (rc == 0) {
+        rc = parse_file(d, err);
+    }
     f->root = json_tree_root(f->tree);
     if (rc == 0 &&
         check_shape(f->root, STRINGS("\"$schema", "{buckets", "{users"), err) !=

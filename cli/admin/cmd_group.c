@@ -184,8 +184,9 @@ const struct cli_command cli_group = {
     "ls | show|policy GROUP | add|rm GROUP [USER]",
     "manage groups of users that share a policy",
     "A group's policy applies to its members in addition to their own "
-    "policies. The members are accounts; users within an account need the "
-    "groups of the IAM API. add GROUP creates a group, and add GROUP USER adds "
+    "policies. A group called /NAME holds users of root's account, "
+    "ACCOUNT/NAME those of a tenant, and any other holds accounts. add GROUP "
+    "creates a group, and add GROUP USER adds "
     "a member; a user can be in up to 10 groups. rm deletes a group or a "
     "membership. policy replaces the policy with --policy FILE, or removes it "
     "with --clear. Changes take effect at once on every server.",

@@ -331,6 +331,7 @@ static void print_warnings(const struct json_node *json)
         "           an earlier release did not record whether that is meant; "
         "say so with godwit account kind NAME tenant|colleague\n");
     answer_print_each(json, "idle_denials?", "IDLE DENY  {}\n");
+    answer_print_each(json, "access_advice?", "ACCESS     {}\n");
     answer_print_each(json, "new_denials?", "NEW DENY   {}\n");
 }
 

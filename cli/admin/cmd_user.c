@@ -525,7 +525,9 @@ const struct cli_command cli_user = {
     "user",
     "ls | add|show|policy|rm NAME",
     "create and remove users",
-    "add creates a user, and prints its access key and secret once. Without "
+    "add creates a user, and prints its access key and secret once. Give "
+    "--account root for the kind of user that IAM, MinIO and the console make. "
+    "Without "
     "--account, the user gets its own account as a colleague: its policy can "
     "grant access to every bucket. For a tenant, use `godwit account add`. A "
     "user within an account is called ACCOUNT/NAME; a user in root's account "

@@ -171,9 +171,10 @@ static struct buf *add_step(struct bucket_plan *plan, const char *sub)
     return &plan->steps[plan->count++].document;
 }
 
-static int plan_public(const struct bucket *b, bool on,
+static int plan_public(const struct bucket *b, const struct bucket_wishes *w,
                        struct bucket_plan *plan, struct err *err)
 {
+    bool on = w->public_read == WISH_ON;
     struct bucket_public now;
     char *policy;
     int rc = bucket_document(b, "policy", &policy, err);
@@ -185,9 +186,11 @@ static int plan_public(const struct bucket *b, bool on,
             err, ERR_DENIED,
             "--public-read: the bucket's public access block forbids it");
     }
-    if (rc == 0 && now.read.on != on) {
-        rc =
-            public_read_set(b->name, policy, on, add_step(plan, "policy"), err);
+    if (rc == 0 &&
+        (now.read.on != on || (on && !now.read.any_owner && !w->keeps_reach))) {
+        rc = public_read_set(b->name, policy,
+                             on ? PUBLIC_ALL_OBJECTS : PUBLIC_NOTHING,
+                             add_step(plan, "policy"), err);
         buf_str(&plan->warnings, on ? BUCKET_PUBLIC_WARNING : "");
     }
     plan->stays_public = rc == 0 && !on && now.read.otherwise;
@@ -341,8 +344,8 @@ static int plan_lock(const struct bucket *b, const struct bucket_wishes *w,
 /* S3 has no way to ask for a right. But a store checks the right before it
  * reads the document, so one that is malformed tells, and changes nothing.
  * Only deleting a policy takes another right than putting it. */
-static int check_right(const struct bucket *b, const struct bucket_step *step,
-                       struct err *err)
+int bucket_step_check(const struct bucket *b, const struct bucket_step *step,
+                      struct err *err)
 {
     return (step->document.len > 0 || strcmp(step->sub, "policy") != 0) &&
                    s3_client_put_document(b->client, b->name, NULL, NULL,
@@ -357,7 +360,7 @@ int bucket_plan_make(const struct bucket *b, const struct bucket_wishes *w,
     int rc = 0;
 
     if (w->public_read != WISH_KEEP) {
-        rc = plan_public(b, w->public_read == WISH_ON, plan, err);
+        rc = plan_public(b, w, plan, err);
     }
     if (rc == 0 && w->encryption != WISH_KEEP) {
         rc = plan_encryption(b, w, plan, err);
@@ -370,7 +373,7 @@ int bucket_plan_make(const struct bucket *b, const struct bucket_wishes *w,
     }
     /* The refusal of the very first change leaves nothing half done. */
     for (size_t i = !more; rc == 0 && !b->absent && i < plan->count; i++) {
-        rc = check_right(b, &plan->steps[i], err);
+        rc = bucket_step_check(b, &plan->steps[i], err);
     }
     return rc;
 }

@@ -36,6 +36,10 @@ struct bucket_wishes {
     enum wish versioning, object_lock, retention, encryption, public_read;
     struct bucket_lock lock; /* if @retention is WISH_ON */
     char kms_key[META_MASTER_NAME_MAX + 1];
+    /* Public reading that is on is not widened to the objects of other
+     * accounts. A file is applied unattended, and an upgrade must publish
+     * nothing. */
+    bool keeps_reach;
 };
 
 /* Returns ERR_BAD_INPUT for a bad value, or for options that contradict each
@@ -62,6 +66,9 @@ int bucket_wishes_check(const struct bucket *b, const struct bucket_wishes *w,
  * those of the plan. The caller frees @plan also after a failure. */
 int bucket_plan_make(const struct bucket *b, const struct bucket_wishes *w,
                      bool more, struct bucket_plan *plan, struct err *err);
+/* Returns ERR_DENIED if the caller may not take @step. It changes nothing. */
+int bucket_step_check(const struct bucket *b, const struct bucket_step *step,
+                      struct err *err);
 int bucket_plan_apply(const struct bucket *b, const struct bucket_plan *plan,
                       struct err *err);
 void bucket_plan_free(struct bucket_plan *plan);

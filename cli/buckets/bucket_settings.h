@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cli/buckets/public_read.h"
+#include "store/documents/public_read.h"
 #include "store/documents/s3_encryption.h"
 
 struct err;

@@ -19,6 +19,7 @@
 #include "policy/iam_check.h"
 #include "policy/pattern.h"
 #include "policy/s3_actions.h"
+#include "store/identity/principals.h"
 
 #define ACTIONS_MAX 512 /* there are about 400 rows */
 
@@ -370,11 +371,23 @@ static void keep_first(void *out, enum policy_lint kind, const char *text)
     }
 }
 
+static void keep_first_unknown(void *out,
+                               const struct principal_unknown *unknown)
+{
+    keep_first(out, LINT_IDLE, unknown->warning);
+}
+
 void policy_lint_reply(struct request *r, const void *p, size_t len)
 {
     struct buf text = {0};
 
     policy_lint(p, len, keep_first, &text);
+    /* A tenant must not learn who else exists. */
+    if (r->user != NULL && !r->user->confined) {
+        struct principals all = {.store = r->store};
+        principals_check(&all, p, len, keep_first_unknown, &text);
+        principals_free(&all);
+    }
     if (text.len > 0) {
         reply_header_text(r, "x-godwit-warning", (const char *)text.data);
     }

@@ -19,10 +19,13 @@
 #include "gateway/access/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/s3_class.h"
 #include "meta/meta.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/acl.h"
 #include "policy/iam_check.h"
+#include "store/documents/rules_json.h"
+#include "store/identity/principals.h"
 #include "store/identity/user_names.h"
 #include "store/keys/secret.h"
 #include "store/objects/bucket_rules.h"
@@ -96,6 +99,8 @@ static void put_settings(struct request *r, const struct meta_config *config)
     }
     put_lock(r, &config[META_CONFIG_OBJECT_LOCK]);
     put_or(r, "encryption", config[META_CONFIG_ENCRYPTION].value, "");
+    put_or(r, "cors", config[META_CONFIG_CORS].value, "");
+    put_or(r, "lifecycle", config[META_CONFIG_LIFECYCLE].value, "");
     put_or(r, "publicAccessBlock", config[META_CONFIG_PUBLIC_ACCESS].value, "");
     if (list->len == 0 ||
         (acl_decode(list->value, list->len, &acl, NULL) == 0 &&
@@ -104,6 +109,43 @@ static void put_settings(struct request *r, const struct meta_config *config)
     }
     acl_free(&acl);
     json_write_end(r->json);
+}
+
+static void put_unknown(void *json, const struct principal_unknown *unknown)
+{
+    json_write_object(json, NULL);
+    json_write_text(json, "user", unknown->user);
+    json_write_text(json, "warning", unknown->warning);
+    json_write_end(json);
+}
+
+static void put_unknown_principals(struct request *r)
+{
+    const struct json_node *policy = json_at(r->body, "bucket_policy");
+    struct principals all = {.store = r->store};
+
+    json_write_array(r->json, "unknown_principals");
+    if (policy != NULL) {
+        principals_check(&all, policy->raw, policy->raw_len, put_unknown,
+                         r->json);
+    }
+    json_write_end(r->json);
+    principals_free(&all);
+}
+
+/* Only the store knows its storage classes. */
+static int judge_lifecycle(struct request *r, struct err *err)
+{
+    const struct json_node *n = json_at(r->body, rules_json_lifecycle.sub);
+    struct buf rules = {0};
+    int rc =
+        n != NULL ? rules_json_read(&rules_json_lifecycle, n, &rules, err) : 0;
+
+    if (rc == 0 && rules.len > 0 && !s3_class_rules_fit(r, &rules)) {
+        rc = ADMIN_REPLIED;
+    }
+    buf_free(&rules);
+    return rc;
 }
 
 static int judge_bucket(struct request *r, const char *name, struct err *err)
@@ -123,6 +165,10 @@ static int judge_bucket(struct request *r, const char *name, struct err *err)
            "default");
     put_or(r, "document", b.config[META_CONFIG_STORE_POLICY].value, "");
     put_settings(r, b.config);
+    put_unknown_principals(r);
+    if (rc == 0) {
+        rc = judge_lifecycle(r, err);
+    }
     rc = rc == 0 && b.owner == NULL ? judge_birth(r, err) : rc;
     if (rc == 0 && compression != NULL && strcmp(compression, "default") != 0) {
         rc = bucket_compression_parse(compression, &compress, err);

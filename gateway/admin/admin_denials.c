@@ -1,7 +1,7 @@
 /* What `godwit status` says about the Denies in stored policies
- * (policy_lint.h).
- * New ones are looked for at a data folder's first start with this release, and
- * stay in DATA/new-denials until they were shown.
+ * (policy_lint.h), and its advice on access.
+ * New Denies are looked for at a data folder's first start with this release,
+ * and stay in DATA/new-denials until they were shown.
  */
 #include <pthread.h>
 #include <stdlib.h>
@@ -17,8 +17,10 @@
 #include "gateway/http/request.h"
 #include "meta/tables/users/meta_account.h"
 #include "meta/tables/users/meta_user.h"
+#include "store/documents/public_read.h"
 #include "store/identity/iam_record.h"
 #include "store/identity/key_terms.h"
+#include "store/identity/principals.h"
 #include "store/store.h"
 
 #define IDLE_BYTES 2048      /* about 20 lines, which are shown each time */
@@ -31,12 +33,16 @@ struct findings {
     size_t bytes_max, left_out;
     struct buf lines;                   /* each ends with '\n' */
     const char *holder, *name, *policy; /* that is being read */
+    /* Only the search for idle Denies has these: */
+    struct principals *everybody;
+    struct buf half_public; /* names of buckets, each with its NUL */
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards: */
 static struct findings idle = {.kind = LINT_IDLE_DENY, .bytes_max = IDLE_BYTES};
 static struct findings fresh = {.kind = LINT_NEW_DENY, .bytes_max = NEW_BYTES};
 static uint64_t searched, rest_until_ms; /* the revision of @idle, plus 1 */
+static struct buf advice;                /* lines, as old as @idle */
 static char *path;
 
 static void note(void *findings, enum policy_lint kind, const char *text)
@@ -58,10 +64,32 @@ static void note(void *findings, enum policy_lint kind, const char *text)
     free(line);
 }
 
+static void note_unknown(void *findings,
+                         const struct principal_unknown *unknown)
+{
+    note(findings, unknown->denied ? LINT_IDLE_DENY : LINT_IDLE,
+         unknown->warning);
+}
+
+static void note_public(struct findings *f, const char *bucket,
+                        const char *policy)
+{
+    struct public_read read;
+
+    if (f->everybody != NULL && f->everybody->account_count > 0 &&
+        public_read_of(bucket, policy, &read, &(struct err){{0}}) == 0 &&
+        read.on && !read.any_owner) {
+        buf_append(&f->half_public, bucket, strlen(bucket) + 1);
+    }
+}
+
 static void read_policy(struct findings *f, const char *name, const char *text)
 {
     f->policy = name;
     policy_lint(text, text != NULL ? strlen(text) : 0, note, f);
+    if (f->everybody != NULL && text != NULL) {
+        principals_check(f->everybody, text, strlen(text), note_unknown, f);
+    }
 }
 
 static void read_row(void *findings, const char *holder, const char *name,
@@ -77,6 +105,9 @@ static void read_row(void *findings, const char *holder, const char *name,
     if (strcmp(holder, META_HELD_BY_KEY) == 0) {
         key_terms_read(stored, &terms, &unused);
         read_policy(f, "", terms.policy);
+    } else if (strcmp(holder, "bucket") == 0) {
+        read_policy(f, "", stored);
+        note_public(f, name, stored);
     } else if (strchr(name, '/') == NULL) {
         read_policy(f, "", stored);
     } else if (iam_record_read(stored, strlen(stored), &r, &unused) == 0) {
@@ -104,6 +135,43 @@ static bool search(struct store *store, struct findings *f)
         buf_printf(&f->lines, "and %zu more\n", f->left_out);
     }
     return rc == 0;
+}
+
+static void advise_on_bucket(struct store *store, const char *name)
+{
+    struct access_bucket *b = NULL;
+
+    if (access_bucket(store, name, &b, NULL) == 0 &&
+        b->ownership != ACCESS_OWNER_ENFORCED &&
+        (b->block & ACCESS_RESTRICT) == 0) {
+        buf_printf(
+            &advice,
+            "bucket %s is public, except for what other accounts upload; to "
+            "publish that too, run godwit bucket set %s --public-read on\n",
+            name, name);
+    }
+    access_bucket_free(b);
+}
+
+/* Nothing else is read while the search holds a connection to the catalogue. */
+static bool search_idle(struct store *store)
+{
+    struct principals everybody = {.store = store};
+    struct buf *buckets = &idle.half_public;
+    bool done;
+
+    idle.everybody = &everybody;
+    done = principals_load(&everybody, NULL) == 0 && search(store, &idle);
+    idle.everybody = NULL;
+    buf_clear(&advice);
+    for (size_t at = 0; at < buckets->len && advice.len < IDLE_BYTES;) {
+        const char *name = (const char *)buckets->data + at;
+        advise_on_bucket(store, name);
+        at += strlen(name) + 1;
+    }
+    buf_free(buckets);
+    principals_free(&everybody);
+    return done;
 }
 
 /* If the file cannot be written, the next start names them again. */
@@ -136,10 +204,11 @@ void admin_denials_json(struct request *r)
     now_ms = clock_mono_ms();
     if (revision != searched && now_ms >= rest_until_ms &&
         atomic_load(&r->store->ready)) {
-        searched = search(r->store, &idle) ? revision : 0;
+        searched = search_idle(r->store) ? revision : 0;
         rest_until_ms = now_ms + (clock_mono_ms() - now_ms) / STEP_MS * REST_MS;
     }
     put_lines(r->json, "idle_denials", &idle.lines);
+    put_lines(r->json, "access_advice", &advice);
     put_lines(r->json, "new_denials", &fresh.lines);
     if (request_param(r, "shown") != NULL && fresh.lines.len > 0) {
         buf_clear(&fresh.lines);

@@ -27,6 +27,7 @@
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
 #include "store/identity/person_keys.h"
+#include "store/identity/principals.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
@@ -82,7 +83,7 @@ int admin_users(struct request *r, struct err *err)
     const char *name = request_param(r, "name");
     struct json_writer *w = r->json;
     struct meta_user *users = NULL;
-    char row[META_USER_MAX + 1] = "";
+    char row[META_USER_MAX + 1] = "", arn[ACCESS_ARN_MAX];
     const struct meta_span span = {row, "", name != NULL};
     size_t count = 0;
     int rc = name != NULL ? identities_find_user(r, name, row, err) : 0;
@@ -97,6 +98,9 @@ int admin_users(struct request *r, struct err *err)
             json_write_object(w, NULL);
             put_names(r, u->name, w);
             put_standing(r, u, w);
+            if (name != NULL && principals_arn(r->store, row, arn, NULL) == 0) {
+                json_write_text(w, "arn", arn);
+            }
             json_write_u64(w, "created_ms", u->created_ms);
             json_write_text(w, "policy", u->policy != NULL ? u->policy : "");
             json_write_end(w);

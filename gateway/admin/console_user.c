@@ -6,6 +6,9 @@
 
 #include "base/err.h"
 #include "base/json_write.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "gateway/access/identities.h"
 #include "gateway/access/own_keys.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
@@ -13,6 +16,8 @@
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "store/identity/access.h"
+#include "store/identity/principals.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 #define BUCKETS_AT_ONCE 1000 /* read from the catalogue in one query */
@@ -196,5 +201,94 @@ void console_show_buckets(struct request *r)
         }
     }
     usage_report_free(&list.usage);
+    request_done(r);
+}
+
+/* ---- principals ---- */
+
+/* A tenant finds only its own users, and learns nothing of anybody else. */
+static int resolve_in_account(struct request *r, const char *name,
+                              struct user_name *out, struct err *err)
+{
+    char *account =
+        mem_printf("%.*s/", (int)strcspn(r->user->name, "/"), r->user->name);
+    char *full =
+        mem_printf("%s%s", text_starts(name, account) ? "" : account, name);
+    int rc =
+        user_names_resolve(r->store, full, USER_NAMES_ACCOUNT_FIRST, out, err);
+
+    if (rc == ERR_NOT_FOUND || (rc == 0 && strcmp(out->row, full) != 0)) {
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "%.64s: your account has no such user; for an account, "
+                     "write " PRINCIPALS_SHORT_ARN "NAME",
+                     name);
+    }
+    free(full);
+    free(account);
+    return rc;
+}
+
+static int find_principal(struct request *r, const char *name,
+                          char arn[ACCESS_ARN_MAX], struct err *err)
+{
+    struct user_name found;
+    int rc;
+
+    if (text_starts(name,
+                    ACCESS_DEVICE_PREFIX)) { /* it may be enrolled later */
+        access_arn("", "user", "/", name, arn);
+        return 0;
+    }
+    rc = r->user->confined
+             ? resolve_in_account(r, name, &found, err)
+             : user_names_resolve(r->store, name, USER_NAMES_ACCOUNT_FIRST,
+                                  &found, err);
+    if (rc != 0) {
+        return rc;
+    }
+    /* That ARN holds root's access key. */
+    if (strcmp(found.row, META_ROOT_USER) == 0 && !r->user->root) {
+        return err_set(err, ERR_DENIED, "only root can name root");
+    }
+    rc = principals_arn(r->store, found.row, arn, err);
+    if (rc == 0 && found.namesake[0] != '\0') {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%s is ambiguous: write %s for the user, or %s for the account",
+            name, found.namesake, arn);
+    }
+    return rc;
+}
+
+static void reply_principal(struct request *r)
+{
+    char arn[ACCESS_ARN_MAX];
+    struct err err = {{0}};
+    struct json_writer w;
+    int rc = find_principal(r, request_param_text(r, "name"), arn, &err);
+
+    if (rc != 0) {
+        identities_reply_err(r, rc, &err);
+        return;
+    }
+    w = json_write_start(&r->reply_body);
+    json_write_text(&w, "arn", arn);
+    reply_json_finish(r, 200, &w);
+}
+
+void console_show_principal(struct request *r)
+{
+    const char *bucket = request_param_text(r, "bucket");
+
+    if (!admin_is_ready(r)) {
+        /* replied */
+    } else if (r->user != NULL && bucket[0] != '\0' &&
+               strlen(bucket) <= META_BUCKET_MAX &&
+               s3_may(r, "s3:PutBucketPolicy", bucket, NULL)) {
+        reply_principal(r);
+    } else {
+        reply_error(r, S3_AccessDenied,
+                    "you may not change this bucket's policy");
+    }
     request_done(r);
 }

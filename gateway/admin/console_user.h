@@ -1,9 +1,9 @@
 /* console_user.h: what the console shows to the user who is signed in.
  *
- * Both requests must be signed, but need no permission: they tell users only
+ * The requests must be signed, but need no permission: they tell users only
  * what they are allowed to use.
  *
- * Threads: as request.h. Both handlers run on a worker, after s3_authenticate,
+ * Threads: as request.h. The handlers run on a worker, after s3_authenticate,
  * and finish the request.
  */
 #ifndef GODWIT_GATEWAY_CONSOLE_USER_H
@@ -20,5 +20,10 @@ void console_show_permissions(struct request *r);
  * here: as on AWS, it needs s3:ListAllMyBuckets and shows only an account's own
  * buckets. */
 void console_show_buckets(struct request *r);
+
+/* GET /-/console/principal?bucket=NAME&name=USER: the "arn" of a user, for
+ * those who may put that bucket's policy. An unknown or ambiguous name is an
+ * error. */
+void console_show_principal(struct request *r);
 
 #endif

@@ -159,7 +159,9 @@ static enum s3_error take_rules(const struct s3_node *root, struct s3_cors *out,
         struct s3_cors_rule *rule = &out->rules[out->count++];
         enum s3_error e;
         if (take_rule(n, rule, err) != 0) {
-            return s3_config_malformed(err);
+            err_wrap(err, ERR_BAD_INPUT, "rule %zu is not well-formed",
+                     out->count);
+            return S3_MalformedXML;
         }
         e = check_rule(rule, err);
         if (e != S3_OK) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "meta/read/meta_internal.h"
+#include "meta/tables/users/meta_user.h"
 
 int meta_account_local(struct meta *m, const char *name,
                        struct meta_account *out, struct err *err)
@@ -54,6 +55,15 @@ int meta_accounts_undecided(struct meta *m, size_t max, struct buf *names,
 }
 
 /* JSON can also spell the word with escapes. */
+int meta_account_rows(struct meta *m, struct meta_user **out, size_t *count,
+                      struct err *err)
+{
+    struct query q = meta_query_as(
+        m, READ_LOCAL, err, SQL("SELECT name, created, policy FROM user"));
+
+    return QUERY_ROWS(q, meta_user_row, meta_user_drop, out, count);
+}
+
 int meta_account_denials(struct meta *m, bool all,
                          void (*fn)(void *arg, const char *holder,
                                     const char *name, const char *stored),
@@ -61,14 +71,14 @@ int meta_account_denials(struct meta *m, bool all,
 {
     struct query q = meta_query_as(
         m, READ_LOCAL, err,
-        SQL("SELECT * FROM (SELECT 'user', name, policy FROM user"
+        SQL("SELECT * FROM (SELECT 'user' AS holder, name, policy FROM user"
             " UNION ALL SELECT 'group', name, policy FROM user_group"
             " UNION ALL SELECT ?2, user, terms"
             " FROM key_terms JOIN access_key USING (id)"
             " UNION ALL SELECT 'bucket', name, value"
             " FROM bucket JOIN bucket_config ON bucket = id AND kind = ?1)"
             " WHERE instr(policy, 'Deny') OR instr(policy, '\\u00')"
-            " OR (?3 AND length(policy) > 0)",
+            " OR ((?3 OR holder = 'bucket') AND length(policy) > 0)",
             U64(META_CONFIG_POLICY), STRING(META_HELD_BY_KEY), U64(all)));
 
     while (query_next(&q)) {

@@ -9,6 +9,7 @@
 
 struct err;
 struct meta;
+struct meta_user;
 
 /* A name without a record gives ERR_NOT_FOUND, and zeros in @out. */
 int meta_account_local(struct meta *m, const char *name,
@@ -21,10 +22,14 @@ int meta_account_bucket(struct meta *m, const char *name,
 int meta_accounts_undecided(struct meta *m, size_t max, struct buf *names,
                             size_t *count, struct err *err);
 
+/* Like meta_users (meta_user.h), but from this server's copy. */
+int meta_account_rows(struct meta *m, struct meta_user **out, size_t *count,
+                      struct err *err);
+
 #define META_HELD_BY_KEY "a key of"
 /* Calls @fn for each stored policy, record or key's terms that may have a Deny,
- * or for @all of them. @holder is "user", "group", "bucket", or
- * META_HELD_BY_KEY with a user's name.
+ * or for @all of them, and for each bucket's policy. @holder is "user",
+ * "group", "bucket", or META_HELD_BY_KEY with a user's name.
  */
 int meta_account_denials(struct meta *m, bool all,
                          void (*fn)(void *arg, const char *holder,

@@ -11,6 +11,7 @@ import pytest
 from rig.access.minio_admin import Admin
 from rig.s3.s3http import S3, Signer
 from rig.server import Server
+from rig.util import eventually
 
 SECRET = "one-secret"
 
@@ -107,3 +108,66 @@ def test_a_new_password_ends_that_of_a_former_name(store):
     minio("PUT", "add-user", {"secretKey": "new-secret"}, accessKey="third")
     new = S3("127.0.0.1", store.port, "third", "new-secret")
     assert [who.get("photos", "a").status for who in (old, new, service)] == [403, 200, 200]
+
+
+def policy(bucket, effect, principal):
+    return {"Version": "2012-10-17", "Statement": [{"Effect": effect, "Principal": {"AWS": principal},
+                                                   "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{bucket}/*"}]}
+
+
+def put_policy(who, bucket, effect, principal):
+    reply = who.request("PUT", bucket, query={"policy": ""}, body=json.dumps(policy(bucket, effect, principal)).encode())
+    assert reply.status == 204, reply
+    return warning(reply)
+
+
+def principal(who, bucket, name):
+    return who.request("GET", path="/-/console/principal", query={"bucket": bucket, "name": name})
+
+
+def status_says(store, text, expected=True):
+    eventually(lambda: (text in store.cli("status", check=False).stdout.decode()) == expected, timeout=300)
+
+
+def test_a_deny_for_nobody_is_named(store, tmp_path):
+    shop, short = add(store, "user add shop --account root --attach readonly"), "arn:aws:iam:::user/shop"
+    arn = json.loads(principal(store.raw(), "photos", "shop").body)["arn"]
+    assert json.loads(store.cli("user", "show", "shop", "--json").stdout)["arn"] == arn
+    assert arn in put_policy(store.raw(), "photos", "Deny", short)
+    status_says(store, f'IDLE DENY  bucket photos, statement 1: the principal "{short}" names nobody')
+    assert put_policy(store.raw(), "photos", "Deny", arn) == "" and shop.get("photos", "a").status == 403
+    status_says(store, "names nobody", False)
+    warned = apply(store, tmp_path, {"users": {"shop2": {}}, "buckets": {
+        "photos": {"bucket_policy": policy("photos", "Deny", [arn + "2", arn + "3"])}}})
+    assert "shop3" in warned and "shop2" not in warned
+    said(store, "user add shop")
+    assert b"shop is ambiguous" in principal(store.raw(), "photos", "shop").body
+
+
+def test_a_tenant_learns_only_of_its_own_users(store):
+    tenant = add(store, "account add clinic")
+    said(store, "user add nurse --account clinic")
+    said(store, "user add secret --account root")
+    tenant.request("PUT", "scans")
+    assert [principal(tenant, "scans", name).status for name in ("nurse", "secret", "/secret", "root")] == [
+        200, 404, 404, 404]
+    assert principal(tenant, "photos", "nurse").status == principal(tenant, "missing", "nurse").status == 403
+    assert put_policy(tenant, "scans", "Deny", "arn:aws:iam:::user/nobody") == ""
+
+
+def test_only_turning_public_reading_on_publishes_the_uploads_of_other_accounts(store, tmp_path):
+    colleague = add(store, "user add designer --policy readwrite")
+    store.raw().request("PUT", "assets")
+    put_policy(store.raw(), "assets", "Allow", "*")  # as release 0.4.0 left it
+    colleague.put("assets", "logo")
+    for more in {}, {"bucket_policy": policy("assets", "Allow", "*")}:
+        apply(store, tmp_path, {"buckets": {"assets": {"public_read": "on", **more}}})
+        assert colleague.get("assets", "logo", sign=False).status == 403
+    status_says(store, "run godwit bucket set assets --public-read on")
+    for word, status in ("on", 200), ("off", 403):
+        said(store, f"bucket set assets --public-read {word}")
+        assert colleague.get("assets", "logo", sign=False).status == status
+        status_says(store, "--public-read", False)
+    apply(store, tmp_path, {"buckets": {"assets": {"public_read": "on"}}})
+    assert colleague.get("assets", "logo", sign=False).status == 200
+    assert colleague.put("assets", "icon", headers={"x-amz-acl": "public-read"}).status == 200

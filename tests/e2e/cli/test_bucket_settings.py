@@ -109,7 +109,7 @@ def test_public_reading_keeps_the_other_statements(server, s3, bucket):
         listed = others if isinstance(others, list) else [others]
         for _ in range(2):
             change(server, bucket, "--public-read", "on")
-            assert policy(s3, bucket)["Statement"] == [*listed, statement(bucket)]
+            assert policy(s3, bucket)["Statement"] == [*listed, statement(bucket, Sid="GodwitAnyOwner")]
         assert [anonymous(server, f"/{bucket}/{key}") for key in ("a", "secret")] == ["200", "403"]
         change(server, bucket, "--public-read", "off")
         assert policy(s3, bucket) == {"Version": "2012-10-17", "Id": "é\"", "Statement": listed}

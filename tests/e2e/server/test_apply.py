@@ -90,6 +90,15 @@ def test_the_page_works_as_it_stands(tmp_path):
         store.close()
 
 
+def test_the_file_in_the_place_of_an_mc_script_works(server, tmp_path):
+    (tmp_path / "web.secret").write_text(SECRET)
+    declared = json.loads(re.findall(r"```json\n(.*?)```", DOCS.texts["APPLY.md"], re.S)[1])
+    assert apply(server, tmp_path, declared).returncode == 0
+    assert server.client("web", SECRET).put_object(Bucket="media", Key="tmp/a")["Expiration"]
+    assert server.raw().get("media", "tmp/a", sign=False).status == 200
+    assert apply(server, tmp_path, declared).stdout == "no difference\n"
+
+
 def test_every_setting_is_applied_once_and_can_be_changed(server, tmp_path):
     server.cli("kms", "add", "declared")
     bucket = {"retention": "governance:30d", "kms_key": "declared", "public_read": True,
@@ -124,6 +133,30 @@ def test_every_setting_is_applied_once_and_can_be_changed(server, tmp_path):
         server.client("EVERYKEY", "second-secret-0123456789").put_object(Bucket="every", Key="a", Body=b"")
     assert asked(server, "policy", "show", "every") == bucket["policy"]
     assert "-secret-" not in server.log(10000) + server.cli("audit", "ls", "--json").stdout.decode()
+
+
+def test_cors_and_lifecycle_rules_are_put_once_and_removed(server, tmp_path):
+    cors = [{"AllowedOrigins": ["https://a.test"], "AllowedMethods": ["GET", "PUT"], "MaxAgeSeconds": 60}]
+    expiry = [{"ID": "<tmp>", "Status": "Enabled", "Expiration": {"Days": 7},
+               "Filter": {"And": {"Prefix": "tmp/", "Tags": [{"Key": "k", "Value": "v"}]}}}]
+    declared = {"buckets": {"ruled": {"cors": {"CORSRules": cors}, "lifecycle": {"Rules": expiry}}}}
+    s3 = server.client()
+    assert "objects that exist already" in apply(server, tmp_path, declared).stderr
+    assert s3.get_bucket_cors(Bucket="ruled")["CORSRules"] == cors
+    assert s3.get_bucket_lifecycle_configuration(Bucket="ruled")["Rules"] == expiry
+    assert apply(server, tmp_path, declared).stdout == "no difference\n"
+    expiry.clear()
+    assert apply(server, tmp_path, declared).stdout == "bucket ruled: lifecycle: remove all rules\n"
+    with refused(404):
+        s3.get_bucket_lifecycle_configuration(Bucket="ruled")
+
+
+@pytest.mark.parametrize("text, named", [("buckets:\n  a: {}\n", "like YAML"), ("{ // none\n}", "without comments"),
+                                         ("# ours\n{}", "without comments"), ('{"$schema": "http://a#b",}', "json: JSON: line")])
+def test_yaml_and_comments_are_named(tmp_path, text, named):
+    (tmp_path / "store.json").write_text(text)
+    done = run_godwit("apply", "store.json", "--data", "none", cwd=tmp_path)
+    assert done.returncode == 2 and named in done.stderr
 
 
 def test_a_file_whose_bucket_policy_denies_root_can_be_repeated_and_mended(server, tmp_path):
@@ -173,6 +206,10 @@ PUBLIC = allow("s3:GetObject", "arn:aws:s3:::blocked/*", Principal="*")
     ("buckets", "new", {"versioning": "off", "policy": rules("new", retention={"minimum": "1d"})},
      '"policy"', "needs versioning"),
     ("buckets", "new", {"bucket_policy": PUBLIC}, "Resource", "Resource"),
+    ("buckets", "new", {"cors": {"CORSRules": [{"AllowedOrigins": ["*"]}]}}, "cors", "AllowedMethod"),
+    ("buckets", "new", {"lifecycle": {"Rules": [{"Status": "Enabled", "Filter": {"Prefix": []}}]}}, "lifecycle", "Prefix"),
+    ("buckets", "new", {"lifecycle": {"Rules": [{"Status": "Enabled", "Filter": {}, "Transitions": [
+        {"Days": 1, "StorageClass": "COLD"}]}]}}, '"new"', "no class COLD"),
     ("buckets", "theirs", {}, "theirs", "another account"),
     ("buckets", "locked", {"versioning": "off"}, '"off"', "has Object Lock"),
     ("buckets", "locked", {"policy": rules("locked", retention={"minimum": "1d", "mode": "compliance"})},

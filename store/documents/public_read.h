@@ -6,8 +6,8 @@
  *
  * Pure functions. Threads: any.
  */
-#ifndef GODWIT_CLI_PUBLIC_READ_H
-#define GODWIT_CLI_PUBLIC_READ_H
+#ifndef GODWIT_STORE_PUBLIC_READ_H
+#define GODWIT_STORE_PUBLIC_READ_H
 
 #include <stdbool.h>
 
@@ -16,15 +16,23 @@ struct err;
 
 struct public_read {
     bool on;        /* the policy has the statement */
+    bool any_owner; /* with IAM_SID_ANY_OWNER (policy/iam.h) */
     bool otherwise; /* another statement allows everyone something */
 };
 
 int public_read_of(const char *bucket, const char *policy,
                    struct public_read *out, struct err *err);
 
-/* Writes @policy with or without the statement to the empty @out. All else
- * keeps its bytes. It writes nothing if no statement is left. */
-int public_read_set(const char *bucket, const char *policy, bool on,
-                    struct buf *out, struct err *err);
+enum public_reach {
+    PUBLIC_NOTHING,
+    PUBLIC_OWN_OBJECTS, /* as release 0.4.0 wrote the statement */
+    PUBLIC_ALL_OBJECTS,
+};
+
+/* Writes @policy to the empty @out, without the statement, or with one that has
+ * at least @reach. All else keeps its bytes. It writes nothing if no statement
+ * is left. */
+int public_read_set(const char *bucket, const char *policy,
+                    enum public_reach reach, struct buf *out, struct err *err);
 
 #endif

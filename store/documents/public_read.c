@@ -1,4 +1,4 @@
-#include "cli/buckets/public_read.h"
+#include "store/documents/public_read.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,6 @@
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
-#include "cli/frame/result.h"
 #include "policy/iam.h"
 
 #define EMPTY "{\"Version\":\"2012-10-17\"}"
@@ -38,9 +37,13 @@ static bool is_the_statement(const struct json_node *s, const char *bucket)
     return is;
 }
 
-static void put_statement(struct json_writer *w, const char *bucket)
+static void put_statement(struct json_writer *w, const char *bucket,
+                          enum public_reach reach)
 {
     json_write_object(w, NULL);
+    if (reach == PUBLIC_ALL_OBJECTS) {
+        json_write_text(w, "Sid", IAM_SID_ANY_OWNER);
+    }
     json_write_text(w, "Effect", "Allow");
     json_write_text(w, "Principal", "*");
     json_write_text(w, "Action", ACTION);
@@ -48,28 +51,43 @@ static void put_statement(struct json_writer *w, const char *bucket)
     json_write_end(w);
 }
 
-/* Writes the policy @root to @out, which is empty. Returns true if it had the
- * statement. */
-static bool rewrite(const struct json_node *root, const char *bucket, bool on,
-                    struct buf *out)
+static enum public_reach reach_of(const struct json_node *s, const char *bucket)
+{
+    if (!is_the_statement(s, bucket)) {
+        return PUBLIC_NOTHING;
+    }
+    return json_is_text(s, "Sid", IAM_SID_ANY_OWNER) ? PUBLIC_ALL_OBJECTS
+                                                     : PUBLIC_OWN_OBJECTS;
+}
+
+/* Writes the policy @root to @out, which is empty. Returns the reach that it
+ * had. */
+static enum public_reach rewrite(const struct json_node *root,
+                                 const char *bucket, enum public_reach reach,
+                                 struct buf *out)
 {
     const struct json_node *all = json_at(root, "Statement");
     struct json_writer w = json_write_start(out);
-    bool had = false, any = on;
+    enum public_reach had = PUBLIC_NOTHING;
+    bool on = reach != PUBLIC_NOTHING, any = on;
 
-    result_members(&w, root, "Statement");
+    for (const struct json_node *m = root->first; m != NULL; m = m->next) {
+        if (m != all) {
+            json_write_raw(&w, m->name, "%.*s", (int)m->raw_len, m->raw);
+        }
+    }
     json_write_array(&w, "Statement");
     for (const struct json_node *s = json_tree_first(all); s != NULL;
          s = json_tree_next(all, s)) {
-        bool is_it = is_the_statement(s, bucket);
-        had = had || is_it;
-        if (on || !is_it) {
+        enum public_reach own = reach_of(s, bucket);
+        had = own > had ? own : had;
+        if (on || own == PUBLIC_NOTHING) {
             json_write_raw(&w, NULL, "%.*s", (int)s->raw_len, s->raw);
             any = true;
         }
     }
-    if (on && !had) {
-        put_statement(&w, bucket);
+    if (had < reach) {
+        put_statement(&w, bucket, reach);
     }
     json_write_finish(&w);
     if (!any) {
@@ -78,8 +96,8 @@ static bool rewrite(const struct json_node *root, const char *bucket, bool on,
     return had;
 }
 
-static int edit(const char *bucket, const char *policy, bool on, bool *had,
-                struct buf *out, struct err *err)
+static int edit(const char *bucket, const char *policy, enum public_reach reach,
+                enum public_reach *had, struct buf *out, struct err *err)
 {
     const char *text = policy != NULL ? policy : EMPTY;
     struct json_tree *tree = NULL;
@@ -89,7 +107,7 @@ static int edit(const char *bucket, const char *policy, bool on, bool *had,
         rc = err_set(err, ERR_CORRUPT, "it is not an object");
     }
     if (rc == 0) {
-        *had = rewrite(json_tree_root(tree), bucket, on, out);
+        *had = rewrite(json_tree_root(tree), bucket, reach, out);
     }
     json_tree_free(tree);
     return rc == 0 ? 0 : err_wrap(err, ERR_CORRUPT, "the bucket's policy");
@@ -100,8 +118,11 @@ int public_read_of(const char *bucket, const char *policy,
 {
     struct iam_policy *others = NULL;
     struct buf rest = {0};
-    int rc = edit(bucket, policy, false, &out->on, &rest, err);
+    enum public_reach had = PUBLIC_NOTHING;
+    int rc = edit(bucket, policy, PUBLIC_NOTHING, &had, &rest, err);
 
+    out->on = had != PUBLIC_NOTHING;
+    out->any_owner = had == PUBLIC_ALL_OBJECTS;
     if (rc == 0 && rest.len > 0) {
         rc = iam_read(IAM_RESOURCE, bucket, rest.data, rest.len, &others, err);
     }
@@ -111,12 +132,12 @@ int public_read_of(const char *bucket, const char *policy,
     return rc;
 }
 
-int public_read_set(const char *bucket, const char *policy, bool on,
-                    struct buf *out, struct err *err)
+int public_read_set(const char *bucket, const char *policy,
+                    enum public_reach reach, struct buf *out, struct err *err)
 {
     struct iam_policy *checked = NULL;
-    bool had;
-    int rc = edit(bucket, policy, on, &had, out, err);
+    enum public_reach had;
+    int rc = edit(bucket, policy, reach, &had, out, err);
 
     if (rc == 0 && out->len > 0 &&
         iam_read_new(bucket, (struct iam_text){NULL, 0, NULL},
