@@ -20,6 +20,7 @@ import { ask, button, changed, Declined, h, hint, panel, say, small, table, told
  * @property {(rule: Rule) => unknown[]} cells
  * @property {(rule?: Rule) => unknown} fields or a promise of them; null if the form cannot
  *   express the rule
+ * @property {(form: Form) => Promise<Form>} [resolve] asks the server what the form means
  * @property {(form: Form, old?: Rule) => Rule | Rule[]} build throws if the form is incomplete
  * @property {(rules: Rule[], before: Rule[], document: string) => Promise<Review> | Review} review
  * @property {(document: string) => Promise<unknown>} save "" removes the document
@@ -55,7 +56,8 @@ export function editor(kind, current) {
   const edit = async (/** @type {Rule | undefined} */ old) => {
     const body = await kind.fields(old);
     return !body ? raw() : ask({ title: `${old ? "Edit" : "Add a"} ${noun}`, verb: "Review", body,
-      act: (/** @type {Form} */ form) => {
+      act: async (/** @type {Form} */ typed) => {
+        const form = await kind.resolve?.(typed) ?? typed;
         const made = /** @type {Rule[]} */ ([kind.build(form, old)].flat());
         return commit(kind.write(old ? rules.flatMap((r) => r === old ? made : [r])
           : [...rules, ...made]));

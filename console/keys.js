@@ -6,7 +6,8 @@ import { ask, button, changed, choice, command, empty, field, filtered, h, head,
 import { time } from "./format.js";
 import { nameOf } from "./users.js";
 
-export const showKey = (made) => ask({ title: `Access key for ${made.name}`, body: [
+export const showKey = (made) => ask({ title: `Access key for ${nameOf(made.name).name}`, body: [
+  made.name_warning && h("p", { class: "warn" }, `Note that ${made.name_warning}.`),
   h("p", {}, "Copy the secret key now. It is not shown again."),
   h("h3", {}, "Access key"), command(made.access_key),
   h("h3", {}, "Secret key"), command(made.secret_key)] });

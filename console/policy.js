@@ -1,5 +1,6 @@
 // IAM policies of buckets, users and groups: in words, in a form, and as JSON.
 
+import { admin } from "./api.js";
 import { bucketsField, namesIn } from "./bucket_fields.js";
 import { difference, editor, onlyIn, parseJson } from "./document.js";
 import { badge, card, choice, field, h, hint, table } from "./dom.js";
@@ -7,7 +8,8 @@ import { badge, card, choice, field, h, hint, table } from "./dom.js";
 /** @typedef {Record<string, any>} Statement @typedef {Record<string, string>} Form */
 
 const S3 = "arn:aws:s3:::";
-const USER = "arn:aws:iam:::user/";
+const ANY_OWNER = "GodwitAnyOwner"; // as a Sid, it also covers the objects of other accounts
+const IS_EXACT = /^(arn:|\*$)/; // a principal that is no name
 const READ = ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"];
 const LIST = ["s3:ListBucket", "s3:ListBucketVersions", "s3:GetBucketLocation"];
 const WRITE = ["s3:PutObject", "s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"];
@@ -29,6 +31,8 @@ const PHRASES = new Map([["*", "Do everything"], [String(LIST.slice(0, 2)), "Lis
 
 /** @param {unknown} value @returns {any[]} */
 const listOf = (value) => [value ?? []].flat();
+/** @param {string} arn */
+const lastOf = (arn) => arn.slice(arn.lastIndexOf("/") + 1);
 /** @param {Statement[]} Statement */
 export const policyOf = (Statement) =>
   JSON.stringify({ Version: "2012-10-17", Statement }, null, 2);
@@ -47,7 +51,9 @@ const levelOf = (s) => Object.keys(LEVELS)
 
 /** @param {Statement} s */
 const who = (s) => either(s, "Principal", (p) => principals(p)
-  .map((name) => name === "*" ? "Anyone" : String(name).replace(USER, "")).join(", "));
+  .map((name) => name === "*" ? "Anyone" : String(name)
+    .replace(/^arn:aws:iam:::user\/([^/]+)$/, "Account $1")
+    .replace(/^arn:aws:iam::(\d+):user\/(.+)/, "$2 (in account $1)")).join(", "));
 /** @param {Statement} s */
 const phraseOf = (s) => levelOf(s) ?? PHRASES.get(String(listOf(s.Action)));
 /** @param {Statement} s */
@@ -66,37 +72,46 @@ const COLUMNS = [["Effect"], ["Actions", "long"], ["Resources", "long"]];
 /** @param {Statement} s */
 const cells = (s) => [badge(s.Effect === "Deny" ? "bad" : "good", s.Effect), what(s), where(s)];
 
-// The IAM API creates users and groups named ACCOUNT/NAME, or /NAME in root's account. In place
-// of a policy they have a record of several policies.
+// Users and their groups are named ACCOUNT/NAME, or /NAME in root's account. In place of a policy
+// they have a record of several, of which the console edits the one called "default".
 export const isOfAccount = (name) => name.includes("/");
 
-/**
- * A summary for a table.
- * @param {string} policy
- * @param {string} none
- */
-export function summary(policy, none) {
-  if (!policy) return none;
-  const { Statement, policies, attached } = JSON.parse(policy);
-  return Statement ? listOf(Statement).map((s) =>
-    `${s.Effect === "Deny" ? "Denied: " : ""}${what(s)} (${where(s)})`).join("; ")
-    : [...Object.keys(policies ?? {}), ...Object.keys(attached ?? {})]
-      .map((name) => name.split("/").pop()).join(", ") || "None";
+/** @param {{ name: string, policy: string }} holder */
+export function policiesOf({ name, policy }) {
+  if (!isOfAccount(name)) return { own: policy, inline: {}, attached: [] };
+  const record = JSON.parse(policy);
+  const { default: own = "", ...inline } = record.policies ?? {};
+  const attached = Object.keys(record.attached ?? {});
+  return name.includes("/role:") ? { own: "", inline: record.policies ?? {}, attached }
+    : { own, inline, attached };
 }
 
 /**
- * The policies of a user or group that the IAM API manages.
- * @param {string} record
+ * A summary for a table.
+ * @param {{ name: string, policy: string }} holder
+ * @param {string} none
  */
-export function managedPolicies(record) {
-  const { policies = {}, attached = {} } = JSON.parse(record);
-  const rows = [...Object.entries(policies).flatMap(([name, policy]) =>
-    listOf(JSON.parse(policy).Statement).map((s) => [name, ...cells(s)])),
-  ...Object.keys(attached).map((arn) => [arn.split("/").pop(), "", "Managed policy", arn])];
+export function summary(holder, none) {
+  const { own, inline, attached } = policiesOf(holder);
+  return [...listOf(JSON.parse(own || "{}").Statement).map((s) =>
+    `${s.Effect === "Deny" ? "Denied: " : ""}${what(s)} (${where(s)})`),
+  ...[...Object.keys(inline), ...attached].map(lastOf)].join("; ") || none;
+}
 
-  return card("Permissions",
-    hint("The IAM API manages these policies. Change them with ", h("code", {}, "aws iam"), "."),
-    rows.length > 0 ? table("Policies", [["Policy"], ...COLUMNS], rows) : h("p", {}, "None."));
+/**
+ * The policies that apply besides the own one.
+ * @param {{ name: string, policy: string }} holder
+ * @param {(arn: string, name: string) => unknown} [detach] gives the button for an attached policy
+ */
+export function otherPolicies(holder, detach) {
+  const { inline, attached } = policiesOf(holder);
+  const rows = [...Object.entries(inline).flatMap(([name, policy]) =>
+    listOf(JSON.parse(policy).Statement).map((s) => [name, ...cells(s), ""])),
+  ...attached.map((arn) => [lastOf(arn), "", "Managed policy", arn, detach?.(arn, lastOf(arn))])];
+
+  return rows.length > 0 && card("IAM policies",
+    hint("All of these apply. Change them with ", h("code", {}, "aws iam"), "."),
+    table("Policies", [["Policy"], ...COLUMNS, ["", "do"]], rows));
 }
 
 // ---- the form ----
@@ -117,13 +132,25 @@ export function statements(level, buckets, prefix = "") {
     Condition: { StringLike: { "s3:prefix": `${prefix}*` } } }];
 }
 
+/**
+ * Only the server knows whom a name means. It refuses one that is unknown or ambiguous.
+ * @param {Form} form @param {string} bucket
+ */
+async function resolve(form, bucket) {
+  const arns = await Promise.all(namesIn(form.users).map(async (name) => IS_EXACT.test(name)
+    ? name : (await admin("GET", "console/principal", { bucket, name })).arn));
+  return { ...form, users: arns.join(", ") };
+}
+
 /** @param {Form} form @param {Statement} [old] @param {string} [bucket] of a bucket policy */
 function build({ effect, users, level, buckets, prefix }, old, bucket) {
   const names = namesIn(users ?? "");
-  const Principal = bucket && (names.includes("*") ? "*"
-    : { AWS: names.map((name) => name.startsWith("arn:") ? name : USER + name) });
+  const Principal = bucket && (names.includes("*") ? "*" : { AWS: names });
+  const opens = effect === "Allow" && Principal === "*";
+  const ownSid = old?.Sid === ANY_OWNER ? undefined : old?.Sid;
+  const Sid = ownSid ?? (opens ? ANY_OWNER : undefined);
   return statements(level, bucket ? [bucket] : namesIn(buckets), prefix).map((s, i) =>
-    ({ Sid: i === 0 ? old?.Sid : undefined, ...s, Effect: effect, Principal }));
+    ({ Sid: i === 0 ? Sid : undefined, ...s, Effect: effect, Principal }));
 }
 
 /**
@@ -134,7 +161,7 @@ function build({ effect, users, level, buckets, prefix }, old, bucket) {
 function formOf(s) {
   const paths = listOf(s.Resource).map((name) => /^arn:aws:s3:::([^/]+)\/(.*)\*$/.exec(name));
   return { effect: s.Effect, level: levelOf(s) ?? "",
-    users: principals(s.Principal).map((name) => name.replace(USER, "")).join(", "),
+    users: principals(s.Principal).join(", "),
     buckets: paths.flatMap((path) => path ? [path[1]] : []).join(", "),
     prefix: paths.find(Boolean)?.[2] ?? "" };
 }
@@ -146,7 +173,8 @@ function formOf(s) {
  */
 function fitsForm(s, bucket) {
   try {
-    return build(formOf(s), s, bucket).map(describe).join() === describe(s);
+    return principals(s.Principal).every((name) => IS_EXACT.test(name)) &&
+      build(formOf(s), s, bucket).map(describe).join() === describe(s);
   } catch {
     return false;
   }
@@ -197,6 +225,7 @@ export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(curren
   about: "The bucket policy gives other users or the public access to this bucket.",
   columns: [["Users"], ...COLUMNS], cells: (s) => [who(s), ...cells(s)],
   fields: (old) => fields(old, bucket), build: (form, old) => build(form, old, bucket),
+  resolve: (form) => resolve(form, bucket),
   review: (rules, before) => {
     const denials = onlyIn(before, rules, describe).filter((s) => s.Effect === "Deny");
     const opened = (denials.length > 0 ? rules : onlyIn(rules, before, describe)).filter(isPublic);

@@ -1,16 +1,18 @@
-// Users and groups in one list, whether the admin API or the IAM API created them.
+// Users, groups and accounts in one list.
 
 import { admin, adminMaybe } from "./api.js";
 import { bucketsField, namesIn } from "./bucket_fields.js";
 import { ask, button, choice, crumbs, empty, field, filtered, h, head, hint, icon,
-  pageOf, panel, sure, told } from "./dom.js";
+  pageOf, panel, small, sure, told } from "./dom.js";
 import { some, time } from "./format.js";
 import * as groups from "./groups.js";
 import { addKey, keyTable, showKey } from "./keys.js";
-import { identityPolicy, isOfAccount, LEVELS, managedPolicies, policyOf, statements,
+import { identityPolicy, isOfAccount, LEVELS, otherPolicies, policiesOf, policyOf, statements,
   summary } from "./policy.js";
 
 const OWN = "create buckets and use the buckets that they own";
+/** @type {Record<string, string>} */
+const TYPES = { user: "User", role: "Role", tenant: "Tenant" };
 /** @type {Record<string, string[]>} Choices that concern no particular bucket. */
 const ROLES = {
   "See the state of the cluster": ["godwit:Status", "godwit:AdminDevices", "godwit:AdminExplain"],
@@ -23,33 +25,51 @@ const ROLES = {
  */
 export function nameOf(full) {
   const [, account, kind, name] = /^(?:(.*?)\/)?(?:(role|policy|provider):)?(.*)$/.exec(full);
-  return { name, kind, source: account === undefined ? "Console or CLI"
-    : `IAM API, account ${account || "root"}` };
+  return { name, kind, account: account === "" ? "root" : account };
 }
+
+export const nameField = () =>
+  field("Name", h("input", { name: "name", required: true, maxlength: 64, autocomplete: "off" }));
+
+/**
+ * The server would only warn of a namesake, when it is too late.
+ * @param {Record<string, string | undefined>} asked
+ */
+async function create(asked) {
+  const { users = [] } = await adminMaybe("AdminUsers", "users", {}) ?? {};
+  if (["root", ...users.map((u) => u.name.replace(/^\//, ""))].includes(asked.name)) {
+    throw new Error(`A user or account is already called ${asked.name}.`);
+  }
+  return admin("POST", "users", { unique: "" }, { body: JSON.stringify(asked) });
+}
+
+async function welcome(made) {
+  if (!made) return;
+  await showKey(made);
+  location.hash = pageOf("users", made.name);
+}
+
+const addTenant = () => ask({ title: "Create a tenant", verb: "Create",
+  body: [hint("A tenant has its own buckets and users, and cannot see yours."), nameField()],
+  act: ({ name }) => create({ name, kind: "tenant" }) }).then(welcome);
 
 async function add() {
   const buckets = await bucketsField();
-  const may = choice("may", [["", "Create and use their own buckets"], ...Object.keys(LEVELS),
+  const may = choice("may", [["", "None yet"], ...Object.keys(LEVELS),
     ...Object.keys(ROLES)]);
   const update = () => {
     buckets.disabled = buckets.hidden = !LEVELS[may.value];
   };
   may.addEventListener("change", update);
   update();
-  const made = await ask({
+  await ask({
     title: "Create a user", verb: "Create",
-    body: [
-      field("Name", h("input", { name: "name", required: true, maxlength: 64,
-        autocomplete: "off" })),
-      field("Permissions", may, "You can change them later."), buckets],
-    act: (form) => admin("POST", "users", {}, { body: JSON.stringify({ name: form.name,
+    body: [nameField(), field("Permissions", may, "You can change them later."), buckets],
+    act: (form) => create({ name: form.name, account: "root",
       policy: form.may === "" ? undefined : policyOf(LEVELS[form.may]
         ? statements(form.may, namesIn(form.buckets))
-        : [{ Effect: "Allow", Action: ROLES[form.may], Resource: "*" }]) }) }),
-  });
-  if (!made) return;
-  await showKey(made);
-  location.hash = pageOf("users", made.name);
+        : [{ Effect: "Allow", Action: ROLES[form.may], Resource: "*" }]) }),
+  }).then(welcome);
 }
 
 /** @param {{ name: string, members: string[] }[]} all @param {string} user */
@@ -65,28 +85,40 @@ async function load(signal) {
     groups: more?.groups ?? [] };
 }
 
+function permissions(user) {
+  const update = (change) => admin("POST", "users", { update: "" },
+    { body: JSON.stringify({ name: user.name, ...change }) });
+  const save = (policy) => update({ policy });
+
+  if (user.kind === "role") return otherPolicies(user);
+  if (!isOfAccount(user.name)) {
+    return identityPolicy(user.policy, `Accounts without a policy can ${OWN}. A policy ${
+      user.kind === "tenant" ? "only restricts a tenant" : "replaces this default"}.`, save, OWN);
+  }
+  return [identityPolicy(policiesOf(user).own, "A user may do only what a policy allows.", save),
+    otherPolicies(user, (arn, name) => small("Detach", name, () => sure("Detach", name,
+      "The policy no longer applies to this user.", () => update({ detach: arn }))))];
+}
+
 async function one(full, signal) {
   const [all, keys] = await Promise.all([load(signal),
     adminMaybe("AdminKeys", "keys", { user: full }, signal)]);
   const user = all.users.find((u) => u.name === full);
-  const { name, kind, source } = nameOf(full);
+  const { name, kind, account } = nameOf(full);
   const member = groupsOf(all.groups, full);
   if (!user) throw new Error(`There is no user ${name}`);
 
   return { title: name, content: [
     crumbs(["Users and groups", "#/users"], [name]),
-    head(name, button(`Delete ${kind ?? "user"}`, () => sure("Delete", name,
+    head(name, button(`Delete ${user.kind === "tenant" ? "tenant" : kind ?? "user"}`, () => sure("Delete", name,
       "Its access keys and sessions stop working at once.",
       () => admin("DELETE", "users", { name: full }), "#/users"))),
-    hint(`Created ${time(user.created_ms)} (${source}).`,
+    hint(`Created ${time(user.created_ms)}`, account ? ` in the account ${account}.` : ".",
       member.length > 0 && [" Member of ", member, "."]),
     keys && !kind && panel("Access keys",
       button("Create access key", () => addKey(full).catch(told), "small"),
       keys.keys.length > 0 ? keyTable(keys.keys) : hint(`${name} has no key and cannot sign in.`)),
-    isOfAccount(full) ? managedPolicies(user.policy) : identityPolicy(user.policy,
-      `A user without a policy can ${OWN}. A policy replaces this default.`,
-      (policy) => admin("POST", "users", { update: "" },
-        { body: JSON.stringify({ name: full, policy }) }), OWN),
+    permissions(user),
   ] };
 }
 
@@ -94,21 +126,22 @@ export async function show([name], signal) {
   if (name) return one(name, signal);
   const all = await load(signal);
   const row = (page, x, type, related, none) => {
-    const { name, kind, source } = nameOf(x.name);
+    const { name, account } = nameOf(x.name);
     return { name, cells: [h("a", { href: pageOf(page, x.name), class: "main" }, icon(page), name),
-      kind ? "Role" : type, summary(x.policy, none), related, source] };
+      type, summary(x, none), related, account ?? ""] };
   };
   const rows = [
-    ...all.users.map((u) => row("users", u, "User", groupsOf(all.groups, u.name), "Own buckets")),
+    ...all.users.map((u) => row("users", u, TYPES[u.kind] ?? "Colleague",
+      groupsOf(all.groups, u.name), isOfAccount(u.name) ? "None" : "Own buckets")),
     ...all.groups.map((g) => row("groups", g, "Group", some(g.members.length, "member"), "None")),
   ].sort((a, b) => a.name.localeCompare(b.name));
 
   return { title: "Users and groups", content: [
-    head("Users and groups", button("Create group", groups.add),
-      button("Create user", add, "primary")),
+    head("Users and groups", button("Create tenant", addTenant),
+      button("Create group", groups.add), button("Create user", add, "primary")),
     rows.length > 0
       ? filtered("Users and groups", [["Name"], ["Type"], ["Permissions", "long"], ["Membership"],
-        ["Created with", "side"]], rows)
+        ["Account", "side"]], rows)
       : empty("No users besides root", h("p", {},
         "Create a user for each program and person, with only the permissions that they need.")),
   ] };

@@ -393,19 +393,15 @@ def test_operate_day_by_day(machines):
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
         json.dump({"Version": "2012-10-17", "Statement": [
             {"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}, f)
-    alice = op("godwit user add alice")
     m.sh("echo secret-of-ci > secret")
     op("godwit user add ci", {"--access-key K": "--access-key KEYOFTHECI"})
     m.sh("AWS_ACCESS_KEY_ID=KEYOFTHECI AWS_SECRET_ACCESS_KEY=secret-of-ci "
          "godwit cat s3://bucket/key | cmp - file")  # by its policy
-    assert row(op("godwit user show alice"), "canonical") == row(alice, "canonical")
-    op("godwit user rm alice")
-    assert "alice" not in m.sh("godwit user ls")
-    op("godwit group add readers --policy")
-    op("godwit group add readers ci")
-    assert row(op("godwit group ls"), "readers") == ["own", "ci"]
-    op("godwit group rm readers ci")
-    assert row(m.sh("godwit group ls"), "readers") == ["own"]
+    op("godwit group add /readers --policy")
+    op("godwit group add /readers ci")
+    assert row(op("godwit group ls"), "/readers") == ["own", "/ci"]
+    m.sh("godwit group rm /readers ci")
+    assert row(m.sh("godwit group ls"), "/readers") == ["own"]
     # Audit.
     key = re.search(r"[0-9a-f]{64}", op("godwit audit level --data")).group(0)
     op("godwit audit level all --keep 365d")

@@ -34,10 +34,6 @@ EXPECTED = [
           ".* erased version is served|an acknowledged version is gone",
           "; backup.*; correct_person.*; erase by=person.*; restore[^;]*$"),
 
-    # The bucket's rules, and users' rights.
-    Entry("A public bucket hides the uploads of a colleague.",
-          "a public bucket hides an object", "; put_as_user kind=colleague"),
-
     # Remotes and replication.
     Entry("An erasure misses the replicas of versions that were deleted earlier.",
           "a receipt confirms the replicas, but that of a deleted version|"

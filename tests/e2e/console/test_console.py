@@ -622,8 +622,38 @@ def test_a_user_of_two_buckets_sees_these_two_and_opens_a_folder_by_name(page, s
         page.run("sessionStorage.clear()")
 
 
+def test_a_deny_binds_the_user_that_it_names(page, store):
+    store.client().create_bucket(Bucket="denied")
+    made = json.loads(store.cli("user", "add", "shop", "--account", "root", "--attach", "readonly", "--json").stdout)
+    page.go("#/bucket/denied")
+    page.press("Add permission")
+    page.choose(effect="Deny")
+    page.fill(users="shpo")
+    page.press("Review")
+    page.sees("shpo: there is no such user", "dialog")
+    page.heard_refusal(404)
+    page.fill(users="shop")
+    page.save()
+    assert store.cli("access", "can", made["access_key"], "s3:ListBucket", "s3://denied",
+                     check=False).stdout.startswith(b"no")
+    page.go("#/users")
+    page.press("Create tenant")
+    page.fill(name="shop")
+    page.press("Create")
+    page.sees("already called shop", "dialog")
+    page.fill(name="lab")
+    page.press("Create")
+    page.press("Close")
+    page.sees("only restricts a tenant")
+    page.go("#/users/%2Fshop")
+    page.press("Detach readonly")
+    page.press("Detach")
+    page.settled()
+    assert b"readonly" not in store.cli("user", "show", "shop").stdout
+
+
 def test_a_group_gives_its_members_a_policy(page, store):
-    store.cli("user", "add", "eve")
+    store.cli("user", "add", "eve", "--account", "root")
     page.go("#/users")
     page.press("Create group")
     page.fill(name="readers")
@@ -639,11 +669,11 @@ def test_a_group_gives_its_members_a_policy(page, store):
     page.press("Add permission")
     page.press("All buckets, also future ones", "label")
     page.save()
-    shown = store.cli("group", "show", "readers").stdout
+    shown = store.cli("group", "show", "/readers").stdout
     assert b"eve" in shown and b"s3:ListBucket" in shown
     page.go("#/users")
     assert {"eve", "readers"} <= set(names_shown(page))
-    page.go("#/groups/readers")
+    page.go("#/groups/%2Freaders")
     page.press("Delete group")
     page.press("Delete")
     page.sees("Users and groups", "h1")
@@ -659,7 +689,7 @@ def test_whom_the_iam_api_made_is_shown(page, store):
         {"Version": "2012-10-17", "Statement": [
             {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}))
     page.go("#/users")
-    page.sees("robot\tUser\tlook\t\tIAM API, account root", "table")
+    page.sees("robot\tUser\tlook\t\troot", "table")
     page.press("robot")
     page.sees("Download objects")
     iam.delete_user_policy(UserName="robot", PolicyName="look")

@@ -1,10 +1,12 @@
 """Users, their keys and their rights. Every secret that was ever issued is tried after each step."""
 import dataclasses
+import json
 
 from model.ledger import BUCKET, KEYS, Secret
 from model.machines import iam_policy, succeeded
-from model.rules import Fault, Rule, begin, check, need, step
+from model.rules import Fault, Rule, begin, check, need, prepare, step
 from model.subjects.objects import write
+from rig.access import sealed_body
 
 KINDS = ("member", "colleague")  # of root's account, or with an account of their own
 GROUP = "uploaders"
@@ -16,6 +18,11 @@ class User:
     spelled: str  # as commands take it
     granted: bool = False
     in_group: bool = False
+
+
+@prepare
+def serve_minios_api(w, server):
+    server.options["minio-admin"] = "true"
 
 
 @begin
@@ -57,6 +64,63 @@ def add_user(w, kind):
     name = w.ledger.name(kind)
     w.rights[kind] = User(name, f"/{name}" if kind == "member" else name)
     issue(w, w.rights[kind], f"user add {name}" + " --account root" * (kind == "member"))
+
+
+def add_by_apply(w, name, secret):
+    key = {"access_key": name, "secret_key_file": w.shell.write("user.secret", secret)}
+    w.store.order("apply " + w.shell.write("user.json", {"users": {name: {"keys": [key]}}}))
+
+
+def add_by_console(w, name, secret):
+    w.store.send("POST", "-/users", {"unique": ""},
+                 body=json.dumps({"name": name, "account": "root", "access_key": name, "secret_key": secret}))
+
+
+def add_by_iam(w, name, secret):
+    w.store.send("POST", "", headers={"content-type": "application/x-www-form-urlencoded"}, service="iam",
+                 body=f"Action=CreateUser&Version=2010-05-08&UserName={name}")
+    w.store.order(f"key add {name} --access-key {name} --secret-key {secret}")
+
+
+def add_by_mc(w, name, secret):
+    """It sends what mc does, so that the step needs no peer."""
+    w.shell.note(f"mc admin user add store {name} {secret}",
+                 {"MC_HOST_store": w.store.url.replace("//", f"//{':'.join(w.store.keys)}@")})
+    body = sealed_body.seal(w.store.keys[1], json.dumps({"secretKey": secret}).encode())
+    reply = w.store.request("PUT", "minio/admin/v3/add-user", {"accessKey": name}, body=body)
+    if not succeeded(reply):
+        raise Fault(Rule.CALM, "mc admin user add is refused", reply.body)
+
+
+WAYS = {"apply": add_by_apply, "console": add_by_console, "iam": add_by_iam, "mc": add_by_mc}
+
+
+@step(weight=5, way=tuple(WAYS))
+def add_member(w, way):
+    """The subject `migration` has the last way in."""
+    need(not secrets_of(w, "member"))
+    name, secret = w.ledger.name("member"), w.ledger.name("secret-of-the-key-")
+    WAYS[way](w, name, secret)
+    w.rights["member"] = User(name, f"/{name}")
+    w.ledger.secrets.append(Secret(name, (name, secret)))
+
+
+@step(weight=2, kind=KINDS)
+def deny_by_name(w, kind):
+    """Saves a Deny as the console does, tries it, and puts the earlier policy back."""
+    user, query = user_of(w, kind), {"policy": ""}
+    need(user.granted and not w.troubles)
+    earlier = w.store.get(BUCKET, query)
+    found = w.store.send("GET", "-/console/principal", {"bucket": BUCKET, "name": user.name})
+    w.store.send("PUT", BUCKET, query, body=json.dumps({"Statement": [{
+        "Effect": "Deny", "Principal": {"AWS": json.loads(found.body)["arn"]},
+        "Action": "s3:GetBucketLocation", "Resource": f"arn:aws:s3:::{BUCKET}"}]}))
+    if succeeded(w.store.get(BUCKET, {"location": ""}, secrets_of(w, kind)[0].keys)):
+        w.report(Fault(Rule.TRUE, "a Deny misses the user that it names", user.name))
+    if succeeded(earlier):
+        w.store.send("PUT", BUCKET, query, body=earlier.body.decode())
+    else:
+        w.store.send("DELETE", BUCKET, query)
 
 
 @step("user rm", weight=0.6, kind=KINDS)
