@@ -116,7 +116,7 @@ static const struct {
     {"update", "the system's package manager"},
     {"replication", "`godwit link`"},
     {"remote", "`godwit remote`"},
-    {"tier", "`godwit class` and lifecycle rules"},
+    {"tier", "`godwit class` with lifecycle rules, or `godwit link`"},
     {"job", "`godwit move` or `godwit job`"},
     {"heal", "`godwit status` to watch repairs, which run automatically"},
     {"kms", "`godwit kms`"},
