@@ -431,6 +431,16 @@ static int read_redact(const struct member *m, void *field,
     return take_object(n, m->name, redact_members, field, err);
 }
 
+bool edge_policy_is_nested(const struct edge_policy *p)
+{
+    for (size_t i = 0; i < p->drop_json.count; i++) {
+        if (strchr(p->drop_json.items[i], '.') != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- the whole ---- */
 
 void edge_policy_init(struct edge_policy *p)

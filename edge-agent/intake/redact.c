@@ -8,88 +8,111 @@
 #include "base/config.h"
 #include "base/err.h"
 #include "base/json_tree.h"
-#include "base/names.h"
 
 /* ---- over a document that was read: it is well-formed ---- */
 
 static const char *skip_blanks(const char *p)
 {
-    return p + strspn(p, " \t\r\n");
-}
-
-static const char *skip_string(const char *p)
-{
-    for (p++; *p != '"'; p++) {
-        p += *p == '\\' ? 1 : 0;
-    }
-    return p + 1;
-}
-
-/* To the comma or brace behind a value of an object. */
-static const char *skip_value(const char *p)
-{
-    int depth = 0;
-
-    while (depth > 0 || (*p != ',' && *p != '}')) {
-        if (*p == '"') {
-            p = skip_string(p);
-            continue;
-        }
-        depth += *p == '{' || *p == '[' ? 1 : 0;
-        depth -= *p == '}' || *p == ']' ? 1 : 0;
+    while (*p == ' ' || *p == '\t' || *p == '\r' || *p == '\n') {
         p++;
     }
     return p;
 }
 
-static bool has_named(const struct json_node *root,
-                      const struct config_list *names)
+/* Where a value is in its record, such as "fields." for the members of
+ * "fields". Only places on the way to a name matter, so this is the start of
+ * one. */
+struct path {
+    const struct config_list *names;
+    const char *text;
+    size_t len;
+};
+
+/* Returns a name that continues @path with @member and the byte @next. */
+static const char *find_name(const struct path *path, const char *member,
+                             char next)
 {
-    for (size_t i = 0; i < names->count; i++) {
-        if (json_tree_member(root, names->items[i]) != NULL) {
+    size_t len = strlen(member);
+
+    for (size_t i = 0; i < path->names->count; i++) {
+        const char *name = path->names->items[i];
+
+        if (strncmp(name, path->text, path->len) == 0 &&
+            strncmp(name + path->len, member, len) == 0 &&
+            name[path->len + len] == next) {
+            return name;
+        }
+    }
+    return NULL;
+}
+
+static bool is_named(const struct path *path, const struct json_node *item)
+{
+    return item->name != NULL && find_name(path, item->name, '\0') != NULL;
+}
+
+/* The result has no text if no name leads into @item. */
+static struct path enter(struct path path, const struct json_node *item)
+{
+    if (item->name != NULL) {
+        path.text = find_name(&path, item->name, '.');
+        path.len += strlen(item->name) + 1;
+    }
+    return path;
+}
+
+static bool has_named(const struct json_node *n, struct path path)
+{
+    for (const struct json_node *i = n->first; i != NULL && path.text != NULL;
+         i = i->next) {
+        if (is_named(&path, i) || has_named(i, enter(path, i))) {
             return true;
         }
     }
     return false;
 }
 
-/* The members as the tree has them stand in the text in the same order. */
-static void copy(const char *p, const struct json_node *object,
-                 const struct config_list *names, struct buf *out)
+/* The items as the tree has them stand in the text in the same order. */
+static void copy(const struct json_node *n, struct path path, struct buf *out)
 {
+    const char *p = n->raw; /* at the bracket or comma before an item */
     bool first = true;
 
-    p = skip_blanks(p);
-    CHECK(*p == '{');
-    p++;
-    buf_char(out, '{');
-    for (const struct json_node *n = object->first; n != NULL; n = n->next) {
-        const char *from = skip_blanks(p);
-        p = skip_value(skip_string(from));
-        if (!names_include(names->items, names->count, n->name)) {
+    if (!has_named(n, path)) {
+        buf_append(out, n->raw, n->raw_len);
+        return;
+    }
+    buf_char(out, *p);
+    for (const struct json_node *i = n->first; i != NULL; i = i->next) {
+        const char *from = skip_blanks(p + 1), *end = i->raw + i->raw_len;
+
+        p = skip_blanks(end);
+        if (!is_named(&path, i)) {
             buf_str(out, first ? "" : ",");
-            buf_append(out, from, (size_t)(p - from));
+            buf_append(out, from, (size_t)(i->raw - from));
+            copy(i, enter(path, i), out);
+            buf_append(out, end, (size_t)(p - end));
             first = false;
         }
-        p += *p == ',' ? 1 : 0;
     }
-    buf_char(out, '}');
+    CHECK(*p == '}' || *p == ']');
+    buf_char(out, *p);
 }
 
 int redact_json(const void *json, size_t len, const struct config_list *names,
                 struct buf *out, struct err *err)
 {
     struct json_tree *tree = NULL;
-    struct buf text = {0};
+    const struct path top = {names, "", 0};
+    const struct json_node *root;
     int code = json_tree_read(json, len, &tree, err);
 
     if (code != 0) {
         return err_wrap(err, code, "the object cannot be redacted");
     }
-    if (has_named(json_tree_root(tree), names)) {
-        buf_append(&text, json, len); /* a NUL follows */
-        copy((const char *)text.data, json_tree_root(tree), names, out);
-        buf_wipe(&text);
+    root = json_tree_root(tree);
+    if (root->kind == JSON_OBJECT && has_named(root, top)) {
+        copy(root, top, out);
     } else {
         buf_append(out, json, len);
     }

@@ -1,8 +1,10 @@
 /* redact.h: members of a JSON object are left out.
  *
- * Only those of the object itself, not of what is in it; their names are
- * compared as they are meant ("g\u0070s" is "gps"). All else stays as it came,
- * to the byte, but blanks between the members of an object that loses one.
+ * A name is a path from the top: "a.b" is the member "b" of "a", or of each
+ * item if "a" is an array. It is also a member that is itself called "a.b".
+ * Names are compared as they are meant ("g\u0070s" is "gps"). All else stays as
+ * it came, to the byte, except for blanks in the objects and arrays that lose
+ * something.
  *
  * Threads: any.
  */

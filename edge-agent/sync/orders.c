@@ -236,6 +236,9 @@ void orders_report(const struct orders *o, struct json_writer *w)
     if (o->version != 0) {
         json_write_text(w, "policy_mark", o->mark);
     }
+    if (edge_policy_is_nested(&o->policy)) {
+        json_write_u64(w, EDGE_REDACTS_NESTED, 1);
+    }
     if (o->refused[0] != '\0') {
         json_write_text(w, "policy_error", o->refused);
     }

@@ -49,6 +49,34 @@ static void named_members_go_and_others_stay_as_they_are(void **state)
     }
 }
 
+static void a_name_with_dots_is_a_path(void **state)
+{
+    static char short_path[] = "f.gps", long_path[] = "f.a.b";
+    static char *paths[] = {short_path, long_path};
+    static const char *const rows[][2] = {
+        {"{\"gps\":1,\"f\" : {\"gps\":2,\"t\":[ 3 ]}}",
+         "{\"gps\":1,\"f\" : {\"t\":[ 3 ]}}"},
+        {"{\"f\":[1, {\"gps\":2},[{\"gps\":3}],{}]}", "{\"f\":[1,{},[{}],{}]}"},
+        {"{\"f.gps\":1,\"f.a\":{\"b\":2},\"f\":{\"a.b\":3,\"a\":{\"b\":4}}}",
+         "{\"f.a\":{},\"f\":{\"a\":{}}}"},
+        {"{\"x\":{\"f\":{\"gps\":1}}, \"f\":{\"gp\":1,\"gps2\":2,\"a\":\"b\"}}",
+         "{\"x\":{\"f\":{\"gps\":1}}, "
+         "\"f\":{\"gp\":1,\"gps2\":2,\"a\":\"b\"}}"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct buf out = {0};
+
+        assert_int_equal(
+            redact_json(rows[i][0], strlen(rows[i][0]),
+                        &(struct config_list){paths, 2}, &out, NULL),
+            0);
+        assert_string_equal((char *)out.data, rows[i][1]);
+        buf_free(&out);
+    }
+}
+
 static void what_cannot_be_judged_is_refused(void **state)
 {
     static const char *const rows[] = {"",
@@ -211,6 +239,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(named_members_go_and_others_stay_as_they_are),
+        cmocka_unit_test(a_name_with_dots_is_a_path),
         cmocka_unit_test(what_cannot_be_judged_is_refused),
         cmocka_unit_test(records_are_found_wherever_the_stream_is_cut),
         cmocka_unit_test(json_in_utf16_or_utf32_is_refused),
