@@ -5,7 +5,7 @@ import { newestObjects, recentReadings } from "./device_data.js";
 import { allGroups, tabs, termFields, termsOf } from "./device_groups.js";
 import { policyCard } from "./device_policy.js";
 import { ask, badge, button, card, changed, choice, command, crumbs, Declined, empty, facts,
-  field, h, head, hint, notice, pageOf, sure, table, told } from "./dom.js";
+  field, h, head, hint, notice, pageOf, say, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { parcelCard } from "./parcels.js";
 
@@ -43,8 +43,9 @@ function state(d, now) {
 }
 
 /** @param {any} terms as the form sends them */
-const rights = ({ bucket, prefix, read, seal, recipients }) => [
-  `Can ${read ? "read and write" : "write to"} ${bucket}/${prefix}; encrypts for `,
+const rights = ({ bucket, prefix, read, seal, recipients, write_only: writeOnly }) => [
+  `Can ${read ? "read and write" : "write to"} ${bucket}/${prefix}, ` +
+    `${writeOnly ? "but not" : "and"} delete there; encrypts for `,
   seal === "cluster" ? "the cluster"
     : recipients.map((/** @type {string} */ key) => h("div", {}, h("code", {}, key)))];
 
@@ -99,7 +100,10 @@ async function move(d) {
     body: field("Group", choice("group", [["", "No group"], ...groups.map((g) => g.name)],
       d.settings.group), "The device keeps its bucket, prefix and recipients. Unless it has a " +
       "policy of its own, the new group's policy replaces the old group's."),
-    act: ({ group }) => admin("POST", "devices/move", { name: d.name, group }) })) changed();
+    act: async ({ group }) => {
+      const { warning } = await admin("POST", "devices/move", { name: d.name, group });
+      if (warning) say(`The group was changed, and ${warning}.`, "bad", true);
+    } })) changed();
 }
 
 const get = (name, signal) => admin("GET", "devices", { name }, { signal });

@@ -1685,6 +1685,8 @@ paths:
                 seal: {enum: [end-to-end, age, cluster]}
                 names: {type: boolean}
                 read: {type: boolean}
+                write_only: {type: boolean, description: "No deletions. The bucket needs versioning"}
+                merge: {type: object, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
                 expires_ms: {type: integer}
                 recipients: {type: array, maxItems: 7, description: "One at least, but with the seal cluster none", items: {type: string, pattern: "^age1"}}
       responses:
@@ -1698,6 +1700,7 @@ paths:
                 properties:
                   name: {type: string}
                   code: {type: string, pattern: "^gwe1\\."}
+                  warning: {$ref: "#/components/schemas/Ended"}
                   enrolled: {type: boolean, description: "A device of this name is enrolled, and has the new rights from now on"}
                   expires_ms: {$ref: "#/components/schemas/Ms"}
         "412": {$ref: "#/components/responses/Error"}
@@ -1729,7 +1732,10 @@ paths:
         - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
         - {name: all, in: query, schema: {enum: ["true"]}}
-      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      requestBody:
+        required: true
+        description: 'The whole policy, or {"merge": PATCH} with a JSON Merge Patch (RFC 7396) of it'
+        content: {application/json: {schema: {type: object}}}
       responses:
         "200":
           description: The device's new version, or the name and version of each device that changed
@@ -1739,6 +1745,7 @@ paths:
                 type: object
                 properties:
                   version: {type: integer}
+                  warning: {$ref: "#/components/schemas/Ended"}
                   devices: {type: array, items: {type: object, required: [name, version]}}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
@@ -1751,7 +1758,7 @@ paths:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/Changed"}
         "404": {$ref: "#/components/responses/Error"}
   /-/devices/groups:
     get:
@@ -1785,7 +1792,7 @@ paths:
           application/json:
             schema:
               type: object
-              required: [name, bucket]
+              required: [name]
               properties:
                 name: {type: string}
                 bucket: {type: string}
@@ -1793,9 +1800,11 @@ paths:
                 names: {type: boolean, description: "Devices seal the names of objects. The prefix must then be sealed, and end in /"}
                 seal: {enum: [end-to-end, age, cluster]}
                 read: {type: boolean}
+                write_only: {type: boolean, description: "No deletions. The bucket needs versioning"}
+                merge: {type: object, description: "Instead of the settings: a JSON Merge Patch of the present ones"}
                 recipients: {type: array, maxItems: 7, items: {type: string, pattern: "^age1"}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/Changed"}
     delete:
       operationId: AdminDeviceGroupRemove
       tags: [devices]
@@ -1997,6 +2006,9 @@ components:
               secret_key: {type: string}
   responses:
     Text: {description: "A line or more", content: {text/plain: {}}}
+    Changed:
+      description: It is done
+      content: {application/json: {schema: {type: object, properties: {warning: {$ref: "#/components/schemas/Ended"}}}}}
     Done:
       description: It is done
       content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}
@@ -2019,6 +2031,7 @@ components:
         at_end: {enum: [delete, erase]}
     Nothing: {type: object}
     NameWarning: {type: string, description: "Any answer about a named user has this member if that name has two meanings"}
+    Ended: {type: string, description: "The settings of devices that the change has ended, if any"}
     Ms: {type: integer, minimum: 0, description: "Milliseconds since 1970; 0: never"}
     Count: {type: integer, minimum: 0}
     DriveState: {enum: [up, full, failed, silent, awaited, draining, removed]}

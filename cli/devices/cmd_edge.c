@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_merge.h"
 #include "base/json_write.h"
-#include "base/text_file.h"
+#include "base/mem.h"
 #include "base/typed.h"
 #include "cli/devices/edge_groups.h"
 #include "cli/devices/edge_send.h"
@@ -48,6 +49,9 @@ static const struct config_row table[] = {
         "too."),
     ROW("read", BOOL, read, NULL, 0, 0, NULL,
         "enroll, group: let a device read the objects below its prefix."),
+    ROW("write-only", BOOL, write_only, NULL, 0, 0, NULL,
+        "enroll, group: let a device delete nothing, so that a stolen one "
+        "cannot destroy its history. The bucket needs versioning."),
     ROW("expires", DURATION, expires_ms, "1h", 1000,
         (uint64_t)365 * 86400 * 1000, "TIME",
         "enroll: how long the code is valid."),
@@ -59,8 +63,12 @@ static const struct config_row table[] = {
         "--group and no device name. The new code replaces the group's "
         "previous one. With 0, the previous code is cancelled and no new one "
         "is made."),
+    ROW("merge", STRING, merge, NULL, 0, 0, "FILE",
+        "policy, group, enroll: change only the fields in this JSON object, "
+        "and keep the rest ('-' is standard input). A list is replaced whole, "
+        "and null removes a field."),
     ROW("set", STRING, set, NULL, 0, 0, "FILE",
-        "policy: read the new policy from FILE ('-' is standard input)."),
+        "policy: replace the whole policy by FILE ('-' is standard input)."),
     ROW("all", BOOL, all, NULL, 0, 0, NULL, "policy: act on every device."),
     ROW("key", STRING, key, NULL, 0, 0, "FILE",
         "sign, send: the file with the signing key, made by keygen."),
@@ -87,26 +95,29 @@ static const struct config_row table[] = {
 
 /* ---- enroll ---- */
 
-static void put_enrolment(struct buf *b, const struct edge_options *o,
-                          const char *name, const char *prefix)
+static int put_enrolment(const struct edge_options *o, const char *name,
+                         struct json_writer *w, struct err *err)
 {
-    struct json_writer w = json_write_start(b);
+    char *prefix;
+    int rc;
 
-    cli_write_texts(&w, STRINGS("name", name, "group", o->group));
-    json_write_u64(&w, "expires_ms", o->expires_ms);
-    if (o->bucket != NULL) {
-        edge_put_terms(o, prefix, &w);
-    } else {
-        cli_write_texts(&w, STRINGS("sealed_prefix", prefix));
+    cli_write_texts(w, STRINGS("name", name, "group", o->group));
+    json_write_u64(w, "expires_ms", o->expires_ms);
+    if (o->merge != NULL) {
+        return edge_put_patch(o, w, err);
     }
-    json_write_finish(&w);
-}
-
-/* Returns true if an option that a group's defaults would replace was given. */
-static bool has_terms(const struct edge_options *o)
-{
-    return o->bucket != NULL || o->prefix != NULL || o->recipient.count > 0 ||
-           o->read || strcmp(o->seal, "end-to-end") != 0;
+    rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err)
+                           : edge_group_prefix(o, name, &prefix, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (o->bucket != NULL) {
+        edge_put_terms(o, prefix, w);
+    } else {
+        cli_write_texts(w, STRINGS("sealed_prefix", prefix));
+    }
+    free(prefix);
+    return 0;
 }
 
 /* Where devices reach the server, as far as is known here. */
@@ -126,10 +137,11 @@ static int enroll(const struct edge_options *o, const char *name,
 {
     struct buf body = {0};
     struct answer a = {0};
-    char *prefix;
+    struct json_writer w;
     int rc;
 
-    if (o->bucket == NULL && (o->group == NULL || has_terms(o))) {
+    if (o->bucket == NULL && o->merge == NULL &&
+        (o->group == NULL || edge_has_terms(o))) {
         return err_set(err, ERR_BAD_INPUT,
                        "--bucket is required, unless the device takes all its "
                        "settings from a --group");
@@ -139,14 +151,13 @@ static int enroll(const struct edge_options *o, const char *name,
                        "--uses applies only to a group's enrolment code: omit "
                        "the device's name");
     }
-    rc = o->bucket != NULL ? edge_prefix(o, name, &prefix, err)
-                           : edge_group_prefix(o, name, &prefix, err);
-    if (rc != 0) {
-        return rc;
+    w = json_write_start(&body);
+    rc = put_enrolment(o, name, &w, err);
+    json_write_finish(&w);
+    if (rc == 0) {
+        rc = cli_post(&o->common, "/-/devices", NULL, &body, &a, err);
     }
-    put_enrolment(&body, o, name, prefix);
-    free(prefix);
-    rc = cli_post(&o->common, "/-/devices", NULL, &body, &a, err);
+    answer_warn(&a);
     if (rc == 0 && o->group != NULL && o->bucket != NULL) {
         fputs(
             "Parcels reach only devices below the group's bucket and prefix. "
@@ -351,6 +362,7 @@ static void print_device(const struct json_node *d)
                  "state         {state}\n"
                  "puts below    s3://{settings.bucket}/{settings.prefix}\n");
     answer_print_set(d, "group         {settings.group?}\n");
+    answer_print_if(d, "settings.write_only?", "rights        write-only\n");
     print_recipients(d);
     answer_print_set(d, "made          {created_ms:time}\n");
     answer_print_set(d, "enrolled      {enrolled_ms:time}\n");
@@ -460,6 +472,7 @@ static int tell_policy(const struct edge_options *o, const char *device,
                   STRINGS("name", device, "all", o->all ? "true" : NULL,
                           "group", o->group),
                   policy, &a, err);
+    answer_warn(&a);
     if (rc == 0 && common.json) {
         answer_show(&common, &a, NULL);
     } else if (rc == 0 && device != NULL) {
@@ -483,6 +496,7 @@ static void print_policy(const struct json_node *d)
         json_at(json_tree_root(document), "policy");
     const struct json_node *redact =
         json_at(json_tree_root(document), "redact");
+    const struct json_node *overrides = json_at(d, "settings.policy.overrides");
 
     if (has_foreign_policy(d)) {
         answer_print(d, "{name}: " FOREIGN_POLICY);
@@ -502,6 +516,10 @@ static void print_policy(const struct json_node *d)
         answer_print_if(d, "report.policy_unsaved_error?",
                         "{name}: a restart would undo this policy, because it "
                         "is not saved: {report.policy_unsaved_error?}\n");
+        if (overrides != NULL) {
+            answer_print(d, "{name}: the device's own fields are ");
+            answer_print_raw(overrides);
+        }
         if (redact != NULL) {
             answer_print(
                 d, "{name}: the policy of the device's bucket also redacts ");
@@ -546,12 +564,41 @@ static int check_any(const struct edge_options *o, struct err *err)
     return rc;
 }
 
-static void tell_consequences(const struct buf *text)
+static void tell_of_patterns(const struct json_node *policy)
+{
+    size_t i = 0;
+
+    JSON_EACH (rule, policy, "gather") {
+        char *field = mem_printf("gather.%zu.prefix", i++);
+
+        edge_warn_of_pattern(field, json_text_or(rule, "prefix", ""));
+        free(field);
+    }
+    i = 0;
+    JSON_EACH (name, policy, "redact.json") {
+        if (strpbrk(name->text, "/*[") != NULL ||
+            text_starts(name->text, "$.") || name->text[0] == '.') {
+            fprintf(stderr,
+                    "warning: redact.json.%zu is no pattern. Name a nested "
+                    "member with dots alone, as in fields.gps\n",
+                    i);
+        } else if (strchr(name->text, '.') != NULL) {
+            fprintf(stderr,
+                    "redact.json.%zu names a nested member. An agent older "
+                    "than 0.5.0 keeps it, which raises the alarm "
+                    "device-cannot-redact.\n",
+                    i);
+        }
+        i++;
+    }
+}
+
+static void tell_of_times(const char *policy)
 {
     char words[TYPED_WORDS_MAX];
     struct edge_policy p;
 
-    if (edge_policy_read(text->data, text->len, &p, NULL) != 0) {
+    if (edge_policy_read(policy, strlen(policy), &p, NULL) != 0) {
         return;
     }
     for (unsigned i = 0; i < EDGE_CLASSES; i++) {
@@ -572,18 +619,27 @@ static void tell_consequences(const struct buf *text)
                     i, typed_duration_words(p.gather[i].wait_ms, words));
         }
     }
-    for (size_t i = 0; i < p.drop_json.count; i++) {
-        if (strpbrk(p.drop_json.items[i], "./*") != NULL) {
-            fprintf(stderr,
-                    "redact.json.%zu is no path or pattern: only a top-level "
-                    "member of exactly that name is removed.\n",
-                    i);
-        }
-    }
     edge_policy_free(&p);
 }
 
-/* Sets the policy of --set, or an empty one. */
+/* @body is one that the server has accepted. */
+static void tell_consequences(const struct buf *body, bool is_patch)
+{
+    struct json_tree *tree = json_tree_of((const char *)body->data);
+    const struct json_node *given =
+        json_at(json_tree_root(tree), is_patch ? "merge" : "");
+
+    if (given != NULL) {
+        char *fields = json_merge("{}", given);
+
+        tell_of_times(fields);
+        tell_of_patterns(given);
+        free(fields);
+    }
+    json_tree_free(tree);
+}
+
+/* Applies --merge, or sets the policy of --set or an empty one. */
 static int set_policy(const struct edge_options *o, const char *device,
                       struct err *err)
 {
@@ -591,8 +647,12 @@ static int set_policy(const struct edge_options *o, const char *device,
     int rc = 0;
 
     if (o->set != NULL) {
-        rc = text_file_value(strcmp(o->set, "-") == 0 ? "/dev/stdin" : o->set,
-                             EDGE_POLICY_MAX, &policy, err);
+        rc = edge_read_file(o->set, &policy, err);
+    } else if (o->merge != NULL) {
+        struct json_writer w = json_write_start(&policy);
+
+        rc = edge_put_patch(o, &w, err);
+        json_write_finish(&w);
     } else {
         buf_str(&policy, "{}");
     }
@@ -603,7 +663,7 @@ static int set_policy(const struct edge_options *o, const char *device,
         rc = tell_policy(o, device, &policy, err);
     }
     if (rc == 0) {
-        tell_consequences(&policy);
+        tell_consequences(&policy, o->merge != NULL);
     }
     buf_free(&policy);
     return rc;
@@ -614,17 +674,17 @@ static int act_policy(const struct edge_options *o, int rest, char **argv,
 {
     bool many = o->all || o->group != NULL;
     const char *device = many ? NULL : argv[2];
-    const char *verb = o->set != NULL ? "clear" : argv[rest];
+    bool has_file = o->set != NULL || o->merge != NULL;
+    const char *verb = has_file ? "clear" : argv[rest];
 
-    if (rest != 1 + !many + (o->set == NULL) || (o->all && o->group != NULL) ||
+    if (rest != 1 + !many + !has_file || (o->all && o->group != NULL) ||
         (strcmp(verb, "show") != 0 && strcmp(verb, "clear") != 0)) {
         return err_set(err, ERR_BAD_INPUT,
                        "usage: godwit edge policy DEVICE|--group NAME|--all "
-                       "show|clear|--set FILE");
+                       "show|clear|--set FILE|--merge FILE");
     }
-    return o->set == NULL && strcmp(verb, "show") == 0
-               ? show_policy(o, device, err)
-               : set_policy(o, device, err);
+    return strcmp(verb, "show") == 0 ? show_policy(o, device, err)
+                                     : set_policy(o, device, err);
 }
 
 /* ---- the command ---- */
@@ -654,7 +714,7 @@ static int act_alone(const struct edge_options *o, const char *verb,
         return edge_send(o, err);
     }
     if (o->group != NULL && strcmp(verb, "enroll") == 0) {
-        return has_terms(o)
+        return edge_has_terms(o) || o->merge != NULL
                    ? err_set(err, ERR_BAD_INPUT,
                              "devices that enrol with a group's code get the "
                              "group's bucket, prefix and recipients; set these "
@@ -676,6 +736,13 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (unseal_refuse_identities(&o->recipient, err) != 0) {
         return ERR_BAD_INPUT;
     }
+    if (o->merge != NULL &&
+        (o->set != NULL || edge_has_terms(o) ||
+         (o->names != NULL && strcmp(verb, "enroll") != 0))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--merge cannot be combined with --set or with options "
+                       "for single settings");
+    }
     if (strcmp(verb, "policy") == 0) {
         return act_policy(o, rest, argv, err);
     }
@@ -695,8 +762,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return edge_update_sign(o, argv[2], err);
     }
     if (strcmp(verb, "move") == 0) {
-        return cli_show(
-            &o->common, "POST", "/-/devices/move",
+        return edge_change(
+            o, "/-/devices/move",
             STRINGS("name", argv[2], "group", o->group != NULL ? o->group : ""),
             NULL, err);
     }
@@ -735,11 +802,13 @@ const struct cli_command cli_edge = {
     "groups lists the groups. move DEVICE --group NAME changes a device's "
     "group and keeps its prefix; without --group, it takes the device out of "
     "its group.\n\n"
-    "policy DEVICE --set FILE (or --group NAME, or --all) controls buffering, "
+    "policy DEVICE --merge FILE (or --group NAME, or --all) controls "
+    "buffering, "
     "delivery and redaction (docs/start/EDGE.md). The policy is signed by the "
     "cluster's CA, and reaches a device with its next report. show says which "
     "version the device follows, or why it refused one. After clear, a device "
-    "follows its group's policy, or its own options.\n\n"
+    "follows its group's policy, or its own options. Every change lists the "
+    "settings that it ends.\n\n"
     "keygen FILE creates a key that signs updates of the agent, and prints the "
     "public key for the devices' --update-key. sign PROGRAM makes a release "
     "file. Neither needs a server. update --group NAME offers an uploaded "
@@ -752,6 +821,8 @@ const struct cli_command cli_edge = {
     "(docs/start/PARCELS.md).",
     table,
     CLI_ACT(act, struct edge_options, 1, 3),
-    CLI_CONTRADICTIONS("rm --all", "rm --set", "rm --release"),
+    CLI_CONTRADICTIONS("rm --all", "rm --set", "rm --merge", "move --merge",
+                       "move --write-only", "policy --write-only",
+                       "rm --release"),
     CLI_OTHER_NAMES("limit", "uses"),
 };

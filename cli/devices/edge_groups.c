@@ -9,11 +9,13 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/text_file.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
 #include "cli/transfer/unseal.h"
 #include "crypto/pki.h"
+#include "fleet/edge_policy.h"
 
 #define GROUPS "/-/devices/groups"
 
@@ -27,6 +29,7 @@ int edge_prefix(const struct edge_options *o, const char *name, char **out,
     int rc = 0;
 
     *out = prefix;
+    edge_warn_of_pattern("--prefix", prefix);
     if (o->names == NULL) {
         return 0;
     }
@@ -96,6 +99,68 @@ void edge_recommend_spare(const struct edge_options *o)
     }
 }
 
+/* MQTT's wildcards fill a whole level, so "c++/" is none. */
+void edge_warn_of_pattern(const char *field, const char *prefix)
+{
+    char *levels = mem_printf("/%s/", prefix);
+
+    if (strchr(prefix, '*') != NULL || strstr(levels, "/#/") != NULL ||
+        strstr(levels, "/+/") != NULL) {
+        fprintf(stderr,
+                "warning: %s is no pattern: #, + and * stand for themselves. "
+                "For all that is below temp, write temp/\n",
+                field);
+    }
+    free(levels);
+}
+
+bool edge_has_terms(const struct edge_options *o)
+{
+    return o->bucket != NULL || o->prefix != NULL || o->recipient.count > 0 ||
+           o->read || o->write_only || strcmp(o->seal, "end-to-end") != 0;
+}
+
+int edge_read_file(const char *path, struct buf *out, struct err *err)
+{
+    return text_file_value(strcmp(path, "-") == 0 ? "/dev/stdin" : path,
+                           EDGE_POLICY_MAX, out, err);
+}
+
+int edge_put_patch(const struct edge_options *o, struct json_writer *w,
+                   struct err *err)
+{
+    struct json_tree *tree = NULL;
+    struct buf text = {0};
+    int rc = edge_read_file(o->merge, &text, err);
+
+    if (rc == 0 && text.len > 0 && seal_holds_identity((char *)text.data)) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "the file holds a private key, which no server may see");
+    }
+    if (rc == 0) {
+        rc = json_tree_read(text.data, text.len, &tree, err);
+    }
+    if (rc == 0) {
+        edge_warn_of_pattern("prefix",
+                             json_text_or(json_tree_root(tree), "prefix", ""));
+        buf_append(json_write_value(w, "merge"), text.data, text.len);
+    }
+    json_tree_free(tree);
+    buf_wipe(&text);
+    return rc == 0 ? 0 : err_wrap(err, rc, "--merge");
+}
+
+int edge_change(const struct edge_options *o, const char *path,
+                const char *const *pairs, const struct buf *body,
+                struct err *err)
+{
+    struct answer a = {0};
+    int rc = cli_post(&o->common, path, pairs, body, &a, err);
+
+    answer_warn(&a);
+    return answer_end(&o->common, &a, NULL, rc);
+}
+
 void edge_put_terms(const struct edge_options *o, const char *prefix,
                     struct json_writer *w)
 {
@@ -103,11 +168,34 @@ void edge_put_terms(const struct edge_options *o, const char *prefix,
         w, STRINGS("bucket", o->bucket, "prefix", prefix, "seal", o->seal));
     json_write_bool(w, "read", o->read);
     json_write_bool(w, "names", o->names != NULL);
+    if (o->write_only) { /* older servers refuse the member */
+        json_write_bool(w, "write_only", true);
+    }
     json_write_array(w, "recipients");
     for (size_t i = 0; i < o->recipient.count; i++) {
         json_write_text(w, NULL, o->recipient.items[i]);
     }
     json_write_end(w);
+}
+
+static int patch_group(const struct edge_options *o, const char *name,
+                       struct err *err)
+{
+    struct buf body = {0};
+    struct json_writer w = json_write_start(&body);
+    int rc = edge_put_patch(o, &w, err);
+
+    json_write_text(&w, "name", name);
+    json_write_finish(&w);
+    if (rc == 0) {
+        rc = edge_change(o, GROUPS, NULL, &body, err);
+    }
+    if (rc == 0 && !o->common.json) {
+        printf("%s: the change applies to devices that enrol from now on\n",
+               name);
+    }
+    buf_free(&body);
+    return rc;
 }
 
 int edge_group_put(const struct edge_options *o, const char *name,
@@ -118,6 +206,9 @@ int edge_group_put(const struct edge_options *o, const char *name,
     char *prefix;
     int rc;
 
+    if (o->merge != NULL) {
+        return patch_group(o, name, err);
+    }
     if (o->bucket == NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "--bucket is required: the bucket that the group's "
@@ -131,7 +222,7 @@ int edge_group_put(const struct edge_options *o, const char *name,
     json_write_text(&w, "name", name);
     edge_put_terms(o, prefix, &w);
     json_write_finish(&w);
-    rc = cli_show_post(&o->common, GROUPS, NULL, &body, NULL, err);
+    rc = edge_change(o, GROUPS, NULL, &body, err);
     if (rc == 0) {
         edge_recommend_spare(o);
     }

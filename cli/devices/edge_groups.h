@@ -21,8 +21,8 @@ struct edge_options {
     char *bucket, *prefix, *seal, *names;
     struct config_list recipient;
     uint64_t expires_ms;
-    bool read, all;
-    char *set, *group, *limit;
+    bool read, write_only, all;
+    char *set, *merge, *group, *limit;
     char *key, *version, *output, *release, *share;
     char *folder, *store;
 };
@@ -48,11 +48,26 @@ bool edge_code_show(const struct edge_options *o, const struct answer *a,
 /* Warns on standard error if the options name only one recipient. */
 void edge_recommend_spare(const struct edge_options *o);
 
+/* Warns if @prefix, the value of @field, looks like a pattern. */
+void edge_warn_of_pattern(const char *field, const char *prefix);
+
+/* Returns true if an option that a group's defaults would replace was given. */
+bool edge_has_terms(const struct edge_options *o);
+/* Appends the file of --set or --merge, or the standard input for "-". */
+int edge_read_file(const char *path, struct buf *out, struct err *err);
+/* Writes the file of --merge as the member "merge". */
+int edge_put_patch(const struct edge_options *o, struct json_writer *w,
+                   struct err *err);
+/* Sends a change, and shows what it ends. @body may be NULL. */
+int edge_change(const struct edge_options *o, const char *path,
+                const char *const *pairs, const struct buf *body,
+                struct err *err);
+
 /* Writes the members for the bucket, @prefix and the sealing options. */
 void edge_put_terms(const struct edge_options *o, const char *prefix,
                     struct json_writer *w);
 
-/* Creates the group @name, or replaces its defaults. */
+/* Creates the group @name, or changes its defaults. */
 int edge_group_put(const struct edge_options *o, const char *name,
                    struct err *err);
 int edge_groups_list(const struct edge_options *o, struct err *err);

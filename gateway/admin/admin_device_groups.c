@@ -13,6 +13,7 @@
 #include "crypto/digest.h"
 #include "crypto/pki.h"
 #include "crypto/seal_name.h"
+#include "fleet/ended.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/admin_devices.h"
 #include "gateway/edge/device_policy.h"
@@ -62,61 +63,107 @@ static int check_namesake(struct store *store, const char *name,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int check_new(struct store *store, const char *name, struct err *err)
-{
-    struct meta_device_group g = {.defaults = NULL};
-    int rc = meta_device_group_get(store->meta, name, &g, err);
-
-    meta_device_group_free(&g);
-    return rc == ERR_NOT_FOUND ? device_name_check_new(name, err) : rc;
-}
-
-static int read_group(struct store *store, const struct json_node *body,
-                      const char **name, struct device_terms *t,
-                      struct err *err)
+static int check_terms(struct store *store, const char *name,
+                       const struct device_terms *t, struct err *err)
 {
     int rc = 0;
 
-    device_terms_init(t);
-    for (const struct json_node *m = body->first; m != NULL && rc == 0;
+    if (t->prefix[0] == '\0') {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "prefix: a device group needs a prefix. Each device writes "
+            "below PREFIX/NAME/ and chooses its own NAME, so without a "
+            "prefix it could write to any folder of the bucket");
+    }
+    if (t->names) {
+        rc = check_names(store, t->prefix, err);
+    }
+    if (rc == 0) {
+        rc = check_namesake(store, name, t, err);
+    }
+    return rc == 0 ? device_terms_check(store, t, err) : rc;
+}
+
+/* Appends the terms that the request gives a group with the terms @old. */
+static int read_terms(struct request *r, const char *name, const char *old,
+                      struct buf *out, struct err *err)
+{
+    const struct json_node *patch = json_at(r->body, "merge");
+    struct json_tree *merged = NULL;
+    struct device_terms t;
+    int rc = 0;
+
+    device_terms_init(&t);
+    for (const struct json_node *m = r->body->first; m != NULL && rc == 0;
          m = m->next) {
-        if (strcmp(m->name, "name") == 0 && m->kind == JSON_STRING) {
-            *name = m->text;
+        if (m == patch) {
+            rc = device_terms_merge(old, patch, &merged, &t, err);
+        } else if (strcmp(m->name, "name") == 0) {
+            continue;
+        } else if (patch != NULL) {
+            rc = err_set(err, ERR_BAD_INPUT, ADMIN_MERGE_ALONE);
         } else {
-            rc = device_terms_take(t, m, err);
+            rc = device_terms_take(&t, m, err);
         }
     }
     if (rc == 0) {
-        rc = device_name_check("name", *name, err);
+        rc = check_terms(r->store, name, &t, err);
     }
-    if (rc == 0 && t->prefix[0] == '\0') {
-        rc =
-            err_set(err, ERR_BAD_INPUT,
-                    "prefix: a device group needs a prefix. Each device writes "
-                    "below PREFIX/NAME/ and chooses its own NAME, so without a "
-                    "prefix it could write to any folder of the bucket");
+    if (rc == 0) {
+        device_terms_put(&t, out);
     }
-    if (rc == 0 && t->names) {
-        rc = check_names(store, t->prefix, err);
+    json_tree_free(merged);
+    return rc;
+}
+
+/* @old has the group's defaults, and is NULL for a new group. Returns
+ * ERR_PRECONDITION if they have changed meanwhile. */
+static int put_terms(struct request *r, const char *name, const char *old,
+                     struct err *err)
+{
+    struct buf before = {0}, after = {0}, defaults = {0};
+    int rc;
+
+    device_offers_put(old, "{}", NULL, &before);
+    rc = read_terms(r, name, (char *)before.data, &after, err);
+    if (rc == 0) {
+        device_offers_put((char *)after.data, old, NULL, &defaults);
+        rc = admin_device_group_replace(r, name, old, &defaults, err);
     }
-    rc = rc == 0 ? check_new(store, *name, err) : rc;
-    rc = rc == 0 ? check_namesake(store, *name, t, err) : rc;
-    return rc == 0 ? device_terms_check(store, t, err) : rc;
+    if (rc == 0) {
+        struct ended ended = {.only_removals =
+                                  json_at(r->body, "merge") != NULL};
+
+        ended_compare(&ended, "new devices", (char *)before.data,
+                      (char *)after.data);
+        ended_finish(&ended, r->json);
+    }
+    buf_free(&before);
+    buf_free(&after);
+    buf_free(&defaults);
+    return rc;
 }
 
 int admin_device_group_put(struct request *r, struct err *err)
 {
-    const char *name = "";
-    struct device_terms terms;
-    struct buf defaults = {0};
-    int rc = read_group(r->store, r->body, &name, &terms, err);
+    const char *name = json_text_or(r->body, "name", "");
+    int rc = ERR_PRECONDITION;
 
-    if (rc == 0) {
-        device_terms_put(&terms, &defaults);
-        rc = admin_device_group_change(r, name, (char *)defaults.data, NULL,
-                                       err);
+    if (device_name_check("name", name, err) != 0) {
+        return admin_device_error(r, ERR_BAD_INPUT, err);
     }
-    buf_free(&defaults);
+    for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
+        struct meta_device_group old = {.defaults = NULL};
+
+        rc = admin_device_group_find(r, name, &old, err);
+        if (rc == ERR_NOT_FOUND && json_at(r->body, "merge") == NULL) {
+            rc = device_name_check_new(name, err);
+        }
+        if (rc == 0) {
+            rc = put_terms(r, name, old.defaults, err);
+        }
+        meta_device_group_free(&old);
+    }
     return admin_device_error(r, rc, err);
 }
 
@@ -237,8 +284,9 @@ int admin_device_group_remove(struct request *r, struct err *err)
 /* Without ?group, or with an empty one, the device leaves its group. */
 int admin_device_move(struct request *r, struct err *err)
 {
-    const struct device_change change = {.group =
-                                             request_param_text(r, "group")};
+    struct ended ended = {.fields = NULL};
+    const struct device_change change = {
+        .ended = &ended, .group = request_param_text(r, "group")};
     struct meta_device_group group = {.policy = NULL};
     struct meta_device d = {.policy = NULL};
     uint64_t version;
@@ -248,7 +296,8 @@ int admin_device_move(struct request *r, struct err *err)
         rc = admin_device_group_find(r, change.group, &group, err);
     }
     rc = rc == 0 ? device_policy_change(r, d.name, &change, &version, err) : rc;
-    rc = rc == 0 ? device_policy_renew(r, d.name, err) : rc;
+    rc = rc == 0 ? device_policy_renew(r, d.name, &ended, err) : rc;
+    ended_finish(&ended, r->json);
     meta_device_group_free(&group);
     meta_device_free(&d);
     return admin_device_error(r, rc, err);

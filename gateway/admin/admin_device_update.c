@@ -178,9 +178,9 @@ int admin_device_group_replace(struct request *r, const char *name,
     return rc;
 }
 
-int admin_device_group_change(struct request *r, const char *name,
-                              const char *terms,
-                              const struct device_offer *offer, struct err *err)
+/* Changes one offer of the group @name without undoing another change. */
+static int change_offer(struct request *r, const char *name,
+                        const struct device_offer *offer, struct err *err)
 {
     int rc = ERR_PRECONDITION;
 
@@ -188,9 +188,8 @@ int admin_device_group_change(struct request *r, const char *name,
         struct meta_device_group old = {.defaults = NULL};
         struct buf defaults = {0};
         rc = meta_device_group_get(r->store->meta, name, &old, err);
-        if (rc == 0 || (rc == ERR_NOT_FOUND && terms != NULL)) {
-            device_offers_put(terms != NULL ? terms : old.defaults,
-                              rc == 0 ? old.defaults : "{}", offer, &defaults);
+        if (rc == 0) {
+            device_offers_put(old.defaults, old.defaults, offer, &defaults);
             rc = admin_device_group_replace(r, name, old.defaults, &defaults,
                                             err);
         }
@@ -210,7 +209,7 @@ static int withdraw(struct request *r, const struct meta_device_group *g,
         struct device_offer o = {.bucket = NULL};
         if (device_offer_read(g->defaults, release_archs[i], &o)) {
             o.share = 0;
-            rc = admin_device_group_change(r, g->name, NULL, &o, err);
+            rc = change_offer(r, g->name, &o, err);
             device_offer_free(&o);
         }
     }
@@ -237,7 +236,7 @@ static int offer(struct request *r, const struct meta_device_group *g,
     o.key = mem_strdup(key);
     rc = device_offer_inspect(r->store, &o, err);
     if (rc == 0) {
-        rc = admin_device_group_change(r, g->name, NULL, &o, err);
+        rc = change_offer(r, g->name, &o, err);
     } else {
         err_wrap(err, rc, "s3://%.64s/%.128s", bucket, key);
     }

@@ -1,10 +1,12 @@
 /* Devices: GET, POST and DELETE of /-/devices, and POST of /-/devices/revoke.
  * POST takes a JSON object with the device's name, and its terms
- * (gateway/edge/device_terms.h) or a group whose defaults apply. The answer
- * holds the code with which the device enrols, once.
+ * (gateway/edge/device_terms.h), a group whose defaults apply, or a patch of
+ * its present terms in "merge". The answer holds the code with which the device
+ * enrols, once.
  */
 #include "gateway/admin/admin_devices.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -15,6 +17,7 @@
 #include "cluster/identity.h"
 #include "crypto/digest.h"
 #include "crypto/pki.h"
+#include "fleet/ended.h"
 #include "fleet/habit.h"
 #include "fleet/obedience.h"
 #include "gateway/admin/admin.h"
@@ -111,6 +114,8 @@ struct asked {
     uint64_t expires_ms;
     bool has_terms; /* otherwise the group's defaults apply */
     struct device_terms terms;
+    const struct json_node *patch; /* instead of both; or NULL */
+    struct ended *ended;
 };
 
 static int take_member(struct asked *a, const struct json_node *m,
@@ -120,6 +125,8 @@ static int take_member(struct asked *a, const struct json_node *m,
         a->name = m->text;
     } else if (strcmp(m->name, "group") == 0 && m->kind == JSON_STRING) {
         a->group = m->text;
+    } else if (strcmp(m->name, "merge") == 0) {
+        a->patch = m;
     } else if (strcmp(m->name, "sealed_prefix") == 0 &&
                m->kind == JSON_STRING) {
         a->sealed_prefix = m->text;
@@ -146,6 +153,12 @@ static int read_asked(struct store *store, const struct json_node *body,
     }
     if (rc == 0) {
         rc = device_name_check("name", a->name, err);
+    }
+    if (rc == 0 && a->patch != NULL) {
+        bool alone =
+            !a->has_terms && a->group == NULL && *a->sealed_prefix == '\0';
+
+        return alone ? 0 : err_set(err, ERR_BAD_INPUT, ADMIN_MERGE_ALONE);
     }
     a->has_terms = a->has_terms || a->group == NULL;
     if (rc == 0 && a->has_terms && *a->sealed_prefix != '\0') {
@@ -176,6 +189,38 @@ static int make_row(struct store *store, const struct asked *a,
 
     json_tree_free(tree);
     return rc;
+}
+
+static int make_patched_row(struct store *store, const struct asked *a,
+                            const struct meta_device *old,
+                            struct device_row *row, struct err *err)
+{
+    char *terms = device_terms_of(old->policy, old->settings);
+    struct asked whole = {.name = a->name, .has_terms = true};
+    struct json_tree *tree = NULL;
+    int rc = device_terms_merge(terms, a->patch, &tree, &whole.terms, err);
+
+    if (rc == 0) {
+        rc = device_terms_check(store, &whole.terms, err);
+    }
+    if (rc == 0) {
+        rc = make_row(store, &whole, NULL, old->settings, row, err);
+    }
+    json_tree_free(tree);
+    free(terms);
+    return rc;
+}
+
+static void note_ended(struct ended *e, const struct meta_device *old,
+                       const struct device_row *row)
+{
+    char *before = device_terms_of(old->policy, old->settings);
+    char *after = device_terms_of((const char *)row->iam.data,
+                                  (const char *)row->settings.data);
+
+    ended_compare(e, old->name, before, after);
+    free(before);
+    free(after);
 }
 
 /* A device and a group of one name have the same prefix by default. */
@@ -213,6 +258,9 @@ static int store_device(struct request *r, const struct asked *a,
     if (exists && admin_param_is_true(r, "new")) {
         rc = err_set(err, ERR_PRECONDITION,
                      "name: the device %s already exists", a->name);
+    } else if (a->patch != NULL) {
+        rc = exists ? make_patched_row(r->store, a, &old, &row, err)
+                    : lookup_result(a->name, rc, err);
     } else if (exists || rc == ERR_NOT_FOUND) {
         rc = make_row(r->store, a, group, exists ? old.settings : "{}", &row,
                       err);
@@ -229,6 +277,9 @@ static int store_device(struct request *r, const struct asked *a,
         rc = request_propose_wait(r, NULL, err);
         rc = rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? ERR_BUSY : rc;
         buf_clear(&r->command);
+    }
+    if (rc == 0 && exists) {
+        note_ended(a->ended, &old, &row);
     }
     device_row_free(&row);
     meta_device_free(&old);
@@ -250,7 +301,7 @@ static int add_device(struct request *r, const struct asked *a,
         rc = store_device(r, a, group, hash, &enrolled, err);
     } while (rc == ERR_BUSY && ++tries < DEVICE_TRIES_MAX);
     /* The policy is in place before anybody has the code. */
-    rc = rc == 0 ? device_policy_renew(r, a->name, err) : rc;
+    rc = rc == 0 ? device_policy_renew(r, a->name, a->ended, err) : rc;
     if (rc == 0) {
         admin_device_code_json(r->json, a->name, &code,
                                r->time_ms + a->expires_ms, enrolled);
@@ -264,11 +315,14 @@ int admin_device_put(struct request *r, struct err *err)
     struct meta_device_group group = {.policy = NULL};
     struct asked a;
     int rc = read_asked(r->store, r->body, &a, err);
+    struct ended ended = {.only_removals = a.patch != NULL};
 
+    a.ended = &ended;
     if (rc == 0 && a.group != NULL) {
         rc = admin_device_group_find(r, a.group, &group, err);
     }
     rc = rc == 0 ? add_device(r, &a, &group, err) : rc;
+    ended_finish(&ended, r->json);
     meta_device_group_free(&group);
     return admin_device_error(r, rc, err);
 }

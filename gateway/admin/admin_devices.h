@@ -9,7 +9,6 @@
 #include <stdint.h>
 
 struct buf;
-struct device_offer;
 struct err;
 struct json_writer;
 struct meta_device;
@@ -20,6 +19,7 @@ struct store;
 
 #define ADMIN_CODE_EXPIRES_MS ((uint64_t)3600 * 1000) /* by default */
 #define ADMIN_CODE_EXPIRES_MAX_MS ((uint64_t)365 * 86400 * 1000)
+#define ADMIN_MERGE_ALONE "merge: cannot be combined with other settings"
 
 /* Like admin_show_error, and a limit counts as invalid input. */
 int admin_device_error(struct request *r, int rc, const struct err *err);
@@ -44,12 +44,5 @@ void admin_device_code_json(struct json_writer *w, const char *name,
 int admin_device_group_replace(struct request *r, const char *name,
                                const char *old, const struct buf *defaults,
                                struct err *err);
-/* Changes the defaults of the group @name without undoing another change. New
- * @terms (device_terms_put) create the group if necessary; @offer is as for
- * device_offers_put. Either may be NULL. */
-int admin_device_group_change(struct request *r, const char *name,
-                              const char *terms,
-                              const struct device_offer *offer,
-                              struct err *err);
 
 #endif

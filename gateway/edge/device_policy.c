@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json_merge.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/latch.h"
@@ -13,6 +14,7 @@
 #include "base/text.h"
 #include "crypto/pki.h"
 #include "fleet/edge_policy.h"
+#include "fleet/ended.h"
 #include "fleet/obedience.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
@@ -119,6 +121,143 @@ static bool is_empty(const char *object)
     return strchr(object, '"') == NULL;
 }
 
+int device_policy_check(const char *policy, size_t len, struct err *err)
+{
+    struct edge_policy parsed;
+
+    if (edge_policy_read(policy, len, &parsed, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "policy");
+    }
+    edge_policy_free(&parsed);
+    return 0;
+}
+
+/* The policy that a device is to follow, and where it comes from. */
+struct composed {
+    char *policy;
+    char *overrides; /* NULL: none */
+    bool inherited;
+};
+
+static bool is_other(const char *policy, const char *old)
+{
+    return strcmp(policy, old) != 0 && !(is_empty(policy) && is_empty(old));
+}
+
+static bool is_edit(const struct device_change *change)
+{
+    return change->own != NULL || change->patch != NULL;
+}
+
+/* Replaces *@text by the result of @patch, unless that is NULL. */
+static void apply_patch(char **text, const struct json_node *patch)
+{
+    if (patch != NULL) {
+        char *merged = json_merge(*text, patch);
+
+        free(*text);
+        *text = merged;
+    }
+}
+
+/* For a device without a policy of its own. @overrides may be NULL. */
+static int inherit(struct round *w, const char *group,
+                   const struct json_node *overrides, struct composed *out,
+                   struct err *err)
+{
+    struct json_tree *tree;
+    char *text = NULL;
+    int rc = read_group(w, group, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    out->policy = mem_strdup(w->group_policy.value);
+    out->inherited = !is_empty(out->policy);
+    apply_patch(&text, overrides);
+    apply_patch(&text, w->change.patch);
+    if (text == NULL || is_empty(text)) {
+        free(text);
+        return 0;
+    }
+    out->overrides = text;
+    tree = json_tree_of(text);
+    apply_patch(&out->policy, json_tree_root(tree));
+    json_tree_free(tree);
+    return device_policy_check(out->policy, strlen(out->policy), err);
+}
+
+/* @present is the member "policy" of the settings, and @old the policy in its
+ * document. The caller frees the texts of @out, also after a failure. */
+static int compose(struct round *w, const struct json_node *present,
+                   const char *old, const char *group, struct composed *out,
+                   struct err *err)
+{
+    const struct json_node *overrides = json_at(present, "overrides");
+    const char *given = w->change.own;
+    char *own;
+
+    if (given == NULL &&
+        (overrides != NULL || json_is_true(present, "inherited") ||
+         is_empty(old))) {
+        return inherit(w, group, overrides, out, err);
+    }
+    own = mem_strdup(given != NULL ? given : old);
+    apply_patch(&own, w->change.patch);
+    if (is_empty(own)) {
+        free(own);
+        return inherit(w, group, NULL, out, err);
+    }
+    out->policy = own;
+    return w->change.patch != NULL ? device_policy_check(own, strlen(own), err)
+                                   : 0;
+}
+
+/* ---- what a change ends ---- */
+
+/* Returns all that a device with these @settings follows, as one object. */
+static char *rules_in_force(const char *settings)
+{
+    struct json_tree *tree = json_tree_of(settings);
+    const struct json_node *root = json_tree_root(tree);
+    struct json_tree *document =
+        json_tree_of(json_text_or(root, "policy.document", ""));
+    const struct json_node *policy =
+        json_at(json_tree_root(document), "policy");
+    char *redaction = copy_value(document, "redact", "{}");
+    struct buf out = {0};
+    struct json_writer w = json_write_start(&out);
+
+    for (const struct json_node *m = policy != NULL ? policy->first : NULL;
+         m != NULL; m = m->next) {
+        device_copy_member(&w, m);
+    }
+    json_write_raw(&w, "the bucket's redact", "%s", redaction);
+    if (json_is_true(root, "policy.inherited")) {
+        json_write_text(&w, "the policy of group",
+                        json_text_or(root, "group", ""));
+    }
+    json_write_finish(&w);
+    free(redaction);
+    json_tree_free(document);
+    json_tree_free(tree);
+    return (char *)out.data;
+}
+
+/* Call it once @settings have replaced those of @d. */
+static void note_ended(const struct round *w, const struct meta_device *d,
+                       const struct buf *settings)
+{
+    if (w->change.ended != NULL) {
+        char *before = rules_in_force(d->settings);
+        char *after = rules_in_force((const char *)settings->data);
+
+        ended_compare(w->change.ended, d->name, before, after);
+        free(before);
+        free(after);
+    }
+}
+
 /* ---- versions ---- */
 
 static uint64_t era_of(const struct request *r)
@@ -155,8 +294,8 @@ static void put_others(struct json_writer *out,
 
 /* Writes the member "policy". */
 static int put_signed(struct round *w, const char *device, uint64_t version,
-                      const char *policy, bool inherited,
-                      struct json_writer *out, struct err *err)
+                      const struct composed *c, struct json_writer *out,
+                      struct err *err)
 {
     char text[TEXT_BASE64_MAX(PKI_SIGNATURE_MAX)];
     struct buf redact = {0}, document = {0}, signature = {0};
@@ -169,7 +308,7 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
                        "start the server with --tls auto");
     }
     buf_str(&redact, w->redaction.value);
-    edge_policy_document(device, version, policy, strlen(policy), &redact,
+    edge_policy_document(device, version, c->policy, strlen(c->policy), &redact,
                          &document);
     rc =
         tls_auto_sign_policy(tls, document.data, document.len, &signature, err);
@@ -179,7 +318,10 @@ static int put_signed(struct round *w, const char *device, uint64_t version,
         if (era_of(w->r) != 0) {
             json_write_u64(out, "era", era_of(w->r));
         }
-        if (inherited) {
+        if (c->overrides != NULL) {
+            json_write_raw(out, "overrides", "%s", c->overrides);
+        }
+        if (c->inherited) {
             json_write_bool(out, "inherited", true);
         }
         json_write_text(out, "document", (const char *)document.data);
@@ -205,45 +347,40 @@ static int put_policy(struct round *w, const struct meta_device *d,
     struct json_tree *document = json_tree_of(text);
     char *old = copy_value(document, "policy", "{}");
     char *old_redaction = copy_value(document, "redact", "");
-    const char *policy = w->change.own != NULL                ? w->change.own
-                         : json_is_true(present, "inherited") ? "{}"
-                                                              : old;
     struct json_tree *stored = json_tree_of(d->report);
     const struct json_node *before = json_tree_root(stored);
     const struct json_node *report = w->change.report;
-    bool inherited = false;
-    int rc = is_empty(policy) ? read_group(w, group, err) : 0;
+    struct composed c = {.policy = NULL};
+    int rc = compose(w, present, old, group, &c, err);
 
-    if (rc == 0 && is_empty(policy) && !is_empty(w->group_policy.value)) {
-        policy = w->group_policy.value;
-        inherited = true;
-    }
-    if (rc == 0 && (w->change.own != NULL || strcmp(policy, old) != 0 ||
+    if (rc == 0 && (is_edit(&w->change) || is_other(c.policy, old) ||
                     strcmp(old_redaction, w->redaction.value) != 0 ||
                     must_insist(w->r, present, before, report))) {
         *version = obedience_next_version(
             present, report != NULL ? report : before,
             era_of(w->r) != 0 ? w->r->time_ms / 1000 : 0);
-        rc = put_signed(w, d->name, *version, policy, inherited, out, err);
+        rc = put_signed(w, d->name, *version, &c, out, err);
     } else if (*text != '\0') {
         device_copy_member(out, present);
     }
     json_tree_free(stored);
     json_tree_free(document);
+    free(c.policy);
+    free(c.overrides);
     free(old);
     free(old_redaction);
     return rc;
 }
 
 /* Leaves the command that changes @d in the request's command buffer, which
- * stays empty if nothing changes. */
+ * stays empty if nothing changes. The new @settings go into an empty buffer. */
 static int make_command(struct round *w, const struct meta_device *d,
-                        uint64_t *version, struct err *err)
+                        struct buf *settings, uint64_t *version,
+                        struct err *err)
 {
     const char *present, *group;
     const struct json_node *old;
     struct json_tree *tree;
-    struct buf settings = {0};
     int rc;
 
     *version = 0;
@@ -256,12 +393,12 @@ static int make_command(struct round *w, const struct meta_device *d,
     group = w->change.group != NULL ? w->change.group : present;
     rc = read_redaction(w, json_text_or(old, "bucket", ""), err);
     if (rc == 0) {
-        struct json_writer out = json_write_start(&settings);
+        struct json_writer out = json_write_start(settings);
         put_others(&out, old, group);
         rc = put_policy(w, d, old, group, &out, version, err);
         json_write_finish(&out);
     }
-    if (rc == 0 && settings.len > META_DEVICE_SETTINGS_MAX) {
+    if (rc == 0 && settings->len > META_DEVICE_SETTINGS_MAX) {
         rc = err_set(err, ERR_LIMIT,
                      "policy: the policy and the device's other settings are "
                      "too long together");
@@ -270,11 +407,10 @@ static int make_command(struct round *w, const struct meta_device *d,
         const struct command_device next = {
             .name = bytes_of(d->name),
             .policy = bytes_of(d->policy),
-            .settings = bytes_of((const char *)settings.data)};
+            .settings = bytes_of((const char *)settings->data)};
         device_row_command(w->r->store, d, &next, w->r->time_ms,
                            &w->r->command);
     }
-    buf_free(&settings);
     json_tree_free(tree);
     return rc;
 }
@@ -287,11 +423,16 @@ static int try_change(struct request *r, const struct meta_device *d,
                       struct err *err)
 {
     struct round w = {.r = r, .change = *change};
-    int rc = make_command(&w, d, version, err);
+    struct buf settings = {0};
+    int rc = make_command(&w, d, &settings, version, err);
 
     if (rc == 0 && r->command.len > 0) {
         rc = request_propose_wait(r, NULL, err);
     }
+    if (rc == 0) {
+        note_ended(&w, d, &settings);
+    }
+    buf_free(&settings);
     buf_clear(&r->command);
     round_free(&w);
     return rc;
@@ -322,9 +463,10 @@ int device_policy_change(struct request *r, const char *device,
 
 /* The group's policy may change between reading it and storing the device's
  * copy, so this looks again after each change. */
-int device_policy_renew(struct request *r, const char *device, struct err *err)
+int device_policy_renew(struct request *r, const char *device,
+                        struct ended *ended, struct err *err)
 {
-    static const struct device_change none = {.own = NULL};
+    const struct device_change none = {.ended = ended};
     uint64_t version = 1;
     int rc = 0;
 
@@ -354,6 +496,7 @@ int device_policy_insist(struct request *r, const struct meta_device *d,
 struct item {
     struct meta_proposal proposal;
     struct buf command; /* empty if the device stays as it is */
+    struct buf settings;
     uint64_t version;
 };
 
@@ -430,7 +573,8 @@ static int change_page(struct round *w, const struct filter *f,
             !device_setting_is(&list[i], f->field, f->value)) {
             continue;
         }
-        rc = make_command(w, &list[i], &items[i].version, err);
+        rc = make_command(w, &list[i], &items[i].settings, &items[i].version,
+                          err);
         if (rc != 0) {
             err_wrap(err, rc, "device %s", list[i].name);
         } else if (w->r->command.len > 0) {
@@ -443,25 +587,29 @@ static int change_page(struct round *w, const struct filter *f,
     buf_clear(&w->r->command);
     propose_all(w->r->store->meta, items, count);
     for (size_t i = 0; i < count; i++) {
+        if (items[i].command.len > 0 && items[i].proposal.status == 0) {
+            note_ended(w, &list[i], &items[i].settings);
+        }
         if (rc == 0 && items[i].command.len > 0) {
             rc = settle(w, list[i].name, &items[i], changed, err);
         }
         buf_free(&items[i].command);
+        buf_free(&items[i].settings);
     }
     free(items);
     return rc;
 }
 
 static int change_many(struct request *r, const struct filter *f,
-                       const char *own, struct json_writer *changed,
-                       struct err *err)
+                       const struct device_change *change,
+                       struct json_writer *changed, struct err *err)
 {
     char after[META_DEVICE_MAX + 1] = "";
     bool more = true;
     int rc = 0, tries = 0;
 
     while (rc == 0 && more) {
-        struct round w = {.r = r, .change.own = own};
+        struct round w = {.r = r, .change = *change};
         struct meta_device *list = NULL;
         size_t count;
         rc = meta_devices(r->store->meta, after, PAGE, &list, &count, err);
@@ -471,7 +619,7 @@ static int change_many(struct request *r, const struct filter *f,
         rc = change_page(&w, f, list, count, changed, err);
         /* A group or a bucket may have changed after it was read for this page,
          * so the page is repeated until it needs no change. */
-        if (own != NULL || !w.proposed) {
+        if (is_edit(change) || !w.proposed) {
             more = count == PAGE;
             tries = 0;
             if (more) {
@@ -493,14 +641,16 @@ int device_policy_renew_all(struct request *r, const char *bucket,
                             struct err *err)
 {
     const struct filter f = {"bucket", bucket};
+    const struct device_change none = {.own = NULL};
 
-    return change_many(r, &f, NULL, NULL, err);
+    return change_many(r, &f, &none, NULL, err);
 }
 
-int device_policy_spread(struct request *r, const char *group, const char *own,
+int device_policy_spread(struct request *r, const char *group,
+                         const struct device_change *change,
                          struct json_writer *changed, struct err *err)
 {
     const struct filter f = {group != NULL ? "group" : NULL, group};
 
-    return change_many(r, &f, own, changed, err);
+    return change_many(r, &f, change, changed, err);
 }

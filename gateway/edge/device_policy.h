@@ -7,7 +7,11 @@
  *
  *     "policy":{"version":N,"document":"...","signature":"<base64>"}
  *
- * with "inherited":true if it is the group's. Every change makes the next
+ * with "inherited":true if it is the group's. Fields that were merged into the
+ * policy of a device without its own are kept beside it as "overrides", so that
+ * the device goes on following its group in all others.
+ *
+ * Every change makes the next
  * version, and none overwrites another that was made at the same time. In a
  * restored catalogue, versions follow the clock, so that none is given out
  * twice, and "era" (meta_era.h) shows that a policy was made since.
@@ -21,6 +25,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct ended;
 struct err;
 struct json_node;
 struct json_writer;
@@ -29,17 +34,23 @@ struct request;
 
 /* A NULL field keeps the present value. */
 struct device_change {
-    const char *own;   /* the device's own policy; edge_policy_read takes it */
-    const char *group; /* "" for none */
+    const char *own; /* the device's own policy; edge_policy_read takes it */
+    const struct json_node *patch;  /* instead of @own: base/json_merge.h */
+    const char *group;              /* "" for none */
     const struct json_node *report; /* that has come, but is not stored yet */
+    struct ended *ended; /* learns what the change ends; may be NULL */
 };
+
+/* Checks a policy as edge_policy_read does, but always with ERR_BAD_INPUT. */
+int device_policy_check(const char *policy, size_t len, struct err *err);
 
 /* Changes one device. *@version is 0 if its policy stays the same. */
 int device_policy_change(struct request *r, const char *device,
                          const struct device_change *change, uint64_t *version,
                          struct err *err);
 /* Brings the policy of @device up to date with its group and its bucket. */
-int device_policy_renew(struct request *r, const char *device, struct err *err);
+int device_policy_renew(struct request *r, const char *device,
+                        struct ended *ended, struct err *err);
 
 /* Call before @report replaces the one in @d. If the device was waiting for its
  * policy, but turns out to have another that it will not give up for it, this
@@ -54,10 +65,11 @@ int device_policy_insist(struct request *r, const struct meta_device *d,
 /* Brings the devices that deliver into @bucket up to date. */
 int device_policy_renew_all(struct request *r, const char *bucket,
                             struct err *err);
-/* Brings the devices of @group up to date, or with a NULL @group gives all
- * devices the policy @own. Writes {"name":NAME,"version":N} into the open array
+/* Applies @change to the devices of @group, or to all if that is NULL.
+ * Writes {"name":NAME,"version":N} into the open array
  * of @changed for each that got a new version. */
-int device_policy_spread(struct request *r, const char *group, const char *own,
+int device_policy_spread(struct request *r, const char *group,
+                         const struct device_change *change,
                          struct json_writer *changed, struct err *err);
 
 #endif

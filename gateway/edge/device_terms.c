@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_merge.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
@@ -19,6 +20,9 @@
 
 #define RECIPIENTS_MAX 7               /* one more may be the device's own */
 #define RESOURCE "arn:aws:s3:::%s/%s*" /* a device's bucket and prefix */
+/* An older server would drop overrides, and enrol nobody in a write-only group.
+ */
+#define FORMAT_MERGE 11
 
 int device_name_check(const char *field, const char *name, struct err *err)
 {
@@ -68,6 +72,14 @@ static int check_recipients(const struct json_node *list, struct err *err)
     return 0;
 }
 
+static bool *flag_named(struct device_terms *t, const char *name)
+{
+    bool *const flags[] = {&t->may_read, &t->names, &t->write_only};
+    int i = names_find(STRINGS("read", "names", "write_only"), name);
+
+    return i >= 0 ? flags[i] : NULL;
+}
+
 int device_terms_take(struct device_terms *t, const struct json_node *member,
                       struct err *err)
 {
@@ -76,9 +88,7 @@ int device_terms_take(struct device_terms *t, const struct json_node *member,
                         : strcmp(name, "prefix") == 0 ? &t->prefix
                         : strcmp(name, "seal") == 0   ? &t->seal
                                                       : NULL;
-    bool *flag = strcmp(name, "read") == 0    ? &t->may_read
-                 : strcmp(name, "names") == 0 ? &t->names
-                                              : NULL;
+    bool *flag = flag_named(t, name);
 
     if (text != NULL && member->kind == JSON_STRING) {
         *text = member->text;
@@ -107,6 +117,64 @@ static bool is_for_cluster(const struct device_terms *t)
     return strcmp(t->seal, EDGE_FORMAT_CLUSTER) == 0;
 }
 
+int device_terms_merge(const char *old, const struct json_node *patch,
+                       struct json_tree **tree, struct device_terms *out,
+                       struct err *err)
+{
+    char *text;
+    int rc;
+
+    device_terms_init(out);
+    if (patch->kind != JSON_OBJECT) {
+        return err_set(err, ERR_BAD_INPUT, "merge: not an object");
+    }
+    text = json_merge(old, patch);
+    rc = json_tree_read(text, strlen(text), tree, err);
+    free(text);
+    if (rc != 0) {
+        return rc;
+    }
+    for (const struct json_node *m = json_tree_root(*tree)->first;
+         m != NULL && rc == 0; m = m->next) {
+        rc = device_terms_take(out, m, err);
+    }
+    if (json_at(patch, "names") != NULL ||
+        (out->names && json_at(patch, "prefix") != NULL)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "merge: no server can seal a prefix, so give all "
+                       "settings to change names or a sealed prefix");
+    }
+    return rc;
+}
+
+int device_check_upgraded(struct store *store, const char *field,
+                          struct err *err)
+{
+    if (meta_format(store->meta) < FORMAT_MERGE) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%s: is possible only when all servers have been upgraded", field);
+    }
+    return 0;
+}
+
+static int check_write_only(struct store *store, const struct device_terms *t,
+                            const struct meta_bucket *bucket, struct err *err)
+{
+    if (t->may_read) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "write_only: cannot be combined with read");
+    }
+    if (!meta_device_history_is_kept(bucket)) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "write_only: without versioning, a device could overwrite its "
+            "history; run godwit bucket set %s --versioning on",
+            t->bucket);
+    }
+    return device_check_upgraded(store, "write_only", err);
+}
+
 int device_terms_check(struct store *store, const struct device_terms *t,
                        struct err *err)
 {
@@ -132,6 +200,9 @@ int device_terms_check(struct store *store, const struct device_terms *t,
                        "uses the cluster's own key");
     }
     rc = meta_bucket_get(store->meta, t->bucket, &bucket, err);
+    if (rc == 0 && t->write_only) {
+        rc = check_write_only(store, t, &bucket, err);
+    }
     meta_bucket_free(&bucket);
     if (rc == 0 && !is_for_cluster(t) && !has_keys) {
         return err_set(
@@ -183,6 +254,17 @@ static void put_recipients(const struct device_terms *t, const char *first,
     json_write_end(w);
 }
 
+/* Older programs refuse these members, so they are written only if true. */
+static void put_flags(const struct device_terms *t, struct json_writer *w)
+{
+    if (t->names) {
+        json_write_bool(w, "names", true);
+    }
+    if (t->write_only) {
+        json_write_bool(w, "write_only", true);
+    }
+}
+
 void device_terms_put(const struct device_terms *t, struct buf *out)
 {
     struct json_writer w = json_write_start(out);
@@ -191,11 +273,30 @@ void device_terms_put(const struct device_terms *t, struct buf *out)
     json_write_text(&w, "prefix", t->prefix);
     json_write_text(&w, "seal", t->seal);
     json_write_bool(&w, "read", t->may_read);
-    if (t->names) {
-        json_write_bool(&w, "names", true);
-    }
+    put_flags(t, &w);
     put_recipients(t, "", &w);
     json_write_finish(&w);
+}
+
+char *device_terms_of(const char *iam, const char *settings)
+{
+    struct json_tree *tree = json_tree_of(settings);
+    const struct json_node *s = json_tree_root(tree);
+    struct device_terms t = {
+        .bucket = json_text_or(s, "bucket", ""),
+        .prefix = json_text_or(s, "prefix", ""),
+        .seal = json_text_or(s, "format", "end-to-end"),
+        .may_read = strstr(iam, "\"s3:GetObject\"") != NULL,
+        .names = json_is_true(s, "names"),
+        .write_only = json_is_true(s, "write_only")};
+    struct buf out = {0};
+
+    if (!is_for_cluster(&t)) {
+        t.recipients = json_at(s, "recipients");
+    }
+    device_terms_put(&t, &out);
+    json_tree_free(tree);
+    return (char *)out.data;
 }
 
 static void put_iam(const struct device_terms *t, struct buf *out)
@@ -208,7 +309,9 @@ static void put_iam(const struct device_terms *t, struct buf *out)
     json_write_text(&w, "Effect", "Allow");
     json_write_array(&w, "Action");
     json_write_text(&w, NULL, "s3:PutObject");
-    json_write_text(&w, NULL, "s3:DeleteObject");
+    if (!t->write_only) {
+        json_write_text(&w, NULL, "s3:DeleteObject");
+    }
     json_write_text(&w, NULL, "s3:AbortMultipartUpload");
     json_write_text(&w, NULL, "s3:ListMultipartUploadParts");
     if (t->may_read) {
@@ -216,6 +319,13 @@ static void put_iam(const struct device_terms *t, struct buf *out)
     }
     json_write_end(&w);
     json_write_textf(&w, "Resource", RESOURCE, t->bucket, t->prefix);
+    json_write_end(&w);
+    if (t->write_only) { /* whatever a bucket's policy grants to devices */
+        json_write_object(&w, NULL);
+        json_write_text(&w, "Effect", "Deny");
+        json_write_text(&w, "Action", "s3:Delete*");
+        json_write_text(&w, "Resource", "*");
+    }
     json_write_finish(&w);
 }
 
@@ -243,9 +353,7 @@ int device_row_make(struct store *store, const struct device_terms *t,
     if (strcmp(t->seal, "end-to-end") != 0) {
         json_write_text(&w, "format", t->seal);
     }
-    if (t->names) {
-        json_write_bool(&w, "names", true);
-    }
+    put_flags(t, &w);
     if (*group != '\0') {
         json_write_text(&w, "group", group);
     }

@@ -18,6 +18,7 @@
 struct command_device;
 struct err;
 struct json_node;
+struct json_tree;
 struct json_writer;
 struct meta_device;
 struct meta_device_group;
@@ -28,6 +29,8 @@ struct device_terms {
     const char *bucket, *prefix, *seal;
     const struct json_node *recipients; /* may be NULL */
     bool may_read, names;
+    /* It may not delete. Versioning keeps what it overwrites. */
+    bool write_only;
 };
 
 /* Checks the name of a device or a group. Returns ERR_BAD_INPUT, with a message
@@ -49,6 +52,19 @@ int device_terms_check(struct store *store, const struct device_terms *t,
                        struct err *err);
 /* Appends the terms as the JSON object that device_terms_take reads. */
 void device_terms_put(const struct device_terms *t, struct buf *out);
+/* Returns such an object for a device with this IAM policy and these settings.
+ * The caller frees it. */
+char *device_terms_of(const char *iam, const char *settings);
+
+/* Returns ERR_BAD_INPUT, and names @field, until all servers know merged
+ * settings and write-only devices. */
+int device_check_upgraded(struct store *store, const char *field,
+                          struct err *err);
+/* Applies @patch (base/json_merge.h) to the terms @old. @out points into
+ * *@tree, which the caller frees, also after a failure. */
+int device_terms_merge(const char *old, const struct json_node *patch,
+                       struct json_tree **tree, struct device_terms *out,
+                       struct err *err);
 
 /* Returns the string @name of the device's settings, or "" if there is none.
  * The caller frees it. */

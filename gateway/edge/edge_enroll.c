@@ -144,7 +144,7 @@ static void answer_enrolled(struct request *r, const struct asked *a,
 {
     struct meta_device d = {.policy = NULL};
     struct err err = {{0}};
-    int rc = device_policy_renew(r, name, &err);
+    int rc = device_policy_renew(r, name, NULL, &err);
 
     if (rc == 0) {
         rc = meta_device_get(r->store->meta, name, &d, &err);

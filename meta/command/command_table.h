@@ -148,6 +148,7 @@ enum command_route {
     X(USER_REMOVE_IF, 132, 8, user_remove_if, user_remove_if, AUDITED, FITS, ONE) \
     X(DEVICE_PUT_IF, 140, 8, device_put_if, device_put_if, AUDITED, FITS, ONE) \
     X(DEVICE_GROUP_IF, 141, 8, device_group_if, device_group_if, AUDITED, FITS, ONE) \
+    X(DEVICE_GROUP_POLICY_IF, 142, 11, device_group_if, device_group_policy_if, AUDITED, FITS, ONE) \
     X(TIMELINE_BEGIN, 150, 9, timeline_begin, timeline_begin, UPKEEP, FITS, ONE) \
     X(DOUBT_RAISE, 151, 9, doubt_raise, doubt_raise, UPKEEP, FITS, ONE) \
     X(DELETION_RESUME, 152, 9, deletion_resume, deletion_resume, AUDITED, FITS, ONE) \

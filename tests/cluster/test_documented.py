@@ -204,7 +204,11 @@ def test_edge(machines, tmp_path):
     assert row(m.run(DEVICES, "godwit edge ls"), "dev42")[0] != "new"
     assert recipient in m.run(DEVICES, "godwit edge show dev42")
     m.run(DEVICES, "godwit edge policy dev42 --set policy.json")
-    assert '"rate"' in m.run(DEVICES, "godwit edge policy dev42 show")
+    m.run(DEVICES, """printf '{"rate""")
+    assert re.search('"32K".*"redact"', m.run(DEVICES, "godwit edge policy dev42 show"))
+    m.run(DEVICES, "godwit bucket set sensors")
+    m.run(DEVICES, """printf '{"write_only""")
+    assert "write-only" in m.sh("godwit edge show dev42")
     m.run(DEVICES, "godwit edge policy dev42 clear")
     assert '"rate"' not in m.sh("godwit edge policy dev42 show")
     m.run(DEVICES, "godwit edge enroll dev43", {"age1...": recipient})

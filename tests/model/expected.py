@@ -60,8 +60,6 @@ EXPECTED = [
     Entry("A site's key comes back after key rm.", "a site's revoked key is active again", "; remove_key_of_lost_site"),
 
     # Devices.
-    Entry("A device's policy replaces that of its group, or its earlier one, without a word.",
-          "the setting 'device .*' changes", "; set_device_policy.*; set_device_policy target=(all|device)[^;]*$"),
     Entry("A flush does not wait for watched files.", "a flush succeeds while watched files wait", "; film"),
     Entry("A file that does not fit on the card twice stays there without an alarm.",
           "watched files stay on an online device", "card=small.*; film"),

@@ -427,6 +427,18 @@ int apply_device_group_put(struct step *s,
                U64(c->group.expires_ms), U64(c->group.uses)));
 }
 
+/* Call it after judge_seen. */
+static int put_group_if_seen(struct step *s,
+                             const struct command_device_group_if *c)
+{
+    s->audit.as = COMMAND_DEVICE_GROUP_PUT;
+    if (s->status != 0) {
+        return 0;
+    }
+    return apply_device_group_put(
+        s, &(struct command_device_group_put){c->group, c->time_ms});
+}
+
 int apply_device_group_if(struct step *s,
                           const struct command_device_group_if *c)
 {
@@ -435,12 +447,18 @@ int apply_device_group_if(struct step *s,
                    SQL("SELECT defaults, '' FROM device_group WHERE name = ?1",
                        TEXT(c->group.name)));
 
-    s->audit.as = COMMAND_DEVICE_GROUP_PUT;
-    return rc == 0 && s->status == 0
-               ? apply_device_group_put(
-                     s,
-                     &(struct command_device_group_put){c->group, c->time_ms})
-               : rc;
+    return rc != 0 ? rc : put_group_if_seen(s, c);
+}
+
+int apply_device_group_policy_if(struct step *s,
+                                 const struct command_device_group_if *c)
+{
+    int rc =
+        judge_seen(s, c->read,
+                   SQL("SELECT policy, '' FROM device_group WHERE name = ?1",
+                       TEXT(c->group.name)));
+
+    return rc != 0 ? rc : put_group_if_seen(s, c);
 }
 
 int apply_device_group_remove(struct step *s,

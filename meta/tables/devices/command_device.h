@@ -148,7 +148,8 @@ FIELD_LIST(device_group_put, FIELD_STRUCT(group, device_group),
 
 /* Like DEVICE_GROUP_PUT, but only if @read is the digest of the group's
  * defaults and an empty text. Fails with ERR_PRECONDITION if they have changed,
- * and with ERR_NOT_FOUND if there is no such group. */
+ * and with ERR_NOT_FOUND if there is no such group. DEVICE_GROUP_POLICY_IF does
+ * the same with the group's policy. */
 struct command_device_group_if {
     const uint8_t *read;
     struct command_device_group group;

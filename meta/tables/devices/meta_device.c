@@ -321,3 +321,10 @@ int meta_delivered(struct meta *m, const char *bucket, const char *key,
     meta_read_end(one, db);
     return rc;
 }
+
+bool meta_device_history_is_kept(const struct meta_bucket *b)
+{
+    const struct meta_config *c = &b->config[META_CONFIG_VERSIONING];
+
+    return c->len > 0 && c->value[0] == META_VERSIONING_ENABLED;
+}

@@ -15,6 +15,7 @@
 
 struct err;
 struct meta;
+struct meta_bucket;
 
 struct meta_device {
     char name[META_DEVICE_MAX + 1];
@@ -137,5 +138,8 @@ uint64_t meta_device_floor(struct meta *m, uint64_t number, uint64_t told);
 int meta_delivered(struct meta *m, const char *bucket, const char *key,
                    const struct command_more *delivery, bool *yes,
                    struct err *err);
+
+/* Returns true if a device that overwrites an object in @b destroys nothing. */
+bool meta_device_history_is_kept(const struct meta_bucket *b);
 
 #endif

@@ -156,6 +156,24 @@ def set_device_policy(w, target, name):
     w.store.order(f"edge policy {TARGETS[target]} --set {w.shell.write('device.json', policy)}")
 
 
+@step("edge policy", changes=["device {name}"], weight=2, target=tuple(TARGETS), name=tuple(POLICIES))
+def merge_device_policy(w, target, name):
+    w.store.order(f"edge policy {TARGETS[target]} --merge {w.shell.write('patch.json', {name: POLICIES[name]})}")
+    shown = w.store.ask("edge policy dev show").out
+    if lost := [kept for kept in w.devices.in_force if f'"{kept}"' not in shown]:
+        raise Fault(Rule.APART, "a merged setting ends another", lost)
+
+
+@step("edge policy", weight=0.5, target=tuple(TARGETS))
+def clear_device_policy(w, target):
+    w.store.order(f"edge policy {TARGETS[target]} clear")
+
+
+@step("edge move", weight=0.3)
+def leave_group(w):
+    w.store.order("edge move dev")
+
+
 @settings
 def policy_in_force(w):
     """Only what a policy turns on is watched, because a file may bring earlier settings back."""

@@ -582,6 +582,14 @@ static void revocations(void)
     buf_free(&encoded);
 }
 
+static void group_policies(void)
+{
+    COMMAND(out, DEVICE_GROUP_POLICY_IF,
+            .group = {.name = BYTES("name"), .policy = BYTES("policy")},
+            .read = (const uint8_t[META_FINGERPRINT]){1}, .time_ms = TIME);
+    sample();
+}
+
 static void the_samples_are_those_of_the_golden_file(void **state)
 {
     (void)state;
@@ -600,6 +608,7 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     upkeep();
     remote_identities();
     revocations();
+    group_policies();
     assert_samples(GOLDEN);
 }
 

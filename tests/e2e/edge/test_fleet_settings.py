@@ -1,0 +1,127 @@
+"""Goal: one setting of a device or a group can change while the rest stays, and no protection ends in
+silence. Method: the operator's commands at one store, with real agents and simulated ones."""
+import concurrent.futures
+import json
+import tempfile
+from contextlib import closing
+
+from rig.edge import edge_at_store, edge_device
+from rig.edge.edge_device import AGE, DELETE, DENIED, STORED, Item
+from rig.edge.edge_policy import give
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+TERMS = f"--bucket sensors --recipient {AGE}"
+GPS = {"redact": {"json": ["gps"]}}
+
+
+def edge(store, line, document=None, ok=True):
+    """Returns the standard error. A file with the document ends the line."""
+    with tempfile.NamedTemporaryFile("w") as file:
+        print(json.dumps(document), file=file, flush=True)
+        done = store.cli("edge", *line.split(), *[file.name] * (document is not None), "--ca", store.tls_ca, check=False)
+    assert (done.returncode == 0) == ok, done.stderr
+    return done.stderr.decode()
+
+
+def settings(store, name):
+    return json.loads(edge_device.edge(store, "show", name, "--json"))["devices"][0]["settings"]
+
+
+def policy(store, name):
+    return json.loads(settings(store, name)["policy"]["document"])["policy"]
+
+
+def redacting_group(store, group, *devices):
+    edge(store, f"group {group} {TERMS}")
+    assert edge(store, f"policy --group {group} --set", GPS) == ""
+    for name in devices:
+        edge(store, f"enroll {name} --group {group}")
+
+
+def test_a_merge_keeps_the_rest_and_the_group(store):
+    redacting_group(store, "vans", "van", "odd")
+    edge(store, "policy odd --set", {"zstd": True})
+    assert edge(store, "policy --all --merge", {"rate": "64K"}) == ""
+    assert (policy(store, "van"), policy(store, "odd")) == ({**GPS, "rate": "64K"}, {"zstd": True, "rate": "64K"})
+    assert edge(store, "policy --group vans --merge", {"redact": {"metadata": ["serial"]}, "rate": "1K"}) == ""
+    edge(store, "enroll van --group vans")
+    both = {"redact": {"json": ["gps"], "metadata": ["serial"]}}
+    assert policy(store, "van") == {**both, "rate": "64K"}
+    edge(store, "policy van --merge", {"rate": None})
+    assert policy(store, "van") == {**both, "rate": "1K"}
+    for target in "van", "odd", "--group vans":
+        assert "rat: not known" in edge(store, f"policy {target} --merge", {"rat": 1}, ok=False)
+    assert "merge: must be an object" in edge(store, "policy van --merge", [], ok=False)
+    assert policy(store, "van") == {**both, "rate": "1K"}
+
+
+def test_merges_at_the_same_time_lose_nothing(store):
+    def merge(number):
+        return store.raw().request("POST", path="/-/devices/policy", query=[("group", "busy")],
+                                   body=json.dumps({"merge": {"classes": {number: {"priority": 1}}}}).encode()).status
+
+    redacting_group(store, "busy", "bee")
+    with concurrent.futures.ThreadPoolExecutor(10) as pool:
+        assert set(pool.map(merge, range(10))) == {200}
+    assert len(policy(store, "bee")["classes"]) == 10
+
+
+def test_every_way_to_end_redaction_says_so(store):
+    edge(store, f"group plain {TERMS}")
+    for i, (line, document) in enumerate([
+            ("policy {d} --set", {"rate": 1}), ("policy --all --set", {"rate": 1}), ("policy --group {g} --set", {"rate": 1}),
+            ("policy {d} --merge", {"redact": {"json": ["other"]}}), ("policy --group {g} --merge", {"redact": None}),
+            ("policy --group {g} clear", None), ("move {d}", None), ("enroll {d} --group plain", None)]):
+        redacting_group(store, f"g{i}", f"d{i}")
+        said = edge(store, line.format(d=f"d{i}", g=f"g{i}"), document)
+        assert 'redact.json = "gps" for' in said and f"d{i}" in said, line
+        assert "gps" not in str(policy(store, f"d{i}"))
+
+
+def test_terms_are_merged_or_say_what_they_end(store):
+    edge(store, f"group doors {TERMS} --prefix p/ --seal age")
+    edge(store, "enroll old --group doors")
+    before = settings(store, "old")
+    assert edge(store, "group doors --merge", {"write_only": True}) == ""
+    assert edge(store, "enroll old --merge", {"write_only": True}) == ""
+    edge(store, "enroll new --group doors")
+    assert settings(store, "old") == {**before, "write_only": True} == {**settings(store, "new"), "prefix": "p/old/"}
+    for verb, name in ("group", "doors"), ("enroll", "old"):
+        for patch, said in (({"read": True}, "write_only"), ({"names": True}, "seal"), ({"x": 1}, "unknown"),
+                            ({"recipients": ["AGE-SECRET-KEY-1" + "Q" * 58]}, "no server may see")):
+            assert said in edge(store, f"{verb} {name} --merge", patch, ok=False)
+        assert "absent" in edge(store, f"{verb} absent --merge", {}, ok=False)
+        said = edge(store, f"{verb} {name} --bucket sensors --seal cluster")
+        assert all(words in said for words in ("write_only = true", 'seal = "age"', AGE))
+        assert edge(store, f"{verb} {name} --bucket sensors --seal cluster") == ""
+
+
+def test_a_write_only_device_cannot_destroy_its_history(store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="kept")
+    assert "--versioning on" in edge(store, f"enroll cam --bucket kept --recipient {AGE} --write-only", ok=False)
+    s3.put_bucket_versioning(Bucket="kept", VersioningConfiguration={"Status": "Enabled"})
+    with closing(edge_device.Device(store, "cam", "kept", "--write-only")) as cam:
+        assert cam.batch([Item(1, "cam/a", b"first")]) == {1: STORED}
+        first = s3.head_object(Bucket="kept", Key="cam/a")["VersionId"]
+        assert cam.batch([Item(2, "cam/a", b"", flags=DELETE), Item(3, "cam/a", b"second")]) == {2: DENIED, 3: STORED}
+        for path in "/kept/cam/a", f"/kept/cam/a?versionId={first}":
+            assert cam.ask("DELETE", path)[0] == 403
+    assert s3.get_object(Bucket="kept", Key="cam/a", VersionId=first)["Body"].read() == b"first"
+
+
+def test_nested_members_are_redacted(make_device):
+    device = make_device(rights=["--write-only"])
+    give(device, {"redact": {"json": ["fields.gps"]}})
+    device.give("a", b'{"gps":1,"fields":{"gps":2,"celsius":3}}')
+    device.flush()
+    assert device.read("a")[0] == b'{"gps":1,"fields":{"celsius":3}}'
+
+
+def test_a_prefix_that_looks_like_a_pattern_gets_a_warning(store):
+    assert "--prefix is no pattern" in edge(store, f"enroll hall {TERMS} --prefix hall/#")
+    rules = [{"prefix": prefix, "wait": "1h"} for prefix in ("temp/#", "a/+/b", "temp*", "c++/", "temp/")]
+    for option in "--set", "--merge":
+        said = edge(store, f"policy hall {option}", {"gather": rules})
+        assert [f"gather.{i}.prefix is no pattern" in said for i in range(5)] == [True] * 3 + [False] * 2
