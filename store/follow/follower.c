@@ -37,7 +37,7 @@
 #define FLUSH_MS 3000
 /* Entries that change nothing (COMMAND_IS_UPKEEP) wait this long for one. */
 #define QUIET_MS 300000
-#define PROBE_MS 60000     /* until it checks that the chain is still there */
+#define PROBE_MS 60000     /* until it checks that the chain is still whole */
 #define SWEEP_MS 3600000   /* at most, between two sweeps */
 #define ANSWER_MS 10000    /* that a request may stall */
 #define AGAIN_MS 500       /* after the first failure; it doubles up to: */
@@ -441,13 +441,13 @@ static int keep_up(void *arg, struct err *err)
     return rc;
 }
 
-/* Uploads do not show that the base is gone. So this looks for it now and then,
- * and at once when another store or bucket has been accepted. */
+/* Uploads do not show that an earlier piece is gone. So this looks for all of
+ * them now and then, and at once when another store or bucket has been
+ * accepted. */
 static void probe_if_due(struct follower *f)
 {
     struct run *r = f->run;
     struct remote_marks marks = {{0}};
-    char name[PIECE_NAME_MAX];
     struct err err = {{0}};
 
     if (meta_remote_marks(f->store->meta, f->places.active->remote,
@@ -459,10 +459,8 @@ static void probe_if_due(struct follower *f)
     }
     r->probed_ms = clock_mono_ms();
     if (reach(f, true, &err) != 0 ||
-        place_has(&r->place, piece_base_name(r->current->id, 0, 0, name),
-                  &err) != 0 ||
-        place_has(&r->place, piece_head_name(r->current->id, name), &err) !=
-            0) {
+        place_check_chain(&r->place, r->current->id, r->current->bases,
+                          r->current->logs, &err) != 0) {
         r->sweep.at_ms = 0; /* which looks closer, and raises an alarm */
     }
 }
@@ -575,6 +573,7 @@ static void sweep(struct follower *f)
     struct run *r = f->run;
     char id[CHAIN_ID_LEN + 1];
     struct sweep s = {.current = strcpy(id, r->current->id),
+                      .logs = r->current->logs,
                       .erased = r->erased,
                       .now_ms = timekeeper_now_ms(f->store)};
     struct err err = {{0}};

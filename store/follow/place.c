@@ -98,18 +98,6 @@ int place_get(struct place *p, const char *name, const char *version,
     return finish(s3_client_get_object(p->client, &get, err), "get", key, err);
 }
 
-int place_has(struct place *p, const char *name, struct err *err)
-{
-    char *key = place_key(p, name);
-    struct s3_info info;
-    int rc = s3_client_head_object(p->client, p->bucket, key, &info, err);
-
-    if (rc == 0) {
-        s3_info_free(&info);
-    }
-    return finish(rc == ERR_NOT_FOUND ? ERR_NO_KEY : rc, "head", key, err);
-}
-
 /* ---- listing ---- */
 
 static int between(struct place *p, struct err *err)
@@ -309,6 +297,38 @@ int place_chains(struct place *p, bool versions, struct chains *out,
     }
     qsort(out->items, out->count, sizeof *out->items, by_age);
     free(l.items);
+    return rc;
+}
+
+struct census {
+    uint64_t logs, found;
+};
+
+static int count_page(struct place *p, const struct s3_versions *page,
+                      void *census, struct err *err)
+{
+    struct census *c = census;
+
+    (void)err;
+    for (size_t i = 0; i < page->count; i++) {
+        uint64_t number = 0;
+        enum piece_kind kind = kind_of(p, page->items[i].key, &number);
+        bool is_later = kind == PIECE_LOG && number >= c->logs;
+        c->found += kind != PIECE_NONE && !is_later;
+    }
+    return 0;
+}
+
+int place_check_chain(struct place *p, const char *chain, uint64_t bases,
+                      uint64_t logs, struct err *err)
+{
+    const uint64_t heads = 1;
+    struct census c = {.logs = logs};
+    int rc = walk(p, chain, false, count_page, &c, err);
+
+    if (rc == 0 && c.found < bases + heads + logs) {
+        return err_set(err, ERR_NO_KEY, "a piece of the copy is missing");
+    }
     return rc;
 }
 

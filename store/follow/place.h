@@ -16,8 +16,8 @@ struct s3_client;
 struct place {
     struct s3_client *client; /* the caller's */
     char *bucket, *prefix;
-    /* If set, it is called before each request of place_chains and
-     * place_remove, and an error ends them. */
+    /* If set, it is called before each request of the functions that list, and
+     * an error ends them. */
     int (*between)(void *arg, struct err *err);
     void *arg;
     /* The store has refused to list versions, so old ones may be left. */
@@ -35,8 +35,6 @@ int place_put(struct place *p, const char *name, const struct buf *piece,
 /* Replaces the bytes of @out. @version may be NULL. */
 int place_get(struct place *p, const char *name, const char *version,
               struct buf *out, struct err *err);
-/* Returns ERR_NO_KEY if the piece is not there. */
-int place_has(struct place *p, const char *name, struct err *err);
 
 struct chain {
     char id[CHAIN_ID_LEN + 1];
@@ -56,6 +54,10 @@ struct chains {
  * those of which only noncurrent versions are left. */
 int place_chains(struct place *p, bool versions, struct chains *out,
                  struct err *err);
+/* Returns ERR_NO_KEY unless the store lists the head of @chain, its @bases base
+ * pieces, and its first @logs log pieces. */
+int place_check_chain(struct place *p, const char *chain, uint64_t bases,
+                      uint64_t logs, struct err *err);
 /* Deletes every version of every piece of @chain. It succeeds only once a
  * listing shows that nothing is left. */
 int place_remove(struct place *p, const char *chain, struct err *err);

@@ -90,7 +90,8 @@ int sweep_run(struct store *store, struct place *p, struct sweep *s,
     for (size_t i = 0; i < all.count && rc == 0; i++) {
         const struct chain *c = &all.items[i];
         if (strcmp(c->id, s->current) == 0) {
-            s->lost = !c->readable || !c->complete || c->has_gap;
+            s->lost =
+                !c->readable || !c->complete || c->has_gap || c->logs < s->logs;
             owners[i] = OWN;
         } else if ((rc = find_owner(store, c, era, &owners[i], err)) == 0 &&
                    owners[i] == FOREIGN) {

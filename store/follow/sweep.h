@@ -16,6 +16,7 @@ struct store;
 
 struct sweep {
     const char *current; /* the chain that is being written */
+    uint64_t logs;       /* its log pieces that the store has confirmed */
     /* Chains from before this log index go at once. @current must be later. */
     uint64_t erased;
     uint64_t now_ms; /* which must not be ahead */

@@ -88,8 +88,7 @@ static int put(struct writer *w, const char *name, uint32_t bases,
 }
 
 static int put_base(struct writer *w, unsigned partition,
-                    const struct page_file *file, uint32_t *bases,
-                    struct err *err)
+                    const struct page_file *file, struct err *err)
 {
     struct buf part = {0};
     char name[PIECE_NAME_MAX];
@@ -106,7 +105,7 @@ static int put_base(struct writer *w, unsigned partition,
             piece_base_name(w->id, partition, at / PIECE_BYTES, name);
             rc = put(w, name, 0, &part, err);
         }
-        ++*bases;
+        w->bases++;
     }
     buf_wipe(&part);
     return rc;
@@ -119,7 +118,6 @@ int writer_put_bases(struct writer *w, struct err *err)
     struct meta *m = w->store->meta;
     char name[PIECE_NAME_MAX];
     struct buf head = {0};
-    uint32_t bases = 0;
     int rc = 0;
 
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
@@ -129,13 +127,14 @@ int writer_put_bases(struct writer *w, struct err *err)
             w->applied[i] = base.applied;
             w->base_bytes += base.file.size;
             put_u64(&head, base.file.size);
-            rc = put_base(w, i, &base.file, &bases, err);
+            rc = put_base(w, i, &base.file, err);
         }
         page_file_close(&base.file);
     }
     /* The chain must not be found before it has all that the last one has. */
     rc = rc == 0 ? writer_flush(w, err) : rc;
-    rc = rc == 0 ? put(w, piece_head_name(w->id, name), bases, &head, err) : rc;
+    rc = rc == 0 ? put(w, piece_head_name(w->id, name), w->bases, &head, err)
+                 : rc;
     buf_free(&head);
     return rc;
 }

@@ -19,6 +19,7 @@ struct writer {
     /* The last entry in each base; UINT64_MAX until the base is taken. */
     uint64_t applied[META_PARTITIONS_MAX];
     uint64_t base_bytes, log_bytes, logs;
+    uint32_t bases;     /* pieces */
     struct buf batch;   /* entries that wait */
     struct buf sending; /* a log piece that the store has not confirmed */
 };
